@@ -26,9 +26,10 @@ const (
 	Version2 Version = 2 // raiseVersion
 	Version3 Version = 3 // addGroups
 	Version4 Version = 4 // closeClass
+	Version5 Version = 5 // nothing yet
 
 	// Known is the newest version that this program knows.
-	Known = Version4
+	Known = Version5
 
 	// never is what a command needs whose kind nobody gave a version.
 	never Version = 255
