@@ -41,6 +41,12 @@ const (
 	EventRepairChanged = "repair-changed" // an operator paused, resumed or throttled healing
 	EventFindingBegins = "finding-begins" // something is wrong for a while; the reason begins with its code and a colon
 	EventFindingEnds   = "finding-ends"   // it is no more; the reason is its code
+
+	// Of these, and of EventMember, the reason ends with who did it.
+	EventUser     = "user-changed"     // an operator made or deleted a user
+	EventKey      = "key-changed"      // an operator made, disabled, enabled, deleted or resealed access keys
+	EventLayout   = "layout-changed"   // an operator decided about a store or the scheme
+	EventSettings = "settings-changed" // a client changed a setting of a bucket, or an operator one of the cluster
 )
 
 // Bounds of events.

@@ -71,7 +71,8 @@ func (n *Node) openAPIs() {
 	n.admin = &http.Server{
 		Handler: admin.NewHandler(admin.Config{
 			Service: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
-			Access: admin.Access{Token: n.cfg.AdminToken, Own: n.makeToken}, Starting: n.starting, Logger: n.log,
+			Access: admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken},
+			Record: n.recordChange, Starting: n.starting, Logger: n.log,
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
@@ -125,6 +126,9 @@ func (q *requests) count() int {
 func (n *Node) observe(a *dialect.Access) {
 	n.metrics.request(a)
 	n.access.Add(a)
+	if a.Sets && a.Code == "" {
+		n.auditSetting(a)
+	}
 }
 
 // quietAfter is how long after the last request a node is quiet.

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/accesslog"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/front"
@@ -93,8 +94,11 @@ type Config struct {
 	Invitation *datadir.Secrets
 
 	// AdminToken is the bearer token of the admin API. Required unless
-	// AdminListen is a loopback address.
+	// AdminListen is a loopback address, or there is an AdminTokensFile.
 	AdminToken string
+
+	// AdminTokensFile has further tokens, each with a name and a role (admin.ReadTokens).
+	AdminTokensFile string
 
 	// BaseDomains are the domains clients address, such as "qs.example.com"; a host name
 	// below one names a bucket or zone. QingStorZone is the zone ID shown to clients.
@@ -290,7 +294,11 @@ func (c Config) Validate() error {
 	if c.Rebalance != "on" && c.Rebalance != "off" {
 		errs = append(errs, fmt.Errorf("rebalance %q is neither on nor off", c.Rebalance))
 	}
-	if c.AdminToken == "" && !isLoopback(c.AdminListen) {
+	if c.AdminTokensFile != "" {
+		if _, err := admin.ReadTokens(c.AdminTokensFile); err != nil {
+			errs = append(errs, fmt.Errorf("admin-tokens-file: %w", err))
+		}
+	} else if c.AdminToken == "" && !isLoopback(c.AdminListen) {
 		errs = append(errs, fmt.Errorf("admin token is required when the admin API listens on %s", c.AdminListen))
 	}
 	return errors.Join(errs...)

@@ -18,15 +18,25 @@ func (n *Node) tell(kind string, store layout.StoreID, reason string) {
 	n.tellEvent(metadata.Event{Kind: kind, Node: n.id, Store: store, Reason: reason})
 }
 
-func (n *Node) tellEvent(e metadata.Event) {
+// untoldEvent is an event on its way to the registry.
+type untoldEvent struct {
+	metadata.Event
+	done chan struct{}
+}
+
+// tellEvent returns a channel that is closed once the event is recorded, or given up.
+func (n *Node) tellEvent(e metadata.Event) <-chan struct{} {
 	n.log.Info("event", "kind", e.Kind, "store", e.Store, "reason", e.Reason)
 	if len(e.Reason) > metadata.MaxEventReason {
 		e.Reason = e.Reason[:metadata.MaxEventReason]
 	}
+	done := make(chan struct{})
 	select {
-	case n.untold <- e:
+	case n.untold <- untoldEvent{e, done}:
 	default:
+		close(done)
 	}
+	return done
 }
 
 // eventRetry is the pause between two tries to record an event.
@@ -42,8 +52,9 @@ func (n *Node) recordEvents(ctx context.Context) error {
 		case e := <-n.untold:
 			request := layout.NewRequestID() // one for all tries: it is one event
 			for {
-				err := n.registry.RecordEvents(ctx, request, []metadata.Event{e})
+				err := n.registry.RecordEvents(ctx, request, []metadata.Event{e.Event})
 				if err == nil || errors.Is(err, metadata.ErrInvalid) {
+					close(e.done)
 					break
 				}
 				select {

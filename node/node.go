@@ -86,7 +86,9 @@ type Node struct {
 
 	met      *repair.Suspects // chunks that readers of this node could not read
 	suspects *repair.Suspects // chunks of this node's stores that somebody could not read
-	untold   chan metadata.Event
+
+	untold       chan untoldEvent
+	clientEvents hourlyQuota
 
 	fenced   chan struct{} // has a token after a store fenced itself
 	moved    chan error    // has why the node is to be opened again with another address
@@ -127,7 +129,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		moved:     make(chan error, 1),
 		met:       repair.NewSuspects(maxSuspects, suspectAgain),
 		suspects:  repair.NewSuspects(maxSuspects, suspectAgain),
-		untold:    make(chan metadata.Event, maxUntold),
+		untold:    make(chan untoldEvent, maxUntold),
 		fail:      func(error) {},
 	}
 	n.view.Store(&layout.View{})

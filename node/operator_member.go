@@ -2,9 +2,9 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
-	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -48,14 +48,14 @@ func (n *Node) memberList(m metadata.Members, nodes []admin.Node) admin.MemberLi
 // ChangeMembers implements admin.Service. A node that is to go itself stops
 // being ready first.
 func (o operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) error {
-	err := o.registry.ChangeMembers(ctx, c)
-	if err == nil {
-		o.tell(metadata.EventMember, layout.StoreID{}, o.memberReason(c))
+	if err := o.registry.ChangeMembers(ctx, c); err != nil {
+		return err
 	}
-	if err == nil && c.Node == o.id && (c.Verb == metadata.MembersRemove || c.Verb == metadata.MembersReplace) {
+	if c.Node == o.id && (c.Verb == metadata.MembersRemove || c.Verb == metadata.MembersReplace) {
 		o.leaving.Store(true)
 	}
-	return err
+	o.recordChange(ctx, metadata.EventMember, fmt.Sprintf("%s (%s)", o.memberReason(c), admin.ActorOf(ctx)))
+	return nil
 }
 
 // memberReason says for people what an operator decided about the membership.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,7 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 	e := &env{out: terminal.NewWriter(out), raw: out, err: stderr, getenv: getenv, output: formTable}
 	root := newRoot(e)
 	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
 	if err != nil && !errors.Is(err, errDegraded) {
 		e.printError(err)
 	}

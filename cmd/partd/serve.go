@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/repeats"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
 )
 
 func newServe(environ []string) *cobra.Command {
@@ -61,7 +62,7 @@ func newLogger(w io.Writer, format string, level slog.Level) *slog.Logger {
 	w = terminal.NewWriter(w)
 	opts := &slog.HandlerOptions{Level: level}
 	if format == "json" {
-		return slog.New(repeats.NewHandler(slog.NewJSONHandler(w, opts)))
+		return slog.New(repeats.NewHandler(slog.NewJSONHandler(w, opts), admin.AuditMessage))
 	}
-	return slog.New(repeats.NewHandler(slog.NewTextHandler(w, opts)))
+	return slog.New(repeats.NewHandler(slog.NewTextHandler(w, opts), admin.AuditMessage))
 }

@@ -47,7 +47,7 @@ var mayImport = map[string][]string{
 	"node/s3/chunked":            {"internal/digest", "node/s3/signature"},
 	"node/s3/signature":          {},
 	"node/datadir":               {"internal/layout", "internal/vfs", "chunkstore", "metadata", "node/peer"},
-	"node/admin":                 {"internal/layout", "metadata"},
+	"node/admin":                 {"internal/layout", "internal/textfile", "metadata"},
 	"node/control":               {"internal/layout", "metadata"},
 	"node/repair":                {"internal/layout", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node": {

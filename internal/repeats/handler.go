@@ -18,11 +18,13 @@ type Handler struct {
 	next slog.Handler
 	with string // what the logger's own attributes add to the subject
 	seen *memory
+	keep []string
 }
 
-// NewHandler returns a Handler in front of next.
-func NewHandler(next slog.Handler) *Handler {
-	return &Handler{next: next, seen: &memory{kinds: map[string]*kind{}, variants: map[string]int{}}}
+// NewHandler returns a Handler in front of next. It passes on every record with one of the
+// messages to keep.
+func NewHandler(next slog.Handler, keep ...string) *Handler {
+	return &Handler{next: next, keep: keep, seen: &memory{kinds: map[string]*kind{}, variants: map[string]int{}}}
 }
 
 // Enabled implements slog.Handler.
@@ -36,17 +38,17 @@ func (h *Handler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		with += a.Key + "=" + a.Value.String() + " "
 	}
-	return &Handler{next: h.next.WithAttrs(attrs), with: with, seen: h.seen}
+	return &Handler{next: h.next.WithAttrs(attrs), with: with, seen: h.seen, keep: h.keep}
 }
 
 // WithGroup implements slog.Handler.
 func (h *Handler) WithGroup(name string) slog.Handler {
-	return &Handler{next: h.next.WithGroup(name), with: h.with + name + ".", seen: h.seen}
+	return &Handler{next: h.next.WithGroup(name), with: h.with + name + ".", seen: h.seen, keep: h.keep}
 }
 
 // Handle implements slog.Handler.
 func (h *Handler) Handle(ctx context.Context, r slog.Record) error {
-	if !h.next.Enabled(ctx, slog.LevelDebug) {
+	if !h.next.Enabled(ctx, slog.LevelDebug) && !slices.Contains(h.keep, r.Message) {
 		left, say := h.seen.note(h, r)
 		if !say {
 			return nil

@@ -144,3 +144,14 @@ func TestDebuggersGetEverything(t *testing.T) {
 func lines(b *bytes.Buffer) []string {
 	return strings.Split(strings.TrimSpace(b.String()), "\n")
 }
+
+func TestMessagesToKeepAreNeverLeftOut(t *testing.T) {
+	var out strings.Builder
+	log := slog.New(NewHandler(slog.NewTextHandler(&out, nil), "audit")).With("node", "node1")
+	for range 100 {
+		log.Info("audit", "what", "the same")
+	}
+	if got := strings.Count(out.String(), "\n"); got != 100 {
+		t.Errorf("%d lines, want 100", got)
+	}
+}

@@ -118,6 +118,9 @@ func (c *Client) sendHere(ctx context.Context, route string, params url.Values) 
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
+	if account, _ := ctx.Value(accountKey{}).(string); account != "" {
+		req.Header.Set(accountHeader, url.PathEscape(account))
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, unreachable(ctx, err)

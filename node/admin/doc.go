@@ -11,14 +11,11 @@
 //
 // The node implements Service; NewHandler serves it as JSON over HTTP; Client calls it.
 // Every noun has a file: what the node does about it, what goes over the wire, and both
-// ends of each call. The types may gain fields within /v1, and lose none. handler.go lists
-// the routes, beside which there are
+// ends of each call. The types may gain fields within /v1, and lose none. routes.go lists
+// the routes, each with the role that it needs and what is audited of it. Open to all are
 //
 //	GET /livez                   200 while the process answers
 //	GET /readyz                  200, or 503 with the reason
-//	GET /metrics                 Prometheus text
-//	GET /v1/registry/backup      a backup (metadata/backup.go)
-//	POST /v1/cluster             cluster.go; of a node that has none yet
 //	GET /v1/token-file           where this machine's programs find the token
 //
 // An error is {"code": …, "message": …}; errors.go has the codes.

@@ -20,7 +20,7 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 	// ErrNotReady reports a node that cannot serve yet, or no longer.
 	ErrNotReady = errors.New("not ready")
-	// ErrUnauthorized reports a missing or wrong bearer token.
+	// ErrUnauthorized reports a missing or wrong bearer token, or one of too low a role.
 	ErrUnauthorized = errors.New("missing or wrong token")
 	// ErrInvalid reports a request that makes no sense.
 	ErrInvalid = errors.New("invalid request")
@@ -33,6 +33,9 @@ var (
 	ErrInternal = errors.New("internal error")
 )
 
+// errForbidden reports a token whose role does not allow a request.
+var errForbidden = errors.New("forbidden")
+
 // errorTable is the only place where an error becomes a status and a code, and
 // a code becomes an error again. The first row that matches wins; an error with
 // no row is a 500 and is logged.
@@ -43,6 +46,7 @@ var errorTable = []struct {
 	means  error // what the client makes of the code
 }{
 	{ErrUnauthorized, http.StatusUnauthorized, "unauthorized", ErrUnauthorized},
+	{errForbidden, http.StatusForbidden, "forbidden", ErrUnauthorized},
 	{ErrInvalid, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{layout.ErrBadID, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{metadata.ErrInvalid, http.StatusBadRequest, "invalid_request", ErrInvalid},

@@ -1,26 +1,32 @@
 package admin
 
 import (
+	"cmp"
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 )
 
 // Access is who may use the API: whoever has a bearer token.
 type Access struct {
-	// Token is the one that an operator chose. Without it the API must listen on a
-	// loopback address.
+	// Token is the one that an operator chose. Without it, and without TokensFile, the
+	// API must listen on a loopback address.
 	Token string
+
+	// TokensFile has further ones, each with a name and a role: see ReadTokens.
+	TokensFile string
 
 	// Own returns the one that the node made, in place of Token, and the file in which
 	// programs of this machine find it; nothing while the node has none. May be nil.
 	//
-	// They get in without it, too, for those written before there was one; web pages
-	// that a browser there shows do not.
+	// Unless there is a TokensFile they get in without it, too, for those written before
+	// there was one; pages from elsewhere that a browser there shows do not.
 	Own func() (token, file string)
 }
 
@@ -45,33 +51,46 @@ func (a Access) own() (token, file string) {
 	return a.Own()
 }
 
-// guard lets only those through who may use the API.
-func (h *handler) guard(next http.Handler) http.Handler {
+// guard lets only those through who may use a route.
+func (h *handler) guard(to route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, file := h.access.own()
-		switch {
-		case h.hasToken(r):
-		case h.access.Token != "":
+		switch actor, err := h.identify(r); {
+		case err != nil:
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			h.writeError(w, r, ErrUnauthorized)
-			return
-		case isOfPage(r):
-			h.writeError(w, r, fmt.Errorf("%w: without a token, web pages and names other than this machine's are refused", ErrUnauthorized))
-			return
-		case file != "":
-			h.warned.Do(func() {
-				h.log.Info("the operator API was used without a token, as every program of this machine may while admin_token is not set", "path", r.URL.Path)
-			})
+			h.writeError(w, r, err)
+		case actor.Right < to.needs:
+			h.log.WarnContext(r.Context(), "a token was used beyond its role", "actor", actor.String(), "route", r.Pattern)
+			h.writeError(w, r, fmt.Errorf("%w: this needs the role %s, and the token has %s", errForbidden, to.needs, actor.Right))
+		default:
+			to.serve.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), actorKey{}, actor)))
 		}
-		next.ServeHTTP(w, r)
 	})
 }
 
-// hasToken reports whether a request brought a token of the node.
-func (h *handler) hasToken(r *http.Request) bool {
+// identify finds out who makes a request.
+func (h *handler) identify(r *http.Request) (Actor, error) {
+	actor := Actor{Right: RightAdmin}
+	actor.Address, _, _ = net.SplitHostPort(r.RemoteAddr)
+	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // a claim that makes no sense is none
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	own, _ := h.access.own()
-	return isToken(given, h.access.Token) || isToken(given, own)
+	own, file := h.access.own()
+	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(h.access.Token, own)}}, h.listed.now()...) {
+		if isToken(given, t.Secret) {
+			actor.Token, actor.Right = t.Name, t.Right
+			return actor, nil
+		}
+	}
+	switch {
+	case h.access.Token != "" || h.access.TokensFile != "":
+		return Actor{}, ErrUnauthorized
+	case isOfPage(r):
+		return Actor{}, fmt.Errorf("%w: without a token, web pages and names other than this machine's are refused", ErrUnauthorized)
+	case file != "":
+		h.warned.Do(func() {
+			h.log.Info("the operator API was used without a token, as every program of this machine may while admin_token is not set", "path", r.URL.Path)
+		})
+	}
+	return actor, nil
 }
 
 // isToken reports whether a request brought a token, which is "" if there is none.

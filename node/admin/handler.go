@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/pprof"
 	"strconv"
 	"sync"
 	"time"
@@ -49,80 +48,38 @@ type Config struct {
 	// its service is asked for no more than FoundCluster and Ready. Default: it can.
 	Starting func() error
 
+	// Record makes an event of what an operator changed. Default: it is only logged.
+	Record func(ctx context.Context, kind, reason string)
+
 	// Logger receives all logs. Default: discard.
 	Logger *slog.Logger
 }
 
 // NewHandler returns the API of a node.
 func NewHandler(cfg Config) http.Handler {
-	h := &handler{service: cfg.Service, access: cfg.Access, starting: cfg.Starting, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))}
-
-	closed := http.NewServeMux()
-	for route, answer := range h.routes() {
-		closed.Handle(route, h.started(h.answer(answer)))
+	h := &handler{
+		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
+		log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
-	closed.Handle("GET /v1/registry/backup", h.started(http.HandlerFunc(h.registryBackup)))
-	closed.Handle("POST /v1/cluster", h.answer(h.foundCluster))
-	closed.Handle("GET /metrics", cfg.Metrics)
-	closed.HandleFunc("GET /debug/pprof/", pprof.Index) // and every profile that needs no time to be taken
-	closed.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-	closed.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	closed.Handle("/", h.answer(noRoute))
+	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
 
-	open := http.NewServeMux()
-	open.Handle("GET /livez", h.answer(live))
-	open.Handle("GET /readyz", h.answer(h.ready))
-	open.Handle("GET "+tokenFilePath, h.answer(h.tokenFile))
-	open.Handle("/", h.guard(closed))
-	return open
-}
-
-// routes is what operators may ask of a node that has started, and who answers. The method of Client with the same
-// route has the parameters, which are in the query, and the type of the answer.
-func (h *handler) routes() map[string]func(*http.Request) (any, error) {
-	return map[string]func(*http.Request) (any, error){
-		"GET /v1/buckets":           h.buckets,
-		"POST /v1/datakeys/reseal":  h.resealDataKeys,
-		"DELETE /v1/domain":         h.unbindDomain,
-		"GET /v1/domains":           h.domains,
-		"GET /v1/events":            h.events,
-		"GET /v1/gc":                h.garbage,
-		"POST /v1/gc/run":           h.sweepGarbage,
-		"POST /v1/invitations":      h.invite,
-		"DELETE /v1/key":            h.deleteKey,
-		"POST /v1/key":              h.setKey,
-		"GET /v1/keys":              h.keys,
-		"POST /v1/keys":             h.createKey,
-		"POST /v1/keys/reseal":      h.resealKeys,
-		"GET /v1/members":           h.members,
-		"POST /v1/members":          h.changeMembers,
-		"GET /v1/nodes":             h.nodes,
-		"GET /v1/object":            h.inspectObject,
-		"GET /v1/registry/capacity": h.registryCapacity,
-		"GET /v1/repair":            h.repair,
-		"POST /v1/repair":           h.changeRepair,
-		"GET /v1/scheme":            h.scheme,
-		"POST /v1/scheme":           h.changeScheme,
-		"POST /v1/scheme/pause":     h.pauseScheme,
-		"POST /v1/scrub/run":        h.runScrub,
-		"GET /v1/status":            h.status,
-		"GET /v1/stop":              h.judgeStop,
-		"POST /v1/store":            h.decideStore,
-		"GET /v1/upgrade":           h.upgrade,
-		"POST /v1/upgrade":          h.holdUpgrade,
-		"DELETE /v1/upload":         h.abortUpload,
-		"GET /v1/upload":            h.upload,
-		"GET /v1/uploads":           h.uploads,
-		"DELETE /v1/user":           h.deleteUser,
-		"GET /v1/users":             h.users,
-		"POST /v1/users":            h.createUser,
+	mux := http.NewServeMux()
+	for pattern, route := range h.routes() {
+		mux.Handle(pattern, h.guard(route))
 	}
+	mux.Handle("GET /livez", h.answer(live))
+	mux.Handle("GET /readyz", h.answer(h.ready))
+	mux.Handle("GET "+tokenFilePath, h.answer(h.tokenFile))
+	return mux
 }
 
 type handler struct {
 	service  Service
+	metrics  http.Handler
 	access   Access
+	listed   listedTokens
 	starting func() error
+	record   func(ctx context.Context, kind, reason string)
 	warned   sync.Once
 	log      *slog.Logger
 }
@@ -140,9 +97,12 @@ func (h *handler) started(next http.Handler) http.Handler {
 	})
 }
 
+// answerFunc returns what a request is answered, as JSON.
+type answerFunc func(*http.Request) (any, error)
+
 // answer turns a function into a handler: a nil value is 204, an error goes
 // through the error table.
-func (h *handler) answer(f func(*http.Request) (any, error)) http.Handler {
+func (h *handler) answer(f answerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v, err := f(r)
 		switch {

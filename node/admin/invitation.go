@@ -30,7 +30,7 @@ func (c *Client) Invite(ctx context.Context, lifetime time.Duration) (Invitation
 // invite is for those with the token of the API alone, also where all programs of the
 // machine get in without: what it gives away opens everything.
 func (h *handler) invite(r *http.Request) (any, error) {
-	if !h.hasToken(r) {
+	if ActorOf(r.Context()).Token == "" {
 		return nil, fmt.Errorf("%w: only who has it may invite; partctl finds it as root and as the node's user", ErrUnauthorized)
 	}
 	lifetime, err := time.ParseDuration(r.URL.Query().Get("lifetime"))

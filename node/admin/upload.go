@@ -157,7 +157,6 @@ func (h *handler) abortUpload(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.log.InfoContext(r.Context(), "operator aborts upload", "upload", ref.ID, "key", ref.Key)
 	return nil, h.service.AbortUpload(r.Context(), ref)
 }
 

@@ -30,6 +30,8 @@ type Access struct {
 	Seconds   float64    `json:"seconds"` // from its first line to the end of the answer
 	Answer    float64    `json:"answer"`  // of those, from the end of its body to the begin of the answer
 	Agent     string     `json:"agent,omitempty"`
+
+	Sets bool `json:"-"` // it is to change a setting of a bucket
 }
 
 // SetClient says who asks. The caller is nil if nobody knows him.

@@ -187,6 +187,7 @@ func (c *call) Describe(a *dialect.Access) {
 	a.Dialect, a.Bucket, a.Key = "s3", c.addr.bucket, c.addr.key
 	a.Upload, a.Part = c.query["uploadId"], c.query["partNumber"]
 	a.SetClient(c.r, c.caller, c.TrustedProxies)
+	a.Sets = c.route != nil && c.route.sets()
 }
 
 // Op implements dialect.Call.

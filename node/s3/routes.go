@@ -20,6 +20,11 @@ type route struct {
 	serve  func(*call, context.Context) error // nil: not built
 }
 
+// sets reports whether the operation changes a setting of a bucket.
+func (r *route) sets() bool {
+	return r.level == bucketLevel && r.action == object.ManageBucket && r.params != "" && r.method != http.MethodGet
+}
+
 // routes is every operation of the dialect. The first row that matches a request
 // wins. A row matches only a request whose sub-resources it all names, so a PUT of a
 // document that we do not know can never replace an object.

@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// AuditMessage is the message of every log line that says who changed something.
+const AuditMessage = "audit"
+
+// Actor is who made a request.
+type Actor struct {
+	Token   string // its name; "" for a program of the node's machine that brought none
+	Address string
+	Account string // on the actor's machine, as the actor claims
+	Right   Right
+}
+
+// accountHeader carries Actor.Account.
+const accountHeader = "Partstore-Account"
+
+func (a Actor) String() string {
+	text := "no token"
+	if a.Token != "" {
+		text = "token " + strconv.Quote(a.Token)
+	}
+	if a.Account != "" {
+		text += fmt.Sprintf(", account %.64q", a.Account)
+	}
+	return text + ", from " + a.Address
+}
+
+type (
+	accountKey struct{}
+	actorKey   struct{}
+)
+
+// WithAccount has a Client say under which account of its machine it makes calls.
+func WithAccount(ctx context.Context, account string) context.Context {
+	return context.WithValue(ctx, accountKey{}, account)
+}
+
+// ActorOf returns who made the request that a Service is called for.
+func ActorOf(ctx context.Context) Actor {
+	a, _ := ctx.Value(actorKey{}).(Actor)
+	return a
+}
+
+// dryRunParam has a change only say what it would do, in the routes that list it.
+const dryRunParam = "dry_run"
+
+// audited logs who called f, and records an event of a kind if f succeeds. The record has the
+// listed parameters, but not if f refuses them: they may be a secret in the wrong place.
+func (h *handler) audited(f answerFunc, event, what string, params ...string) answerFunc {
+	return func(r *http.Request) (any, error) {
+		ctx, actor := r.Context(), ActorOf(r.Context())
+		answer, err := f(r)
+		if dry, _ := strconv.ParseBool(r.URL.Query().Get(dryRunParam)); dry && slices.Contains(params, dryRunParam) {
+			return answer, err
+		}
+		if err != nil {
+			_, code := statusOf(err)
+			h.log.InfoContext(ctx, AuditMessage, "actor", actor.String(), "what", what, "result", code)
+			return nil, err
+		}
+		did := what + details(r, params, answer)
+		h.log.InfoContext(ctx, AuditMessage, "actor", actor.String(), "what", did, "result", "done")
+		if event != "" && h.record != nil {
+			h.record(ctx, event, fmt.Sprintf("%s (%s)", did, actor))
+		}
+		return answer, nil
+	}
+}
+
+// details lists the parameters of a change, and the ID of what it made.
+func details(r *http.Request, params []string, answer any) string {
+	var b strings.Builder
+	query := r.URL.Query()
+	for _, name := range params {
+		switch value := query.Get(name); {
+		case value == "" || name == dryRunParam:
+		case slices.Contains([]string{"id", "user", "name", "bucket", "key"}, name):
+			fmt.Fprintf(&b, " %s=%.200q", name, value) // people choose these
+		default:
+			fmt.Fprintf(&b, " %s=%.64s", name, value)
+		}
+	}
+	switch made := answer.(type) {
+	case User:
+		fmt.Fprintf(&b, " id=%q", made.ID)
+	case NewKey:
+		fmt.Fprintf(&b, " id=%q", made.ID)
+	}
+	return b.String()
+}

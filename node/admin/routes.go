@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"net/http"
+	"net/http/pprof"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// route is who may ask for something, and who answers.
+type route struct {
+	needs Right
+	serve http.Handler
+}
+
+// routes is all that is behind the guard. The method of Client with the same route has the
+// parameters, which are in the query, and the type of the answer.
+func (h *handler) routes() map[string]route {
+	const (
+		user     = metadata.EventUser
+		key      = metadata.EventKey
+		settings = metadata.EventSettings
+		layout   = metadata.EventLayout
+		member   = metadata.EventMember
+		logged   = "" // no event: there are too many, or the service makes its own
+	)
+	return map[string]route{
+		"GET /metrics": {RightMetrics, h.metrics},
+
+		"GET /v1/buckets":           h.shows(h.buckets),
+		"GET /v1/domains":           h.shows(h.domains),
+		"GET /v1/events":            h.shows(h.events),
+		"GET /v1/gc":                h.shows(h.garbage),
+		"GET /v1/keys":              h.shows(h.keys),
+		"GET /v1/members":           h.shows(h.members),
+		"GET /v1/nodes":             h.shows(h.nodes),
+		"GET /v1/registry/capacity": h.shows(h.registryCapacity),
+		"GET /v1/repair":            h.shows(h.repair),
+		"GET /v1/scheme":            h.shows(h.scheme),
+		"GET /v1/status":            h.shows(h.status),
+		"GET /v1/stop":              h.shows(h.judgeStop),
+		"GET /v1/upgrade":           h.shows(h.upgrade),
+		"GET /v1/upload":            h.shows(h.upload),
+		"GET /v1/uploads":           h.shows(h.uploads),
+		"GET /v1/users":             h.shows(h.users),
+
+		"GET /v1/object":           h.reveals(h.inspectObject),
+		"GET /v1/registry/backup":  {RightAdmin, h.started(http.HandlerFunc(h.registryBackup))},
+		"GET /debug/pprof/":        {RightAdmin, http.HandlerFunc(pprof.Index)}, // and every profile that needs no time to be taken
+		"GET /debug/pprof/profile": {RightAdmin, http.HandlerFunc(pprof.Profile)},
+		"GET /debug/pprof/trace":   {RightAdmin, http.HandlerFunc(pprof.Trace)},
+
+		"POST /v1/datakeys/reseal": h.changes(h.resealDataKeys, logged, "reseal data keys"),
+		"DELETE /v1/domain":        h.changes(h.unbindDomain, settings, "unbind domain", "id"),
+		"POST /v1/gc/run":          h.changes(h.sweepGarbage, logged, "collect garbage"),
+		"POST /v1/invitations":     h.changes(h.invite, member, "invite nodes", "lifetime"),
+		"DELETE /v1/key":           h.changes(h.deleteKey, key, "delete key", "id"),
+		"POST /v1/key":             h.changes(h.setKey, key, "set key", "id", "disabled"),
+		"POST /v1/keys":            h.changes(h.createKey, key, "create key", "user"),
+		"POST /v1/keys/reseal":     h.changes(h.resealKeys, key, "reseal keys"),
+		"POST /v1/members":         h.changes(h.changeMembers, logged, "change members", "verb", "node", "by", "force"),
+		"POST /v1/repair":          h.changes(h.changeRepair, settings, "change healing", "verb", "bytes_per_second", "chunks"),
+		"POST /v1/scheme":          h.changes(h.changeScheme, layout, "set scheme", "to", "force", dryRunParam),
+		"POST /v1/scheme/pause":    h.changes(h.pauseScheme, layout, "set change of scheme", "pause"),
+		"POST /v1/scrub/run":       h.changes(h.runScrub, logged, "scrub", "store"),
+		"POST /v1/store":           h.changes(h.decideStore, layout, "set store", "store", "duty", "no_room", dryRunParam),
+		"POST /v1/upgrade":         h.changes(h.holdUpgrade, settings, "set upgrade", "hold"),
+		"DELETE /v1/upload":        h.changes(h.abortUpload, logged, "abort upload", "bucket", "key", "id"),
+		"DELETE /v1/user":          h.changes(h.deleteUser, user, "delete user", "id"),
+		"POST /v1/users":           h.changes(h.createUser, user, "create user", "name"),
+
+		// For a node that has not started: it has no cluster yet.
+		"POST /v1/cluster": {RightAdmin, h.answer(h.audited(h.foundCluster, logged, "found cluster", dryRunParam))},
+
+		"/": {RightMetrics, h.answer(noRoute)},
+	}
+}
+
+// shows is a route that changes nothing.
+func (h *handler) shows(f answerFunc) route { return route{RightRead, h.started(h.answer(f))} }
+
+// reveals is one that changes nothing, and tells or costs more than a reader may ask for.
+func (h *handler) reveals(f answerFunc) route { return route{RightAdmin, h.started(h.answer(f))} }
+
+// changes is one that leaves a record of who called it: see audited.
+func (h *handler) changes(f answerFunc, event, what string, params ...string) route {
+	return route{RightAdmin, h.started(h.answer(h.audited(f, event, what, params...)))}
+}

@@ -1,0 +1,45 @@
+package admin
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Whoever passes the guard here meets a node that is starting, or a parameter that is missing.
+func TestEveryRouteAsksForItsRole(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "tokens")
+	os.WriteFile(file, []byte("a metrics the-token-for-metrics\nb read the-token-for-read\nc admin the-token-for-admin\n"), 0o600)
+	api := NewHandler(Config{Metrics: http.NotFoundHandler(), Access: Access{TokensFile: file}, Starting: func() error { return ErrNotReady }})
+	revealing := []string{"/v1/object", "/v1/registry/backup", "/v1/trace", "/v1/support"}
+	for pattern := range new(handler).routes() {
+		method, path, named := strings.Cut(pattern, " ")
+		if !named {
+			continue
+		}
+		profile := strings.HasPrefix(path, "/debug/")
+		may := map[string]bool{
+			"nobody": false, "metrics": path == "/metrics", "admin": true,
+			"read": method == http.MethodGet && !profile && !slices.Contains(revealing, path),
+		}
+		for role, may := range may {
+			if may && profile {
+				continue // it would take its time
+			}
+			r, w := httptest.NewRequest(method, "http://127.0.0.1"+path, nil), httptest.NewRecorder()
+			r.Header.Set("Authorization", "Bearer the-token-for-"+role)
+			api.ServeHTTP(w, r)
+			refusal := http.StatusForbidden
+			if role == "nobody" {
+				refusal = http.StatusUnauthorized
+			}
+			if may && (w.Code == http.StatusForbidden || w.Code == http.StatusUnauthorized) || !may && w.Code != refusal {
+				t.Errorf("%s as %s: status %d; allowed: %v", pattern, role, w.Code, may)
+			}
+		}
+	}
+}
