@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/traffic"
 )
 
 // Limits of a client connection. Bodies have no time limit as a whole: a slow
@@ -124,7 +125,10 @@ func (q *requests) count() int {
 
 // observe takes a client request that is over.
 func (n *Node) observe(a *dialect.Access) {
+	a.Node = n.cfg.Name
 	n.metrics.request(a)
+	n.hour.Add((*traffic.Request)(a))
+	n.tap.Add((*traffic.Request)(a))
 	n.access.Add(a)
 	if a.Sets && a.Code == "" {
 		n.auditSetting(a)

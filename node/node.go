@@ -26,6 +26,7 @@ import (
 	"github.com/partstore/partstore/node/repair"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/traffic"
 )
 
 // Node is one member of a cluster.
@@ -55,6 +56,8 @@ type Node struct {
 	holders    holders.Lookup
 	attempts   object.Attempts
 	metrics    *metrics
+	tap        traffic.Tap
+	hour       traffic.Hour
 	ring       sealing.Ring
 	proxies    front.Proxies
 	clock      clock

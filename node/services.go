@@ -20,6 +20,7 @@ const (
 	serviceSweep   = "gc/sweep"
 	serviceScrub   = "scrub"
 	serviceSplit   = "registry/split"
+	serviceWatch   = "watch"
 )
 
 // services are what nodes of the cluster may ask of this one.
@@ -35,6 +36,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSweep:          handler(n.handleSweep),
 		serviceScrub:          handler(n.handleScrub),
 		serviceSplit:          handler(n.handleSplit),
+		serviceWatch:          handler(n.handleWatch),
 	}
 }
 

@@ -77,6 +77,8 @@ func newRoot(e *env) *cobra.Command {
 		newHealth(e),
 		newWait(e),
 		newEvents(e),
+		newTrace(e),
+		newTop(e),
 		newDurability(e),
 		newUpgrade(e),
 		newSim(e),

@@ -34,6 +34,7 @@ type Service interface {
 	StatusService
 	StopService
 	StoreService
+	TrafficService
 	UpgradeService
 	UploadService
 }

@@ -39,12 +39,14 @@ func (h *handler) routes() map[string]route {
 		"GET /v1/scheme":            h.shows(h.scheme),
 		"GET /v1/status":            h.shows(h.status),
 		"GET /v1/stop":              h.shows(h.judgeStop),
+		"GET /v1/top":               h.shows(h.top),
 		"GET /v1/upgrade":           h.shows(h.upgrade),
 		"GET /v1/upload":            h.shows(h.upload),
 		"GET /v1/uploads":           h.shows(h.uploads),
 		"GET /v1/users":             h.shows(h.users),
 
 		"GET /v1/object":           h.reveals(h.inspectObject),
+		"GET /v1/trace":            h.reveals(h.trace),
 		"GET /v1/registry/backup":  {RightAdmin, h.started(http.HandlerFunc(h.registryBackup))},
 		"GET /debug/pprof/":        {RightAdmin, http.HandlerFunc(pprof.Index)}, // and every profile that needs no time to be taken
 		"GET /debug/pprof/profile": {RightAdmin, http.HandlerFunc(pprof.Profile)},

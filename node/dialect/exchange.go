@@ -77,6 +77,7 @@ func (x *Exchange) access(c Call, began time.Time, took time.Duration) *Access {
 	a := &Access{
 		Time: began, RequestID: x.ID, Op: c.Op(), Status: x.Answer.Outcome(), Code: x.code,
 		BytesOut: x.Answer.Sent, Seconds: took.Seconds(), Agent: x.Request.UserAgent(),
+		Reads: x.Request.Method == http.MethodGet || x.Request.Method == http.MethodHead || x.Request.Method == http.MethodOptions,
 	}
 	asked := began
 	if bytes, last := x.Body.Received(); bytes > 0 {

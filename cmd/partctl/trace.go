@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/traffic"
+)
+
+func newTrace(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "trace",
+		Short: "Follow the requests of clients, on all nodes",
+		Long: `Trace prints a line for each client request as it ends: when it began (UTC), node,
+operation, status, duration, bytes, user, client, bucket and key, request ID and
+error. With -o json each line is the record of the access log, which need not be on.
+
+It goes on until it is interrupted, or for --for. No client waits for it: what comes
+faster than it is printed is left out, and counted on standard error.`,
+		Example: "  partctl trace --status 5xx\n  partctl trace --bucket backup --slower 1s --for 5m",
+		Args:    exactly(),
+	}
+	filter := addFilter(cmd)
+	span := cmd.Flags().Duration("for", 0, "end after this `duration`")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+		terms, err := filter()
+		if err != nil {
+			return err
+		}
+		if *span < 0 {
+			return fmt.Errorf("%w: --for %s is over already", errUsage, *span)
+		}
+		return e.trace(ctx, c, terms, *span)
+	})
+	return cmd
+}
+
+// addFilter gives a command the flags that choose requests, and returns what reads them.
+func addFilter(cmd *cobra.Command) func() (url.Values, error) {
+	given := map[string]*string{}
+	for _, term := range traffic.Terms {
+		given[term.Name] = cmd.Flags().String(term.Name, "", term.Help)
+	}
+	return func() (url.Values, error) {
+		terms := url.Values{}
+		for name, text := range given {
+			if *text != "" {
+				terms.Set(name, *text)
+			}
+		}
+		if _, err := traffic.ParseFilter(terms.Get); err != nil {
+			return nil, fmt.Errorf("%w: --%w", errUsage, err)
+		}
+		return terms, nil
+	}
+}
+
+// tracePoll is the pause between two questions of a trace.
+const tracePoll = 250 * time.Millisecond
+
+// trace prints requests for a span of time, or with none until ctx ends.
+func (e *env) trace(ctx context.Context, c *admin.Client, filter url.Values, span time.Duration) error {
+	e.watching = true
+	id, began := rand.Text(), time.Now()
+	var missing []admin.Silent
+	for last := false; ; last = ctx.Err() != nil || span > 0 && time.Since(began) >= span {
+		look, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout) // the last one is made after an interrupt
+		t, err := c.Trace(look, id, filter, last)
+		cancel()
+		if err != nil {
+			return err
+		}
+		for _, r := range t.Requests {
+			if err := e.print(r, func(w io.Writer) { printRequest(w, r) }); err != nil {
+				return err
+			}
+		}
+		if t.Lost > 0 {
+			fmt.Fprintf(e.err, "%d requests left out; a filter makes them fewer\n", t.Lost)
+		}
+		if !slices.EqualFunc(missing, t.Missing, func(a, b admin.Silent) bool { return a.ID == b.ID }) {
+			missing = t.Missing
+			printMissing(terminal.NewWriter(e.err), missing)
+		}
+		if last {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(tracePoll):
+		}
+	}
+}
+
+func printRequest(w io.Writer, r traffic.Request) {
+	target := r.Bucket
+	if r.Key != "" {
+		target += "/" + r.Key
+	}
+	line := fmt.Sprintf("%s %s %-14s %d %7s %9s %s %s %s %s %s", r.Time.UTC().Format("15:04:05.000"), terminal.Word(r.Node), r.Op, r.Status,
+		latency(r.Seconds), size(r.BytesIn+r.BytesOut), terminal.Word(or(r.User)), r.Client, terminal.Word(or(target)), r.RequestID, r.Code)
+	fmt.Fprintln(w, strings.TrimSpace(line))
+}
+
+func printMissing(w io.Writer, missing []admin.Silent) {
+	for _, node := range missing {
+		fmt.Fprintf(w, "without %s: %s\n", terminal.Word(node.Name), terminal.Line(node.Why))
+	}
+}
+
+// latency writes a short time for people.
+func latency(seconds float64) string {
+	switch {
+	case seconds >= 1:
+		return fmt.Sprintf("%.1f s", seconds)
+	case seconds >= 0.01:
+		return fmt.Sprintf("%.0f ms", 1000*seconds)
+	default:
+		return fmt.Sprintf("%.1f ms", 1000*seconds)
+	}
+}

@@ -1,0 +1,144 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// TrafficService watches what clients ask of all nodes.
+type TrafficService interface {
+	// Watch is traffic.Tap.Take of all nodes, or of the one that the filter names. Requests
+	// come in the order in which they ended.
+	Watch(ctx context.Context, w traffic.Watch) (traffic.Seen, []Silent, error)
+}
+
+// Silent is a node that an answer lacks.
+type Silent struct {
+	NodeRef
+	Why string `json:"why"`
+}
+
+// Trace is the requests that ended since the question before.
+type Trace struct {
+	Requests []traffic.Request `json:"requests"`
+	Lost     int64             `json:"lost"` // further ones, that came faster than they were asked for
+	Missing  []Silent          `json:"missing"`
+}
+
+// Trace asks for the requests that fit a filter (traffic.Terms) and ended since the question
+// before with the same random ID, to any node. Nodes keep them for traffic.Lease, unless it was
+// the last.
+func (c *Client) Trace(ctx context.Context, id string, filter url.Values, last bool) (Trace, error) {
+	params := url.Values{"watch": {id}, "last": {strconv.FormatBool(last)}}
+	maps.Copy(params, filter)
+	return ask[Trace](ctx, c, "GET /v1/trace", params)
+}
+
+func (h *handler) trace(r *http.Request) (any, error) {
+	q := r.URL.Query()
+	filter, err := traffic.ParseFilter(q.Get)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	w := traffic.Watch{ID: q.Get("watch"), Filter: filter, Last: q.Get("last") == "true"}
+	if w.ID == "" || len(w.ID) > 64 {
+		return nil, fmt.Errorf("%w: watch is required: a random word of up to 64 bytes, the same in each request", ErrInvalid)
+	}
+	seen, missing, err := h.service.Watch(r.Context(), w)
+	return Trace{Requests: list(seen.Requests), Lost: seen.Lost, Missing: list(missing)}, err
+}
+
+// Top is what the requests amount to that ended within some seconds.
+type Top struct {
+	By      traffic.By `json:"by"`
+	Seconds float64    `json:"seconds"`
+	Rows    []TopRow   `json:"rows"` // by name
+	Missing []Silent   `json:"missing"`
+}
+
+// TopRow is that of one user, bucket, and so on. Times are in seconds.
+type TopRow struct {
+	Name     string  `json:"name"`
+	Requests int64   `json:"requests"`
+	Errors   int64   `json:"errors"` // of those
+	Bytes    int64   `json:"bytes"`  // in and out
+	BytesIn  int64   `json:"bytes_in"`
+	BytesOut int64   `json:"bytes_out"`
+	P50      float64 `json:"p50"`
+	P99      float64 `json:"p99"`
+}
+
+// MaxTop is how long a Top may watch.
+const MaxTop = 5 * time.Minute
+
+// Top watches for so long, and sums up what fits a filter (traffic.Terms).
+func (c *Client) Top(ctx context.Context, by traffic.By, filter url.Values, span time.Duration) (Top, error) {
+	params := url.Values{"by": {string(by)}, "for": {span.String()}}
+	maps.Copy(params, filter)
+	return ask[Top](ctx, c, "GET /v1/top", params)
+}
+
+func (h *handler) top(r *http.Request) (_ any, err error) {
+	q := r.URL.Query()
+	w := traffic.Watch{ID: rand.Text(), By: traffic.By(q.Get("by"))}
+	if !slices.Contains(traffic.Bys, w.By) {
+		return nil, fmt.Errorf("%w: by is none of %v", ErrInvalid, traffic.Bys)
+	}
+	if w.Filter, err = traffic.ParseFilter(q.Get); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	span, err := time.ParseDuration(q.Get("for"))
+	if err != nil || span <= 0 || span > MaxTop {
+		return nil, fmt.Errorf("%w: for is no duration of up to %s", ErrInvalid, MaxTop)
+	}
+	return h.sumUp(r.Context(), w, span)
+}
+
+// sumUp keeps a watch going for a span of time.
+func (h *handler) sumUp(ctx context.Context, w traffic.Watch, span time.Duration) (Top, error) {
+	top, sums := Top{By: w.By, Missing: []Silent{}}, traffic.Sums{}
+	for began := time.Now(); ; w.Last = time.Since(began) >= span {
+		top.Seconds = time.Since(began).Seconds()
+		seen, missing, err := h.service.Watch(ctx, w)
+		if err != nil {
+			return top, err
+		}
+		sums.Merge(seen.Sums)
+		for _, m := range missing {
+			if !slices.ContainsFunc(top.Missing, func(s Silent) bool { return s.ID == m.ID }) {
+				top.Missing = append(top.Missing, m)
+			}
+		}
+		if w.Last {
+			top.Rows = topRows(sums)
+			return top, nil
+		}
+		select {
+		case <-ctx.Done():
+			return top, ctx.Err()
+		case <-time.After(min(traffic.Lease/3, span-time.Since(began))):
+		}
+	}
+}
+
+func topRows(sums traffic.Sums) []TopRow {
+	rows := make([]TopRow, 0, len(sums))
+	for name, s := range sums {
+		rows = append(rows, TopRow{
+			Name: name, Requests: s.Times.Count(), Errors: s.Errors, Bytes: s.BytesIn + s.BytesOut, BytesIn: s.BytesIn, BytesOut: s.BytesOut,
+			P50: s.Times.Quantile(0.5), P99: s.Times.Quantile(0.99),
+		})
+	}
+	slices.SortFunc(rows, func(a, b TopRow) int { return cmp.Compare(a.Name, b.Name) })
+	return rows
+}
