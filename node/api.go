@@ -32,10 +32,19 @@ const (
 // clientListener lets clients in, and has what is spoken with them.
 type clientListener struct {
 	net.Listener
-	handler atomic.Pointer[http.Handler]
+	handler     atomic.Pointer[http.Handler]
+	unencrypted http.HandlerFunc // answers plain requests to a node with a certificate
 }
 
 func (d *clientListener) speak(h http.Handler) { d.handler.Store(&h) }
+
+func (d *clientListener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if front.Unencrypted(r) {
+		d.unencrypted(w, r)
+		return
+	}
+	(*d.handler.Load()).ServeHTTP(w, r)
+}
 
 // dialectKey finds the dialect of a request in its context.
 type dialectKey struct{}
@@ -43,7 +52,7 @@ type dialectKey struct{}
 // serveDialect lets clients in by a listener. They have the places of all dialects
 // together.
 func (n *Node) serveDialect(d *clientListener, ln net.Listener, places *shares.Pool) error {
-	d.Listener = front.NewListener(n.proxies.Listener(ln), n.cfg.StallTimeout, places)
+	d.Listener = front.NewListener(n.proxies.Listener(ln), n.cfg.StallTimeout, places, n.certificate)
 	return serveHTTP(n.client, d)
 }
 
@@ -51,6 +60,7 @@ func (n *Node) serveDialect(d *clientListener, ln net.Listener, places *shares.P
 func (n *Node) openAPIs() {
 	n.qingstor.speak(http.HandlerFunc(qingstor.ServeStarting))
 	n.s3.speak(http.HandlerFunc(s3.ServeStarting))
+	n.qingstor.unencrypted, n.s3.unencrypted = qingstor.ServeUnencrypted, s3.ServeUnencrypted
 	n.requests.ctx, n.requests.cancel = context.WithCancel(context.Background()) // until Close
 	n.client = &http.Server{
 		BaseContext: func(ln net.Listener) context.Context { return context.WithValue(n.requests.ctx, dialectKey{}, ln) },
@@ -60,7 +70,7 @@ func (n *Node) openAPIs() {
 				panic(http.ErrAbortHandler) // Close was called while this one was on its way in
 			}
 			defer n.requests.end(r.Context())
-			(*r.Context().Value(dialectKey{}).(*clientListener).handler.Load()).ServeHTTP(w, r)
+			r.Context().Value(dialectKey{}).(*clientListener).ServeHTTP(w, r)
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,

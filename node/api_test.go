@@ -52,7 +52,7 @@ func TestSlowClientsLeaveANodeQuiet(t *testing.T) {
 		served := make(chan error)
 		conns := make(testpipe.Listener, 1)
 		conns <- conn
-		go func() { served <- server.Serve(front.NewListener(conns, time.Hour, front.NewPlaces())) }()
+		go func() { served <- server.Serve(front.NewListener(conns, time.Hour, front.NewPlaces(), nil)) }()
 		quiet := func(when string, want bool) {
 			t.Helper()
 			time.Sleep(2 * quietAfter)

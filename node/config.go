@@ -50,6 +50,10 @@ type Config struct {
 	// "off" if that port is taken.
 	S3Listen string
 
+	// ClientTLSCert and ClientTLSKey are PEM files, read again when they change. With them
+	// clients must speak TLS, and so must operators on other machines. Default: plain HTTP.
+	ClientTLSCert, ClientTLSKey string
+
 	// PeerTLS says whether nodes talk to each other by mutual TLS: "on", "off" or "auto",
 	// which is on unless PeerListen is a loopback address. It must come to the same on
 	// every node.
@@ -276,6 +280,9 @@ func (c Config) Validate() error {
 	}
 	if _, err := front.ParseProxies(c.TrustedProxies); err != nil {
 		errs = append(errs, fmt.Errorf("trusted %w", err))
+	}
+	if _, err := c.loadCertificate(); err != nil {
+		errs = append(errs, err)
 	}
 	for _, d := range c.CustomDomains {
 		if !front.ValidDomain(strings.ToLower(d)) {

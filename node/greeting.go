@@ -22,6 +22,8 @@ type Greeting struct {
 	SecretsFile                  string
 	AccessKeyID, SecretAccessKey string
 
+	Certificate *admin.Certificate // nil: clients speak plain HTTP
+
 	Addrs   Addrs
 	Host    string            // at which others reach the node
 	Invite  *admin.Invitation // for the next node; nil if there can be none
@@ -49,7 +51,7 @@ func (n *Node) greet(ctx context.Context) error {
 	g := Greeting{
 		Cluster: n.formation.cluster(), Node: n.cfg.Name, Founded: len(kept.Seeds) == 0, DataDir: n.cfg.DataDir,
 		SecretsFile: filepath.Join(n.cfg.DataDir, datadir.SecretsFile), AccessKeyID: kept.AccessKeyID, SecretAccessKey: kept.SecretAccessKey,
-		Addrs: n.Addrs(),
+		Addrs: n.Addrs(), Certificate: n.certificateStatus(),
 	}
 	if g.Host, g.Waits = n.awaitService(ctx); ctx.Err() != nil {
 		return nil

@@ -176,7 +176,17 @@ func newMetrics(n *Node) *metrics {
 		}
 		return 0
 	})
+	m.upkeep(n)
 	return m
+}
+
+// upkeep adds the times of what is renewed regularly, as far as the node has any of it.
+func (m *metrics) upkeep(n *Node) {
+	if n.certificate != nil {
+		m.gauge("partstore_certificate_end_timestamp_seconds", "Unix time when the TLS certificate for clients expires.", func() float64 {
+			return float64(n.certificate.Leaf().NotAfter.Unix())
+		})
+	}
 }
 
 func (m *metrics) gauge(name, help string, value func() float64) {

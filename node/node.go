@@ -63,6 +63,8 @@ type Node struct {
 	clock      clock
 	lifecycle  object.Lifecycle
 
+	certificate *front.Certificate // for clients and operators; nil: they speak plain HTTP
+
 	listeners listeners
 	client    *http.Server // all that clients speak
 	qingstor  clientListener
@@ -155,6 +157,9 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	if n.proxies, err = front.ParseProxies(cfg.TrustedProxies); err != nil {
+		return nil, err
+	}
+	if n.certificate, err = cfg.loadCertificate(); err != nil {
 		return nil, err
 	}
 	n.id = id.Node
@@ -293,7 +298,7 @@ func (n *Node) Run(ctx context.Context) error {
 		})
 	}
 	serve("peer listener", func(context.Context) error { return n.server.Serve(n.listeners.peer) })
-	serve("admin listener", func(context.Context) error { return serveHTTP(n.admin, n.listeners.admin) })
+	serve("admin listener", n.serveOperators)
 	places := front.NewPlaces()
 	serve("client listener", func(context.Context) error { return n.serveDialect(&n.qingstor, n.listeners.client, places) })
 	if ln := n.listeners.s3; ln != nil {
@@ -302,6 +307,9 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if n.access != nil {
 		serve("access log", func(ctx context.Context) error { return n.access.Run(ctx, n.cfg.AccessLogPath) })
+	}
+	if n.certificate != nil {
+		serve("certificate", n.watchCertificate)
 	}
 	serve("gossip", n.gossip.Run)
 	serve("data directory", n.watchDir)

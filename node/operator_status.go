@@ -63,6 +63,7 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 			}
 		}
 		s.Stores.Add(node.Stores)
+		s.Upkeep.Add(node)
 		s.Stores.NoDrives += len(node.Refused)
 		for _, store := range node.Stores {
 			if store.State == admin.StoreFenced && !store.Retired() {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"net/url"
@@ -24,9 +25,13 @@ func (e *env) client(ctx context.Context) (*admin.Client, error) {
 			return nil, err
 		}
 	}
+	authorities, err := e.authorities()
+	if err != nil {
+		return nil, err
+	}
 	var all *admin.Client
 	for address := range strings.SplitSeq(cmp.Or(e.address, e.getenv(addressEnv), defaultAddress), ",") {
-		one, err := clientOf(ctx, strings.TrimSpace(address), token)
+		one, err := clientOf(ctx, strings.TrimSpace(address), token, authorities)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errUsage, err)
 		}
@@ -41,15 +46,19 @@ func (e *env) client(ctx context.Context) (*admin.Client, error) {
 
 // clientOf returns a client of one node. Without a token, that which the node made for
 // itself is looked for.
-func clientOf(ctx context.Context, address, token string) (*admin.Client, error) {
+func clientOf(ctx context.Context, address, token string, authorities *x509.CertPool) (*admin.Client, error) {
 	client, err := admin.NewClient(address, token)
-	if err != nil || token != "" || !isHere(address) {
-		return client, err
+	if err != nil {
+		return nil, err
+	}
+	client.Trust(authorities)
+	if token != "" || !isHere(address) {
+		return client, nil
 	}
 	if token = tokenOf(ctx, client); token == "" {
 		return client, nil
 	}
-	return admin.NewClient(address, token)
+	return clientOf(ctx, address, token, authorities)
 }
 
 // isHere reports whether an address is of this machine, by its looks.

@@ -39,6 +39,7 @@ type env struct {
 	getenv    func(string) string
 	address   string
 	tokenFile string
+	caFile    string
 	output    string
 	watching  bool // prints the same again and again
 }
@@ -50,7 +51,7 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 	root.SetArgs(args)
 	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
 	if err != nil && !errors.Is(err, errDegraded) {
-		e.printError(err)
+		e.printError(withTrustHint(err))
 	}
 	return exitStatus(err)
 }
@@ -71,6 +72,7 @@ func newRoot(e *env) *cobra.Command {
 	flags := root.PersistentFlags()
 	flags.StringVar(&e.address, "admin", "", "`URL` of a node's operator API, or several with commas: the first that answers is asked; also "+addressEnv+" (default "+defaultAddress+")")
 	flags.StringVar(&e.tokenFile, "token-file", "", "`path` of a file that holds the bearer token; also "+tokenEnv+", the token itself")
+	flags.StringVar(&e.caFile, "ca-file", "", "`path` of a PEM file with the authorities to trust for https, in place of the system's; also "+caEnv)
 	flags.StringVarP(&e.output, "output", "o", formTable, "`form` of the output: table, or json")
 	root.AddCommand(
 		newStatus(e),

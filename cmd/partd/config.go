@@ -83,7 +83,7 @@ func (v value) shown() string {
 	switch {
 	case v.text == "":
 		return "-"
-	case v.secret:
+	case v.secret, strings.Contains(v.text, "PRIVATE KEY-----"): // given in place of its path
 		return "(hidden)"
 	default:
 		return v.text

@@ -97,9 +97,9 @@ func sameDrive(a, b string) bool {
 
 func (g greeter) facts(about node.Greeting) (lines [][2]string) {
 	if about.Addrs.S3 != "" {
-		lines = append(lines, [2]string{"S3", g.url(about.Addrs.S3, about.Host)})
+		lines = append(lines, [2]string{"S3", g.url(about.Addrs.S3, about)})
 	}
-	lines = append(lines, [2]string{"QingStor", g.url(about.Addrs.Client, about.Host)})
+	lines = append(lines, [2]string{"QingStor", g.url(about.Addrs.Client, about)})
 	if about.AccessKeyID != "" {
 		lines = append(lines, [2]string{"access key", about.AccessKeyID})
 	}
@@ -115,9 +115,9 @@ func (g greeter) commands(about node.Greeting) (commands []string) {
 	case g.journal || id == "" || secret == "":
 	case about.Addrs.S3 != "":
 		commands = append(commands, fmt.Sprintf("AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=us-east-1 aws --endpoint-url %s s3 mb s3://first-bucket",
-			id, secret, g.url(about.Addrs.S3, about.Host)))
+			id, secret, g.url(about.Addrs.S3, about)))
 	default:
-		commands = append(commands, fmt.Sprintf("curl -X PUT '%s'", presign(http.MethodPut, g.url(about.Addrs.Client, about.Host), "/first-bucket", id, secret)))
+		commands = append(commands, fmt.Sprintf("curl -X PUT '%s'", presign(http.MethodPut, g.url(about.Addrs.Client, about), "/first-bucket", id, secret)))
 	}
 	commands = append(commands, g.partctl(about.Addrs.Admin)+" status")
 	switch {
@@ -131,17 +131,31 @@ func (g greeter) commands(about node.Greeting) (commands []string) {
 }
 
 // url is where this machine reaches a listener of the node.
-func (g greeter) url(listener, host string) string {
+func (g greeter) url(listener string, about node.Greeting) string {
 	bound, port, err := net.SplitHostPort(listener)
 	if err != nil {
 		return listener
 	}
+	host := about.Host
 	if ip := net.ParseIP(bound); ip != nil && !ip.IsUnspecified() {
 		host = bound
 	} else if g.container == "" {
 		host = "127.0.0.1"
 	}
+	if about.Certificate != nil {
+		return "https://" + net.JoinHostPort(certified(host, about.Certificate.Names), port)
+	}
 	return "http://" + net.JoinHostPort(host, port)
+}
+
+// certified is host if a certificate with these names is good for it, or else a name that it is
+// good for.
+func certified(host string, names []string) string {
+	i := slices.IndexFunc(names, func(name string) bool { return !strings.HasPrefix(name, "*") })
+	if i < 0 || slices.Contains(names, host) {
+		return host
+	}
+	return names[i]
 }
 
 // partctl is how this machine asks the node.

@@ -57,3 +57,14 @@ func TestWhatANewNodePrints(t *testing.T) {
 		}
 	}
 }
+
+func TestPrintedURLsFitTheCertificate(t *testing.T) {
+	for want, names := range map[string][]string{
+		"https://127.0.0.1:9000":         {"localhost", "127.0.0.1"},
+		"https://store.example.com:9000": {"*.store.example.com", "store.example.com"},
+	} {
+		if got := (greeter{}).url("[::]:9000", node.Greeting{Certificate: &admin.Certificate{Names: names}}); got != want {
+			t.Errorf("%v: got %s, want %s", names, got, want)
+		}
+	}
+}

@@ -21,7 +21,7 @@ const (
 )
 
 // foreignEnv are variables under our prefix that are no settings.
-var foreignEnv = []string{envPrefix + "ADMIN", tokenEnv}
+var foreignEnv = []string{envPrefix + "ADMIN", envPrefix + "ADMIN_CA_FILE", tokenEnv}
 
 // source is one place settings come from: what it is called, and the raw
 // values it gives by key.

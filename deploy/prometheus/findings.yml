@@ -74,6 +74,15 @@ groups:
           summary: "members have different registry states at the same log index. One that differs from a majority has left by itself"
           description: "At risk: nodes may answer differently. Do: nothing if it passes: the node fetches another copy, or raises registry_split. Without a majority: keep all nodes as they are and compare their registries."
           runbook: docs/operations/recover.md#registry_differs
+      - alert: PartstoreCertificateExpires
+        expr: max by (job) (max_over_time(partstore_finding{code="certificate_expires",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the TLS certificate of the named nodes has expired"
+          description: "At risk: clients refuse to talk to these nodes. Do: renew the files that client_tls_cert and client_tls_key name; no restart is needed."
+          runbook: docs/operations/recover.md#certificate_expires
       - alert: PartstoreRegistryDamaged
         expr: max by (job) (max_over_time(partstore_finding{code="registry_damaged",severity="warning"}[2m])) > 0
         for: 15m
@@ -218,6 +227,24 @@ groups:
           summary: "a node with a vote stands still again and again, for twice election_timeout and more. Its machine, or the CPU limit of its container, is too small for what runs there. Its vote comes late, and leadership keeps away from it"
           description: "At risk: short times without a leader. Do: give it more CPU time, or take its vote: partctl member demote."
           runbook: docs/operations/recover.md#node_slow
+      - alert: PartstoreCertificateExpires
+        expr: max by (job) (max_over_time(partstore_finding{code="certificate_expires",severity="warning"}[2m])) > 0
+        for: 60m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the TLS certificate of the named nodes expires within 14 days; one that was issued for a week or less is in its last quarter"
+          description: "At risk: all clients of these nodes, when it expires. Do: renew the files that client_tls_cert and client_tls_key name; no restart is needed."
+          runbook: docs/operations/recover.md#certificate_expires
+      - alert: PartstoreCertificateUnusable
+        expr: max by (job) (max_over_time(partstore_finding{code="certificate_unusable",severity="warning"}[2m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the files of the TLS certificate have changed, and hold no valid pair. The node goes on with the pair it had"
+          description: "At risk: the next start of the node, which has only the files. Do: put a certificate and its key there, readable by the node's user."
+          runbook: docs/operations/recover.md#certificate_unusable
       - alert: PartstoreDrivesFilling
         expr: max by (job) (max_over_time(partstore_finding{code="drives_filling",severity="warning"}[2m])) > 0
         for: 60m

@@ -146,6 +146,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryDiffers",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
+  - name: certificate_expires, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="certificate_expires",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: certificate_expires, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="certificate_expires",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
   - name: registry_damaged, warning, lasts
     interval: 1m
     input_series:
@@ -432,6 +450,42 @@ tests:
         values: '_ 1 stale _x16'
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreNodeSlow",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 0}]
+  - name: certificate_expires, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="certificate_expires",severity="warning",job="partstore",instance="node1"}'
+        values: '1x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 1}]
+  - name: certificate_expires, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="certificate_expires",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 0}]
+  - name: certificate_unusable, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="certificate_unusable",severity="warning",job="partstore",instance="node1"}'
+        values: '1x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 1}]
+  - name: certificate_unusable, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="certificate_unusable",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: drives_filling, warning, lasts

@@ -54,7 +54,7 @@ var (
 	unlinked   = regexp.MustCompile("[^a-z0-9_ -]")
 )
 
-// hasHeading reports whether a link to an anchor leads to a heading of text.
+// hasHeading reports whether a link to an anchor leads to a heading of text, or to a marked row.
 func hasHeading(text []byte, anchor string) bool {
 	for _, m := range docHeading.FindAllSubmatch(text, -1) {
 		heading := unlinked.ReplaceAllString(strings.ToLower(string(m[1])), "")
@@ -62,7 +62,7 @@ func hasHeading(text []byte, anchor string) bool {
 			return true
 		}
 	}
-	return false
+	return strings.Contains(string(text), `<a id="`+anchor+`">`)
 }
 
 // documents returns the paths of all pages of the project.

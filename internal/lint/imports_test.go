@@ -64,6 +64,7 @@ var mayImport = map[string][]string{
 	"internal/qsclient":    {"internal/terminal"},
 	"internal/released":    {},
 	"internal/repeats":     {},
+	"internal/testcert":    {},
 	"internal/testpipe":    {},
 	"internal/testrand":    {},
 	"internal/testcluster": {"internal/embedded", "internal/layout", "internal/qsclient", "internal/testwait", "internal/vfs", "node", "node/admin"},

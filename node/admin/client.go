@@ -30,7 +30,7 @@ type Client struct {
 func NewClient(base, token string) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return nil, fmt.Errorf("%w: address %q: want http://HOST:PORT", ErrInvalid, base)
+		return nil, fmt.Errorf("%w: address %q: want http://HOST:PORT or https://HOST:PORT", ErrInvalid, base)
 	}
 	// A proxy that the environment names for the world outside would hear the
 	// token, and does not reach the node.

@@ -60,6 +60,9 @@ const (
 	ReasonOneDrive      = "registry_one_drive"
 	ReasonAlone         = "registry_alone"
 	ReasonSetting       = "scheme_setting"
+
+	ReasonCertificateExpires  = "certificate_expires"
+	ReasonCertificateUnusable = "certificate_unusable"
 )
 
 // finding is something to look for in a Status, and what is known of it beforehand. The
@@ -163,6 +166,14 @@ var findings = []finding{
 		do:    "nothing if it passes: the node fetches another copy, or raises `registry_split`. Without a majority: keep all nodes as they are and compare their registries",
 		found: func(s *Status) string { return s.Digest.differs() },
 		nodes: func(s *Status) []NodeRef { return s.Digest.Other },
+	},
+	{
+		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "the TLS certificate of the named nodes has expired",
+		risk:  "clients refuse to talk to these nodes",
+		do:    "[renew the files](set-up.md#tls) that `client_tls_cert` and `client_tls_key` name; no restart is needed",
+		found: func(s *Status) string { return s.Upkeep.CertificatesExpired.message("the TLS certificate has expired") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesExpired.nodes() },
 	},
 	{
 		code: ReasonDamaged, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
@@ -381,6 +392,26 @@ var findings = []finding{
 			return when(len(s.Slow) > 0, "stands still again and again, so that its vote in the registry comes late: "+names(s.Slow))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Slow },
+	},
+	{
+		code: ReasonCertificateExpires, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		means: "the TLS certificate of the named nodes expires within 14 days; one that was issued for a week or less is in its last quarter",
+		risk:  "all clients of these nodes, when it expires",
+		do:    "[renew the files](set-up.md#tls) that `client_tls_cert` and `client_tls_key` name; no restart is needed",
+		found: func(s *Status) string {
+			return when(len(s.Upkeep.CertificatesExpired) == 0, s.Upkeep.CertificatesExpiring.message("the TLS certificate expires soon"))
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesExpiring.nodes() },
+	},
+	{
+		code: ReasonCertificateUnusable, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		means: "the files of the TLS certificate have changed, and hold no valid pair. The node goes on with the pair it had",
+		risk:  "the next start of the node, which has only the files",
+		do:    "put [a certificate and its key](set-up.md#tls) there, readable by the node's user",
+		found: func(s *Status) string {
+			return s.Upkeep.CertificatesUnusable.message("the files of the TLS certificate are unusable, and the previous one is served")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesUnusable.nodes() },
 	},
 	{
 		code: ReasonDrivesFilling, health: HealthOK, severity: SeverityWarning, patience: time.Hour,

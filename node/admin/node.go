@@ -77,6 +77,9 @@ type Node struct {
 	// OtherHistory is how it showed that the others lack something that the node's
 	// registry has applied; "" unless the node stands aside for it.
 	OtherHistory string `json:"other_history,omitempty"`
+
+	// Certificate is absent if the node has none for clients, or could not be asked.
+	Certificate *Certificate `json:"certificate,omitempty"`
 }
 
 // Heal is what a node's last pass over the part records did, and all since it

@@ -73,6 +73,8 @@ type Status struct {
 	// registry waits for its leader.
 	Slow []NodeRef `json:"slow,omitempty"`
 
+	Upkeep Upkeep `json:"upkeep,omitzero"`
+
 	// Fenced are the stores that take no writes after a failed sync.
 	Fenced []StoreRef `json:"fenced,omitempty"`
 

@@ -8,4 +8,5 @@
 //     that sends or takes nothing at all is given up.
 //   - No address gets all connections there can be, and only trusted proxies are
 //     believed about whose request they pass on.
+//   - All of this holds with TLS too, and a certificate is replaced only by one that works.
 package front

@@ -49,14 +49,8 @@ func serveOne(t *testing.T, h http.HandlerFunc) net.Conn {
 	ours, theirs := net.Pipe()
 	p := make(testpipe.Listener, 1)
 	p <- theirs
-	s := &http.Server{Handler: h}
-	done := make(chan error)
-	go func() { done <- s.Serve(NewListener(p, time.Minute, NewPlaces())) }()
-	t.Cleanup(func() {
-		ours.Close()
-		s.Close()
-		<-done
-	})
+	serveUntilEnd(t, NewListener(p, time.Minute, NewPlaces(), nil), h)
+	t.Cleanup(func() { ours.Close() })
 	return ours
 }
 
@@ -158,7 +152,7 @@ func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	c, err := NewListener(ln, 100*time.Millisecond, NewPlaces()).Accept()
+	c, err := NewListener(ln, 100*time.Millisecond, NewPlaces(), nil).Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -215,7 +209,7 @@ func FuzzFraming(f *testing.F) {
 // One address cannot take the connections of all others, and gets them back by closing.
 func TestConnectionsAreShared(t *testing.T) {
 	conns := make(chan net.Conn)
-	ln := listener{testpipe.Listener(conns), time.Minute, shares.New(8)}
+	ln := listener{testpipe.Listener(conns), time.Minute, shares.New(8), nil}
 	accepted := make(chan net.Conn, 8)
 	go func() {
 		for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {

@@ -74,7 +74,10 @@ type connKey struct{}
 
 // ConnContext is for the server of a dialect: requests find their connection by it.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, c)
+	if framed, ok := c.(interface{ bottom() *conn }); ok {
+		return context.WithValue(ctx, connKey{}, framed.bottom())
+	}
+	return ctx
 }
 
 // WaitsForClient reports whether a request, by its context, has waited for its client for

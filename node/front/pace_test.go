@@ -37,7 +37,7 @@ func TestWhoIsSlow(t *testing.T) {
 					_, _ = w.Write(make([]byte, seconds*tc.speed))
 				})}
 				done := make(chan error)
-				go func() { done <- server.Serve(NewListener(conns, time.Hour, NewPlaces())) }()
+				go func() { done <- server.Serve(NewListener(conns, time.Hour, NewPlaces(), nil)) }()
 				defer func() { ours.Close(); server.Close(); <-done }()
 				length := "1"
 				if !tc.answer {

@@ -75,7 +75,10 @@ func (p Proxies) Source(remote string, forwarded []string) netip.Addr {
 // Secure reports whether nobody could listen on a client's way to us, by what we know or a
 // trusted proxy says of its own client.
 func (p Proxies) Secure(r *http.Request) bool {
-	return r.TLS != nil || p.trusts(hostAddr(r.RemoteAddr)) && strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https")
+	if said := r.Header.Get("X-Forwarded-Proto"); said != "" && p.trusts(hostAddr(r.RemoteAddr)) {
+		return strings.EqualFold(said, "https")
+	}
+	return r.TLS != nil && r.TLS.HandshakeComplete
 }
 
 // Scheme is that of URLs by which a client reaches us as it did.

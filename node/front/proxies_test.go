@@ -63,7 +63,7 @@ func TestSchemeBehindAProxy(t *testing.T) {
 			t.Errorf("%s: %s, want %s", tc.name, got, tc.want)
 		}
 	}
-	if got := Proxies(nil).Scheme(&http.Request{TLS: &tls.ConnectionState{}}); got != "https" {
+	if got := Proxies(nil).Scheme(&http.Request{TLS: &tls.ConnectionState{HandshakeComplete: true}}); got != "https" {
 		t.Errorf("by TLS: %s", got)
 	}
 }
@@ -88,7 +88,7 @@ func TestProxyProtocol(t *testing.T) {
 				t.Fatal(err)
 			}
 			server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) })}
-			go func() { _ = server.Serve(NewListener(proxies.Listener(ln), time.Minute, NewPlaces())) }()
+			go func() { _ = server.Serve(NewListener(proxies.Listener(ln), time.Minute, NewPlaces(), nil)) }()
 			t.Cleanup(func() { server.Close() })
 
 			c, err := net.Dial("tcp", ln.Addr().String())

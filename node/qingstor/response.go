@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/front"
 )
 
 // errorHelp is the url member of error bodies: where the codes are explained.
@@ -71,13 +72,23 @@ func (c *call) answerError(row errorRow, message string) {
 // ServeStarting answers clients of a node that has not found its cluster yet:
 // it cannot know anything, so it admits just that.
 func ServeStarting(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Retry-After", "1")
+	turnAway(w, http.StatusServiceUnavailable, "service_unavailable", "The node is starting.")
+}
+
+// ServeUnencrypted answers a plain request that should have come by TLS.
+func ServeUnencrypted(w http.ResponseWriter, _ *http.Request) {
+	turnAway(w, http.StatusBadRequest, "invalid_request", front.TLSRequired)
+}
+
+// turnAway answers a request that no handler has seen, and ends its connection.
+func turnAway(w http.ResponseWriter, status int, code, message string) {
+	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Connection", "close")
-	w.WriteHeader(http.StatusServiceUnavailable)
+	w.WriteHeader(status)
 	// A client that is gone does not read its answer.
 	_ = json.NewEncoder(w).Encode(map[string]string{
-		"code": "service_unavailable", "message": "The node is starting.", "request_id": "", "url": "",
+		"code": code, "message": message, "request_id": "", "url": "",
 	})
 }
 

@@ -89,7 +89,7 @@ func newLimitedServer(t *testing.T, limits object.Limits) *server {
 	s.handler = h.(*handler)
 	s.handler.fetch.client.Transport = otherServers{}
 	hs := httptest.NewUnstartedServer(h)
-	hs.Listener = front.NewListener(hs.Listener, time.Minute, front.NewPlaces())
+	hs.Listener = front.NewListener(hs.Listener, time.Minute, front.NewPlaces(), nil)
 	hs.Start()
 	t.Cleanup(hs.Close)
 	s.addr = hs.Listener.Addr().String()

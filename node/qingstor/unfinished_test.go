@@ -38,7 +38,7 @@ func newPiped(t *testing.T, memory int64) *piped {
 	})}
 	done := make(chan error)
 	go func() {
-		done <- server.Serve(front.NewListener(testpipe.Listener(s.conns), time.Hour, front.NewPlaces()))
+		done <- server.Serve(front.NewListener(testpipe.Listener(s.conns), time.Hour, front.NewPlaces(), nil))
 	}()
 	t.Cleanup(func() {
 		server.Close()

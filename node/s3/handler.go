@@ -112,12 +112,22 @@ func (c *call) exchange() *dialect.Exchange {
 
 // ServeStarting answers the clients of a node that has not found its cluster yet.
 func ServeStarting(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Retry-After", "1")
+	turnAway(w, r, http.StatusServiceUnavailable, unavailable, "The node is starting.")
+}
+
+// ServeUnencrypted answers a plain request that should have come by TLS.
+func ServeUnencrypted(w http.ResponseWriter, r *http.Request) {
+	turnAway(w, r, http.StatusBadRequest, signature.InvalidRequest, front.TLSRequired)
+}
+
+// turnAway answers a request that no handler has seen, and ends its connection.
+func turnAway(w http.ResponseWriter, r *http.Request, status int, code signature.Code, message string) {
 	id := newRequestID()
 	introduce(w.Header(), id)
-	w.Header().Set("Retry-After", "1")
 	w.Header().Set("Connection", "close")
 	path, _ := front.SplitTarget(r.RequestURI)
-	_ = writeXML(w, http.StatusServiceUnavailable, errorAnswer{
-		Code: unavailable, Message: "The node is starting.", Resource: path, RequestID: id, HostID: id,
+	_ = writeXML(w, status, errorAnswer{
+		Code: code, Message: message, Resource: path, RequestID: id, HostID: id,
 	})
 }

@@ -1,0 +1,51 @@
+package admin
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// Certificate describes the TLS certificate that a node shows to clients and operators.
+type Certificate struct {
+	Names    []string  `json:"names"` // host names, then addresses
+	NotAfter time.Time `json:"not_after"`
+	Expiring bool      `json:"expiring,omitempty"` // it is valid, and should have been renewed by now
+	Expired  bool      `json:"expired,omitempty"`
+	Fault    string    `json:"fault,omitempty"` // why the node does not use what the files hold now
+}
+
+const (
+	// renewBefore is how long before its end a certificate is expiring.
+	renewBefore = 14 * 24 * time.Hour
+	// shortLife is the life of certificates that a program renews every few days or hours. Such
+	// a one is expiring in its last quarter.
+	shortLife = 7 * 24 * time.Hour
+)
+
+// DescribeCertificate judges a certificate at a time.
+func DescribeCertificate(leaf *x509.Certificate, now time.Time) Certificate {
+	notice, left := renewBefore, leaf.NotAfter.Sub(now)
+	if life := leaf.NotAfter.Sub(leaf.NotBefore); life <= shortLife {
+		notice = life / 4
+	}
+	c := Certificate{Names: list(slices.Clone(leaf.DNSNames)), NotAfter: leaf.NotAfter, Expiring: left >= 0 && left < notice, Expired: left < 0}
+	for _, ip := range leaf.IPAddresses {
+		c.Names = append(c.Names, ip.String())
+	}
+	return c
+}
+
+// ServeUnencrypted answers a plain request that should have come by TLS.
+func ServeUnencrypted(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Connection", "close")
+	writeJSON(w, http.StatusBadRequest, &Error{Code: "tls_required", Message: "this node speaks TLS with other machines: use https:// instead of http://"})
+}
+
+// Trust has the client believe these certificate authorities in place of the system's, unless
+// they are nil. Call it before the first request.
+func (c *Client) Trust(authorities *x509.CertPool) {
+	c.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12}
+}

@@ -1,0 +1,59 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Upkeep lists the nodes on which something that is renewed regularly was not.
+type Upkeep struct {
+	CertificatesExpired  Lapses `json:"certificates_expired,omitempty"`
+	CertificatesExpiring Lapses `json:"certificates_expiring,omitempty"`
+	CertificatesUnusable Lapses `json:"certificates_unusable,omitempty"`
+}
+
+// Lapse is one such node, with the time or the error.
+type Lapse struct {
+	NodeRef
+	Detail string `json:"detail"`
+}
+
+// Lapses are the nodes that have the same kind of lapse.
+type Lapses []Lapse
+
+// Add notes what a node tells of itself.
+func (u *Upkeep) Add(n Node) {
+	if c := n.Certificate; c != nil {
+		end := c.NotAfter.UTC().Format(time.RFC3339)
+		u.CertificatesExpired.addIf(c.Expired, n, end)
+		u.CertificatesExpiring.addIf(c.Expiring, n, end)
+		u.CertificatesUnusable.addIf(c.Fault != "", n, c.Fault)
+	}
+}
+
+func (l *Lapses) addIf(is bool, n Node, detail string) {
+	if is {
+		*l = append(*l, Lapse{n.Ref(), detail})
+	}
+}
+
+// namedLapses is how many nodes a message names: all may have the same certificate.
+const namedLapses = 3
+
+// message says what is the matter, and where; "" if it is so nowhere.
+func (l Lapses) message(what string) string {
+	var named []string
+	for _, one := range l[:min(len(l), namedLapses)] {
+		named = append(named, fmt.Sprintf("%s (%s)", one.Name, one.Detail))
+	}
+	more := len(l) - len(named)
+	return when(len(l) > 0, what+": "+strings.Join(named, ", ")+when(more > 0, " and "+count(more, "other node")))
+}
+
+func (l Lapses) nodes() (all []NodeRef) {
+	for _, one := range l {
+		all = append(all, one.NodeRef)
+	}
+	return all
+}

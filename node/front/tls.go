@@ -1,0 +1,103 @@
+package front
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// handshakeTimeout bounds the time from a new connection to the end of its handshake.
+const handshakeTimeout = 10 * time.Second
+
+// handshakeRecord is the first byte that a TLS client sends. No HTTP request begins with it.
+const handshakeRecord = 0x16
+
+// TLSRequired is what a client is told that sent plain HTTP to a port for TLS.
+const TLSRequired = "This port speaks TLS: use https:// instead of http://."
+
+// OfferTLS returns a listener that speaks TLS with every client that begins a handshake.
+// It lets plain HTTP through, so that such a client can get an answer that it understands:
+// the handler must ask Unencrypted.
+func OfferTLS(ln net.Listener, cert *Certificate) net.Listener { return tlsListener{ln, cert} }
+
+// Unencrypted reports whether a request came as plain HTTP to a listener with a certificate.
+func Unencrypted(r *http.Request) bool { return r.TLS != nil && !r.TLS.HandshakeComplete }
+
+type tlsListener struct {
+	net.Listener
+	cert *Certificate
+}
+
+func (l tlsListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return newTLSConn(c, l.cert), nil
+}
+
+// tlsConn is a connection whose first byte decides whether it is encrypted.
+type tlsConn struct {
+	*peekConn
+	session *tls.Conn
+	stream  func() io.ReadWriter // session, or peekConn for a plain client; waits until that is known
+}
+
+func newTLSConn(below net.Conn, cert *Certificate) *tlsConn {
+	c := &tlsConn{peekConn: &peekConn{Conn: below}}
+	c.session, c.stream = tls.Server(c.peekConn, cert.config), sync.OnceValue(c.negotiate)
+	return c
+}
+
+func (c *tlsConn) negotiate() io.ReadWriter {
+	late := time.AfterFunc(handshakeTimeout, func() { _ = c.peekConn.Close() })
+	defer late.Stop()
+	if first, err := c.peek(); err != nil || first != handshakeRecord {
+		return c.peekConn
+	}
+	_ = c.session.Handshake() // every Read and Write returns its error
+	return c.session
+}
+
+// ConnectionState gives the HTTP server the value of Request.TLS.
+func (c *tlsConn) ConnectionState() tls.ConnectionState {
+	c.stream()
+	return c.session.ConnectionState()
+}
+
+func (c *tlsConn) Read(p []byte) (int, error)  { return c.stream().Read(p) }
+func (c *tlsConn) Write(p []byte) (int, error) { return c.stream().Write(p) }
+func (c *tlsConn) Close() error                { return c.session.Close() }
+
+// CloseWrite lets the server end an answer before it closes.
+func (c *tlsConn) CloseWrite() error {
+	if c.stream() == c.session {
+		return c.session.CloseWrite()
+	}
+	return closeWrite(c.Conn)
+}
+
+// peekConn is a connection whose first byte can be looked at before it is read.
+type peekConn struct {
+	net.Conn
+	unread []byte
+}
+
+func (c *peekConn) peek() (byte, error) {
+	first := make([]byte, 1)
+	n, err := io.ReadFull(c.Conn, first)
+	c.unread = first[:n]
+	return first[0], err
+}
+
+func (c *peekConn) Read(p []byte) (int, error) {
+	if len(c.unread) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
+}
