@@ -6,6 +6,7 @@
 package released
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -20,6 +21,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // ErrNoHistory reports that the repository does not go back as far as a release,
@@ -77,11 +79,20 @@ func findRoot() (string, error) {
 }
 
 // Build returns the path of a program of the release: partd, partctl, or another one
-// that is among the files to add to its sources, by their paths there. What was
-// built before is used again.
+// that is among the files to add to its sources, by their paths there. These import
+// "MODULE/…", whatever the release calls its module. What was built before is used again.
 func (r Release) Build(program string, add map[string][]byte) (path string, err error) {
 	source, err := r.Source()
 	if err != nil {
+		return "", err
+	}
+	// Builds that run side by side would each compile all that they have in common.
+	turn, err := os.Open(source)
+	if err != nil {
+		return "", err
+	}
+	defer turn.Close()
+	if err := syscall.Flock(int(turn.Fd()), syscall.LOCK_EX); err != nil {
 		return "", err
 	}
 	sum := sha256.New()
@@ -103,7 +114,8 @@ func (r Release) Build(program string, add map[string][]byte) (path string, err 
 		return "", err
 	}
 	out := filepath.Join(work, program)
-	build := exec.Command("go", "build", "-buildvcs=false", "-overlay", overlay, "-o", out, "./cmd/"+program)
+	// Without inlining and symbols for debuggers, the build is quicker.
+	build := exec.Command("go", "build", "-buildvcs=false", "-gcflags=./...=-l -dwarf=false", "-ldflags=-s", "-overlay", overlay, "-o", out, "./cmd/"+program)
 	build.Dir = source
 	if said, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s of %s: %w\n%s", program, r, err, said)
@@ -113,8 +125,14 @@ func (r Release) Build(program string, add map[string][]byte) (path string, err 
 
 // writeOverlay tells the compiler of files that are not in the sources.
 func writeOverlay(work, source string, add map[string][]byte) (string, error) {
+	mod, err := os.ReadFile(filepath.Join(source, "go.mod"))
+	if err != nil {
+		return "", err
+	}
+	module, _, _ := strings.Cut(strings.TrimPrefix(string(mod), "module "), "\n")
 	replace := map[string]string{}
 	for name, content := range add {
+		content = bytes.ReplaceAll(content, []byte(`"MODULE/`), []byte(`"`+module+"/"))
 		file := filepath.Join(work, strings.ReplaceAll(name, "/", "-"))
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			return "", err

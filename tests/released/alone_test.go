@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/processes"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -27,9 +30,9 @@ func startAlone(t *testing.T, partd, dir string, env ...string) *cluster {
 }
 
 // makeAlone has a node of a release found a cluster by itself, and be killed.
-func makeAlone(t *testing.T, p programs, dir string) *ledger {
+func makeAlone(t *testing.T, p programs, dir string, env ...string) *ledger {
 	t.Helper()
-	c := startAlone(t, p.partd, dir)
+	c := startAlone(t, p.partd, dir, env...)
 	c.must(c.client(1).CreateBucket(t.Context(), bucket))
 	s := &shelf{cluster: c, ledger: &ledger{Objects: map[string]object{}}}
 	s.fill()
@@ -59,5 +62,39 @@ func openAlone(t *testing.T, dir string, was *ledger) {
 		return err
 	})
 	s.complete(was.Open[0])
+	s.checkEach()
+}
+
+// mirrorsSince is the version of a cluster from which on a lone node mirrors its data directory.
+const mirrorsSince = metadata.Version4
+
+// makeMirrored has a lone node of a release use two drives, and lose the first.
+func makeMirrored(t *testing.T, p programs, dir string) *ledger {
+	t.Helper()
+	drive, err := os.MkdirTemp("/dev/shm", "partstore-drive-") // a mirror needs another file system
+	if err != nil {
+		t.Fatal(err)
+	}
+	was := makeAlone(t, p, dir, "PARTSTORE_STORE_DIRS="+drive)
+	data := filepath.Join(dir, "node1")
+	if err := errors.Join(os.RemoveAll(data), os.Mkdir(data, 0o700), os.CopyFS(filepath.Join(dir, "drive"), os.DirFS(drive)), os.RemoveAll(drive)); err != nil {
+		t.Fatal(err)
+	}
+	return was
+}
+
+// openMirrored checks that today's program recovers everything from the second drive.
+func openMirrored(t *testing.T, dir string, was *ledger) {
+	t.Helper()
+	drive := filepath.Join(dir, "drive")
+	args := []string{"recover", "--data-dir", filepath.Join(dir, "node1"), "--store-dirs", drive}
+	for range 2 { // the first run says how to confirm
+		said, err := exec.CommandContext(t.Context(), today.partd, args...).CombinedOutput()
+		if err != nil {
+			t.Fatalf("partd recover: %v: %s", err, said)
+		}
+		args = append(args, words(regexp.MustCompile(`--confirm \w+`).FindString(string(said)))...)
+	}
+	s := &shelf{cluster: startAlone(t, today.partd, dir, "PARTSTORE_STORE_DIRS="+drive), ledger: was}
 	s.checkEach()
 }

@@ -21,11 +21,12 @@ var update = flag.Int("update", 0, "make the data directories of the release of 
 // operators were told of what is in them.
 type told struct {
 	*ledger
-	S3      map[string]answer          `json:"s3,omitempty"` // by the targets of GETs
-	Partctl map[string]json.RawMessage `json:"partctl"`      // what commands printed
-	Metrics []string                   `json:"metrics"`
-	Schemes *admin.Scheme              `json:"schemes,omitempty"`
-	Alone   *ledger                    `json:"alone,omitempty"` // of a node in a cluster of its own
+	S3       map[string]answer          `json:"s3,omitempty"` // by the targets of GETs
+	Partctl  map[string]json.RawMessage `json:"partctl"`      // what commands printed
+	Metrics  []string                   `json:"metrics"`
+	Schemes  *admin.Scheme              `json:"schemes,omitempty"`
+	Alone    *ledger                    `json:"alone,omitempty"`    // of a node in a cluster of its own
+	Mirrored *ledger                    `json:"mirrored,omitempty"` // of one that has only its second drive left
 }
 
 // lists are commands that only ask.
@@ -40,6 +41,7 @@ const sameLists = 4
 // The data directories that a release left behind are opened by today's program, and
 // everything in them is as it was.
 func TestDirectoriesOfReleasesOpenWhole(t *testing.T) {
+	t.Parallel()
 	for _, r := range releases(t) {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
@@ -73,7 +75,7 @@ func unpacked(t *testing.T, r released.Release) (dir string, was told) {
 	}
 	grows := was.Schemes != nil && was.Alone != nil
 	if len(was.Objects) == 0 || len(was.Open) == 0 || len(was.Partctl) != len(lists) || len(was.Metrics) == 0 ||
-		(len(was.S3) > 0) != (r.Version >= int(s3Since)) || grows != (r.Version >= int(growsSince)) {
+		(len(was.S3) > 0) != (r.Version >= int(s3Since)) || grows != (r.Version >= int(growsSince)) || (was.Mirrored != nil) != (r.Version >= int(mirrorsSince)) {
 		t.Fatalf("told.json is empty: %s", b)
 	}
 	return dir, was
@@ -117,6 +119,9 @@ func openDirectories(t *testing.T, r released.Release) {
 	c.serveRoutes(readNames(t, r).Routes)
 	if want.Alone != nil {
 		openAlone(t, filepath.Join(dir, "alone"), want.Alone)
+	}
+	if want.Mirrored != nil {
+		openMirrored(t, filepath.Join(dir, "mirrored"), want.Mirrored)
 	}
 }
 

@@ -14,18 +14,22 @@ import (
 )
 
 // readerOf is what is added to a release so that it answers what it makes of bytes, by
-// its place there. The names in testdata end with .txt, for here none of it compiles.
+// its place there. testdata/reader-N has the files that are new or differ from release N
+// on. Their names end with .txt, for here none of them compiles.
 func readerOf(t *testing.T, r released.Release) map[string][]byte {
 	t.Helper()
-	add, tree := map[string][]byte{}, os.DirFS(filepath.Join("testdata", fmt.Sprintf("reader-%d", r.Version)))
-	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() {
-			add[strings.TrimSuffix(name, ".txt")], err = fs.ReadFile(tree, name)
+	add := map[string][]byte{}
+	for version := 1; version <= r.Version; version++ {
+		tree := os.DirFS(filepath.Join("testdata", fmt.Sprintf("reader-%d", version)))
+		err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() {
+				add[strings.TrimSuffix(name, ".txt")], err = fs.ReadFile(tree, name)
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	return add
 }

@@ -27,13 +27,19 @@ func sixNodes(release metadata.Version, partd, dir string) processes.Config {
 	return cfg
 }
 
-// mixSchemes leaves groups without parts behind, and parts in groups of two schemes.
-func (s *shelf) mixSchemes(partctl string) {
+// mixSchemes leaves groups behind that are empty, or ended, and parts in groups of two schemes.
+func (s *shelf) mixSchemes(p programs) {
 	s.t.Helper()
-	s.rises(growsSince)
-	s.obey(partctl, "scheme set 2+2 --force")
+	s.rises(p.knows)
+	s.obey(p.partctl, "scheme set 2+2 --force")
 	s.awaitMoved(1)
-	s.obey(partctl, "scheme pause", "scheme set 3+2 --force")
+	s.Await("empty groups end", func() error {
+		if is := s.schemes(); p.knows >= metadata.Version4 && len(is.Groups) > 1 {
+			return fmt.Errorf("%+v", is)
+		}
+		return nil
+	})
+	s.obey(p.partctl, "scheme pause", "scheme set 3+2 --force")
 }
 
 // awaitMoved waits until all parts are in groups of the scheme that new ones have.
@@ -70,7 +76,7 @@ func (c *cluster) schemes() *admin.Scheme {
 // oneScheme compares groups with those of before, and has what is in old ones moved.
 func (c *cluster) oneScheme(was *admin.Scheme) {
 	c.t.Helper()
-	if is := c.schemes(); !reflect.DeepEqual(is, was) || len(was.Groups) != 3 || !was.Paused {
+	if is := c.schemes(); !reflect.DeepEqual(is, was) || len(was.Groups) < 2 || !was.Paused {
 		c.t.Errorf("groups are %+v, were %+v", is, was)
 	}
 	c.obey(today.partctl, "scheme resume")

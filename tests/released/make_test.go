@@ -23,8 +23,11 @@ func makeDirectories(t *testing.T, p programs, packed string) {
 		all.S3 = c.fillS3()
 	}
 	if p.knows >= growsSince {
-		s.mixSchemes(p.partctl)
+		s.mixSchemes(p)
 		all.Alone = makeAlone(t, p, filepath.Join(dir, "alone"))
+	}
+	if p.knows >= mirrorsSince {
+		all.Mirrored = makeMirrored(t, p, filepath.Join(dir, "mirrored"))
 	}
 	c.obey(p.partctl, "user create henry --id usr-henry", "key create usr-henry", "repair throttle --at-once 24", "repair throttle --total 500MiB/s",
 		"member demote node4", "gc run", "node drain node6 --wait 2m")

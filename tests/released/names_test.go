@@ -127,7 +127,7 @@ func (n names) walk(t *testing.T, program, command string) {
 // values are for settings that have none by themselves.
 var values = map[string]string{
 	"access_key_id": "root", "secret_access_key": "sixteen bytes or more", "cluster_secret": "sixteen bytes or more", "admin_token": "sixteen bytes or more", "sealing_keys": sealingKeys,
-	"name": "node1", "data_dir": "/", "store_dirs": "/a,/b", "advertise": "node1.example", "seeds": "node1:7072,node2:7072",
+	"name": "node1", "data_dir": "/", "access_log_path": "/access.log", "store_dirs": "/a,/b", "advertise": "node1.example", "seeds": "node1:7072,node2:7072",
 	"bootstrap_expect": "3", "max_upload_age": "24h", "trusted_proxies": "10.0.0.1", "base_domains": "example.com", "custom_domains": "example.com", "fetch_hosts": "example.com",
 }
 

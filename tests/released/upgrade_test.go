@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -251,26 +253,11 @@ func (u *upgrade) under(rnd *rand.Rand, f func()) {
 // Nodes of a release that get today's program one after the other, under load and as
 // the manual says, lose nothing that was acknowledged and fail no operation of a
 // client that tries a second node; all of today's features may be tried meanwhile. The
-// version of the cluster rises when the last one is upgraded, and not before. Of earlier
-// releases it is three nodes, which run three programs for a while; none is taken back.
+// version of the cluster rises when the last one is upgraded, and not before.
 func TestRollingUpgradeFailsNobody(t *testing.T) {
+	t.Parallel()
 	all := releases(t)
 	newest := len(all) - 1
-	for i, r := range all[:newest] {
-		t.Run(fmt.Sprintf("%s, beside %s", r, all[i+1]), func(t *testing.T) {
-			t.Parallel()
-			old, between := programsOf(t, r), programsOf(t, all[i+1])
-			u, rnd := startUpgrade(t, old, 3), testrand.New(t)
-			u.under(rnd, func() {
-				u.step(rnd, u.follower(rnd))
-				second := u.follower(rnd)
-				u.give(rnd, second, between.partd)
-				u.tryFeatures(second)
-				u.step(rnd, second)
-				u.step(rnd, u.follower(rnd))
-			})
-		})
-	}
 	t.Run(all[newest].String()+", leader first, one taken back", func(t *testing.T) {
 		t.Parallel()
 		u, rnd := startUpgrade(t, programsOf(t, all[newest]), 6), testrand.New(t)
@@ -292,7 +279,7 @@ func TestRollingUpgradeFailsNobody(t *testing.T) {
 	})
 	t.Run(all[newest].String()+", leader last, and taken back", func(t *testing.T) {
 		t.Parallel()
-		u, rnd := startUpgrade(t, programsOf(t, all[newest]), 6), testrand.New(t)
+		u, rnd := startUpgrade(t, programsOf(t, all[newest]), 3), testrand.New(t)
 		u.under(rnd, func() {
 			node := 0
 			u.far = true // a leader of the release sends it the snapshot
@@ -302,6 +289,38 @@ func TestRollingUpgradeFailsNobody(t *testing.T) {
 			}
 			u.lastAndBack(rnd, node)
 		})
+	})
+}
+
+// A node of today's program works beside nodes of every earlier release, in a cluster of
+// that release's version, and beside two releases at once: the other two nodes of three go
+// through them all. They leave out the newest, so the version also rises by more than one.
+func TestANodeWorksBesideEveryEarlierRelease(t *testing.T) {
+	t.Parallel()
+	all := releases(t)
+	var earlier []programs
+	for _, r := range all[:len(all)-1] {
+		earlier = append(earlier, programsOf(t, r))
+	}
+	u, rnd := startUpgrade(t, earlier[0], 3), testrand.New(t)
+	u.under(rnd, func() {
+		upgraded := u.follower(rnd)
+		u.step(rnd, upgraded)
+		for _, next := range earlier[1:] {
+			for _, node := range slices.Sorted(maps.Keys(u.waiting)) {
+				u.give(rnd, node, next.partd)
+			}
+			u.rises(next.knows)
+			u.calm.Lock()
+			u.old = next
+			u.calm.Unlock()
+			u.tryFeatures(upgraded)
+			u.keepsVersion(upgraded)
+			u.checkAll(rnd)
+		}
+		for len(u.waiting) > 0 {
+			u.step(rnd, u.follower(rnd))
+		}
 	})
 }
 
