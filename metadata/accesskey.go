@@ -20,6 +20,10 @@ type AccessKey struct {
 	Sealed   []byte
 }
 
+// Configured reports whether the secret of the key is in the settings of nodes. The
+// registry has such a key only while it is disabled, and only from Version5 on.
+func (k *AccessKey) Configured() bool { return len(k.Sealed) == 0 }
+
 const (
 	maxKeyIDSize  = 128
 	maxSealedSize = 512
@@ -155,4 +159,14 @@ func (r *Raft) Key(ctx context.Context, id string) (k AccessKey, err error) {
 	}
 	err = r.recent(ctx, ErrKeyNotFound, look)
 	return k, err
+}
+
+// KeyDisabled reports whether there is a disabled access key of an ID. Either answer may be
+// as old as RightsAge.
+func (r *Raft) KeyDisabled(ctx context.Context, id string) (bool, error) {
+	var k AccessKey
+	err := r.recent(ctx, nil, func(rows pebble.Reader) error {
+		return find(rows, accessKeyKey(id), k.code, nil)
+	})
+	return k.Disabled, err
 }

@@ -26,7 +26,7 @@ const (
 	Version2 Version = 2 // raiseVersion
 	Version3 Version = 3 // addGroups
 	Version4 Version = 4 // closeClass
-	Version5 Version = 5 // nothing yet
+	Version5 Version = 5 // AccessKey.Configured
 
 	// Known is the newest version that this program knows.
 	Known = Version5

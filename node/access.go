@@ -10,10 +10,6 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// rootOwner is the user ID of the operator's access key, which is in the
-// configuration and not in the registry.
-const rootOwner = "usr-root"
-
 // accessKeys finds access keys: the operator's, and those of the registry. It
 // keeps nothing, so a key that is disabled counts no longer than the registry's
 // rows may be old (metadata.RightsAge).
@@ -21,6 +17,7 @@ type accessKeys struct {
 	rootID, rootSecret string
 	registry           interface {
 		Key(ctx context.Context, id string) (metadata.AccessKey, error)
+		KeyDisabled(ctx context.Context, id string) (bool, error)
 	}
 	ring sealing.Ring
 }
@@ -28,6 +25,9 @@ type accessKeys struct {
 // Credential implements object.Keyring.
 func (k accessKeys) Credential(ctx context.Context, id string) (c object.Credential, ok bool, err error) {
 	if id == k.rootID {
+		if disabled, err := k.registry.KeyDisabled(ctx, id); err != nil || disabled {
+			return c, false, err
+		}
 		return object.Credential{ID: id, Secret: k.rootSecret, Owner: rootOwner}, true, nil
 	}
 	key, err := k.registry.Key(ctx, id)

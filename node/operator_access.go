@@ -20,7 +20,9 @@ import (
 func (o operator) Users(ctx context.Context) (list []admin.User, err error) {
 	users, err := o.registry.Users(ctx)
 	for _, u := range users {
-		list = append(list, admin.User{ID: u.ID, Name: u.Name, Created: u.Created})
+		if u.ID != rootOwner {
+			list = append(list, admin.User{ID: u.ID, Name: u.Name, Created: u.Created})
+		}
 	}
 	return list, err
 }
@@ -41,12 +43,15 @@ func (o operator) CreateUser(ctx context.Context, id, name string) (admin.User, 
 
 // DeleteUser implements admin.Service.
 func (o operator) DeleteUser(ctx context.Context, id string) error {
+	if id == rootOwner {
+		return fmt.Errorf("%w: the root user cannot be deleted", admin.ErrRefused)
+	}
 	return o.registry.DeleteUser(ctx, id)
 }
 
 // Keys implements admin.Service.
 func (o operator) Keys(ctx context.Context) (list []admin.Key, err error) {
-	keys, err := o.registry.Keys(ctx)
+	keys, err := o.allKeys(ctx)
 	for _, k := range keys {
 		list = append(list, o.describeKey(k))
 	}
@@ -54,6 +59,9 @@ func (o operator) Keys(ctx context.Context) (list []admin.Key, err error) {
 }
 
 func (o operator) describeKey(k metadata.AccessKey) admin.Key {
+	if k.Configured() {
+		return admin.Key{ID: k.ID, User: k.User, Disabled: k.Disabled, Configured: true}
+	}
 	return admin.Key{ID: k.ID, User: k.User, Disabled: k.Disabled, Created: k.Created, Stale: !o.ring.SealedByFirst(k.Sealed)}
 }
 
@@ -63,6 +71,9 @@ func (o operator) CreateKey(ctx context.Context, user string) (admin.NewKey, err
 	sealed, err := o.ring.Seal(id, secret)
 	if errors.Is(err, sealing.ErrNoKey) {
 		err = fmt.Errorf("%w: this node has no sealing_keys", admin.ErrRefused)
+	}
+	if err == nil && user == rootOwner {
+		err = o.registerRoot(ctx)
 	}
 	if err != nil {
 		return admin.NewKey{}, err
@@ -76,6 +87,16 @@ func (o operator) CreateKey(ctx context.Context, user string) (admin.NewKey, err
 
 // SetKey implements admin.Service.
 func (o operator) SetKey(ctx context.Context, id string, disabled bool) error {
+	key, err := o.findKey(ctx, id, disabled)
+	if err == nil && disabled && id == o.cfg.AccessKeyID {
+		err = o.registry.Require(metadata.Version5) // earlier programs would go on taking it
+	}
+	if err != nil {
+		return err
+	}
+	if key.Configured() {
+		return o.setConfiguredKey(ctx, id, disabled)
+	}
 	return o.changeKey(ctx, id, func(k *metadata.AccessKey) error {
 		k.Disabled = disabled
 		return nil
@@ -108,6 +129,13 @@ func (o operator) changeKey(ctx context.Context, id string, change func(*metadat
 
 // DeleteKey implements admin.Service.
 func (o operator) DeleteKey(ctx context.Context, id string) error {
+	key, err := o.findKey(ctx, id, true)
+	if err != nil {
+		return err
+	}
+	if key.Configured() || id == o.cfg.AccessKeyID {
+		return fmt.Errorf("%w: %s is a key of the settings, so it can only be disabled", admin.ErrRefused, id)
+	}
 	return o.registry.DeleteKey(ctx, id)
 }
 
@@ -118,7 +146,7 @@ func (o operator) ResealKeys(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 	for _, k := range keys {
-		if o.ring.SealedByFirst(k.Sealed) {
+		if k.Configured() || o.ring.SealedByFirst(k.Sealed) {
 			continue
 		}
 		err := o.changeKey(ctx, k.ID, func(k *metadata.AccessKey) error {

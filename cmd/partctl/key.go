@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +15,8 @@ func newKey(e *env) *cobra.Command {
 	return group("key", "Access keys of users", newKeyCreate(e), newKeyList(e),
 		newKeySwitch(e, "disable", true, "Have an access key refused until it is enabled again",
 			`Disable has a key refused like an unknown one. It counts on no node for longer than
-a second more; requests that had begun go on.`, "Disabled."),
+a second more; requests that had begun go on. That holds for the root key of the
+settings too. The last working key of usr-root cannot be disabled.`, "Disabled."),
 		newKeySwitch(e, "enable", false, "Let a disabled access key in again", "", "Enabled."),
 		newKeyRotate(e), newKeyDelete(e), newKeyReseal(e))
 }
@@ -24,22 +26,18 @@ func newKeyList(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List access keys",
-		Long: `List shows every access key but the root one, which is in the configuration. A
-stale key is not sealed with the first sealing key of the node that answers; key
-reseal changes that.`,
+		Long: `List shows every access key, the root key of the settings last. A stale key is not
+sealed with the first sealing key of the node that answers; key reseal changes
+that.`,
 		Args: exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
 			l, err := c.Keys(ctx)
 			if err != nil {
 				return err
 			}
-			shown := admin.KeyList{Keys: []admin.Key{}}
-			for _, k := range l.Keys {
-				if user == "" || k.User == user {
-					shown.Keys = append(shown.Keys, k)
-				}
-			}
-			return e.print(shown, func(w io.Writer) { printKeys(w, shown) })
+			other := func(k admin.Key) bool { return user != "" && k.User != user }
+			l.Keys, l.Configured = slices.DeleteFunc(l.Keys, other), slices.DeleteFunc(l.Configured, other)
+			return e.print(l, func(w io.Writer) { printKeys(w, l) })
 		}),
 	}
 	cmd.Flags().StringVar(&user, "user", "", "only keys of this `user`")
@@ -48,15 +46,18 @@ reseal changes that.`,
 
 func printKeys(w io.Writer, l admin.KeyList) {
 	t := newTable(w, "ID", "USER", "STATE", "SEALED", "CREATED")
-	for _, k := range l.Keys {
-		state, sealed := "enabled", "current"
+	for _, k := range slices.Concat(l.Keys, l.Configured) {
+		state, sealed, created := "enabled", "current", timestamp(k.Created)
 		if k.Disabled {
 			state = "disabled"
 		}
 		if k.Stale {
 			sealed = "stale"
 		}
-		t.AppendRow(row(k.ID, k.User, state, sealed, timestamp(k.Created)))
+		if k.Configured {
+			sealed, created = "configured", "-"
+		}
+		t.AppendRow(row(k.ID, k.User, state, sealed, created))
 	}
 	t.Render()
 }
@@ -67,7 +68,7 @@ func newKeyCreate(e *env) *cobra.Command {
 		Short: "Make an access key of a user",
 		Long: `Create makes an access key and prints its secret, once: only a sealed form is
 kept. The key works on every node at once. USER is an ID, as "user list" shows
-it.`,
+it, or usr-root for another root key.`,
 		Args: exactly("USER"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 			k, err := c.CreateKey(ctx, args[0])
@@ -121,7 +122,7 @@ func (e *env) keyRotate(ctx context.Context, c *admin.Client, id string, disable
 	if err != nil {
 		return err
 	}
-	for _, old := range l.Keys {
+	for _, old := range slices.Concat(l.Keys, l.Configured) {
 		if old.ID != id {
 			continue
 		}

@@ -97,6 +97,8 @@ type Key struct {
 	Created  time.Time `json:"created"`
 	// Stale keys are not sealed with the first sealing key of the answering node.
 	Stale bool `json:"stale"`
+	// Configured keys are root keys whose secret is in the settings of nodes.
+	Configured bool `json:"configured,omitempty"`
 }
 
 // NewKey is an access key that was just made.
@@ -107,7 +109,9 @@ type NewKey struct {
 
 // KeyList is the answer to "key list".
 type KeyList struct {
-	Keys []Key `json:"keys"`
+	Keys []Key `json:"keys"` // of the registry
+	// Configured are the root key of the answering node's settings, and those that were disabled.
+	Configured []Key `json:"configured,omitempty"`
 }
 
 // Resealed is the answer to "key reseal".
@@ -134,7 +138,15 @@ func (c *Client) Keys(ctx context.Context) (KeyList, error) {
 
 func (h *handler) keys(r *http.Request) (any, error) {
 	keys, err := h.service.Keys(r.Context())
-	return KeyList{Keys: list(keys)}, err
+	l := KeyList{Keys: []Key{}}
+	for _, k := range keys {
+		if k.Configured {
+			l.Configured = append(l.Configured, k)
+		} else {
+			l.Keys = append(l.Keys, k)
+		}
+	}
+	return l, err
 }
 
 // CreateKey makes an access key of a user.

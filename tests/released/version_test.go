@@ -33,6 +33,15 @@ func (u *upgrade) keepsVersion(node int) {
 		}
 		return err
 	})
+	if u.old.knows < metadata.Version5 { // its nodes would go on taking the key
+		u.operate(node, "key", "create", "usr-root")
+		u.Await("the root key is not disabled yet", func() error {
+			if out, _ := u.ctl(today.partctl, node, "key", "disable", u.AccessKeyID); !strings.Contains(string(out), metadata.ErrNotYet.Error()) {
+				return fmt.Errorf("partctl says %s", out)
+			}
+			return nil
+		})
+	}
 }
 
 // rises waits until the version is the newest one that all programs know, on every node.
