@@ -2,11 +2,14 @@ package metadata
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/layout"
 )
 
 // Leadership moves off a node that has less room than another voter, or whose
@@ -91,6 +94,61 @@ func (s seat) servesBetterThan(other seat) bool {
 		return other.pace == 0
 	}
 	return s.pace < other.pace
+}
+
+// ErrCannotLead reports that leadership stays where it is, and why.
+var ErrCannotLead = errors.New("cannot lead")
+
+// HandOverTo gives leadership to a node, or to the voter that serves best if that is zero.
+// It is for the node that leads, and returns once it does no more.
+func (r *Raft) HandOverTo(ctx context.Context, node layout.NodeID) error {
+	ctx, cancel := r.bound(ctx)
+	defer cancel()
+	done, err := r.changeServers(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	seats, err := r.seats(ctx)
+	if err != nil {
+		return err
+	}
+	self := slices.IndexFunc(seats, func(s seat) bool { return s.node == r.cfg.Node })
+	if r.raft.State() != raft.Leader || self < 0 {
+		return fmt.Errorf("%w: %w", ErrUnavailable, errNotLeader)
+	}
+	to, obstacle := chosenHeir(seats, self, node)
+	if obstacle != "" {
+		return fmt.Errorf("%w: %s", ErrCannotLead, obstacle)
+	}
+	if to == self {
+		return nil
+	}
+	if err := r.transfer(ctx, seats[to]); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return nil
+}
+
+// chosenHeir returns the seat that HandOverTo means, or what keeps it from leading.
+func chosenHeir(seats []seat, self int, node layout.NodeID) (to int, obstacle string) {
+	if node.IsZero() {
+		if to = heirWithRoom(seats, self); to < 0 {
+			obstacle = "there is no other voter that has caught up and has room"
+		}
+		return to, obstacle
+	}
+	switch to = slices.IndexFunc(seats, func(s seat) bool { return s.node == node }); {
+	case to < 0 || !seats[to].votes:
+		obstacle = "it has no vote"
+	case !seats[to].answers:
+		obstacle = "it does not answer"
+	case !seats[to].caughtUp || seats[to].hangs:
+		obstacle = "it has not caught up"
+	case seats[to].room != roomEnough && to != self:
+		obstacle = "it has too little room for the registry"
+	}
+	return to, obstacle
 }
 
 // transfer gives leadership to a voter, which takes at most an election timeout.

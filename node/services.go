@@ -20,6 +20,7 @@ const (
 	serviceSweep   = "gc/sweep"
 	serviceScrub   = "scrub"
 	serviceSplit   = "registry/split"
+	serviceLead    = "registry/transfer"
 	serviceWatch   = "watch"
 )
 
@@ -36,6 +37,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSweep:          handler(n.handleSweep),
 		serviceScrub:          handler(n.handleScrub),
 		serviceSplit:          handler(n.handleSplit),
+		serviceLead:           handler(n.handleTransfer),
 		serviceWatch:          handler(n.handleWatch),
 	}
 }

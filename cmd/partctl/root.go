@@ -89,6 +89,7 @@ func newRoot(e *env) *cobra.Command {
 		newStore(e),
 		newMember(e),
 		newRegistry(e),
+		newRaft(e),
 		newUser(e),
 		newKey(e),
 		newBucket(e),

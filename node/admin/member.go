@@ -20,6 +20,10 @@ type MemberService interface {
 	// ChangeMembers records an operator's decision; the cluster follows it
 	// afterwards. Errors are those of metadata.Raft.ChangeMembers.
 	ChangeMembers(ctx context.Context, c metadata.MembersChange) error
+
+	// TransferLeadership has a voter lead, or any other one than now if to is zero. It
+	// returns once that one does.
+	TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error)
 }
 
 // MemberList is the membership of the registry.
@@ -106,4 +110,29 @@ func parseMembersChange(r *http.Request) (c metadata.MembersChange, err error) {
 		return c, fmt.Errorf("%w: force %q", ErrInvalid, v.Get("force"))
 	}
 	return c, nil
+}
+
+// Leadership says who leads the registry.
+type Leadership struct {
+	Leader NodeRef `json:"leader"`
+	Term   uint64  `json:"term"`
+}
+
+// TransferLeadership has a voter lead, or any other one than now if to is zero.
+func (c *Client) TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error) {
+	v := url.Values{}
+	if !to.IsZero() {
+		v.Set("node", to.String())
+	}
+	return ask[Leadership](ctx, c, "POST /v1/leader", v)
+}
+
+func (h *handler) transferLeadership(r *http.Request) (_ any, err error) {
+	var to layout.NodeID
+	if v := r.URL.Query(); v.Has("node") {
+		if to, err = layout.ParseNodeID(v.Get("node")); err != nil {
+			return nil, err
+		}
+	}
+	return h.service.TransferLeadership(r.Context(), to)
 }

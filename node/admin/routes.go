@@ -60,6 +60,7 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/key":             h.changes(h.setKey, key, "set key", "id", "disabled"),
 		"POST /v1/keys":            h.changes(h.createKey, key, "create key", "user"),
 		"POST /v1/keys/reseal":     h.changes(h.resealKeys, key, "reseal keys"),
+		"POST /v1/leader":          h.changes(h.transferLeadership, logged, "transfer leadership", "node"),
 		"POST /v1/members":         h.changes(h.changeMembers, logged, "change members", "verb", "node", "by", "force"),
 		"POST /v1/repair":          h.changes(h.changeRepair, settings, "change healing", "verb", "bytes_per_second", "chunks"),
 		"POST /v1/scheme":          h.changes(h.changeScheme, layout, "set scheme", "to", "force", dryRunParam),
