@@ -92,6 +92,7 @@ func newMetrics(n *Node) *metrics {
 	m.gauge("partstore_groups_not_whole", "Placement groups with a slot down, as this node sees it.", func() float64 {
 		return float64(admin.CountGroups(n.currentView()).AtRisk)
 	})
+	m.registry.MustRegister(newMarginGauges(n))
 	m.ofStores(n, "partstore_store_free_bytes", "Room left in a store of this node.", func(s *localStore) float64 { return float64(n.room(s)) })
 	m.ofStores(n, "partstore_store_capacity_bytes", "Size of the drive of a store of this node.", func(s *localStore) float64 {
 		space, _ := s.Space() // 0 if it is not known, as the room is
@@ -127,6 +128,7 @@ func newMetrics(n *Node) *metrics {
 		return all
 	})
 	m.counter("partstore_heal_rebuilt_chunks_total", "Chunks rebuilt on this node's stores.", func() int64 { return int64(n.healed().AllRebuilt) })
+	m.counter("partstore_heal_bytes_total", "Bytes of the chunks that this node's stores rebuilt, or copied for slots that moved.", n.sumOfStores(func(s *localStore) int64 { return s.healer.Written() }))
 	m.gauge("partstore_heal_making_chunks", "Chunks that this node's stores are making now; a part that is widened counts as one.", func() float64 {
 		return float64(n.making.Making())
 	})
@@ -157,6 +159,8 @@ func newMetrics(n *Node) *metrics {
 		}
 		return 0
 	})
+	m.counter("partstore_scrub_bytes_total", "Bytes of the chunks that the scrubs of this node's stores found whole.", n.sumOfStores(func(s *localStore) int64 { return s.scrub.Verified() }))
+	m.counter("partstore_scrub_damaged_chunks_total", "Chunks that they found damaged, restarts included.", func() int64 { return int64(n.scrubbed().Damaged) })
 	m.gauge("partstore_scrub_unverified_seconds", "How long ago the oldest chunk of this node's stores may have been read in full; 0 before the first scrub began.", func() float64 {
 		oldest := 0.0
 		for _, s := range n.ownStores() {
@@ -200,6 +204,16 @@ func (m *metrics) counter(name, help string, value func() int64) {
 // ofStores adds a gauge with a value for each open store of the node.
 func (m *metrics) ofStores(n *Node, name, help string, value func(*localStore) float64) {
 	m.registry.MustRegister(storeGauge{n, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
+}
+
+// sumOfStores adds up a value of the node's open stores.
+func (n *Node) sumOfStores(value func(*localStore) int64) func() int64 {
+	return func() (sum int64) {
+		for _, s := range n.ownStores() {
+			sum += value(s)
+		}
+		return sum
+	}
 }
 
 // storeGauge implements prometheus.Collector.

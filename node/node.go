@@ -88,6 +88,7 @@ type Node struct {
 	lost     []datadir.Store // that could not be opened
 	garbage  *repair.Collector
 	making   repair.Pacer // of what the node makes to heal, however many stores it has
+	census   atomic.Pointer[census]
 
 	met      *repair.Suspects // chunks that readers of this node could not read
 	suspects *repair.Suspects // chunks of this node's stores that somebody could not read
@@ -374,6 +375,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("version", n.raiseVersion)
 	serve("groups", n.makeGroups)
 	serve("end groups", n.endGroups)
+	serve("count parts", n.countParts)
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
 	n.lifecycle.Registry = n.registry

@@ -27,6 +27,7 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 	if own := o.cfg.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
 		s.Setting = &own
 	}
+	s.Margins = o.margins()
 	s.Digest, s.Room = o.digest(reg.Digest), reg.Room
 	if !reg.Leader.IsZero() {
 		leader := o.ref(reg.Leader)

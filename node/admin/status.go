@@ -91,6 +91,8 @@ type Status struct {
 	Stores StoreCounts `json:"stores"`
 	Groups GroupCounts `json:"groups"`
 
+	Margins Margins `json:"margins,omitzero"`
+
 	// Survives is what may be lost now, as in Groups, with the registry left.
 	Survives string `json:"survives"`
 	// Setting is the scheme that the answering node is set to, if that is not the cluster's.

@@ -147,6 +147,7 @@ func (h *Healer) write(ctx context.Context, l layout.Layout, i int, start starte
 	if err := w.Commit(); err != nil {
 		return err
 	}
+	h.written.Add(l.Scheme.ChunkSize(l.Size))
 	return h.verify(ctx, l, i)
 }
 

@@ -87,6 +87,7 @@ type Healer struct {
 	wide rewriter // of narrow parts. Guarded by turn
 
 	restoring stopwatch
+	written   atomic.Int64 // bytes of the chunks that were made
 	healing   atomic.Int32 // more than 0 while a pass heals chunks
 
 	mu      sync.Mutex
@@ -135,6 +136,9 @@ func (h *Healer) Last() (last, sum Healed) {
 	defer h.mu.Unlock()
 	return h.last, h.sum
 }
+
+// Written returns the bytes of all chunks that were rebuilt or copied.
+func (h *Healer) Written() int64 { return h.written.Load() }
 
 // Run makes one pass after the other until ctx ends.
 func (h *Healer) Run(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -20,7 +21,8 @@ import (
 type Scrub struct {
 	cfg ScrubConfig
 
-	told int // of Damaged; only Run touches it
+	told     int          // of Damaged; only Run touches it
+	verified atomic.Int64 // bytes
 
 	mu        sync.Mutex
 	now       ScrubState
@@ -83,6 +85,9 @@ func (s *Scrub) State() ScrubState {
 	defer s.mu.Unlock()
 	return s.now
 }
+
+// Verified returns the bytes of all chunks that were found whole since NewScrub.
+func (s *Scrub) Verified() int64 { return s.verified.Load() }
 
 // Hurry has all of the store read now: it ends the pass under way and begins one that
 // rests after each chunk for as long as reading it took, so that half of the drive's
@@ -222,6 +227,9 @@ func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 	err := Verify(ctx, s.cfg.Store, info.ID, info.Size)
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if err == nil {
+		s.verified.Add(info.Size)
 	}
 	if !errors.Is(err, chunkstore.ErrCorrupt) {
 		return nil

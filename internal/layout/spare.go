@@ -1,0 +1,81 @@
+package layout
+
+import "math/bits"
+
+// Spare is how many more stores a group could lose and still be read. It is negative if
+// the group cannot be read now.
+func (v *View) Spare(g Group) int {
+	spare := -int(g.Scheme.Data)
+	for slot := range uint8(len(g.Slots)) {
+		if v.reaches(g, slot) && !g.Filling(slot) {
+			spare++
+		}
+	}
+	return spare
+}
+
+// reaches reports whether every store is alive on which a chunk of a slot may be.
+func (v *View) reaches(g Group, slot uint8) bool {
+	for _, former := range g.Formers(slot) {
+		if !v.Stores[former].Alive {
+			return false
+		}
+	}
+	return v.Stores[g.Slots[slot]].Alive
+}
+
+// GroupsBySpare counts the groups by what Spare says. Those that cannot be read are at -1.
+func (v *View) GroupsBySpare() map[int]int64 {
+	counts := map[int]int64{}
+	for _, g := range v.Groups {
+		if !g.Ended {
+			counts[max(v.Spare(g), -1)]++
+		}
+	}
+	return counts
+}
+
+// Census counts parts by the slots in which they have durable chunks. It names no store, so
+// it stays true when stores fail and slots move. Its size depends on the number of groups.
+type Census map[footprint]int64
+
+// footprint is what parts have in common that survive the same losses.
+type footprint struct {
+	group GroupID
+	slots uint32 // one bit each
+	data  uint8  // how many of them it takes
+}
+
+// Add counts a part, if it has chunks.
+func (c Census) Add(l Layout) {
+	if len(l.Slots) == 0 {
+		return
+	}
+	f := footprint{group: l.Group, data: l.Scheme.Data}
+	for i, slot := range l.Slots {
+		if l.IsDurable(i) {
+			f.slots |= 1 << slot
+		}
+	}
+	c[f]++
+}
+
+// BySpare counts the parts by how many more chunks they could lose. Those that cannot be
+// read are at -1. Parts of groups that have ended since are elsewhere, and left out.
+func (c Census) BySpare(v *View) map[int]int64 {
+	counts := map[int]int64{}
+	for f, parts := range c {
+		g, known := v.Group(f.group)
+		if !known || g.Ended {
+			continue
+		}
+		var reached uint32
+		for slot := range uint8(len(g.Slots)) {
+			if v.reaches(g, slot) {
+				reached |= 1 << slot
+			}
+		}
+		counts[max(bits.OnesCount32(f.slots&reached)-int(f.data), -1)] += parts
+	}
+	return counts
+}

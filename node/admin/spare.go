@@ -1,0 +1,19 @@
+package admin
+
+import "time"
+
+// SpareCount counts what could lose so many more chunks and still be read.
+type SpareCount struct {
+	Spare  int   `json:"spare"` // -1: it cannot be read now
+	Groups int64 `json:"groups"`
+	Parts  int64 `json:"parts"`
+}
+
+// Margins are the groups and parts of the whole cluster by their spare chunks, on the
+// stores that the answering node takes for alive now.
+type Margins struct {
+	// BySpare has every step from -1 to the most parity that a group has.
+	BySpare []SpareCount `json:"by_spare"`
+	// Counted is when the part records were read; zero: not yet.
+	Counted time.Time `json:"counted"`
+}

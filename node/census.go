@@ -1,0 +1,87 @@
+package node
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// census is what the part records said at a time.
+type census struct {
+	parts layout.Census
+	began time.Time
+}
+
+// A node counts the parts every censusInterval, as long as that takes no more than one
+// censusShare-th of a core, and at least as often as its healers look at them.
+const (
+	censusInterval = 5 * time.Second
+	censusShare    = 1000
+)
+
+// countParts keeps the census fresh until ctx ends.
+func (n *Node) countParts(ctx context.Context) error {
+	var next time.Time
+	return every(ctx, min(censusInterval, n.cfg.HealInterval), func() error {
+		c := census{layout.Census{}, time.Now()}
+		if c.began.Before(next) {
+			return nil
+		}
+		if err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) { c.parts.Add(p.Layout) }); err != nil {
+			n.log.Debug("count parts", "err", err)
+		} else {
+			n.census.Store(&c)
+		}
+		next = time.Now().Add(min(censusShare*time.Since(c.began), n.cfg.HealInterval/2))
+		return nil
+	})
+}
+
+// margins judges the last census by the stores that are alive now.
+func (n *Node) margins() (m admin.Margins) {
+	view := n.currentView()
+	var parts map[int]int64
+	if c := n.census.Load(); c != nil {
+		parts, m.Counted = c.parts.BySpare(view), c.began
+	}
+	groups, most := view.GroupsBySpare(), 0
+	for _, g := range view.Groups {
+		most = max(most, int(g.Scheme.Parity))
+	}
+	for spare := -1; spare <= most; spare++ {
+		m.BySpare = append(m.BySpare, admin.SpareCount{Spare: spare, Groups: groups[spare], Parts: parts[spare]})
+	}
+	return m
+}
+
+// marginGauges implements prometheus.Collector.
+type marginGauges struct {
+	node          *Node
+	groups, parts *prometheus.Desc
+}
+
+func newMarginGauges(n *Node) marginGauges {
+	return marginGauges{
+		n,
+		prometheus.NewDesc("partstore_groups", "Placement groups of the cluster by how many more stores they could lose; -1: unreadable.", []string{"spare"}, nil),
+		prometheus.NewDesc("partstore_parts", "Parts of the cluster by how many more chunks they could lose; -1: unreadable.", []string{"spare"}, nil),
+	}
+}
+
+func (g marginGauges) Describe(ch chan<- *prometheus.Desc) {
+	ch <- g.groups
+	ch <- g.parts
+}
+
+func (g marginGauges) Collect(ch chan<- prometheus.Metric) {
+	for _, c := range g.node.margins().BySpare {
+		ch <- prometheus.MustNewConstMetric(g.groups, prometheus.GaugeValue, float64(c.Groups), strconv.Itoa(c.Spare))
+		ch <- prometheus.MustNewConstMetric(g.parts, prometheus.GaugeValue, float64(c.Parts), strconv.Itoa(c.Spare))
+	}
+}
