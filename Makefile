@@ -45,9 +45,9 @@ vuln:
 demo:
 	@scripts/demo
 
-## up: compose cluster of six nodes; returns when it is healthy
+## up: compose cluster of six nodes; returns when it is healthy. PROFILES=three, six, six,monitoring ...
 up:
-	@scripts/up
+	@scripts/up $(PROFILES)
 
 ## down: stop the compose cluster; its data stays
 down:

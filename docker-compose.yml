@@ -11,7 +11,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   # Longer than drain_timeout: the engine kills what has not ended by then.
   stop_grace_period: 40s
-  logging:
+  logging: &logging
     driver: json-file
     options: {max-size: 10m, max-file: "3"}
   healthcheck:
@@ -31,6 +31,9 @@ x-environment: &environment
   PARTSTORE_SECRET_ACCESS_KEY_FILE: ${PARTSTORE_SECRET_ACCESS_KEY_FILE:-}
   PARTSTORE_CLUSTER_SECRET_FILE: ${PARTSTORE_CLUSTER_SECRET_FILE:-}
   PARTSTORE_SEALING_KEYS_FILE: ${PARTSTORE_SEALING_KEYS_FILE:-}
+  # Without these two the operator API stays inside the container.
+  PARTSTORE_ADMIN_LISTEN: ${PARTSTORE_ADMIN_LISTEN:-}
+  PARTSTORE_ADMIN_TOKENS_FILE: ${PARTSTORE_ADMIN_TOKENS_FILE:-}
   # An older .env has the secrets themselves.
   PARTSTORE_SECRET_ACCESS_KEY: ${PARTSTORE_SECRET_ACCESS_KEY:-}
   PARTSTORE_CLUSTER_SECRET: ${PARTSTORE_CLUSTER_SECRET:-}
@@ -38,37 +41,87 @@ x-environment: &environment
 
 x-secrets: &secrets ./.secrets/compose:/secrets:ro
 
+x-monitoring: &monitoring
+  profiles: [monitoring]
+  restart: unless-stopped
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  logging: *logging
+
 services:
   node1:
     <<: *node
     environment: {<<: *environment, PARTSTORE_NAME: node1, PARTSTORE_ADVERTISE: node1}
-    ports: ["127.0.0.1:${PARTSTORE_PORT_1:-7101}:7070", "127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}:9000"]
+    ports:
+      - "127.0.0.1:${PARTSTORE_PORT_1:-7101}:7070"
+      - "127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}:9000"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_1:-}:7073"
     volumes: ["node1:/data", *secrets]
   node2:
     <<: *node
     environment: {<<: *environment, PARTSTORE_NAME: node2, PARTSTORE_ADVERTISE: node2}
-    ports: ["127.0.0.1:${PARTSTORE_PORT_2:-7102}:7070", "127.0.0.1:${PARTSTORE_S3_PORT_2:-9102}:9000"]
+    ports:
+      - "127.0.0.1:${PARTSTORE_PORT_2:-7102}:7070"
+      - "127.0.0.1:${PARTSTORE_S3_PORT_2:-9102}:9000"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_2:-}:7073"
     volumes: ["node2:/data", *secrets]
   node3:
     <<: *node
     environment: {<<: *environment, PARTSTORE_NAME: node3, PARTSTORE_ADVERTISE: node3}
-    ports: ["127.0.0.1:${PARTSTORE_PORT_3:-7103}:7070", "127.0.0.1:${PARTSTORE_S3_PORT_3:-9103}:9000"]
+    ports:
+      - "127.0.0.1:${PARTSTORE_PORT_3:-7103}:7070"
+      - "127.0.0.1:${PARTSTORE_S3_PORT_3:-9103}:9000"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_3:-}:7073"
     volumes: ["node3:/data", *secrets]
   node4:
     <<: *node
     environment: {<<: *environment, PARTSTORE_NAME: node4, PARTSTORE_ADVERTISE: node4}
-    ports: ["127.0.0.1:${PARTSTORE_PORT_4:-7104}:7070", "127.0.0.1:${PARTSTORE_S3_PORT_4:-9104}:9000"]
+    ports:
+      - "127.0.0.1:${PARTSTORE_PORT_4:-7104}:7070"
+      - "127.0.0.1:${PARTSTORE_S3_PORT_4:-9104}:9000"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_4:-}:7073"
     volumes: ["node4:/data", *secrets]
   node5:
     <<: *node
     environment: {<<: *environment, PARTSTORE_NAME: node5, PARTSTORE_ADVERTISE: node5}
-    ports: ["127.0.0.1:${PARTSTORE_PORT_5:-7105}:7070", "127.0.0.1:${PARTSTORE_S3_PORT_5:-9105}:9000"]
+    ports:
+      - "127.0.0.1:${PARTSTORE_PORT_5:-7105}:7070"
+      - "127.0.0.1:${PARTSTORE_S3_PORT_5:-9105}:9000"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_5:-}:7073"
     volumes: ["node5:/data", *secrets]
   node6:
     <<: *node
     environment: {<<: *environment, PARTSTORE_NAME: node6, PARTSTORE_ADVERTISE: node6}
-    ports: ["127.0.0.1:${PARTSTORE_PORT_6:-7106}:7070", "127.0.0.1:${PARTSTORE_S3_PORT_6:-9106}:9000"]
+    ports:
+      - "127.0.0.1:${PARTSTORE_PORT_6:-7106}:7070"
+      - "127.0.0.1:${PARTSTORE_S3_PORT_6:-9106}:9000"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_6:-}:7073"
     volumes: ["node6:/data", *secrets]
+
+  prometheus:
+    <<: *monitoring
+    image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
+    ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
+    volumes:
+      - prometheus:/prometheus
+      - ./deploy/compose/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./deploy/compose/nodes-six.yml:/etc/prometheus/nodes.yml:ro
+      - ./deploy/prometheus:/etc/prometheus/rules:ro
+      - ./.secrets/compose/metrics_token:/etc/prometheus/metrics_token:ro
+  grafana:
+    <<: *monitoring
+    image: ${GRAFANA_IMAGE:-grafana/grafana:12.1.0}
+    ports: ["127.0.0.1:${GRAFANA_PORT:-3000}:3000"]
+    environment:
+      GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/grafana_password
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /boards/partstore-cluster.json
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+    volumes:
+      - grafana:/var/lib/grafana
+      - ./deploy/compose/grafana-source.yml:/etc/grafana/provisioning/datasources/partstore.yml:ro
+      - ./deploy/compose/grafana-boards.yml:/etc/grafana/provisioning/dashboards/partstore.yml:ro
+      - ./deploy/grafana:/boards:ro
+      - ./.secrets/compose/grafana_password:/run/secrets/grafana_password:ro
 
 volumes:
   node1:
@@ -77,3 +130,5 @@ volumes:
   node4:
   node5:
   node6:
+  prometheus:
+  grafana:

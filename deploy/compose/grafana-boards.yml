@@ -1,0 +1,3 @@
+apiVersion: 1
+providers:
+  - {name: Partstore, type: file, options: {path: /boards}}

@@ -1,0 +1,1 @@
+- targets: ["node1:7073", "node2:7073", "node3:7073", "node4:7073", "node5:7073", "node6:7073"]

@@ -1,0 +1,1 @@
+- targets: ["node1:7073", "node2:7073", "node3:7073"]
