@@ -16,8 +16,8 @@ import (
 
 // states are what "wait" can wait for: each says what is missing.
 var states = map[string]func(context.Context, *admin.Client) ([]string, error){
-	"healthy":  untilHealthy,
-	"clean":    untilClean,
+	"healthy":  admin.UntilHealthy,
+	"clean":    admin.UntilClean,
 	"upgraded": untilUpgraded,
 }
 
@@ -89,47 +89,6 @@ func (e *env) wait(ctx context.Context, state string, patience time.Duration, mi
 		case <-time.After(waitPoll):
 		}
 	}
-}
-
-func untilHealthy(ctx context.Context, c *admin.Client) (waits []string, err error) {
-	s, err := c.Status(ctx)
-	if s.Health == admin.HealthOK {
-		return nil, err
-	}
-	for _, r := range s.Reasons {
-		waits = append(waits, r.Code+": "+r.Message)
-	}
-	return waits, err
-}
-
-func untilClean(ctx context.Context, c *admin.Client) ([]string, error) {
-	waits, err := untilHealthy(ctx, c)
-	if err != nil || len(waits) > 0 {
-		return waits, err
-	}
-	list, err := c.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	left, narrow := 0, 0
-	for _, n := range list.Nodes {
-		if n.Heal != nil {
-			left, narrow = left+n.Heal.Left, narrow+n.Heal.Narrow
-		}
-	}
-	if left > 0 {
-		waits = append(waits, fmt.Sprintf("%d chunks to heal", left))
-	}
-	if narrow > 0 {
-		waits = append(waits, fmt.Sprintf("%d parts with a narrower scheme", narrow))
-	}
-	scheme, err := c.Scheme(ctx)
-	for _, g := range scheme.Groups {
-		if g.Scheme != scheme.Scheme && g.Parts > 0 {
-			waits = append(waits, fmt.Sprintf("%d parts of scheme %s", g.Parts, g.Scheme))
-		}
-	}
-	return waits, err
 }
 
 func untilUpgraded(ctx context.Context, c *admin.Client) (waits []string, err error) {

@@ -18,6 +18,9 @@ type Fault struct{}
 // Isolate returns an error.
 func Isolate() error { return errUnsupported }
 
+// Mount returns an error.
+func Mount(string, int64) (func() error, error) { return nil, errUnsupported }
+
 // New returns an error.
 func New(int) (*Network, error) { return nil, errUnsupported }
 

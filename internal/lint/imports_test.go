@@ -20,6 +20,7 @@ var mayImport = map[string][]string{
 	"internal/lint":              {},
 	"internal/terminal":          {},
 	"internal/textfile":          {},
+	"internal/faults/drive":      {"internal/vfs"},
 	"internal/durability":        {"internal/layout"},
 	"internal/simulation":        {"internal/layout"},
 	"chunkstore":                 {"internal/layout", "internal/vfs"},
@@ -56,6 +57,7 @@ var mayImport = map[string][]string{
 		"node/accesslog", "node/admin", "node/cluster", "node/control", "node/datadir", "node/dialect", "node/erasure", "node/front", "node/holders", "node/object", "node/peer", "node/qingstor", "node/repair", "node/s3", "node/sealing", "node/shares", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
+	"internal/faults":      {"internal/faults/drive", "internal/lan", "internal/layout", "internal/processes", "node/admin"},
 	"internal/frugal":      {},
 	"internal/history":     {},
 	"internal/hostile":     {},
@@ -75,6 +77,7 @@ var mayImport = map[string][]string{
 	"cmd/partprobe":        {},
 	"tests/bench":          {"internal/processes"},
 	"tests/mutants":        {},
+	"tests/chaos":          {"internal/faults/drive"},
 	"tests/compose":        {},
 }
 
@@ -94,7 +97,7 @@ var owner = map[string][]string{
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd/partload"},
 	"github.com/aws/aws-sdk-go-v2":            {"cmd/partload"},
 	"github.com/aws/smithy-go":                {"cmd/partload"},
-	"go.yaml.in/yaml/v3":                      {"cmd/partd", "tests/monitoring"},
+	"go.yaml.in/yaml/v3":                      {"cmd/partd", "internal/faults", "tests/alerts", "tests/monitoring"},
 	"golang.org/x/text":                       {"node/qingstor", "internal/textfile"},
 	"github.com/pires/go-proxyproto":          {"node/front"},
 	"golang.org/x/crypto/x509roots/fallback":  {"node/qingstor"},

@@ -5,6 +5,7 @@ package processes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -36,6 +37,12 @@ type Config struct {
 	// Network gives every node a machine of its own. Default: all share this
 	// one's loopback addresses.
 	Network Network
+}
+
+// WithDefaults returns c with every optional field set.
+func (c Config) WithDefaults() Config {
+	c.Nodes = cmp.Or(c.Nodes, 6)
+	return c
 }
 
 // Network is machines for nodes, counted like them.
@@ -70,9 +77,7 @@ type process struct {
 
 // Start starts all nodes, with fresh secrets, and returns when they are ready.
 func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
-	if cfg.Nodes == 0 {
-		cfg.Nodes = 6
-	}
+	cfg = cfg.WithDefaults()
 	c := &Cluster{cfg: cfg, AccessKeyID: rand.Text(), SecretAccessKey: rand.Text(), ClusterSecret: rand.Text()}
 	if cfg.Network != nil {
 		c.AdminToken = rand.Text()
@@ -329,6 +334,9 @@ func (c *Cluster) PID(i int) int {
 	}
 	return p.cmd.Process.Pid
 }
+
+// Config is what the cluster was started with.
+func (c *Cluster) Config() Config { return c.cfg }
 
 // Nodes is the number of nodes, running or not.
 func (c *Cluster) Nodes() int { return len(c.nodes) }

@@ -1,0 +1,149 @@
+package faults
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// Node is one member of a cluster, with its URLs; "" for a listener that it does not have.
+type Node struct {
+	Name                string
+	Endpoint, S3, Admin string
+}
+
+// Cluster is nodes that may be hurt. They are counted from 1.
+type Cluster struct {
+	Nodes                                    []Node
+	AccessKeyID, SecretAccessKey, AdminToken string // "" if the store is of another make
+
+	driver   driver
+	operator operator // nil if the nodes have no operator API
+	close    func() error
+}
+
+// driver does things to one node. Calls for different nodes may overlap.
+type driver interface {
+	// can says why a fault is not possible, and changes nothing.
+	can(ctx context.Context, f Fault, node int) error
+	// steps are how a fault is done and how it is undone. mend follows also a hurt that failed.
+	steps(f Fault, node int) (hurt, mend step)
+}
+
+type step func(context.Context) error
+
+// stepTimeout bounds a step.
+const stepTimeout = 3 * time.Minute
+
+// finish takes a step to its end, also if ctx ends: nobody could mend half a step.
+func (s step) finish(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
+	defer cancel()
+	return s(ctx)
+}
+
+func (s step) then(next step) step {
+	return func(ctx context.Context) error {
+		if err := s(ctx); err != nil {
+			return err
+		}
+		return next(ctx)
+	}
+}
+
+// Close ends the processes that Start started. Other nodes go on running.
+func (c *Cluster) Close() error {
+	if c.close == nil {
+		return nil
+	}
+	return c.close()
+}
+
+// Check says why the cluster cannot go through a plan. It changes nothing.
+func (c *Cluster) Check(ctx context.Context, p Plan) error {
+	for i, f := range p.Faults {
+		if err := errors.Join(f.validate(p.Faults[:i]), c.can(ctx, f)); err != nil {
+			return fmt.Errorf("%s at %s: %w", f.Do, f.At, err)
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) can(ctx context.Context, f Fault) error {
+	if c.operator == nil && (f.Role == Leader || f.Role == Follower) {
+		return errNoOperator
+	}
+	for _, node := range f.Nodes {
+		if node < 1 || node > len(c.Nodes) {
+			return fmt.Errorf("there is no node %d; the cluster has %d", node, len(c.Nodes))
+		}
+	}
+	for i, n := range c.Nodes {
+		if !f.mayHit(i + 1) {
+			continue
+		}
+		if err := c.driver.can(ctx, f, i+1); err != nil {
+			return fmt.Errorf("%s: %w", n.Name, err)
+		}
+	}
+	return nil
+}
+
+// Hurt does a fault to some nodes at once, now, whatever times and nodes f names. It lasts
+// until the first call of mend. After an error nothing is left to mend.
+func (c *Cluster) Hurt(ctx context.Context, f Fault, nodes ...int) (mend func() error, err error) {
+	f.Nodes, f.Role, f.For = nodes, "", longest
+	if err := errors.Join(f.validate(nil), c.can(ctx, f)); err != nil {
+		return nil, err
+	}
+	return c.hurt(ctx, f, nodes)
+}
+
+func (c *Cluster) hurt(ctx context.Context, f Fault, nodes []int) (mend func() error, err error) {
+	hurts, mends := make([]step, len(nodes)), make([]step, len(nodes))
+	for i, node := range nodes {
+		hurts[i], mends[i] = c.driver.steps(f, node)
+		if f.Do == Wipe && c.operator != nil {
+			note, giveUp := c.operator.replacing(node)
+			hurts[i], mends[i] = note.then(hurts[i]), mends[i].then(giveUp)
+		}
+	}
+	mend = sync.OnceValue(func() error { return together(ctx, mends) })
+	if err := together(ctx, hurts); err != nil {
+		return nil, errors.Join(err, mend())
+	}
+	return mend, nil
+}
+
+func together(ctx context.Context, steps []step) error {
+	errs := make([]error, len(steps))
+	var wg sync.WaitGroup
+	for i, s := range steps {
+		wg.Go(func() { errs[i] = s.finish(ctx) })
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// sleep returns after a time, or with the error of ctx.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// pollInterval is how often the cluster is asked while something is awaited.
+const pollInterval = time.Second
+
+// retry repeats a step until it works. If ctx ends first, it returns the last error.
+func retry(ctx context.Context, s step) error {
+	for {
+		if err := s(ctx); err == nil || sleep(ctx, pollInterval) != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,69 @@
+// Package drive fills and empties the drive of a node, for package faults. It fills only a
+// small file system that is mounted at the node's directory, so that nobody else runs out
+// of room.
+package drive
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+const (
+	largest = 16 << 30           // file system that is filled
+	filler  = "filled-by-faults" // the file that takes the room
+)
+
+// CanFill says why the drive at dir must not be filled.
+func CanFill(dir string) error {
+	var own, above syscall.Stat_t
+	space, err := vfs.OS{}.Space(dir)
+	switch err := errors.Join(err, syscall.Stat(dir, &own), syscall.Stat(dir+"/..", &above)); {
+	case err != nil:
+		return err
+	case own.Dev == above.Dev:
+		return fmt.Errorf("%s shares its file system with others, and is not filled", dir)
+	case space.Capacity > largest:
+		return fmt.Errorf("%s has %d GiB; only file systems of up to %d GiB are filled", dir, space.Capacity>>30, largest>>30)
+	}
+	return nil
+}
+
+// Fill takes room until so many percent of the drive are in use.
+func Fill(dir string, percent int) (err error) {
+	if err := CanFill(dir); err != nil {
+		return err
+	}
+	space, err := vfs.OS{}.Space(dir)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(filepath.Join(dir, filler), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	block := make([]byte, 1<<20)
+	for left := space.Free - space.Capacity*int64(100-percent)/100; left > 0 && err == nil; left -= int64(len(block)) {
+		_, err = f.Write(block[:min(left, int64(len(block)))])
+	}
+	if errors.Is(err, syscall.ENOSPC) { // the node took the rest
+		err = nil
+	}
+	return errors.Join(err, f.Close())
+}
+
+// Free gives back the room that Fill took.
+func Free(dir string) error { return os.RemoveAll(filepath.Join(dir, filler)) }
+
+// Wipe removes everything in dir.
+func Wipe(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
+}
