@@ -144,6 +144,12 @@ type Config struct {
 	// snapshot.
 	SnapshotEntries int
 
+	// BackupDir gets a backup of the registry every BackupInterval, and keeps the last
+	// BackupKeep of this node. It is made if absent. Default: the node makes no backups.
+	BackupDir      string
+	BackupInterval time.Duration
+	BackupKeep     int
+
 	// GCGrace is how long the chunks of deleted, replaced and aborted uploads wait before
 	// they are freed, in registry time: a reader that takes longer may be cut off.
 	GCGrace time.Duration
@@ -227,6 +233,8 @@ func (c Config) WithDefaults() Config {
 	c.RegistryTimeout = cmp.Or(c.RegistryTimeout, metadata.DefaultTimeout)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, metadata.DefaultHeartbeatTimeout)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, int(metadata.DefaultSnapshotEntries))
+	c.BackupInterval = cmp.Or(c.BackupInterval, 24*time.Hour)
+	c.BackupKeep = cmp.Or(c.BackupKeep, 14)
 	c.GCGrace = cmp.Or(c.GCGrace, 10*time.Minute)
 	c.GCInterval = cmp.Or(c.GCInterval, 10*time.Second)
 	c.OrphanInterval = cmp.Or(c.OrphanInterval, time.Hour)
@@ -251,7 +259,7 @@ func (c Config) WithDefaults() Config {
 // included.
 func (c Config) Validate() error {
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err}
+	errs := []error{err, c.checkBackups()}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))

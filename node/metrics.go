@@ -191,6 +191,14 @@ func (m *metrics) upkeep(n *Node) {
 			return float64(n.certificate.Leaf().NotAfter.Unix())
 		})
 	}
+	if n.cfg.BackupDir != "" {
+		m.gauge("partstore_backup_timestamp_seconds", "Unix time of this node's newest backup of the registry; 0 if it knows of none.", func() float64 {
+			if b := n.backupStatus(); b != nil && b.File != "" {
+				return float64(b.Made.Unix())
+			}
+			return 0
+		})
+	}
 }
 
 func (m *metrics) gauge(name, help string, value func() float64) {

@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/erasure"
@@ -89,6 +90,7 @@ type Node struct {
 	garbage  *repair.Collector
 	making   repair.Pacer // of what the node makes to heal, however many stores it has
 	census   atomic.Pointer[census]
+	backups  *backups.Schedule // nil: the node makes none
 
 	met      *repair.Suspects // chunks that readers of this node could not read
 	suspects *repair.Suspects // chunks of this node's stores that somebody could not read
@@ -390,6 +392,9 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	}
 	serve("read-repair", func(ctx context.Context) error { return n.met.Run(ctx, n.sendWord) })
 	serve("read-repair", func(ctx context.Context) error { return n.suspects.Run(ctx, n.mend) })
+	if n.backups != nil {
+		serve("backups", n.backups.Run)
+	}
 	serve("events", n.recordEvents)
 	serve("findings", n.watchFindings)
 	serve("greeting", n.greet)

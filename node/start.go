@@ -54,6 +54,7 @@ func (n *Node) openCore() (err error) {
 	}
 	n.attempts.Now = n.registry.Now
 	n.openRepair()
+	n.backups = n.scheduleBackups(id.Cluster)
 	if id.Proposer == n.id && !id.Bootstrapped && id.CurrentGeneration() == 1 {
 		if err := n.registry.Bootstrap(firstVoters(id.Promised)); err != nil {
 			return fmt.Errorf("bootstrap registry: %w", err)

@@ -40,6 +40,7 @@ type nodeStatus struct {
 	Lifecycle admin.Lifecycle `json:"lifecycle"`
 
 	Certificate *admin.Certificate `json:"certificate,omitempty"`
+	Backup      *admin.Backup      `json:"backup,omitempty"`
 
 	// Of the cluster's version; programs of the first do not tell.
 	Knows   metadata.Version `json:"knows"`
@@ -79,7 +80,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	node.Outdated = s.Outdated
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
 	node.OtherHistory = s.OtherHistory
-	node.Certificate = s.Certificate
+	node.Certificate, node.Backup = s.Certificate, s.Backup
 	node.Heal, node.Scrub, node.Lifecycle = &s.Heal, &s.Scrub, &s.Lifecycle
 	node.StallSeconds, node.Alone = s.StallSeconds, s.Alone
 	node.Freed = &admin.Amount{Chunks: int(s.FreedChunks), Bytes: s.FreedBytes}
@@ -122,7 +123,7 @@ func (n *Node) ownStatus() nodeStatus {
 		s.MirrorFault = reg.MirrorFault.Error()
 	}
 	s.OtherHistory = n.otherHistory()
-	s.Certificate = n.certificateStatus()
+	s.Certificate, s.Backup = n.certificateStatus(), n.backupStatus()
 	s.Heal, s.Scrub, s.Lifecycle = n.healed(), n.scrubbed(), admin.Lifecycle(n.lifecycle.Status())
 	for _, x := range n.ownStores() {
 		told := storeStatus{ID: x.ID(), Dir: x.dir, FreeBytes: n.room(x), Freed: x.freed.amount(), Scrub: x.scrubbed()}

@@ -245,6 +245,15 @@ groups:
           summary: "the files of the TLS certificate have changed, and hold no valid pair. The node goes on with the pair it had"
           description: "At risk: the next start of the node, which has only the files. Do: put a certificate and its key there, readable by the node's user."
           runbook: docs/operations/recover.md#certificate_unusable
+      - alert: PartstoreBackupOld
+        expr: max by (job) (max_over_time(partstore_finding{code="backup_old",severity="warning"}[2m])) > 0
+        for: 60m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a scheduled backup of the registry failed on the named nodes, or is overdue by an hour. The earlier backups stay"
+          description: "At risk: what was written since the newest backup, if every copy of the registry is lost. Do: see that backup_dir is mounted, has room and is writable; the node tries again within 15 minutes. Meanwhile back up by hand."
+          runbook: docs/operations/recover.md#backup_old
       - alert: PartstoreDrivesFilling
         expr: max by (job) (max_over_time(partstore_finding{code="drives_filling",severity="warning"}[2m])) > 0
         for: 60m

@@ -50,11 +50,12 @@ var mayImport = map[string][]string{
 	"node/s3/signature":          {},
 	"node/datadir":               {"internal/layout", "internal/vfs", "chunkstore", "metadata", "node/peer"},
 	"node/admin":                 {"internal/layout", "internal/textfile", "metadata", "node/traffic"},
+	"node/backups":               {"internal/layout", "internal/vfs", "metadata"},
 	"node/control":               {"internal/layout", "metadata"},
 	"node/repair":                {"internal/layout", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node": {
 		"internal/layout", "internal/vfs", "chunkstore", "metadata",
-		"node/accesslog", "node/admin", "node/cluster", "node/control", "node/datadir", "node/dialect", "node/erasure", "node/front", "node/holders", "node/object", "node/peer", "node/qingstor", "node/repair", "node/s3", "node/sealing", "node/shares", "node/traffic",
+		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/control", "node/datadir", "node/dialect", "node/erasure", "node/front", "node/holders", "node/object", "node/peer", "node/qingstor", "node/repair", "node/s3", "node/sealing", "node/shares", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
 	"internal/faults":      {"internal/faults/drive", "internal/lan", "internal/layout", "internal/processes", "node/admin"},

@@ -63,6 +63,7 @@ const (
 
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
+	ReasonBackupOld           = "backup_old"
 )
 
 // finding is something to look for in a Status, and what is known of it beforehand. The
@@ -412,6 +413,17 @@ var findings = []finding{
 			return s.Upkeep.CertificatesUnusable.message("the files of the TLS certificate are unusable, and the previous one is served")
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesUnusable.nodes() },
+	},
+	{
+		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		means: "a scheduled backup of the registry failed on the named nodes, or is overdue by an hour. The earlier backups stay",
+		risk:  "what was written since the newest backup, if every copy of the registry is lost",
+		do:    "see that `backup_dir` is mounted, has room and is writable; the node tries again within 15 minutes. Meanwhile [back up by hand](operate.md#back-up-the-registry)",
+		found: func(s *Status) string {
+			return s.Upkeep.BackupsOld.message("scheduled backups of the registry fail or are late")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.BackupsOld.nodes() },
+		cure:  func(*Status) [][]string { return commands("partctl", "registry", "backup", "registry.backup") },
 	},
 	{
 		code: ReasonDrivesFilling, health: HealthOK, severity: SeverityWarning, patience: time.Hour,

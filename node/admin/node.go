@@ -80,6 +80,8 @@ type Node struct {
 
 	// Certificate is absent if the node has none for clients, or could not be asked.
 	Certificate *Certificate `json:"certificate,omitempty"`
+	// Backup is absent if the node makes none, or could not be asked.
+	Backup *Backup `json:"backup,omitempty"`
 }
 
 // Heal is what a node's last pass over the part records did, and all since it

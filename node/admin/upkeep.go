@@ -11,6 +11,7 @@ type Upkeep struct {
 	CertificatesExpired  Lapses `json:"certificates_expired,omitempty"`
 	CertificatesExpiring Lapses `json:"certificates_expiring,omitempty"`
 	CertificatesUnusable Lapses `json:"certificates_unusable,omitempty"`
+	BackupsOld           Lapses `json:"backups_old,omitempty"`
 }
 
 // Lapse is one such node, with the time or the error.
@@ -29,6 +30,9 @@ func (u *Upkeep) Add(n Node) {
 		u.CertificatesExpired.addIf(c.Expired, n, end)
 		u.CertificatesExpiring.addIf(c.Expiring, n, end)
 		u.CertificatesUnusable.addIf(c.Fault != "", n, c.Fault)
+	}
+	if b := n.Backup; b != nil {
+		u.BackupsOld.addIf(b.Old, n, b.String())
 	}
 }
 

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backups"
+)
+
+// checkBackups reports what is wrong with the settings of backups.
+func (c Config) checkBackups() error {
+	switch {
+	case c.BackupInterval < backups.MinInterval:
+		return fmt.Errorf("backup_interval %s is shorter than %s", c.BackupInterval, backups.MinInterval)
+	case c.BackupKeep < 1:
+		return fmt.Errorf("backup_keep %d is below 1", c.BackupKeep)
+	}
+	return nil
+}
+
+// scheduleBackups returns nil for a node that makes none.
+func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
+	if n.cfg.BackupDir == "" {
+		return nil
+	}
+	return backups.New(backups.Config{
+		FS: vfs.OS{}, Dir: n.cfg.BackupDir, Node: n.cfg.Name, Cluster: cluster,
+		Interval: n.cfg.BackupInterval, Keep: n.cfg.BackupKeep,
+		Write: n.writeBackup, Verify: verifyBackup, Now: n.cfg.Now, Logger: n.log,
+	})
+}
+
+// writeBackup waits for the cluster to form: a backup without its stores would restore nothing.
+func (n *Node) writeBackup(ctx context.Context, w io.Writer) error {
+	if admin.CountGroups(n.currentView()).Total == 0 {
+		return errStarting
+	}
+	return n.registry.Backup(ctx, w)
+}
+
+// verifyBackup also refuses rows that contradict each other, or they would push out the sound backups.
+func verifyBackup(r io.Reader) error {
+	report, err := metadata.VerifyBackup(r, func(int) {})
+	if err == nil && len(report.Problems) > 0 {
+		return errors.New("rows contradict each other; partctl registry backup lists them")
+	}
+	return err
+}
+
+// backupStatus is nil for a node that makes no backups, or has not opened its registry.
+func (n *Node) backupStatus() *admin.Backup {
+	if !n.isOpen() || n.backups == nil {
+		return nil
+	}
+	s := n.backups.State()
+	b := &admin.Backup{Dir: n.cfg.BackupDir, File: s.File, Made: s.Made, Old: s.Old}
+	if s.Fault != nil {
+		b.Fault = s.Fault.Error()
+	}
+	return b
+}

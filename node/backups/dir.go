@@ -1,0 +1,130 @@
+// Package backups keeps the latest backups of the registry in a directory.
+//
+// What it keeps true, through any crash:
+//
+//   - A file with the name of a backup is whole: it was synced, read back and verified first.
+//   - An old backup is deleted only after a newer one is durable.
+//   - It deletes only what it named itself. Names hold node and cluster, so nodes may share a
+//     directory, and a restored cluster leaves the backups of its predecessor alone.
+package backups
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+const (
+	// nameEnd is the layout of the time in a name, and of what follows it. Names sort by age.
+	nameEnd = "20060102T150405Z.backup"
+	// bufferSize is how much is written or read at a time.
+	bufferSize = 256 << 10
+)
+
+func (s *Schedule) prefix() string {
+	return fmt.Sprintf("registry-%s-%s-", url.QueryEscape(s.cfg.Node), s.cfg.Cluster)
+}
+
+func (s *Schedule) file(made time.Time) string {
+	return path.Join(s.cfg.Dir, s.prefix()+made.UTC().Format(nameEnd))
+}
+
+// list returns when this node made the backups that are there, oldest first. It leaves out
+// those of the future: what a wrong clock named must neither put off nor push out a backup.
+func (s *Schedule) list(now time.Time) (made []time.Time, err error) {
+	if err := vfs.MkdirAll(s.cfg.FS, s.cfg.Dir); err != nil {
+		return nil, err
+	}
+	entries, err := s.cfg.FS.ReadDir(s.cfg.Dir)
+	for _, e := range entries {
+		end, ours := strings.CutPrefix(e.Name, s.prefix())
+		if at, err := time.Parse(nameEnd, end); ours && err == nil && !e.Dir && !at.After(now) {
+			made = append(made, at)
+		}
+	}
+	return made, err
+}
+
+// add makes one backup.
+func (s *Schedule) add(ctx context.Context, file string) error {
+	partial := path.Join(s.cfg.Dir, s.prefix()+"partial")
+	if err := s.remove(partial); err != nil { // a crash may have left one
+		return err
+	}
+	err := s.write(ctx, partial)
+	if err == nil {
+		err = s.verify(ctx, partial)
+	}
+	if err == nil {
+		err = s.cfg.FS.Rename(partial, file)
+	}
+	if err != nil {
+		return errors.Join(err, s.remove(partial))
+	}
+	return s.cfg.FS.SyncDir(s.cfg.Dir)
+}
+
+func (s *Schedule) write(ctx context.Context, file string) (err error) {
+	f, err := s.cfg.FS.Create(file, vfs.Buffered)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	w := bufio.NewWriterSize(io.NewOffsetWriter(f, 0), bufferSize)
+	if err := s.cfg.Write(ctx, w); err != nil {
+		return err
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
+func (s *Schedule) verify(ctx context.Context, file string) error {
+	f, err := s.cfg.FS.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	defer context.AfterFunc(ctx, func() { _ = f.Close() })() // a node that stops does not read on
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	if err := s.cfg.Verify(bufio.NewReaderSize(io.NewSectionReader(f, 0, size), bufferSize)); err != nil {
+		return fmt.Errorf("verify %s: %w", file, err)
+	}
+	return nil
+}
+
+// prune deletes the oldest backups beyond those to keep.
+func (s *Schedule) prune(made []time.Time) error {
+	if len(made) <= s.cfg.Keep {
+		return nil
+	}
+	if err := s.cfg.FS.SyncDir(s.cfg.Dir); err != nil { // the round that named the newest may have failed there
+		return err
+	}
+	for _, at := range made[:len(made)-s.cfg.Keep] {
+		if err := s.remove(s.file(at)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Schedule) remove(file string) error {
+	if err := s.cfg.FS.Remove(file); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

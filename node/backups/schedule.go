@@ -1,0 +1,138 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"path"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
+)
+
+// Config says which backups to keep. Every field is required.
+type Config struct {
+	FS      vfs.FS
+	Dir     string // made if absent
+	Node    string
+	Cluster layout.ClusterID
+
+	Interval time.Duration // at least MinInterval
+	Keep     int           // at least 1
+
+	// Write writes a backup. An error that wraps metadata.ErrUnavailable is no fault of the
+	// backups, and is tried again soon. Verify returns nil if it reads a sound backup.
+	Write  func(context.Context, io.Writer) error
+	Verify func(io.Reader) error
+
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+const (
+	// MinInterval is the resolution of the time in a backup's name.
+	MinInterval = time.Second
+	// firstRetry is the pause after a failure. It doubles with each further one.
+	firstRetry = 2 * time.Second
+	// longestPause bounds every pause, so that a repaired or emptied directory is noticed.
+	longestPause = 15 * time.Minute
+	// patience is how long a backup may be due, or under way, before that is reported.
+	patience = time.Hour
+)
+
+// State is how the backups of a node are.
+type State struct {
+	File  string    // the newest; "" if there is none
+	Made  time.Time // when that was begun
+	Fault error     // of the last attempt
+	Old   bool      // the last attempt failed, or a backup is overdue
+}
+
+// Schedule makes a backup whenever the newest one in the directory is an interval old. So a
+// restart neither skips a backup nor adds one.
+type Schedule struct {
+	cfg   Config
+	began time.Time
+
+	mu     sync.Mutex
+	newest time.Time
+	fault  error
+}
+
+// New returns a Schedule that does nothing before Run.
+func New(cfg Config) *Schedule {
+	cfg.Dir = path.Clean(cfg.Dir)
+	return &Schedule{cfg: cfg, began: cfg.Now()}
+}
+
+// State does not touch the directory, which may hang.
+func (s *Schedule) State() State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.cfg.Now()
+	overdue := min(now.Sub(s.newest.Add(s.cfg.Interval)), now.Sub(s.began))
+	state := State{Made: s.newest, Fault: s.fault, Old: s.fault != nil || overdue > patience}
+	if !s.newest.IsZero() {
+		state.File = s.file(s.newest)
+	}
+	return state
+}
+
+// Run makes backups until ctx ends. No failure of a backup ends it.
+func (s *Schedule) Run(ctx context.Context) error {
+	for retry := firstRetry; ; {
+		pause := firstRetry
+		switch err := s.round(ctx); {
+		case ctx.Err() != nil, errors.Is(err, metadata.ErrUnavailable):
+		case err != nil:
+			s.setFault(err)
+			s.cfg.Logger.Warn("back up the registry", "dir", s.cfg.Dir, "err", err)
+			pause, retry = retry, min(2*retry, longestPause, s.cfg.Interval)
+		default:
+			s.setFault(nil)
+			pause, retry = s.State().Made.Add(s.cfg.Interval).Sub(s.cfg.Now()), firstRetry
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(min(pause, longestPause)):
+		}
+	}
+}
+
+// round makes a backup if one is due, and then deletes those that are too many.
+func (s *Schedule) round(ctx context.Context) error {
+	now := s.cfg.Now()
+	made, err := s.list(now)
+	if err != nil {
+		return err
+	}
+	s.setNewest(made)
+	if len(made) == 0 || now.Sub(made[len(made)-1]) >= s.cfg.Interval {
+		if err := s.add(ctx, s.file(now)); err != nil {
+			return err
+		}
+		made = append(made, now.UTC().Truncate(MinInterval))
+		s.setNewest(made)
+		s.cfg.Logger.Info("backed up the registry", "file", s.file(now), "took", s.cfg.Now().Sub(now))
+	}
+	return s.prune(made)
+}
+
+func (s *Schedule) setNewest(made []time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest = (time.Time{}); len(made) > 0 {
+		s.newest = made[len(made)-1]
+	}
+}
+
+func (s *Schedule) setFault(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fault = err
+}
