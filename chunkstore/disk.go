@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -73,6 +74,10 @@ type DiskConfig struct {
 	// itself; it must not block. It is not called for a store that was already
 	// fenced when it was opened.
 	OnFence func(error)
+
+	// Observe, if set, hears how long the drive took for each "read" of blocks and each
+	// "sync" of new chunks; it must not block.
+	Observe func(do string, took time.Duration)
 
 	// Logger receives all logs of the store. Default: discard.
 	Logger *slog.Logger
@@ -229,6 +234,13 @@ func (d *Disk) Missing() error {
 		return ErrMissing
 	}
 	return nil
+}
+
+// observe reports something that began then and ends now.
+func (d *Disk) observe(do string, began time.Time) {
+	if d.cfg.Observe != nil {
+		d.cfg.Observe(do, time.Since(began))
+	}
 }
 
 // Usage tells what a store holds.

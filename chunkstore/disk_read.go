@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -209,6 +210,7 @@ func (r *diskReader) readTogether(buf []byte, n int64, dst [][]byte) [][]byte {
 	if err != nil {
 		return dst
 	}
+	defer r.disk.observe("read", time.Now())
 	frames := buf[:(n-1)*MaxFrameSize+r.blockSize(r.next+n-1)+ChecksumSize]
 	if s.readAt(frames, at.offset()+offset) != nil {
 		return dst
@@ -247,6 +249,7 @@ func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, e
 	if r.next >= r.end {
 		return 0, io.EOF
 	}
+	defer r.disk.observe("read", time.Now())
 	at, offset := r.chunk.locate(r.next)
 	n := 0
 	s, err := r.chunk.segment(at.segment)

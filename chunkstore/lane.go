@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -216,7 +217,10 @@ func (d *Disk) syncAll(segments []*segment) error {
 		if err := d.Fenced(); err != nil {
 			return err
 		}
-		if err := s.writer.Sync(); err != nil {
+		began := time.Now()
+		err := s.writer.Sync()
+		d.observe("sync", began)
+		if err != nil {
 			return d.raiseFence(err)
 		}
 	}

@@ -139,6 +139,10 @@ type Config struct {
 	// MirrorInterval is how often the mirror is looked after, but when something happens. Default 5s.
 	MirrorInterval time.Duration
 
+	// Observe, if set, hears how long it took to "commit" a command, to confirm a "read",
+	// and to append to this node's "log"; it must not block.
+	Observe func(do string, took time.Duration)
+
 	// Logger receives all logs of the registry and of Raft. Default: discard.
 	Logger *slog.Logger
 
@@ -181,6 +185,13 @@ func (c Config) journal() journal.Config {
 
 // rowsName is the directory of the rows, in that of the registry.
 const rowsName = "state"
+
+// observe reports something that began then and ends now.
+func (r *Raft) observe(do string, began time.Time) {
+	if r.cfg.Observe != nil {
+		r.cfg.Observe(do, time.Since(began))
+	}
+}
 
 // rows says where the rows of this registry are.
 func (c Config) rows(fs vfs.FS, fail func(error)) snapshot.StateConfig {

@@ -51,6 +51,7 @@ func (r *Raft) propose(ctx context.Context, cmd command) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer r.observe("commit", time.Now())
 	ctx, cancel := r.bound(ctx)
 	defer cancel()
 	var last error

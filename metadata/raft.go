@@ -135,7 +135,7 @@ func (r *Raft) start() error {
 		return err
 	}
 	r.admission.opened = r.fsm.applied.load()
-	entries, err := raft.NewLogCache(256, dutyLog{r.journal.Log, r.space, &r.pace, r.fail})
+	entries, err := raft.NewLogCache(256, dutyLog{r.journal.Log, r.space, &r.pace, r.fail, r.observe})
 	if err != nil {
 		return err
 	}

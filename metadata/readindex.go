@@ -16,6 +16,7 @@ var errNoQuorum = errors.New("no majority of voters confirmed the term")
 // sync waits until this node's rows include everything that was acknowledged
 // anywhere before the call. Only after it may a row's absence be believed.
 func (r *Raft) sync(ctx context.Context) error {
+	defer r.observe("read", time.Now())
 	began, had := r.cfg.elapsed(), r.fsm.applied.load()
 	index, err := r.readIndex(ctx)
 	if err != nil {

@@ -263,9 +263,10 @@ func (f spareFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.F
 // Log). Any other fault of the disk ends the service of this copy.
 type dutyLog struct {
 	raft.LogStore
-	space *space
-	pace  *pace
-	fail  func(error)
+	space   *space
+	pace    *pace
+	fail    func(error)
+	observe func(do string, began time.Time)
 }
 
 func (d dutyLog) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.Log{l}) }
@@ -274,6 +275,7 @@ func (d dutyLog) StoreLogs(logs []*raft.Log) error {
 	if d.space.now() == roomNone && !journal.ChangesServers(logs) {
 		return ErrFull
 	}
+	defer d.observe("log", time.Now())
 	return d.see(d.pace.measure(func() error { return d.LogStore.StoreLogs(logs) }))
 }
 

@@ -22,6 +22,8 @@ type metrics struct {
 	refusals *prometheus.CounterVec
 	received prometheus.Counter
 	sent     prometheus.Counter
+
+	latencies latencies
 }
 
 func newMetrics(n *Node) *metrics {
@@ -98,6 +100,7 @@ func newMetrics(n *Node) *metrics {
 		space, _ := s.Space() // 0 if it is not known, as the room is
 		return float64(space.CapacityBytes)
 	})
+	m.ofStores(n, "partstore_store_used_bytes", "What the chunks of a store of this node take on its drive.", func(s *localStore) float64 { return float64(s.Usage().LiveBytes) })
 	m.gauge("partstore_stores_missing", "Directories for stores, and stores of this node that are missed, that it could not open.", func() float64 {
 		return float64(n.missedStores())
 	})
@@ -181,7 +184,21 @@ func newMetrics(n *Node) *metrics {
 		return 0
 	})
 	m.upkeep(n)
+	m.payloadMemory(n)
+	m.latencies = newLatencies(m.registry)
 	return m
+}
+
+func (m *metrics) payloadMemory(n *Node) {
+	limit := int64(n.cfg.PayloadMemory) << 20
+	for of, value := range map[string]func() float64{
+		"used":  func() float64 { return float64(limit - n.memory.Free()) },
+		"limit": func() float64 { return float64(limit) },
+	} {
+		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "partstore_payload_memory_bytes", Help: "Memory for what clients send and are sent.", ConstLabels: prometheus.Labels{"of": of},
+		}, value))
+	}
 }
 
 // upkeep adds the times of what is renewed regularly, as far as the node has any of it.

@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/shares"
 )
 
 // A node that has not found its cluster yet is scraped like any other.
 func TestMetricsBeforeTheRegistryIsThere(t *testing.T) {
-	n := &Node{cfg: Config{}.WithDefaults(), opened: make(chan struct{})}
+	n := &Node{cfg: Config{}.WithDefaults(), memory: shares.New(1), opened: make(chan struct{})}
 	n.view.Store(&layout.View{})
 	if _, err := newMetrics(n).registry.Gather(); err != nil {
 		t.Error(err)

@@ -239,7 +239,7 @@ func (n *Node) openPeers() (err error) {
 	cluster := func() layout.ClusterID { return n.formation.cluster() }
 	n.peers, err = peer.NewClient(peer.ClientConfig{
 		Self: n.id, Cluster: cluster, Secret: n.cfg.ClusterSecret, Logger: n.log,
-		TLS: n.cfg.peerTLS(), Resolve: n.resolvePeer, Dial: n.cfg.DialPeer,
+		TLS: n.cfg.peerTLS(), Resolve: n.resolvePeer, Dial: n.cfg.DialPeer, Observe: observer(n.metrics.latencies.peers),
 	})
 	if err != nil {
 		return err

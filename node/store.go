@@ -44,7 +44,7 @@ func (n *Node) openStores(id datadir.Identity) error {
 			default:
 			}
 		},
-		FS: n.cfg.StoreFS, Logger: n.log,
+		Observer: n.storeObserver, FS: n.cfg.StoreFS, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("open store: %w", err)

@@ -20,6 +20,12 @@
     - title: Leader
       unit: short
       lines: {"{{instance}}": 'partstore_registry_is_leader{job="$job"}', term: 'max(partstore_registry_term{job="$job"})'}
+    - title: Time until the TLS certificate expires
+      unit: s
+      lines: {"{{instance}}": 'partstore_certificate_end_timestamp_seconds{job="$job"} - time()'}
+    - title: Calls to other nodes, all but one in a hundred
+      unit: s
+      lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_peer_duration_seconds_bucket{job="$job",do="call"}[$__rate_interval]))'}
 - title: Partstore requests
   panels:
     - title: Requests by operation
@@ -40,11 +46,29 @@
     - title: Requests under way
       unit: short
       lines: {"{{instance}}": 'partstore_http_in_flight{job="$job"}'}
+    - title: Chunks opened on other nodes, all but one in a hundred
+      unit: s
+      lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_peer_duration_seconds_bucket{job="$job",do="read"}[$__rate_interval]))'}
+    - title: Chunks committed on other nodes, all but one in a hundred
+      unit: s
+      lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_peer_duration_seconds_bucket{job="$job",do="commit"}[$__rate_interval]))'}
+    - title: Memory for payload
+      unit: bytes
+      lines: {"{{instance}} {{of}}": 'partstore_payload_memory_bytes{job="$job"}'}
 - title: Partstore drives
   panels:
     - title: Taken
       unit: percentunit
       lines: {"{{instance}} {{store}}": '1 - partstore_store_free_bytes{job="$job"} / partstore_store_capacity_bytes{job="$job"}'}
+    - title: Bytes of chunks
+      unit: bytes
+      lines: {"{{instance}} {{store}}": 'partstore_store_used_bytes{job="$job"}'}
+    - title: Reads, all but one in a hundred
+      unit: s
+      lines: {"{{instance}} {{store}}": 'histogram_quantile(0.99, rate(partstore_store_duration_seconds_bucket{job="$job",do="read"}[$__rate_interval]))'}
+    - title: Syncs, all but one in a hundred
+      unit: s
+      lines: {"{{instance}} {{store}}": 'histogram_quantile(0.99, rate(partstore_store_duration_seconds_bucket{job="$job",do="sync"}[$__rate_interval]))'}
     - title: Fenced, or missing on a node that runs
       unit: short
       lines: {fenced: 'sum(partstore_store_fenced{job="$job"})', missing: 'sum(partstore_stores_missing{job="$job"})'}
@@ -62,6 +86,18 @@
       lines: {"{{instance}}": 'partstore_gc_waiting_bytes{job="$job"}'}
 - title: Partstore registry
   panels:
+    - title: Commits, all but one in a hundred
+      unit: s
+      lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{job="$job",do="commit"}[$__rate_interval]))'}
+    - title: Reads, all but one in a hundred
+      unit: s
+      lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{job="$job",do="read"}[$__rate_interval]))'}
+    - title: Appends to the log, all but one in a hundred
+      unit: s
+      lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{job="$job",do="log"}[$__rate_interval]))'}
+    - title: Age of the newest backup
+      unit: s
+      lines: {"{{instance}}": 'time() - (partstore_backup_timestamp_seconds{job="$job"} > 0)'}
     - title: Entries behind the node that has applied most
       unit: short
       lines: {"{{instance}}": 'scalar(max(partstore_registry_applied_index{job="$job"})) - partstore_registry_applied_index{job="$job"}'}

@@ -38,6 +38,26 @@ groups:
           summary: "one in a hundred requests waits for more than a second"
           description: "Do: look for a slow drive or machine; what a client's own line takes does not count here."
           runbook: docs/operations/reference.md#metrics
+      - alert: PartstoreDriveSlow
+        # "> 0" keeps idle stores, whose quantile is NaN, out of the median.
+        expr: |
+          histogram_quantile(0.99, rate(partstore_store_duration_seconds_bucket{do="sync"}[5m])) > 0.1
+          > on (job) group_left ()
+          10 * quantile by (job) (0.5, histogram_quantile(0.99, rate(partstore_store_duration_seconds_bucket{do="sync"}[5m])) > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "store {{ $labels.store }} of {{ $labels.instance }} syncs ten times as slowly as the others"
+          description: "Do: look at the drive and the kernel's log; partctl store drain moves its chunks away."
+          runbook: docs/operations/recover.md#a-slow-drive
+      - alert: PartstoreRegistrySlow
+        expr: histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{do="log"}[5m])) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the log of the registry on {{ $labels.instance }} takes more than 100 ms for one append in a hundred"
+          description: "Do: look at the drive of its data_dir, and at what else uses it."
+          runbook: docs/operations/recover.md#a-slow-drive
       - alert: PartstoreLeaderChanges
         expr: max by (job) (changes(partstore_registry_term[15m])) > 5
         for: 5m

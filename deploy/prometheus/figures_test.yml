@@ -45,3 +45,50 @@ tests:
       - {series: 'partstore_cluster_version{job="partstore"}', values: '4x1600'}
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 25h, exp_samples: [{value: 0}]}
+  - name: one slow drive among quick and idle ones, and a slow log
+    interval: 1m
+    input_series:
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="a",do="sync",le="0.4096"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="a",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="b",do="sync",le="0.0064"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="b",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="c",do="sync",le="0.0064"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="c",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="d",do="sync",le="0.0064"}', values: '5x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="d",do="sync",le="+Inf"}', values: '5x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="e",do="sync",le="0.0064"}', values: '5x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="e",do="sync",le="+Inf"}', values: '5x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="f",do="sync",le="0.0064"}', values: '5x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="f",do="sync",le="+Inf"}', values: '5x30'}
+      - {series: 'partstore_registry_duration_seconds_bucket{job="partstore",do="log",le="0.4096"}', values: '0+100x30'}
+      - {series: 'partstore_registry_duration_seconds_bucket{job="partstore",do="log",le="+Inf"}', values: '0+100x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="PartstoreDriveSlow",alertstate="firing"}) or vector(0)', eval_time: 25m, exp_samples: [{value: 1}]}
+      - {expr: 'count(ALERTS{alertname="PartstoreRegistrySlow",alertstate="firing"}) or vector(0)', eval_time: 25m, exp_samples: [{value: 1}]}
+  - name: drives that are all alike, and commits that wait for something else than the log
+    interval: 1m
+    input_series:
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="a",do="sync",le="0.4096"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="a",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="b",do="sync",le="0.2048"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="b",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="c",do="sync",le="0.2048"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="c",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_registry_duration_seconds_bucket{job="partstore",do="log",le="0.0512"}', values: '0+100x30'}
+      - {series: 'partstore_registry_duration_seconds_bucket{job="partstore",do="log",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_registry_duration_seconds_bucket{job="partstore",do="commit",le="0.4096"}', values: '0+100x30'}
+      - {series: 'partstore_registry_duration_seconds_bucket{job="partstore",do="commit",le="+Inf"}', values: '0+100x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="PartstoreDriveSlow",alertstate="firing"}) or vector(0)', eval_time: 25m, exp_samples: [{value: 0}]}
+      - {expr: 'count(ALERTS{alertname="PartstoreRegistrySlow",alertstate="firing"}) or vector(0)', eval_time: 25m, exp_samples: [{value: 0}]}
+  - name: a drive that is slower than the others, and quick enough
+    interval: 1m
+    input_series:
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="a",do="sync",le="0.0512"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="a",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="b",do="sync",le="0.0008"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="b",do="sync",le="+Inf"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="c",do="sync",le="0.0008"}', values: '0+100x30'}
+      - {series: 'partstore_store_duration_seconds_bucket{job="partstore",store="c",do="sync",le="+Inf"}', values: '0+100x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="PartstoreDriveSlow",alertstate="firing"}) or vector(0)', eval_time: 25m, exp_samples: [{value: 0}]}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -73,6 +74,8 @@ type StoresConfig struct {
 	Change func(func(*Identity)) error
 	// OnFence hears of stores that fence themselves; it must not block.
 	OnFence func(layout.StoreID, error)
+	// Observer, if set, returns the chunkstore.DiskConfig.Observe of a store.
+	Observer func(layout.StoreID) func(do string, took time.Duration)
 	// FS holds the chunks. Default: vfs.OS.
 	FS     vfs.FS
 	Logger *slog.Logger
@@ -241,11 +244,15 @@ func (o *opener) change(change func(*Identity)) error {
 }
 
 func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.Disk, error) {
-	d, err := chunkstore.OpenDisk(chunkstore.DiskConfig{
+	cfg := chunkstore.DiskConfig{
 		Dir: dir, ID: id, Make: makeIt, Cluster: o.Identity.Cluster, FS: o.FS, Logger: o.Logger,
 		ReserveBytes: reserve(dir),
 		OnFence:      func(err error) { o.OnFence(id, err) },
-	})
+	}
+	if o.Observer != nil {
+		cfg.Observe = o.Observer(id)
+	}
+	d, err := chunkstore.OpenDisk(cfg)
 	if err != nil {
 		return nil, err // without the half-open Disk
 	}

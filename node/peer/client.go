@@ -41,6 +41,10 @@ type ClientConfig struct {
 	// stream. Default 5s.
 	Timeout time.Duration
 
+	// Observe, if set, hears how long other nodes took, or failed, to answer a "call", to
+	// begin the "read" of a chunk, and to "commit" one; it must not block.
+	Observe func(do string, took time.Duration)
+
 	// Logger receives all logs of the client. Default: discard.
 	Logger *slog.Logger
 }
@@ -123,6 +127,13 @@ func (c *Client) Close() error {
 	return nil
 }
 
+// observe reports something that began then and ends now.
+func (c *Client) observe(do string, began time.Time) {
+	if c.cfg.Observe != nil {
+		c.cfg.Observe(do, time.Since(began))
+	}
+}
+
 // target is where a request goes.
 type target struct {
 	node layout.NodeID // zero if only the address is known
@@ -167,6 +178,7 @@ func (c *Client) call(ctx context.Context, to target, service string, request []
 
 // ask makes one small request within Timeout.
 func (c *Client) ask(ctx context.Context, to target, method, path string, body []byte) ([]byte, error) {
+	defer c.observe("call", time.Now())
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
 	req, err := c.request(bounded, to, method, path, bytes.NewReader(body))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -21,6 +22,7 @@ func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 	if err != nil {
 		return nil, s.fail(op, err)
 	}
+	defer s.client.observe("read", time.Now())
 	request := chunkRequest{op: opRead, store: s.store, chunk: id, first: first, count: max(-1, count)}.append(nil)
 	for fresh := false; ; fresh = true {
 		r := &remoteReader{store: s, ctx: ctx, id: id, count: count, records: records{seal: chunkstore.NewSeal(id), first: first}}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -213,6 +214,7 @@ func (w *remoteWriter) Commit() error {
 	if err := w.ctx.Err(); err != nil {
 		return w.fail(err)
 	}
+	defer w.store.client.observe("commit", time.Now())
 	if w.conn == nil {
 		w.buf = appendEnd(w.buf, w.seal, w.seq.Blocks)
 		if err := w.store.client.exchange(w.ctx, w.to, w.buf); err != nil {

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// latencies are how long a node waits for its drives, its peers and the registry.
+type latencies struct {
+	stores, peers, registry *prometheus.HistogramVec
+}
+
+func newLatencies(r prometheus.Registerer) latencies {
+	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
+		// From a read out of the page cache to 13 s, by when every timeout has struck.
+		h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18)}, labels)
+		r.MustRegister(h)
+		return h
+	}
+	return latencies{
+		stores: histogram("partstore_store_duration_seconds", "Time the drive of a store takes to read blocks of a chunk, or to sync.", "store", "do"),
+		// No label for the peer: that would be a million histograms in a cluster of a thousand nodes.
+		peers:    histogram("partstore_peer_duration_seconds", "Time other nodes take to answer a call, to begin the read of a chunk, or to commit one.", "do"),
+		registry: histogram("partstore_registry_duration_seconds", "Time the registry takes to commit a command, to confirm a read, or to append to this node's log.", "do"),
+	}
+}
+
+// storeObserver returns what hears of each read and sync of one store.
+func (n *Node) storeObserver(id layout.StoreID) func(do string, took time.Duration) {
+	return observer(n.metrics.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
+}
+
+// observer feeds a histogram whose only open label is "do".
+func observer(h prometheus.ObserverVec) func(do string, took time.Duration) {
+	return func(do string, took time.Duration) { h.WithLabelValues(do).Observe(took.Seconds()) }
+}
