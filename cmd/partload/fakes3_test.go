@@ -18,6 +18,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/node/s3/chunked"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -68,6 +71,14 @@ func (f *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id := q.Get("uploadId")
 	parts, open := f.uploads[id]
 	switch {
+	case q.Has("prefix"):
+		page := f.keys(key, q.Get("prefix"), q.Get("continuation-token"), q.Get("max-keys"))
+		type ListBucketResult struct {
+			Contents              []qsclient.Key
+			IsTruncated           bool
+			NextContinuationToken string
+		}
+		xml.NewEncoder(w).Encode(ListBucketResult{page.Keys, page.Next != "", page.Next})
 	case strings.Count(key, "/") == 1:
 		failS3(w, http.StatusConflict, "BucketAlreadyOwnedByYou")
 	case q.Has("uploads"):
@@ -90,6 +101,8 @@ func (f *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		delete(f.objects, key)
 		w.WriteHeader(http.StatusNoContent)
+	case r.Method == http.MethodPut:
+		f.objects[key] = append([]byte{}, body...)
 	case f.objects[key] == nil:
 		failS3(w, http.StatusNotFound, "NoSuchKey")
 	default:
@@ -182,13 +195,13 @@ func (f *fakeS3) complete(w http.ResponseWriter, parts map[int][]byte, key strin
 	io.WriteString(w, "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>")
 }
 
-func s3Load(t *testing.T, url string, args ...string) (status int, r report, stderr string) {
+func s3Load(t *testing.T, url string, args ...string) (status int, r report.Report, stderr string) {
 	t.Helper()
 	return partload(t, url, append([]string{"--dialect", "s3", "--region", "nowhere-1"}, args...)...)
 }
 
 func TestEveryWorkloadPassesOnAGoodS3Store(t *testing.T) {
-	for name := range workloads {
+	for _, name := range load.Classic() {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeS3{}
 			status, r, stderr := s3Load(t, startFakeS3(t, f), "--workload", name, "--ops", "50", "--clients", "4",
@@ -228,10 +241,10 @@ func TestBrokenPromisesOfAnS3StoreAreFound(t *testing.T) {
 		kind string
 		set  func(f *fakeS3)
 	}{
-		"flipped bit": {kindWrongBytes, func(f *fakeS3) {
+		"flipped bit": {report.WrongBytes, func(f *fakeS3) {
 			f.alter = func(b []byte) []byte { b[len(b)/2] ^= 1; return b }
 		}},
-		"404 for a known upload": {kindFalse404, func(f *fakeS3) {
+		"404 for a known upload": {report.False404, func(f *fakeS3) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if !known(r) || r.Method != http.MethodGet || f.faults.Add(-1) < 0 {
 					return false
@@ -240,7 +253,7 @@ func TestBrokenPromisesOfAnS3StoreAreFound(t *testing.T) {
 				return true
 			}
 		}},
-		"part missing from the list": {kindLostPart, func(f *fakeS3) {
+		"part missing from the list": {report.LostPart, func(f *fakeS3) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if !known(r) || r.Method != http.MethodGet {
 					return false

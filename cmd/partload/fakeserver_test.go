@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -15,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/partstore/partstore/internal/qsclient"
 )
 
 // fakeServer keeps uploads and objects in memory and breaks promises on demand.
@@ -52,11 +55,18 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if f.fault != nil && f.fault(w, r) {
 		return
 	}
+	f.serve(w, r)
+}
+
+// serve answers as a good store does.
+func (f *fakeServer) serve(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	key, q := r.URL.Path, r.URL.Query()
 	parts, open := f.uploads[q.Get("upload_id")]
 	switch {
+	case q.Has("prefix"):
+		json.NewEncoder(w).Encode(f.keys(key, q.Get("prefix"), q.Get("marker"), q.Get("limit")))
 	case strings.Count(key, "/") == 1:
 		w.WriteHeader(http.StatusCreated)
 	case q.Has("uploads"):
@@ -87,6 +97,11 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		delete(f.objects, key)
 		w.WriteHeader(http.StatusNoContent)
+	case r.Method == http.MethodPut:
+		if body, err := io.ReadAll(r.Body); err == nil {
+			f.objects[key] = body
+			w.WriteHeader(http.StatusCreated)
+		}
 	default:
 		f.get(w, r, key)
 	}
@@ -110,7 +125,7 @@ func (f *fakeServer) list(w http.ResponseWriter, parts map[int][]byte, marker st
 		}
 	}
 	slices.SortFunc(list, func(a, b item) int { return a.Number - b.Number })
-	json.NewEncoder(w).Encode(map[string]any{"count": len(parts), "object_parts": list[:min(len(list), pageLimit)]})
+	json.NewEncoder(w).Encode(map[string]any{"count": len(parts), "object_parts": list[:min(len(list), 1000)]})
 }
 
 func (f *fakeServer) complete(w http.ResponseWriter, r *http.Request, parts map[int][]byte, key string) {
@@ -145,11 +160,11 @@ func (f *fakeServer) get(w http.ResponseWriter, r *http.Request, key string) {
 	status := http.StatusOK
 	if r.Header.Get("Range") != "" {
 		var from, to int
-		if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &from, &to); err != nil {
+		if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &from, &to); err != nil || from >= len(body) {
 			fail(w, http.StatusRequestedRangeNotSatisfiable, "invalid_range")
 			return
 		}
-		body, status = body[from:to+1], http.StatusPartialContent
+		body, status = body[from:min(to+1, len(body))], http.StatusPartialContent
 	}
 	if f.alter != nil && len(body) > 0 && f.faults.Add(-1) >= 0 {
 		body = f.alter(bytes.Clone(body))
@@ -158,4 +173,23 @@ func (f *fakeServer) get(w http.ResponseWriter, r *http.Request, key string) {
 	w.Header().Set("X-Qs-Request-Id", "feedfeedfeedfeed")
 	w.WriteHeader(status)
 	w.Write(body)
+}
+
+func (f *fakeServer) keys(bucket, prefix, marker, limit string) (page qsclient.KeyPage) {
+	for _, path := range slices.Sorted(maps.Keys(f.objects)) {
+		if key := strings.TrimPrefix(path, bucket+"/"); strings.HasPrefix(key, prefix) && key > marker {
+			page.Keys = append(page.Keys, qsclient.Key{Key: key, Size: int64(len(f.objects[path]))})
+		}
+	}
+	if n, _ := strconv.Atoi(limit); len(page.Keys) > n {
+		page.Keys, page.Next = page.Keys[:n], page.Keys[n-1].Key
+	}
+	return page
+}
+
+// locked runs do between requests.
+func (f *fakeServer) locked(do func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	do()
 }

@@ -6,29 +6,42 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"go.uber.org/goleak"
+
+	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/report"
 )
+
+// asProgram, in its environment, makes the test program partload.
+const asProgram = "PARTLOAD_TEST_AS_PROGRAM"
 
 // TestMain fails if goroutines outlive the tests, other than net/http's half
 // second of patience with a connection that it has answered and shut.
 func TestMain(m *testing.M) {
+	if os.Getenv(asProgram) != "" {
+		main()
+	}
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 }
 
 // partload runs a command line against a server and returns its report.
-func partload(t *testing.T, url string, args ...string) (status int, r report, stderr string) {
+func partload(t *testing.T, url string, args ...string) (status int, r report.Report, stderr string) {
+	t.Helper()
+	return command[report.Report](t, append([]string{"--endpoint", url, "--seed", "1"}, args...)...)
+}
+
+// command runs any command line and returns what it prints as JSON.
+func command[T any](t *testing.T, args ...string) (status int, r T, stderr string) {
 	t.Helper()
 	env := func(name string) string {
 		return map[string]string{"PARTSTORE_ACCESS_KEY_ID": "ID", "PARTSTORE_SECRET_ACCESS_KEY": "hidden-secret"}[name]
 	}
 	var out, errOut bytes.Buffer
-	args = append([]string{"--endpoint", url, "--seed", "1", "-o", "json"}, args...)
+	args = append(args, "-o", "json")
 	status = run(t.Context(), args, &out, &errOut, env)
 	if strings.Contains(out.String()+errOut.String(), "hidden-secret") {
 		t.Error("the secret was printed")
@@ -42,7 +55,7 @@ func partload(t *testing.T, url string, args ...string) (status int, r report, s
 }
 
 func TestEveryWorkloadPassesOnAGoodServer(t *testing.T) {
-	for name := range workloads {
+	for _, name := range load.Classic() {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeServer{}
 			status, r, stderr := partload(t, startFake(t, f), "--workload", name, "--ops", "150", "--clients", "4",
@@ -75,12 +88,12 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 		kind string
 		set  func(f *fakeServer)
 	}{
-		{"flipped bit", kindWrongBytes, func(f *fakeServer) {
+		{"flipped bit", report.WrongBytes, func(f *fakeServer) {
 			f.alter = func(b []byte) []byte { b[len(b)/2] ^= 1; return b }
 		}},
-		{"short body", kindWrongBytes, func(f *fakeServer) { f.alter = func(b []byte) []byte { return b[:len(b)-1] } }},
-		{"long body", kindWrongBytes, func(f *fakeServer) { f.alter = func(b []byte) []byte { return append(b, 0) } }},
-		{"wrong ETag", kindWrongBytes, func(f *fakeServer) {
+		{"short body", report.WrongBytes, func(f *fakeServer) { f.alter = func(b []byte) []byte { return b[:len(b)-1] } }},
+		{"long body", report.WrongBytes, func(f *fakeServer) { f.alter = func(b []byte) []byte { return append(b, 0) } }},
+		{"wrong ETag", report.WrongBytes, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if !r.URL.Query().Has("part_number") || !known(r) {
 					return false
@@ -91,7 +104,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 				return true
 			}
 		}},
-		{"404 for a known upload", kindFalse404, func(f *fakeServer) {
+		{"404 for a known upload", report.False404, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if isList(r) && known(r) && f.faults.Add(-1) >= 0 {
 					fail(w, http.StatusNotFound, "upload_not_exists")
@@ -100,7 +113,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 				return false
 			}
 		}},
-		{"404 for a known object", kindFalse404, func(f *fakeServer) {
+		{"404 for a known object", report.False404, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method == http.MethodGet && r.URL.RawQuery == "" && f.faults.Add(-1) >= 0 {
 					fail(w, http.StatusNotFound, "object_not_exists")
@@ -109,7 +122,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 				return false
 			}
 		}},
-		{"answer for an unknown upload", kindFalseHit, func(f *fakeServer) {
+		{"answer for an unknown upload", report.FalseHit, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if isList(r) && !known(r) {
 					io.WriteString(w, `{"count":0,"object_parts":[]}`)
@@ -118,7 +131,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 				return false
 			}
 		}},
-		{"part missing from the list", kindLostPart, func(f *fakeServer) {
+		{"part missing from the list", report.LostPart, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if isList(r) && known(r) {
 					io.WriteString(w, `{"count":0,"object_parts":[]}`)
@@ -127,7 +140,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 				return false
 			}
 		}},
-		{"part missing at complete", kindLostPart, func(f *fakeServer) {
+		{"part missing at complete", report.LostPart, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method == http.MethodPost && known(r) {
 					fail(w, http.StatusBadRequest, "invalid_argument")
@@ -193,55 +206,15 @@ func TestUsageErrors(t *testing.T) {
 		{"--workload", "nonsense"}, {"--part-size", "5MB"}, {"--part-size", "6GiB"}, {"--part-size", "1:0"}, {"--clients", "0"},
 		{"-o", "xml"}, {"--endpoint", "nowhere"}, {"stray"}, {"--unknown"}, {"--parts", "-1"}, {"--range-size", "0"},
 		{"--dialect", "s3", "--payload", "plain"}, {"--payload", "signed"},
+		{"--rate", "0"}, {"--rate", "NaN"}, {"--slo", "put.p99<80"}, {"--slo", "head.p99<1s"}, {"--nodes", "leader"}, {"--nodes", "any"},
+		{"--max-bytes", "0"}, {"--until-stable=5"}, {"--start", "3"}, {"--bucket", "a/b"}, {"--duration", "-1s"},
+		{"--report", "r.txt"}, {"--report", "no/such/r.html"}, {"--workload", "logs", "--parts", "3"},
+		{"--workload", file(t, "mix: [{do: upload, size: 9MiB, part: 1MiB}]")},
+		{"--faults", file(t, "faults: [{at: 1s, do: kill, node: 1, for: 1s}]")},
 	} {
 		if status, _, stderr := partload(t, "http://127.0.0.1:1", args...); status != 2 || stderr == "" {
 			t.Errorf("%q: status %d, stderr %q; want 2 and a reason", args, status, stderr)
 		}
-	}
-}
-
-func TestContentIsTheSameFromEveryOffset(t *testing.T) {
-	const size = 3*pageSize + 100
-	c := content{seed: 42, size: size}
-	whole, err := io.ReadAll(c.reader())
-	if err != nil || len(whole) != size {
-		t.Fatalf("read %d bytes, %v", len(whole), err)
-	}
-	for from := range whole {
-		for _, n := range []int{0, 1, 100, pageSize, pageSize + 1, size} {
-			n = min(n, size-from)
-			if got := slices.Concat(slices.Collect(c.pages(int64(from), int64(n)))...); !bytes.Equal(got, whole[from:from+n]) {
-				t.Fatalf("%d bytes from offset %d differ from the whole", n, from)
-			}
-		}
-	}
-	if err := iotest.TestReader(c.reader(), whole); err != nil {
-		t.Error(err)
-	}
-	seen := map[string]bool{}
-	for seed := range uint64(100) {
-		for page := range (content{seed: seed, size: 100 * pageSize}).pages(0, 100*pageSize) {
-			seen[string(page[:64])] = true
-		}
-	}
-	if len(seen) < 9_500 {
-		t.Errorf("%d of 10,000 pages differ", len(seen))
-	}
-}
-
-func TestVerifyFindsTheFirstWrongByte(t *testing.T) {
-	o := object{{seed: 1, size: 100}, {seed: 2, size: 0}, {seed: 3, size: 200_000}}
-	good := slices.Concat(slices.Collect(o.pages(0, o.size()))...)
-	for _, at := range []int{0, 99, 100, 70_000, 200_099} {
-		bad := bytes.Clone(good)
-		bad[at] ^= 0x80
-		err := o.verify(bytes.NewReader(bad), 0, o.size())
-		if err == nil || !strings.Contains(err.Error(), strconv.Itoa(at)) {
-			t.Errorf("flipped byte %d: %v", at, err)
-		}
-	}
-	if err := o.verify(bytes.NewReader(good[50:150_000]), 50, 149_950); err != nil {
-		t.Errorf("good range: %v", err)
 	}
 }
 

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/agent"
+	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/terminal"
 )
 
@@ -28,17 +30,30 @@ Workloads:
   range           GETs of ranges of --range-size, at random, of objects made beforehand
   initiate-abort  uploads that are opened and aborted at once
   list-parts      full listings of one upload of --parts parts made beforehand
+  backup, registry, logs, lake, or a FILE
+                  mixes of operations on shared keys; "partload mix logs" shows one.
+                  Several run side by side: backup:1,logs:20
+
+Examples:
+  partload --endpoint URL --workload logs --rate 200/s --slo 'put.p99<80ms,lost==0'
+  partload --endpoint URL --workload backup --ledger run.ledger
+  partload verify --ledger run.ledger
+  partload --start 6 --faults plan.yaml --workload registry --verify --report run.html
 
 Exit status:
   0  done, nothing wrong
   1  findings (wrong bytes, lost parts, false answers), or the run failed
-  2  usage`
+  2  usage
+  3  nothing wrong, but --slo was missed`
 
-var errUsage = errors.New("usage")
+var (
+	errUsage  = errors.New("usage")
+	errMissed = errors.New("objectives missed")
+)
 
 // run executes one command line and returns its exit status.
 func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(string) string) int {
-	cmd := newRoot(terminal.NewWriter(out), stderr, getenv)
+	cmd := newRoot(env{terminal.NewWriter(out), stderr, getenv})
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
 	if err != nil {
@@ -49,66 +64,83 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 		return 0
 	case errors.Is(err, errUsage):
 		return 2
+	case errors.Is(err, errMissed):
+		return 3
 	}
 	return 1
 }
 
-func newRoot(out, stderr io.Writer, getenv func(string) string) *cobra.Command {
-	var cfg config
+// env is the surroundings of a command.
+type env struct {
+	out, stderr io.Writer
+	getenv      func(string) string
+}
+
+func usage(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errUsage, err)
+}
+
+// arguments demands so many.
+func arguments(n int) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) != n {
+			return fmt.Errorf("%w: %s; got the arguments %q", errUsage, cmd.UseLine(), args)
+		}
+		return nil
+	}
+}
+
+func newRoot(e env) *cobra.Command {
+	o := &options{Config: load.Defaults()}
 	cmd := &cobra.Command{
 		Use:           "partload --endpoint URL [flags]",
-		Short:         "Load and verify a Partstore cluster",
+		Short:         "Load and verify an object store",
 		Long:          rootHelp,
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return fmt.Errorf("%w: no arguments expected, got %q", errUsage, args)
-			}
-			return nil
-		},
+		Args:          arguments(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cfg.complete(getenv); err != nil {
-				return fmt.Errorf("%w: %w", errUsage, err)
+			if err := o.complete(cmd.Flags(), e); err != nil {
+				return usage(err)
 			}
-			report, err := newLoad(cfg).run(cmd.Context(), newProgress(stderr, isTerminal(stderr)))
-			if err != nil {
-				return err
-			}
-			if err := report.write(out, cfg.output); err != nil {
-				return err
-			}
-			return report.verdict(cfg.strict)
+			return o.run(cmd.Context(), e)
 		},
 	}
-	cmd.SetOut(out)
-	cmd.SetErr(stderr)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", errUsage, err) })
-	f := cmd.Flags()
-	f.StringArrayVar(&cfg.endpoints, "endpoint", nil, "`URL` of a node, such as http://127.0.0.1:7070; repeat for several")
-	f.StringVar(&cfg.accessKeyID, "access-key-id", "", "access key `ID`")
-	f.StringVar(&cfg.secretAccessKey, "secret-access-key", "", "its `secret`; the environment hides it better")
-	f.StringVar(&cfg.dialect, "dialect", "qingstor", "API of the endpoints: qingstor or s3")
-	f.StringVar(&cfg.region, "region", "us-east-1", "`region` in the signatures of s3")
-	f.StringVar(&cfg.payload, "payload", "unsigned", "`form` of parts in s3: unsigned, signed, signed-chunks, or unsigned-crc32, with that checksum behind them")
-	f.StringVar(&cfg.bucket, "bucket", "partload", "bucket, created if absent")
-	f.StringVar(&cfg.workload, "workload", "mixed", "mixed, put, upload, get, range, initiate-abort or list-parts")
-	f.IntVar(&cfg.clients, "clients", 8, "parallel clients")
-	f.DurationVar(&cfg.duration, "duration", 0, "stop after this `time` (default 10s without --ops)")
-	f.Int64Var(&cfg.ops, "ops", 0, "stop after this `number` of operations of the workload")
-	f.StringVar(&cfg.partSize, "part-size", "5MiB", "size of parts, or a mix: `SIZE[:WEIGHT],...` such as 64KiB:8,5MiB:1")
-	f.IntVar(&cfg.parts, "parts", 4, "parts of an upload, at most")
-	f.IntVar(&cfg.parallel, "parallel", 1, "parts put at a time by each client of upload, and for list-parts")
-	f.IntVar(&cfg.objects, "objects", 4, "objects that get and range read")
-	f.StringVar(&cfg.rangeSize, "range-size", "1MiB", "length of ranges; at most, in mixed")
-	f.Uint64Var(&cfg.seed, "seed", rand.Uint64(), "seed of all content and choices")
-	f.IntVar(&cfg.retries, "retries", 10, "times an operation is tried again after a 503 or a broken connection")
-	f.DurationVar(&cfg.timeout, "timeout", cfgTimeout, "longest `time` one request may take")
-	f.BoolVar(&cfg.strict, "strict", false, "any failed request is fatal too")
-	f.IntSliceVar(&cfg.serverPIDs, "server-pid", nil, "process `ID` of a node on this machine, to report its CPU time and memory; repeat for several")
-	f.StringVarP(&cfg.output, "output", "o", "table", "`form` of the report: table, or json")
-	f.Lookup("seed").DefValue = "random"
+	o.declare(cmd.Flags())
+	cmd.SetOut(e.out)
+	cmd.SetErr(e.stderr)
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
+	cmd.AddCommand(newVerify(e), newClean(e), newCmp(e), newReport(e), newMix(e), newAgent(e))
 	return cmd
+}
+
+func newMix(e env) *cobra.Command {
+	return &cobra.Command{
+		Use: "mix NAME", Short: "Print a built-in mix, to begin a workload file with", Args: arguments(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			file, err := mix.Named(args[0])
+			if err != nil {
+				return fmt.Errorf("%w: mix %q: want backup, registry, logs or lake", errUsage, args[0])
+			}
+			_, err = e.out.Write(file)
+			return err
+		},
+	}
+}
+
+func newAgent(e env) *cobra.Command {
+	return &cobra.Command{
+		Use: "agent", Short: "Do a share of the run that starts this command by --agent", Args: arguments(0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if isTerminal(os.Stdin) {
+				return fmt.Errorf("%w: another partload starts this, as in --agent 'ssh HOST partload agent'", errUsage)
+			}
+			return agent.Serve(cmd.Context(), os.Stdin, e.out)
+		},
+	}
 }
 
 // isTerminal reports whether w is a terminal somebody watches.

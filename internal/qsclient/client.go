@@ -268,3 +268,31 @@ func (c *Client) DeleteObject(ctx context.Context, bucket, key string) error {
 	_, err := c.call(ctx, http.StatusNoContent, Request{Method: http.MethodDelete, Bucket: bucket, Key: key}, nil)
 	return err
 }
+
+// HeadObject returns the size of an object.
+func (c *Client) HeadObject(ctx context.Context, bucket, key string) (size int64, err error) {
+	h, err := c.call(ctx, http.StatusOK, Request{Method: http.MethodHead, Bucket: bucket, Key: key}, nil)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(h.Get("Content-Length"), 10, 64)
+}
+
+// Key is an object as a listing shows it.
+type Key struct {
+	Key  string `json:"key"`
+	Size int64  `json:"size"`
+}
+
+// KeyPage is one page of a listing; Next is the marker of the next one, "" at the end.
+type KeyPage struct {
+	Keys []Key  `json:"keys"`
+	Next string `json:"next_marker"`
+}
+
+// List returns up to limit keys with a prefix, after a marker ("": from the first).
+func (c *Client) List(ctx context.Context, bucket, prefix, marker string, limit int) (page KeyPage, err error) {
+	query := url.Values{"prefix": {prefix}, "marker": {marker}, "limit": {strconv.Itoa(limit)}}
+	_, err = c.call(ctx, http.StatusOK, Request{Method: http.MethodGet, Bucket: bucket, Query: query}, &page)
+	return page, err
+}

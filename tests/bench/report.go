@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/load/chart"
 )
 
 // The results section of a document stands between these lines.
@@ -145,14 +147,54 @@ func writeReport(path string, res *results) error {
 	var b strings.Builder
 	b.WriteString(before + sectionBegin + "\n\n")
 	for _, c := range charted(res) {
-		if err := os.WriteFile(filepath.Join(charts, c.file), c.svg(), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(charts, c.file), c.SVG(), 0o644); err != nil {
 			return err
 		}
-		fmt.Fprintf(&b, "![%s](%s/%s)\n\n", c.title, filepath.Base(charts), c.file)
+		fmt.Fprintf(&b, "![%s](%s/%s)\n\n", c.Title, filepath.Base(charts), c.file)
 	}
 	if err := printReport(&b, res); err != nil {
 		return err
 	}
 	b.WriteString(sectionEnd + after)
 	return os.WriteFile(path, []byte(b.String()), 0o644)
+}
+
+// picture is a chart and the name of its file.
+type picture struct {
+	file string
+	chart.Bars
+}
+
+func (p *picture) add(group, name string, s series) {
+	if len(s) > 0 {
+		p.Add(group, chart.Bar{Name: name, Label: s.number(), Least: s.least(), Value: s.median(), Most: s.most()})
+	}
+}
+
+// charted are the charts of the results; those without figures are left out.
+func charted(res *results) (charts []picture) {
+	throughput := picture{"throughput.svg", chart.Bars{Title: "Throughput", Unit: "MiB/s"}}
+	cost := picture{"cost.svg", chart.Bars{Title: "CPU time of all nodes, 1 MiB and more at a time", Unit: "CPU-s/GiB"}}
+	for _, system := range res.systems() {
+		eachRow(res, func(r row, name string) {
+			f := figuresOf(r, res.of(system, name))
+			kind := r.workload
+			if len(res.systems()) > 1 {
+				kind = system + ", " + kind
+			}
+			if r.trouble.kind == frozen || r.trouble.kind == killed {
+				return
+			}
+			throughput.add(kind, strings.TrimPrefix(name, r.workload+" "), f.mib)
+			if r.partSize != "64KiB" && r.rangeSize != "64KiB" { // counted by operation
+				cost.add(kind, strings.TrimPrefix(name, r.workload+" "), f.nodesPerGiB)
+			}
+		})
+	}
+	for _, c := range []picture{throughput, cost} {
+		if len(c.Groups) > 0 {
+			charts = append(charts, c)
+		}
+	}
+	return charts
 }

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/load/judge"
+	"github.com/partstore/partstore/internal/load/report"
+)
+
+func newCmp(e env) *cobra.Command {
+	var output outputForm
+	var block time.Duration
+	cmd := &cobra.Command{
+		Use: "cmp A B", Short: "Say how two reports differ, and whether by more than chance", Args: arguments(2),
+		Long: `Say how B differs from A, and whether by more than chance. Each is a report in JSON,
+several with commas between them, or a directory of them. A verdict takes four
+samples a side: whole runs if there are so many, else blocks of the runs.`,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if block < time.Second {
+				return fmt.Errorf("%w: --block %s: want 1s or more", errUsage, block)
+			}
+			a, errA := readSide(args[0])
+			b, errB := readSide(args[1])
+			if err := errors.Join(errA, errB); err != nil {
+				return err
+			}
+			c := judge.Compare(a, b, block)
+			if c.Differences == nil {
+				return errors.New("the reports have no operation in common")
+			}
+			return write(e.out, output.form, c, describeComparison(c))
+		},
+	}
+	output.declare(cmd.Flags(), "table", "json")
+	cmd.Flags().DurationVar(&block, "block", judge.Block, "`length` of a block; shorter ones make chance look like a difference")
+	return cmd
+}
+
+func readSide(side string) (reports []*report.Report, err error) {
+	paths := strings.Split(side, ",")
+	if inside, _ := filepath.Glob(filepath.Join(side, "*.json")); inside != nil {
+		paths = inside
+	}
+	for _, path := range paths {
+		r, err := report.Read(path)
+		if err != nil {
+			return nil, err
+		}
+		reports = append(reports, r)
+	}
+	return reports, nil
+}
+
+func describeComparison(c judge.Comparison) string {
+	t := report.Table{Head: []string{"operation", "figure", "A", "B", "difference", "95% interval", "p", "verdict"}}
+	for _, d := range c.Differences {
+		interval, p := fmt.Sprintf("%+.1f%% to %+.1f%%", d.Low, d.High), fmt.Sprintf("%.3f", d.P)
+		if d.Verdict == judge.TooShort {
+			interval, p = "-", "-"
+		}
+		t.Rows = append(t.Rows, []string{d.Operation, d.Figure, fmt.Sprintf("%.2f", d.A), fmt.Sprintf("%.2f", d.B), fmt.Sprintf("%+.1f%%", d.Percent), interval, p, d.Verdict})
+	}
+	return render(t) + "rates per second, latencies in ms; samples are " + c.Samples + ", and a verdict takes four a side\n" + lines("warning: ", c.Warnings)
+}

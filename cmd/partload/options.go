@@ -1,0 +1,241 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/partstore/partstore/internal/faults"
+	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/judge"
+	"github.com/partstore/partstore/internal/load/mix"
+)
+
+// options is what the flags and the environment say about a run.
+type options struct {
+	load.Config
+	output                             outputForm
+	reports, agents, admins            []string
+	ledgerPath, planPath, profile      string
+	start                              int
+	partd, dir, project                string
+	strict, verify                     bool
+	serverPIDs                         []int
+	rate, maxBytes, stable, objectives string // as written
+
+	plan  faults.Plan
+	timed bool // --duration was given
+	slo   judge.SLO
+}
+
+// declareTarget declares the flags of all commands that speak to a store.
+func declareTarget(f *pflag.FlagSet, c *load.Config) {
+	f.SortFlags = false
+	f.StringSliceVar(&c.Endpoints, "endpoint", nil, "`URL` of a node, such as http://127.0.0.1:7070; repeat for several")
+	f.StringVar(&c.AccessKeyID, "access-key-id", "", "access key `ID`")
+	f.StringVar(&c.SecretAccessKey, "secret-access-key", "", "its `secret`; the environment hides it better")
+	f.StringVar(&c.Dialect, "dialect", c.Dialect, "`API` of the endpoints: qingstor or s3")
+	f.StringVar(&c.Region, "region", c.Region, "`region` in the signatures of s3")
+	f.IntVar(&c.Clients, "clients", c.Clients, "parallel clients")
+	f.IntVar(&c.Retries, "retries", c.Retries, "times an operation is tried again after a 503 or a broken connection")
+	f.DurationVar(&c.Timeout, "timeout", c.Timeout, "longest `time` one request may take")
+}
+
+// credential takes from the environment what the flags have not given.
+func (e env) credential(c *load.Config) {
+	c.AccessKeyID = cmp.Or(c.AccessKeyID, e.getenv("PARTSTORE_ACCESS_KEY_ID"))
+	c.SecretAccessKey = cmp.Or(c.SecretAccessKey, e.getenv("PARTSTORE_SECRET_ACCESS_KEY"))
+}
+
+func (o *options) declare(f *pflag.FlagSet) {
+	declareTarget(f, &o.Config)
+	f.StringVar(&o.Bucket, "bucket", o.Bucket, "`bucket`, created if absent")
+	f.StringVar(&o.Payload, "payload", o.Payload, "`form` of bodies in s3: unsigned, signed, signed-chunks, or unsigned-crc32, with that checksum behind them")
+	f.StringVar(&o.Workload, "workload", o.Workload, "`name` of a workload, or mixes and files: NAME[:WEIGHT],...")
+	f.StringVar(&o.rate, "rate", "", "open loop at this `rate`, such as 200/s, or a ramp: 50/s-400/s:5m; --clients is then 64 by default")
+	f.StringVar(&o.Nodes, "nodes", o.Nodes, "`which` endpoint a request goes to: random, sticky, leader or followers")
+	f.StringSliceVar(&o.admins, "admin", nil, "`URL` of the operator API of each endpoint, in their order, to learn who leads")
+	f.StringVar(&o.PartSize, "part-size", o.PartSize, "size of parts, or several: `SIZE[:WEIGHT],...` such as 64KiB:8,5MiB:1")
+	f.IntVar(&o.Parts, "parts", o.Parts, "parts of an upload, at most")
+	f.IntVar(&o.Parallel, "parallel", o.Parallel, "parts put at a time by each client of upload, and for list-parts")
+	f.IntVar(&o.Objects, "objects", o.Objects, "objects that get and range read")
+	f.StringVar(&o.RangeSize, "range-size", o.RangeSize, "`length` of ranges; at most, in mixed")
+	f.Uint64Var(&o.Seed, "seed", o.Seed, "seed of all content and of the clients' steps")
+	f.Lookup("seed").DefValue = "random"
+	f.StringArrayVar(&o.agents, "agent", nil, "`command` that starts an agent, such as 'ssh HOST partload agent'; repeat for several")
+
+	f.DurationVar(&o.Duration, "duration", 0, "stop after this `time` (default 10s, unless --ops, --faults, --until-stable or a ramp says when)")
+	f.Int64Var(&o.Ops, "ops", 0, "stop after this `number` of operations of the workload")
+	f.StringVar(&o.stable, "until-stable", "", "stop when rate and median latency are known within this `share`, after 10m at the latest")
+	f.Lookup("until-stable").NoOptDefVal = "5%"
+	f.StringVar(&o.maxBytes, "max-bytes", "1TiB", "stop before more than this `size` is written")
+	f.Int64Var(&o.MaxRequests, "max-requests", o.MaxRequests, "stop before more than this `number` of requests is sent")
+
+	f.StringVar(&o.ledgerPath, "ledger", "", "add every write to this `file`, and leave the objects for partload verify")
+	f.BoolVar(&o.verify, "verify", false, "verify the ledger through every endpoint at the end; without --ledger, a temporary one")
+	f.StringVar(&o.planPath, "faults", "", "hurt the cluster by the plan in this `file`; needs --start or --allow-faults")
+	f.StringVar(&o.project, "allow-faults", "", "load this compose `project`, and allow faults in its containers labelled partstore.faults=allowed")
+	f.IntVar(&o.start, "start", 0, "start this `number` of partd processes, load them, and remove them")
+	f.StringVar(&o.partd, "partd", "", "`program` for --start (default: partd beside partload, or in PATH)")
+	f.StringVar(&o.dir, "dir", "", "empty `directory` that keeps the data and logs of --start (default: a temporary one)")
+
+	f.StringVar(&o.objectives, "slo", "", "`objectives`, such as 'put.p99<80ms,errors<0.1%,lost==0'")
+	f.BoolVar(&o.strict, "strict", false, "any failed request is fatal too")
+	o.output.declare(f, "table", "json", "html")
+	f.StringArrayVar(&o.reports, "report", nil, "write the report to this `file` too, NAME.html or NAME.json; repeat for both")
+	f.IntSliceVar(&o.serverPIDs, "server-pid", nil, "process `ID` of a node on this machine, to report its CPU time and memory; repeat for several")
+	f.StringVar(&o.profile, "cpu-profile", "", "write a profile of the harness itself to this `file`, for go tool pprof")
+}
+
+// complete reads the files that the flags name, fills in defaults and reports all that is
+// wrong. It touches no store.
+func (o *options) complete(f *pflag.FlagSet, e env) error {
+	e.credential(&o.Config)
+	if err := o.readMixes(f); err != nil {
+		return fmt.Errorf("--workload: %w", err)
+	}
+	err := o.parse()
+	if o.Rate.Open() && !f.Changed("clients") && (o.Mixes == nil || o.Mixes[0].Clients == 0) {
+		o.Clients = 64
+	}
+	o.timed, o.Keep = o.Duration != 0, o.ledgerPath != "" || o.verify
+	o.Duration = cmp.Or(o.Duration, o.defaultDuration())
+	if !o.ownCluster() {
+		err = errors.Join(err, o.CheckTarget())
+	}
+	return errors.Join(err, o.Check(), o.checkTogether(f), o.checkReports())
+}
+
+// readMixes takes from the first mix what no flag has said.
+func (o *options) readMixes(f *pflag.FlagSet) (err error) {
+	if slices.Contains(load.Classic(), o.Workload) {
+		return nil
+	}
+	if o.Mixes, err = mix.Load(o.Workload); err != nil {
+		return err
+	}
+	first := o.Mixes[0]
+	o.Rate = first.Rate
+	if !f.Changed("clients") {
+		o.Clients = cmp.Or(first.Clients, o.Clients)
+	}
+	if !f.Changed("nodes") {
+		o.Nodes = cmp.Or(first.Nodes, o.Nodes)
+	}
+	return nil
+}
+
+func (o *options) parse() error {
+	return errors.Join(
+		parseFlag("rate", o.rate, &o.Rate, mix.ParseRate),
+		parseFlag("max-bytes", o.maxBytes, &o.MaxBytes, mix.ParseSize),
+		parseFlag("until-stable", o.stable, &o.Stable, parseShare),
+		parseFlag("faults", o.planPath, &o.plan, faults.ReadPlan),
+		parseFlag("slo", o.objectives, &o.slo, func(s string) (judge.SLO, error) { return judge.ParseSLO(s, o.Operations()) }),
+	)
+}
+
+// parseFlag sets a value if its flag was given.
+func parseFlag[T any](name, text string, value *T, parse func(string) (T, error)) error {
+	if text == "" {
+		return nil
+	}
+	parsed, err := parse(text)
+	if err != nil {
+		return fmt.Errorf("--%s: %w", name, err)
+	}
+	*value = parsed
+	return nil
+}
+
+func parseShare(s string) (float64, error) {
+	number, percent := strings.CutSuffix(s, "%")
+	if n, err := strconv.ParseFloat(number, 64); err == nil && percent && n > 0 && n <= 100 {
+		return n / 100, nil
+	}
+	return 0, fmt.Errorf("%q: want a share such as 5%%", s)
+}
+
+func (o *options) defaultDuration() time.Duration {
+	switch {
+	case o.Stable > 0:
+		return o.Rate.Over + 10*time.Minute
+	case o.Ops != 0 || o.planPath != "":
+		return o.plan.Length() + load.Defaults().Duration
+	}
+	return cmp.Or(o.Rate.Over, 10*time.Second)
+}
+
+func (o *options) ownCluster() bool  { return o.start != 0 || o.project != "" }
+func (o *options) needsLeader() bool { return o.Nodes == "leader" || o.Nodes == "followers" }
+
+// maxStarted bounds --start.
+const maxStarted = 64
+
+// checkTogether reports flags that contradict each other, or would do nothing.
+func (o *options) checkTogether(f *pflag.FlagSet) error {
+	var errs []error
+	refuse := func(so bool, format string, args ...any) {
+		if so {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	refuse(o.planPath != "" && !o.ownCluster(), "--faults hurts only what you allow: add --start N or --allow-faults PROJECT")
+	refuse(o.start < 0 || o.start > maxStarted, "--start %d: want 1 to %d", o.start, maxStarted)
+	refuse(o.start != 0 && (o.project != "" || o.Endpoints != nil), "--start makes its own cluster: leave out --endpoint and --allow-faults")
+	refuse(o.start == 0 && o.partd+o.dir != "", "--partd and --dir are for --start")
+	refuse(o.Duration > 0 && o.Duration < o.plan.Length(), "--duration %s ends before the plan, which takes %s or more", o.Duration, o.plan.Length())
+	refuse(o.Stable > 0 && (o.planPath != "" || o.agents != nil), "--until-stable goes with neither --faults nor --agent")
+	refuse((o.needsLeader() || o.admins != nil) && len(o.admins) != len(o.Endpoints), "to learn who leads, give one --admin for each --endpoint, in the same order")
+	refuse(o.agents != nil && len(o.agents) > o.Clients, "--clients %d: want at least one for each agent", o.Clients)
+	for _, name := range []string{"part-size", "parts", "parallel", "objects", "range-size"} {
+		refuse(o.Mixes != nil && f.Changed(name), "--%s does nothing to a mix: say it in a workload file", name)
+	}
+	return errors.Join(errs...)
+}
+
+// checkReports finds out before the run what would lose its report.
+func (o *options) checkReports() error {
+	for _, path := range o.reports {
+		if ext := filepath.Ext(path); ext != ".html" && ext != ".json" || filepath.Clean(path) == filepath.Clean(o.ledgerPath) {
+			return fmt.Errorf("--report %q: want NAME.html or NAME.json, and not the ledger", path)
+		}
+		probe, err := os.CreateTemp(filepath.Dir(path), ".partload-")
+		if err != nil {
+			return fmt.Errorf("--report %q: %w", path, errors.Unwrap(err))
+		}
+		if err := errors.Join(probe.Close(), os.Remove(probe.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settings is what a report says of the options. It has no credential and no command.
+func (o *options) settings() map[string]string {
+	all := map[string]any{
+		"workload": o.Workload, "endpoints": strings.Join(o.Endpoints, " "), "dialect": o.Dialect, "payload": o.Payload,
+		"bucket": o.Bucket, "prefix": o.Prefix, "seed": o.Seed, "clients": o.Clients, "rate": o.Rate, "nodes": o.Nodes,
+		"retries": o.Retries, "timeout": o.Timeout, "duration": o.Duration, "ops": o.Ops, "max-bytes": o.maxBytes, "max-requests": o.MaxRequests,
+	}
+	if o.Mixes == nil {
+		maps.Copy(all, map[string]any{"part-size": o.PartSize, "parts": o.Parts, "parallel": o.Parallel, "objects": o.Objects, "range-size": o.RangeSize})
+	}
+	if o.planPath != "" {
+		all["faults"] = filepath.Base(o.planPath)
+	}
+	texts := map[string]string{}
+	for name, value := range all {
+		texts[name] = fmt.Sprint(value)
+	}
+	return texts
+}

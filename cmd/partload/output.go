@@ -1,0 +1,76 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/pflag"
+
+	"github.com/partstore/partstore/internal/load/report"
+)
+
+// outputForm is the flag --output.
+type outputForm struct {
+	form  string
+	forms []string
+}
+
+func (o *outputForm) declare(f *pflag.FlagSet, forms ...string) {
+	o.form, o.forms = forms[0], forms
+	f.VarP(o, "output", "o", "form of the output: "+strings.Join(forms, ", "))
+}
+
+// Set implements pflag.Value.
+func (o *outputForm) Set(form string) error {
+	if o.form = form; !slices.Contains(o.forms, form) {
+		return fmt.Errorf("want one of %s", strings.Join(o.forms, ", "))
+	}
+	return nil
+}
+
+// Type implements pflag.Value.
+func (o *outputForm) Type() string { return "form" }
+
+func (o *outputForm) String() string { return o.form }
+
+// write writes v as JSON, or else the text that stands for it.
+func write(w io.Writer, form string, v any, text string) error {
+	if form == "json" {
+		enc := json.NewEncoder(w)
+		enc.SetIndent("", "  ")
+		enc.SetEscapeHTML(false)
+		return enc.Encode(v)
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}
+
+func render(from report.Table) string {
+	row := func(cells []string) (r table.Row) {
+		for _, cell := range cells {
+			r = append(r, cell)
+		}
+		return r
+	}
+	t := table.NewWriter()
+	t.SetStyle(table.StyleLight)
+	t.Style().Format = table.FormatOptions{}
+	t.AppendHeader(row(from.Head))
+	for _, cells := range from.Rows {
+		t.AppendRow(row(cells))
+	}
+	return t.Render() + "\n"
+}
+
+// lines returns a line for each item.
+func lines[T any](prefix string, items []T) string {
+	var b strings.Builder
+	for _, item := range items {
+		fmt.Fprintf(&b, "%s%v\n", prefix, item)
+	}
+	return b.String()
+}

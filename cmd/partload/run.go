@@ -1,0 +1,226 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/faults"
+	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/agent"
+	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// runner is a load of this process, or one of agents.
+type runner interface {
+	Prepare(context.Context) error
+	Measure(context.Context) (*report.Report, error)
+	CleanUp(context.Context) error
+	Stop(reason string)
+	SetLeader(node int)
+	Total() (_ report.Point, findings int64)
+}
+
+// trial is one run with all that surrounds it.
+type trial struct {
+	*options
+	progress  *progress
+	cluster   *faults.Cluster // nil unless --start or --allow-faults
+	operators []*admin.Client // of the endpoints, or none
+	book      *ledger.File    // or nil
+}
+
+// run is the whole of a run: cluster, ledger, load, verification, report, verdict.
+func (o *options) run(ctx context.Context, e env) (err error) {
+	if o.start > 0 {
+		if err := faults.Isolate(o.plan); err != nil {
+			return err
+		}
+	}
+	scratch := &scratch{}
+	defer func() { err = errors.Join(err, scratch.remove()) }()
+	t := &trial{options: o, progress: newProgress(e.stderr)}
+	defer func() { err = errors.Join(err, t.close()) }()
+	if err := t.findCluster(ctx, e, scratch); err != nil {
+		return err
+	}
+	if err := t.openLedger(scratch); err != nil {
+		return err
+	}
+	r, err := t.load(ctx)
+	if o.verify {
+		err = errors.Join(err, t.verifyLedger(ctx, r))
+	}
+	t.progress.clear()
+	if r == nil {
+		return err
+	}
+	if err != nil {
+		r.Error = err.Error()
+	}
+	r.Settings, r.SLO = o.settings(), o.slo.Judge(r)
+	r.Settings["store version"] = t.storeVersion(ctx)
+	if err := errors.Join(saveReport(r, o.reports), writeReport(e.out, r, o.output.form)); err != nil {
+		return errors.Join(err, r.Err())
+	}
+	return verdict(r, o.strict)
+}
+
+func (t *trial) close() (err error) {
+	if t.book != nil {
+		err = t.book.Close()
+	}
+	if t.cluster != nil {
+		err = errors.Join(err, t.cluster.Close())
+	}
+	return err
+}
+
+func (t *trial) openLedger(s *scratch) error {
+	if !t.Keep {
+		return nil
+	}
+	path, err := s.unless(t.ledgerPath, "ledger")
+	if err != nil {
+		return err
+	}
+	if t.book, err = ledger.Append(path); err != nil {
+		return err
+	}
+	return t.book.Start(t.Head())
+}
+
+// verifyLedger adds the verification to the report, if there is one. Nobody can use a
+// temporary ledger later, so its objects are deleted.
+func (t *trial) verifyLedger(ctx context.Context, r *report.Report) (err error) {
+	cfg := t.Config
+	cfg.Clients = load.Defaults().Clients // those of an open loop would all be busy at once
+	if r != nil && ctx.Err() == nil {
+		r.Ledger, err = load.Verify(ctx, cfg, t.book, t.progress.counting("verifying"))
+	}
+	if t.ledgerPath != "" || t.start > 0 {
+		return err
+	}
+	if ctx.Err() != nil {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+		defer cancel()
+	}
+	if _, left := load.Clean(ctx, cfg, t.book, t.progress.counting("deleting")); left != nil {
+		return errors.Join(err, fmt.Errorf("objects are left under %s/%s: %w", t.Bucket, t.Prefix, left))
+	}
+	return err
+}
+
+func (t *trial) newRunner() (runner, error) {
+	var book ledger.Recorder
+	if t.book != nil {
+		book = t.book
+	}
+	if t.agents != nil {
+		return agent.Start(t.agents, t.Config, book, t.progress)
+	}
+	return load.New(t.Config, book)
+}
+
+// load prepares, measures and cleans up. It may return both a report and an error.
+func (t *trial) load(ctx context.Context) (r *report.Report, err error) {
+	run, err := t.newRunner()
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		defer t.progress.during(ctx, func() string { return "cleaning up" })()
+		err = cmp.Or(err, run.CleanUp(ctx))
+	}()
+	prepared := t.progress.during(ctx, func() string { return "preparing" })
+	err = run.Prepare(ctx)
+	prepared()
+	if err != nil {
+		return nil, err
+	}
+	if t.needsLeader() {
+		stop, err := t.followLeader(ctx, run)
+		if err != nil {
+			return nil, err
+		}
+		defer stop()
+	}
+	return t.measure(ctx, run)
+}
+
+// measure runs the load and the faults side by side.
+func (t *trial) measure(ctx context.Context, run runner) (*report.Report, error) {
+	servers, err := load.WatchServers(t.serverPIDs)
+	if err != nil {
+		return nil, err
+	}
+	if t.profile != "" {
+		file, err := os.Create(t.profile)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		if err := pprof.StartCPUProfile(file); err != nil {
+			return nil, err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	defer t.progress.during(ctx, describeTotals(run))()
+	var marks []faults.Mark
+	var planErr, serverErr error
+	hurting, mend := context.WithCancel(ctx)
+	defer mend()
+	var plan sync.WaitGroup
+	plan.Go(func() { marks, planErr = t.hurt(hurting, run) })
+	r, err := run.Measure(ctx)
+	if err != nil || r.EndedBy != "duration" { // else only the wait for a clean cluster is left, as a rule
+		mend()
+	}
+	plan.Wait()
+	if r != nil {
+		r.Servers, serverErr = servers()
+		r.Mark(faultsOf(marks, r))
+		r.Sum()
+	}
+	return r, errors.Join(err, planErr, serverErr)
+}
+
+// beside runs f until stop is called, which waits for it.
+func beside(ctx context.Context, f func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { f(ctx) })
+	return func() { cancel(); wg.Wait() }
+}
+
+// slept waits and reports whether ctx has lasted.
+func slept(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// scratch is a temporary directory that is made when it is first needed.
+type scratch struct{ dir string }
+
+// unless returns the path that was given, or else one in the directory.
+func (s *scratch) unless(given, name string) (_ string, err error) {
+	if given == "" && s.dir == "" {
+		s.dir, err = os.MkdirTemp("", "partload-")
+	}
+	return cmp.Or(given, filepath.Join(s.dir, name)), err
+}
+
+func (s *scratch) remove() error { return os.RemoveAll(s.dir) }

@@ -1,0 +1,79 @@
+// Package agent divides a run among processes on other machines. A Team starts each by a
+// command and speaks JSON lines on its standard input and output; Serve is the other end.
+//
+// Nothing listens on a port. An agent stops when its input ends, so it does not outlive
+// its team. There is one ledger, the team's: an agent sends a write only after the team
+// has noted the intent.
+package agent
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/report"
+)
+
+// protocol changes with any message, load.Config included.
+const protocol = 1
+
+// What a team says. An agent answers each of the first three with done.
+const (
+	prepare   = "prepare" // N is the protocol
+	measure   = "measure"
+	cleanUp   = "clean-up"
+	stop      = "stop" // Text is the reason
+	interrupt = "interrupt"
+	leader    = "leader" // N leads
+	noted     = "noted"  // the oldest intent without an answer has number N; or Text is an error
+)
+
+// What an agent says.
+const (
+	done    = "done"  // Text is an error
+	total   = "total" // N is the number of findings
+	intent  = "intent"
+	outcome = "outcome" // of intent N
+)
+
+type message struct {
+	Is      string         `json:"is"`
+	N       int64          `json:"n,omitempty"`
+	Text    string         `json:"text,omitempty"`
+	Config  *load.Config   `json:"config,omitempty"`
+	Ledger  bool           `json:"ledger,omitempty"`
+	Intent  ledger.Intent  `json:"intent,omitzero"`
+	Outcome ledger.Outcome `json:"outcome,omitzero"`
+	Total   report.Point   `json:"total,omitzero"`
+	Report  *report.Report `json:"report,omitempty"`
+}
+
+func (m message) with(err error) message {
+	if err != nil {
+		m.Text = err.Error()
+	}
+	return m
+}
+
+func (m message) err() error {
+	if m.Text == "" {
+		return nil
+	}
+	return errors.New(m.Text)
+}
+
+// sender writes messages from any goroutine.
+type sender struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+// send reports no error: who reads the other direction learns of a broken pipe.
+func (s *sender) send(m message) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	json.NewEncoder(s.w).Encode(m)
+}

@@ -1,0 +1,160 @@
+// Package chart draws charts as SVG without scripts or outside assets. It escapes all text.
+package chart
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// Plot is curves or columns over one axis, for a page that has PlotStyle.
+type Plot struct {
+	Title         string
+	Width, Height int
+	Span          float64 // x runs from 0 to this
+	Ticks         []Tick
+	Log           bool // of y
+	Series        []Series
+	Bands         []Band
+}
+
+// Tick is a label on an axis.
+type Tick struct {
+	At    float64
+	Label string
+}
+
+// Series has its value i between i and i+1 times Step. A NaN leaves a gap.
+type Series struct {
+	Name    string
+	Class   string // first, second or bad
+	Columns bool
+	Step    float64
+	Values  []float64
+}
+
+// Band shades a stretch of x.
+type Band struct {
+	From, To     float64
+	Class        string // fault or healing
+	Label, Title string
+}
+
+// PlotStyle is the style sheet of plots. Text has the colour of the page's.
+const PlotStyle = `
+svg { width: 100%; height: auto; display: block }
+svg text { font-size: 11px; fill: currentColor }
+svg .title { font-size: 12px; font-weight: 600 }
+svg path { fill: none; stroke: currentColor; stroke-width: 1.2; stroke-linecap: round; stroke-linejoin: round }
+svg .columns { fill: currentColor; stroke: none }
+svg .grid { stroke: #8c959f; stroke-opacity: .3 }
+svg .first { color: #3b82d0 } svg .second { color: #c9760c } svg .bad { color: #e0393e }
+svg .fault { fill: #e0393e; fill-opacity: .16 } svg .healing { fill: #8c959f; fill-opacity: .16 }
+`
+
+// Margins of a plot, in pixels.
+const plotLeft, plotRight, plotTop, plotBottom = 46, 18, 34, 22
+
+// SVG draws the plot.
+func (p Plot) SVG() string {
+	var s strings.Builder
+	fmt.Fprintf(&s, `<svg viewBox="0 0 %d %d" role="img" aria-label="%s"><text class="title" y="13">%[3]s</text>`, p.Width, p.Height, escape(p.Title))
+	fmt.Fprintf(&s, `<text x="%d" y="13" text-anchor="end">`, p.Width-plotRight)
+	for _, series := range p.Series {
+		fmt.Fprintf(&s, `<tspan class="%s" dx="10">%s</tspan>`, escape(series.Class), escape(series.Name))
+	}
+	s.WriteString("</text>")
+	for _, b := range p.Bands {
+		p.drawBand(&s, b)
+	}
+	levels, y := p.scale()
+	for _, v := range levels {
+		fmt.Fprintf(&s, `<path class="grid" d="M%d %.0fH%d"/><text x="%d" y="%.0f" text-anchor="end">%.6g</text>`, plotLeft, y(v), p.Width-plotRight, plotLeft-6, y(v)+4, v)
+	}
+	for _, t := range p.Ticks {
+		fmt.Fprintf(&s, `<text x="%.0f" y="%d" text-anchor="middle">%s</text>`, p.x(t.At), p.Height-6, escape(t.Label))
+	}
+	for _, series := range p.Series {
+		p.drawSeries(&s, series, y)
+	}
+	return s.String() + "</svg>"
+}
+
+func (p Plot) x(v float64) float64 {
+	return plotLeft + min(1, v/p.Span)*float64(p.Width-plotLeft-plotRight)
+}
+
+func (p Plot) drawBand(s *strings.Builder, b Band) {
+	fmt.Fprintf(s, `<rect class="%s" x="%.1f" y="%d" width="%.1f" height="%d"><title>%s</title></rect>`,
+		escape(b.Class), p.x(b.From), plotTop, max(1, p.x(b.To)-p.x(b.From)), p.Height-plotTop-plotBottom, escape(b.Title))
+	if b.Label != "" {
+		fmt.Fprintf(s, `<text x="%.0f" y="%d">%s</text>`, p.x(b.From), plotTop-4, escape(b.Label))
+	}
+}
+
+func (p Plot) drawSeries(s *strings.Builder, series Series, y func(float64) float64) {
+	if series.Columns {
+		series.Class += " columns"
+	}
+	fmt.Fprintf(s, `<path class="%s" d="`, escape(series.Class))
+	for i, v := range series.Values {
+		from, to := p.x(float64(i)*series.Step), p.x(float64(i+1)*series.Step)
+		switch {
+		case math.IsNaN(v) || series.Columns && v == 0:
+		case series.Columns:
+			floor := float64(p.Height - plotBottom)
+			fmt.Fprintf(s, "M%.1f %.0fV%.0fh%.1fV%.0fz", from, floor, min(y(v), floor-1), max(1, 0.9*(to-from)), floor)
+		case i == 0 || math.IsNaN(series.Values[i-1]):
+			fmt.Fprintf(s, "M%.0f %.0fh0", (from+to)/2, y(v))
+		default:
+			fmt.Fprintf(s, "L%.0f %.0f", (from+to)/2, y(v))
+		}
+	}
+	s.WriteString(`"/>`)
+}
+
+// scale returns the values that get a grid line, and where a value is drawn.
+func (p Plot) scale() (levels []float64, y func(float64) float64) {
+	least, most := math.Inf(1), 0.0
+	for _, series := range p.Series {
+		for _, v := range series.Values {
+			if v > 0 {
+				least, most = min(least, v), max(most, v)
+			}
+		}
+	}
+	if most == 0 {
+		least, most = 1, 1
+	}
+	step := 2 * gridStep(most)
+	first, next, warp := 0.0, func(v float64) float64 { return v + step }, func(v float64) float64 { return v }
+	if p.Log {
+		first, next, warp = math.Pow(10, math.Floor(math.Log10(least))), func(v float64) float64 { return 10 * v }, math.Log10
+	}
+	last := next(first)
+	for levels = []float64{first, last}; last < most; levels = append(levels, last) {
+		last = next(last)
+	}
+	return levels, func(v float64) float64 {
+		return plotTop + (warp(last)-warp(max(v, first)))/(warp(last)-warp(first))*float64(p.Height-plotTop-plotBottom)
+	}
+}
+
+// TimeTicks returns up to so many round times within a number of seconds.
+func TimeTicks(seconds float64, most int) (ticks []Tick) {
+	step, unit, name := 1.0, 1.0, "s"
+	for _, step = range []float64{1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400, 604800} {
+		if seconds/step <= float64(most) {
+			break
+		}
+	}
+	if step >= 3600 {
+		unit, name = 3600, "h"
+	} else if step >= 60 {
+		unit, name = 60, "min"
+	}
+	for at := 0.0; at <= seconds; at += step {
+		ticks = append(ticks, Tick{at, fmt.Sprintf("%g %s", at/unit, name)})
+	}
+	return ticks
+}

@@ -1,0 +1,143 @@
+package ledger
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// ErrDamaged reports a file that no death of its writer explains.
+var ErrDamaged = errors.New("not a ledger, or a damaged one")
+
+// maxLine bounds a line. The longest completes 10,001 parts.
+const maxLine = 2 << 20
+
+// File is a ledger on disk. No other process has it open: what a run still writes cannot
+// be verified.
+type File struct {
+	file *os.File
+
+	mu    sync.Mutex
+	size  int64 // of the whole lines
+	began time.Time
+	n     int64
+	err   error // of a write; nothing may follow a torn line
+}
+
+// Open opens a ledger to read it.
+func Open(path string) (*File, error) { return open(path, os.O_RDONLY, syscall.LOCK_SH) }
+
+// Append opens or creates a ledger to add runs to it.
+func Append(path string) (*File, error) {
+	return open(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, syscall.LOCK_EX)
+}
+
+func open(path string, mode, lock int) (*File, error) {
+	file, err := os.OpenFile(path, mode, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	f := &File{file: file}
+	if err = syscall.Flock(int(file.Fd()), lock|syscall.LOCK_NB); err != nil {
+		err = fmt.Errorf("in use by another run: %w", err)
+	} else {
+		f.size, err = wholeLines(file)
+	}
+	if err != nil {
+		file.Close()
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+// wholeLines returns the size of a ledger without its torn last line.
+func wholeLines(file *os.File) (int64, error) {
+	info, err := file.Stat()
+	if err != nil {
+		return 0, err
+	}
+	start, tail := make([]byte, min(info.Size(), int64(len(headStart)))), make([]byte, min(info.Size(), maxLine))
+	before := info.Size() - int64(len(tail))
+	if _, err := file.ReadAt(start, 0); err != nil {
+		return 0, err
+	}
+	if _, err := file.ReadAt(tail, before); err != nil {
+		return 0, err
+	}
+	last := bytes.LastIndexByte(tail, '\n')
+	if !info.Mode().IsRegular() || !strings.HasPrefix(headStart, string(start)) || last < 0 && before > 0 {
+		return 0, ErrDamaged
+	}
+	return before + int64(last) + 1, nil
+}
+
+// Start begins a run, in the place of a torn last line if there is one.
+func (f *File) Start(h Head) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.file.Truncate(f.size); err != nil {
+		return err
+	}
+	f.began, f.n = time.Now(), 0
+	h.Version, h.Began = version, f.began.UTC()
+	return f.write(h)
+}
+
+// Begin implements Recorder.
+func (f *File) Begin(i Intent) (int64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.n++
+	return f.n, f.write(record{N: f.n, At: f.now(), Intent: i})
+}
+
+// End implements Recorder.
+func (f *File) End(n int64, o Outcome) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.write(record{N: n, At: f.now(), Outcome: o})
+}
+
+func (f *File) now() float64 { return float64(time.Since(f.began).Milliseconds()) / 1000 }
+
+// write hands a line to the kernel, which outlives the process.
+func (f *File) write(v any) error {
+	line, err := json.Marshal(v)
+	if err != nil || f.err != nil {
+		return errors.Join(err, f.err)
+	}
+	if _, f.err = f.file.Write(append(line, '\n')); f.err == nil {
+		f.size += int64(len(line)) + 1
+	}
+	return f.err
+}
+
+// lines calls each with the lines that are whole by now.
+func (f *File) lines(each func(line []byte) error) error {
+	f.mu.Lock()
+	s := bufio.NewScanner(io.NewSectionReader(f.file, 0, f.size))
+	f.mu.Unlock()
+	s.Buffer(make([]byte, 64<<10), maxLine)
+	for number := 1; s.Scan(); number++ {
+		if err := each(s.Bytes()); err != nil {
+			return fmt.Errorf("%s, line %d: %w", f.file.Name(), number, err)
+		}
+	}
+	return s.Err()
+}
+
+// Close makes what was added durable and closes the file.
+func (f *File) Close() (err error) {
+	if !f.began.IsZero() {
+		err = f.file.Sync()
+	}
+	return errors.Join(err, f.file.Close())
+}

@@ -1,0 +1,108 @@
+// Package ledger remembers what a store was asked to write and what it answered, and
+// derives from that alone what the store may hold.
+//
+// An intent is in the file before its request is sent, and an outcome after the answer
+// came. So the order of the lines is an order in time, no clock is needed, and the file
+// is true at whatever byte the process dies. docs/load.md describes the format.
+package ledger
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/partstore/partstore/internal/load/content"
+	"github.com/partstore/partstore/internal/qsclient"
+)
+
+// version is that of the format, including the bytes that package content makes of a seed.
+const version = 1
+
+// Head is the first line of a run.
+type Head struct {
+	Version   int          `json:"ledger"`
+	Began     time.Time    `json:"began"`
+	Seed      content.Seed `json:"seed"`
+	Dialect   string       `json:"dialect"`
+	Region    string       `json:"region,omitempty"`
+	Endpoints []string     `json:"endpoints"`
+	Bucket    string       `json:"bucket"`
+	Prefix    string       `json:"prefix"` // of all keys of the run
+}
+
+// headStart is how a Head, and so a ledger, begins.
+const headStart = `{"ledger":`
+
+// What an intent does.
+const (
+	Put      = "put" // an object, or with Upload a part
+	Delete   = "delete"
+	Initiate = "initiate"
+	Complete = "complete"
+	Abort    = "abort"
+)
+
+// Intent is one request that writes. A retry is another intent.
+type Intent struct {
+	Do              string         `json:"do,omitempty"`
+	Key             string         `json:"key,omitempty"`
+	Upload          string         `json:"upload,omitempty"`
+	Part            int            `json:"part,omitempty"` // counted from 0
+	content.Content                // of Put
+	Parts           content.Object `json:"parts,omitempty"` // of Complete
+}
+
+// Object returns what the intent leaves under its key or part number: nil for nothing.
+func (i Intent) Object() content.Object {
+	if i.Do == Put {
+		return content.Object{i.Content}
+	}
+	return i.Parts
+}
+
+// End is how a write ended.
+type End string
+
+// The ends of a write.
+const (
+	OK      End = "ok"      // acknowledged
+	Refused End = "refused" // it has no effect
+	Unknown End = "unknown" // it may take effect at any time, or never
+)
+
+// EndOf returns the end of a write that returned err.
+func EndOf(err error) End {
+	var network *net.OpError
+	switch status := qsclient.StatusOf(err); {
+	case err == nil:
+		return OK
+	case status/100 == 4 && status != http.StatusRequestTimeout, errors.As(err, &network) && network.Op == "dial":
+		return Refused
+	}
+	return Unknown
+}
+
+// Outcome is the answer to an intent.
+type Outcome struct {
+	End       End    `json:"end,omitempty"`
+	Node      int    `json:"node,omitempty"` // the endpoint, counted from 1
+	RequestID string `json:"request_id,omitempty"`
+	Opened    string `json:"opened,omitempty"` // the upload that Initiate opened
+}
+
+// record is a line with an intent or an outcome. N joins the two within their run.
+type record struct {
+	N  int64   `json:"n"`
+	At float64 `json:"at"` // seconds since the head, for people
+	Intent
+	Outcome
+}
+
+// Recorder takes the records of a run. It is safe for concurrent use.
+type Recorder interface {
+	// Begin returns once the intent would survive the death of the process. After an
+	// error the request must not be sent.
+	Begin(Intent) (n int64, err error)
+	End(n int64, o Outcome) error
+}

@@ -1,0 +1,172 @@
+// Package mix describes loads: which operations, how often, how large, on which keys and
+// at what rate. A Mix that was parsed is complete and within its bounds.
+package mix
+
+import (
+	"bytes"
+	"cmp"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Mix is a workload file.
+type Mix struct {
+	Name   string `yaml:"-"`
+	Weight int    `yaml:"-"` // beside the other mixes of a run
+
+	// Defaults for the flags of these names.
+	Clients int
+	Rate    Rate
+	Nodes   string
+
+	Keys  Keys
+	Steps []Step `yaml:"mix"`
+}
+
+// Keys are those a mix works on.
+type Keys struct {
+	Count   int     // default 1000
+	Hot     float64 // exponent of Zipf's law; 0: all are equally likely
+	Preload int     // written before the measured time; default 4, or all if Size is given
+	Size    Sizes   // of these; default: as the first step that writes
+}
+
+// MaxKeys bounds the keys of a run, and so its memory.
+const MaxKeys = 200_000
+
+// Pick draws one of the first n keys. The first is the hottest.
+func (k Keys) Pick(rng *rand.Rand, n int) int {
+	u, end, e := rng.Float64(), float64(n+1), 1-k.Hot
+	rank := math.Pow(end, u)
+	if e != 0 {
+		rank = math.Pow(1+u*(math.Pow(end, e)-1), 1/e)
+	}
+	return max(0, min(int(rank), n)-1)
+}
+
+// Step is one thing that a user does.
+type Step struct {
+	Do       string
+	Weight   int   // default 1
+	Size     Sizes // of put, upload, abort and range
+	Part     Sizes // of upload and abort; default 8MiB
+	Parallel int   // parts at a time; default 1
+	Page     int   // keys in a page of list; default 40
+}
+
+// Stores reports whether the step makes an object.
+func (s Step) Stores() bool { return s.Do == "put" || s.Do == "upload" }
+
+//go:embed named/*.yaml
+var named embed.FS
+
+// Named returns the file of a built-in mix.
+func Named(name string) ([]byte, error) { return named.ReadFile("named/" + name + ".yaml") }
+
+// Load reads the mixes of a list NAME[:WEIGHT],... A name is a built-in one or a file's.
+func Load(names string) (mixes []Mix, err error) {
+	for item := range strings.SplitSeq(names, ",") {
+		name, weight, err := cutWeight(item)
+		if err != nil {
+			return nil, err
+		}
+		file, err := Named(name)
+		if err != nil {
+			if file, err = os.ReadFile(name); err != nil {
+				return nil, fmt.Errorf("%q is unknown as a mix and as a file: %w", name, err)
+			}
+		}
+		m, err := Parse(file)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		m.Name, m.Weight = filepath.Base(name), weight
+		mixes = append(mixes, m)
+	}
+	return mixes, nil
+}
+
+// Parse reads a workload file.
+func Parse(file []byte) (Mix, error) {
+	m := Mix{Weight: 1, Keys: Keys{Count: 1000}}
+	d := yaml.NewDecoder(bytes.NewReader(file))
+	d.KnownFields(true)
+	if err := d.Decode(&m); err != nil && err != io.EOF {
+		return m, err
+	}
+	if len(m.Steps) == 0 {
+		return m, errors.New("mix: want at least one step, such as {do: put, size: 1MiB}")
+	}
+	errs := []error{m.Keys.complete(slices.ContainsFunc(m.Steps, Step.Stores))}
+	for i := range m.Steps {
+		if err := m.Steps[i].complete(); err != nil {
+			errs = append(errs, fmt.Errorf("step %d: %w", i+1, err))
+		}
+	}
+	return m, errors.Join(errs...)
+}
+
+// Preloading returns the step that writes the first keys.
+func (m Mix) Preloading() Step {
+	if m.Keys.Size != nil {
+		return Step{Do: "put", Size: m.Keys.Size}
+	}
+	return m.Steps[slices.IndexFunc(m.Steps, Step.Stores)]
+}
+
+func (k *Keys) complete(written bool) error {
+	if k.Size != nil {
+		k.Preload = cmp.Or(k.Preload, k.Count)
+	}
+	k.Preload = cmp.Or(k.Preload, min(4, k.Count))
+	switch {
+	case k.Count < 1 || k.Count > MaxKeys:
+		return fmt.Errorf("keys: count %d: want 1 to %d", k.Count, MaxKeys)
+	case !(k.Hot >= 0 && k.Hot <= 10):
+		return fmt.Errorf("keys: hot %g: want 0 to 10", k.Hot)
+	case k.Preload < 1 || k.Preload > k.Count:
+		return fmt.Errorf("keys: preload %d: want 1 to %d", k.Preload, k.Count)
+	case (k.Size != nil || !written) && !k.Size.Within(0, MaxPart):
+		return errors.New("keys: want a size of at most 5GiB, or none and a step that puts or uploads")
+	}
+	return nil
+}
+
+func (s *Step) complete() error {
+	inParts := s.Do == "upload" || s.Do == "abort"
+	sized := inParts || s.Do == "put" || s.Do == "range"
+	switch {
+	case !sized && !slices.Contains([]string{"get", "head", "list", "delete"}, s.Do):
+		return fmt.Errorf("do %q: want put, upload, abort, get, range, head, list or delete", s.Do)
+	case !sized && s.Size != nil, !inParts && (s.Part != nil || s.Parallel != 0), s.Do != "list" && s.Page != 0:
+		return fmt.Errorf("%s: size is for put, upload, abort and range, part and parallel for upload and abort, page for list", s.Do)
+	case sized && s.Size == nil:
+		return fmt.Errorf("%s needs a size", s.Do)
+	case s.Do == "put" && !s.Size.Within(0, MaxPart), s.Do == "range" && !s.Size.Within(1, MaxPart):
+		return fmt.Errorf("%s: want sizes up to 5GiB, and no empty range", s.Do)
+	case s.Weight < 0 || s.Weight > maxWeight || s.Parallel < 0 || s.Parallel > 64 || s.Page < 0 || s.Page > 1000:
+		return fmt.Errorf("want a weight from 1 to %d, parallel from 1 to 64, a page from 1 to 1000", maxWeight)
+	}
+	s.Weight, s.Parallel, s.Page = cmp.Or(s.Weight, 1), cmp.Or(s.Parallel, 1), cmp.Or(s.Page, 40)
+	if inParts && s.Part == nil {
+		s.Part = Sizes{{8 << 20, 8 << 20, 1}}
+	}
+	return nil
+}
+
+func atLine(n *yaml.Node, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("line %d: %w", n.Line, err)
+}

@@ -1,0 +1,88 @@
+package mix
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Rate is arrivals a second. It goes evenly from From to To and stays there. The zero Rate
+// is a closed loop: each client goes on as soon as it has its answer.
+type Rate struct {
+	From, To float64
+	Over     time.Duration
+}
+
+// ParseRate reads "200/s", or a ramp such as "50/s-400/s:5m".
+func ParseRate(s string) (Rate, error) {
+	ends, over, timed := strings.Cut(s, ":")
+	from, to, ramp := strings.Cut(ends, "-")
+	if !ramp && !timed {
+		to, over = from, "0"
+	}
+	r := Rate{From: perSecond(from), To: perSecond(to)}
+	var err error
+	r.Over, err = time.ParseDuration(over)
+	if ok := err == nil && r.Over >= 0 && r.From >= 0 && r.To >= 1e-4 && max(r.From, r.To) <= 1e7; !ok {
+		return Rate{}, fmt.Errorf("rate %q: want one such as 200/s or 30/m, or a ramp such as 50/s-400/s:5m", s)
+	}
+	return r, nil
+}
+
+// perSecond returns NaN for what is no rate.
+func perSecond(s string) float64 {
+	number, unit, _ := strings.Cut(s, "/")
+	seconds := map[string]float64{"": 1, "s": 1, "m": 60, "h": 3600}[unit]
+	n, err := strconv.ParseFloat(number, 64)
+	if err != nil || seconds == 0 {
+		return math.NaN()
+	}
+	return n / seconds
+}
+
+// UnmarshalYAML implements yaml.Unmarshaler. A ramp may be {from, to, over} too.
+func (r *Rate) UnmarshalYAML(n *yaml.Node) (err error) {
+	s := n.Value
+	if n.Kind != yaml.ScalarNode {
+		var ramp map[string]string
+		if n.Decode(&ramp) != nil || len(ramp) != 3 {
+			return atLine(n, errors.New("rate: want from, to and over"))
+		}
+		s = ramp["from"] + "-" + ramp["to"] + ":" + ramp["over"]
+	}
+	*r, err = ParseRate(s)
+	return atLine(n, err)
+}
+
+// Open reports whether arrivals have due times.
+func (r Rate) Open() bool { return r.To > 0 }
+
+// Due returns when arrival n is due, both counted from 0.
+func (r Rate) Due(n int64) time.Duration {
+	count, over := float64(n), r.Over.Seconds()
+	inRamp := (r.From + r.To) / 2 * over
+	seconds := over + (count-inRamp)/r.To
+	if n == 0 {
+		return 0
+	}
+	if count < inRamp { // solves count = From·t + slope·t²/2
+		slope := (r.To - r.From) / over
+		seconds = 2 * count / (r.From + math.Sqrt(r.From*r.From+2*slope*count))
+	}
+	return time.Duration(seconds * float64(time.Second))
+}
+
+func (r Rate) String() string {
+	switch {
+	case !r.Open():
+		return "closed loop"
+	case r.Over == 0:
+		return fmt.Sprintf("%g/s", r.To)
+	}
+	return fmt.Sprintf("%g/s-%g/s:%s", r.From, r.To, r.Over)
+}

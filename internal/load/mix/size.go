@@ -1,0 +1,108 @@
+package mix
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// MaxPart is the most that one request may put.
+const MaxPart = 5 << 30
+
+// ParseSize reads a size such as "64KiB".
+func ParseSize(s string) (int64, error) {
+	s = strings.TrimSpace(s)
+	digits := strings.TrimRight(s, "KMGTPiB")
+	shift, known := map[string]int{"": 0, "B": 0, "KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40, "PiB": 50}[s[len(digits):]]
+	n, err := strconv.ParseUint(digits, 10, 60-shift)
+	if !known || err != nil {
+		return 0, fmt.Errorf("size %q: want a whole number with B, KiB, MiB, GiB or TiB", s)
+	}
+	return int64(n) << shift, nil
+}
+
+// Sizes is a distribution of sizes, written SIZE[-SIZE][:WEIGHT],...
+type Sizes []Span
+
+// Span is the sizes from Least to Most.
+type Span struct {
+	Least, Most int64
+	Weight      int
+}
+
+// ParseSizes reads a distribution such as "1KiB-64KiB:8,5MiB".
+func ParseSizes(s string) (sizes Sizes, err error) {
+	for item := range strings.SplitSeq(s, ",") {
+		var span Span
+		if item, span.Weight, err = cutWeight(item); err != nil {
+			return nil, err
+		}
+		least, most, spans := strings.Cut(item, "-")
+		if !spans {
+			most = least
+		}
+		if span.Least, err = ParseSize(least); err != nil {
+			return nil, err
+		}
+		if span.Most, err = ParseSize(most); err != nil {
+			return nil, err
+		}
+		if span.Most < span.Least {
+			return nil, fmt.Errorf("sizes %q: want the smaller one first", item)
+		}
+		sizes = append(sizes, span)
+	}
+	return sizes, nil
+}
+
+// UnmarshalYAML implements yaml.Unmarshaler.
+func (s *Sizes) UnmarshalYAML(n *yaml.Node) (err error) {
+	*s, err = ParseSizes(n.Value)
+	return atLine(n, err)
+}
+
+// Pick draws a size. Within a span each doubling is equally likely, as among real files.
+func (s Sizes) Pick(rng *rand.Rand) int64 {
+	span := Draw(rng, s, func(s Span) int { return s.Weight })
+	least, most := float64(span.Least+1), float64(span.Most+2)
+	return min(span.Most, int64(least*math.Pow(most/least, rng.Float64()))-1)
+}
+
+// Within reports whether there are sizes, and all lie between the bounds.
+func (s Sizes) Within(least, most int64) bool {
+	return len(s) > 0 && !slices.ContainsFunc(s, func(s Span) bool { return s.Least < least || s.Most > most })
+}
+
+const maxWeight = 1_000_000
+
+// cutWeight takes ITEM[:WEIGHT] apart.
+func cutWeight(s string) (item string, weight int, err error) {
+	item, digits, weighted := strings.Cut(s, ":")
+	if !weighted {
+		return item, 1, nil
+	}
+	if weight, err = strconv.Atoi(digits); err != nil || weight < 1 || weight > maxWeight {
+		return "", 0, fmt.Errorf("weight %q: want 1 to %d", digits, maxWeight)
+	}
+	return item, weight, nil
+}
+
+// Draw picks an item with a chance in proportion to its weight.
+func Draw[T any](rng *rand.Rand, items []T, weight func(T) int) T {
+	total := 0
+	for _, item := range items {
+		total += weight(item)
+	}
+	n := rng.IntN(total)
+	for _, item := range items {
+		if n -= weight(item); n < 0 {
+			return item
+		}
+	}
+	panic("weights do not add up")
+}

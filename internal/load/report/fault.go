@@ -1,0 +1,68 @@
+package report
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// Fault is one fault and what it cost the clients. Times are seconds of the run.
+type Fault struct {
+	Do      string   `json:"do"`
+	Nodes   string   `json:"nodes"`
+	Began   float64  `json:"began_seconds"`
+	Mended  float64  `json:"mended_seconds"`
+	ToClean *float64 `json:"to_clean_seconds"` // from Mended; nil: not seen
+	Error   string   `json:"error,omitempty"`
+
+	Gap      float64 `json:"without_success_ms"`
+	WriteGap float64 `json:"without_write_ms"`
+	Slow     float64 `json:"slow_seconds"`
+	Errors   int64   `json:"errors"`
+}
+
+// Seconds around a fault.
+const (
+	usualTime = 30 // before it: they show what is usual
+	aftermath = 5  // after the cluster is clean: requests that the fault held up end in them
+)
+
+// Mark adds the faults of the run, in order of time, and works out their cost.
+func (r *Report) Mark(faults []Fault) {
+	t := r.Timeline
+	var calm Line
+	var end float64
+	for i, f := range faults {
+		calm = append(calm, t.between(All, end+t.Step/2, f.Began-t.Step)...)
+		end = f.Mended + aftermath
+		if f.ToClean != nil {
+			end += *f.ToClean
+		}
+		if i+1 < len(faults) {
+			end = max(f.Mended, min(end, faults[i+1].Began))
+		}
+		during := t.between(All, f.Began, end)
+		f.Gap, f.Errors = during.Sum().Gap, during.Sum().Errors
+		if t.Lines[Writes].Sum().Count > 0 {
+			f.WriteGap = t.between(Writes, f.Began, end).Sum().Gap
+		}
+		f.Slow = t.Step * float64(during.slowerThan(calm[max(0, len(calm)-int(math.Ceil(usualTime/t.Step))):]))
+		r.Faults = append(r.Faults, f)
+	}
+}
+
+// slowerThan counts the points whose p99 is over twice the usual one, which is what nine
+// in ten usual points stay within. A point without any success counts by its gap.
+func (l Line) slowerThan(usual Line) (n int) {
+	if len(usual) == 0 {
+		return 0
+	}
+	wait := func(p Point) float64 { return cmp.Or(p.P99, p.Gap) }
+	sorted := slices.SortedFunc(slices.Values(usual), func(a, b Point) int { return cmp.Compare(wait(a), wait(b)) })
+	for _, p := range l {
+		if wait(p) > 2*wait(sorted[(len(sorted)-1)*9/10]) {
+			n++
+		}
+	}
+	return n
+}

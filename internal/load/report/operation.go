@@ -1,0 +1,124 @@
+package report
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+)
+
+// Operation is what a report says of one kind of operation. Latencies are those a user
+// sees: from the due time to success, retries included. Service times leave out the wait
+// for a free client.
+type Operation struct {
+	Count       int64            `json:"count"`
+	PerSecond   float64          `json:"per_second"`
+	Bytes       int64            `json:"bytes"`
+	BytesPerSec float64          `json:"bytes_per_second"`
+	P50         float64          `json:"p50_ms"`
+	P90         float64          `json:"p90_ms"`
+	P95         float64          `json:"p95_ms"`
+	P99         float64          `json:"p99_ms"`
+	P999        float64          `json:"p999_ms"`
+	Max         float64          `json:"max_ms"`
+	ServiceP50  float64          `json:"service_p50_ms"`
+	ServiceP99  float64          `json:"service_p99_ms"`
+	Errors      map[string]int64 `json:"errors"` // failed requests by status and code
+	Failed      int64            `json:"failed"`
+	Latency     Histogram        `json:"latency_us,omitzero"`
+	Service     Histogram        `json:"service_us,omitzero"`
+}
+
+// WholeUpload is the operation that is made of others. Totals leave it out.
+const WholeUpload = "upload"
+
+// Combine returns operations that ran side by side for so many seconds as one.
+func Combine(seconds float64, ops ...Operation) Operation {
+	o := Operation{Errors: map[string]int64{}}
+	for _, one := range ops {
+		o.Count, o.Bytes, o.Failed = o.Count+one.Count, o.Bytes+one.Bytes, o.Failed+one.Failed
+		for code, n := range one.Errors {
+			o.Errors[code] += n
+		}
+		o.Latency.add(one.Latency)
+		o.Service.add(one.Service)
+	}
+	if seconds > 0 {
+		o.PerSecond, o.BytesPerSec = float64(o.Count)/seconds, float64(o.Bytes)/seconds
+	}
+	at := o.Latency.at
+	o.P50, o.P90, o.P95, o.P99, o.P999, o.Max = at(50), at(90), at(95), at(99), at(99.9), at(100)
+	o.ServiceP50, o.ServiceP99 = o.Service.at(50), o.Service.at(99)
+	return o
+}
+
+// ErrorCount is the number of failed requests.
+func (o Operation) ErrorCount() (n int64) {
+	for _, count := range o.Errors {
+		n += count
+	}
+	return n
+}
+
+// maxLatency is the largest latency a histogram tells from a larger one.
+const maxLatency = 30 * time.Minute
+
+// Histogram counts durations to three digits. The zero value is empty. In JSON it is a
+// string of pairs MICROSECONDS:COUNT.
+type Histogram struct{ counts *hdrhistogram.Histogram }
+
+func (h *Histogram) record(microseconds, n int64) {
+	if h.counts == nil {
+		h.counts = hdrhistogram.New(1, maxLatency.Microseconds(), 3)
+	}
+	// The value is inside the bounds, so it cannot be refused.
+	_ = h.counts.RecordValues(min(max(microseconds, 1), maxLatency.Microseconds()), n)
+}
+
+// buckets yields microseconds and their counts.
+func (h Histogram) buckets(yield func(microseconds, n int64) bool) {
+	if h.counts == nil {
+		return
+	}
+	for _, bar := range h.counts.Distribution() {
+		if bar.Count > 0 && !yield(bar.To, bar.Count) {
+			return
+		}
+	}
+}
+
+func (h *Histogram) add(other Histogram) {
+	for microseconds, n := range other.buckets {
+		h.record(microseconds, n)
+	}
+}
+
+// at returns a percentile in milliseconds.
+func (h Histogram) at(percentile float64) float64 {
+	if h.counts == nil {
+		return 0
+	}
+	return float64(h.counts.ValueAtQuantile(percentile)) / 1000
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (h Histogram) MarshalText() (text []byte, _ error) {
+	for microseconds, n := range h.buckets {
+		text = fmt.Appendf(text, "%d:%d ", microseconds, n)
+	}
+	return bytes.TrimSpace(text), nil
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (h *Histogram) UnmarshalText(text []byte) error {
+	for pair := range strings.FieldsSeq(string(text)) {
+		var microseconds, n int64
+		if _, err := fmt.Sscanf(pair, "%d:%d", &microseconds, &n); err != nil || n < 0 {
+			return fmt.Errorf("histogram: %q is not MICROSECONDS:COUNT", pair)
+		}
+		h.record(microseconds, n)
+	}
+	return nil
+}

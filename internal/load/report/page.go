@@ -1,0 +1,130 @@
+package report
+
+import (
+	"cmp"
+	_ "embed"
+	"html/template"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/partstore/partstore/internal/load/chart"
+)
+
+//go:embed page.html
+var pageTemplate string
+
+// Widths of plots: alone in a row, and one of two.
+const wide, half = 1100, 540
+
+// section is plots under one heading.
+type section struct {
+	Title string
+	Plots []chart.Plot
+}
+
+// WriteHTML writes the report as one page that needs no other file and has no script.
+func (r *Report) WriteHTML(w io.Writer) error {
+	page := template.Must(template.New("").Funcs(template.FuncMap{
+		"svg": func(p chart.Plot) template.HTML { return template.HTML(p.SVG()) },
+	}).Parse(pageTemplate))
+	return page.Execute(w, map[string]any{
+		"R": r, "Failure": r.Err(), "Style": template.CSS(chart.PlotStyle), "Circumstances": r.circumstances(),
+		"Overview": r.overTime(All, wide), "Sections": r.sections(),
+	})
+}
+
+func (r *Report) sections() []section {
+	ops, latency, nodes := section{Title: "By operation"}, section{Title: "Latency"}, section{Title: "By node"}
+	for _, name := range slices.Sorted(maps.Keys(r.Operations)) {
+		if o := r.Operations[name]; o.Count+o.ErrorCount() > 0 {
+			ops.Plots = append(ops.Plots, r.overTime(name, half)...)
+			latency.Plots = append(latency.Plots, o.histogram(name), o.percentiles(name))
+		}
+	}
+	for i := range r.Endpoints {
+		nodes.Plots = append(nodes.Plots, r.overTime(NodeLine(i+1), half)...)
+	}
+	return []section{ops, nodes, latency}
+}
+
+// overTime plots the rate and the latency of a line, with the faults.
+func (r *Report) overTime(name string, width int) []chart.Plot {
+	t := r.Timeline.Coarser(1 + 3*len(r.Timeline.Lines[name])/width)
+	line := t.Lines[name]
+	if len(line) == 0 || t.Step <= 0 {
+		return nil
+	}
+	series := func(name, class string, value func(Point) float64) chart.Series {
+		s := chart.Series{Name: name, Class: class, Step: t.Step, Columns: class == "bad"}
+		for _, p := range line {
+			s.Values = append(s.Values, value(p))
+		}
+		return s
+	}
+	span := t.Step * float64(len(line))
+	rate := chart.Plot{Width: width, Height: 110 + width/14, Span: span, Ticks: chart.TimeTicks(span, width/70), Bands: r.bands(width == wide)}
+	latency := rate
+	rate.Title, rate.Series = name+", per second", []chart.Series{
+		series("done", "first", func(p Point) float64 { return float64(p.Count) / t.Step }),
+		series("errors", "bad", func(p Point) float64 { return float64(p.Errors) / t.Step }),
+	}
+	latency.Title, latency.Log, latency.Series = name+", ms", true, []chart.Series{
+		series("p50", "first", func(p Point) float64 { return cmp.Or(p.P50, math.NaN()) }),
+		series("p99", "second", func(p Point) float64 { return cmp.Or(p.P99, math.NaN()) }),
+	}
+	return []chart.Plot{rate, latency}
+}
+
+func (r *Report) bands(numbered bool) (bands []chart.Band) {
+	room := 0.0 // from where on a number does not touch the one before
+	for i, f := range r.Faults {
+		b := chart.Band{From: f.Began, To: f.Mended, Class: "fault", Title: f.Do + " " + f.Nodes}
+		if numbered && f.Began >= room {
+			b.Label, room = strconv.Itoa(i+1), f.Began+r.Seconds/60
+		}
+		bands = append(bands, b)
+		if numbered && f.ToClean != nil {
+			bands = append(bands, chart.Band{From: f.Mended, To: f.Mended + *f.ToClean, Class: "healing", Title: "not yet clean"})
+		}
+	}
+	return bands
+}
+
+// histogram plots the counts by latency, from 0.1 ms to 100 s.
+func (o Operation) histogram(name string) chart.Plot {
+	const decades, each = 6, 10
+	counts := make([]float64, decades*each)
+	for microseconds, n := range o.Latency.buckets {
+		counts[max(0, min(len(counts)-1, int(each*math.Log10(float64(microseconds)/100))))] += float64(n)
+	}
+	return chart.Plot{
+		Title: name + ", count by latency", Width: half, Height: 150, Span: decades, Ticks: ticks("0.1 ms", "1 ms", "10 ms", "100 ms", "1 s", "10 s", "100 s"),
+		Series: []chart.Series{{Class: "first", Columns: true, Step: 1.0 / each, Values: counts}},
+	}
+}
+
+// percentiles plots latency and service time over the number of nines.
+func (o Operation) percentiles(name string) chart.Plot {
+	const nines, step = 4, 0.1
+	series := func(name, class string, h Histogram) chart.Series {
+		s := chart.Series{Name: name, Class: class, Step: step}
+		for x := step / 2; x < nines; x += step {
+			s.Values = append(s.Values, cmp.Or(h.at(100-100*math.Pow(10, -x)), math.NaN()))
+		}
+		return s
+	}
+	return chart.Plot{
+		Title: name + ", ms by percentile", Width: half, Height: 150, Span: nines, Log: true, Ticks: ticks("0", "90", "99", "99.9", "99.99"),
+		Series: []chart.Series{series("service time", "first", o.Service), series("from due time", "second", o.Latency)},
+	}
+}
+
+func ticks(labels ...string) (all []chart.Tick) {
+	for i, label := range labels {
+		all = append(all, chart.Tick{At: float64(i), Label: label})
+	}
+	return all
+}

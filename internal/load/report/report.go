@@ -1,0 +1,189 @@
+// Package report measures a run and holds its outcome, as JSON and as one HTML page.
+// Its memory does not grow with the number of requests or the length of the run, and the
+// rows of a report follow from the workload, not from the store.
+package report
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Report is the outcome of a run.
+type Report struct {
+	Workload    string    `json:"workload"`
+	Dialect     string    `json:"dialect"`
+	Seed        uint64    `json:"seed"`
+	Endpoints   []string  `json:"endpoints"`
+	Clients     int       `json:"clients"`
+	PartSize    string    `json:"part_size"`
+	Began       time.Time `json:"began"`
+	Seconds     float64   `json:"seconds"`
+	Interrupted bool      `json:"interrupted"`
+	EndedBy     string    `json:"ended_by"`
+	Error       string    `json:"error,omitempty"` // why the run could not go on, or not clean up
+
+	Operations  map[string]Operation `json:"operations"`
+	LongestGap  float64              `json:"longest_gap_ms"` // without any success
+	Bytes       int64                `json:"bytes"`
+	BytesPerSec float64              `json:"bytes_per_second"`
+	Errors      int64                `json:"errors"` // failed requests, most of them tried again
+	Failed      int64                `json:"failed"` // operations given up
+	Arrivals    Arrivals             `json:"arrivals"`
+
+	Found
+	Ledger *Verification `json:"ledger,omitempty"`
+	Faults []Fault       `json:"faults,omitempty"`
+	SLO    []Objective   `json:"slo,omitempty"`
+
+	HarnessLimited  bool     `json:"harness_limited"`
+	Warnings        []string `json:"warnings,omitempty"`
+	ClientCPU       float64  `json:"client_cpu_seconds"`
+	ClientCPUPerGiB float64  `json:"client_cpu_seconds_per_gib"`
+	Servers         []Server `json:"servers"`
+	ServersCPU      float64  `json:"servers_cpu_seconds"`
+	ServersPerGiB   float64  `json:"servers_cpu_seconds_per_gib"`
+
+	Hosts    []Host            `json:"hosts"`
+	Settings map[string]string `json:"settings"`
+	Timeline Timeline          `json:"timeline,omitzero"`
+}
+
+// Arrivals counts those of an open loop.
+type Arrivals struct {
+	Due     int64 `json:"due"`
+	Queued  int64 `json:"queued"`  // waited for a free client
+	Late    int64 `json:"late"`    // began late although a client was free
+	Dropped int64 `json:"dropped"` // waited longer than the timeout, and were never sent
+}
+
+// Server is what a node's process used during the run.
+type Server struct {
+	PID          int     `json:"pid"`
+	CPUSeconds   float64 `json:"cpu_seconds"`
+	CPUPerGiB    float64 `json:"cpu_seconds_per_gib"`
+	PeakRSSBytes int64   `json:"peak_rss_bytes"`
+}
+
+// Host is a machine that made load, and what the harness used of it.
+type Host struct {
+	System       string  `json:"system"`
+	CPUs         int     `json:"cpus"` // that the harness may use
+	Build        string  `json:"build"`
+	CPUSeconds   float64 `json:"cpu_seconds"`
+	PeakRSSBytes int64   `json:"peak_rss_bytes"`
+}
+
+// Objective is one term of an SLO, judged.
+type Objective struct {
+	Term     string `json:"term"`
+	Measured string `json:"measured"`
+	Met      bool   `json:"met"`
+}
+
+// Read reads a report in JSON.
+func Read(path string) (*Report, error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var r Report
+	if err := json.Unmarshal(b, &r); err != nil {
+		return nil, fmt.Errorf("%s is no report in JSON: %w", path, err)
+	}
+	if len(r.Operations) == 0 {
+		return nil, fmt.Errorf("%s is no report of a run: it has no operations", path)
+	}
+	return &r, nil
+}
+
+// Add takes in the report of another host that ran at the same time. Call Sum afterwards.
+func (r *Report) Add(other *Report) {
+	r.Clients += other.Clients
+	r.Seconds = max(r.Seconds, other.Seconds)
+	r.Interrupted, r.Error = r.Interrupted || other.Interrupted, cmp.Or(r.Error, other.Error)
+	r.LongestGap = min(r.LongestGap, other.LongestGap)
+	for name, o := range other.Operations {
+		r.Operations[name] = Combine(r.Seconds, r.Operations[name], o)
+	}
+	a, b := r.Arrivals, other.Arrivals
+	r.Arrivals = Arrivals{a.Due + b.Due, a.Queued + b.Queued, a.Late + b.Late, a.Dropped + b.Dropped}
+	r.Found.add(other.Found)
+	r.Hosts = append(r.Hosts, other.Hosts...)
+	r.Timeline.add(other.Timeline)
+}
+
+// Sum works out the totals and the warnings from the rest.
+func (r *Report) Sum() {
+	all := Combine(r.Seconds, slices.Collect(maps.Values(r.Operations))...)
+	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount(), all.Failed
+	r.ClientCPU, r.ServersCPU = 0, 0
+	for _, h := range r.Hosts {
+		r.ClientCPU += h.CPUSeconds
+	}
+	for i, s := range r.Servers {
+		r.Servers[i].CPUPerGiB = r.perGiB(s.CPUSeconds)
+		r.ServersCPU += s.CPUSeconds
+	}
+	r.ClientCPUPerGiB, r.ServersPerGiB = r.perGiB(r.ClientCPU), r.perGiB(r.ServersCPU)
+	r.warn()
+}
+
+func (r *Report) perGiB(seconds float64) float64 {
+	if r.Bytes == 0 {
+		return 0
+	}
+	return seconds / (float64(r.Bytes) / (1 << 30))
+}
+
+// warn says where the figures tell less about the store than they seem to.
+func (r *Report) warn() {
+	r.Warnings = nil
+	warnIf := func(so bool, format string, args ...any) {
+		if so {
+			r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+		}
+	}
+	for i, h := range r.Hosts {
+		share := h.CPUSeconds / r.Seconds / float64(h.CPUs)
+		warnIf(share > 0.8, "the harness was the limit: it used %.0f%% of the %d CPUs of host %d; add agents", 100*share, h.CPUs, i+1)
+	}
+	a := r.Arrivals
+	warnIf(a.Late > a.Due/20, "the harness was the limit: %d of %d arrivals began late although a client was free; its machine is too busy", a.Late, a.Due)
+	r.HarnessLimited = len(r.Warnings) > 0
+	warnIf(a.Queued > a.Due/10, "%d of %d arrivals waited for a free client: the store or --clients was the limit", a.Queued, a.Due)
+	warnIf(a.Dropped+r.Failed > 0, "%d arrivals were dropped and %d operations given up; latencies leave them out", a.Dropped, r.Failed)
+	warnIf(slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Mended > r.Seconds }), "the load ended before the faults did; without --duration it waits for them")
+	warnIf(strings.HasPrefix(r.EndedBy, "max-"), "the run ended early, at --%s", r.EndedBy)
+}
+
+// Err says why the run failed, apart from its SLO, or is nil.
+func (r *Report) Err() error {
+	errs := []error{r.Found.Err()}
+	if r.Ledger != nil {
+		errs = append(errs, r.Ledger.Err())
+	}
+	if r.Error != "" {
+		errs = append(errs, errors.New(r.Error))
+	}
+	if r.Interrupted {
+		errs = append(errs, errors.New("interrupted"))
+	}
+	return errors.Join(errs...)
+}
+
+// Missed lists the objectives that were missed.
+func (r *Report) Missed() (terms []string) {
+	for _, o := range r.SLO {
+		if !o.Met {
+			terms = append(terms, fmt.Sprintf("%s (%s)", o.Term, o.Measured))
+		}
+	}
+	return terms
+}

@@ -1,0 +1,95 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Table is part of a report as people read it, on a terminal or in the page.
+type Table struct {
+	Title string
+	Head  []string
+	Rows  [][]string
+}
+
+func newTable(title, head string) Table { return Table{Title: title, Head: strings.Split(head, "|")} }
+
+func (t *Table) add(format string, args ...any) {
+	var row []string
+	for i, cell := range strings.Split(format, "|") {
+		row = append(row, fmt.Sprintf(cell, args[i]))
+	}
+	t.Rows = append(t.Rows, row)
+}
+
+// Tables returns the tables of results that have any rows.
+func (r *Report) Tables() []Table {
+	all := []Table{r.operationTable(), r.faultTable()}
+	if r.Ledger != nil {
+		all = append(all, r.Ledger.Table())
+	}
+	return slices.DeleteFunc(append(all, r.sloTable()), func(t Table) bool { return t.Rows == nil })
+}
+
+func (r *Report) operationTable() Table {
+	t := newTable("Operations", "operation|count|per s|MiB/s|p50 ms|p95 ms|p99 ms|max ms|errors|failed")
+	for _, name := range slices.Sorted(maps.Keys(r.Operations)) {
+		o := r.Operations[name]
+		var errs []string
+		for _, code := range slices.Sorted(maps.Keys(o.Errors)) {
+			errs = append(errs, fmt.Sprintf("%d × %s", o.Errors[code], code))
+		}
+		t.add("%s|%d|%.1f|%.1f|%.2f|%.2f|%.2f|%.2f|%s|%d", name, o.Count, o.PerSecond, o.BytesPerSec/(1<<20), o.P50, o.P95, o.P99, o.Max, strings.Join(errs, "\n"), o.Failed)
+	}
+	return t
+}
+
+func (r *Report) faultTable() Table {
+	t := newTable("Faults", "fault|at s|for s|no success ms|no write ms|slow s|errors|to clean s")
+	for i, f := range r.Faults {
+		clean := cmp.Or(f.Error, "-")
+		if f.ToClean != nil {
+			clean = fmt.Sprintf("%.1f", *f.ToClean)
+		}
+		t.add("%s|%.0f|%.1f|%.0f|%.0f|%.0f|%d|%s", fmt.Sprintf("%d %s %s", i+1, f.Do, f.Nodes), f.Began, f.Mended-f.Began, f.Gap, f.WriteGap, f.Slow, f.Errors, clean)
+	}
+	return t
+}
+
+func (r *Report) sloTable() Table {
+	t := newTable("Objectives", "objective|measured|verdict")
+	for _, o := range r.SLO {
+		t.add("%s|%s|%s", o.Term, o.Measured, map[bool]string{true: "met", false: "MISSED"}[o.Met])
+	}
+	return t
+}
+
+// Table returns the counts.
+func (v *Verification) Table() Table {
+	t := newTable("Ledger", "acknowledged|verified|superseded|ambiguous|lost|wrong|false 404|unreadable|nodes|MiB read")
+	t.add("%d|%d|%d|%d|%d|%d|%d|%d|%d|%.1f", v.Acknowledged, v.Verified, v.Superseded, v.Ambiguous, v.Lost, v.Wrong, v.False404, v.Unreadable, v.Nodes, float64(v.Bytes)/(1<<20))
+	return t
+}
+
+// circumstances returns the tables that say where and how the run was made.
+func (r *Report) circumstances() []Table {
+	hosts, settings := newTable("Hosts", "system|CPUs|build of partload|CPU s|peak RSS MiB"), newTable("Settings", "setting|value")
+	for _, h := range r.Hosts {
+		hosts.add("%s|%d|%s|%.1f|%d", h.System, h.CPUs, h.Build, h.CPUSeconds, h.PeakRSSBytes>>20)
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
+		settings.add("%s|%s", name, r.Settings[name])
+	}
+	return []Table{hosts, settings}
+}
+
+// Details returns the first findings of the run and of its verification.
+func (r *Report) Details() []Finding {
+	if r.Ledger == nil {
+		return r.FindingDetails
+	}
+	return slices.Concat(r.FindingDetails, r.Ledger.FindingDetails)
+}

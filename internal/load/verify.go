@@ -1,0 +1,205 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/partstore/partstore/internal/load/content"
+	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/internal/qsclient"
+)
+
+const (
+	// maxRegisters is how much of a ledger is in memory at a time.
+	maxRegisters = 200_000
+	// maxFailures is how many reads in a row a node may fail, with all their retries, before
+	// it is asked no more: waiting as long for each key would take days.
+	maxFailures = 32
+)
+
+// Progress is told how many of the keys and uploads at hand are done.
+type Progress func(done, of int)
+
+// Verify reads all that a ledger names through every endpoint of cfg. It changes nothing.
+// An error means that it could not be done, not that it found something.
+func Verify(ctx context.Context, cfg Config, book *ledger.File, progress Progress) (*report.Verification, error) {
+	v := &verifier{progress: progress, failures: make([]atomic.Int64, len(cfg.Endpoints))}
+	v.result = report.Verification{Nodes: len(cfg.Endpoints), Found: report.NothingFound()}
+	err := eachState(cfg, book, func(c *client, s *ledger.State) error { return v.verify(ctx, c, s) })
+	if err != nil {
+		return nil, err
+	}
+	v.result.Harm = v.result.Found.Harm()
+	return &v.result, nil
+}
+
+// eachState calls do with all that a ledger says, a piece at a time, and a client for it.
+func eachState(cfg Config, book *ledger.File, do func(*client, *ledger.State) error) error {
+	heads, err := book.Heads()
+	if err != nil {
+		return err
+	}
+	for _, h := range heads {
+		cfg.Bucket, cfg.Prefix, cfg.MaxRequests = h.Bucket, h.Prefix, math.MaxInt64 // the ledger bounds them
+		l, err := New(cfg, book)
+		if err != nil {
+			return err
+		}
+		err = book.Replay(h, maxRegisters, func(s *ledger.State) error { return do(l.newClient(-1, report.NewMeter()), s) })
+		l.hangUp()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type verifier struct {
+	progress Progress
+	failures []atomic.Int64 // in a row, by endpoint
+
+	mu     sync.Mutex
+	result report.Verification
+}
+
+// claim is something that every node must confirm.
+type claim struct {
+	writes int64  // acknowledged ones that it stands for
+	lost   string // the finding if no node has it
+	ask    func(context.Context, *client) error
+}
+
+func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error {
+	v.result.Acknowledged += s.Acknowledged
+	v.result.Superseded += s.Acknowledged // until a claim stands for them
+	v.result.Ambiguous += s.Ambiguous
+	keys, uploads := slices.Sorted(maps.Keys(s.Objects)), slices.Collect(maps.Keys(s.Uploads))
+	allowed := func(key string) ledger.Allowed { return s.Model.Allowed(s.Objects[key]) }
+	n := len(keys) + len(uploads)
+	err := c.inParallel(ctx, n, func(ctx context.Context, c *client, i int) error {
+		v.progress(i, n)
+		if i < len(keys) {
+			return v.confirm(ctx, c, objectClaim(keys[i], allowed(keys[i])))
+		}
+		return v.confirm(ctx, c, uploadClaim(s, uploads[i-len(keys)]))
+	})
+	v.result.Bytes += c.meter.Total().Bytes
+	if err != nil || s.Acknowledged == 0 || v.result.Err() != nil {
+		return err // a listing would only count the same harm again
+	}
+	return v.confirm(ctx, c, claim{lost: report.False404, ask: func(ctx context.Context, c *client) error {
+		return c.listKeys(ctx, listing{prefix: s.Head.Prefix, page: pageLimit, keys: keys, allowed: allowed, covers: s.Covers})
+	}})
+}
+
+func objectClaim(key string, a ledger.Allowed) claim {
+	return claim{oneIf(a.Acknowledged), report.LostObject, func(ctx context.Context, c *client) error {
+		return c.read(ctx, key, content.Range{}, func() ledger.Allowed { return a })
+	}}
+}
+
+// uploadClaim is that an upload that ended is gone, and that an open one has its parts. No
+// request reads those, so their sizes and ETags are held against the bytes that were sent.
+func uploadClaim(s *ledger.State, name ledger.UploadName) claim {
+	u := s.Uploads[name]
+	open := s.Model.Allowed(&u.Open)
+	writes := oneIf(open.Acknowledged)
+	for _, part := range u.Parts {
+		writes += oneIf(s.Model.Allowed(part).Acknowledged)
+	}
+	right := func(part *ledger.Register, got *qsclient.Part) bool {
+		a := s.Model.Allowed(part)
+		if got == nil {
+			return a.Absent
+		}
+		return slices.ContainsFunc(a.Objects, func(o content.Object) bool { return o[0].Size == got.Size && o[0].MD5() == got.ETag })
+	}
+	return claim{writes, report.LostPart, func(ctx context.Context, c *client) error {
+		return c.do(ctx, &operation{name: "list_parts", key: name.Key, upload: name.ID, known: true, send: func(ctx context.Context, to store.Store) (int64, error) {
+			switch got, err := c.listParts(ctx, to, name.Key, name.ID); {
+			case open.Absent && isStatus(err, http.StatusNotFound):
+				return 0, nil
+			case err != nil:
+				return 0, err
+			case len(open.Objects) == 0:
+				return 0, broken(report.FalseHit, "an upload that had ended is open again")
+			default:
+				return 0, checkParts(got, u.Parts, right)
+			}
+		}})
+	}}
+}
+
+func oneIf(so bool) int64 {
+	if so {
+		return 1
+	}
+	return 0
+}
+
+// confirm asks every node and counts the claim once. A 404 is false if some node has the
+// thing, or the same node when it is asked again. Otherwise the thing is lost.
+func (v *verifier) confirm(ctx context.Context, c *client, cl claim) error {
+	var found *breach
+	var unanswered error
+	confirmed := false
+	for c.only = 1; c.only <= len(c.stores); c.only++ {
+		err := v.ask(ctx, c, cl)
+		switch b, breached := errors.AsType[*breach](err); {
+		case err == nil:
+			confirmed = true
+		case breached && b.Kind == report.False404:
+			found, confirmed = cmp.Or(found, b), confirmed || v.ask(ctx, c, cl) == nil
+		case breached:
+			found = b
+		case errors.Is(err, errGaveUp):
+			unanswered = fmt.Errorf("%s: %w", c.cfg.Endpoints[c.only-1], err)
+		default:
+			return err
+		}
+	}
+	if found != nil && found.Kind == report.False404 && !confirmed {
+		found.Kind = cl.lost
+	}
+	v.count(cl, found, unanswered)
+	return nil
+}
+
+func (v *verifier) ask(ctx context.Context, c *client, cl claim) error {
+	failures := &v.failures[c.only-1]
+	if failures.Load() >= maxFailures {
+		return errGaveUp
+	}
+	err := cl.ask(ctx, c)
+	if errors.Is(err, errGaveUp) {
+		failures.Add(1)
+	} else {
+		failures.Store(0)
+	}
+	return err
+}
+
+func (v *verifier) count(cl claim, found *breach, unanswered error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.result.Superseded -= cl.writes
+	switch {
+	case found != nil:
+		v.result.Note(found.Finding)
+	case unanswered != nil:
+		v.result.Unreadable++
+		v.result.Why = cmp.Or(v.result.Why, unanswered.Error())
+	default:
+		v.result.Verified += cl.writes
+	}
+}
