@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build test campaign lint clients fuzz bench bench-report mutants vuln demo up down smoke generate ci help
+.PHONY: build test campaign proof lint clients fuzz bench bench-report mutants vuln demo up down smoke generate ci help
 
 ## build: build everything into bin/
 build:
@@ -16,6 +16,10 @@ lint:
 ## campaign: explore at random; CAMPAIGN="-for 8h" for long, "-seed N" once more
 campaign:
 	@scripts/campaign $(CAMPAIGN)
+
+## proof: twenty faults under three loads on a compose cluster, half an hour; the report goes to bin/proof
+proof:
+	@scripts/proof $(PROOF)
 
 ## clients: the official SDK, rclone and rclone's own tests against six nodes, in full
 clients:

@@ -23,5 +23,5 @@ faults:
   - {at: 23m45s, do: kill, node: leader, for: 25s}
   - {at: 25m15s, do: fill, node: 2, for: 40s}
   - {at: 25m25s, do: freeze, node: 4, for: 20s}
-  - {at: 27m, do: slow, node: follower, for: 40s}
-  - {at: 27m10s, do: wipe, node: leader, for: 10s}
+  - {at: 29m, do: slow, node: follower, for: 40s}
+  - {at: 29m10s, do: wipe, node: leader, for: 10s}
