@@ -14,33 +14,55 @@ import (
 
 // census is what the part records said at a time.
 type census struct {
-	parts layout.Census
-	began time.Time
+	parts   layout.Census
+	backlog backlog
+	began   time.Time
 }
 
 // A node counts the parts every censusInterval, as long as that takes no more than one
-// censusShare-th of a core, and at least as often as its healers look at them.
+// censusShare-th of a core, and at least as often as its healers look at them. While an
+// operator looks at the overview it may take one watchedShare-th.
 const (
 	censusInterval = 5 * time.Second
 	censusShare    = 1000
+	watchedShare   = 50
 )
 
 // countParts keeps the census fresh until ctx ends.
 func (n *Node) countParts(ctx context.Context) error {
-	var next time.Time
+	var ended time.Time // the last one
+	var took time.Duration
+	backlog := backlogCounter{node: n}
 	return every(ctx, min(censusInterval, n.cfg.HealInterval), func() error {
-		c := census{layout.Census{}, time.Now()}
-		if c.began.Before(next) {
+		pause := censusShare * took
+		if n.lookedAt.Load() {
+			pause = watchedShare * took
+		}
+		if time.Since(ended) < min(pause, n.cfg.HealInterval/2) {
 			return nil
 		}
-		if err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) { c.parts.Add(p.Layout) }); err != nil {
+		n.lookedAt.Store(false)
+		began := time.Now()
+		if err := n.takeCensus(ctx, &backlog); err != nil {
 			n.log.Debug("count parts", "err", err)
-		} else {
-			n.census.Store(&c)
 		}
-		next = time.Now().Add(min(censusShare*time.Since(c.began), n.cfg.HealInterval/2))
+		ended, took = time.Now(), time.Since(began)
 		return nil
 	})
+}
+
+func (n *Node) takeCensus(ctx context.Context, backlog *backlogCounter) error {
+	c := census{parts: layout.Census{}, began: time.Now()}
+	backlog.begin()
+	err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) {
+		c.parts.Add(p.Layout)
+		backlog.add(p.Layout)
+	})
+	if err == nil {
+		c.backlog = backlog.end()
+		n.census.Store(&c)
+	}
+	return err
 }
 
 // margins judges the last census by the stores that are alive now.

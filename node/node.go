@@ -91,6 +91,8 @@ type Node struct {
 	making   repair.Pacer // of what the node makes to heal, however many stores it has
 	census   atomic.Pointer[census]
 	backups  *backups.Schedule // nil: the node makes none
+	lookedAt atomic.Bool       // by an operator, since that was taken
+	usage    atomic.Pointer[usage]
 
 	met      *repair.Suspects // chunks that readers of this node could not read
 	suspects *repair.Suspects // chunks of this node's stores that somebody could not read
@@ -378,6 +380,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("groups", n.makeGroups)
 	serve("end groups", n.endGroups)
 	serve("count parts", n.countParts)
+	serve("growth", n.watchGrowth)
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
 	n.lifecycle.Registry = n.registry

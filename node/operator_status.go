@@ -18,6 +18,12 @@ type operator struct{ *Node }
 
 // Status implements admin.Service.
 func (o operator) Status(ctx context.Context) (admin.Status, error) {
+	nodes, err := o.Nodes(ctx)
+	return o.status(nodes), err
+}
+
+// status adds what nodes said of themselves to what this one knows.
+func (o operator) status(nodes []admin.Node) admin.Status {
 	topology, _ := o.registry.LocalTopology()
 	view, reg := o.currentView(), o.registry.Status()
 	s := admin.Status{
@@ -45,7 +51,6 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 		survives = min(survives, layout.LevelDrive) // the node that has the registry is needed
 	}
 	s.Survives = survives.String()
-	nodes, err := o.Nodes(ctx)
 	for _, node := range admin.Present(nodes) {
 		s.Nodes.Total++
 		switch {
@@ -105,7 +110,7 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 	}
 	s.Alone = s.Alone || s.OthersDown() && s.Mirror == "" // which the leader finds out with the next write
 	s.ClocksDiffer = o.clock.undecided()
-	return s, err
+	return s
 }
 
 // Nodes implements admin.Service. Each node is asked for what only it knows.

@@ -22,6 +22,7 @@ const (
 	serviceSplit   = "registry/split"
 	serviceLead    = "registry/transfer"
 	serviceWatch   = "watch"
+	serviceFigures = "figures"
 )
 
 // services are what nodes of the cluster may ask of this one.
@@ -39,6 +40,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSplit:          handler(n.handleSplit),
 		serviceLead:           handler(n.handleTransfer),
 		serviceWatch:          handler(n.handleWatch),
+		serviceFigures:        handler(n.handleFigures),
 	}
 }
 

@@ -46,7 +46,7 @@ func (e *env) health(ctx context.Context, c *admin.Client, _ []string) error {
 }
 
 func printHealth(w io.Writer, s admin.Status) {
-	fmt.Fprintf(w, "%s; survives now: %s\n", s.Health, survives(s))
+	fmt.Fprintf(w, "%s; survives now: %s\n", s.Health, s.Survived())
 	for _, r := range s.Reasons {
 		since := ""
 		if r.Since != nil {

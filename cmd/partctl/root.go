@@ -77,6 +77,7 @@ func newRoot(e *env) *cobra.Command {
 	root.AddCommand(
 		newStatus(e),
 		newHealth(e),
+		newOverview(e),
 		newWait(e),
 		newEvents(e),
 		newTrace(e),

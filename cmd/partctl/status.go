@@ -55,7 +55,7 @@ func printStatus(w io.Writer, s admin.Status) {
 	}
 	t.AppendRow(row("cluster", s.Cluster))
 	t.AppendRow(row("scheme", s.Scheme))
-	t.AppendRow(row("survives now", survives(s)))
+	t.AppendRow(row("survives now", s.Survived()))
 	t.AppendRow(row("seen by", fmt.Sprintf("%s, version %s", s.Node.Name, s.Version)))
 	t.AppendRow(row("leader", fmt.Sprintf("%s, term %d", leader, s.Term)))
 	t.AppendRow(row("voters", or(strings.Join(voters, " "))))
@@ -67,21 +67,6 @@ func printStatus(w io.Writer, s admin.Status) {
 		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable)))
 	t.AppendRow(row("parts at risk", atRisk(s.Groups)))
 	t.Render()
-}
-
-// survives says what may be lost without a part.
-func survives(s admin.Status) string {
-	switch {
-	case s.Survives == "":
-		return "-" // an earlier program answers
-	case s.Survives == "nothing":
-		return "no loss"
-	case len(s.Voters) == 1 && len(s.Copies) == 0 && s.Mirror == "":
-		return fmt.Sprintf("the loss of any %s but that with the registry", s.Survives)
-	case len(s.Voters) == 1 && len(s.Copies) > 0:
-		return fmt.Sprintf("the loss of any %s; after that of %s, recover the registry", s.Survives, s.Voters[0].Name)
-	}
-	return fmt.Sprintf("the loss of any %s", s.Survives)
 }
 
 func digest(d *admin.Digest) string {

@@ -49,8 +49,9 @@ var mayImport = map[string][]string{
 	"node/s3/chunked":            {"internal/digest", "node/s3/signature"},
 	"node/s3/signature":          {},
 	"node/datadir":               {"internal/layout", "internal/vfs", "chunkstore", "metadata", "node/peer"},
-	"node/admin":                 {"internal/layout", "internal/textfile", "metadata", "node/traffic"},
 	"node/backups":               {"internal/layout", "internal/vfs", "metadata"},
+	"node/admin":                 {"internal/layout", "internal/textfile", "metadata", "node/admin/console", "node/traffic"},
+	"node/admin/console":         {},
 	"node/control":               {"internal/layout", "metadata"},
 	"node/repair":                {"internal/layout", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node": {

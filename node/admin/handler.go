@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin/console"
 )
 
 // Service is what the node provides. Its errors wrap the sentinels of metadata
@@ -27,6 +28,7 @@ type Service interface {
 	InvitationService
 	MemberService
 	ObjectService
+	OverviewService
 	RegistryService
 	RepairService
 	SchemeService
@@ -71,6 +73,7 @@ func NewHandler(cfg Config) http.Handler {
 	mux.Handle("GET /livez", h.answer(live))
 	mux.Handle("GET /readyz", h.answer(h.ready))
 	mux.Handle("GET "+tokenFilePath, h.answer(h.tokenFile))
+	console.Register(mux)
 	return mux
 }
 
@@ -82,6 +85,7 @@ type handler struct {
 	starting func() error
 	record   func(ctx context.Context, kind, reason string)
 	warned   sync.Once
+	last     lastOverview
 	log      *slog.Logger
 }
 

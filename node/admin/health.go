@@ -31,6 +31,21 @@ func (s *Status) Assess() {
 	}
 }
 
+// Survived says what may be lost without a part.
+func (s *Status) Survived() string {
+	switch {
+	case s.Survives == "":
+		return "-" // an earlier program answers
+	case s.Survives == "nothing":
+		return "no loss"
+	case len(s.Voters) == 1 && len(s.Copies) == 0 && s.Mirror == "":
+		return fmt.Sprintf("the loss of any %s but that with the registry", s.Survives)
+	case len(s.Voters) == 1 && len(s.Copies) > 0:
+		return fmt.Sprintf("the loss of any %s; after that of %s, recover the registry", s.Survives, s.Voters[0].Name)
+	}
+	return fmt.Sprintf("the loss of any %s", s.Survives)
+}
+
 var link = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
 
 // plain is text of the manual as it is read elsewhere: without links.

@@ -34,6 +34,7 @@ func (h *handler) routes() map[string]route {
 		"GET /v1/keys":              h.shows(h.keys),
 		"GET /v1/members":           h.shows(h.members),
 		"GET /v1/nodes":             h.shows(h.nodes),
+		"GET /v1/overview":          h.shows(h.overview),
 		"GET /v1/registry/capacity": h.shows(h.registryCapacity),
 		"GET /v1/repair":            h.shows(h.repair),
 		"GET /v1/scheme":            h.shows(h.scheme),

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+)
+
+func newOverview(e *env) *cobra.Command {
+	return e.watched(&cobra.Command{
+		Use:   "overview",
+		Short: "Health, space, background work and answer times at a glance",
+		Long: `Overview shows what the web console does: health in a sentence, parts by their spare
+chunks, when the drives will be full, how far background work is, and how long
+clients wait. The console is at the address of the operator API.`,
+		Args: exactly(),
+		RunE: shows(e, (*admin.Client).Overview, printOverview),
+	})
+}
+
+func printOverview(w io.Writer, o admin.Overview) {
+	t := newTable(w)
+	t.AppendRow(row("health", fmt.Sprintf("%s: %s", o.Status.Health, terminal.Line(o.Summary))))
+	for _, r := range o.Status.Reasons {
+		t.AppendRow(row("", r.Code+": "+r.Message))
+	}
+	for _, c := range o.Status.Margins.BySpare {
+		if c.Parts > 0 && c.Spare < 0 {
+			t.AppendRow(row("parts", fmt.Sprintf("%d cannot be read now", c.Parts)))
+		} else if c.Parts > 0 {
+			t.AppendRow(row("parts", fmt.Sprintf("%d with %d spare", c.Parts, c.Spare)))
+		}
+	}
+	t.AppendRow(row("space", fmt.Sprintf("%s of %s free; %s", size(o.Space.FreeBytes), size(o.Space.CapacityBytes), forecast(o.Space))))
+	for _, work := range o.Work {
+		t.AppendRow(row("work", howFar(work)))
+	}
+	a := o.Answers
+	t.AppendRow(row("reads", answerTimes(a.Reads, a.Minutes)))
+	t.AppendRow(row("writes", answerTimes(a.Writes, a.Minutes)))
+	t.AppendRow(row("failed", fmt.Sprintf("%d in %d minutes", a.Failed, a.Minutes)))
+	t.Render()
+}
+
+func forecast(s admin.Space) string {
+	lately := age(time.Duration(s.Seconds) * time.Second)
+	switch {
+	case s.Seconds == 0:
+		return "growth is not known yet"
+	case s.DaysToFull == nil:
+		return "no growth in the last " + lately
+	}
+	return fmt.Sprintf("full in %.1f days, at %s a day as in the last %s", *s.DaysToFull, size(s.BytesPerDay), lately)
+}
+
+func howFar(w admin.Work) string {
+	left, end := fmt.Sprint(w.Left, " ", w.Unit), "end not known yet"
+	if w.Unit == "bytes" {
+		left = size(w.Left)
+	}
+	if w.Paused {
+		end = "paused"
+	} else if w.SecondsLeft != nil {
+		end = "done in " + age(time.Duration(*w.SecondsLeft)*time.Second)
+	}
+	return fmt.Sprintf("%s: %d %%, %s left, %s", w.What, 100*w.Done/max(1, w.Done+w.Left), left, end)
+}
+
+func answerTimes(a admin.AnswerTimes, minutes int) string {
+	if a.Requests == 0 {
+		return fmt.Sprintf("none in %d minutes", minutes)
+	}
+	return fmt.Sprintf("%d in %d minutes, p50 %s, p99 %s", a.Requests, minutes, latency(a.P50), latency(a.P99))
+}

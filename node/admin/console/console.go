@@ -1,0 +1,35 @@
+// Package console is the web page that shows how a cluster is. Its three files are open to all
+// and hold nothing of the cluster: the script asks the operator API for the overview, with a
+// bearer token. There is no cookie, so no other page can ask in the viewer's name.
+package console
+
+import (
+	"embed"
+	"net/http"
+)
+
+//go:embed index.html console.css console.js
+var files embed.FS
+
+// policy lets the page load its own files, ask its own node, and never take text for markup.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
+
+// Register adds the page to a mux, at its root.
+func Register(mux *http.ServeMux) {
+	mux.Handle("GET /{$}", file("index.html", "text/html"))
+	mux.Handle("GET /console.css", file("console.css", "text/css"))
+	mux.Handle("GET /console.js", file("console.js", "text/javascript"))
+}
+
+func file(name, kind string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Type", kind+"; charset=utf-8")
+		h.Set("Content-Security-Policy", policy)
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Referrer-Policy", "no-referrer")
+		h.Set("Cache-Control", "no-cache") // an upgrade brings another
+		http.ServeFileFS(w, r, files, name)
+	})
+}

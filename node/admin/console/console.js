@@ -1,0 +1,280 @@
+// Shows GET v1/overview. Text of the cluster only ever becomes text nodes.
+
+const interval = 5000; // between two questions, in milliseconds
+const patience = 10000; // for an answer
+const namedNodes = 24; // more are shown as dots
+const worstNodes = 12; // of those, so many by name
+
+const $ = id => document.getElementById(id);
+
+// Elements
+
+function el(selector, ...children) {
+  const [tag, ...classes] = selector.split('.');
+  const element = document.createElement(tag);
+  element.classList.add(...classes);
+  element.append(...children.flat().filter(Boolean));
+  return element;
+}
+
+function set(element, attributes) {
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
+  return element;
+}
+
+// A graphic only repeats the text beside it, so screen readers skip it.
+function graphic(classes, width, rects) {
+  const svg = (tag, attributes) => set(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes);
+  const picture = svg('svg', {class: classes, viewBox: `0 0 ${width} 1`, preserveAspectRatio: 'none', 'aria-hidden': true});
+  picture.append(...rects.map(rect => svg('rect', rect)));
+  return picture;
+}
+
+const bar = (tone, share) => graphic(`bar ${tone}`, 1, [{width: share > 0 ? Math.max(share, 0.01) : 0, height: 1}]);
+const mark = tone => el(`span.mark.${tone}`);
+const pair = (left, right) => el('p.pair', el('span', left), ' ', el('span', right));
+
+// patch gives an element other children and touches only what differs, so that focus,
+// selection and open lists stay, and a screen reader hears of changes alone.
+function patch(parent, children) {
+  const before = [...parent.childNodes];
+  children.forEach((child, i) => {
+    const old = before[i];
+    if (!old) return parent.append(child);
+    if (old.isEqualNode(child)) return;
+    if (old.nodeName !== child.nodeName || child.nodeType === Node.TEXT_NODE) return old.replaceWith(child);
+    for (const name of old.getAttributeNames()) if (name !== 'open' && !child.hasAttribute(name)) old.removeAttribute(name);
+    for (const {name, value} of child.attributes) old.setAttribute(name, value);
+    patch(old, [...child.childNodes]);
+  });
+  before.slice(children.length).forEach(old => old.remove());
+}
+
+const fill = (id, ...children) => patch($(id), [...el('div', ...children).childNodes]);
+
+// Words
+
+const number = new Intl.NumberFormat('en', {maximumFractionDigits: 1}).format;
+const percent = share => `${Math.floor(100 * share)} %`;
+const clock = time => new Date(time).toLocaleTimeString('en-GB');
+const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+const brief = text => text.length > 240 ? text.slice(0, 240) + '…' : text;
+const shellWord = word => /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+function size(bytes) {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 6);
+  return `${number(bytes / 1024 ** power)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'][power]}`;
+}
+
+function span(seconds) {
+  const units = [[365 * 86400, 'years'], [86400, 'days'], [3600, 'h'], [60, 'min']];
+  const [length, name] = units.find(([length]) => seconds >= 2 * length) ?? [1, 's'];
+  return `${number(Math.round(Math.max(seconds, 0) / length))} ${name}`;
+}
+
+function latency(seconds) {
+  if (seconds >= 1) return `${number(seconds)} s`;
+  return `${number(seconds >= 0.01 ? Math.round(1000 * seconds) : 1000 * seconds)} ms`;
+}
+
+// Health
+
+function say(tone, verdict, sentence) {
+  document.title = `${verdict} · Partstore`;
+  $('health').className = `card ${tone}`;
+  fill('sentence', mark(tone), el(`strong.${tone}`, `${verdict}.`), ` ${sentence}`);
+}
+
+function verdict({health, reasons}) {
+  const has = severity => reasons.some(reason => reason.severity === severity);
+  if (health === 'unavailable') return ['bad', 'Unavailable'];
+  if (health === 'degraded') return [has('critical') ? 'bad' : 'warn', 'Degraded'];
+  return has('warning') || has('critical') ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
+}
+
+function finding(reason, now) {
+  const since = reason.since ? `, for ${span((new Date(now) - new Date(reason.since)) / 1000)}` : '';
+  const commands = (reason.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '));
+  return el('li',
+    el('p', el('strong', capital(brief(reason.message))), ' ', el('span.aside', `${reason.code}, ${reason.severity}${since}`)),
+    el('p', `${capital(reason.do)}. `, el('span.aside', `At risk: ${reason.risk}.`)),
+    commands.map(line => el('p.command', el('code', line), set(el('button', 'Copy'), {'aria-label': `Copy ${line}`}))));
+}
+
+// Cards
+
+function parts({status}) {
+  const steps = (status.margins?.by_spare ?? []).toReversed();
+  const total = steps.reduce((sum, step) => sum + step.parts, 0);
+  if (total === 0) return el('p.aside', 'No parts are counted yet.');
+  const parity = Number(status.scheme.split('+')[1]);
+  const oneDrive = status.reasons.some(reason => reason.code === 'no_redundancy');
+  const tone = spare => spare >= parity ? 'good' : spare > 0 ? 'warn' : spare === 0 && oneDrive ? 'idle' : 'bad';
+  const name = spare => spare < 0 ? 'Cannot be read now' : spare === 0 ? 'No spare' : `${spare} spare`;
+  return el('ul.rows', steps.filter(step => step.parts > 0 || step.spare >= 0 && step.spare <= parity).map(step =>
+    el('li', pair(name(step.spare), el(step.parts ? 'strong' : 'span', number(step.parts))), bar(tone(step.spare), step.parts / total))));
+}
+
+function space({space}) {
+  const used = space.capacity_bytes - space.free_bytes, share = used / space.capacity_bytes || 0;
+  const days = space.days_to_full, lately = `the last ${span(space.growth_seconds)}`;
+  let forecast = el('p.aside', space.growth_seconds ? `It has not grown in ${lately}.` : 'Its growth is not known yet.');
+  if (days !== null) {
+    forecast = el('p', el(days < 14 ? 'strong.warn' : 'strong', `Full in ${days > 3650 ? 'more than 10 years' : span(86400 * days)}`),
+      el('span.aside', ` at ${size(space.growth_bytes_per_day)} a day, as in ${lately}`));
+  }
+  return el('div.rows',
+    el('div', pair([el('strong.figure', percent(share)), ` of ${size(space.capacity_bytes)}`], `${size(space.free_bytes)} free`),
+      bar(share >= 0.9 ? 'bad' : share >= 0.8 ? 'warn' : 'good', share)),
+    forecast,
+    space.fullest && el('p.aside', `The fullest drive is on ${space.fullest.node.name}: ${space.fullest_percent} %.`));
+}
+
+function work({work}) {
+  const rows = work.map(job => {
+    const left = job.unit === 'bytes' ? size(job.left) : `${number(job.left)} ${job.unit}`;
+    const end = job.seconds_left === null ? 'end not known yet' : `done in ${span(job.seconds_left)}`;
+    const share = job.done / (job.done + job.left) || 0;
+    return el('li', pair(capital(job.what), el('strong', percent(share))), bar(job.paused ? 'warn' : 'busy', share),
+      el('p.aside', `${left} left, `, job.paused ? el('strong.warn', 'paused') : end));
+  });
+  return el('ul.rows', work.every(job => job.kind === 'scrub') && el('li', 'Nothing is being healed or moved.'), rows);
+}
+
+// The states of nodes, worst first.
+const tones = {down: 'bad', troubled: 'warn', draining: 'busy', retired: 'idle', up: 'good'};
+const rank = node => Object.keys(tones).indexOf(node.state);
+
+function nodeName(node) {
+  const note = [node.leads && 'leader', node.state !== 'up' && (node.trouble ?? node.state)].filter(Boolean).join(', ');
+  return el(`li.${tones[node.state]}`, mark(tones[node.state]), node.name, note && el('span.aside', ` ${note}`));
+}
+
+function upOf(nodes) {
+  const expected = nodes.filter(node => node.state !== 'retired');
+  return `${number(expected.filter(node => node.state !== 'down').length)} of ${number(expected.length)} up`;
+}
+
+function zone({name, nodes}, few) {
+  const title = [el('strong', name), el('span.aside', ` ${upOf(nodes)}`)];
+  const names = el('ul.names', nodes.map(nodeName));
+  if (few) return el('div', el('p', title), names);
+  return el('details', el('summary', title, el('span.dots', nodes.map(node => mark(tones[node.state])))), names);
+}
+
+function nodes({zones}) {
+  const all = zones.flatMap(zone => zone.nodes), few = all.length <= namedNodes;
+  const worst = few ? [] : all.filter(node => node.state !== 'up').sort((a, b) => rank(a) - rank(b));
+  const more = worst.length > worstNodes && el('li', `and ${number(worst.length - worstNodes)} more`);
+  return [
+    el('p', el('strong.figure', upOf(all))),
+    el('div', worst.length > 0 && el('ul.names', worst.slice(0, worstNodes).map(nodeName), more)),
+    el('div.zones', zones.map(one => zone(one, few))),
+  ];
+}
+
+function answerTimes(name, {requests, p50, p99, p99_by_minute: minutes}) {
+  const peak = Math.max(...minutes);
+  const column = (seconds, x) => ({x, width: 0.8, y: 1 - seconds / peak, height: seconds / peak});
+  return el('li',
+    pair(name, requests ? ['p50 ', el('strong', latency(p50)), ' · p99 ', el('strong', latency(p99))] : 'none lately'),
+    peak > 0 && [graphic('chart busy', minutes.length, minutes.map(column)), el('p.aside', `p99 of the last hour, at most ${latency(peak)}`)]);
+}
+
+function answers({answers: {reads, writes, failed, minutes}}) {
+  return el('ul.rows', answerTimes('Reads', reads), answerTimes('Writes', writes),
+    el('li', `Last ${minutes} min: ${number(reads.requests + writes.requests)} served, `, el(failed ? 'strong.bad' : 'span', `${number(failed)} failed`)));
+}
+
+function events({events}) {
+  if (events.length === 0) return el('p.aside', 'Nothing has happened yet.');
+  return el('ul', events.toReversed().map(event => el('li',
+    set(el('time.aside', `${span(event.age_seconds)} ago`), {datetime: event.time, title: event.time}), ' ',
+    el('span', el('strong', event.kind), event.node && ` ${event.node.name}:`, ` ${brief(event.reason)}`))));
+}
+
+// Asking
+
+let shown; // the last overview
+let timer;
+let round = 0; // only the answer to the last question counts
+
+function show(overview) {
+  const {status, time, summary} = shown = overview;
+  say(...verdict(status), summary);
+  fill('findings', status.reasons.length > 0 && el('ul', status.reasons.map(reason => finding(reason, time))));
+  for (const [id, card] of Object.entries({parts, space, work, nodes, answers, events})) fill(id, card(overview));
+  fill('origin', `cluster ${status.cluster_id} · scheme ${status.scheme} · seen by ${status.node.name} (${status.version}) at ${clock(time)}`);
+  $('cards').className = '';
+  $('cards').hidden = false;
+  $('login').hidden = true;
+  $('logout').hidden = !sessionStorage.token;
+}
+
+// What was green must not stay so when nobody knows.
+function showSilence(why) {
+  say('bad', 'No answer', `${capital(why)}.`);
+  fill('findings', el('p', 'The cluster may be well: every other node has this page too.', shown && ` Below is how it was at ${clock(shown.time)}.`));
+  $('cards').className = 'stale';
+}
+
+function askForToken(sentence) {
+  round++;
+  clearTimeout(timer);
+  sessionStorage.removeItem('token');
+  shown = undefined;
+  say('idle', 'Locked', sentence);
+  fill('findings');
+  fill('origin');
+  $('cards').hidden = $('logout').hidden = true;
+  $('login').hidden = false;
+  $('token').focus();
+}
+
+async function ask(token) {
+  // A header takes bytes, and a token may be any text.
+  const headers = token ? {Authorization: `Bearer ${String.fromCharCode(...new TextEncoder().encode(token))}`} : {};
+  try {
+    const response = await fetch('v1/overview', {headers, cache: 'no-store', signal: AbortSignal.timeout(patience)});
+    return {status: response.status, body: await response.json()};
+  } catch {
+    return {body: {}};
+  }
+}
+
+async function look() {
+  clearTimeout(timer);
+  const mine = ++round, token = sessionStorage.token;
+  const {status, body} = await ask(token);
+  if (mine !== round) return;
+  if (status === 401) return askForToken(token ? 'The node does not know this token.' : 'This page needs a token.');
+  if (status === 403) return askForToken('This token may only scrape metrics.');
+  timer = setTimeout(look, document.hidden ? 12 * interval : interval);
+  if (status !== 200) return showSilence(body.message ?? 'this node cannot be reached');
+  try {
+    show(body);
+  } catch (error) {
+    showSilence('this page does not understand the node: load it again');
+    throw error;
+  }
+}
+
+$('login').addEventListener('submit', event => {
+  event.preventDefault();
+  sessionStorage.token = $('token').value.trim();
+  $('token').value = '';
+  look();
+});
+
+$('logout').addEventListener('click', () => askForToken('The token is forgotten.'));
+
+// Unlike navigator.clipboard, this works without TLS too.
+$('findings').addEventListener('click', ({target}) => {
+  if (target.tagName !== 'BUTTON') return;
+  getSelection().selectAllChildren(target.previousSibling);
+  if (document.execCommand('copy')) target.textContent = 'Copied';
+});
+
+document.addEventListener('visibilitychange', () => document.hidden || !$('login').hidden || look());
+
+look();

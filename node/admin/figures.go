@@ -1,0 +1,113 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// Work is something that nodes do in the background, and how far they are.
+type Work struct {
+	Kind        string   `json:"kind"` // heal, move, scheme or scrub
+	What        string   `json:"what"` // for people
+	Unit        string   `json:"unit"` // of Done and Left: bytes or chunks
+	Done        int64    `json:"done"`
+	Left        int64    `json:"left"`
+	SecondsLeft *float64 `json:"seconds_left"` // at the pace so far; null: there is none
+	Paused      bool     `json:"paused"`
+}
+
+// scrubbing is the passes under way as one, if there is anything to read. It ends with the
+// slowest of them.
+func scrubbing(nodes []Node, now time.Time) []Work {
+	w := Work{Kind: "scrub", What: "scrub", Unit: "chunks"}
+	for _, n := range nodes {
+		for _, s := range n.Stores {
+			if s.Scrub == nil {
+				continue
+			}
+			done, left := int64(s.Scrub.Read), int64(max(0, s.Scrub.Total-s.Scrub.Read))
+			if w.Done, w.Left = w.Done+done, w.Left+left; done < 2 {
+				continue // the first chunk is read at once, which says nothing of the pace
+			}
+			if seconds := now.Sub(s.Scrub.Began).Seconds() * float64(left) / float64(done); w.SecondsLeft == nil || seconds > *w.SecondsLeft {
+				w.SecondsLeft = &seconds
+			}
+		}
+	}
+	if w.Left == 0 {
+		return nil
+	}
+	return []Work{w}
+}
+
+// Growth is how fast objects take up drives.
+type Growth struct {
+	BytesPerDay int64   `json:"growth_bytes_per_day"`
+	Seconds     float64 `json:"growth_seconds"` // over which that was measured; 0: not yet
+}
+
+// Space is the room of the stores that are up and in.
+type Space struct {
+	CapacityBytes int64 `json:"capacity_bytes"`
+	FreeBytes     int64 `json:"free_bytes"`
+	Growth
+	DaysToFull     *float64  `json:"days_to_full"` // null: it does not grow, or that is not known
+	Fullest        *StoreRef `json:"fullest"`
+	FullestPercent int       `json:"fullest_percent"`
+}
+
+func space(nodes []Node, growth Growth) Space {
+	all := Space{Growth: growth}
+	for _, n := range nodes {
+		for _, s := range n.Stores {
+			if s.State != StoreUp || s.Duty != "in" || s.FreeBytes < 0 {
+				continue
+			}
+			all.CapacityBytes, all.FreeBytes = all.CapacityBytes+s.CapacityBytes, all.FreeBytes+s.FreeBytes
+			if taken := s.percentTaken(); all.Fullest == nil || taken > all.FullestPercent {
+				all.Fullest, all.FullestPercent = &StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, taken
+			}
+		}
+	}
+	if growth.BytesPerDay > 0 {
+		days := float64(all.FreeBytes) / float64(growth.BytesPerDay)
+		all.DaysToFull = &days
+	}
+	return all
+}
+
+// Answers is how clients were served in the last minutes, by the nodes that answer now.
+type Answers struct {
+	Minutes int         `json:"minutes"`
+	Reads   AnswerTimes `json:"reads"`
+	Writes  AnswerTimes `json:"writes"`
+	Failed  int64       `json:"failed"` // by the cluster's fault
+}
+
+// AnswerTimes are in seconds, from the last byte of a request to the first of its answer.
+type AnswerTimes struct {
+	Requests    int64     `json:"requests"`
+	P50         float64   `json:"p50"`
+	P99         float64   `json:"p99"`
+	P99ByMinute []float64 `json:"p99_by_minute"` // of a whole hour, oldest first; 0: no request
+}
+
+// answerMinutes is how many minutes count as now.
+const answerMinutes = 5
+
+func answers(hour *traffic.Minutes) Answers {
+	var now traffic.Minute
+	for _, m := range hour[len(hour)-answerMinutes:] {
+		now.Merge(m)
+	}
+	times := func(t traffic.Times) AnswerTimes {
+		return AnswerTimes{Requests: t.Count(), P50: t.Quantile(0.5), P99: t.Quantile(0.99)}
+	}
+	a := Answers{Minutes: answerMinutes, Reads: times(now.Reads), Writes: times(now.Writes), Failed: now.Failed}
+	for _, m := range hour {
+		a.Reads.P99ByMinute = append(a.Reads.P99ByMinute, m.Reads.Quantile(0.99))
+		a.Writes.P99ByMinute = append(a.Writes.P99ByMinute, m.Writes.Quantile(0.99))
+	}
+	return a
+}

@@ -1,0 +1,179 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// OverviewService gathers what an Overview is made of.
+type OverviewService interface {
+	// Look asks all nodes. Like Status, it answers without a leader too.
+	Look(ctx context.Context) (Look, error)
+}
+
+// Look is what the nodes said at one time, added up.
+type Look struct {
+	Status  Status // not assessed
+	Nodes   []Node
+	Work    []Work // but for the scrub, of which Nodes tell
+	Minutes traffic.Minutes
+	Growth  Growth
+}
+
+// Overview is the cluster at a glance: what the console shows.
+type Overview struct {
+	Time    time.Time `json:"time"`
+	Summary string    `json:"summary"` // one sentence
+	Status  Status    `json:"status"`
+	Zones   []Zone    `json:"zones"`
+	Work    []Work    `json:"work"`
+	Space   Space     `json:"space"`
+	Answers Answers   `json:"answers"`
+	Events  []Event   `json:"events"` // the last ones, oldest first
+}
+
+// Zone is the nodes of a zone, or of a rack in one.
+type Zone struct {
+	Name  string      `json:"name"`
+	Nodes []NodeBrief `json:"nodes"`
+}
+
+// NodeBrief is a node in a word.
+type NodeBrief struct {
+	Name    string `json:"name"`
+	State   string `json:"state"`             // up, troubled, draining, down or retired
+	Trouble string `json:"trouble,omitempty"` // of a troubled one
+	Leads   bool   `json:"leads,omitempty"`
+}
+
+// overviewEvents is how many events an Overview has.
+const overviewEvents = 8
+
+// Overview asks for the cluster at a glance.
+func (c *Client) Overview(ctx context.Context) (Overview, error) {
+	return ask[Overview](ctx, c, "GET /v1/overview", nil)
+}
+
+// lastOverview is shared by all who look: however many they are, a node spends a tenth of its
+// time asking the others, unless that would make the answer older than overviewAge.
+type lastOverview struct {
+	mu    sync.Mutex
+	until time.Time
+	Overview
+}
+
+const overviewAge = 5 * time.Second
+
+func (h *handler) overview(r *http.Request) (any, error) {
+	h.last.mu.Lock()
+	defer h.last.mu.Unlock()
+	began := time.Now()
+	if began.Before(h.last.until) {
+		return h.last.Overview, nil
+	}
+	ctx := context.WithoutCancel(r.Context()) // who leaves must not make nodes seem silent to the next
+	look, err := h.service.Look(ctx)
+	if err != nil {
+		return nil, err
+	}
+	events, _ := h.service.Events(ctx, MaxEventLimit) // how the cluster is counts, with or without
+	h.last.Overview, h.last.until = look.overview(events, began), time.Now().Add(min(9*time.Since(began), overviewAge))
+	return h.last.Overview, nil
+}
+
+func (l Look) overview(events []Event, now time.Time) Overview {
+	l.Status.Assess()
+	l.Status.date(events)
+	nodes := Present(l.Nodes)
+	return Overview{
+		Time: now.UTC(), Summary: l.Status.summary(), Status: l.Status, Zones: zones(nodes, l.Status.Reasons),
+		Work: list(slices.Concat(l.Work, scrubbing(nodes, now))), Space: space(nodes, l.Growth), Answers: answers(&l.Minutes),
+		Events: list(events[max(0, len(events)-overviewEvents):]),
+	}
+}
+
+// summary says of an assessed status who is down, and what that means for data.
+func (s *Status) summary() string {
+	var who string
+	switch down := len(s.Down); {
+	case down == 1:
+		who = s.Down[0].Name + " is down"
+	case down > 1:
+		who = fmt.Sprintf("%d of %d nodes are down", down, s.Nodes.Up+down)
+	case s.Nodes.Up == 1:
+		who = "The node is up"
+	default:
+		who = fmt.Sprintf("All %d nodes are up", s.Nodes.Up)
+	}
+	return who + "; " + s.consequence() + "."
+}
+
+func (s *Status) consequence() string {
+	least := slices.IndexFunc(s.Margins.BySpare, func(c SpareCount) bool { return c.Parts > 0 })
+	switch {
+	case s.Leader != nil && s.Groups.Total == 0:
+		return "the cluster is still forming"
+	case s.Leader != nil && (s.Groups.Unreadable > 0 || least >= 0 && s.Margins.BySpare[least].Spare < 0):
+		return "some data cannot be read now"
+	case s.Health == HealthUnavailable:
+		return s.Reasons[0].Risk
+	case s.Groups.Empty > 0:
+		return "there is one copy of everything"
+	case s.Survives == "nothing" || least >= 0 && s.Margins.BySpare[least].Spare == 0:
+		return "all data can be read, but not after another loss"
+	case len(s.Down) > 0:
+		return "all data survives the loss of one more " + s.Survives
+	}
+	return "all data survives " + s.Survived()
+}
+
+func zones(nodes []Node, reasons []Reason) []Zone {
+	named := map[NodeRef]string{} // by the worst finding about it
+	for _, r := range slices.Backward(reasons) {
+		for _, n := range r.Nodes {
+			if r.Severity != SeverityInfo {
+				named[n] = r.Code
+			}
+		}
+	}
+	in := map[string][]NodeBrief{}
+	for _, n := range nodes {
+		in[n.Zone] = append(in[n.Zone], n.brief(named[n.Ref()]))
+	}
+	all := make([]Zone, 0, len(in))
+	for _, name := range slices.Sorted(maps.Keys(in)) {
+		all = append(all, Zone{Name: name, Nodes: in[name]})
+	}
+	return all
+}
+
+// brief describes a node, which a finding may name.
+func (n Node) brief(finding string) NodeBrief {
+	has := func(is func(Store) bool) bool { return slices.ContainsFunc(n.Stores, is) }
+	trouble := cmp.Or(
+		when(n.AppliedIndex == nil, "does not answer"),
+		finding,
+		when(len(n.Refused) > 0 || has(func(s Store) bool { return s.State == StoreDown && !s.Retired() }), ReasonStoreDown),
+		when(has(func(s Store) bool { return s.Full }), ReasonDrivesFull),
+	)
+	b := NodeBrief{Name: n.Name, State: "up", Leads: n.Role == RoleLeader}
+	switch {
+	case n.Retired():
+		b.State = "retired"
+	case !n.Alive:
+		b.State = "down"
+	case trouble != "":
+		b.State, b.Trouble = "troubled", trouble
+	case has(func(s Store) bool { return s.Duty == "draining" }):
+		b.State = "draining"
+	}
+	return b
+}

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// usage is how many bytes all objects of the cluster had, now and then; oldest first. It is
+// taken from the registry, so chunks that move between drives are no growth.
+type usage []usageAt
+
+type usageAt struct {
+	Time  time.Time `json:"time"`
+	Bytes int64     `json:"bytes"`
+}
+
+const (
+	usageFile = "usage.json" // in the data directory
+	day       = 24 * time.Hour
+	usageKept = 14 * day
+)
+
+// watchGrowth notes the usage until ctx ends.
+func (n *Node) watchGrowth(ctx context.Context) error {
+	file := filepath.Join(n.cfg.DataDir, usageFile)
+	kept := loadState[usage](n, file)
+	n.usage.Store(&kept)
+	return every(ctx, min(time.Minute, n.cfg.HealInterval), func() error {
+		before, now := *n.usage.Load(), usageAt{Time: n.cfg.Now().UTC()}
+		if !before.due(now.Time) {
+			return nil
+		}
+		buckets, err := n.registry.Usages(ctx)
+		if err != nil {
+			return nil // it stays due
+		}
+		for _, bucket := range buckets {
+			now.Bytes += int64(bucket.Bytes)
+		}
+		after := before.with(now)
+		n.usage.Store(&after)
+		if err := saveState(file, after); err != nil {
+			n.log.Warn("write down the usage", "err", err)
+		}
+		return nil
+	})
+}
+
+// span is from the first entry to the last.
+func (u usage) span() time.Duration {
+	if len(u) == 0 {
+		return 0
+	}
+	return u[len(u)-1].Time.Sub(u[0].Time)
+}
+
+// due reports whether it is time for another entry: each hour, and sooner while there are few.
+func (u usage) due(now time.Time) bool {
+	return len(u) == 0 || now.Sub(u[len(u)-1].Time).Abs() >= min(u.span()/4, time.Hour)
+}
+
+// with returns u with a last entry, and without those that are too old or, by a clock that was
+// wrong, not older.
+func (u usage) with(last usageAt) usage {
+	return append(slices.DeleteFunc(slices.Clone(u), func(e usageAt) bool {
+		age := last.Time.Sub(e.Time)
+		return age <= 0 || age > usageKept
+	}), last)
+}
+
+// growth is the slope from the first entry to the last, on drives that take so many bytes for
+// one of an object.
+func (u usage) growth(overhead float64) admin.Growth {
+	if u.span() <= 0 {
+		return admin.Growth{}
+	}
+	grown := overhead * float64(u[len(u)-1].Bytes-u[0].Bytes)
+	return admin.Growth{BytesPerDay: int64(grown * float64(day) / float64(u.span())), Seconds: u.span().Seconds()}
+}
