@@ -1,12 +1,26 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/hostile"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/traffic"
 )
+
+func (f *fakeCluster) CreateUser(_ context.Context, _, name string) (admin.User, error) {
+	return admin.User{ID: "usr-1", Name: name}, nil
+}
+
+func (f *fakeCluster) Watch(context.Context, traffic.Watch) (traffic.Seen, []admin.Silent, error) {
+	key := f.upload.Key
+	return traffic.Seen{
+		Requests: []traffic.Request{{Bucket: key, Key: key, User: key, Agent: key}}, Sums: traffic.Sums{key: {Times: traffic.Times{1}}},
+	}, nil, nil
+}
 
 // Whatever clients call their objects, no command passes it on to the terminal as it is.
 func TestNoCommandObeysAKey(t *testing.T) {
@@ -16,6 +30,7 @@ func TestNoCommandObeysAKey(t *testing.T) {
 		for _, command := range []string{
 			"upload list", "upload show photos KEY " + f.upload.ID.String(), "upload abort photos KEY " + f.upload.ID.String(),
 			"object inspect photos KEY", "object inspect photos none", "upload list --bucket KEY", "user create KEY", "KEY",
+			"trace --for 1ms", "top buckets --for 1ms",
 		} {
 			for _, form := range []string{formTable, formJSON} {
 				args := append(strings.Fields(command), "-o", form)

@@ -344,7 +344,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"status of one drive", alone, "status", 0, []string{"no loss", "no_redundancy", "registry_one_drive"}},
 		{"health of a sound cluster", sound, "health", 0, []string{"ok; survives now: the loss of any node"}},
 		{"health of one drive", alone, "health", 0, []string{"no_redundancy (info)", "at risk: everything", "      partctl node invite\n"}},
-		{"health of a degraded one", broken, "health", 3, []string{"degraded", "group_degraded (warning)", "down: node3", "do: soon: bring the store back"}},
+		{"health of a degraded one", broken, "health", 3, []string{"degraded", "group_degraded (warning)", "down: node3", "do: start partd on the node", "partctl member replace node3"}},
 		{"health for programs", broken, "health -o json", 3, []string{`"findings": [`, `"code": "group_degraded"`, `"severity": "warning"`}},
 		{"wait for a sound cluster", sound, "wait", 0, []string{"The cluster is healthy."}},
 		{"wait for a degraded one", broken, "wait --timeout 10ms", 3, []string{"is not healthy after 10ms", "waits for: group_degraded"}},

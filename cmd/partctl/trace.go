@@ -71,10 +71,15 @@ const tracePoll = 250 * time.Millisecond
 // trace prints requests for a span of time, or with none until ctx ends.
 func (e *env) trace(ctx context.Context, c *admin.Client, filter url.Values, span time.Duration) error {
 	e.watching = true
-	id, began := rand.Text(), time.Now()
+	id := rand.Text()
+	if span > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, span)
+		defer cancel()
+	}
 	var missing []admin.Silent
-	for last := false; ; last = ctx.Err() != nil || span > 0 && time.Since(began) >= span {
-		look, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout) // the last one is made after an interrupt
+	for last := false; ; last = ctx.Err() != nil {
+		look, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout) // the last one is made after its end
 		t, err := c.Trace(look, id, filter, last)
 		cancel()
 		if err != nil {

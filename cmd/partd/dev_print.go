@@ -58,7 +58,7 @@ func (p devText) ready(r devReport, dir string, kept bool) {
 		fmt.Fprintf(p.w, "  %s\n", command)
 	}
 	fmt.Fprintf(p.w, "\nThe same by S3:\n\n  %s\n", r.firstS3Request())
-	fmt.Fprintln(p.w, "\nCommands: stop N, kill N, start N, status, help. Ctrl-C ends the cluster.")
+	fmt.Fprintln(p.w, "\nEach admin address shows the console in a browser.\nCommands: stop N, kill N, start N, status, help. Ctrl-C ends the cluster.")
 }
 
 func (p devText) status(r devReport) {

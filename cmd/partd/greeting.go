@@ -100,6 +100,9 @@ func (g greeter) facts(about node.Greeting) (lines [][2]string) {
 		lines = append(lines, [2]string{"S3", g.url(about.Addrs.S3, about)})
 	}
 	lines = append(lines, [2]string{"QingStor", g.url(about.Addrs.Client, about)})
+	if g.container == "" { // a container's operator port is its own, unless a setting opens it
+		lines = append(lines, [2]string{"console", g.url(about.Addrs.Admin, about)})
+	}
 	if about.AccessKeyID != "" {
 		lines = append(lines, [2]string{"access key", about.AccessKeyID})
 	}

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "no majority of voters; reads and writes answer 503"
-          description: "At risk: all reads and writes are refused. Do: start the voters. If a majority is gone for good: Disaster."
+          description: "At risk: all reads and writes are refused. Do: start the voters. If a majority is gone for good, follow Disaster in the manual."
           runbook: docs/operations/recover.md#no_leader
       - alert: PartstoreNoGroups
         expr: max by (job) (max_over_time(partstore_finding{code="no_groups",severity="warning"}[2m])) > 0
@@ -144,7 +144,7 @@ groups:
           severity: warning
         annotations:
           summary: "a slot is down, and one more loss is survived"
-          description: "At risk: margin: another loss is one less to survive. Do: soon: bring the store back. If it is gone for good, replace the node or the drive."
+          description: "At risk: these groups survive fewer losses than they should. Do: start partd on the node that is down, or bring its drive back. If it is gone for good, replace the node or the drive."
           runbook: docs/operations/recover.md#group_degraded
       - alert: PartstoreSlotsWaiting
         expr: max by (job) (max_over_time(partstore_finding{code="slots_waiting",severity="warning"}[2m])) > 0

@@ -88,9 +88,10 @@ var findings = []finding{
 		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
 		means: "no majority of voters; reads and writes answer 503",
 		risk:  "all reads and writes are refused",
-		do:    "start the voters. If a majority is gone for good: [Disaster](#disaster)",
+		do:    "start the voters. If a majority is gone for good, follow [Disaster](#disaster) in the manual",
 		found: func(s *Status) string { return when(s.Leader == nil, "no leader is known") },
 		nodes: (*Status).down,
+		cure:  askDoctor,
 	},
 	{
 		code: ReasonNoGroups, health: HealthUnavailable, severity: SeverityWarning, patience: 15 * time.Minute,
@@ -108,6 +109,7 @@ var findings = []finding{
 			return when(s.Groups.Unreadable > 0, count(s.Groups.Unreadable, "group")+" with too few slots up to be read"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
+		cure:  askDoctor,
 	},
 	{
 		code: ReasonSplit, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -167,6 +169,7 @@ var findings = []finding{
 		do:    "nothing if it passes: the node fetches another copy, or raises `registry_split`. Without a majority: keep all nodes as they are and compare their registries",
 		found: func(s *Status) string { return s.Digest.differs() },
 		nodes: func(s *Status) []NodeRef { return s.Digest.Other },
+		cure:  func(*Status) [][]string { return commands("partctl", "support", "bundle") },
 	},
 	{
 		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -185,6 +188,7 @@ var findings = []finding{
 			return when(len(s.Damaged) > 0, "found its registry damaged, or an earlier copy, and the others fill another: "+names(s.Damaged))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Damaged },
+		cure:  askDoctor,
 	},
 	{
 		code: ReasonDisk, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
@@ -195,6 +199,7 @@ var findings = []finding{
 			return when(len(s.Faulty) > 0, "the disk of the registry had a fault, and the node waits for it: "+names(s.Faulty))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Faulty },
+		cure:  askDoctor,
 	},
 	{
 		code: ReasonOutdated, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
@@ -227,12 +232,7 @@ var findings = []finding{
 			return when(len(s.Absentees) > 0, "counts as lost and still has a vote in the registry: "+names(s.Absentees))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Absentees },
-		cure: func(s *Status) (all [][]string) {
-			for _, n := range s.Absentees {
-				all = append(all, []string{"partctl", "member", "remove", n.Name})
-			}
-			return all
-		},
+		cure:  func(s *Status) [][]string { return forEach(s.Absentees, "partctl", "member", "remove") },
 	},
 	{
 		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
@@ -243,16 +243,18 @@ var findings = []finding{
 			return when(s.Groups.WithoutMargin > 0, count(s.Groups.WithoutMargin, "group")+" would not survive another loss"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
+		cure:  askDoctor,
 	},
 	{
 		code: ReasonGroupDegraded, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "a slot is down, and one more loss is survived",
-		risk:  "margin: another loss is one less to survive",
-		do:    "soon: bring the store back. If it is gone for good, [replace the node](operate.md#nodes) or the drive",
+		risk:  "these groups survive fewer losses than they should",
+		do:    "start partd on the node that is down, or bring its drive back. If it is gone for good, [replace the node](operate.md#nodes) or the drive",
 		found: func(s *Status) string {
 			return when(s.Groups.Degraded > 0, count(s.Groups.Degraded, "group")+" with slots down"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
+		cure:  func(s *Status) [][]string { return forEach(s.Down, "partctl", "member", "replace") },
 	},
 	{
 		code: ReasonWaiting, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
@@ -331,6 +333,7 @@ var findings = []finding{
 			}
 			return all
 		},
+		cure: askDoctor,
 	},
 	{
 		code: ReasonDrivesFull, health: HealthDegraded, severity: SeverityWarning, patience: 10 * time.Minute,
@@ -393,6 +396,7 @@ var findings = []finding{
 			return when(len(s.Slow) > 0, "stands still again and again, so that its vote in the registry comes late: "+names(s.Slow))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Slow },
+		cure:  func(s *Status) [][]string { return forEach(s.Slow, "partctl", "member", "demote") },
 	},
 	{
 		code: ReasonCertificateExpires, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
@@ -462,6 +466,16 @@ func (s *Status) OthersDown() bool {
 func (s *Status) whoIsDown() string { return when(len(s.Down) > 0, "; down: "+names(s.Down)) }
 
 func commands(words ...string) [][]string { return [][]string{words} }
+
+// forEach is a command for each node, with its name at the end.
+func forEach(nodes []NodeRef, words ...string) (all [][]string) {
+	for _, n := range nodes {
+		all = append(all, append(slices.Clone(words), n.Name))
+	}
+	return all
+}
+
+func askDoctor(*Status) [][]string { return commands("partctl", "doctor") }
 
 func inviteNode(*Status) [][]string { return commands("partctl", "node", "invite") }
 

@@ -129,6 +129,8 @@ func (s *Status) consequence() string {
 		return "there is one copy of everything"
 	case s.Survives == "nothing" || least >= 0 && s.Margins.BySpare[least].Spare == 0:
 		return "all data can be read, but not after another loss"
+	case least >= 0 && least < slices.IndexFunc(s.Margins.BySpare, func(c SpareCount) bool { return c.Groups > 0 }):
+		return "every part has at least " + count(s.Margins.BySpare[least].Spare, "spare chunk") // fewer than its group
 	case len(s.Down) > 0:
 		return "all data survives the loss of one more " + s.Survives
 	}

@@ -92,13 +92,16 @@ function verdict({health, reasons}) {
   return has('warning') || has('critical') ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
 }
 
-function finding(reason, now) {
+// The worst finding is open, and the others are a line each.
+function finding(reason, now, worst) {
   const since = reason.since ? `, for ${span((new Date(now) - new Date(reason.since)) / 1000)}` : '';
   const commands = (reason.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '));
-  return el('li',
-    el('p', el('strong', capital(brief(reason.message))), ' ', el('span.aside', `${reason.code}, ${reason.severity}${since}`)),
+  const title = [el('strong', capital(brief(reason.message))), ' ', el('span.aside', `${reason.code}, ${reason.severity}${since}`)];
+  const advice = [
     el('p', `${capital(reason.do)}. `, el('span.aside', `At risk: ${reason.risk}.`)),
-    commands.map(line => el('p.command', el('code', line), set(el('button', 'Copy'), {'aria-label': `Copy ${line}`}))));
+    ...commands.map(line => el('p.command', el('code', line), set(el('button', 'Copy'), {'aria-label': `Copy ${line}`}))),
+  ];
+  return worst ? el('li', el('p', title), advice) : el('li', el('details', el('summary', title), advice));
 }
 
 // Cards
@@ -202,7 +205,7 @@ let round = 0; // only the answer to the last question counts
 function show(overview) {
   const {status, time, summary} = shown = overview;
   say(...verdict(status), summary);
-  fill('findings', status.reasons.length > 0 && el('ul', status.reasons.map(reason => finding(reason, time))));
+  fill('findings', status.reasons.length > 0 && el('ul', status.reasons.map((reason, i) => finding(reason, time, i === 0))));
   for (const [id, card] of Object.entries({parts, space, work, nodes, answers, events})) fill(id, card(overview));
   fill('origin', `cluster ${status.cluster_id} · scheme ${status.scheme} · seen by ${status.node.name} (${status.version}) at ${clock(time)}`);
   $('cards').className = '';

@@ -1,0 +1,125 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// cluster is a made-up one.
+type cluster struct {
+	look   admin.Look
+	events []admin.Event
+	err    error
+}
+
+// service answers for one cluster after the other.
+type service struct {
+	admin.Service // what the page never asks for
+
+	mu  sync.Mutex
+	now *cluster
+}
+
+func (s *service) become(c *cluster) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.now = c
+}
+
+func (s *service) Look(context.Context) (admin.Look, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.now.look, s.now.err
+}
+
+func (s *service) Events(context.Context, int) ([]admin.Event, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.now.events, nil
+}
+
+const parts = 1_204_551
+
+// well is a busy cluster with nothing wrong.
+func well(nodes, zones int) *cluster {
+	c := &cluster{}
+	for i := range nodes {
+		zone := fmt.Sprintf("eu%d", 1+i*3/nodes)
+		if zones > 3 {
+			rack := i * zones / nodes
+			zone = fmt.Sprintf("eu%d/r%02d", 1+rack*3/zones, rack+1)
+		}
+		c.look.Nodes = append(c.look.Nodes, admin.Node{
+			ID: layout.NewNodeID(), Name: fmt.Sprintf("node%d", i+1), Zone: zone, Alive: true, AppliedIndex: new(uint64), Role: admin.RoleVoter,
+			Stores: []admin.Store{{
+				State: admin.StoreUp, Duty: "in", Slots: 32, CapacityBytes: 16 << 40, FreeBytes: 5 << 40,
+				Scrub: &admin.Scrub{Began: time.Now().Add(-48 * time.Hour), Read: 2000, Total: 7000},
+			}},
+		})
+	}
+	c.look.Nodes[0].Role = admin.RoleLeader
+	first := c.look.Nodes[0].Ref()
+	c.look.Status = admin.Status{
+		Cluster: layout.ClusterID{0x5e, 0x1f}, Scheme: layout.Scheme{Data: 4, Parity: 2}, Node: first, Leader: &first, Version: "devel", Survives: "zone",
+		Nodes: admin.NodeCounts{Total: nodes, Up: nodes}, Groups: admin.GroupCounts{Total: 32, Whole: 32},
+		Margins: admin.Margins{BySpare: []admin.SpareCount{{Spare: -1}, {Spare: 0}, {Spare: 1}, {Spare: 2, Parts: parts}}},
+	}
+	c.look.Growth = admin.Growth{BytesPerDay: int64(nodes) * (5 << 40) / 210, Seconds: 14 * 86400}
+	rnd := rand.New(rand.NewPCG(1, 1))
+	for minute := range c.look.Minutes {
+		for range 100 {
+			c.look.Minutes[minute].Reads.Add(0.004 * rnd.ExpFloat64())
+			c.look.Minutes[minute].Writes.Add(0.005 + 0.01*rnd.ExpFloat64())
+		}
+	}
+	c.happened(26*time.Hour, "key-changed", `create key user="usr-backup" id="PK7Q2M" (token "on-call", from 192.0.2.7)`)
+	return c
+}
+
+func (c *cluster) happened(ago time.Duration, kind, reason string) {
+	c.events = append(c.events, admin.Event{Time: time.Now().Add(-ago), AgeSeconds: ago.Seconds(), Kind: kind, Reason: reason})
+}
+
+// without has nodes down, counted from 1, and others take over.
+func (c *cluster) without(down ...int) *cluster {
+	s := &c.look.Status
+	for _, i := range down {
+		n := &c.look.Nodes[i-1]
+		n.Alive, n.Stores[0].State = false, admin.StoreDown
+		s.Down, s.Nodes.Up = append(s.Down, n.Ref()), s.Nodes.Up-1
+	}
+	s.Survives, s.Groups.Degraded = "node", 19
+	s.Margins.BySpare[2].Parts, s.Margins.BySpare[3].Parts = 710_685, parts-710_685
+	c.look.Work = []admin.Work{{Kind: "heal", What: "healing", Unit: "bytes", Done: 41 << 33, Left: 59 << 33, SecondsLeft: new(3180.0)}}
+	c.happened(12*time.Minute, "finding-begins", "group_degraded: 32 groups with slots down; down: "+s.Down[0].Name)
+	return c
+}
+
+func leaderless() *cluster {
+	c := well(6, 3).without(1, 2, 3)
+	c.look.Nodes[0].Role = admin.RoleVoter
+	c.look.Status.Leader, c.look.Minutes[59].Failed = nil, 812
+	return c
+}
+
+func thousand() *cluster {
+	c := well(1000, 24).without(217, 640, 641)
+	c.look.Nodes[99].Stores[0].Duty = "draining"
+	c.look.Status.Slow = []admin.NodeRef{c.look.Nodes[899].Ref()}
+	return c
+}
+
+const markup = `<img/src="x"/onerror="document.title='taken'"><script>alert(1)</script>'$(reboot)_and_a_very_long_word`
+
+func hostile() *cluster {
+	c := well(6, 3)
+	c.look.Nodes[3].Name, c.look.Nodes[3].Zone = markup, markup
+	c.happened(time.Hour, markup, markup)
+	return c.without(4)
+}

@@ -1,0 +1,187 @@
+package console
+
+import (
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+)
+
+var screenshots = flag.String("screenshots", "", "write a picture of every page into this `directory`")
+
+// One browser serves all: its start takes longer than they do.
+func TestTheConsole(t *testing.T) {
+	b := startBrowser(t)
+	for name, try := range map[string]func(*browser){
+		"shows every cluster on every screen": showsEveryCluster,
+		"works by keyboard":                   worksByKeyboard,
+		"speaks of health first":              speaksOfHealthFirst,
+		"asks for a token":                    asksForAToken,
+		"is not green without an answer":      isNotGreenWithoutAnAnswer,
+		"takes no markup":                     takesNoMarkup,
+	} {
+		t.Run(name, func(t *testing.T) {
+			b.t, b.requests, b.complaints = t, nil, nil
+			try(b)
+			foreign := slices.DeleteFunc(b.requests, func(url string) bool { return strings.HasPrefix(url, "http://127.0.0.1:") || url == "data:," })
+			if len(foreign)+len(b.complaints) > 0 {
+				t.Errorf("requests elsewhere: %q; complaints: %q", foreign, b.complaints)
+			}
+		})
+	}
+}
+
+// visit opens the console of a cluster.
+func (b *browser) visit(c *cluster, access admin.Access) (*service, *httptest.Server) {
+	s := &service{now: c}
+	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: s, Metrics: http.NotFoundHandler(), Access: access}))
+	b.t.Cleanup(server.Close)
+	b.open(server.URL)
+	return s, server
+}
+
+// flaws lists what is wider than the screen, and text with a contrast below 4.5 by WCAG 2.
+const flaws = `(() => {
+	const luminance = colour => colour.match(/\d+/g).slice(0, 3).map(v => v / 255)
+		.map(v => v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4).reduce((sum, v, i) => sum + v * [0.2126, 0.7152, 0.0722][i], 0.05);
+	const behind = e => (colour => colour.startsWith('rgba') ? behind(e.parentElement) : colour)(getComputedStyle(e).backgroundColor);
+	const faint = [...document.body.querySelectorAll('*')].filter(e => {
+		if (!e.checkVisibility() || ![...e.childNodes].some(n => n.data?.trim())) return false;
+		const ratio = luminance(getComputedStyle(e).color) / luminance(behind(e));
+		return Math.max(ratio, 1 / ratio) < 4.5;
+	}).map(e => 'faint: ' + e.textContent);
+	const wide = document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : [];
+	return [...faint, ...wide, ...document.body.innerText.match(/NaN|undefined|null|Infinity/g) ?? []].join('; ');
+})()`
+
+func showsEveryCluster(b *browser) {
+	for _, tc := range []struct {
+		name    string
+		cluster *cluster
+		shows   []string
+	}{
+		{"well", well(6, 3), []string{"Healthy. All 6 nodes are up; all data survives the loss of any zone.", "68 % of 96 TiB", "Full in 210 days", "1,204,551", "done in 5 days", "1,000 served"}},
+		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data survives the loss of one more node.", "for 12 min", "partctl member replace node4", "41 %", "done in 53 min", "5 of 6 up"}},
+		{"leaderless", leaderless(), []string{"Unavailable. 3 of 6 nodes are down; all reads and writes are refused.", "Start the voters", "812 failed"}},
+		{"thousand", thousand(), []string{"997 of 1,000 up", "node641 down", "node900 node_slow", "node100 draining"}},
+		{"hostile", hostile(), []string{markup + " is down", "partctl member replace " + terminal.Word(markup)}},
+		{"empty", &cluster{}, []string{"Unavailable.", "Nothing has happened yet."}},
+	} {
+		b.visit(tc.cluster, admin.Access{})
+		text := b.text()
+		for _, want := range tc.shows {
+			if !strings.Contains(text, want) {
+				b.t.Errorf("%s: the page lacks %q:\n%s", tc.name, want, text)
+			}
+		}
+		for screen, width := range map[string]int{"desk": 1280, "phone": 390} {
+			for _, colours := range []string{"light", "dark"} {
+				name := fmt.Sprintf("%s-%s-%s", tc.name, screen, colours)
+				b.resize(width, 800, colours)
+				if found := b.eval(flaws); found != "" {
+					b.t.Errorf("%s: %s", name, found)
+				}
+				if *screenshots != "" {
+					b.screenshot(filepath.Join(*screenshots, name+".png"))
+				}
+			}
+		}
+	}
+}
+
+func worksByKeyboard(b *browser) {
+	s, _ := b.visit(thousand(), admin.Access{})
+	b.eval(`var controls = [...document.querySelectorAll('button, summary')].filter(e => e.checkVisibility())`)
+	for i := 0; b.eval(fmt.Sprintf("%d < controls.length", i)) == "true"; i++ {
+		b.press("Tab")
+		b.await(fmt.Sprintf("document.activeElement === controls[%d] && getComputedStyle(document.activeElement).outlineStyle === 'solid'", i))
+		if i == 0 {
+			b.eval(`var copied; document.addEventListener('copy', () => copied = getSelection().toString())`)
+			b.press("Enter")
+			b.await("copied === 'partctl member replace node217'")
+		}
+	}
+	b.press("Enter")
+	b.awaitText("node1000")
+
+	s.become(thousand().without(5))
+	b.refresh()
+	b.awaitText("996 of 1,000 up")
+	if b.eval("document.activeElement === controls.at(-1) && controls.at(-1).parentElement.open") != "true" {
+		b.t.Error("news took the focus away, or closed a list")
+	}
+}
+
+func speaksOfHealthFirst(b *browser) {
+	s, _ := b.visit(well(6, 3).without(4), admin.Access{})
+	spoken := b.spoken()
+	first := slices.IndexFunc(spoken, func(s string) bool { return strings.HasPrefix(s, "heading:") || strings.HasPrefix(s, "StaticText:") })
+	if first < 0 || !strings.HasPrefix(spoken[first], "heading: Degraded. node4 is down") ||
+		!slices.Contains(spoken, "button: Copy partctl member replace node4") || slices.Contains(spoken, "image: ") {
+		b.t.Errorf("a screen reader gets: %q", spoken)
+	}
+
+	b.eval(`var announced = 0; for (const live of document.querySelectorAll('[aria-live]'))
+		new MutationObserver(() => announced++).observe(live, {subtree: true, childList: true, characterData: true})`)
+	later := well(6, 3).without(4)
+	later.look.Work[0].Paused = true
+	s.become(later)
+	b.refresh()
+	if b.awaitText("paused"); b.eval("announced") != "0" {
+		b.t.Error("the same health was announced again")
+	}
+	s.become(well(6, 3))
+	b.await("announced > 0 && document.title === 'Healthy · Partstore'") // by itself
+}
+
+func asksForAToken(b *browser) {
+	file := filepath.Join(b.t.TempDir(), "tokens")
+	b.must(os.WriteFile(file, []byte("desk read SECRET-für-the-desk\nscraper metrics SECRET-of-the-scraper\n"), 0o600))
+	_, server := b.visit(well(6, 3), admin.Access{TokensFile: file})
+	b.awaitText("This page needs a token.")
+	for _, step := range [][2]string{{"wrong", "does not know this token"}, {"SECRET-of-the-scraper", "may only scrape"}, {"SECRET-für-the-desk", "Healthy."}} {
+		b.call("Input.insertText", object{"text": step[0]}, nil)
+		b.press("Enter")
+		b.awaitText(step[1])
+	}
+	if kept := b.eval("document.documentElement.outerHTML + document.cookie + JSON.stringify(localStorage) + token.value") + fmt.Sprint(b.requests); strings.Contains(kept, "SECRET") {
+		b.t.Errorf("the token is in the page, a URL or lasting storage: %s", kept)
+	}
+	b.open(server.URL)
+	b.awaitText("Healthy.")
+	b.press("Tab")
+	b.press("Enter")
+	b.await("sessionStorage.length === 0 && !document.body.innerText.includes('node1')")
+}
+
+func isNotGreenWithoutAnAnswer(b *browser) {
+	s, server := b.visit(well(6, 3), admin.Access{})
+	s.become(&cluster{err: fmt.Errorf("node is starting: %w", admin.ErrUnavailable)})
+	b.refresh()
+	b.awaitText("No answer. Node is starting")
+	server.Close()
+	b.refresh()
+	b.awaitText("No answer. This node cannot be reached.")
+	b.awaitText("Below is how it was at")
+}
+
+func takesNoMarkup(b *browser) {
+	b.visit(hostile(), admin.Access{})
+	if got := b.eval("document.body.querySelectorAll('img, script').length"); got != "0" {
+		b.t.Errorf("%s elements were made of names", got)
+	}
+	before := b.complaints
+	if got := b.eval("document.body.innerHTML = '<b>x</b>'"); !strings.Contains(got, "TrustedHTML") {
+		b.t.Errorf("the policy lets a script write markup: %s", got)
+	}
+	b.text() // by now the browser has complained of that
+	b.complaints = before
+}
