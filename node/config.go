@@ -20,6 +20,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/support"
 )
 
 // Config says how to run one node. The zero value of every optional field is a
@@ -216,6 +217,11 @@ type Config struct {
 
 	// Logger receives all logs of the node. Default: discard.
 	Logger *slog.Logger
+
+	// RecentLog and ShownSettings go into support bundles: the end of what Logger received,
+	// and the settings by the names that operators know, secrets hidden. Default: nothing.
+	RecentLog     *support.Log
+	ShownSettings map[string]string
 }
 
 // WithDefaults returns c with every optional field set: the only list of defaults.

@@ -16,9 +16,12 @@ import (
 
 // everybody lists, by name, the nodes that run and the members of the registry that should.
 func (n *Node) everybody() []admin.NodeRef {
+	nodes := []admin.NodeRef{{ID: n.id, Name: n.cfg.Name}}
+	if !n.isOpen() {
+		return nodes
+	}
 	topology, _ := n.registry.LocalTopology()
 	servers := n.registry.Status().Servers
-	nodes := []admin.NodeRef{{ID: n.id, Name: n.cfg.Name}}
 	for _, m := range topology.Members {
 		_, alive := n.gossip.Member(m.ID)
 		if m.ID != n.id && (alive || slices.ContainsFunc(servers, func(s metadata.Server) bool { return s.Node == m.ID })) {

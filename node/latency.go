@@ -29,8 +29,12 @@ func newLatencies(r prometheus.Registerer) latencies {
 }
 
 // storeObserver returns what hears of each read and sync of one store.
-func (n *Node) storeObserver(id layout.StoreID) func(do string, took time.Duration) {
-	return observer(n.metrics.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
+func (n *Node) storeObserver(id layout.StoreID, dir string) func(do string, took time.Duration) {
+	measure := observer(n.metrics.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
+	return func(do string, took time.Duration) {
+		measure(do, took)
+		n.tap.AddDrive(n.cfg.Name, dir, do, took)
+	}
 }
 
 // observer feeds a histogram whose only open label is "do".

@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/holders"
@@ -59,6 +60,7 @@ type Node struct {
 	metrics    *metrics
 	tap        traffic.Tap
 	hour       traffic.Hour
+	drives     doctor.Drives
 	ring       sealing.Ring
 	proxies    front.Proxies
 	clock      clock

@@ -22,6 +22,8 @@ const (
 	serviceSplit   = "registry/split"
 	serviceLead    = "registry/transfer"
 	serviceWatch   = "watch"
+	serviceDoctor  = "doctor"
+	serviceSupport = "support"
 	serviceFigures = "figures"
 )
 
@@ -40,6 +42,8 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSplit:          handler(n.handleSplit),
 		serviceLead:           handler(n.handleTransfer),
 		serviceWatch:          handler(n.handleWatch),
+		serviceDoctor:         handler(n.handleDoctor),
+		serviceSupport:        handler(n.handleSupport),
 		serviceFigures:        handler(n.handleFigures),
 	}
 }

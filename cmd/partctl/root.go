@@ -82,6 +82,8 @@ func newRoot(e *env) *cobra.Command {
 		newEvents(e),
 		newTrace(e),
 		newTop(e),
+		newDoctor(e),
+		newSupport(e),
 		newDurability(e),
 		newUpgrade(e),
 		newSim(e),

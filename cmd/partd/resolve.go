@@ -194,6 +194,15 @@ func scalars(n *yaml.Node) (string, error) {
 	return strings.Join(texts, ","), nil
 }
 
+// configure is resolve and build.
+func configure(flags *pflag.FlagSet, environ []string) (serveConfig, error) {
+	values, err := resolve(flags, environ)
+	if err != nil {
+		return serveConfig{}, err
+	}
+	return build(values)
+}
+
 // build turns values into a configuration and reports everything wrong at once.
 func build(values []value) (serveConfig, error) {
 	c, err := assemble(values)
@@ -204,10 +213,12 @@ func build(values []value) (serveConfig, error) {
 func assemble(values []value) (serveConfig, error) {
 	var c serveConfig
 	var errs []error
+	c.node.ShownSettings = map[string]string{}
 	for _, v := range values {
 		if v.text == "" {
 			continue
 		}
+		c.node.ShownSettings[v.key] = v.shown()
 		if err := v.set(&c, v.text); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", v.key, err))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/support"
 )
 
 func newServe(environ []string) *cobra.Command {
@@ -30,11 +31,7 @@ this order of precedence.`,
 	}
 	addSettingFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		values, err := resolve(cmd.Flags(), environ)
-		if err != nil {
-			return err
-		}
-		cfg, err := build(values)
+		cfg, err := configure(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}
@@ -46,7 +43,8 @@ this order of precedence.`,
 // serve runs the node until the command's context ends.
 func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	ctx, cfg := cmd.Context(), c.node
-	cfg.Logger = newLogger(cmd.ErrOrStderr(), c.logFormat, c.logLevel)
+	cfg.RecentLog = new(support.Log)
+	cfg.Logger = newLogger(cmd.ErrOrStderr(), c.logFormat, c.logLevel, cfg.RecentLog.Handler())
 	cfg.Greet = newGreeter(cmd.OutOrStdout(), environ).greet
 	n, err := node.Open(ctx, cfg)
 	if err != nil {
@@ -58,11 +56,12 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 
 // newLogger returns the logger of the whole process. People read logs on terminals,
 // and JSON quotes less than those obey.
-func newLogger(w io.Writer, format string, level slog.Level) *slog.Logger {
+func newLogger(w io.Writer, format string, level slog.Level, others ...slog.Handler) *slog.Logger {
 	w = terminal.NewWriter(w)
 	opts := &slog.HandlerOptions{Level: level}
+	var out slog.Handler = slog.NewTextHandler(w, opts)
 	if format == "json" {
-		return slog.New(repeats.NewHandler(slog.NewJSONHandler(w, opts), admin.AuditMessage))
+		out = slog.NewJSONHandler(w, opts)
 	}
-	return slog.New(repeats.NewHandler(slog.NewTextHandler(w, opts), admin.AuditMessage))
+	return slog.New(repeats.NewHandler(slog.NewMultiHandler(append(others, out)...), admin.AuditMessage))
 }

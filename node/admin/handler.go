@@ -22,6 +22,7 @@ type Service interface {
 	AccessService
 	BucketService
 	ClusterService
+	DoctorService
 	DomainService
 	EventService
 	GarbageService
@@ -36,6 +37,7 @@ type Service interface {
 	StatusService
 	StopService
 	StoreService
+	SupportService
 	TrafficService
 	UpgradeService
 	UploadService
@@ -48,7 +50,8 @@ type Config struct {
 	Access  Access
 
 	// Starting returns why the node cannot answer yet, and nil once it can. Until then
-	// its service is asked for no more than FoundCluster and Ready. Default: it can.
+	// its service is asked for no more than FoundCluster, Ready, Doctor and Support.
+	// Default: it can.
 	Starting func() error
 
 	// Record makes an event of what an operator changed. Default: it is only logged.

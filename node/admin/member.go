@@ -120,19 +120,13 @@ type Leadership struct {
 
 // TransferLeadership has a voter lead, or any other one than now if to is zero.
 func (c *Client) TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error) {
-	v := url.Values{}
-	if !to.IsZero() {
-		v.Set("node", to.String())
-	}
-	return ask[Leadership](ctx, c, "POST /v1/leader", v)
+	return ask[Leadership](ctx, c, "POST /v1/leader", nodeParams(to))
 }
 
-func (h *handler) transferLeadership(r *http.Request) (_ any, err error) {
-	var to layout.NodeID
-	if v := r.URL.Query(); v.Has("node") {
-		if to, err = layout.ParseNodeID(v.Get("node")); err != nil {
-			return nil, err
-		}
+func (h *handler) transferLeadership(r *http.Request) (any, error) {
+	to, err := parseNode(r)
+	if err != nil {
+		return nil, err
 	}
 	return h.service.TransferLeadership(r.Context(), to)
 }

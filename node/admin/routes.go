@@ -73,7 +73,9 @@ func (h *handler) routes() map[string]route {
 		"DELETE /v1/user":          h.changes(h.deleteUser, user, "delete user", "id"),
 		"POST /v1/users":           h.changes(h.createUser, user, "create user", "name"),
 
-		// For a node that has not started: it has no cluster yet.
+		// These are for a node that has not started, too.
+		"GET /v1/doctor":   {RightRead, h.answer(h.doctor)},
+		"GET /v1/support":  {RightAdmin, h.answer(h.support)},
 		"POST /v1/cluster": {RightAdmin, h.answer(h.audited(h.foundCluster, logged, "found cluster", dryRunParam))},
 
 		"/": {RightMetrics, h.answer(noRoute)},

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -10,11 +11,15 @@ import (
 	"testing"
 )
 
-// Whoever passes the guard here meets a node that is starting, or a parameter that is missing.
+type starting struct{ Service }
+
+func (starting) Doctor(context.Context) []Check { return nil }
+
+// Whoever passes the guard here meets a node that is starting, or a parameter that is wrong.
 func TestEveryRouteAsksForItsRole(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tokens")
 	os.WriteFile(file, []byte("a metrics the-token-for-metrics\nb read the-token-for-read\nc admin the-token-for-admin\n"), 0o600)
-	api := NewHandler(Config{Metrics: http.NotFoundHandler(), Access: Access{TokensFile: file}, Starting: func() error { return ErrNotReady }})
+	api := NewHandler(Config{Service: starting{}, Metrics: http.NotFoundHandler(), Access: Access{TokensFile: file}, Starting: func() error { return ErrNotReady }})
 	revealing := []string{"/v1/object", "/v1/registry/backup", "/v1/trace", "/v1/support"}
 	for pattern := range new(handler).routes() {
 		method, path, named := strings.Cut(pattern, " ")
@@ -30,7 +35,7 @@ func TestEveryRouteAsksForItsRole(t *testing.T) {
 			if may && profile {
 				continue // it would take its time
 			}
-			r, w := httptest.NewRequest(method, "http://127.0.0.1"+path, nil), httptest.NewRecorder()
+			r, w := httptest.NewRequest(method, "http://127.0.0.1"+path+"?node=none", nil), httptest.NewRecorder()
 			r.Header.Set("Authorization", "Bearer the-token-for-"+role)
 			api.ServeHTTP(w, r)
 			refusal := http.StatusForbidden

@@ -75,7 +75,7 @@ type StoresConfig struct {
 	// OnFence hears of stores that fence themselves; it must not block.
 	OnFence func(layout.StoreID, error)
 	// Observer, if set, returns the chunkstore.DiskConfig.Observe of a store.
-	Observer func(layout.StoreID) func(do string, took time.Duration)
+	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
 	// FS holds the chunks. Default: vfs.OS.
 	FS     vfs.FS
 	Logger *slog.Logger
@@ -250,7 +250,7 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 		OnFence:      func(err error) { o.OnFence(id, err) },
 	}
 	if o.Observer != nil {
-		cfg.Observe = o.Observer(id)
+		cfg.Observe = o.Observer(id, dir)
 	}
 	d, err := chunkstore.OpenDisk(cfg)
 	if err != nil {

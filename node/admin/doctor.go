@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+)
+
+// DoctorService examines machines and settings.
+type DoctorService interface {
+	// Doctor has every node examine itself. One that is starting examines itself alone.
+	Doctor(ctx context.Context) []Check
+}
+
+// Check is one thing that was examined on a node.
+type Check struct {
+	Node  string `json:"node"`
+	Check string `json:"check"`
+	OK    bool   `json:"ok"`
+	Found string `json:"found"`
+	Cure  string `json:"cure,omitempty"` // unless it is OK
+}
+
+// Verdict is PASS or FAIL.
+func (c Check) Verdict() string {
+	if c.OK {
+		return "PASS"
+	}
+	return "FAIL"
+}
+
+// Diagnosis is the answer to "doctor".
+type Diagnosis struct {
+	OK     bool    `json:"ok"` // all are
+	Checks []Check `json:"checks"`
+}
+
+// Doctor has every node examine itself.
+func (c *Client) Doctor(ctx context.Context) (Diagnosis, error) {
+	return ask[Diagnosis](ctx, c, "GET /v1/doctor", nil)
+}
+
+func (h *handler) doctor(r *http.Request) (any, error) {
+	checks := h.service.Doctor(r.Context())
+	return Diagnosis{OK: !slices.ContainsFunc(checks, func(c Check) bool { return !c.OK }), Checks: list(checks)}, nil
+}

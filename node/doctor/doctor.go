@@ -1,0 +1,85 @@
+// Package doctor examines what a node depends on: drives, limits, network, clock, certificate.
+// Each check says what it found, and one that fails says the cure. None changes anything, and
+// none outlasts its context, whatever a drive or the network does.
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+func judge(check string, ok bool, found, cure string) admin.Check {
+	if ok {
+		cure = ""
+	}
+	return admin.Check{Check: check, OK: ok, Found: found, Cure: cure}
+}
+
+// Serving judges why a node is not ready, or cannot be asked; nil if it is ready.
+func Serving(err error) admin.Check {
+	if err == nil {
+		return judge("serves", true, "ready", "")
+	}
+	return judge("serves", false, err.Error(), "see that partd runs there, and read its log and partctl health")
+}
+
+// clockOff is far more than clocks differ that are kept in step, and far less than does harm.
+const clockOff = 5 * time.Second
+
+// Clock judges how far a clock is ahead of most others, or why that is not known.
+func Clock(ahead time.Duration, unknown error) admin.Check {
+	const cure = "synchronise the clock: timedatectl set-ntp true"
+	switch ahead = ahead.Round(time.Millisecond); {
+	case unknown != nil:
+		return judge("clock", false, unknown.Error(), "start the nodes that are down; on all, "+cure)
+	case ahead < 0:
+		return judge("clock", -ahead <= clockOff, fmt.Sprintf("%s behind most nodes", -ahead), cure)
+	}
+	return judge("clock", ahead <= clockOff, fmt.Sprintf("%s ahead of most nodes", ahead), cure)
+}
+
+// Certificate judges the certificate for clients; nil is none.
+func Certificate(c *admin.Certificate) admin.Check {
+	const cure = "put a valid pair into client_tls_cert and client_tls_key; no restart is needed"
+	switch {
+	case c == nil:
+		return judge("certificate", true, "none is set: clients speak plain HTTP", "")
+	case c.Fault != "":
+		return judge("certificate", false, c.Fault, cure)
+	}
+	found := fmt.Sprintf("for %s, until %s", strings.Join(c.Names, " "), c.NotAfter.UTC().Format(time.RFC3339))
+	return judge("certificate", !c.Expired && !c.Expiring, found, cure)
+}
+
+// Backup judges the scheduled backups of a node; nil is none.
+func Backup(b *admin.Backup) admin.Check {
+	if b == nil {
+		return judge("backups", true, "none are scheduled on this node: see backup_dir", "")
+	}
+	return judge("backups", !b.Old, b.Dir+": "+b.String(), "see that backup_dir is mounted, writable and has room")
+}
+
+// Alike judges what should be the same on all nodes, given by their names. Those fail that differ
+// from the most common.
+func Alike(check string, values map[string]string, cure string) (checks []admin.Check) {
+	nodes := slices.Sorted(maps.Keys(values))
+	counts, common := map[string]int{}, ""
+	for _, node := range nodes {
+		if counts[values[node]]++; counts[values[node]] > counts[common] {
+			common = values[node]
+		}
+	}
+	for _, node := range nodes {
+		c := judge(check, values[node] == common, values[node], cure)
+		if c.Node = node; !c.OK {
+			c.Found += fmt.Sprintf(", but %s on %d of %d nodes", common, counts[common], len(nodes))
+		}
+		checks = append(checks, c)
+	}
+	return checks
+}

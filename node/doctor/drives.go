@@ -1,0 +1,135 @@
+package doctor
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// Drives examines directories. It is safe for concurrent use.
+type Drives struct {
+	// Nobody can wait for a drive that hangs, so each has one goroutine at most.
+	trials singleflight.Group
+}
+
+// trial is what was found of one directory.
+type trial struct {
+	checks []admin.Check
+	device string // "" if it is not known
+}
+
+// Examine tries the drives of directories, all at the same time.
+func (d *Drives) Examine(ctx context.Context, fs vfs.FS, dirs []string) (checks []admin.Check) {
+	var running []<-chan singleflight.Result
+	for _, dir := range dirs {
+		running = append(running, d.trials.DoChan(dir, func() (any, error) {
+			return trial{[]admin.Check{syncs(fs, dir), room(fs, dir)}, deviceOf(dir)}, nil
+		}))
+	}
+	first := map[string]string{} // directory on a device
+	for i, dir := range dirs {
+		t, ended := await(ctx, running[i])
+		if !ended {
+			checks = append(checks, judge("sync", false, dir+": the drive does not answer", lookAtDrive))
+			continue
+		}
+		checks = append(checks, t.checks...)
+		if other := first[t.device]; other != "" && t.device != "" {
+			checks = append(checks, judge("drives", false, fmt.Sprintf("%s and %s are on one file system, and are lost together", other, dir),
+				"mount a drive of its own for each store"))
+		}
+		first[t.device] = dir
+	}
+	return checks
+}
+
+// await prefers a result to the end of ctx: it may have ended for another drive.
+func await(ctx context.Context, running <-chan singleflight.Result) (_ trial, ended bool) {
+	select {
+	case r := <-running:
+		return r.Val.(trial), true
+	case <-ctx.Done():
+		if len(running) == 0 {
+			return trial{}, false
+		}
+		return (<-running).Val.(trial), true
+	}
+}
+
+const lookAtDrive = "see that the drive is mounted, has room and belongs to partd's user; read dmesg"
+
+// Store judges a store that is not open, or takes no writes.
+func Store(dir, fault string) admin.Check {
+	return judge("drives", false, dir+": "+fault, lookAtDrive+"; if it is broken: partctl store replace")
+}
+
+// A trial makes so many syncs, or as many as fit into its time. Every upload waits for two in a row.
+const (
+	trialSyncs = 16
+	trialTime  = time.Second
+	slowSync   = 100 * time.Millisecond
+)
+
+func syncs(fs vfs.FS, dir string) admin.Check {
+	took, err := timeSyncs(fs, dir)
+	if err != nil {
+		return judge("sync", false, fmt.Sprintf("%s: %v", dir, err), lookAtDrive)
+	}
+	slices.Sort(took)
+	median := took[len(took)/2]
+	return judge("sync", median <= slowSync, fmt.Sprintf("%s: median %s, slowest %s", dir, median, took[len(took)-1]),
+		"give the directory a faster drive, or one that nothing else uses")
+}
+
+func timeSyncs(fs vfs.FS, dir string) (took []time.Duration, err error) {
+	name := filepath.Join(dir, ".doctor-"+rand.Text())
+	f, err := fs.Create(name, vfs.Buffered)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if err := fs.Remove(name); err != nil { // at once, so that a crash leaves nothing
+		return nil, err
+	}
+	block := make([]byte, 4096)
+	for all := time.Duration(0); len(took) < trialSyncs && all < trialTime; all += took[len(took)-1] {
+		began := time.Now()
+		if _, err := f.WriteAt(block, int64(len(took)*len(block))); err != nil {
+			return nil, err
+		}
+		if err := f.Sync(); err != nil {
+			return nil, err
+		}
+		took = append(took, time.Since(began).Round(10*time.Microsecond))
+	}
+	return took, nil
+}
+
+func room(fs vfs.FS, dir string) admin.Check {
+	s, err := fs.Space(dir)
+	if err != nil {
+		return judge("room", false, fmt.Sprintf("%s: %v", dir, err), lookAtDrive)
+	}
+	found := fmt.Sprintf("%s: %.1f of %.1f GiB free", dir, float64(s.Free)/(1<<30), float64(s.Capacity)/(1<<30))
+	return judge("room", s.Free >= s.Capacity/10, found, "keep a tenth free: add a drive or a node, or delete; partctl bucket list --sort bytes")
+}
+
+func deviceOf(dir string) string {
+	if info, err := os.Stat(dir); err == nil {
+		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+			return fmt.Sprint(stat.Dev)
+		}
+	}
+	return ""
+}

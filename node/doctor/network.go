@@ -1,0 +1,72 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// Names judges whether hosts, some with a port, have an address.
+func Names(ctx context.Context, lookup func(context.Context, string) ([]string, error), hosts []string) admin.Check {
+	failed := failures(hosts, func(host string) error {
+		if alone, _, err := net.SplitHostPort(host); err == nil {
+			host = alone
+		}
+		_, err := lookup(ctx, host)
+		return err
+	})
+	if failed != "" {
+		return judge("names", false, failed, "correct seeds and advertise, or add the names to DNS or /etc/hosts")
+	}
+	return judge("names", true, "those in seeds and advertise resolve", "")
+}
+
+// Reach judges whether addresses of other nodes take connections.
+func Reach(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), addrs []string) admin.Check {
+	failed := failures(addrs, func(addr string) error {
+		conn, err := dial(ctx, "tcp", addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	if failed != "" {
+		return judge("ports", false, failed, "open peer_listen (TCP) and gossip_listen (TCP and UDP) between all nodes, and check advertise there")
+	}
+	return judge("ports", true, fmt.Sprintf("reaches %d of other nodes", len(addrs)), "")
+}
+
+// Free judges whether a node that is not running could listen on addresses.
+func Free(addrs []string) admin.Check {
+	failed := failures(addrs, func(addr string) error {
+		ln, err := net.Listen("tcp", addr)
+		if err != nil {
+			return err
+		}
+		return ln.Close()
+	})
+	if failed != "" {
+		return judge("ports", false, failed, "set other addresses, or stop what has them; if that is partd, ask partctl doctor")
+	}
+	return judge("ports", true, strings.Join(addrs, " ")+" are free", "")
+}
+
+// failures tries all at the same time, and says which failed and why; "" if none did.
+func failures(all []string, try func(string) error) string {
+	failed := make([]string, len(all))
+	var tried sync.WaitGroup
+	for i, one := range all {
+		tried.Go(func() {
+			if err := try(one); err != nil {
+				failed[i] = fmt.Sprintf("%s: %v", one, err)
+			}
+		})
+	}
+	tried.Wait()
+	return strings.Join(slices.DeleteFunc(failed, func(s string) bool { return s == "" }), "; ")
+}

@@ -1,0 +1,161 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/doctor"
+)
+
+const (
+	// examineTime is how long a node examines itself: less than a call between nodes may take.
+	examineTime = 3 * time.Second
+	// examinedPeers is of how many others a node tries the ports. It takes those that follow it
+	// in one order, so that as many try its own.
+	examinedPeers = 16
+)
+
+// examination is what a node found of itself, and what is to be compared with the others.
+type examination struct {
+	Node    string        `json:"node"`
+	Checks  []admin.Check `json:"checks"`
+	Program string        `json:"program"`
+	Seals   string        `json:"seals"` // which key it seals with
+}
+
+// Doctor implements admin.Service.
+func (o operator) Doctor(ctx context.Context) (checks []admin.Check) {
+	answers, silent := question[struct{}, examination]{serviceDoctor, o.handleDoctor, 2 * examineTime}.askAll(ctx, o.Node, o.everybody(), struct{}{})
+	for _, node := range silent {
+		checks = append(checks, on(node.Name, doctor.Serving(errors.New(node.Why)))...)
+	}
+	programs, seals := map[string]string{}, map[string]string{}
+	for _, a := range answers {
+		checks = append(checks, on(a.Node, a.Checks...)...)
+		programs[a.Node], seals[a.Node] = a.Program, "seals with key "+cmp.Or(a.Seals, "none")
+	}
+	return slices.Concat(checks,
+		doctor.Alike("version", programs, "run the same program on all nodes: partctl upgrade status"),
+		doctor.Alike("sealing", seals, "give all nodes the same sealing_keys, and drop none before partctl key reseal says so"))
+}
+
+func on(node string, checks ...admin.Check) []admin.Check {
+	for i := range checks {
+		checks[i].Node = node
+	}
+	return checks
+}
+
+func (n *Node) handleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
+	ctx, cancel := context.WithTimeout(ctx, examineTime)
+	defer cancel()
+	dial := n.cfg.DialPeer
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	var serves, names, ports admin.Check
+	var clock []admin.Check
+	var all sync.WaitGroup
+	all.Go(func() { serves = doctor.Serving(n.Ready(ctx)) })
+	all.Go(func() { names = n.cfg.examineNames(ctx) })
+	all.Go(func() { ports = doctor.Reach(ctx, dial, n.neighbours()) })
+	all.Go(func() { clock = n.examineClock(ctx) })
+	drives := n.examineDrives(ctx)
+	all.Wait()
+	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(n.cfg.PayloadMemory)<<20),
+		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus())})
+	return examination{Node: n.cfg.Name, Checks: checks, Program: Version(), Seals: n.ring.First()}, nil
+}
+
+func (n *Node) examineClock(ctx context.Context) []admin.Check {
+	if !n.isOpen() {
+		return nil // it knows nobody to compare with
+	}
+	agreed, err := n.clock.agree(ctx)
+	return []admin.Check{doctor.Clock(n.cfg.Now().Sub(agreed), err)}
+}
+
+func (n *Node) examineDrives(ctx context.Context) []admin.Check {
+	checks := n.drives.Examine(ctx, cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), append([]string{n.cfg.DataDir}, n.cfg.StoreDirs...))
+	if missed := n.missedStores(); missed > 0 {
+		checks = append(checks, doctor.Store(fmt.Sprintf("%d of its stores", missed), "not open; partctl node list says why"))
+	}
+	for _, s := range n.ownStores() {
+		if err := s.Fenced(); err != nil {
+			checks = append(checks, doctor.Store(s.dir, err.Error()))
+		}
+	}
+	return checks
+}
+
+func (c Config) examineNames(ctx context.Context) admin.Check {
+	hosts := slices.Clone(c.Seeds)
+	if c.Advertise != "" {
+		hosts = append(hosts, c.Advertise)
+	}
+	return doctor.Names(ctx, net.DefaultResolver.LookupHost, hosts)
+}
+
+// neighbours are the addresses of other nodes that this one should reach: its seeds, until it
+// has a cluster.
+func (n *Node) neighbours() (addrs []string) {
+	if !n.isOpen() {
+		return n.cfg.Seeds
+	}
+	members := n.gossip.Members()
+	slices.SortFunc(members, func(a, b cluster.Member) int { return compareNodes(a.ID, b.ID) })
+	self := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == n.id })
+	for i := range min(len(members)-1, examinedPeers) {
+		m := members[(self+1+i)%len(members)]
+		if gossip := n.gossip.Addr(m.ID); gossip != "" { // else it has just left
+			addrs = append(addrs, m.PeerAddr(), gossip)
+		}
+	}
+	return addrs
+}
+
+// Examine is what Doctor can find out of a node that is not running. c must be valid.
+func (c Config) Examine(ctx context.Context) []admin.Check {
+	ctx, cancel := context.WithTimeout(ctx, 2*examineTime)
+	defer cancel()
+	c = c.WithDefaults()
+	dirs := append([]string{nearest(c.DataDir)}, c.StoreDirs...)
+	checks := new(doctor.Drives).Examine(ctx, vfs.OS{}, dirs)
+	for _, dir := range dirs {
+		if mount := datadir.Unmounted(dir); mount != "" {
+			checks = append(checks, doctor.Store(dir, "nothing is mounted at "+mount))
+		}
+	}
+	listens := []string{c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}
+	if c.S3Listen == "auto" {
+		listens = append(listens, defaultS3Listen)
+	} else if c.S3Listen != "off" {
+		listens = append(listens, c.S3Listen)
+	}
+	var described *admin.Certificate
+	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports one that does not load
+		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
+	}
+	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{c.examineNames(ctx), doctor.Free(listens), doctor.Certificate(described)})
+}
+
+// nearest is a directory, or the one in which it would be made.
+func nearest(dir string) string {
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && filepath.Dir(dir) != dir {
+		return nearest(filepath.Dir(dir))
+	}
+	return dir
+}

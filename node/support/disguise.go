@@ -1,0 +1,60 @@
+package support
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+// disguise replaces names that users chose by hashes: equal names by equal ones, with a salt that
+// nobody keeps. It finds a name as the value of one of nameFields, or in double quotes within any
+// other text, as errors and events have it.
+type disguise struct{ salt string }
+
+// newDisguise returns one whose hashes no other has.
+func newDisguise() *disguise { return &disguise{salt: rand.Text()} }
+
+var (
+	nameFields = []string{"bucket", "key", "user", "owner", "domain", "access_key_id"}
+
+	// A string of JSON, with the name of its field if it has one.
+	jsonString = regexp.MustCompile(`("(\w+)": ?)?("(?:[^"\\]|\\.)*")`)
+	// The end of a text may be cut off.
+	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*(?:"|\\?$)`)
+)
+
+// JSON returns documents without names, and else as they were. A nil disguise keeps the names.
+func (d *disguise) JSON(documents []byte) []byte {
+	if d == nil {
+		return documents
+	}
+	return jsonString.ReplaceAllFunc(documents, func(match []byte) []byte {
+		m := jsonString.FindSubmatch(match)
+		var text string
+		if err := json.Unmarshal(m[3], &text); err != nil || slices.Contains(nameFields, string(m[2])) {
+			text = d.hash(text)
+		} else {
+			text = quoted.ReplaceAllStringFunc(text, d.hashQuoted)
+		}
+		value, _ := json.Marshal(text) // every string can be
+		return slices.Concat(m[1], value)
+	})
+}
+
+func (d *disguise) hashQuoted(text string) string {
+	if name, err := strconv.Unquote(text); err == nil {
+		text = name
+	}
+	return d.hash(text)
+}
+
+func (d *disguise) hash(name string) string {
+	if name == "" {
+		return ""
+	}
+	return fmt.Sprintf("#%.4x", sha256.Sum256([]byte(d.salt+name)))
+}
