@@ -5,6 +5,7 @@ package repeats
 import (
 	"context"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,11 +98,14 @@ func details(r slog.Record) string {
 	return b.String()
 }
 
+// callersPort is how net/http and memberlist name the other end of a connection that they took.
+var callersPort = regexp.MustCompile(`(\bfrom[ =]\S+):\d+\b`)
+
 // alike strikes out of a text what differs each time that the same happens: numbers,
-// durations, the near ends of connections, chunks, and the things named. Addresses
-// stay, and the IDs of nodes and stores.
+// durations, the near ends of connections, the ports of callers, chunks, and the things
+// named. Addresses stay, and the IDs of nodes and stores.
 func alike(text string, named []string) string {
-	words := strings.Fields(text)
+	words := strings.Fields(callersPort.ReplaceAllString(text, "$1"))
 	for i, w := range words {
 		if _, far, ok := strings.Cut(w, "->"); ok {
 			words[i] = far

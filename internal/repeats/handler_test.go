@@ -155,3 +155,17 @@ func TestMessagesToKeepAreNeverLeftOut(t *testing.T) {
 		t.Errorf("%d lines, want 100", got)
 	}
 }
+
+func TestACallerIsTheSameFromEveryPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		log := slog.New(NewHandler(slog.NewTextHandler(&out, nil)))
+		for port := 40000; port < 40100; port++ {
+			log.Warn(fmt.Sprintf("http: TLS handshake error from 192.0.2.%d:%d: EOF", 1+port%2, port))
+			log.Warn(fmt.Sprintf("failed to receive: EOF from=[2001:db8::1]:%d", port))
+		}
+		if got := strings.Count(out.String(), "\n"); got != 3 {
+			t.Errorf("%d lines, want one for each of 3 callers", got)
+		}
+	})
+}
