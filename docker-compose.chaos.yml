@@ -6,6 +6,7 @@ x-node: &node
   labels: &allowed {partstore.faults: allowed}
   # A node that crashes stays down, so that it is seen.
   restart: "no"
+  cgroup_parent: ${CHAOS_CGROUP:-}
   healthcheck: {interval: 30s}
   depends_on: [drives]
 
