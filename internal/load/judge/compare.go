@@ -57,7 +57,7 @@ func Compare(a, b []*report.Report, block time.Duration) Comparison {
 		for _, figure := range []string{"rate", "p50", "p99"} {
 			x, y := samples(a, name, figure, block), samples(b, name, figure, block)
 			if mean(x) > 0 && len(y) > 0 {
-				c.Differences = append(c.Differences, difference(name, figure, x, y))
+				c.Differences = append(c.Differences, Differ(name, figure, x, y))
 			}
 		}
 	}
@@ -102,7 +102,8 @@ func blocks(t report.Timeline, name, figure string, block time.Duration) (values
 	return values
 }
 
-func difference(name, figure string, a, b []float64) Difference {
+// Differ tests two sets of samples. More is better of the figure "rate", and less of any other.
+func Differ(name, figure string, a, b []float64) Difference {
 	d := Difference{Operation: name, Figure: figure, A: mean(a), B: mean(b), P: 1, Verdict: TooShort}
 	d.Percent = 100 * (d.B - d.A) / d.A
 	if min(len(a), len(b)) < minSamples {

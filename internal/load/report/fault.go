@@ -34,9 +34,8 @@ func (r *Report) Mark(faults []Fault) {
 	var end float64
 	for i, f := range faults {
 		calm = append(calm, t.between(All, end+t.Step/2, f.Began-t.Step)...)
-		end = f.Mended + aftermath
-		if f.ToClean != nil {
-			end += *f.ToClean
+		if end = r.Seconds; f.ToClean != nil {
+			end = f.Mended + *f.ToClean + aftermath
 		}
 		if i+1 < len(faults) {
 			end = max(f.Mended, min(end, faults[i+1].Began))
