@@ -9,14 +9,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/load/report"
 )
 
 // sample is a report with the given rate of every operation.
-func sample(rate float64) *report {
-	r := &report{Operations: map[string]operation{}, BytesPerSecond: rate * (1 << 20), NodesPerGiB: 100 / rate, NodesCPU: 2, LongestGap: 10, Seconds: 1}
+func sample(rate float64) *report.Report {
+	r := &report.Report{Operations: map[string]report.Operation{}, BytesPerSec: rate * (1 << 20), ServersPerGiB: 100 / rate, ServersCPU: 2, LongestGap: 10, Seconds: 1}
 	for _, p := range phases() {
 		for _, row := range p.rows {
-			r.Operations[row.operation] = operation{Count: int64(rate), PerSecond: rate, P50: 1, P99: 2}
+			r.Operations[row.operation] = report.Operation{Count: int64(rate), PerSecond: rate, P50: 1, P99: 2}
 		}
 	}
 	return r
@@ -99,11 +101,11 @@ func TestAnInterruptedRunGoesOn(t *testing.T) {
 
 func TestMediansAndSpread(t *testing.T) {
 	for want, values := range map[string][]float64{"-": nil, "5.00": {5}, "20.0 ±50%": {30, 10, 20}, "150 ±33%": {100, 200}} {
-		var reports []report
+		var reports []report.Report
 		for _, v := range values {
 			reports = append(reports, *sample(v))
 		}
-		if got := over(reports, func(r report) float64 { return r.BytesPerSecond / (1 << 20) }).spread(); got != want {
+		if got := over(reports, func(r report.Report) float64 { return r.BytesPerSec / (1 << 20) }).spread(); got != want {
 			t.Errorf("spread of %v = %q, want %q", values, got, want)
 		}
 	}
@@ -112,7 +114,7 @@ func TestMediansAndSpread(t *testing.T) {
 func TestGoalsAreJudged(t *testing.T) {
 	g := goal{"put", []limit{rate(100), cpuGiB(1)}}
 	for rate, want := range map[float64]string{100: "met, met", 99: "missed, missed", 200: "met, met"} {
-		_, _, verdict := g.lines(figuresOf(row{operation: "put_part"}, []report{*sample(rate)}))
+		_, _, verdict := g.lines(figuresOf(row{operation: "put_part"}, []report.Report{*sample(rate)}))
 		if verdict != want {
 			t.Errorf("at %v the goals are %q, want %q", rate, verdict, want)
 		}

@@ -29,7 +29,7 @@ type options struct {
 	repeats           int
 	only              string
 	tls, fresh, micro bool
-	report            string
+	report, setting   string
 	other             otherStore
 }
 
@@ -45,6 +45,7 @@ func main() {
 	flag.BoolVar(&o.fresh, "fresh", false, "forget the figures this commit has already")
 	flag.BoolVar(&o.micro, "micro", true, "run Go's benchmarks too")
 	flag.StringVar(&o.report, "report", "", "write the results section and charts into this Markdown `file`")
+	flag.StringVar(&o.setting, "setting", "", "measure only what this `NAME=VALUE` of partd costs, as a ratio to the default")
 	o.other.flags()
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
@@ -58,6 +59,9 @@ func main() {
 // run measures what is missing and reports what there is, even if some of it
 // could not be measured.
 func run(ctx context.Context, o options) (err error) {
+	if o.setting != "" {
+		return compareSetting(ctx, o)
+	}
 	m := examineMachine(ctx, o)
 	path := filepath.Join(o.results, m.fileName(o))
 	res, err := openResults(path, m, o.fresh || m.Dirty)

@@ -9,17 +9,19 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/partstore/partstore/internal/load/report"
 )
 
 // record is one line of a file of results: first the machine, then figures in
 // the order of their measurement.
 type record struct {
-	Machine *machine `json:"machine,omitempty"`
-	System  string   `json:"system,omitempty"`
-	Row     string   `json:"row,omitempty"`
-	Repeat  int      `json:"repeat,omitempty"`
-	Report  *report  `json:"report,omitempty"`
-	Micro   []micro  `json:"micro,omitempty"`
+	Machine *machine       `json:"machine,omitempty"`
+	System  string         `json:"system,omitempty"`
+	Row     string         `json:"row,omitempty"`
+	Repeat  int            `json:"repeat,omitempty"`
+	Report  *report.Report `json:"report,omitempty"`
+	Micro   []micro        `json:"micro,omitempty"`
 }
 
 // results are the figures of one commit. What add was given is in the file, so
@@ -102,7 +104,7 @@ func (r *results) has(system, row string, repeat int) bool {
 }
 
 // of returns the reports of a row, one for each repeat.
-func (r *results) of(system, row string) (reports []report) {
+func (r *results) of(system, row string) (reports []report.Report) {
 	for _, o := range r.records {
 		if o.Report != nil && o.System == system && o.Row == row {
 			reports = append(reports, *o.Report)

@@ -15,31 +15,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/processes"
 )
-
-// report is what is kept of partload's.
-type report struct {
-	Operations map[string]operation `json:"operations"`
-
-	BytesPerSecond float64 `json:"bytes_per_second"`
-	LongestGap     float64 `json:"longest_gap_ms"`
-	Errors         int64   `json:"errors"`
-	ClientPerGiB   float64 `json:"client_cpu_seconds_per_gib"`
-	NodesPerGiB    float64 `json:"servers_cpu_seconds_per_gib"`
-	NodesCPU       float64 `json:"servers_cpu_seconds"`
-	Seconds        float64 `json:"seconds"`
-	Nodes          []struct {
-		PeakRSSBytes int64 `json:"peak_rss_bytes"`
-	} `json:"servers"`
-}
-
-type operation struct {
-	Count     int64   `json:"count"`
-	PerSecond float64 `json:"per_second"`
-	P50       float64 `json:"p50_ms"`
-	P99       float64 `json:"p99_ms"`
-}
 
 // own is what results call this project's store.
 const own = "partstore"
@@ -87,34 +65,11 @@ func (p phase) encrypted(o options) bool { return p.tls || o.tls }
 // measureOn measures rows on a cluster of their own and returns how many it
 // measured before the error.
 func (p phase) measureOn(ctx context.Context, o options, rows []row, repeat int, res *results) (done int, err error) {
-	if err := os.MkdirAll(o.dir, 0o700); err != nil {
-		return 0, err
-	}
-	dir, err := os.MkdirTemp(o.dir, "cluster-")
+	c, remove, err := startCluster(ctx, o, p.encrypted(o))
 	if err != nil {
 		return 0, err
 	}
-	// Rows that are measured stay so, whatever happens while tidying up.
-	defer func() {
-		if err := os.RemoveAll(dir); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: tidy up:", err)
-		}
-	}()
-	starting, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	env := []string{"PARTSTORE_LOG_LEVEL=warn", "PARTSTORE_PEER_TLS=off"}
-	if p.encrypted(o) {
-		env[1] = "PARTSTORE_PEER_TLS=on"
-	}
-	c, err := processes.Start(starting, processes.Config{Partd: filepath.Join(o.bin, "partd"), Dir: dir, Nodes: nodes, Env: env})
-	if err != nil {
-		return 0, err
-	}
-	defer func() {
-		if closeErr := c.Close(); closeErr != nil {
-			fmt.Fprintln(os.Stderr, "bench: end of the cluster:", closeErr)
-		}
-	}()
+	defer remove()
 	for _, r := range rows {
 		rep, err := measureRow(ctx, o, c, r)
 		if err != nil {
@@ -128,6 +83,33 @@ func (p phase) measureOn(ctx context.Context, o options, rows []row, repeat int,
 	return done, nil
 }
 
+// startCluster starts nodes with more in their environment. Remove only prints what goes
+// wrong: rows that are measured stay so.
+func startCluster(ctx context.Context, o options, tls bool, more ...string) (c *processes.Cluster, remove func(), err error) {
+	if err := os.MkdirAll(o.dir, 0o700); err != nil {
+		return nil, nil, err
+	}
+	dir, err := os.MkdirTemp(o.dir, "cluster-")
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	env := []string{"PARTSTORE_LOG_LEVEL=warn", "PARTSTORE_PEER_TLS=off"}
+	if tls {
+		env[1] = "PARTSTORE_PEER_TLS=on"
+	}
+	c, err = processes.Start(ctx, processes.Config{Partd: filepath.Join(o.bin, "partd"), Dir: dir, Nodes: nodes, Env: append(env, more...)})
+	if err != nil {
+		return nil, nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	return c, func() {
+		if err := errors.Join(c.Close(), os.RemoveAll(dir)); err != nil {
+			fmt.Fprintln(os.Stderr, "bench: end of the cluster:", err)
+		}
+	}, nil
+}
+
 // target is what partload is pointed at.
 type target struct {
 	dialect           string
@@ -137,7 +119,7 @@ type target struct {
 }
 
 // measureRow measures a row on the nodes that meet no trouble.
-func measureRow(ctx context.Context, o options, c *processes.Cluster, r row) (rep report, err error) {
+func measureRow(ctx context.Context, o options, c *processes.Cluster, r row) (rep report.Report, err error) {
 	finding, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	victims, err := r.trouble.victims(finding, c)
@@ -160,11 +142,11 @@ func measureRow(ctx context.Context, o options, c *processes.Cluster, r row) (re
 	go func() { struck <- r.trouble.strike(loading, c, victims, o.duration) }()
 	rep, err = load(ctx, o, r, to)
 	done()
-	return rep, errors.Join(err, <-struck, r.trouble.end(c, victims))
+	return rep, errors.Join(err, <-struck)
 }
 
 // load runs partload.
-func load(ctx context.Context, o options, r row, to target) (rep report, err error) {
+func load(ctx context.Context, o options, r row, to target) (rep report.Report, err error) {
 	duration := o.duration * time.Duration(max(r.trouble.longer, 1))
 	ctx, cancel := context.WithTimeout(ctx, duration+rowTimeout)
 	defer cancel()

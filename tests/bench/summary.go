@@ -3,13 +3,15 @@ package main
 import (
 	"fmt"
 	"slices"
+
+	"github.com/partstore/partstore/internal/load/report"
 )
 
 // series is one figure over all repeats.
 type series []float64
 
 // over collects a figure of all reports; those without it are left out.
-func over(reports []report, figure func(report) float64) (s series) {
+func over(reports []report.Report, figure func(report.Report) float64) (s series) {
 	for _, r := range reports {
 		if v := figure(r); v != 0 {
 			s = append(s, v)
@@ -69,30 +71,30 @@ type figures struct {
 	errors                             int64  // failed requests, of all repeats together
 }
 
-func figuresOf(r row, reports []report) figures {
-	op := func(rep report) operation { return rep.Operations[r.operation] }
+func figuresOf(r row, reports []report.Report) figures {
+	op := func(rep report.Report) report.Operation { return rep.Operations[r.operation] }
 	var errors int64
 	for _, rep := range reports {
 		errors += rep.Errors
 	}
 	return figures{
 		errors:      errors,
-		rate:        over(reports, func(rep report) float64 { return op(rep).PerSecond }),
-		mib:         over(reports, func(rep report) float64 { return rep.BytesPerSecond / (1 << 20) }),
-		p50:         over(reports, func(rep report) float64 { return op(rep).P50 }),
-		p99:         over(reports, func(rep report) float64 { return op(rep).P99 }),
-		gap:         over(reports, func(rep report) float64 { return rep.LongestGap }),
-		nodesPerGiB: over(reports, func(rep report) float64 { return rep.NodesPerGiB }),
-		nodesPerOp: over(reports, func(rep report) float64 {
+		rate:        over(reports, func(rep report.Report) float64 { return op(rep).PerSecond }),
+		mib:         over(reports, func(rep report.Report) float64 { return rep.BytesPerSec / (1 << 20) }),
+		p50:         over(reports, func(rep report.Report) float64 { return op(rep).P50 }),
+		p99:         over(reports, func(rep report.Report) float64 { return op(rep).P99 }),
+		gap:         over(reports, func(rep report.Report) float64 { return rep.LongestGap }),
+		nodesPerGiB: over(reports, func(rep report.Report) float64 { return rep.ServersPerGiB }),
+		nodesPerOp: over(reports, func(rep report.Report) float64 {
 			if op(rep).Count == 0 {
 				return 0
 			}
-			return 1000 * rep.NodesCPU / float64(op(rep).Count)
+			return 1000 * rep.ServersCPU / float64(op(rep).Count)
 		}),
-		clientGiB: over(reports, func(rep report) float64 { return rep.ClientPerGiB }),
-		rss: over(reports, func(rep report) float64 {
+		clientGiB: over(reports, func(rep report.Report) float64 { return rep.ClientCPUPerGiB }),
+		rss: over(reports, func(rep report.Report) float64 {
 			var peak int64
-			for _, n := range rep.Nodes {
+			for _, n := range rep.Servers {
 				peak = max(peak, n.PeakRSSBytes)
 			}
 			return float64(peak) / (1 << 20)

@@ -3,14 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
-	"syscall"
 	"time"
 
+	"github.com/partstore/partstore/internal/faults"
 	"github.com/partstore/partstore/internal/processes"
 )
 
@@ -20,7 +18,7 @@ func (t trouble) victims(ctx context.Context, c *processes.Cluster) ([]int, erro
 	if t.kind == "" {
 		return nil, nil
 	}
-	leader, err := leaderOf(ctx, c)
+	leader, err := faults.Over(c).Leader(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -31,26 +29,6 @@ func (t trouble) victims(ctx context.Context, c *processes.Cluster) ([]int, erro
 		}
 	}
 	return victims, nil
-}
-
-func leaderOf(ctx context.Context, c *processes.Cluster) (int, error) {
-	client, err := c.Admin(1)
-	if err != nil {
-		return 0, err
-	}
-	for {
-		status, err := client.Status(ctx)
-		if err == nil && status.Leader != nil {
-			var i int
-			_, err := fmt.Sscanf(status.Leader.Name, "node%d", &i)
-			return i, err
-		}
-		select {
-		case <-ctx.Done():
-			return 0, errors.Join(errors.New("no leader"), err, ctx.Err())
-		case <-time.After(pollInterval):
-		}
-	}
 }
 
 const pollInterval = 20 * time.Millisecond
@@ -79,32 +57,13 @@ func (t trouble) strike(ctx context.Context, c *processes.Cluster, victims []int
 	if err := sleep(ctx, after); err != nil {
 		return err
 	}
-	for _, i := range victims {
-		var err error
-		switch t.kind {
-		case stopped:
-			err = c.Stop(i)
-		case frozen:
-			err = c.Signal(i, syscall.SIGSTOP)
-		case killed:
-			err = c.Kill(i)
-		}
-		if err != nil {
-			return err
-		}
+	do := map[string]faults.Kind{stopped: faults.Restart, frozen: faults.Freeze, killed: faults.Kill}[t.kind]
+	mend, err := faults.Over(c).Hurt(ctx, faults.Fault{Do: do}, victims...)
+	if err != nil || t.kind != frozen {
+		return err
 	}
-	return nil
-}
-
-// end lets frozen nodes go on, so that they can be stopped.
-func (t trouble) end(c *processes.Cluster, victims []int) (err error) {
-	if t.kind != frozen {
-		return nil
-	}
-	for _, i := range victims {
-		err = errors.Join(err, c.Signal(i, syscall.SIGCONT))
-	}
-	return err
+	<-ctx.Done()
+	return mend() // a frozen node cannot be stopped
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
