@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/partstore/partstore/internal/faults"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -131,25 +131,19 @@ func (s *strike) killSome(n int) (bool, error) {
 	if len(victims) < n {
 		return false, nil
 	}
-	for _, i := range victims {
-		if err := s.c.Signal(i, syscall.SIGKILL); err != nil {
-			return false, err
-		}
+	mend, err := s.hurt(faults.Kill, victims...)
+	if err != nil {
+		return false, err
 	}
 	s.say("killed nodes %v", victims)
-	for _, i := range victims {
-		if err := s.c.Kill(i); err != nil {
-			return false, err
-		}
-	}
 	s.wait()
-	for _, i := range victims {
-		if err := s.c.Start(i); err != nil {
-			return false, err
-		}
-	}
-	s.say("started nodes %v", victims)
-	return true, nil
+	s.say("start nodes %v", victims)
+	return true, mend()
+}
+
+// hurt does one of the faults that plans have too.
+func (s *strike) hurt(do faults.Kind, victims ...int) (mend func() error, err error) {
+	return faults.Over(s.c.Cluster).Hurt(s.ctx, faults.Fault{Do: do}, victims...)
 }
 
 func (s *strike) terminate() (bool, error) {
@@ -187,12 +181,13 @@ func (s *strike) handOver() (bool, error) {
 
 func (s *strike) restart(i int) error {
 	s.say("stop node %d gracefully", i)
-	if err := s.c.Stop(i); err != nil {
+	mend, err := s.hurt(faults.Restart, i)
+	if err != nil {
 		return fmt.Errorf("node %d did not stop with status 0: %w", i, err)
 	}
 	s.wait()
 	s.say("start node %d", i)
-	return s.c.Start(i)
+	return mend()
 }
 
 func (s *strike) pause() (bool, error) {
@@ -202,7 +197,8 @@ func (s *strike) pause() (bool, error) {
 		return false, nil
 	}
 	i := victims[0]
-	if err := s.c.Signal(i, syscall.SIGSTOP); err != nil {
+	thaw, err := s.hurt(faults.Freeze, i)
+	if err != nil {
 		return false, err
 	}
 	stopped := false
@@ -216,7 +212,7 @@ func (s *strike) pause() (bool, error) {
 	s.wait()
 	s.beforeThaw(i)
 	s.say("thaw node %d", i)
-	return stopped, s.c.Signal(i, syscall.SIGCONT)
+	return stopped, thaw()
 }
 
 // stoppedByKernel reports whether the kernel says that a process is stopped.

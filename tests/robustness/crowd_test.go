@@ -3,6 +3,8 @@ package robustness
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/hex"
 	"errors"
 	"flag"
 	"fmt"
@@ -37,9 +39,9 @@ func TestACrowdOfSlowClients(t *testing.T) {
 		t.Skip("a measurement; give -crowd 500")
 	}
 	c := start(t)
-	object, part := (&uploader{seed: 1}).body(0, gapObject), (&uploader{seed: 2}).body(0, gapPart)
+	object, part := (&uploader{seed: 1}).body(0, othersObject), (&uploader{seed: 2}).body(0, othersPart)
 	const long = 64 << 20
-	c.must(c.client(1).PutObject(t.Context(), bucket, "object", newSlow(object, len(object)), gapObject))
+	c.must(c.client(1).PutObject(t.Context(), bucket, "object", newSlow(object, len(object)), othersObject))
 	c.must(c.client(1).PutObject(t.Context(), bucket, "long", newSlow(nil, long), long))
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -239,3 +241,56 @@ func (s slowReader) Read(p []byte) (int, error) {
 
 // after reads so many bytes at once before it is slow.
 func (s slowReader) after(n int) io.Reader { return io.MultiReader(io.LimitReader(s.r, int64(n)), s) }
+
+const othersPart, othersObject = 1 << 20, 1 << 20
+
+// writeOn writes the same bytes as parts of one upload and checks their ETags.
+func (c *cluster) writeOn(ctx context.Context, client *qsclient.Client, key string, body []byte, g *gauge) {
+	var id string
+	err := c.insist(func() (err error) { id, err = client.Initiate(ctx, bucket, key); return err })
+	if err != nil {
+		c.t.Errorf("initiate: %v", err)
+		return
+	}
+	sum := md5.Sum(body)
+	for number := 0; ctx.Err() == nil; number = (number + 1) % 1000 {
+		began := time.Now()
+		etag, err := client.PutPart(ctx, bucket, key, id, number, bytes.NewReader(body), int64(len(body)))
+		if ctx.Err() != nil {
+			return
+		}
+		c.judge(err)
+		if err == nil && etag != hex.EncodeToString(sum[:]) {
+			c.t.Errorf("part %d: ETag %s is not the body's MD5", number, etag)
+		}
+		g.add(began, err)
+	}
+}
+
+// readOn reads the object over and over.
+func (c *cluster) readOn(ctx context.Context, client *qsclient.Client, want []byte, g *gauge) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		var got []byte
+		r, err := client.GetObject(ctx, bucket, "object", "")
+		if err == nil {
+			got, err = io.ReadAll(r)
+			err = errors.Join(err, r.Close())
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		c.judge(err)
+		if err == nil && !bytes.Equal(got, want) {
+			c.t.Errorf("the object reads as %d bytes, which differ", len(got))
+		}
+		g.add(began, err)
+	}
+}
+
+// judge lets nothing pass but success and a clear "not now".
+func (c *cluster) judge(err error) {
+	if err != nil && qsclient.StatusOf(err) != http.StatusServiceUnavailable {
+		c.t.Errorf("request failed: %v", err)
+	}
+}

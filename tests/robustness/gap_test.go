@@ -2,23 +2,17 @@ package robustness
 
 import (
 	"bytes"
-	"context"
-	"crypto/md5"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
-	"sync"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/faults"
 )
 
 // What one node may cost the clients of the others. The figures these tests
@@ -27,18 +21,12 @@ import (
 
 func TestGapWhenANodeIsKilled(t *testing.T) {
 	c := start(t)
-	c.measureGap(func(victim int) func() {
-		c.must(c.Kill(victim))
-		return func() { c.must(c.Start(victim)) }
-	})
+	c.measureGap(func(victim int) func() { return c.hurt(faults.Kill, victim) })
 }
 
 func TestGapWhenANodeFreezes(t *testing.T) {
 	c := start(t)
-	c.measureGap(func(victim int) func() {
-		c.must(c.Signal(victim, syscall.SIGSTOP))
-		return func() { c.must(c.Signal(victim, syscall.SIGCONT)) }
-	})
+	c.measureGap(func(victim int) func() { return c.hurt(faults.Freeze, victim) })
 }
 
 // TestGapWhenADriveIsSlow makes every sync of a node take two seconds longer.
@@ -72,107 +60,45 @@ func TestGapWhenADriveIsSlow(t *testing.T) {
 	})
 }
 
-// operation is one request that a client made.
-type operation struct {
-	ended time.Time
-	took  time.Duration
-	err   error
-}
+// gapSamples is how many writes, and reads, show one state of the cluster.
+const gapSamples = 60
 
-// gauge collects the operations of all clients.
-type gauge struct {
-	mu   sync.Mutex
-	done []operation
-}
-
-func (g *gauge) add(began time.Time, err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	now := time.Now()
-	g.done = append(g.done, operation{now, now.Sub(began), err})
-}
-
-func (g *gauge) successes() (n int) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, op := range g.done {
-		if op.err == nil {
-			n++
-		}
-	}
-	return n
-}
-
-// since says how it went from a moment to another.
-func (g *gauge) since(from, to time.Time) string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	last, gap, failed := from, time.Duration(0), 0
-	var took []time.Duration
-	for _, op := range g.done {
-		if op.ended.Before(from) || op.ended.After(to) {
-			continue
-		}
-		if op.err != nil {
-			failed++
-			continue
-		}
-		gap, last = max(gap, op.ended.Sub(last)), op.ended
-		took = append(took, op.took)
-	}
-	if len(took) == 0 {
-		return "nothing succeeded"
-	}
-	slices.Sort(took)
-	at := func(q float64) time.Duration { return took[int(q*float64(len(took)-1))].Round(100 * time.Microsecond) }
-	return fmt.Sprintf("%d done, %d failed, longest gap %s, p50 %s, p99 %s", len(took), failed, gap.Round(time.Millisecond), at(0.5), at(0.99))
-}
-
-const (
-	gapPart    = 1 << 20
-	gapObject  = 1 << 20
-	gapClients = 4 // of each kind
-	gapSamples = 60
-)
-
-// measureGap writes parts and reads an object through all nodes but one, breaks
-// that one, which does not lead, and mends it again.
+// measureGap writes and reads through all nodes but one, breaks that one, which does not
+// lead, and mends it again.
 func (c *cluster) measureGap(breakIt func(victim int) (mend func())) {
 	c.t.Helper()
 	victim := c.follower()
-	object, part := (&uploader{seed: 1}).body(0, gapObject), (&uploader{seed: 2}).body(0, gapPart)
-	c.must(c.insist(func() error {
-		return c.client(1).PutObject(c.t.Context(), bucket, "object", bytes.NewReader(object), gapObject)
-	}))
-	ctx, stop := context.WithCancel(c.t.Context())
-	var writes, reads gauge
-	var wg sync.WaitGroup
-	for i := range gapClients {
-		client := c.client((victim+i)%c.Nodes() + 1)
-		wg.Go(func() { c.writeOn(ctx, client, fmt.Sprintf("written-%d", i), part, &writes) })
-		wg.Go(func() { c.readOn(ctx, client, object, &reads) })
-	}
-	defer wg.Wait()
-	defer stop()
-	began := time.Now()
-	c.samples(&writes, &reads)
-	broke := time.Now()
-	mend := breakIt(victim)
-	c.samples(&writes, &reads)
-	mended := time.Now()
-	mend()
-	c.samples(&writes, &reads)
-	for name, g := range map[string]*gauge{"writes": &writes, "reads": &reads} {
-		c.t.Logf("%s, healthy: %s", name, g.since(began, broke))
-		c.t.Logf("%s, node %d broken: %s", name, victim, g.since(broke, mended))
-	}
+	var mend func()
+	c.measureState("healthy", victim, func() {})
+	c.measureState(fmt.Sprintf("node %d broken", victim), victim, func() { mend = breakIt(victim) })
+	c.measureState("mended", victim, mend)
 }
 
-// samples waits until enough has been written and read from now on.
-func (c *cluster) samples(gauges ...*gauge) {
+// measureState prints what the clients of all nodes but one notice of a change.
+func (c *cluster) measureState(state string, victim int, change func()) {
 	c.t.Helper()
-	for _, g := range gauges {
-		c.progress(gapSamples, g.successes)
+	clients := func(seed uint64, file string) *running {
+		cfg := c.loadConfig(4, seed, victim)
+		cfg.Timeout = patience
+		return c.startMix(cfg, file)
+	}
+	loads := map[string]*running{
+		"put_object": clients(1, "{keys: {count: 4}, mix: [{do: put, size: 1MiB}]}"),
+		"get":        clients(2, "{keys: {count: 1, size: 1MiB}, mix: [{do: get}]}"),
+	}
+	change()
+	for _, l := range loads {
+		c.progress(gapSamples, l.successes)
+	}
+	for name, l := range loads {
+		r := l.stop()
+		o := r.Operations[name]
+		c.t.Logf("%s, %s: %d done, %d failed, longest gap %.0f ms, p50 %.1f ms, p99 %.1f ms", name, state, o.Count, r.Errors, r.LongestGap, o.P50, o.P99)
+		for code, n := range o.Errors {
+			if !strings.HasPrefix(code, "503") {
+				c.t.Errorf("%s: %d × %s; only a clear \"not now\" may pass", name, n, code)
+			}
+		}
 	}
 }
 
@@ -187,55 +113,4 @@ func (c *cluster) follower() int {
 		}
 	}
 	return 1
-}
-
-// writeOn writes the same bytes as parts of one upload and checks their ETags.
-func (c *cluster) writeOn(ctx context.Context, client *qsclient.Client, key string, body []byte, g *gauge) {
-	var id string
-	err := c.insist(func() (err error) { id, err = client.Initiate(ctx, bucket, key); return err })
-	if err != nil {
-		c.t.Errorf("initiate: %v", err)
-		return
-	}
-	sum := md5.Sum(body)
-	for number := 0; ctx.Err() == nil; number = (number + 1) % 1000 {
-		began := time.Now()
-		etag, err := client.PutPart(ctx, bucket, key, id, number, bytes.NewReader(body), int64(len(body)))
-		if ctx.Err() != nil {
-			return
-		}
-		c.judge(err)
-		if err == nil && etag != hex.EncodeToString(sum[:]) {
-			c.t.Errorf("part %d: ETag %s is not the body's MD5", number, etag)
-		}
-		g.add(began, err)
-	}
-}
-
-// readOn reads the object over and over.
-func (c *cluster) readOn(ctx context.Context, client *qsclient.Client, want []byte, g *gauge) {
-	for ctx.Err() == nil {
-		began := time.Now()
-		var got []byte
-		r, err := client.GetObject(ctx, bucket, "object", "")
-		if err == nil {
-			got, err = io.ReadAll(r)
-			err = errors.Join(err, r.Close())
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		c.judge(err)
-		if err == nil && !bytes.Equal(got, want) {
-			c.t.Errorf("the object reads as %d bytes, which differ", len(got))
-		}
-		g.add(began, err)
-	}
-}
-
-// judge lets nothing pass but success and a clear "not now".
-func (c *cluster) judge(err error) {
-	if err != nil && qsclient.StatusOf(err) != http.StatusServiceUnavailable {
-		c.t.Errorf("request failed: %v", err)
-	}
 }

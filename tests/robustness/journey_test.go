@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/processes"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
@@ -61,8 +62,8 @@ func TestAClusterGrows(t *testing.T) {
 type journey struct {
 	*cluster
 	rnd     *rand.Rand
-	clients ledgers
-	kept    *ledger // never written again
+	clients users
+	kept    *user // never written again
 	serving atomic.Int32
 	now     stage
 	margin  atomic.Int32 // that parts have at any moment, but for what a kill takes
@@ -90,11 +91,11 @@ func beginJourney(t *testing.T) *journey {
 		},
 	})
 	j.must(os.Mkdir(drive, 0o700))
-	newLedger := func(name string) *ledger {
-		return &ledger{c: j.cluster, nodes: &j.serving, name: name, rnd: rand.New(rand.NewPCG(rnd.Uint64(), 0)), keys: map[string][]version{}, done: &gauge{}}
+	newUser := func(name string) *user {
+		return &user{c: j.cluster, nodes: &j.serving, name: name, rnd: rand.New(rand.NewPCG(rnd.Uint64(), 0)), keys: map[string]*ledger.Register{}, done: &gauge{}}
 	}
 	j.serving.Store(1)
-	j.kept = newLedger("kept")
+	j.kept = newUser("kept")
 	for i := range 20 {
 		j.must(j.insist(func() error { return j.kept.put(t.Context(), fmt.Sprint("kept-", i)) }))
 	}
@@ -103,7 +104,7 @@ func beginJourney(t *testing.T) *journey {
 		t.Errorf("a lone drive: %+v, %v", s, err)
 	}
 	for i := range 4 {
-		j.clients = append(j.clients, newLedger(fmt.Sprint("client", i)))
+		j.clients = append(j.clients, newUser(fmt.Sprint("client", i)))
 		j.clients[i].done = j.clients[0].done
 	}
 	return j

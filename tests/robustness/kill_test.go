@@ -3,10 +3,7 @@
 package robustness
 
 import (
-	"bytes"
 	"context"
-	"crypto/md5"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -14,12 +11,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/faults"
+	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/processes"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testrand"
@@ -161,76 +157,16 @@ func (c *cluster) progress(n int, count func() int) {
 	}
 }
 
-// uploader sends the parts of one upload, one after the other through random
-// nodes, and remembers which were acknowledged.
+// uploader makes the bodies of one key.
 type uploader struct {
-	key, id string
-	seed    uint64
-	acked   map[int]int // size by part number
+	key  string
+	seed uint64
 }
 
 func (u *uploader) body(number, size int) []byte {
 	b := make([]byte, size)
-	_, _ = rand.NewChaCha8([32]byte{byte(u.seed), byte(u.seed >> 8), byte(number), byte(number >> 8)}).Read(b) // never fails
+	content.Content{Seed: content.Seed(u.seed<<32 + uint64(number)), Size: int64(size)}.ReadAt(b, 0)
 	return b
-}
-
-func (u *uploader) run(ctx context.Context, c *cluster, rnd *rand.Rand, acked *atomic.Int64) {
-	for number := 0; ctx.Err() == nil; number++ {
-		size := 1 + rnd.IntN(400_000)
-		body := u.body(number, size)
-		bounded, cancel := context.WithTimeout(ctx, requestPatience)
-		etag, err := c.client(1+rnd.IntN(c.Nodes())).PutPart(bounded, bucket, u.key, u.id, number, bytes.NewReader(body), int64(size))
-		cancel()
-		switch {
-		case err == nil:
-			if sum := md5.Sum(body); etag != hex.EncodeToString(sum[:]) {
-				c.t.Errorf("%s part %d: ETag %s is not the body's MD5", u.key, number, etag)
-			}
-			u.acked[number] = size
-			acked.Add(1)
-		case qsclient.StatusOf(err) == http.StatusNotFound:
-			c.t.Errorf("%s part %d: known upload answered 404: %v", u.key, number, err)
-			return
-		}
-	}
-}
-
-// check lists the parts, and reads back every acknowledged one.
-func (u *uploader) check(ctx context.Context, c *cluster, node int) {
-	listed := make(map[int]qsclient.Part)
-	for after := -1; ; {
-		var page qsclient.PartPage
-		c.must(c.insist(func() (err error) {
-			page, err = c.client(node).ListParts(ctx, bucket, u.key, u.id, after, 1000)
-			return err
-		}))
-		for _, p := range page.Parts {
-			listed[p.Number], after = p, p.Number
-		}
-		if len(page.Parts) < 1000 {
-			break
-		}
-	}
-	last := -1
-	for number, size := range u.acked {
-		want := md5.Sum(u.body(number, size))
-		if p, ok := listed[number]; !ok || p.Size != int64(size) || p.ETag != hex.EncodeToString(want[:]) {
-			c.t.Errorf("%s: acknowledged part %d (%d bytes) is listed as %+v", u.key, number, size, p)
-		}
-		last = max(last, number)
-	}
-	if last < 0 {
-		return
-	}
-	// Small parts can only be read as the last one of an object.
-	c.must(c.insist(func() error {
-		return c.client(node).Complete(ctx, bucket, u.key, u.id, []qsclient.Part{{Number: last}})
-	}))
-	got, err := c.read(ctx, node%c.Nodes()+1, u.key)
-	if err != nil || !bytes.Equal(got, u.body(last, u.acked[last])) {
-		c.t.Errorf("%s: part %d reads as %d bytes: %v", u.key, last, len(got), err)
-	}
 }
 
 // read reads an object whole.
@@ -247,37 +183,26 @@ func (c *cluster) read(ctx context.Context, node int, key string) ([]byte, error
 	return io.ReadAll(r)
 }
 
-// underUploads runs 64 parallel uploads while f does its worst, then checks
-// every acknowledged part.
+// underUploads has 64 clients write while f does its worst, then verifies all that was
+// acknowledged. Most put parts into uploads that stay open; the others make objects.
 func underUploads(t *testing.T, c *cluster, rnd *rand.Rand, f func(progress func())) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var acked atomic.Int64
-	var wg sync.WaitGroup
-	uploaders := make([]*uploader, 64)
-	for i := range uploaders {
-		u := &uploader{key: fmt.Sprintf("key-%d", i), seed: rnd.Uint64(), acked: make(map[int]int)}
-		var err error
-		c.must(c.insist(func() error {
-			u.id, err = c.client(1+i%c.Nodes()).Initiate(ctx, bucket, u.key)
-			return err
-		}))
-		uploaders[i] = u
-		own := rand.New(rand.NewPCG(rnd.Uint64(), 0))
-		wg.Go(func() { u.run(ctx, c, own, &acked) })
-	}
+	const sizes = "1-400000,100000-400000:3"
+	cfg := c.loadConfig(48, rnd.Uint64())
+	cfg.Workload, cfg.Parts, cfg.PartSize = "put", 10_000, sizes
+	parts := c.startLoad(cfg)
+	objects := c.startMix(c.loadConfig(16, rnd.Uint64()), fmt.Sprintf("mix: [{do: upload, size: %q}, {do: put, size: %[1]q}]", sizes))
+	c.progress(cfg.Clients, parts.successes) // about so many only open their uploads
 	f(func() {
 		t.Helper()
-		c.progress(100, func() int { return int(acked.Load()) })
+		c.progress(75, parts.successes)
 	})
-	cancel()
-	wg.Wait()
-	t.Logf("%d parts acknowledged", acked.Load())
+	objects.Stop("test")
+	parts.stop()
+	objects.stop()
 	c.ready()
-	for i, u := range uploaders {
-		u.check(t.Context(), c, 1+i%c.Nodes())
-	}
+	parts.verify()
+	objects.verify()
 }
 
 func TestSIGKILLOfOneNodeLosesNothing(t *testing.T) {
@@ -286,10 +211,9 @@ func TestSIGKILLOfOneNodeLosesNothing(t *testing.T) {
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 5 {
 			progress()
-			victim := 1 + rnd.IntN(c.Nodes())
-			c.must(c.Kill(victim))
+			mend := c.hurt(faults.Kill, 1+rnd.IntN(c.Nodes()))
 			progress()
-			c.must(c.Start(victim))
+			mend()
 			c.ready()
 		}
 	})
@@ -301,18 +225,8 @@ func TestSIGKILLOfAllNodesLosesNothing(t *testing.T) {
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 2 {
 			progress()
-			var wg sync.WaitGroup
-			for i := range c.Nodes() {
-				wg.Go(func() {
-					if err := c.Kill(i + 1); err != nil {
-						t.Error(err)
-					}
-				})
-			}
-			wg.Wait()
-			for _, i := range rnd.Perm(c.Nodes()) {
-				c.must(c.Start(i + 1))
-			}
+			mend := c.hurt(faults.Kill, 1, 2, 3, 4, 5, 6)
+			mend()
 			c.ready()
 		}
 		progress()
@@ -325,10 +239,9 @@ func TestAFrozenNodeLosesNothingAndStopsNobody(t *testing.T) {
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 3 {
 			progress()
-			victim := 1 + rnd.IntN(c.Nodes())
-			c.must(c.Signal(victim, syscall.SIGSTOP))
+			mend := c.hurt(faults.Freeze, 1+rnd.IntN(c.Nodes()))
 			progress()
-			c.must(c.Signal(victim, syscall.SIGCONT))
+			mend()
 		}
 		progress()
 	})

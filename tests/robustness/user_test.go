@@ -1,41 +1,28 @@
 package robustness
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/load/content"
+	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/qsclient"
 )
 
-// version is what a key may hold: bytes that a seed determines, or nothing.
-type version struct {
-	seed uint64
-	size int // 0: no object
-}
-
-func (v version) body() []byte {
-	b := make([]byte, v.size)
-	_, _ = rand.NewChaCha8([32]byte{byte(v.seed), byte(v.seed >> 8), byte(v.seed >> 16), byte(v.seed >> 24)}).Read(b) // never fails
-	return b
-}
-
-// ledger is what one client was told of its keys. A key has several versions while it is
-// not known which of the last writes took place.
-type ledger struct {
+// user is one client of a cluster whose nodes come and go, with what it was told of its keys.
+type user struct {
 	c     *cluster
 	nodes *atomic.Int32 // the first so many take requests
 	name  string
 	rnd   *rand.Rand
-	keys  map[string][]version
+	keys  map[string]*ledger.Register
+	model ledger.Model
 	done  *gauge
 }
 
@@ -43,86 +30,77 @@ type ledger struct {
 const keysOfClient = 40
 
 // work stores, deletes and reads objects through random nodes until ctx ends.
-func (l *ledger) work(ctx context.Context) {
+func (u *user) work(ctx context.Context) {
 	for ctx.Err() == nil {
-		key := fmt.Sprintf("%s-%d", l.name, l.rnd.IntN(keysOfClient))
+		key := fmt.Sprintf("%s-%d", u.name, u.rnd.IntN(keysOfClient))
 		began := time.Now()
 		var err error
-		switch n := l.rnd.IntN(20); {
+		switch n := u.rnd.IntN(20); {
 		case n < 8:
-			err = l.put(ctx, key)
+			err = u.put(ctx, key)
 		case n < 9:
-			err = l.write(key, version{}, func() error { return l.client().DeleteObject(ctx, bucket, key) })
+			err = u.write(key, nil, func() error { return u.client().DeleteObject(ctx, bucket, key) })
 		default:
-			err = l.read(ctx, key)
+			err = u.read(ctx, key)
 		}
 		if ctx.Err() == nil {
-			l.done.add(began, err)
+			u.done.add(began, err)
 		}
 	}
 }
 
 // client is one of a random node.
-func (l *ledger) client() *qsclient.Client { return l.c.client(1 + l.rnd.IntN(int(l.nodes.Load()))) }
+func (u *user) client() *qsclient.Client { return u.c.client(1 + u.rnd.IntN(int(u.nodes.Load()))) }
 
-func (l *ledger) put(ctx context.Context, key string) error {
+func (u *user) put(ctx context.Context, key string) error {
 	sizes := []int{1000, 64 << 10, 200_000, 1 << 20}
-	v := version{l.rnd.Uint64(), 1 + l.rnd.IntN(sizes[l.rnd.IntN(len(sizes))])}
-	body := v.body()
-	return l.write(key, v, func() error { return l.client().PutObject(ctx, bucket, key, bytes.NewReader(body), int64(len(body))) })
+	body := content.Content{Seed: content.Seed(u.rnd.Uint64()), Size: int64(1 + u.rnd.IntN(sizes[u.rnd.IntN(len(sizes))]))}
+	return u.write(key, content.Object{body}, func() error { return u.client().PutObject(ctx, bucket, key, body.Reader(), body.Size) })
 }
 
 // write notes what a write leaves behind, whether or not it took place.
-func (l *ledger) write(key string, v version, do func() error) error {
+func (u *user) write(key string, object content.Object, do func() error) error {
+	w := u.model.Begin(u.register(key), object)
 	err := do()
-	switch status := qsclient.StatusOf(err); {
-	case err == nil:
-		l.keys[key] = []version{v}
-	case status == http.StatusNotFound && v.size == 0 && slices.Contains(l.known(key), version{}):
-		return nil
-	case status != 0 && status != http.StatusServiceUnavailable:
-		l.c.t.Errorf("write %s of %d bytes: %v", key, v.size, err)
-	default:
-		l.keys[key] = append(l.known(key), v)
+	u.model.End(u.register(key), w, ledger.EndOf(err))
+	if status := qsclient.StatusOf(err); err != nil && status != 0 && status != http.StatusServiceUnavailable {
+		u.c.t.Errorf("write %s of %d bytes: %v", key, object.Size(), err)
 	}
 	return err
 }
 
-func (l *ledger) known(key string) []version {
-	if v := l.keys[key]; v != nil {
-		return v
+func (u *user) register(key string) *ledger.Register {
+	if u.keys[key] == nil {
+		u.keys[key] = new(ledger.Register)
 	}
-	return []version{{}}
+	return u.keys[key]
 }
 
 // read reads a key and compares. What it cannot read now is an error; what is wrong fails
 // the test.
-func (l *ledger) read(ctx context.Context, key string) error {
-	var got []byte
-	r, err := l.client().GetObject(ctx, bucket, key, "")
+func (u *user) read(ctx context.Context, key string) error {
+	allowed := u.model.Allowed(u.register(key))
+	body, err := u.client().GetObject(ctx, bucket, key, "")
 	if err == nil {
-		got, err = io.ReadAll(r)
-		err = errors.Join(err, r.Close())
+		defer body.Close()
+		_, _, err = content.Match(body, content.Range{}, allowed.Objects...)
 	}
-	missing := qsclient.StatusOf(err) == http.StatusNotFound
-	if err != nil && !missing {
+	switch missing := qsclient.StatusOf(err) == http.StatusNotFound; {
+	case missing && !allowed.Absent, errors.Is(err, content.ErrDiffers):
+		u.c.t.Errorf("%s: %v; it may be %+v", key, err, allowed)
+	case !missing:
 		return err
-	}
-	if !slices.ContainsFunc(l.known(key), func(v version) bool {
-		return missing == (v.size == 0) && len(got) == v.size && bytes.Equal(got, v.body())
-	}) {
-		l.c.t.Errorf("%s reads as %d bytes, %v; it may be %+v", key, len(got), err, l.known(key))
 	}
 	return nil
 }
 
 // check reads every key, as often as it takes.
-func (l *ledger) check() {
-	for key := range l.keys {
+func (u *user) check() {
+	for key := range u.keys {
 		deadline := time.Now().Add(patience)
-		for err := l.read(l.c.t.Context(), key); err != nil; err = l.read(l.c.t.Context(), key) {
+		for err := u.read(u.c.t.Context(), key); err != nil; err = u.read(u.c.t.Context(), key) {
 			if time.Now().After(deadline) {
-				l.c.t.Errorf("%s cannot be read: %v", key, err)
+				u.c.t.Errorf("%s cannot be read: %v", key, err)
 				break
 			}
 			time.Sleep(100 * time.Millisecond)
@@ -130,24 +108,24 @@ func (l *ledger) check() {
 	}
 }
 
-// ledgers are those of clients that work side by side.
-type ledgers []*ledger
+// users work side by side.
+type users []*user
 
 // work has all clients work until stop is called, which returns once they have ended.
-func (all ledgers) work(ctx context.Context) (stop func()) {
+func (all users) work(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	for _, l := range all {
-		wg.Go(func() { l.work(ctx) })
+	for _, u := range all {
+		wg.Go(func() { u.work(ctx) })
 	}
 	return func() { cancel(); wg.Wait() }
 }
 
 // check reads all that was acknowledged.
-func (all ledgers) check() {
+func (all users) check() {
 	var wg sync.WaitGroup
-	for _, l := range all {
-		wg.Go(l.check)
+	for _, u := range all {
+		wg.Go(u.check)
 	}
 	wg.Wait()
 }
