@@ -52,6 +52,7 @@ services:
     labels: {partstore.faults: drives}
     entrypoint: [/chaos]
     network_mode: none
+    cgroup_parent: ${CHAOS_CGROUP:-}
     read_only: true
     cap_drop: [ALL]
     volumes:
