@@ -42,7 +42,7 @@ type Band struct {
 
 // PlotStyle is the style sheet of plots. Text has the colour of the page's.
 const PlotStyle = `
-svg { width: 100%; height: auto; display: block }
+svg { width: 100%; height: auto; display: block; margin-top: 8px }
 svg text { font-size: 11px; fill: currentColor }
 svg .title { font-size: 12px; font-weight: 600 }
 svg path { fill: none; stroke: currentColor; stroke-width: 1.2; stroke-linecap: round; stroke-linejoin: round }
@@ -105,7 +105,7 @@ func (p Plot) drawSeries(s *strings.Builder, series Series, y func(float64) floa
 			floor := float64(p.Height - plotBottom)
 			fmt.Fprintf(s, "M%.1f %.0fV%.0fh%.1fV%.0fz", from, floor, min(y(v), floor-1), max(1, 0.9*(to-from)), floor)
 		case i == 0 || math.IsNaN(series.Values[i-1]):
-			fmt.Fprintf(s, "M%.0f %.0fh0", (from+to)/2, y(v))
+			fmt.Fprintf(s, "M%.0f %.0fh2", (from+to)/2-1, y(v))
 		default:
 			fmt.Fprintf(s, "L%.0f %.0f", (from+to)/2, y(v))
 		}
