@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/dialect"
@@ -55,7 +56,7 @@ func newMetrics(n *Node) *metrics {
 	m.received, m.sent = bytes.WithLabelValues("in"), bytes.WithLabelValues("out")
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "partstore_build_info", Help: "1, and which program this is.",
-		ConstLabels: prometheus.Labels{"version": Version(), "go": runtime.Version()},
+		ConstLabels: prometheus.Labels{"version": version.String(), "go": runtime.Version()},
 	})
 	build.Set(1)
 	m.registry.MustRegister(m.requests, m.duration, m.answer, m.refusals, bytes, build, findingGauge{n},

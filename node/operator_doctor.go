@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -77,7 +78,7 @@ func (n *Node) handleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (e
 	all.Wait()
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(n.cfg.PayloadMemory)<<20),
 		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus())})
-	return examination{Node: n.cfg.Name, Checks: checks, Program: Version(), Seals: n.ring.First()}, nil
+	return examination{Node: n.cfg.Name, Checks: checks, Program: version.String(), Seals: n.ring.First()}, nil
 }
 
 func (n *Node) examineClock(ctx context.Context) []admin.Check {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -27,7 +28,7 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 	topology, _ := o.registry.LocalTopology()
 	view, reg := o.currentView(), o.registry.Status()
 	s := admin.Status{
-		Cluster: o.formation.cluster(), Scheme: topology.Scheme(), Version: Version(),
+		Cluster: o.formation.cluster(), Scheme: topology.Scheme(), Version: version.String(),
 		Node: o.ref(o.id), Term: reg.Term, Voters: []admin.NodeRef{}, Groups: admin.CountGroups(view),
 	}
 	if own := o.cfg.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {

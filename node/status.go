@@ -3,11 +3,11 @@ package node
 import (
 	"context"
 	"errors"
-	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -111,7 +111,7 @@ func (n *Node) statusOf(ctx context.Context, id layout.NodeID) (nodeStatus, erro
 
 func (n *Node) ownStatus() nodeStatus {
 	reg, freed := n.registryStatus(), n.freed()
-	s := nodeStatus{AppliedIndex: reg.AppliedIndex, Version: Version(), GossipPort: n.gossip.Port(), Clock: n.cfg.Now(), Damage: n.formation.identity().Damage}
+	s := nodeStatus{AppliedIndex: reg.AppliedIndex, Version: version.String(), GossipPort: n.gossip.Port(), Clock: n.cfg.Now(), Damage: n.formation.identity().Damage}
 	s.Knows, s.Pledged, s.Holds = metadata.Known, pledges{n}.Own(), n.formation.identity().Held
 	s.Seals = n.ring.First()
 	if why := n.outdated.Load(); why != nil {
@@ -189,13 +189,4 @@ func (n *Node) scrubbed() (all admin.Scrub) {
 		all.Hurried = all.Hurried || one.Hurried
 	}
 	return all
-}
-
-// Version is the version of the program, as its build recorded it.
-func Version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" {
-		return "devel"
-	}
-	return info.Main.Version
 }

@@ -104,6 +104,7 @@ func newRoot(e *env) *cobra.Command {
 		newLifecycle(e),
 		newUpload(e),
 		newObject(e),
+		newVersion(e),
 	)
 	return root
 }

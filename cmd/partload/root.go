@@ -113,7 +113,7 @@ func newRoot(e env) *cobra.Command {
 	cmd.SetOut(e.out)
 	cmd.SetErr(e.stderr)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
-	cmd.AddCommand(newVerify(e), newClean(e), newCmp(e), newReport(e), newMix(e), newAgent(e))
+	cmd.AddCommand(newVerify(e), newClean(e), newCmp(e), newReport(e), newMix(e), newAgent(e), newVersion())
 	return cmd
 }
 
