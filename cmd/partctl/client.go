@@ -19,9 +19,13 @@ import (
 // that answers.
 func (e *env) client(ctx context.Context) (*admin.Client, error) {
 	token := e.getenv(tokenEnv)
-	if e.tokenFile != "" {
+	file := e.tokenFile
+	if file == "" && token == "" {
+		file = e.getenv(tokenFileEnv)
+	}
+	if file != "" {
 		var err error
-		if token, err = textfile.Read(e.tokenFile); err != nil {
+		if token, err = textfile.Read(file); err != nil {
 			return nil, err
 		}
 	}

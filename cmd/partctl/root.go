@@ -18,6 +18,7 @@ import (
 const (
 	addressEnv     = "PARTSTORE_ADMIN"
 	tokenEnv       = "PARTSTORE_ADMIN_TOKEN"
+	tokenFileEnv   = tokenEnv + "_FILE" // a container of a node has it
 	defaultAddress = "http://127.0.0.1:7073"
 )
 
@@ -71,7 +72,7 @@ func newRoot(e *env) *cobra.Command {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", errUsage, err) })
 	flags := root.PersistentFlags()
 	flags.StringVar(&e.address, "admin", "", "`URL` of a node's operator API, or several with commas: the first that answers is asked; also "+addressEnv+" (default "+defaultAddress+")")
-	flags.StringVar(&e.tokenFile, "token-file", "", "`path` of a file that holds the bearer token; also "+tokenEnv+", the token itself")
+	flags.StringVar(&e.tokenFile, "token-file", "", "`path` of a file that holds the bearer token; also "+tokenFileEnv+", or "+tokenEnv+" with the token itself")
 	flags.StringVar(&e.caFile, "ca-file", "", "`path` of a PEM file with the authorities to trust for https, in place of the system's; also "+caEnv)
 	flags.StringVarP(&e.output, "output", "o", formTable, "`form` of the output: table, or json")
 	root.AddCommand(
