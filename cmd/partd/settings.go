@@ -69,7 +69,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.PeerTLS })},
 	{key: "advertise", kind: "host", help: "host name or IP address under which other nodes reach this one; default: found from peer_listen or the way to the first seed on another machine",
 		field: text(func(c *serveConfig) *string { return &c.node.Advertise })},
-	{key: "seeds", kind: "list of host:port", help: "gossip addresses of nodes to join; the node's own is harmless; default: where a member of a cluster saw the others last",
+	{key: "seeds", kind: "list of host:port", help: "gossip addresses of nodes to join; a name may lead to several; the node's own is harmless; default: where a member of a cluster saw the others last",
 		field: list(func(c *serveConfig) *[]string { return &c.node.Seeds })},
 	{key: "bootstrap_expect", kind: "count", help: "nodes that found a new cluster together; no effect on a member of a cluster; default: a node with seeds joins their cluster or waits for it, one without founds its own",
 		field: count(func(c *serveConfig) *int { return &c.node.BootstrapExpect })},

@@ -167,7 +167,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	tick := time.NewTicker(c.rejoin)
 	defer tick.Stop()
 	for round := 0; ; round++ {
-		err := c.join(round < eagerRounds)
+		err := c.join(ctx, round < eagerRounds)
 		if round >= eagerRounds && err != nil && len(c.Members()) == 1 {
 			c.log.Warn("no seed lets this node in; can they be reached, and is cluster_secret the same on all nodes?", "seeds", c.seeds, "err", err)
 		}
@@ -223,7 +223,7 @@ func (c *Cluster) announce(host string, address net.IP) error {
 
 // join contacts all seeds, or those that no live member answers for. The error
 // is that none of them let it in.
-func (c *Cluster) join(all bool) error {
+func (c *Cluster) join(ctx context.Context, all bool) error {
 	if c.ended() {
 		return nil
 	}
@@ -238,13 +238,11 @@ func (c *Cluster) join(all bool) error {
 	var missing []string
 	var unknown []error
 	for _, seed := range c.seeds {
-		addr, err := net.ResolveUDPAddr("udp", seed)
-		switch {
-		case err != nil:
+		addrs, err := resolveSeed(ctx, net.DefaultResolver, seed, known)
+		if err != nil {
 			unknown = append(unknown, fmt.Errorf("seed %s: %w", seed, err))
-		case !known[addr.String()]:
-			missing = append(missing, addr.String())
 		}
+		missing = append(missing, addrs...)
 	}
 	if len(missing) == 0 {
 		return errors.Join(unknown...)
