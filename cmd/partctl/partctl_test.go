@@ -630,6 +630,12 @@ func TestTokenComesFromItsFile(t *testing.T) {
 		if got, _, stderr := partctl(t, newFakeCluster(), "status", "--token-file", path); got != tc.want {
 			t.Errorf("status with token %q = %d (%s), want %d", tc.token, got, stderr, tc.want)
 		}
+		server := httptest.NewServer(admin.NewHandler(admin.Config{Service: newFakeCluster(), Metrics: http.NotFoundHandler(), Access: admin.Access{Token: "sesame"}}))
+		t.Cleanup(server.Close)
+		env := map[string]string{addressEnv: server.URL, tokenFileEnv: path}
+		if got := run(t.Context(), []string{"status"}, io.Discard, io.Discard, func(name string) string { return env[name] }); got != tc.want {
+			t.Errorf("status with token %q in %s = %d, want %d", tc.token, tokenFileEnv, got, tc.want)
+		}
 	}
 }
 

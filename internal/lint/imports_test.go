@@ -85,7 +85,7 @@ var mayImport = map[string][]string{
 	"tests/chaos":          {"internal/faults/drive"},
 	"tests/compose":        {},
 
-	"internal/load":         {"internal/layout", "internal/load/content", "internal/load/judge", "internal/load/ledger", "internal/load/mix", "internal/load/report", "internal/load/store", "internal/qsclient", "internal/terminal"},
+	"internal/load":         {"internal/layout", "internal/load/content", "internal/load/judge", "internal/load/ledger", "internal/load/mix", "internal/load/report", "internal/load/store", "internal/qsclient", "internal/version", "internal/terminal"},
 	"internal/load/agent":   {"internal/load", "internal/load/ledger", "internal/load/report"},
 	"internal/load/chart":   {},
 	"internal/load/content": {},

@@ -7,13 +7,13 @@ import (
 	"os"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/version"
 )
 
 // clockTick is the unit of CPU time in /proc/PID/stat: 1/100 s on every Linux
@@ -52,9 +52,7 @@ func thisHost(used time.Duration) report.Host {
 	if model := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(cpus); model != nil {
 		h.System += ", " + string(model[1])
 	}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		h.Build = info.Main.Version + ", " + h.Build
-	}
+	h.Build = version.String() + ", " + h.Build
 	return h
 }
 

@@ -32,9 +32,9 @@ func TestProgramsAreInstalledByPath(t *testing.T) {
 		t.Fatalf("%s: %v\n%s", install, err, out)
 	}
 
-	for _, name := range []string{"partload", "partprobe"} {
-		if _, err := os.Stat(filepath.Join(m.bin, name)); err != nil {
-			t.Error(err)
+	for _, name := range []string{"partd", "partctl", "partload"} {
+		if out, err := exec.Command(filepath.Join(m.bin, name), "version").Output(); err != nil || !strings.Contains(string(out), commit[:12]) {
+			t.Errorf("%s version should name %s: %s, %v", name, commit[:12], out, err)
 		}
 	}
 	p := m.partd("serve")
@@ -47,6 +47,11 @@ func TestProgramsAreInstalledByPath(t *testing.T) {
 	must(t, c.Complete(t.Context(), "first-bucket", "parts", id, []qsclient.Part{{Number: 0}}))
 	if status, got := m.s3("GET", "/first-bucket/parts"); status != 200 || got != body {
 		t.Errorf("by S3: %d, %q", status, got)
+	}
+	load := m.start(exec.Command(filepath.Join(m.bin, "partload"), "--endpoint", c.Endpoint, "--access-key-id", c.AccessKeyID,
+		"--secret-access-key", c.SecretAccessKey, "--clients", "2", "--ops", "30"))
+	if status := load.wait(); status != 0 {
+		t.Errorf("partload ends with %d", status)
 	}
 	if out, status := m.ask("status"); status != 0 || !strings.Contains(out, commit[:12]) {
 		t.Errorf("partctl status ends with %d, and should name %s: %s", status, commit[:12], out)
