@@ -1,11 +1,19 @@
 # The image holds four static binaries, the notices that go with them, and nothing
 # else: no shell, no package, no user database. scripts/image makes them on the host.
+# scripts/package makes the same image without an engine; tests/deploy compares the two.
 FROM scratch
-COPY bin/image/partd bin/image/partctl bin/image/partload bin/image/partprobe bin/image/NOTICES /
+COPY bin/image/partd bin/image/partctl bin/image/partload bin/image/partprobe bin/image/NOTICES LICENSE /
 # A named volume mounted here for the first time takes this owner.
 COPY --chown=65532:65532 bin/image/empty /data
 COPY --chown=65532:65532 bin/image/empty /tmp
 USER 65532:65532
-ENV PARTSTORE_DATA_DIR=/data
+ENV PATH=/ PARTSTORE_DATA_DIR=/data
 ENTRYPOINT ["/partd"]
 CMD ["serve"]
+ARG VERSION=devel
+ARG REVISION=
+LABEL org.opencontainers.image.title="Partstore" \
+      org.opencontainers.image.description="Erasure-coded object store that speaks S3 and QingStor" \
+      org.opencontainers.image.licenses="Apache-2.0" \
+      org.opencontainers.image.version="$VERSION" \
+      org.opencontainers.image.revision="$REVISION"

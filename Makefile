@@ -1,9 +1,13 @@
 .DEFAULT_GOAL := build
-.PHONY: build test campaign proof lint clients fuzz bench bench-report mutants vuln demo up down smoke generate ci help
+.PHONY: build package test campaign proof lint clients fuzz bench bench-report mutants vuln demo up down smoke generate ci help
 
 ## build: build everything into bin/
 build:
 	@scripts/build
+
+## package: .deb, .tar.gz and image for amd64 and arm64, into bin/packages
+package:
+	@scripts/package
 
 ## test: the tests of the packages, in a few minutes
 test:

@@ -1,0 +1,109 @@
+// Package deploy tries what scripts/package makes, and the manifests for Kubernetes. It is a
+// module of its own, so that users of Partstore do not inherit the types of Kubernetes.
+package deploy
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+const root = "../.."
+
+// patience bounds every wait; it is no claim about speed.
+const patience = 3 * time.Minute
+
+var (
+	// version is that of no other run, and so are the names of images and containers.
+	version = "v0.0.0-test" + strings.ToLower(rand.Text()[:8])
+	// packages holds what was made for the architecture of this machine.
+	packages = filepath.Join(os.TempDir(), "partstore-"+version)
+	packed   = sync.OnceValue(func() error { return pack(root, packages, "umask 022") })
+)
+
+func TestMain(m *testing.M) {
+	defer os.RemoveAll(packages)
+	m.Run()
+}
+
+// pack runs scripts/package of a checkout, after a shell command.
+func pack(checkout, to, first string) error {
+	_, err := try("env", "PACKAGE_VERSION="+version, "SOURCE_DATE_EPOCH=1700000000",
+		"sh", "-c", first+` && exec "$@"`, "sh", filepath.Join(checkout, "scripts/package"), "-o", to, runtime.GOARCH)
+	return err
+}
+
+// packaged returns the file with that ending.
+func packaged(t *testing.T, ending string) string {
+	t.Helper()
+	need(t, "dpkg-deb", "--version")
+	must(t, packed())
+	return filepath.Join(packages, fmt.Sprintf("partstore_%s_%s%s", version[1:], runtime.GOARCH, ending))
+}
+
+// unpacked returns the directory that the tarball holds.
+func unpacked(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	run(t, "tar", "-C", dir, "-xf", packaged(t, ".tar.gz"))
+	return filepath.Join(dir, "partstore-"+version[1:])
+}
+
+// loaded returns the name of the packaged image, which the engine has until the test ends.
+func loaded(t *testing.T) string {
+	t.Helper()
+	need(t, "docker", "info")
+	run(t, "docker", "load", "--input", packaged(t, ".image.tar.gz"))
+	t.Cleanup(func() { run(t, "docker", "rmi", "partstore:"+version) })
+	return "partstore:" + version
+}
+
+// try returns what a command prints. An error has all that it said.
+func try(command ...string) (string, error) {
+	out, err := exec.Command(command[0], command[1:]...).Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("%q: %w\n%s%s", command, err, out, exit.Stderr)
+	}
+	return strings.TrimSpace(string(out)), err
+}
+
+func run(t *testing.T, command ...string) string {
+	t.Helper()
+	out, err := try(command...)
+	must(t, err)
+	return out
+}
+
+// need skips the test on a machine where the command fails.
+func need(t *testing.T, command ...string) {
+	t.Helper()
+	if _, err := try(command...); err != nil {
+		t.Skipf("SKIPPED: %s needs %q: %v", t.Name(), command, err)
+	}
+}
+
+// await repeats a command until it succeeds.
+func await(t *testing.T, command ...string) string {
+	t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+		if out, err := try(command...); err == nil || time.Now().After(end) {
+			must(t, err)
+			return out
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,73 @@
+package deploy
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestTheTarballHasProgramsThatKnowTheirVersion(t *testing.T) {
+	dir := unpacked(t)
+	for _, program := range []string{"partd", "partctl", "partload"} {
+		if got := run(t, filepath.Join(dir, "bin", program), "version"); !strings.HasPrefix(got, program+" "+version+" ") {
+			t.Errorf("%s version: %q, want %s", program, got, version)
+		}
+	}
+	run(t, "grep", "-q", "github.com/hashicorp/raft@v", filepath.Join(dir, "NOTICES"))
+	if got := run(t, "env", "-C", packages, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"); strings.Count(got, ": OK") != 3 {
+		t.Errorf("checksums:\n%s", got)
+	}
+}
+
+// The script installs, starts, upgrades and purges in a copy of this machine that ends with it.
+func TestTheLifeOfTheDebianPackage(t *testing.T) {
+	isolated := []string{"unshare", "--mount", "--net", "--pid", "--fork", "bash", "testdata/in-a-copy", t.TempDir(), packaged(t, ".deb")}
+	need(t, append(isolated, "dpkg --status passwd && ! getent passwd partstore")...)
+	script, err := os.ReadFile("testdata/life-of-the-package")
+	must(t, err)
+	t.Log(run(t, append(isolated, string(script))...))
+}
+
+func TestLintianHasNoWarning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a quarter of a minute")
+	}
+	need(t, "lintian", "--version")
+	run(t, "lintian", "--fail-on", "error,warning", packaged(t, ".deb"))
+}
+
+func TestTheImageIsThatOfTheDockerfile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a second image")
+	}
+	image, context := loaded(t), t.TempDir()
+	must(t, os.MkdirAll(filepath.Join(context, "bin/image/empty"), 0o755))
+	run(t, "sh", "-c", `tar -xOf "$0" layer.tar | tar -xC "$1/bin/image"`, packaged(t, ".image.tar.gz"), context)
+	run(t, "cp", root+"/Dockerfile", root+"/.dockerignore", root+"/LICENSE", context)
+	revision, _ := try("git", "rev-parse", "HEAD") // none without Git
+	run(t, "docker", "build", "--build-arg", "VERSION="+version, "--build-arg", "REVISION="+revision, "--tag", image+"-built", context)
+	defer run(t, "docker", "rmi", image+"-built")
+
+	describe := func(image string) string {
+		container := run(t, "docker", "create", image)
+		defer run(t, "docker", "rm", container)
+		return run(t, "docker", "inspect", "--format", "{{with .Config}}{{.User}} {{.Env}} {{.Entrypoint}} {{.Cmd}} {{.Labels}}{{end}}", image) +
+			run(t, "bash", "-o", "pipefail", "-c", `docker export "$0" | tar -tv --numeric-owner | awk '{ print $2, $3, $6 }' | sort`, container)
+	}
+	if got, want := describe(image), describe(image+"-built"); got != want {
+		t.Errorf("scripts/package makes\n%s\nand the Dockerfile\n%s", got, want)
+	}
+}
+
+func TestAnotherCheckoutGivesTheSameBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("packs everything again")
+	}
+	need(t, "git", "diff", "--quiet", "HEAD")
+	packaged(t, ".deb")
+	clone, again := filepath.Join(t.TempDir(), "another checkout"), t.TempDir()
+	run(t, "sh", "-c", `umask 077 && git clone "$0" "$1"`, root, clone)
+	must(t, pack(clone, again, "umask 077 && export TZ=XST-9 LC_ALL=C.UTF-8 GOAMD64=v3"))
+	run(t, "diff", "--recursive", packages, again)
+}
