@@ -23,12 +23,7 @@ func margin(left *layout.View) (worst, unreadable int) {
 		if g.Ended {
 			continue
 		}
-		spare := -int(g.Scheme.Data)
-		for slot, store := range g.Slots {
-			if left.Stores[store].Alive && !g.Unsettled(uint8(slot)) {
-				spare++
-			}
-		}
+		spare := settledSpare(left, g)
 		if !counted || spare < worst {
 			worst, counted = spare, true
 		}
@@ -37,6 +32,26 @@ func margin(left *layout.View) (worst, unreadable int) {
 		}
 	}
 	return worst, unreadable
+}
+
+// settledSpare is how many more stores a group could lose, not counting slots on their way.
+func settledSpare(left *layout.View, g layout.Group) int {
+	spare := -int(g.Scheme.Data)
+	for slot, store := range g.Slots {
+		if left.Stores[store].Alive && !g.Unsettled(uint8(slot)) {
+			spare++
+		}
+	}
+	return spare
+}
+
+// endangers reports whether a group would survive no further loss. A store that drains
+// serves until others have its chunks, so a whole group stays whole, whatever its parity.
+func endangers(now, left *layout.View, drains bool) bool {
+	return slices.ContainsFunc(left.Groups, func(g layout.Group) bool {
+		staysWhole := drains && now.Spare(g) == int(g.Scheme.Parity)
+		return !g.Ended && !staysWhole && settledSpare(left, g) < 1
+	})
 }
 
 // spareChunks is how many more chunks of a part than it takes to read it are

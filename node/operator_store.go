@@ -71,19 +71,11 @@ func (n *Node) planStore(ctx context.Context, t metadata.Topology, nodes []admin
 // as repair.Moved counts them. Parts that lack a chunk are no reason to keep a store
 // that serves while it drains, nor one that is down, unless they need it.
 func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
-	id, gives := d.Store, false
+	id := d.Store
 	gone := append([]layout.StoreID{id}, d.Besides...)
-	left := &layout.View{Groups: t.Groups, Stores: map[layout.StoreID]layout.StoreState{}}
-	for _, node := range nodes {
-		for _, s := range node.Stores {
-			up := s.State == admin.StoreUp && s.Duty != "dead"
-			gives = gives || up && s.ID == id
-			left.Stores[s.ID] = layout.StoreState{ID: s.ID, Alive: up && !slices.Contains(gone, s.ID)}
-		}
-	}
-	slots := countSlots(t)[id]
-	groups, _ := margin(left)
-	plan.Margin = groups
+	now, left := viewWithout(t, nodes, nil), viewWithout(t, nodes, gone)
+	slots, gives := countSlots(t)[id], now.Stores[id].Alive
+	plan.Margin, _ = margin(left)
 	drains, thin, least := duty == metadata.DutyDraining, 0, 0
 	if gives {
 		least = 1
@@ -110,11 +102,14 @@ func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, n
 	case slots.held == 0 && (slots.leaving == 0 || !gives): // nobody needs it
 	case slots.held > 0 && stores < widest(t.Groups):
 		plan.Problem = fmt.Sprintf("a group needs %d stores, and %d would be left", widest(t.Groups), stores)
+		if stores >= t.Scheme().Total() {
+			plan.Problem += "; it is of an earlier scheme, and ends once it is empty and gc_grace is over"
+		}
 	case narrow > 0:
 		plan.Problem = fmt.Sprintf("%d groups would survive less: the stores that are left are on too few nodes, or in too few zones", narrow)
 	case homeless > 0:
 		plan.Problem = fmt.Sprintf("%d bytes are to be moved, there is room for %d, and no store would have room for %d of the slots", plan.Bytes, plan.Room, homeless)
-	case groups < 1:
+	case endangers(now, left, drains):
 		plan.Problem = "a group would survive no further loss meanwhile"
 	case thin > 0 && !drains:
 		plan.Problem = fmt.Sprintf("%d parts would survive no further loss meanwhile: chunks that were not written with them wait to be healed", thin)
@@ -122,6 +117,17 @@ func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, n
 		plan.Problem = strings.Join(missing, "; ")
 	}
 	return plan, moved, err
+}
+
+// viewWithout has the stores alive that are up, but for some.
+func viewWithout(t metadata.Topology, nodes []admin.Node, gone []layout.StoreID) *layout.View {
+	v := &layout.View{Groups: t.Groups, Stores: map[layout.StoreID]layout.StoreState{}}
+	for _, node := range nodes {
+		for _, s := range node.Stores {
+			v.Stores[s.ID] = layout.StoreState{ID: s.ID, Alive: s.State == admin.StoreUp && s.Duty != "dead" && !slices.Contains(gone, s.ID)}
+		}
+	}
+	return v
 }
 
 // widest is how many slots the group with the most has.

@@ -104,3 +104,27 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 		})
 	}
 }
+
+// One parity chunk is no reason to refuse a drain, as long as the group is whole.
+func TestAWholeGroupOfOneParityIsDrained(t *testing.T) {
+	group := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 2, Parity: 1}}, Slots: []layout.StoreID{{1}, {2}, {3}}}
+	for _, tc := range []struct {
+		duty    metadata.DutyState
+		second  admin.StoreState
+		refused bool
+	}{
+		{metadata.DutyDraining, admin.StoreUp, false},
+		{metadata.DutyDraining, admin.StoreDown, true},
+		{metadata.DutyOut, admin.StoreUp, true},
+	} {
+		var nodes []admin.Node
+		for i := range byte(5) {
+			nodes = append(nodes, admin.Node{ID: layout.NodeID{i + 1}, Stores: []admin.Store{{ID: layout.StoreID{i + 1}, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 20}}})
+		}
+		nodes[1].Stores[0].State = tc.second
+		plan, _, err := judgeStore(t.Context(), stopRecords{}, metadata.Topology{Groups: []layout.Group{group}}, nodes, admin.StoreDecision{Store: layout.StoreID{1}}, tc.duty)
+		if err != nil || (plan.Problem != "") != tc.refused {
+			t.Errorf("%+v: %+v, %v", tc, plan, err)
+		}
+	}
+}
