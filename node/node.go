@@ -95,6 +95,7 @@ type Node struct {
 	backups  *backups.Schedule // nil: the node makes none
 	lookedAt atomic.Bool       // by an operator, since that was taken
 	usage    atomic.Pointer[usage]
+	served   served
 
 	met      *repair.Suspects // chunks that readers of this node could not read
 	suspects *repair.Suspects // chunks of this node's stores that somebody could not read

@@ -19,6 +19,7 @@ const (
 	serviceSuspect = "chunks/suspect"
 	serviceSweep   = "gc/sweep"
 	serviceScrub   = "scrub"
+	serviceServes  = "serves"
 	serviceSplit   = "registry/split"
 	serviceLead    = "registry/transfer"
 	serviceWatch   = "watch"
@@ -39,6 +40,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSuspect:        n.handleSuspect,
 		serviceSweep:          handler(n.handleSweep),
 		serviceScrub:          handler(n.handleScrub),
+		serviceServes:         handler(n.handleServes),
 		serviceSplit:          handler(n.handleSplit),
 		serviceLead:           handler(n.handleTransfer),
 		serviceWatch:          handler(n.handleWatch),

@@ -29,8 +29,8 @@ type PartRecords interface {
 	RepairPolicy() (metadata.RepairPolicy, error)
 }
 
-// HealerConfig says how to heal the chunks of one store. All fields but Pacer, AtOnce
-// and Quiet are required.
+// HealerConfig says how to heal the chunks of one store. All fields but Pacer, AtOnce,
+// Quiet and Served are required.
 type HealerConfig struct {
 	Records PartRecords
 	Engine  *erasure.Engine
@@ -68,6 +68,8 @@ type HealerConfig struct {
 	// Quiet reports whether no client waits for the node; a pass then heals up to
 	// four times as many small chunks at a time. Nil: it never is.
 	Quiet func() bool
+	// Served reports whether any node has clients; see yield.go. Nil: none ever has.
+	Served func(context.Context) bool
 	// Tell hears of changes an operator may want to know of: the kind of an
 	// event and a reason. It must not block.
 	Tell   func(kind, reason string)

@@ -529,7 +529,7 @@ func TestChunksAreHealedAtOnce(t *testing.T) {
 		b.checkWhole(r)
 		for size := int64(0); size < 8<<20; size += 100_000 {
 			s := sick{part: metadata.OwnedPart{Part: metadata.Part{Layout: layout.Layout{Scheme: layout.Scheme{Data: 1}, Size: size}}}}
-			if w := h.weight(s); w < 1 || w > wholeTurn || !tc.quiet && w < wholeTurn { // another loss would be one too many
+			if w := h.weight(s, false); w < 1 || w > wholeTurn || !tc.quiet && w < wholeTurn { // another loss would be one too many
 				t.Errorf("quiet %t: a chunk of %d bytes counts for %d", tc.quiet, size, w)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -69,21 +70,26 @@ func (r *Reencoder) State() ReencoderState {
 	return r.now
 }
 
-// Run makes passes while there are old groups, until ctx ends.
+// Run makes passes while there are old groups, until ctx ends. A pass begins at once when
+// other groups are old. Parts may have been under way to them, so more passes follow, at
+// ever longer pauses.
 func (r *Reencoder) Run(ctx context.Context) error {
-	for {
-		pause := policyPoll
-		if r.isWanted() {
-			pause = r.cfg.Healer.cfg.Interval // some parts may have been under way to old groups
-			if _, err := r.Sweep(ctx); err != nil && ctx.Err() == nil {
-				r.cfg.Logger.Info("old parts stay for now", "err", err)
-				pause = min(pause, time.Minute)
-			}
+	var last []layout.GroupID
+	var due time.Time
+	for pause := policyPoll; rest(ctx, policyPoll) == nil; {
+		if old := r.oldGroups(); !slices.Equal(old, last) {
+			last, due, pause = old, time.Time{}, policyPoll
 		}
-		if rest(ctx, pause) != nil {
-			return nil
+		if len(last) == 0 || time.Now().Before(due) {
+			continue
 		}
+		if _, err := r.Sweep(ctx); err != nil && ctx.Err() == nil {
+			r.cfg.Logger.Info("old parts stay for now", "err", err)
+			pause = min(pause, time.Minute)
+		}
+		due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
 	}
+	return nil
 }
 
 // Sweep makes one pass over the records, or what is left of it, and returns how many parts
@@ -129,14 +135,15 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 	}
 }
 
-// isWanted reports whether parts may be in old groups, and are to be moved.
-func (r *Reencoder) isWanted() bool {
-	for _, g := range r.cfg.Healer.cfg.View().Groups {
-		if g.Old && !g.Ended && !r.cfg.Paused(g.Class) {
-			return r.cfg.Healer.cfg.Records.Knows(metadata.Version3)
+// oldGroups are the groups whose parts are to be moved.
+func (r *Reencoder) oldGroups() (old []layout.GroupID) {
+	h := r.cfg.Healer
+	for _, g := range h.cfg.View().Groups {
+		if g.Old && !g.Ended && !r.cfg.Paused(g.Class) && h.cfg.Records.Knows(metadata.Version3) {
+			old = append(old, g.ID)
 		}
 	}
-	return false
+	return old
 }
 
 // isOld reports whether a part is in an old group, with its first chunk on this store.
@@ -159,7 +166,7 @@ func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 	}
 }
 
-// storeAll stores parts anew: one at a time while clients wait for the node. It ends early
+// storeAll stores parts anew: one at a time while any node has clients. It ends early
 // with an error after which the next part would fare no better.
 func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (left int, err error) {
 	h := r.cfg.Healer
@@ -172,13 +179,14 @@ func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (l
 		return err != nil
 	}
 	for _, p := range parts {
-		weight := h.weight(sick{part: p, good: len(p.Layout.Slots)})
+		yields := h.yields(ctx)
+		weight := h.weight(sick{part: p, good: len(p.Layout.Slots)}, yields)
 		if stuck() || r.mayGoOn(ctx, p) != nil || room.Acquire(ctx, weight) != nil {
 			break
 		}
 		workers.Go(func() {
 			defer room.Release(weight)
-			storeErr := r.store(ctx, p)
+			storeErr := r.store(ctx, p, yields)
 			if storeErr == nil {
 				return
 			}
@@ -213,7 +221,7 @@ func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
 }
 
 // store stores one part anew, unless its group is current by now, or its record another.
-func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart) error {
+func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, yields bool) error {
 	if !r.isOld(p) {
 		return nil
 	}
@@ -229,6 +237,9 @@ func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart) error {
 	r.mu.Unlock()
 	if errors.Is(err, metadata.ErrPartChanged) {
 		err = nil
+	}
+	if yields && err == nil {
+		err = yield(ctx, time.Since(began))
 	}
 	return errors.Join(err, hand.cfg.Pacer.rest(ctx, began, hand.takes(moved)))
 }

@@ -3,7 +3,10 @@ package repair
 import (
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
@@ -135,4 +138,26 @@ func TestReencodingGoesOnAfterARestart(t *testing.T) {
 			t.Fatalf("a part is in group %d after going back", p.Layout.Group)
 		}
 	}
+}
+
+// A change of scheme begins at once, however long the pauses after the one before have become.
+func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
+	r := testrand.New(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := newSchemeBench(t, r, 1)
+		after, before := b.view, *b.view
+		before.Groups = slices.Clone(after.Groups)
+		before.Groups[0].Old, before.Groups[1].Old = false, true
+		b.view = &before
+		x := b.reencoder(int(b.parts[0].Layout.Slots[0]), ReencoderState{}, unsaved)
+		go func() { _ = x.Run(t.Context()) }() // ends with the test
+		time.Sleep(10 * time.Minute)
+		b.mu.Lock()
+		b.view = after
+		b.mu.Unlock()
+		time.Sleep(2 * policyPoll)
+		if s := x.State(); s.Parts != 1 {
+			t.Errorf("%+v, want the part stored anew", s)
+		}
+	})
 }

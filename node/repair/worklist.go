@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -63,7 +64,8 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	workers, work := errgroup.WithContext(ctx)
 	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeTurn)
 	for _, s := range list {
-		weight := h.weight(s)
+		yields := h.canWait(s) && h.yields(work)
+		weight := h.weight(s, yields)
 		if room.Acquire(work, weight) != nil {
 			break // the reason is a worker's, or the caller's
 		}
@@ -72,7 +74,11 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 			if err := h.whilePaused(work); err != nil {
 				return err
 			}
+			began := time.Now()
 			how, err := h.heal(work, s)
+			if yields && how == copied && err == nil {
+				err = h.yieldAfterCopy(work, s.part.Layout, time.Since(began))
+			}
 			if work.Err() != nil {
 				return work.Err()
 			}
@@ -104,12 +110,13 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 // wholeTurn is one of the AtOnce chunks.
 const wholeTurn = 4
 
-// weight is how much of all turns a chunk takes: all of them while clients wait for the
-// node, unless its part would not survive another loss. A small one takes less than a
-// whole turn if nobody is kept waiting, for it spends its time waiting itself.
-func (h *Healer) weight(s sick) int64 {
+// weight is how much of all turns a chunk takes: all of them if it yields, or while clients
+// wait for the node, unless its part would not survive another loss. A small one takes
+// less than a whole turn if nobody is kept waiting, for it spends its time waiting itself.
+func (h *Healer) weight(s sick, yields bool) int64 {
 	share := min(max(1, s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size)>>18), wholeTurn)
 	switch urgent := s.good <= int(s.part.Layout.Scheme.Data); {
+	case yields:
 	case h.cfg.Quiet():
 		return share
 	case urgent:

@@ -1,0 +1,46 @@
+package repair
+
+import (
+	"context"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// Copying a chunk whose slot moved and re-encoding a part restore nothing, so they can wait.
+// Both use the drives of other nodes too. While any node has clients, they yield: a store does
+// one at a time, and rests after each. Where clients keep drives or processors busy, the
+// work takes longer, and so does the rest.
+
+const (
+	yieldFactor = 5 // how many times as long as the work the rest is
+	maxYield    = 5 * time.Second
+)
+
+// yields reports whether work that can wait is to yield now.
+func (h *Healer) yields(ctx context.Context) bool {
+	return h.cfg.Served != nil && h.cfg.Served(ctx)
+}
+
+// yield rests after work that took so long.
+func yield(ctx context.Context, worked time.Duration) error {
+	return rest(ctx, min(yieldFactor*worked, maxYield))
+}
+
+// canWait reports whether a chunk only changes stores, and so do all that wait behind it:
+// every group in which this store is getting a slot is whole.
+func (h *Healer) canWait(s sick) bool {
+	view, moves := h.cfg.View(), false
+	for id := range h.unsettled() {
+		if g, known := view.Group(id.group); !known || view.Spare(g) < int(g.Scheme.Parity) {
+			return false
+		}
+		moves = moves || id == s.slot()
+	}
+	return moves && s.part.Layout.IsDurable(s.index)
+}
+
+// yieldAfterCopy rests after a chunk was copied. What the bandwidth made that last was no work.
+func (h *Healer) yieldAfterCopy(ctx context.Context, l layout.Layout, took time.Duration) error {
+	return yield(ctx, took-h.takes(Moved(l, true)))
+}
