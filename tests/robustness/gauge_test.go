@@ -38,8 +38,18 @@ func (g *gauge) successes() (n int) {
 	return n
 }
 
+// span is how it went for some time.
+type span struct {
+	done, failed  int
+	gap, p50, p99 time.Duration
+}
+
+func (s span) String() string {
+	return fmt.Sprintf("%d done, %d failed, longest gap %s, p50 %s, p99 %s", s.done, s.failed, s.gap.Round(time.Millisecond), s.p50, s.p99)
+}
+
 // since says how it went from a moment to another.
-func (g *gauge) since(from, to time.Time) string {
+func (g *gauge) since(from, to time.Time) span {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	last, gap, failed := from, time.Duration(0), 0
@@ -56,9 +66,9 @@ func (g *gauge) since(from, to time.Time) string {
 		took = append(took, op.took)
 	}
 	if len(took) == 0 {
-		return "nothing succeeded"
+		return span{failed: failed}
 	}
 	slices.Sort(took)
 	at := func(q float64) time.Duration { return took[int(q*float64(len(took)-1))].Round(100 * time.Microsecond) }
-	return fmt.Sprintf("%d done, %d failed, longest gap %s, p50 %s, p99 %s", len(took), failed, gap.Round(time.Millisecond), at(0.5), at(0.99))
+	return span{len(took), failed, gap, at(0.5), at(0.99)}
 }

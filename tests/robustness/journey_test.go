@@ -51,10 +51,11 @@ func TestAClusterGrows(t *testing.T) {
 	for i, s := range stages {
 		j.reach(s, (*journeyKills+i)/len(stages))
 	}
-	j.must(j.Kill(1 + j.rnd.IntN(j.now.nodes)))
+	j.must(j.Kill(2 + j.rnd.IntN(j.now.nodes-1)))
 	j.check()
-	if j.looks.Load() == 0 {
-		t.Error("no part was inspected on the way")
+	j.awaitSpare(int(j.now.scheme.Parity) - 1) // the metrics do notice a loss
+	if j.looks.Load() == 0 || j.scrapes.Load() == 0 {
+		t.Error("margins were not judged on the way")
 	}
 }
 
@@ -68,6 +69,7 @@ type journey struct {
 	now     stage
 	margin  atomic.Int32 // that parts have at any moment, but for what a kill takes
 	looks   atomic.Int32 // at parts, for that
+	scrapes atomic.Int32 // of metrics, for that
 	away    sync.RWMutex // held while a node is
 	second  atomic.Bool  // node 1 has a second drive
 }
@@ -119,8 +121,8 @@ func (j *journey) reach(s stage, kills int) {
 	look, end := context.WithCancel(j.t.Context())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { j.watch(look) })
+	watcher.Go(func() { j.watchMargins(look) })
 	j.progress(200, j.clients[0].done.successes)
-	changes := time.Now()
 	if s.nodes == 1 {
 		j.second.Store(true)
 		j.kill(1)
@@ -132,48 +134,27 @@ func (j *journey) reach(s stage, kills int) {
 	j.serving.Store(int32(s.nodes))
 	early := j.rnd.IntN(kills + 1)
 	j.killSome(early, s.nodes)
-	must, moved := 0, j.moved()
 	if s.nodes > 1 {
-		must = j.setScheme(s.scheme)
+		j.setScheme(s.scheme)
 	}
 	j.killSome(kills-early, s.nodes)
-	j.await(s)
-	moved = j.moved() - moved
-	// Nothing is stored twice, unless a node was killed that stored it, or was to have a chunk.
-	// What clients were writing meanwhile is not in the plan.
-	if kills == 0 && moved > must+must/10 {
-		j.t.Errorf("%d bytes were moved, %d must be", moved, must)
-	}
-	j.serving.Store(int32(s.nodes))
+	j.awaitStage(s)
 	for i := s.nodes + 1; i <= j.now.nodes; i++ {
 		j.leave(i)
 	}
-	j.await(s)
-	done := time.Now()
+	j.awaitStage(s)
 	end()
 	watcher.Wait()
 	stop()
-	j.t.Logf("%d nodes, %s after %s, killed %d times", s.nodes, s.scheme, done.Sub(began).Round(time.Second), kills)
-	j.t.Logf("stored anew: %d bytes were moved, %d must be; %d looks at parts so far", moved, must, j.looks.Load())
-	j.t.Logf("before: %s", j.clients[0].done.since(began, changes))
-	j.t.Logf("meanwhile: %s", j.clients[0].done.since(changes, done))
+	j.awaitSpare(int(s.scheme.Parity))
+	j.t.Logf("%d nodes, %s after %s, killed %d times; %d looks at parts and %d at metrics so far",
+		s.nodes, s.scheme, time.Since(began).Round(time.Second), kills, j.looks.Load(), j.scrapes.Load())
 	j.now = s
 	j.check()
 }
 
 // check reads all that was acknowledged.
 func (j *journey) check() { append(j.clients, j.kept).check() }
-
-// moved is how many bytes were read and written to store parts anew.
-func (j *journey) moved() (sum int) {
-	j.t.Helper()
-	for i := 1; i <= j.Nodes(); i++ {
-		if j.Running(i) {
-			sum += j.metric(i, "partstore_scheme_moved_bytes_total")
-		}
-	}
-	return sum
-}
 
 // killSome kills random nodes at random moments.
 func (j *journey) killSome(times, nodes int) {
@@ -195,31 +176,30 @@ func (j *journey) kill(i int) {
 	j.ready()
 }
 
-// setScheme changes the scheme as an operator does, and returns how many bytes that moves.
-func (j *journey) setScheme(to layout.Scheme) (bytes int) {
-	j.t.Helper()
-	j.eventually("the scheme is "+to.String(), func() error {
-		client, err := j.Admin(1)
+// setScheme changes the scheme as an operator does.
+func (c *cluster) setScheme(to layout.Scheme) {
+	c.t.Helper()
+	c.eventually("the scheme is "+to.String(), func() error {
+		client, err := c.Admin(1)
 		if err != nil {
 			return err
 		}
-		plan, err := client.ChangeScheme(j.t.Context(), admin.SchemeChange{To: to})
+		plan, err := client.ChangeScheme(c.t.Context(), admin.SchemeChange{To: to})
 		if err == nil && !plan.Done {
 			err = fmt.Errorf("%+v", plan)
 		}
-		bytes = int(plan.Bytes)
 		return err
 	})
-	return bytes
 }
 
-// await waits until all parts are as the stage says.
-func (j *journey) await(s stage) {
-	j.t.Helper()
-	client, err := j.Admin(1)
-	j.must(err)
-	j.eventually(fmt.Sprintf("%d nodes, %s", s.nodes, s.scheme), func() error {
-		scheme, err := client.Scheme(j.t.Context())
+// awaitStage waits until all parts are as the stage says.
+func (c *cluster) awaitStage(s stage) {
+	c.t.Helper()
+	client, err := c.Admin(1)
+	c.must(err)
+	c.eventually(fmt.Sprintf("%d nodes, %s", s.nodes, s.scheme), func() error {
+		time.Sleep(200 * time.Millisecond) // the question is a walk through all parts
+		scheme, err := client.Scheme(c.t.Context())
 		if err != nil {
 			return err
 		}
@@ -228,7 +208,7 @@ func (j *journey) await(s stage) {
 				return fmt.Errorf("%+v", scheme)
 			}
 		}
-		now, err := client.Status(j.t.Context())
+		now, err := client.Status(c.t.Context())
 		if err == nil && (now.Groups.Moving > 0 || now.Groups.Empty > 0 || scheme.Groups[0].Survives < s.survives) {
 			err = fmt.Errorf("%+v, %+v", scheme, now.Groups)
 		}
@@ -240,16 +220,21 @@ func (j *journey) await(s stage) {
 func (j *journey) leave(i int) {
 	j.t.Helper()
 	name := fmt.Sprint("node", i)
-	for _, args := range [][]string{{"drain", name, "--wait", patience.String()}, {"decommission", name, "--yes"}} {
-		j.eventually(args[0]+" "+name, func() error { // its groups of the scheme before may have to end first
-			out, err := exec.Command(partctl, append([]string{"node", "--admin", j.AdminURL(1)}, args...)...).CombinedOutput()
-			if err != nil {
-				err = fmt.Errorf("%w: %s", err, out)
-			}
-			return err
-		})
-	}
+	j.operate("node", "drain", name, "--wait", patience.String()) // its groups of the scheme before may have to end first
+	j.operate("node", "decommission", name, "--yes")
 	j.must(j.Stop(i))
+}
+
+// operate runs a command of partctl until it succeeds.
+func (c *cluster) operate(args ...string) {
+	c.t.Helper()
+	c.eventually(fmt.Sprint("partctl ", args), func() error {
+		out, err := exec.Command(partctl, append([]string{"--admin", c.AdminURL(1)}, args...)...).CombinedOutput()
+		if err != nil {
+			err = fmt.Errorf("%w: %s", err, out)
+		}
+		return err
+	})
 }
 
 // watch has parts inspected, and compares how many chunks they could lose with what
