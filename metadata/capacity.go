@@ -56,6 +56,12 @@ func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 	return c, nil
 }
 
+// EmptyCache frees the memory of rows and log entries that can be read from disk again.
+func (r *Raft) EmptyCache() {
+	r.state.EmptyCache()
+	r.journal.Unload()
+}
+
 // count counts rows by their keys.
 func (n *RowCounts) count(ctx context.Context, rows pebble.Reader) error {
 	seen := 0

@@ -36,3 +36,10 @@ func (n *Node) withRegistry(handle func(*metadata.Raft, context.Context, []byte)
 
 // Leading reports whether this node leads the registry, as far as it knows.
 func (n *Node) Leading() bool { return n.isOpen() && n.registry.Leads() }
+
+// EmptyCaches frees memory that only makes a busy node faster.
+func (n *Node) EmptyCaches() {
+	if n.isOpen() {
+		n.registry.EmptyCache()
+	}
+}

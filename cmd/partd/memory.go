@@ -31,7 +31,7 @@ func (b *busyTime) over(allocated uint64) bool {
 }
 
 // giveBackMemory returns memory to the system after each busy time, until ctx ends.
-func giveBackMemory(ctx context.Context) {
+func giveBackMemory(ctx context.Context, emptyCaches func()) {
 	tick := time.NewTicker(restInterval)
 	defer tick.Stop()
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
@@ -43,8 +43,10 @@ func giveBackMemory(ctx context.Context) {
 		}
 		metrics.Read(sample)
 		if b.over(sample[0].Value.Uint64()) {
+			emptyCaches()
 			debug.FreeOSMemory() // what is in pools outlives one collection
 			debug.FreeOSMemory()
+			trimMalloc()
 		}
 	}
 }

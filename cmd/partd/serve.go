@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -46,12 +47,20 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	cfg.RecentLog = new(support.Log)
 	cfg.Logger = newLogger(cmd.ErrOrStderr(), c.logFormat, c.logLevel, cfg.RecentLog.Handler())
 	cfg.Greet = newGreeter(cmd.OutOrStdout(), environ).greet
-	n, err := node.Open(ctx, cfg)
+	var current atomic.Pointer[node.Node]
+	open := func(ctx context.Context) (*node.Node, error) {
+		n, err := node.Open(ctx, cfg)
+		if err == nil {
+			current.Store(n)
+		}
+		return n, err
+	}
+	n, err := open(ctx)
 	if err != nil {
 		return ignoreEnd(ctx, err)
 	}
-	go giveBackMemory(ctx)
-	return node.Serve(ctx, n, func(ctx context.Context) (*node.Node, error) { return node.Open(ctx, cfg) })
+	go giveBackMemory(ctx, func() { current.Load().EmptyCaches() })
+	return node.Serve(ctx, n, open)
 }
 
 // newLogger returns the logger of the whole process. People read logs on terminals,

@@ -29,8 +29,9 @@ type boltLog struct {
 	file  *boltFile
 	close func() error
 
-	mu   sync.RWMutex // held for writing by whoever changes the file
-	txid uint64       // of the newest transaction; guarded by mu
+	mu     sync.RWMutex // held for writing by whoever changes the file
+	txid   uint64       // of the newest transaction; guarded by mu
+	closed bool         // guarded by mu
 }
 
 var _ raft.LogStore = (*boltLog)(nil)
@@ -230,7 +231,9 @@ func (l *boltLog) get(index uint64, entry *raft.Log) error {
 func (l *boltLog) unload() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	unloadMap(l.path)
+	if !l.closed { // else a map of that path is somebody else's
+		unloadMap(l.path)
+	}
 }
 
 // FirstIndex implements raft.LogStore.
@@ -246,6 +249,11 @@ func (l *boltLog) LastIndex() (index uint64, err error) {
 }
 
 // Close releases the file.
-func (l *boltLog) Close() error { return l.close() }
+func (l *boltLog) Close() error {
+	l.mu.Lock()
+	l.closed = true
+	l.mu.Unlock()
+	return l.close()
+}
 
 func indexKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }

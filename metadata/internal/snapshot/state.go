@@ -60,6 +60,7 @@ type StateConfig struct {
 // snapshot being written keep the old one alive through a restore.
 type Database struct {
 	DB     *pebble.DB
+	cache  *pebble.Cache
 	lock   *pebble.Lock // ours, so that it can be released if Pebble gave up
 	fs     vfs.FS
 	path   string
@@ -133,7 +134,8 @@ func (s *State) open(number uint64) (*Database, error) {
 		return nil, err
 	}
 	opts := Options(s.fs)
-	opts.Lock = lock
+	opts.Lock, opts.Cache = lock, pebble.NewCache(opts.CacheSize)
+	defer opts.Cache.Unref() // the database has a reference of its own
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 		s.cfg.Fail(disk.Damagef("rows", "%s: %w", info.Path, info.Details))
@@ -148,7 +150,7 @@ func (s *State) open(number uint64) (*Database, error) {
 	if err != nil {
 		return nil, errors.Join(RowsError(fmt.Errorf("open state %s: %w", path, err)), lock.Close())
 	}
-	return &Database{DB: db, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
+	return &Database{DB: db, cache: opts.Cache, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
 }
 
 // DB is the current database, for whoever alone replaces it.
@@ -195,6 +197,17 @@ func (s *State) Flush() {
 	if !s.GaveUp() {
 		_, _ = d.DB.AsyncFlush()
 	}
+}
+
+// EmptyCache frees the blocks that were read from disk.
+func (s *State) EmptyCache() {
+	d, ok := s.Acquire()
+	if !ok {
+		return
+	}
+	defer s.Release(d)
+	release := d.cache.Reserve(int(d.cache.MaxSize())) // evicts all to make room
+	release()
 }
 
 func (d *Database) close() error { return errors.Join(d.DB.Close(), d.lock.Close()) }
