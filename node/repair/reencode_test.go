@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
 )
 
 // newSchemeBench has parts of 2+1 in a group that is old, and a group of 4+2 on the same
@@ -158,6 +159,18 @@ func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 		time.Sleep(2 * policyPoll)
 		if s := x.State(); s.Parts != 1 {
 			t.Errorf("%+v, want the part stored anew", s)
+		}
+	})
+}
+
+// A store that is much slower than the others has no part stored twice.
+func TestReencodingWaitsForASlowStore(t *testing.T) {
+	r := testrand.New(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := newSchemeBench(t, r, 10)
+		b.engine, b.stores[3].takes = erasure.New(erasure.Config{Hedge: time.Second}), 5*time.Second
+		if sum := b.reencodeAll(); sum.Parts != 10 {
+			t.Errorf("%+v, want 10 parts", sum)
 		}
 	})
 }

@@ -108,16 +108,13 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from origin
 	if chunks.Size != p.Layout.Size || !p.Sealed() && metadata.ETag(chunks.MD5) != p.ETag {
 		return 0, fmt.Errorf("%w: %d bytes, MD5 %x", errOtherBytes, chunks.Size, chunks.MD5)
 	}
-	durable, err = chunks.Commit()
-	if err == nil && durable != 1<<len(wide.Slots)-1 {
-		err = fmt.Errorf("%w: chunks %b are durable", erasure.ErrWriteQuorum, durable)
-	}
-	return durable, err
+	return chunks.Commit()
 }
 
+// sink needs every chunk, so it waits for a slow store where a client's write would go on without.
 func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 	return erasure.Sink{
-		Scheme: l.Scheme,
+		Scheme: l.Scheme, Quorum: len(l.Slots),
 		Create: func(ctx context.Context, i int) (erasure.ShardWriter, error) {
 			store, err := h.cfg.Holder(l, i)
 			if err != nil {
