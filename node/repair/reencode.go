@@ -70,7 +70,7 @@ func (r *Reencoder) State() ReencoderState {
 	return r.now
 }
 
-// Run makes passes while there are old groups, until ctx ends. A pass begins at once when
+// Run makes passes while there are old groups, until ctx ends. A pass begins soon when
 // other groups are old. Parts may have been under way to them, so more passes follow, at
 // ever longer pauses.
 func (r *Reencoder) Run(ctx context.Context) error {
@@ -79,6 +79,7 @@ func (r *Reencoder) Run(ctx context.Context) error {
 	for pause := policyPoll; rest(ctx, policyPoll) == nil; {
 		if old := r.oldGroups(); !slices.Equal(old, last) {
 			last, due, pause = old, time.Time{}, policyPoll
+			r.awaitBalance(ctx)
 		}
 		if len(last) == 0 || time.Now().Before(due) {
 			continue
@@ -90,6 +91,20 @@ func (r *Reencoder) Run(ctx context.Context) error {
 		due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
 	}
 	return nil
+}
+
+// balancePolls bounds awaitBalance.
+const balancePolls = 10
+
+// awaitBalance waits a little for slots to stop moving. Groups that are current again are
+// evened out first, and what is stored in them meanwhile is refused, or moved once more.
+func (r *Reencoder) awaitBalance(ctx context.Context) {
+	for range balancePolls {
+		before := r.cfg.Healer.cfg.View().Topology
+		if rest(ctx, policyPoll) != nil || r.cfg.Healer.cfg.View().Topology == before {
+			return
+		}
+	}
 }
 
 // Sweep makes one pass over the records, or what is left of it, and returns how many parts

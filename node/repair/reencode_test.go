@@ -156,7 +156,7 @@ func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 		b.mu.Lock()
 		b.view = after
 		b.mu.Unlock()
-		time.Sleep(2 * policyPoll)
+		time.Sleep(3 * policyPoll)
 		if s := x.State(); s.Parts != 1 {
 			t.Errorf("%+v, want the part stored anew", s)
 		}

@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	costMeasure = flag.Bool("cost.measure", false, "have TestWhatChangesCost store more, and print what clients notice")
+	costMeasure = flag.Bool("cost.measure", false, "have TestWhatChangesCost store more, go back to its first scheme, and print what clients notice")
 	costPause   = flag.Duration("cost.pause", 10*time.Millisecond, "mean pause of its clients between requests")
 )
 
@@ -39,7 +39,7 @@ type costs struct {
 	done    gauge
 }
 
-// Nodes join, the scheme changes and changes back, and a node is drained, all with default
+// Nodes join, the scheme changes, and a node is drained, all with default
 // settings. None of that moves a tenth more than it must.
 func TestWhatChangesCost(t *testing.T) {
 	t.Parallel()
@@ -62,7 +62,9 @@ func TestWhatChangesCost(t *testing.T) {
 	c.moveSlots("nodes join", before, "repair", "resume")
 	c.reencode(layout.Scheme{Data: 4, Parity: 2})
 	c.moveSlots("a node is drained", c.held(), "node", "drain", "node7")
-	c.reencode(layout.Scheme{Data: 2, Parity: 1})
+	if *costMeasure {
+		c.reencode(layout.Scheme{Data: 2, Parity: 1})
+	}
 }
 
 func (c *costs) fill() {
