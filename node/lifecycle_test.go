@@ -15,8 +15,6 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-const day = 24 * time.Hour
-
 // agedRegistry has a bucket with an object and an upload of some age under each key, and
 // a rule that objects expire after 30 days.
 type agedRegistry struct {
