@@ -57,6 +57,7 @@ type Load struct {
 	// Of the classic workloads.
 	sizes      mix.Sizes
 	rangeBytes int64
+	largeParts atomic.Int64                // whose ETag might have been checked
 	repeated   map[int64][]content.Content // by size, for put
 	objects    []stored                    // for get and range
 	listed     *upload                     // for list-parts

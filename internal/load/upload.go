@@ -67,17 +67,17 @@ func (c *client) newContent(size int64) content.Content {
 	return content.Content{Seed: content.Seed(c.rng.Uint64()), Size: size}
 }
 
-// MD5 costs several times as much as sending. So it is worked out for small parts, a
-// client's first upload, and one in so many of the other parts.
+// MD5 costs several times as much as sending. So it is worked out for small parts, and
+// for the first of every so many others.
 const (
 	smallPart  = 4 << 10
-	etagSample = 64
+	etagSample = 256
 )
 
 // putPart sends one part. With check it holds a sample of the ETags against the MD5 of
 // what was sent.
 func (c *client) putPart(ctx context.Context, u *upload, number int, body content.Content, check bool) error {
-	check = check && (body.Size <= smallPart || c.serial == 1 || c.rng.IntN(etagSample) == 0)
+	check = check && (body.Size <= smallPart || c.largeParts.Add(1)%etagSample == 1)
 	old, p := u.parts[number], &part{Content: body}
 	o := &operation{name: "put_part", key: u.key, upload: u.id, known: true, writes: ledger.Intent{Do: ledger.Put, Part: number, Content: body}}
 	o.send = func(ctx context.Context, to store.Store) (_ int64, err error) {
@@ -172,7 +172,7 @@ func (c *client) probe(ctx context.Context, u *upload, why string) error {
 	return c.do(ctx, &operation{name: "probe_" + why, key: u.key, upload: u.id, send: func(ctx context.Context, to store.Store) (int64, error) {
 		var err error
 		if put {
-			_, err = to.PutPart(ctx, c.cfg.Bucket, u.key, u.id, 1, content.Content{})
+			_, err = to.PutPart(ctx, c.cfg.Bucket, u.key, u.id, 1, content.Content{Size: 1}) // some stores take no empty part
 		} else {
 			_, err = to.ListParts(ctx, c.cfg.Bucket, u.key, u.id, -1, 1)
 		}
