@@ -138,6 +138,9 @@ func faultsOf(marks []faults.Mark, r *report.Report) (all []report.Fault) {
 // followLeader tells the run who leads, now and each second until stop is called.
 func (t *trial) followLeader(ctx context.Context, run runner) (stop func(), err error) {
 	node, err := t.leader(ctx)
+	for try := 0; err != nil && try < t.Retries && slept(ctx, time.Second); try++ { // there may be an election
+		node, err = t.leader(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--nodes %s: %w", t.Nodes, err)
 	}

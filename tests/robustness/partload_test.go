@@ -1,0 +1,37 @@
+package robustness
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/partstore/partstore/internal/load/report"
+)
+
+// The proof in small: partload starts nodes, kills their leader under load, verifies its
+// ledger and leaves nothing behind.
+func TestPartloadTakesItsOwnClusterThroughAPlan(t *testing.T) {
+	t.Parallel()
+	dir, scratch := t.TempDir(), t.TempDir()
+	if out, err := exec.Command("go", "build", "-o", dir, "github.com/partstore/partstore/cmd/partload").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "plan"), []byte("faults: [{at: 2s, do: kill, node: leader, for: 1s}]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("./partload", "--start", "3", "--partd", partd, "--faults", "plan", "--workload", "logs", "--rate", "20/s",
+		"--dialect", "s3", "--nodes", "leader", "--retries", "120", "--verify", "--report", "report.json")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TMPDIR="+scratch)
+	out, err := cmd.CombinedOutput()
+	r, unread := report.Read(filepath.Join(dir, "report.json"))
+	if err != nil || unread != nil {
+		t.Fatalf("%v, %v: %s", err, unread, out)
+	}
+	if len(r.Faults) != 1 || r.Faults[0].ToClean == nil || r.EndedBy != "faults" || r.Ledger.Nodes != 3 || r.Ledger.Verified == 0 {
+		t.Errorf("%s", out)
+	}
+	if left, _ := os.ReadDir(scratch); len(left) > 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
