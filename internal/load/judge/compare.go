@@ -110,7 +110,7 @@ func Differ(name, figure string, a, b []float64) Difference {
 		return d
 	}
 	low, high, p := permute(a, b)
-	d.Low, d.High, d.P = 100*low/d.A, 100*high/d.A, p
+	d.Low, d.High, d.P = max(-100, 100*low/d.A), 100*high/d.A, p
 	switch {
 	case low <= 0 && high >= 0:
 		d.Verdict = NoDifference
