@@ -101,6 +101,7 @@ func startSite(t *testing.T) *site {
 func (s *site) furnish(t *testing.T) {
 	ctx, client := t.Context(), s.client(1)
 	s.run("partctl wait --for healthy --timeout 2m")
+	s.run("partctl wait --for upgraded --timeout 2m")
 	var user admin.User
 	var key admin.NewKey
 	must(t, json.Unmarshal([]byte(s.run("partctl user create archivist -o json")), &user))
