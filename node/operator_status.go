@@ -96,6 +96,9 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 		if node.Fault != "" {
 			s.Faulty = append(s.Faulty, node.Ref())
 		}
+		if node.Heal != nil && node.Heal.Left > 0 {
+			s.Unhealed = append(s.Unhealed, node.Ref())
+		}
 		if node.Outdated != "" {
 			s.Outdated = append(s.Outdated, node.Ref())
 		}

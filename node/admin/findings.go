@@ -60,6 +60,7 @@ const (
 	ReasonOneDrive      = "registry_one_drive"
 	ReasonAlone         = "registry_alone"
 	ReasonSetting       = "scheme_setting"
+	ReasonChunksMissing = "chunks_missing"
 
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
@@ -344,6 +345,17 @@ var findings = []finding{
 			return when(!s.Groups.Refusing && s.Stores.Full > 0, s.Stores.full()+"; new parts go to the others")
 		},
 		cure: inviteNode,
+	},
+	{
+		code: ReasonChunksMissing, health: HealthOK, severity: SeverityWarning, // its alert is in figures.yml
+		means: "all slots are up, but in their last pass the named nodes found chunks missing or damaged that they could not heal. They try again every `heal_interval`",
+		risk:  "the parts of these chunks survive fewer losses, or cannot be read",
+		do:    "if it outlasts the next pass, look for `chunk not healed` in the logs of these nodes: it has the cause",
+		found: func(s *Status) string {
+			return when(len(s.Unhealed) > 0 && s.Groups.AtRisk == 0, "chunks are missing or damaged, and could not be healed, on: "+names(s.Unhealed))
+		},
+		nodes: func(s *Status) []NodeRef { return s.Unhealed },
+		cure:  func(*Status) [][]string { return commands("partctl", "repair", "status") },
 	},
 	{
 		code: ReasonNoRedundancy, health: HealthOK, severity: SeverityInfo,

@@ -125,6 +125,8 @@ func (s *Status) consequence() string {
 		return "some data cannot be read now"
 	case s.Health == HealthUnavailable:
 		return s.Reasons[0].Risk
+	case len(s.Unhealed) > 0: // the count of parts goes by their records, which do not know
+		return "some chunks are missing and could not be healed"
 	case s.Groups.Empty > 0:
 		return "there is one copy of everything"
 	case s.Survives == "nothing" || least >= 0 && s.Margins.BySpare[least].Spare == 0:

@@ -11,6 +11,7 @@ func TestTheSummary(t *testing.T) {
 		"All 6 nodes are up; some data cannot be read now.":                     func(s *Status) { s.Margins.BySpare[0].Parts = 1 },
 		"All 6 nodes are up; all uploads are refused.":                          func(s *Status) { s.Groups.Refusing, s.Stores.Full = true, 6 },
 		"All 6 nodes are up; the cluster is still forming.":                     func(s *Status) { s.Groups.Total = 0 },
+		"All 6 nodes are up; some chunks are missing and could not be healed.":  func(s *Status) { s.Unhealed = make([]NodeRef, 1) },
 		"The node is up; there is one copy of everything.":                      func(s *Status) { s.Nodes.Up, s.Groups.Empty = 1, 32 },
 		"3 of 6 nodes are down; all reads and writes are refused.":              func(s *Status) { s.Leader, s.Nodes.Up, s.Down = nil, 3, make([]NodeRef, 3) },
 	} {

@@ -75,6 +75,9 @@ type Status struct {
 
 	Upkeep Upkeep `json:"upkeep,omitzero"`
 
+	// Unhealed are the nodes whose last pass left chunks that it could not heal.
+	Unhealed []NodeRef `json:"unhealed,omitempty"`
+
 	// Fenced are the stores that take no writes after a failed sync.
 	Fenced []StoreRef `json:"fenced,omitempty"`
 

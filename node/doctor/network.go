@@ -38,7 +38,7 @@ func Reach(ctx context.Context, dial func(ctx context.Context, network, addr str
 	if failed != "" {
 		return judge("ports", false, failed, "open peer_listen (TCP) and gossip_listen (TCP and UDP) between all nodes, and check advertise there")
 	}
-	return judge("ports", true, fmt.Sprintf("reaches %d of other nodes", len(addrs)), "")
+	return judge("ports", true, fmt.Sprintf("other nodes answer on all that were tried: %d", len(addrs)), "")
 }
 
 // Free judges whether a node that is not running could listen on addresses.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -81,5 +83,31 @@ func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
 		_, err := operator.ChangeScheme(ctx, admin.SchemeChange{To: layout.Scheme{Data: 1, Parity: 2}})
 		c.Must(err)
 		return objects * size
+	})
+}
+
+// All nodes are up and all records in order, so only the healers know.
+func TestHealthTellsOfChunksThatCannotBeHealed(t *testing.T) {
+	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) { cfg.HealInterval = 300 * time.Millisecond })
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+	uploadWhole(t, c, []int{1}, "doomed", 1, 1<<20)
+	changeRepair(c, 1, metadata.RepairPause)
+	for i := 2; i <= 3; i++ {
+		c.Must(c.Stop(i))
+		segments, _ := filepath.Glob(filepath.Join(c.Dir(i), "store", "segments", "*"))
+		for _, segment := range segments {
+			c.Must(os.Remove(segment))
+		}
+		c.Must(c.Start(i))
+		c.WaitReady()
+	}
+	changeRepair(c, 1, metadata.RepairResume)
+	operator := adminOf(c, 1)
+	c.Await("the finding", func() error {
+		s, err := operator.Status(t.Context())
+		if err == nil && !slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonChunksMissing && len(r.Nodes) == 2 }) {
+			err = fmt.Errorf("findings: %+v", s.Reasons)
+		}
+		return err
 	})
 }

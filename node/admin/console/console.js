@@ -207,7 +207,7 @@ function show(overview) {
   say(...verdict(status), summary);
   fill('findings', status.reasons.length > 0 && el('ul', status.reasons.map((reason, i) => finding(reason, time, i === 0))));
   for (const [id, card] of Object.entries({parts, space, work, nodes, answers, events})) fill(id, card(overview));
-  fill('origin', `cluster ${status.cluster_id} · scheme ${status.scheme} · seen by ${status.node.name} (${status.version}) at ${clock(time)}`);
+  fill('origin', `cluster ${status.cluster_id} · scheme ${status.scheme} · version ${status.version} · seen by ${status.node.name} at ${clock(time)}`);
   $('cards').className = '';
   $('cards').hidden = false;
   $('login').hidden = true;
