@@ -65,6 +65,15 @@ groups:
           summary: "one of two nodes is away, or its registry is being filled, and clients' writes are refused (503): what they acknowledge has to be in the registry of both. Reading goes on"
           description: "At risk: all writes are refused, and the next loss is not survived. Do: start the node. If it is gone for good, replace it."
           runbook: docs/operations/recover.md#registry_alone
+      - alert: PartstoreRegistryRoom
+        expr: max by (job) (max_over_time(partstore_finding{code="registry_room",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "uploads are refused (507), because most voters have little room for the registry. All else goes on"
+          description: "At risk: all uploads are refused. Do: make room on the disks of the registry; see a full disk."
+          runbook: docs/operations/recover.md#registry_room
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
         for: 5m

@@ -154,7 +154,7 @@ var findings = []finding{
 		nodes: (*Status).down,
 	},
 	{
-		code: ReasonRoom, health: HealthUnavailable, severity: SeverityCritical,
+		code: ReasonRoom, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
 		means: "uploads are refused (507), because most voters have little room for the registry. All else goes on",
 		risk:  "all uploads are refused",
 		do:    "make room on the disks of the registry; see [a full disk](#a-full-disk-of-the-registry)",
