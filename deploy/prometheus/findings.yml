@@ -3,7 +3,7 @@ groups:
   - name: partstore-findings
     rules:
       - alert: PartstoreNoLeader
-        expr: max by (job) (partstore_finding{code="no_leader",severity="critical"}) > 0
+        expr: max by (job) (partstore_finding{code="no_leader",severity="critical"} unless on (job) partstore_registry_is_leader == 1) > 0
         for: 1m
         labels:
           severity: critical
@@ -54,7 +54,7 @@ groups:
           severity: critical
         annotations:
           summary: "uploads are refused (503), because too many stores take no writes. All else goes on"
-          description: "At risk: all uploads are refused, and data is lost with the next drives. Do: look at the drives and the kernel's logs, then replace the drives."
+          description: "At risk: all uploads are refused, and data is lost with the next drives. Do: look at the drives and the kernel's logs, add drives or nodes that take over, then replace the drives."
           runbook: docs/operations/recover.md#store_fenced
       - alert: PartstoreRegistryAlone
         expr: max by (job) (max_over_time(partstore_finding{code="registry_alone",severity="critical"}[2m])) > 0
@@ -135,7 +135,7 @@ groups:
           severity: warning
         annotations:
           summary: "a node that was lost for good has a vote in the registry, and no other member can take it yet"
-          description: "At risk: the majority, with the next losses. Do: add a node, or remove the lost one."
+          description: "At risk: the majority, with the next losses. Do: add a node; or remove the lost one, if three voters are left."
           runbook: docs/operations/recover.md#registry_vote
       - alert: PartstoreGroupWithoutMargin
         expr: max by (job) (max_over_time(partstore_finding{code="group_without_margin",severity="critical"}[2m])) > 0
@@ -207,7 +207,7 @@ groups:
           severity: warning
         annotations:
           summary: "a sync failed; the store serves reads and takes no writes"
-          description: "At risk: margin, and room. Do: look at the drive and the kernel's log, then replace the drive."
+          description: "At risk: margin, and room. Do: look at the drive and the kernel's log, then replace the drive. If no other can take over, add a drive or a node first."
           runbook: docs/operations/recover.md#store_fenced
       - alert: PartstoreClockWrong
         expr: max by (job) (max_over_time(partstore_finding{code="clock_wrong",severity="warning"}[2m])) > 0

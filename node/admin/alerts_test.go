@@ -36,6 +36,9 @@ func (f finding) expression() string {
 	if f.patience > bridge {
 		series = fmt.Sprintf("max_over_time(%s[%s])", series, minutes(bridge))
 	}
+	if f.code == ReasonNoLeader { // a single node that is cut off says so too
+		series += " unless on (job) partstore_registry_is_leader == 1"
+	}
 	return "max by (job) (" + series + ") > 0"
 }
 
@@ -98,6 +101,26 @@ func TestAllButInformationHasAnAlert(t *testing.T) {
 	for _, f := range findings {
 		if (f.patience == 0) != (f.severity == SeverityInfo) {
 			t.Errorf("%s is %s, and its alert waits for %s", f.code, f.severity, f.patience)
+		}
+	}
+}
+
+func TestNoCureIsACommandThatWouldBeRefused(t *testing.T) {
+	lost, fenced := []NodeRef{{Name: "lost"}}, []StoreRef{{}}
+	for _, tc := range []struct {
+		s    Status
+		want string
+	}{
+		{Status{Voters: make([]NodeRef, 3), Absentees: lost}, "node invite"},
+		{Status{Voters: make([]NodeRef, 5), Absentees: lost}, "member remove lost"},
+		{Status{Stores: StoreCounts{Up: 5, Fenced: 1}, Fenced: fenced}, "node invite"},
+		{Status{Stores: StoreCounts{Up: 6, Fenced: 1}, Fenced: fenced}, "store replace"},
+	} {
+		s := tc.s
+		s.Leader, s.Groups.Total, s.Scheme.Data, s.Scheme.Parity = &NodeRef{}, 1, 4, 2
+		s.Assess()
+		if got := fmt.Sprint(s.Reasons[0].Commands); !strings.Contains(got, tc.want) {
+			t.Errorf("%d voters, %d stores: %s, want %s", len(s.Voters), s.Stores.Up, got, tc.want)
 		}
 	}
 }

@@ -137,7 +137,7 @@ var findings = []finding{
 		code: ReasonStoreFenced, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
 		means: "uploads are refused (503), because too many stores take no writes. All else goes on",
 		risk:  "all uploads are refused, and data is lost with the next drives",
-		do:    "look at the drives and the kernel's logs, then [replace the drives](operate.md#drives)",
+		do:    "look at the drives and the kernel's logs, add drives or nodes that take over, then [replace the drives](operate.md#drives)",
 		found: func(s *Status) string {
 			return when(s.Groups.Refusing && s.Stores.Fenced > 0, count(s.Stores.Fenced, "store")+" fenced, and uploads are refused; reading and deleting go on")
 		},
@@ -228,12 +228,17 @@ var findings = []finding{
 		code: ReasonVote, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
 		means: "a node that was lost for good has a vote in the registry, and no other member can take it yet",
 		risk:  "the majority, with the next losses",
-		do:    "add a node, or remove the lost one",
+		do:    "add a node; or remove the lost one, if three voters are left",
 		found: func(s *Status) string {
 			return when(len(s.Absentees) > 0, "counts as lost and still has a vote in the registry: "+names(s.Absentees))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Absentees },
-		cure:  func(s *Status) [][]string { return forEach(s.Absentees, "partctl", "member", "remove") },
+		cure: func(s *Status) [][]string {
+			if len(s.Voters)-len(s.Absentees) < 3 { // "member remove" would be refused
+				return inviteNode(s)
+			}
+			return forEach(s.Absentees, "partctl", "member", "remove")
+		},
 	},
 	{
 		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
@@ -311,7 +316,7 @@ var findings = []finding{
 		code: ReasonStoreFenced, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
 		means: "a sync failed; the store serves reads and takes no writes",
 		risk:  "margin, and room",
-		do:    "look at the drive and the kernel's log, then [replace the drive](operate.md#drives)",
+		do:    "look at the drive and the kernel's log, then [replace the drive](operate.md#drives). If no other can take over, add a drive or a node first",
 		found: func(s *Status) string {
 			return when(!s.Groups.Refusing && s.Stores.Fenced > 0, count(s.Stores.Fenced, "store")+" fenced, taking no writes")
 		},
@@ -499,6 +504,9 @@ func fencedNodes(s *Status) (all []NodeRef) {
 }
 
 func replaceFenced(s *Status) (all [][]string) {
+	if s.Stores.Up < s.Scheme.Total() { // "store replace" would be refused
+		return inviteNode(s)
+	}
 	for _, f := range s.Fenced {
 		all = append(all, []string{"partctl", "store", "replace", f.ID.String()})
 	}
