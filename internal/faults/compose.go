@@ -10,12 +10,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // composeDriver implements driver by docker commands.
 type composeDriver struct {
 	nodes  []container
 	drives *container // runs tests/chaos; nil in a project that is not made of docker-compose.chaos.yml
+
+	composing sync.Mutex // Compose fails if a container goes away while it looks at the project
 }
 
 func (d *composeDriver) can(ctx context.Context, f Fault, node int) error {
@@ -55,7 +58,7 @@ func (d *composeDriver) steps(f Fault, node int) (hurt, mend step) {
 	case Restart:
 		hurt, mend = stop, start
 	case Upgrade:
-		hurt, mend = stop, k.recreate(cmp.Or(f.To, d.drives.Config.Image))
+		hurt, mend = stop, d.recreate(k, cmp.Or(f.To, d.drives.Config.Image))
 	}
 	return hurt, mend
 }
@@ -92,8 +95,10 @@ func (k container) connect() step {
 }
 
 // recreate has Compose make the container anew, of the same files and another image.
-func (k container) recreate(image string) step {
+func (d *composeDriver) recreate(k container, image string) step {
 	return func(ctx context.Context) error {
+		d.composing.Lock()
+		defer d.composing.Unlock()
 		cmd := exec.CommandContext(ctx, "docker", "compose")
 		if _, err := docker(ctx, "compose", "version"); err != nil {
 			cmd = exec.CommandContext(ctx, "docker-compose")
