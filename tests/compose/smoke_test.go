@@ -88,7 +88,7 @@ func TestTheEngineKnowsNoSecret(t *testing.T) {
 		t.Skip("needs the compose cluster: scripts/smoke")
 	}
 	known := docker(t, "inspect", container(t, 1))
-	for _, name := range []string{"secret_access_key", "cluster_secret", "sealing_keys"} {
+	for _, name := range []string{"secret_access_key", "cluster_secret", "sealing_keys", "admin_token", "read_token", "metrics_token"} {
 		if secret := secrets(t)[name]; len(secret) < 16 || strings.Contains(known, secret) {
 			t.Errorf("%s has %d bytes; docker inspect shows it: %v", name, len(secret), strings.Contains(known, secret))
 		}
