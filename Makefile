@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign proof lint clients fuzz bench bench-report mutants vuln demo up down smoke generate ci help
+.PHONY: build package test campaign proof lint clients fuzz bench bench-report mutants alerts vuln demo up down smoke generate ci help
 
 ## build: build everything into bin/
 build:
@@ -44,6 +44,10 @@ bench-report: build
 ## mutants: plant known bugs in package metadata; the tests must catch each
 mutants:
 	@scripts/mutants
+
+## alerts: fire every alert by a fault and cure it, then an hour at rest, which REST=0 leaves out
+alerts:
+	@scripts/alerts
 
 ## vuln: known vulnerabilities that the three programs can reach
 vuln:

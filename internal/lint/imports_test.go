@@ -22,6 +22,7 @@ var mayImport = map[string][]string{
 	"internal/terminal":          {},
 	"internal/textfile":          {},
 	"internal/faults/drive":      {"internal/vfs"},
+	"internal/testprometheus":    {},
 	"internal/durability":        {"internal/layout"},
 	"internal/simulation":        {"internal/layout"},
 	"chunkstore":                 {"internal/layout", "internal/vfs"},

@@ -1,0 +1,178 @@
+package alerts
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/faults"
+	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// inContainers are the faults that the compose cluster can have.
+var inContainers = []scenario{
+	{"one node is killed", "NodeUnreachable GroupDegraded", func(x *trial) func() {
+		return x.containers().hurt(faults.Kill, 4)
+	}},
+	{"two nodes are cut off", "GroupWithoutMargin!", func(x *trial) func() {
+		return x.containers().hurt(faults.Cut, 4, 5)
+	}},
+	{"three voters are killed", "NoLeader! ClientsFail!", func(x *trial) func() {
+		c := x.containers()
+		voters, spare := c.roles()
+		x.load(c.client(spare))
+		return c.hurt(faults.Kill, voters[:3]...)
+	}},
+	{"a drive is wiped and two nodes are killed", "GroupUnreadable! SlotsMoving NotHealed", func(x *trial) func() {
+		c := x.containers()
+		voters, spare := c.roles()
+		x.partctl("repair", "pause")
+		c.hurt(faults.Wipe, spare)()
+		x.await("the new drive has the slots", func() error {
+			return x.prometheus.Has(`partstore_finding{code="slots_moving"} unless on () partstore_finding{code="slots_waiting"}`)
+		})
+		defer x.partctl("repair", "resume")
+		return c.hurt(faults.Kill, voters[:2]...)
+	}},
+	{"a store is out and there is no other", "SlotsWaiting", func(x *trial) func() {
+		store := x.containers().nodes()[3].Stores[0].ID.String()
+		x.partctl("store", "out", store, "--override", "no-margin")
+		return func() { x.partctl("store", "in", store) }
+	}},
+	{"the token is wrong", "NothingScraped!", func(x *trial) func() {
+		c := x.containers()
+		x.prometheus.SetToken("the token of another cluster")
+		return func() { x.prometheus.SetToken(c.metricsToken()) }
+	}},
+	{"a drive fills up", "DrivesFilling FullInAWeek", func(x *trial) func() {
+		return x.containers().do(faults.Fault{Do: faults.Fill, Percent: 80}, 2)
+	}},
+	{"a drive is full", "DrivesFull RegistryRoom", func(x *trial) func() {
+		return x.containers().hurt(faults.Fill, 2)
+	}},
+	{"all drives are full", "DrivesFull! RegistryRoom!", func(x *trial) func() {
+		return x.containers().do(faults.Fault{Do: faults.Fill, Percent: 97}, 1, 2, 3, 4, 5, 6)
+	}},
+	{"leader after leader freezes", "LeaderChanges", func(x *trial) func() {
+		c := x.containers()
+		return x.repeat(time.Second, func() {
+			if leader, err := c.Leader(x.Context()); err == nil {
+				c.freeze(5*time.Second, leader)
+			}
+		})
+	}},
+	{"half of the nodes stand still again and again", "NodeSlow AnswersSlow", func(x *trial) func() {
+		c := x.containers()
+		voters, spare := c.roles()
+		x.load(c.client(voters[0]))
+		return x.repeat(2*time.Second, func() { c.freeze(2*time.Second, voters[3], voters[4], spare) })
+	}},
+	{"one node is upgraded", "UpgradeUnfinished", func(x *trial) func() {
+		c := x.containersOfLastRelease()
+		c.hurt(faults.Upgrade, 1)()
+		return func() { c.hurt(faults.Upgrade, 2, 3, 4, 5, 6)() }
+	}},
+	{"a node goes back after the upgrade", "NodeOutdated", func(x *trial) func() {
+		c := x.containersOfLastRelease()
+		c.hurt(faults.Upgrade, 1, 2, 3, 4, 5, 6)()
+		x.partctl("wait", "--for", "upgraded", "--timeout", "10s")
+		c.do(faults.Fault{Do: faults.Upgrade, To: "partstore-chaos-from:" + x.project}, 3)()
+		return func() { c.hurt(faults.Upgrade, 3)() }
+	}},
+}
+
+// containers are a project of scripts/chaos that ends with its trial.
+type containers struct {
+	*faults.Cluster
+	x *trial
+}
+
+func (x *trial) startContainers(env ...string) containers {
+	run(x.T, append(env, "CHAOS_DRIVE=512m"), "scripts/chaos", "up", x.project)
+	x.Cleanup(func() { run(x.T, nil, "scripts/chaos", "down", x.project) })
+	cluster, err := faults.Compose(x.Context(), x.project)
+	x.must(err)
+	c := containers{cluster, x}
+	x.token = c.AdminToken
+	for _, n := range c.Nodes {
+		x.targets = append(x.targets, strings.TrimPrefix(n.Admin, "http://"))
+	}
+	x.seed(c.client(1))
+	return c
+}
+
+func (x *trial) containers() containers {
+	c := x.startContainers()
+	x.watch(c.metricsToken())
+	return c
+}
+
+func (x *trial) containersOfLastRelease() containers {
+	releases, err := released.All()
+	x.must(err)
+	c := x.startContainers("CHAOS_FROM=" + releases[len(releases)-1].Commit)
+	x.watch(c.AdminToken)
+	return c
+}
+
+func (c containers) metricsToken() string {
+	token, err := os.ReadFile(filepath.Join(root, "bin/chaos", c.x.project, ".secrets/compose/metrics_token"))
+	c.x.must(err)
+	return string(token)
+}
+
+func (c containers) client(node int) *qsclient.Client {
+	return &qsclient.Client{Endpoint: c.Nodes[node-1].Endpoint, AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, HTTP: http.DefaultClient}
+}
+
+func (c containers) hurt(kind faults.Kind, nodes ...int) (cure func()) {
+	return c.do(faults.Fault{Do: kind}, nodes...)
+}
+
+func (c containers) do(f faults.Fault, nodes ...int) (cure func()) {
+	mend, err := c.Hurt(c.x.Context(), f, nodes...)
+	c.x.must(err)
+	return func() { c.x.must(mend()) }
+}
+
+// freeze may be called by any goroutine.
+func (c containers) freeze(length time.Duration, nodes ...int) {
+	mend, err := c.Hurt(c.x.Context(), faults.Fault{Do: faults.Freeze}, nodes...)
+	if err == nil {
+		time.Sleep(length)
+		err = mend()
+	}
+	if err != nil {
+		c.x.Error(err)
+	}
+}
+
+func (c containers) nodes() []admin.Node {
+	list, err := c.x.admin().Nodes(c.x.Context())
+	c.x.must(err)
+	return list.Nodes
+}
+
+// roles returns the five nodes that vote, and the sixth.
+func (c containers) roles() (voters []int, spare int) {
+	c.x.await("five voters", func() error {
+		voters = nil
+		for i, n := range c.nodes() {
+			if n.Role == admin.RoleLeader || n.Role == admin.RoleVoter {
+				voters = append(voters, i+1)
+			} else {
+				spare = i + 1
+			}
+		}
+		if len(voters) != 5 {
+			return fmt.Errorf("voters %v", voters)
+		}
+		return nil
+	})
+	return voters, spare
+}

@@ -1,0 +1,248 @@
+package alerts
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/partstore/partstore/internal/embedded"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// inProcess are the faults that need other nodes, drives or settings than the compose cluster
+// has, or a hand on a node's files, clock or connections.
+var inProcess = []scenario{
+	{"a node of a new cluster is missing", "NoGroups", tooFewDrives},
+	{"one of two nodes is killed", "RegistryAlone!", func(x *trial) func() {
+		c, other := x.nodes(2), 1
+		if c.Node(1).Leading() {
+			other = 2
+		}
+		return c.kill(other)
+	}},
+	{"a node without slots is killed", "NodeDown", func(x *trial) func() {
+		c := x.nodes(3, func(cfg *node.Config) { cfg.Rebalance = "off" })
+		c.add()
+		return c.kill(4)
+	}},
+	{"one of three nodes is lost", "GroupNarrowed RegistryVote", func(x *trial) func() {
+		c := x.nodes(3, x.twoDrives, impatient)
+		c.kill(3)
+		return func() { x.follow(admin.ReasonVote); c.add() }
+	}},
+	{"a drive goes away", "StoreDown", func(x *trial) func() {
+		drive := x.nodes(3, x.twoDrives).Dir(2) + secondDrive
+		x.must(os.Rename(drive, drive+"-away"))
+		return func() { x.must(os.Rename(drive+"-away", drive)) }
+	}},
+	{"a drive fails", "StoreFenced", func(x *trial) func() { return failingDrives(x, 3) }},
+	{"two of three drives fail", "StoreFenced!", func(x *trial) func() { return failingDrives(x, 2, 3) }},
+	{"a drive is slow", "DriveSlow", slowDrive},
+	{"a clock is wrong", "ClockWrong", wrongClock},
+	{"a node was off for a month", "NotRead", lateScrub},
+	{"a registry is damaged and cannot be fetched", "RegistryDamaged", damagedRegistry},
+	{"a node starts from yesterday's disk", "RegistrySplit!", yesterdaysDisk},
+	{"a certificate ends in ten days", "CertificateExpires", func(x *trial) func() {
+		return otherCertificate(x, testcert.New(x, 10*24*time.Hour))
+	}},
+	{"a certificate ends now", "CertificateExpires!", func(x *trial) func() {
+		return otherCertificate(x, testcert.New(x, time.Minute))
+	}},
+	{"a certificate comes without its key", "CertificateUnusable", func(x *trial) func() {
+		return otherCertificate(x, testcert.Pair{Cert: testcert.New(x, testcert.Life).Cert})
+	}},
+	{"backups cannot be written", "BackupOld", blockedBackups},
+}
+
+// nodes are a cluster in this process.
+type nodes struct {
+	*testcluster.Cluster
+	x *trial
+}
+
+func (x *trial) scheme(n int) (s layout.Scheme) {
+	if n >= 3 {
+		x.must(s.UnmarshalText([]byte("2+1")))
+	}
+	return s
+}
+
+func (x *trial) nodes(n int, configure ...func(*node.Config)) nodes {
+	x.token = rand.Text()
+	common := func(cfg *node.Config) { cfg.AdminToken, cfg.PeerTLS, cfg.HealInterval = x.token, "on", 2*time.Second }
+	c := nodes{testcluster.Start(x, n, x.scheme(n), append(configure, common)...), x}
+	for i := 1; i <= n; i++ {
+		x.targets = append(x.targets, c.Addrs(i).Admin)
+	}
+	x.watch(x.token)
+	return c
+}
+
+func (c nodes) kill(i int) (cure func()) {
+	c.Must(c.Kill(i))
+	return func() { c.Must(c.Start(i)) }
+}
+
+// add starts one node more. It may come to lead, so it is scraped too.
+func (c nodes) add() {
+	added, err := c.Cluster.Cluster.Add(c.x.Context()) // and waits for no node that is hurt
+	c.Must(err)
+	c.x.await("the new node", func() error { return c.Node(added).Ready(c.x.Context()) })
+	c.x.targets = append(c.x.targets, c.Addrs(added).Admin)
+	c.x.prometheus.SetTargets(c.x.targets)
+}
+
+const secondDrive = "-drive"
+
+func (x *trial) twoDrives(cfg *node.Config) {
+	cfg.StoreDirs = []string{cfg.DataDir + secondDrive}
+	x.must(os.MkdirAll(cfg.StoreDirs[0], 0o700))
+}
+
+func impatient(cfg *node.Config) { cfg.OutGrace = 8 * time.Second }
+
+// beforeSync has every sync of a store ask first.
+func beforeSync(ask func(path string) error) func(*node.Config) {
+	return func(cfg *node.Config) {
+		cfg.StoreFS = &vfs.Fault{FS: cfg.StoreFS, Before: func(op vfs.Op) error {
+			if op.Kind != vfs.OpSync {
+				return nil
+			}
+			return ask(op.Name)
+		}}
+	}
+}
+
+func tooFewDrives(x *trial) func() {
+	x.token = rand.Text()
+	c, err := embedded.Start(x.Context(), embedded.Config{
+		Nodes: 2, Scheme: x.scheme(3), Dir: x.TempDir(), AccessKeyID: "key", SecretAccessKey: rand.Text(), ClusterSecret: rand.Text(),
+		Configure: func(_ int, cfg *node.Config) { cfg.AdminToken = x.token },
+	})
+	x.must(err)
+	x.Cleanup(func() { x.must(c.Close()) })
+	x.targets = []string{c.Addrs(1).Admin, c.Addrs(2).Admin}
+	x.scrape(x.token)
+	return func() {
+		third, err := c.Add(x.Context())
+		x.must(err)
+		x.prometheus.SetTargets(append(x.targets, c.Addrs(third).Admin))
+	}
+}
+
+func failingDrives(x *trial, victims ...int) func() {
+	var fail atomic.Bool
+	c := x.nodes(3, beforeSync(func(path string) error {
+		for _, i := range victims {
+			if fail.Load() && strings.Contains(path, fmt.Sprintf("/node%d/", i)) {
+				return syscall.EIO
+			}
+		}
+		return nil
+	}))
+	x.seed(c.Client(1))
+	x.load(c.Client(1))
+	fail.Store(true)
+	return func() {
+		x.follow(admin.ReasonStoreFenced)
+		for range victims {
+			c.add()
+		}
+	}
+}
+
+func slowDrive(x *trial) func() {
+	var slow atomic.Bool
+	c := x.nodes(4, beforeSync(func(path string) error {
+		if slow.Load() && strings.Contains(path, "/node3/") {
+			time.Sleep(2 * time.Second)
+		}
+		return nil
+	}))
+	x.seed(c.Client(1))
+	x.load(c.Client(1))
+	slow.Store(true)
+	return func() { x.partctl("node", "drain", "node3", "--override", "no-margin") }
+}
+
+func wrongClock(x *trial) func() {
+	var ahead atomic.Int64
+	x.nodes(3, func(cfg *node.Config) {
+		if cfg.Name == "node3" {
+			cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		}
+	})
+	ahead.Store(int64(time.Hour))
+	return func() { ahead.Store(0) }
+}
+
+func lateScrub(x *trial) func() {
+	c := x.nodes(1)
+	x.seed(c.Client(1))
+	state := fmt.Appendf(nil, `{"began": %[1]q, "verified": %[1]q}`, time.Now().AddDate(0, -1, 0).Format(time.RFC3339))
+	x.must(c.Stop(1), os.WriteFile(filepath.Join(c.Dir(1), "scrub.json"), state, 0o600), c.Start(1))
+	return func() { x.partctl("scrub", "run") }
+}
+
+// Damage alone is over before anybody is called. Here a firewall also keeps the node from
+// calling the others.
+func damagedRegistry(x *trial) func() {
+	var firewall atomic.Bool
+	c := x.nodes(3, func(cfg *node.Config) {
+		dial, victim := cfg.DialPeer, cfg.Name == "node3"
+		cfg.DialPeer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if victim && firewall.Load() {
+				return nil, syscall.EHOSTUNREACH
+			}
+			return dial(ctx, network, addr)
+		}
+	})
+	x.must(c.Stop(3), os.WriteFile(filepath.Join(c.Dir(3), "registry", "raft.db"), bytes.Repeat([]byte("rot "), 1<<14), 0o600))
+	firewall.Store(true)
+	x.must(c.Start(3))
+	return func() { firewall.Store(false) }
+}
+
+// Nodes 1 and 2 acknowledge a bucket. Node 2 forgets it, and goes on with node 3.
+func yesterdaysDisk(x *trial) func() {
+	c, yesterday := x.nodes(3), x.TempDir()
+	x.must(c.Stop(3), c.Stop(2), os.CopyFS(yesterday, os.DirFS(c.Dir(2))), c.Start(2))
+	x.await("one history", func() error { return c.Client(1).CreateBucket(x.Context(), "forgotten") })
+	x.must(c.Stop(2), c.Stop(1), os.RemoveAll(c.Dir(2)), os.CopyFS(c.Dir(2), os.DirFS(yesterday)), c.Start(2), c.Start(3))
+	x.await("another history", func() error { return c.Client(3).CreateBucket(x.Context(), "another") })
+	x.must(c.Start(1))
+	return func() {
+		s, err := x.admin().Status(x.Context())
+		x.must(err, c.Stop(1))
+		run(x.T, []string{"PARTSTORE_CLUSTER_SECRET=" + c.Secret}, x.program, "registry", "discard", "--data-dir", c.Dir(1), "--confirm", s.Cluster.String())
+		x.must(c.Start(1))
+		c.WaitReady()
+	}
+}
+
+func otherCertificate(x *trial, bad testcert.Pair) func() {
+	dir, good := x.TempDir(), testcert.New(x, testcert.Life/2)
+	x.nodes(1, func(cfg *node.Config) { cfg.ClientTLSCert, cfg.ClientTLSKey = good.Write(x, dir) })
+	bad.Write(x, dir)
+	return func() { good.Write(x, dir) }
+}
+
+func blockedBackups(x *trial) func() {
+	dir := filepath.Join(x.TempDir(), "backups")
+	x.nodes(1, func(cfg *node.Config) { cfg.BackupDir, cfg.BackupInterval = dir, time.Minute })
+	x.must(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
+	return func() { x.must(os.Remove(dir)) }
+}
