@@ -40,7 +40,8 @@ var inContainers = []scenario{
 		return c.hurt(faults.Kill, voters[:2]...)
 	}},
 	{"a store is out and there is no other", "SlotsWaiting", func(x *trial) func() {
-		store := x.containers().nodes()[3].Stores[0].ID.String()
+		x.containers()
+		store := x.storeOf(4)
 		x.partctl("store", "out", store, "--override", "no-margin")
 		return func() { x.partctl("store", "in", store) }
 	}},
@@ -152,17 +153,11 @@ func (c containers) freeze(length time.Duration, nodes ...int) {
 	}
 }
 
-func (c containers) nodes() []admin.Node {
-	list, err := c.x.admin().Nodes(c.x.Context())
-	c.x.must(err)
-	return list.Nodes
-}
-
 // roles returns the five nodes that vote, and the sixth.
 func (c containers) roles() (voters []int, spare int) {
 	c.x.await("five voters", func() error {
 		voters = nil
-		for i, n := range c.nodes() {
+		for i, n := range c.x.listNodes() {
 			if n.Role == admin.RoleLeader || n.Role == admin.RoleVoter {
 				voters = append(voters, i+1)
 			} else {

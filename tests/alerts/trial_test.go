@@ -90,6 +90,14 @@ func (x *trial) admin() *admin.Client {
 	return client
 }
 
+func (x *trial) listNodes() []admin.Node {
+	list, err := x.admin().Nodes(x.Context())
+	x.must(err)
+	return list.Nodes
+}
+
+func (x *trial) storeOf(node int) string { return x.listNodes()[node-1].Stores[0].ID.String() }
+
 // follow runs the commands that "partctl health" gives for a code.
 func (x *trial) follow(code string) {
 	x.Helper()
