@@ -11,6 +11,12 @@
     - title: Placement groups with a slot down
       unit: short
       lines: {groups: 'max(partstore_groups_not_whole{job="$job"})'}
+    - title: Placement groups by stores to spare
+      unit: short
+      lines: {"{{spare}}": 'max by (spare) (partstore_groups{job="$job"} and on (instance) partstore_registry_is_leader{job="$job"} == 1)'}
+    - title: Parts by chunks to spare
+      unit: short
+      lines: {"{{spare}}": 'max by (spare) (partstore_parts{job="$job"} and on (instance) partstore_registry_is_leader{job="$job"} == 1)'}
     - title: Space
       unit: bytes
       lines: {free: 'sum(partstore_store_free_bytes{job="$job"})', all: 'sum(partstore_store_capacity_bytes{job="$job"})'}
@@ -78,6 +84,12 @@
     - title: Chunks rebuilt
       unit: cps
       lines: {"{{instance}}": 'rate(partstore_heal_rebuilt_chunks_total{job="$job"}[$__rate_interval])'}
+    - title: Bytes healed
+      unit: Bps
+      lines: {"{{instance}}": 'rate(partstore_heal_bytes_total{job="$job"}[$__rate_interval])'}
+    - title: Bytes scrubbed
+      unit: Bps
+      lines: {"{{instance}}": 'rate(partstore_scrub_bytes_total{job="$job"}[$__rate_interval])'}
     - title: Longest time since a chunk was read in full
       unit: s
       lines: {"{{instance}}": 'partstore_scrub_unverified_seconds{job="$job"}'}
