@@ -7,6 +7,7 @@ import (
 	mathrand "math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,16 +114,16 @@ func curl(args ...string) []string {
 func TestThePodsFormACluster(t *testing.T) {
 	secrets, rootSecret := secret(t)
 	k := newKubelet(t, secrets)
-	s3 := func(pod int, path string, args ...string) string {
+	s3 := func(pod int, path string, args ...string) []string {
 		url := fmt.Sprintf("http://%s%d:%d%s", k.subnet, pod, k.port(k.clients.Spec.Ports[0].TargetPort), path)
-		return await(t, curl(append(args, "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "root:"+rootSecret, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", url)...)...)
+		return curl(append(args, "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "root:"+rootSecret, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", url)...)
 	}
 	k.startAll(10)
-	s3(10, "/in-pods", "-X", "PUT")
-	s3(11, "/in-pods/k", "-X", "PUT", "--data", "kept")
+	// Only the second request counts: a bucket that an earlier try made is refused.
+	await(t, slices.Concat(s3(10, "/in-pods", "-X", "PUT"), []string{"--next"}, s3(11, "/in-pods/k", "-X", "PUT", "--data", "kept")[1:])...)
 	k.deleteAll()
 	k.startAll(20)
-	if got := s3(25, "/in-pods/k"); got != "kept" {
+	if got := await(t, s3(25, "/in-pods/k")...); got != "kept" {
 		t.Errorf("read %q", got)
 	}
 	if status := await(t, "docker", "exec", k.running[0], "partctl", "status"); !strings.Contains(status, "4+2") || !strings.Contains(status, version) {
