@@ -43,7 +43,7 @@ type costs struct {
 // settings. None of that moves a tenth more than it must.
 func TestWhatChangesCost(t *testing.T) {
 	t.Parallel()
-	c := &costs{objects: 64, body: (&uploader{seed: 1}).body(0, 600_000)}
+	c := &costs{objects: 64, body: payload(1, 0, 600_000)}
 	joining := 1
 	if *costMeasure {
 		c.objects, joining = 300, 4

@@ -39,7 +39,7 @@ func TestACrowdOfSlowClients(t *testing.T) {
 		t.Skip("a measurement; give -crowd 500")
 	}
 	c := start(t)
-	object, part := (&uploader{seed: 1}).body(0, othersObject), (&uploader{seed: 2}).body(0, othersPart)
+	object, part := payload(1, 0, othersObject), payload(2, 0, othersPart)
 	const long = 64 << 20
 	c.must(c.client(1).PutObject(t.Context(), bucket, "object", newSlow(object, len(object)), othersObject))
 	c.must(c.client(1).PutObject(t.Context(), bucket, "long", newSlow(nil, long), long))

@@ -152,7 +152,7 @@ func (c *cluster) upload(n int, prefix string) (all []*stored) {
 
 func (u *stored) put(c *cluster, node, number, size int) (body []byte) {
 	c.t.Helper()
-	body = (&uploader{seed: uint64(size)}).body(number, size)
+	body = payload(uint64(size), number, size)
 	c.must(c.insist(func() error {
 		_, err := c.client(node).PutPart(c.t.Context(), bucket, u.key, u.id, number, bytes.NewReader(body), int64(size))
 		return err

@@ -157,15 +157,10 @@ func (c *cluster) progress(n int, count func() int) {
 	}
 }
 
-// uploader makes the bodies of one key.
-type uploader struct {
-	key  string
-	seed uint64
-}
-
-func (u *uploader) body(number, size int) []byte {
+// payload is the bytes of a numbered part or object of a writer.
+func payload(seed uint64, number, size int) []byte {
 	b := make([]byte, size)
-	content.Content{Seed: content.Seed(u.seed<<32 + uint64(number)), Size: int64(size)}.ReadAt(b, 0)
+	content.Content{Seed: content.Seed(seed<<32 + uint64(number)), Size: int64(size)}.ReadAt(b, 0)
 	return b
 }
 

@@ -37,7 +37,8 @@ func otherDrive(t *testing.T, dir string) string {
 
 // writer puts one object after the other, and remembers those that were acknowledged.
 type writer struct {
-	uploader
+	key   string
+	seed  uint64
 	acked []int // sizes
 }
 
@@ -66,7 +67,7 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 				for !stop.Load() {
 					n := len(w.acked)
 					size := 1 + (n*7919+i*104729)%150_000
-					err := c.client(1).PutObject(t.Context(), bucket, w.object(n), bytes.NewReader(w.body(n, size)), int64(size))
+					err := c.client(1).PutObject(t.Context(), bucket, w.object(n), bytes.NewReader(payload(w.seed, n, size)), int64(size))
 					if err != nil {
 						continue // the same once more, unless that was the end
 					}
@@ -80,7 +81,7 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 		wg.Wait()
 	}
 	for i := range writers {
-		writers[i] = &writer{uploader: uploader{key: fmt.Sprint("writer", i), seed: uint64(i)}}
+		writers[i] = &writer{key: fmt.Sprint("writer", i), seed: uint64(i)}
 	}
 	write(func() {
 		c.progress(200, func() int { return int(acked.Load()) })
@@ -93,7 +94,7 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 	for _, w := range writers {
 		for i, size := range w.acked {
 			got, err := c.read(t.Context(), 1, w.object(i))
-			if err != nil || !bytes.Equal(got, w.body(i, size)) {
+			if err != nil || !bytes.Equal(got, payload(w.seed, i, size)) {
 				t.Fatalf("%s, acknowledged, reads as %d bytes of %d, %v", w.object(i), len(got), size, err)
 			}
 		}
