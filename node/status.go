@@ -85,6 +85,9 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	node.StallSeconds, node.Alone = s.StallSeconds, s.Alone
 	node.Freed = &admin.Amount{Chunks: int(s.FreedChunks), Bytes: s.FreedBytes}
 	node.Addresses.Gossip = withPort(node.Addresses.Peer, s.GossipPort)
+	if len(s.Stores) == 0 && s.FreeBytes == 0 {
+		s.FreeBytes = -1 // it starts, or waits for a newer program, and has not looked
+	}
 	for i := range node.Stores {
 		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = s.FreeBytes, node.Freed, node.Scrub
 	}

@@ -47,6 +47,9 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 		return nil
 	}
 	c.Await("a node that is too old in the status", outdated)
+	if s := statusAt(t, c, 1); s.Stores.Over90 > 0 {
+		t.Errorf("a drive whose room is unknown counts as filling: %+v", s.Stores)
+	}
 	if err := adminOf(c, old).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade this node") {
 		t.Errorf("Ready = %v, want what is needed", err)
 	}
