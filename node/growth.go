@@ -39,7 +39,7 @@ func (n *Node) watchGrowth(ctx context.Context) error {
 			return nil // it stays due
 		}
 		for _, bucket := range buckets {
-			now.Bytes += int64(bucket.Bytes)
+			now.Bytes += bucket.Bytes
 		}
 		after := before.with(now)
 		n.usage.Store(&after)
