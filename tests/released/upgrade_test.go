@@ -255,9 +255,9 @@ func (u *upgrade) under(rnd *rand.Rand, f func()) {
 // client that tries a second node; all of today's features may be tried meanwhile. The
 // version of the cluster rises when the last one is upgraded, and not before.
 func TestRollingUpgradeFailsNobody(t *testing.T) {
-	t.Parallel()
 	all := releases(t)
 	newest := len(all) - 1
+	t.Run("earlier releases", besideEarlierReleases)
 	t.Run(all[newest].String()+", leader first, one taken back", func(t *testing.T) {
 		t.Parallel()
 		u, rnd := startUpgrade(t, programsOf(t, all[newest]), 6), testrand.New(t)
@@ -295,13 +295,13 @@ func TestRollingUpgradeFailsNobody(t *testing.T) {
 // A node of today's program works beside nodes of every earlier release, in a cluster of
 // that release's version, and beside two releases at once: the other two nodes of three go
 // through them all. They leave out the newest, so the version also rises by more than one.
-func TestANodeWorksBesideEveryEarlierRelease(t *testing.T) {
-	t.Parallel()
+func besideEarlierReleases(t *testing.T) {
 	all := releases(t)
 	var earlier []programs
 	for _, r := range all[:len(all)-1] {
 		earlier = append(earlier, programsOf(t, r))
 	}
+	t.Parallel() // after the builds, which would starve the other clusters
 	u, rnd := startUpgrade(t, earlier[0], 3), testrand.New(t)
 	u.under(rnd, func() {
 		upgraded := u.follower(rnd)
