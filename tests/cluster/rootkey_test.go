@@ -15,7 +15,7 @@ import (
 // The root key of the settings is replaced while the nodes run, and stays refused after a
 // restart. The root user always keeps a key.
 func TestTheRootKeyIsReplaced(t *testing.T) {
-	c := testcluster.Start(t, 3, smallScheme)
+	c := startNodes(t, 3, smallScheme)
 	ctx, operator := t.Context(), adminOf(c, 1)
 	c.Must(c.Client(1).CreateBucket(ctx, bucket), "create bucket")
 	first := admin.NewKey{Key: admin.Key{ID: c.Client(1).AccessKeyID}, Secret: c.Client(1).SecretAccessKey}

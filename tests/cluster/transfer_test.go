@@ -7,14 +7,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // Leadership goes where an operator wants it, whichever node is asked, but not to a node
 // that cannot lead.
 func TestLeadershipIsTransferred(t *testing.T) {
-	c := testcluster.Start(t, 3, smallScheme)
+	c := startNodes(t, 3, smallScheme)
 	id := func(i int) layout.NodeID { return statusAt(t, c, i).Node.ID }
 	transfer := func(through int, to layout.NodeID) (is admin.Leadership) {
 		c.Await("a transfer", func() (err error) { // a busy machine has elections of its own
