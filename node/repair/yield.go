@@ -13,8 +13,8 @@ import (
 // work takes longer, and so does the rest.
 
 const (
-	yieldFactor = 5 // how many times as long as the work the rest is
-	maxYield    = 5 * time.Second
+	yieldFactor = 9 // how many times as long as the work the rest is
+	maxYield    = 10 * time.Second
 )
 
 // yields reports whether work that can wait is to yield now.
