@@ -48,7 +48,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "store {{ $labels.store }} of {{ $labels.instance }} syncs ten times as slowly as the others"
-          description: "Do: look at the drive and the kernel's log; partctl store drain moves its chunks away. With one parity chunk that needs --override no-margin."
+          description: "Do: look at the drive and the kernel's log; partctl store drain moves its chunks away."
           runbook: docs/operations/recover.md#a-slow-drive
       - alert: PartstoreRegistrySlow
         expr: histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{do="log"}[5m])) > 0.1

@@ -175,7 +175,7 @@ func slowDrive(x *trial) func() {
 	x.seed(c.Client(1))
 	x.load(c.Client(1))
 	slow.Store(true)
-	return func() { x.partctl("store", "drain", x.storeOf(3), "--override", "no-margin") }
+	return func() { x.partctl("store", "drain", x.storeOf(3)) }
 }
 
 func wrongClock(x *trial) func() {
