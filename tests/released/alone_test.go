@@ -71,7 +71,7 @@ const mirrorsSince = metadata.Version4
 // makeMirrored has a lone node of a release use two drives, and lose the first.
 func makeMirrored(t *testing.T, p programs, dir string) *ledger {
 	t.Helper()
-	drive, err := os.MkdirTemp("/dev/shm", "partstore-drive-") // a mirror needs another file system
+	drive, err := os.MkdirTemp("/dev/shm", "partstore-drive-") //nolint:usetesting // a mirror needs another file system
 	if err != nil {
 		t.Fatal(err)
 	}
