@@ -117,7 +117,7 @@ func checkAccessLog(c *testcluster.Cluster, path, user string, key admin.NewKey)
 				c.T.Errorf("%s: %s lacks something", path, line)
 			}
 			for what, w := range want {
-				w.Dialect, w.Op, w.Bucket, w.Key = "qingstor", "put_object", "williams", "k"
+				w.Node, w.Dialect, w.Op, w.Bucket, w.Key = filepath.Base(path), "qingstor", "put_object", "williams", "k"
 				w.Time, w.RequestID, w.Client, w.Agent = a.Time, a.RequestID, a.Client, a.Agent
 				w.Seconds, w.Answer, w.BytesOut = a.Seconds, a.Answer, a.BytesOut
 				if w.Status != 201 {
