@@ -27,9 +27,10 @@ const (
 	Version3 Version = 3 // addGroups
 	Version4 Version = 4 // closeClass
 	Version5 Version = 5 // AccessKey.Configured
+	Version6 Version = 6 // nothing yet
 
 	// Known is the newest version that this program knows.
-	Known = Version5
+	Known = Version6
 
 	// never is what a command needs whose kind nobody gave a version.
 	never Version = 255

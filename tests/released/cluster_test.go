@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	today = programs{filepath.Join(dir, "partd"), filepath.Join(dir, "partctl"), metadata.Known}
-	build := exec.Command("go", "build", "-o", dir+"/", "github.com/partstore/partstore/cmd/partd", "github.com/partstore/partstore/cmd/partctl")
+	build := exec.Command("go", "build", "-o", dir+"/", "github.com/partstore/partstore/cmd/...")
 	build.Stderr = os.Stderr
 	if err := build.Run(); err != nil {
 		panic(err)

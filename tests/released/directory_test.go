@@ -27,6 +27,7 @@ type told struct {
 	Schemes  *admin.Scheme              `json:"schemes,omitempty"`
 	Alone    *ledger                    `json:"alone,omitempty"`    // of a node in a cluster of its own
 	Mirrored *ledger                    `json:"mirrored,omitempty"` // of one that has only its second drive left
+	Root     *admin.NewKey              `json:"root,omitempty"`     // of one whose first root key is disabled
 }
 
 // lists are commands that only ask.
@@ -75,7 +76,8 @@ func unpacked(t *testing.T, r released.Release) (dir string, was told) {
 	}
 	grows := was.Schemes != nil && was.Alone != nil
 	if len(was.Objects) == 0 || len(was.Open) == 0 || len(was.Partctl) != len(lists) || len(was.Metrics) == 0 ||
-		(len(was.S3) > 0) != (r.Version >= int(s3Since)) || grows != (r.Version >= int(growsSince)) || (was.Mirrored != nil) != (r.Version >= int(mirrorsSince)) {
+		(len(was.S3) > 0) != (r.Version >= int(s3Since)) || grows != (r.Version >= int(growsSince)) || (was.Mirrored != nil) != (r.Version >= int(mirrorsSince)) ||
+		(was.Root != nil) != (r.Version >= int(replacesRootSince)) {
 		t.Fatalf("told.json is empty: %s", b)
 	}
 	return dir, was
@@ -123,6 +125,9 @@ func openDirectories(t *testing.T, r released.Release) {
 	if want.Mirrored != nil {
 		openMirrored(t, filepath.Join(dir, "mirrored"), want.Mirrored)
 	}
+	if want.Root != nil {
+		openOtherRoot(t, filepath.Join(dir, "root"), want.Root)
+	}
 }
 
 // obey has a partctl do what operators do.
@@ -145,7 +150,7 @@ func (c *cluster) sameAnswers(partctl string, want map[string]json.RawMessage) {
 		if err := json.Unmarshal(want[list], &was); err != nil {
 			c.t.Fatal(err)
 		}
-		if err := json.Unmarshal(out, &is); err != nil { // the status may say that the answer is no
+		if err := json.Unmarshal(c.anyRoot(out), &is); err != nil { // the status may say that the answer is no
 			c.t.Errorf("partctl %s ends with %d: %s", list, status, out)
 			continue
 		}

@@ -29,6 +29,9 @@ func makeDirectories(t *testing.T, p programs, packed string) {
 	if p.knows >= mirrorsSince {
 		all.Mirrored = makeMirrored(t, p, filepath.Join(dir, "mirrored"))
 	}
+	if p.knows >= replacesRootSince {
+		all.Root = makeOtherRoot(t, p, filepath.Join(dir, "root"))
+	}
 	c.obey(p.partctl, "user create henry --id usr-henry", "key create usr-henry", "repair throttle --at-once 24", "repair throttle --total 500MiB/s",
 		"member demote node4", "gc run", "node drain node6 --wait 2m")
 	c.must(c.Stop(5))
@@ -46,7 +49,7 @@ func makeDirectories(t *testing.T, p programs, packed string) {
 		if !json.Valid(out) {
 			t.Fatalf("partctl %s ends with %d: %s", list, status, out)
 		}
-		all.Partctl[list] = out
+		all.Partctl[list] = c.anyRoot(out)
 	}
 	for i := 1; i <= c.Count; i++ {
 		if i%2 == 0 {

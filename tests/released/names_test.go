@@ -16,8 +16,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/testcert"
 )
 
 // names are what scripts, files of settings and dashboards have of a release.
@@ -38,14 +40,12 @@ func namesOf(t *testing.T, r released.Release) names {
 		t.Fatal(err)
 	}
 	n := names{Commands: map[string][]string{}, Settings: map[string]string{}, Operations: operationsOf(t, source)}
-	handler, err := os.ReadFile(filepath.Join(source, "node", "admin", "handler.go"))
+	n.Routes = routesOf(t, source)
+	partload, err := r.Build("partload", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range regexp.MustCompile(`"([A-Z]+ /v1/[a-z/-]+)"`).FindAllStringSubmatch(string(handler), -1) {
-		n.Routes = append(n.Routes, m[1])
-	}
-	slices.Sort(n.Routes)
+	n.walk(t, partload, "partload")
 	n.walk(t, p.partd, "partd")
 	n.walk(t, p.partctl, "partctl")
 	check := exec.CommandContext(t.Context(), p.partd, "config", "check")
@@ -55,6 +55,25 @@ func namesOf(t *testing.T, r released.Release) names {
 		n.Settings[m[1]] = m[2]
 	}
 	return n
+}
+
+var route = regexp.MustCompile(`"([A-Z]+ /v1/[a-z/-]+)"`)
+
+// routesOf are those of the operator API in the sources below a directory.
+func routesOf(t *testing.T, source string) (all []string) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(source, "node", "admin", "*.go")) // the pattern is good
+	for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range route.FindAllStringSubmatch(string(b), -1) {
+			all = append(all, m[1])
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 var operation = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| `([^`]+)`.* \\| yes \\|")
@@ -101,11 +120,7 @@ func help(t *testing.T, program, command string) (text string, flags []string) {
 // whether today's program knows it.
 func understood(t *testing.T, command string) (flags []string, ok bool) {
 	t.Helper()
-	program := today.partctl
-	if words(command)[0] == "partd" {
-		program = today.partd
-	}
-	text, flags := help(t, program, command)
+	text, flags := help(t, filepath.Join(filepath.Dir(today.partd), words(command)[0]), command)
 	usage := helpUsage.FindStringSubmatch(text)
 	return flags, usage != nil && len(words(usage[1])) == len(words(command))
 }
@@ -190,6 +205,12 @@ func acceptSettings(t *testing.T, settings map[string]string) {
 	t.Helper()
 	check := exec.CommandContext(t.Context(), today.partd, "config", "check")
 	check.Env = []string{}
+	dir, values := t.TempDir(), maps.Clone(values)
+	values["client_tls_cert"], values["client_tls_key"] = testcert.New(t, time.Hour).Write(t, dir)
+	values["backup_dir"], values["admin_tokens_file"] = dir, filepath.Join(dir, "tokens")
+	if err := os.WriteFile(values["admin_tokens_file"], []byte("scraper metrics sixteen-bytes-or-more\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for setting, value := range settings {
 		if value == "-" {
 			value = values[setting]
@@ -214,9 +235,11 @@ func (c *cluster) serveRoutes(routes []string) {
 		c.must(err)
 		resp, err := c.http.Do(req)
 		c.must(err)
-		b, err := io.ReadAll(resp.Body)
-		c.must(err)
-		_ = resp.Body.Close() // all of it was read
+		var b []byte
+		if resp.StatusCode != http.StatusOK { // else it may have no end
+			b, err = io.ReadAll(resp.Body)
+		}
+		c.must(errors.Join(err, resp.Body.Close()))
 		if strings.Contains(string(b), "no "+route+" here") {
 			c.t.Errorf("%s is gone: %s", route, b)
 		}

@@ -33,7 +33,7 @@ func (u *upgrade) keepsVersion(node int) {
 		}
 		return err
 	})
-	if u.old.knows < metadata.Version5 { // its nodes would go on taking the key
+	if u.old.knows < replacesRootSince { // its nodes would go on taking the key
 		u.operate(node, "key", "create", "usr-root")
 		u.Await("the root key is not disabled yet", func() error {
 			if out, _ := u.ctl(today.partctl, node, "key", "disable", u.AccessKeyID); !strings.Contains(string(out), metadata.ErrNotYet.Error()) {
