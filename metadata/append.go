@@ -125,7 +125,7 @@ func (x *appendObject) extend(m *machine, o *Object) error {
 	}
 	sum := md5.Sum(append([]byte(o.ETag), x.Part.ETag[:]...))
 	if x.Part.Size > 0 {
-		if err := m.put(partKey(o.ID, x.Part.Number), x.Part.code); err != nil {
+		if err := m.putNewPart(o.ID, &x.Part); err != nil {
 			return err
 		}
 		o.Parts++

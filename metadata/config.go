@@ -143,6 +143,9 @@ type Config struct {
 	// and to append to this node's "log"; it must not block.
 	Observe func(do string, took time.Duration)
 
+	// Displaced, if set, hears of such chunks when this copy has their records. It must not block.
+	Displaced func(Displaced)
+
 	// Logger receives all logs of the registry and of Raft. Default: discard.
 	Logger *slog.Logger
 

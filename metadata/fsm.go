@@ -19,13 +19,14 @@ import (
 // fsm feeds the log to the state machine and publishes how far it got. Raft
 // calls it from one goroutine; the published values may be read by anybody.
 type fsm struct {
-	ctx     context.Context //nolint:containedctx // of the registry; ends snapshots that cannot
-	state   *snapshot.State
-	machine *machine
-	fail    func(error) // takes the registry out of service; the first call counts
-	failed  bool
-	stopped func() bool              // true once the registry is out of service; nil: never
-	note    func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
+	ctx       context.Context //nolint:containedctx // of the registry; ends snapshots that cannot
+	state     *snapshot.State
+	machine   *machine
+	fail      func(error) // takes the registry out of service; the first call counts
+	failed    bool
+	stopped   func() bool              // true once the registry is out of service; nil: never
+	note      func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
+	displaced func(Displaced)          // see Config
 
 	unflushed atomic.Int64 // bytes of rows that were written since they were last flushed, at most
 
@@ -67,6 +68,12 @@ func (f *fsm) publish() {
 		f.note(f.machine.meta.index, f.machine.meta.term)
 	}
 	f.applied.advance(f.machine.meta.index)
+	if f.displaced != nil {
+		for _, d := range f.machine.displaced {
+			f.displaced(d)
+		}
+	}
+	f.machine.displaced = nil
 	if f.machine.membersChanged {
 		f.machine.membersChanged = false
 		select {

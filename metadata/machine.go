@@ -45,6 +45,7 @@ type machine struct {
 
 	nextExpiry     layout.RegistryTime // no expiry row is earlier
 	membersChanged bool                // since fsm.publish looked
+	displaced      []Displaced         // likewise
 	digestDue      bool                // the entry just applied asks for a digest of the rows after it
 }
 

@@ -181,7 +181,7 @@ func (x *putObject) put(m *machine) (result, error) {
 	}
 	done := doneRow{wish: wish, object: &o}
 	err = errors.Join(
-		m.put(partKey(x.ID, part.Number), part.code),
+		m.putNewPart(x.ID, &part),
 		m.putFor(AttemptLifetime, doneKey(x.ID), done.code),
 	)
 	if err != nil {

@@ -152,7 +152,7 @@ func (x *commitPart) apply(m *machine) (result, error) {
 	} else {
 		err = m.countPart(x.Upload)
 	}
-	return result{}, errors.Join(err, m.put(key, x.Part.code))
+	return result{}, errors.Join(err, m.putNewPart(x.Upload, &x.Part))
 }
 
 // countPart counts one part more, so that no listing has to count them all.

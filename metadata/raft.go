@@ -109,6 +109,7 @@ func (r *Raft) openCopy() (err error) {
 	if r.fsm, err = openFSM(r.ctx, r.state, cfg.Cluster, r.fail); err != nil {
 		return err
 	}
+	r.fsm.displaced = cfg.Displaced
 	r.fsm.stopped = func() bool { return r.ctx.Err() != nil && r.failure() != nil }
 	if r.marks, err = openMarks(cfg.fs, cfg.Dir, cfg.Cluster); err != nil {
 		return err

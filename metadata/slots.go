@@ -318,7 +318,7 @@ func (m *machine) forgetMoved(l *layout.Layout) bool {
 		l.Durable = 0
 	}
 	for i, slot := range l.Slots {
-		if move := g.Move(slot); move.Epoch > 0 && l.Attempt.Began() <= move.At {
+		if movedSince(&g, slot, l.Attempt) {
 			l.Durable &^= 1 << i
 		}
 	}

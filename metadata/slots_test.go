@@ -220,6 +220,9 @@ func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 	if got := b.durable(ref, 2); got != 0b111011 {
 		t.Errorf("durable %06b", got)
 	}
+	if got, want := b.displaced, []Displaced{{PartRef{ref.ID, 2, early}, 2, b.groups[0].Slots[2]}}; !slices.Equal(got, want) {
+		t.Errorf("displaced %v, want %v", got, want)
+	}
 	b.must(b.move(61, 4, 2, 8))
 	third := commitOf(ref, testPart(3, MinPartSize, early))
 	b.want(third, ErrSlotsMoved)

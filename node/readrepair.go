@@ -32,6 +32,14 @@ func (n *Node) suspect(upload layout.UploadID, p metadata.Part, i int, err error
 	}
 }
 
+// displaced takes note of a chunk that went to the former holder of its slot. Every node hears of
+// it from its own registry, so no word is sent.
+func (n *Node) displaced(d metadata.Displaced) {
+	if _, ours := n.servedStore(d.Holder); ours {
+		n.suspects.Add(repair.Suspect{Upload: d.Upload, Number: d.Number, Chunk: layout.ChunkID{Attempt: d.Attempt, Index: d.Index}})
+	}
+}
+
 // sendWord tells the node that has a suspect chunk. If that fails, the scrub of
 // that node finds it, or the next reader.
 func (n *Node) sendWord(ctx context.Context, x repair.Suspect) {

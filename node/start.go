@@ -35,7 +35,7 @@ func (n *Node) openCore() (err error) {
 		Peers: peer.Registry{Client: n.peers}, Raft: raftStreams{n.server.RaftListener(), n.peers}, Existing: true, Pledges: pledges{n},
 		Mirrors: n.mirrors(), Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, Logger: n.log,
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
-		Observe: observer(n.metrics.latencies.registry),
+		Observe: observer(n.metrics.latencies.registry), Displaced: n.displaced,
 	}
 	if err := n.makeRegistry(cfg, n.stores[0].ID()); err != nil {
 		return err

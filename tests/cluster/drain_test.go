@@ -1,15 +1,21 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -61,3 +67,34 @@ func TestDrainedDriveMayBeDestroyed(t *testing.T) {
 		awaitExact(t, c, rnd, left[rnd.IntN(len(left))], key, want)
 	}
 }
+
+// A PUT that outlasts the move of one of its slots has its chunk on the wrong store. The right
+// one makes it at once, not with its next pass.
+func TestAPartThatWasUnderWayDuringADrainIsHealedAtOnce(t *testing.T) {
+	c := startNodes(t, 7, scheme, func(cfg *node.Config) { cfg.HealInterval, cfg.StallTimeout = time.Hour, time.Hour })
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
+	body, drained := payload(1, 2<<20), make(chan struct{})
+	var puts errgroup.Group
+	var placed sync.WaitGroup
+	for i := range 8 { // six of seven have a chunk on the node
+		key := fmt.Sprint("object-", i)
+		placed.Add(1)
+		pause := pausing(func() { placed.Done(); <-drained })
+		puts.Go(func() error {
+			return c.Client(1).PutObject(t.Context(), bucket, key, io.MultiReader(bytes.NewReader(body[:1<<20]), pause, bytes.NewReader(body[1<<20:])), int64(len(body)))
+		})
+	}
+	placed.Wait()
+	look := func() admin.Store { return nodeNamed(c, 1, 7).Stores[0] }
+	_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: look().ID, Duty: "draining", Reason: "test"})
+	c.Must(err)
+	c.Eventually("the store is drained", func() bool { s := look(); return s.Slots+s.Leaving == 0 })
+	close(drained)
+	c.Must(puts.Wait())
+	c.Eventually("a chunk is made", func() bool { return rebuilt(c, 1) > 0 }) // the drain found none
+}
+
+// pausing is an empty reader that takes its time.
+type pausing func()
+
+func (p pausing) Read([]byte) (int, error) { p(); return 0, io.EOF }
