@@ -17,11 +17,23 @@ func newVerify(e env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify --ledger FILE", Short: "Read all that a ledger names through every endpoint",
 		Long: `Read all that a ledger names through every endpoint, and compare it with what was
-sent. This changes nothing. Endpoints, dialect and region default to those of the
-ledger's last run. The exit status is 1 if anything is lost, wrong or unreadable.`,
+sent. Without --complete this changes nothing. Endpoints, dialect and region default to
+those of the ledger's last run. The exit status is 1 if anything is lost, wrong or
+unreadable.`,
 	}
-	return onLedger(cmd, e, ledger.Open, func(ctx context.Context, j ledgerJob) error {
-		v, err := load.Verify(ctx, j.Config, j.book, j.progress.counting("verifying"))
+	complete := cmd.Flags().Bool("complete", false, "also complete the open uploads, to read the bytes of their parts")
+	open := func(path string) (*ledger.File, error) {
+		if *complete {
+			return ledger.Append(path)
+		}
+		return ledger.Open(path)
+	}
+	return onLedger(cmd, e, open, func(ctx context.Context, j ledgerJob) error {
+		verify := load.Verify
+		if *complete {
+			verify = load.VerifyCompleting
+		}
+		v, err := verify(ctx, j.Config, j.book, j.progress.counting("verifying"))
 		j.progress.clear()
 		if err != nil {
 			return err

@@ -70,6 +70,42 @@ func TestVerifyAsksEveryNode(t *testing.T) {
 	}
 }
 
+// A store may list a part whose bytes it has lost.
+func TestCompletingReadsThePartsOfOpenUploads(t *testing.T) {
+	for name, tc := range map[string]struct {
+		size   string
+		harm   func(exchange)
+		want   report.Harm
+		listed int64 // of three parts, afterwards
+	}{
+		"large parts": {"4MiB", func(exchange) {}, report.Harm{}, 0},
+		"small parts": {"10", func(exchange) {}, report.Harm{}, 2},
+		"other bytes": {"4MiB", func(x exchange) { x.store.objects[x.key][5<<20] ^= 1 }, report.Harm{Wrong: 1}, 3},
+		"no bytes":    {"10", func(x exchange) { delete(x.store.objects, x.key) }, report.Harm{Lost: 1}, 3},
+		"refused":     {"10", func(x exchange) { x.Code = http.StatusBadRequest }, report.Harm{Lost: 1}, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, path := &fakeServer{}, file(t, "")
+			plant(f, func(x exchange) {
+				if x.kind == "POST upload" {
+					tc.harm(x)
+				}
+			})
+			partload(t, startFake(t, f), "--workload", "put", "--part-size", tc.size, "--ops", "4", "--clients", "1", "--ledger", path)
+			if status, v, stderr := verify(t, path); status != 0 || v.Listed != 3 {
+				t.Fatalf("by the listing: status %d, %+v, stderr %q", status, v, stderr)
+			}
+			good := tc.want == report.Harm{}
+			if status, v, stderr := verify(t, path, "--complete"); v.Harm != tc.want || v.Listed != tc.listed || (status == 0) != good {
+				t.Errorf("status %d, %+v, stderr %q", status, v, stderr)
+			}
+			if status, v, stderr := verify(t, path); good && (status != 0 || v.Bytes == 0) {
+				t.Errorf("the ledger is not true afterwards: %+v, %s", v, stderr)
+			}
+		})
+	}
+}
+
 func TestCleanDeletesOnlyWhatTheLedgerNames(t *testing.T) {
 	f, _, path := written(t)
 	f.locked(func() { f.objects["/partload/partload/theirs"] = nil })

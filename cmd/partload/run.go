@@ -99,12 +99,16 @@ func (t *trial) openLedger(s *scratch) error {
 }
 
 // verifyLedger adds the verification to the report, if there is one. Nobody can use a
-// temporary ledger later, so its objects are deleted.
+// temporary ledger later, so its uploads are completed and its objects deleted.
 func (t *trial) verifyLedger(ctx context.Context, r *report.Report) (err error) {
 	cfg := t.Config
 	cfg.Clients = load.Defaults().Clients // those of an open loop would all be busy at once
+	verify := load.Verify
+	if t.ledgerPath == "" {
+		verify = load.VerifyCompleting
+	}
 	if r != nil && ctx.Err() == nil {
-		r.Ledger, err = load.Verify(ctx, cfg, t.book, t.progress.counting("verifying"))
+		r.Ledger, err = verify(ctx, cfg, t.book, t.progress.counting("verifying"))
 	}
 	if t.ledgerPath != "" || t.start > 0 {
 		return err

@@ -35,14 +35,14 @@ const (
 // errOverdue ends the operations that are still under way long after the end of the run.
 var errOverdue = errors.New("cut off at the end")
 
-// Load is one run. Stop, SetLeader and Total may be called at any time.
+// Load is one run. Stop, SetLeader, Total and Lap may be called at any time.
 type Load struct {
 	cfg      Config
 	workload workload
 	stores   []store.Store
 	hangUp   func()
 	ledger   ledger.Recorder // or nil
-	model    ledger.Model
+	model    *ledger.Model
 
 	measured          atomic.Pointer[report.Meter] // nil before Measure
 	leader            atomic.Int64                 // counted from 1; 0: unknown
@@ -68,7 +68,7 @@ func New(cfg Config, book ledger.Recorder) (*Load, error) {
 	if err := errors.Join(cfg.CheckTarget(), cfg.Check()); err != nil {
 		return nil, err
 	}
-	l := &Load{cfg: cfg, workload: classic[cfg.Workload], ledger: book, stopped: make(chan struct{}), found: report.NothingFound()}
+	l := &Load{cfg: cfg, workload: classic[cfg.Workload], ledger: book, model: new(ledger.Model), stopped: make(chan struct{}), found: report.NothingFound()}
 	l.sizes, _ = mix.ParseSizes(cfg.PartSize)      // checked
 	l.rangeBytes, _ = mix.ParseSize(cfg.RangeSize) // checked
 	if len(cfg.Mixes) > 0 {
@@ -168,6 +168,14 @@ func (l *Load) Total() (total report.Point, findings int64) {
 	defer l.mu.Unlock()
 	h := l.found.Harm()
 	return total, h.Lost + h.Wrong + h.False404
+}
+
+// Lap returns what the measured time has brought since the Lap before.
+func (l *Load) Lap() (lap report.Point) {
+	if meter := l.measured.Load(); meter != nil {
+		lap = meter.Lap()
+	}
+	return lap
 }
 
 // CleanUp deletes what the run has stored, unless it is to be kept, and closes its

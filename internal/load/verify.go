@@ -33,14 +33,8 @@ type Progress func(done, of int)
 // Verify reads all that a ledger names through every endpoint of cfg. It changes nothing.
 // An error means that it could not be done, not that it found something.
 func Verify(ctx context.Context, cfg Config, book *ledger.File, progress Progress) (*report.Verification, error) {
-	v := &verifier{progress: progress, failures: make([]atomic.Int64, len(cfg.Endpoints))}
-	v.result = report.Verification{Nodes: len(cfg.Endpoints), Found: report.NothingFound()}
-	err := eachState(cfg, book, func(c *client, s *ledger.State) error { return v.verify(ctx, c, s) })
-	if err != nil {
-		return nil, err
-	}
-	v.result.Harm = v.result.Found.Harm()
-	return &v.result, nil
+	v := newVerifier(cfg, progress)
+	return v.run(ctx, cfg, book, v.verify)
 }
 
 // eachState calls do with all that a ledger says, a piece at a time, and a client for it.
@@ -55,7 +49,10 @@ func eachState(cfg Config, book *ledger.File, do func(*client, *ledger.State) er
 		if err != nil {
 			return err
 		}
-		err = book.Replay(h, maxRegisters, func(s *ledger.State) error { return do(l.newClient(-1, report.NewMeter()), s) })
+		err = book.Replay(h, maxRegisters, func(s *ledger.State) error {
+			l.model = &s.Model
+			return do(l.newClient(-1, report.NewMeter()), s)
+		})
 		l.hangUp()
 		if err != nil {
 			return err
@@ -72,9 +69,30 @@ type verifier struct {
 	result report.Verification
 }
 
+func newVerifier(cfg Config, progress Progress) *verifier {
+	return &verifier{
+		progress: progress, failures: make([]atomic.Int64, len(cfg.Endpoints)),
+		result: report.Verification{Nodes: len(cfg.Endpoints), Found: report.NothingFound()},
+	}
+}
+
+// run makes one pass over the ledger, and returns the result of all passes so far.
+func (v *verifier) run(ctx context.Context, cfg Config, book *ledger.File, pass func(context.Context, *client, *ledger.State) error) (*report.Verification, error) {
+	err := eachState(cfg, book, func(c *client, s *ledger.State) error {
+		defer func() { v.result.Bytes += c.meter.Total().Bytes }()
+		return pass(ctx, c, s)
+	})
+	if err != nil {
+		return nil, err
+	}
+	v.result.Harm = v.result.Found.Harm()
+	return &v.result, nil
+}
+
 // claim is something that every node must confirm.
 type claim struct {
 	writes int64  // acknowledged ones that it stands for
+	listed int64  // how many more parts are listed but unread, once it is confirmed
 	lost   string // the finding if no node has it
 	ask    func(context.Context, *client) error
 }
@@ -93,7 +111,6 @@ func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error
 		}
 		return v.confirm(ctx, c, uploadClaim(s, uploads[i-len(keys)]))
 	})
-	v.result.Bytes += c.meter.Total().Bytes
 	if err != nil || s.Acknowledged == 0 || v.result.Err() != nil {
 		return err // a listing would only count the same harm again
 	}
@@ -103,7 +120,7 @@ func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error
 }
 
 func objectClaim(key string, a ledger.Allowed) claim {
-	return claim{oneIf(a.Acknowledged), report.LostObject, func(ctx context.Context, c *client) error {
+	return claim{writes: oneIf(a.Acknowledged), lost: report.LostObject, ask: func(ctx context.Context, c *client) error {
 		return c.read(ctx, key, content.Range{}, func() ledger.Allowed { return a })
 	}}
 }
@@ -113,9 +130,9 @@ func objectClaim(key string, a ledger.Allowed) claim {
 func uploadClaim(s *ledger.State, name ledger.UploadName) claim {
 	u := s.Uploads[name]
 	open := s.Model.Allowed(&u.Open)
-	writes := oneIf(open.Acknowledged)
+	var parts int64
 	for _, part := range u.Parts {
-		writes += oneIf(s.Model.Allowed(part).Acknowledged)
+		parts += oneIf(s.Model.Allowed(part).Acknowledged)
 	}
 	right := func(part *ledger.Register, got *qsclient.Part) bool {
 		a := s.Model.Allowed(part)
@@ -124,7 +141,7 @@ func uploadClaim(s *ledger.State, name ledger.UploadName) claim {
 		}
 		return slices.ContainsFunc(a.Objects, func(o content.Object) bool { return o[0].Size == got.Size && o[0].MD5() == got.ETag })
 	}
-	return claim{writes, report.LostPart, func(ctx context.Context, c *client) error {
+	return claim{writes: oneIf(open.Acknowledged) + parts, listed: parts, lost: report.LostPart, ask: func(ctx context.Context, c *client) error {
 		return c.do(ctx, &operation{name: "list_parts", key: name.Key, upload: name.ID, known: true, send: func(ctx context.Context, to store.Store) (int64, error) {
 			switch got, err := c.listParts(ctx, to, name.Key, name.ID); {
 			case open.Absent && isStatus(err, http.StatusNotFound):
@@ -201,5 +218,6 @@ func (v *verifier) count(cl claim, found *breach, unanswered error) {
 		v.result.Why = cmp.Or(v.result.Why, unanswered.Error())
 	default:
 		v.result.Verified += cl.writes
+		v.result.Listed += cl.listed
 	}
 }

@@ -112,7 +112,8 @@ func (f Found) Err() error {
 type Verification struct {
 	Acknowledged int64 `json:"acknowledged"` // writes
 	Verified     int64 `json:"verified"`     // of them, the last of their key, upload or part: right through every node
-	Superseded   int64 `json:"superseded"`   // of them, those that later writes replaced
+	Listed       int64 `json:"only_listed"`  // of the verified, parts of open uploads: their bytes were not read
+	Superseded   int64 `json:"superseded"`   // of the acknowledged, those that later writes replaced
 	Ambiguous    int64 `json:"ambiguous"`    // other writes, whose outcome is unknown
 	Harm
 	Unreadable int64  `json:"unreadable"`                   // keys, uploads and listings that some node did not answer for

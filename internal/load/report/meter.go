@@ -20,6 +20,7 @@ type Meter struct {
 	mu       sync.Mutex
 	ops      map[string]*Operation
 	open     map[string]*openPoint // by line
+	lap      openPoint
 	timeline Timeline
 	steps    int // that are in the timeline
 }
@@ -34,6 +35,7 @@ type openPoint struct {
 // NewMeter begins to measure. The operations get a row even if they never happen.
 func NewMeter(operations ...string) *Meter {
 	m := &Meter{began: time.Now(), ops: map[string]*Operation{}, open: map[string]*openPoint{}, timeline: Timeline{1, map[string]Line{}}}
+	m.lap.last = m.began
 	m.point(All)
 	m.point(Writes)
 	for _, name := range operations {
@@ -65,6 +67,7 @@ func (m *Meter) Record(s Sample) {
 	m.point(s.Operation).record(s, s.Due, now)
 	if s.Operation != WholeUpload {
 		m.point(All).record(s, s.Due, now)
+		m.lap.record(s, s.Due, now)
 	}
 	if s.Writes {
 		m.point(Writes).record(s, s.Due, now)
@@ -153,6 +156,14 @@ func (m *Meter) Total() Point {
 
 func (m *Meter) total(now time.Time) Point {
 	return Line{m.timeline.Lines[All].Sum(), m.open[All].Point, {Gap: m.open[All].gapAt(now)}}.Sum()
+}
+
+// Lap returns all operations since the Lap before. Unlike a sum of points, it has their true
+// percentiles.
+func (m *Meter) Lap() Point {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lap.close(time.Now())
 }
 
 // Timeline returns the steps that are over.

@@ -69,8 +69,8 @@ func (r *Report) sloTable() Table {
 
 // Table returns the counts.
 func (v *Verification) Table() Table {
-	t := newTable("Ledger", "acknowledged|verified|superseded|ambiguous|lost|wrong|false 404|unreadable|nodes|MiB read")
-	t.add("%d|%d|%d|%d|%d|%d|%d|%d|%d|%.1f", v.Acknowledged, v.Verified, v.Superseded, v.Ambiguous, v.Lost, v.Wrong, v.False404, v.Unreadable, v.Nodes, float64(v.Bytes)/(1<<20))
+	t := newTable("Ledger", "acknowledged|verified|only listed|superseded|ambiguous|lost|wrong|false 404|unreadable|nodes|MiB read")
+	t.add("%d|%d|%d|%d|%d|%d|%d|%d|%d|%d|%.1f", v.Acknowledged, v.Verified, v.Listed, v.Superseded, v.Ambiguous, v.Lost, v.Wrong, v.False404, v.Unreadable, v.Nodes, float64(v.Bytes)/(1<<20))
 	return t
 }
 
