@@ -35,7 +35,7 @@ func (p *packed) entry() entry {
 
 // index knows the committed chunks in the order of their IDs: sorted pages,
 // themselves in order. IDs of one node ascend, so that insertions go to the end
-// of a page nearly always, and pages are full.
+// of a page, or near it, nearly always. A page that is left behind keeps no spare room.
 type index struct {
 	pages  [][]packed
 	count  int
@@ -90,11 +90,12 @@ func (x *index) put(e entry, table []place) {
 		return
 	case len(x.pages[page]) < pageEntries:
 	case i == pageEntries:
+		x.pages[page] = slices.Clone(x.pages[page])
 		x.pages = slices.Insert(x.pages, page+1, []packed{pack(e)})
 		return
 	default:
 		half := slices.Clone(x.pages[page][pageEntries/2:])
-		x.pages[page] = x.pages[page][:pageEntries/2]
+		x.pages[page] = slices.Clone(x.pages[page][:pageEntries/2])
 		x.pages = slices.Insert(x.pages, page+1, half)
 		if i > pageEntries/2 {
 			page, i = page+1, i-pageEntries/2
@@ -111,8 +112,11 @@ func (x *index) remove(id layout.ChunkID) {
 	x.count--
 	delete(x.tables, x.pages[page][i].sequence)
 	x.pages[page] = slices.Delete(x.pages[page], i, i+1)
-	if len(x.pages[page]) == 0 {
+	switch left := x.pages[page]; {
+	case len(left) == 0:
 		x.pages = slices.Delete(x.pages, page, page+1)
+	case len(left) < cap(left)/3:
+		x.pages[page] = slices.Clone(left)
 	}
 }
 

@@ -53,6 +53,35 @@ func TestIndexFollowsTheModel(t *testing.T) {
 	}
 }
 
+// PUTs that run side by side end in nearly the order of their IDs.
+func TestTheIndexKeepsLittleSpareRoom(t *testing.T) {
+	const chunks, sideBySide = 51_200, 32
+	rng := testrand.New(t)
+	id := func(i int) layout.ChunkID { return layout.ChunkID{Attempt: layout.NewAttemptID(1, 1, uint64(i))} }
+	var x index
+	room := func() (entries int) {
+		for _, page := range x.pages {
+			entries += cap(page)
+		}
+		return entries
+	}
+	for first := 0; first < chunks; first += sideBySide {
+		for _, i := range rng.Perm(sideBySide) {
+			x.put(entry{header: header{id: id(first + i + 7)}}, nil)
+		}
+		x.remove(id(first)) // so that pages end anywhere
+	}
+	if room() > x.count*5/4 {
+		t.Errorf("room for %d entries, and %d chunks", room(), x.count)
+	}
+	for _, i := range rng.Perm(chunks)[:chunks*9/10] {
+		x.remove(id(i))
+	}
+	if room() > x.count*7/2 {
+		t.Errorf("after deletes: room for %d entries, and %d chunks", room(), x.count)
+	}
+}
+
 func checkIndex(t *testing.T, x *index, model map[layout.ChunkID]foundChunk, ids []layout.ChunkID) {
 	t.Helper()
 	sorted := slices.SortedFunc(maps.Keys(model), layout.ChunkID.Compare)
