@@ -149,6 +149,11 @@ func TestPatience(t *testing.T) {
 		want("after a stall", 900*time.Millisecond)
 		hear(1500*time.Millisecond, 2)
 		want("after a long delay", patienceMost*least)
+		for range 2 * time.Minute / p.interval() {
+			hear(p.interval(), 2)
+		}
+		want("when words are in time again", least)
+		hear(time.Second, 2)
 		sleep(3 * time.Minute)
 		want("when all is quiet again", least)
 	})

@@ -175,10 +175,16 @@ type longest struct {
 }
 
 func (l *longest) note(at time.Time, d time.Duration) {
-	l.of[0] = max(l.now(at), d)
+	l.advance(at)
+	l.of[0] = max(l.of[0], d)
 }
 
 func (l *longest) now(at time.Time) time.Duration {
+	l.advance(at)
+	return max(l.of[0], l.of[1])
+}
+
+func (l *longest) advance(at time.Time) {
 	for range l.of {
 		if at.Sub(l.began) < time.Minute {
 			break
@@ -188,5 +194,4 @@ func (l *longest) now(at time.Time) time.Duration {
 	if at.Sub(l.began) >= time.Minute {
 		l.began = at // nothing was noted for long
 	}
-	return max(l.of[0], l.of[1])
 }
