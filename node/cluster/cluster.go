@@ -117,10 +117,10 @@ func Open(cfg Config) (*Cluster, error) {
 		gone:    make(map[layout.NodeID]goneMember),
 		addrs:   make(map[layout.NodeID]string),
 	}
-	if c.network, err = newTransport(host, port, c.libraryLog(), cfg.Reachable); err != nil {
+	if c.network, err = newTransport(host, port, c.log, cfg.Reachable); err != nil {
 		return nil, fmt.Errorf("listen for gossip on %s: %w", cfg.Listen, err)
 	}
-	c.port = c.network.GetAutoBindPort()
+	c.port = c.network.port()
 	return c, nil
 }
 
@@ -283,15 +283,11 @@ func (c *Cluster) Leave() {
 func (c *Cluster) Close() error {
 	c.ending.Lock()
 	defer c.ending.Unlock()
-	again := c.closed
 	c.closed = true
 	if list := c.list.Load(); list != nil {
 		return list.Shutdown()
 	}
-	if again {
-		return nil
-	}
-	return c.network.shutdownUnused()
+	return c.network.Shutdown()
 }
 
 // Members returns the members that seem alive, self included, by ID.

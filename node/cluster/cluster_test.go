@@ -3,8 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"io"
-	"log"
 	"log/slog"
 	"net"
 	"slices"
@@ -99,7 +97,7 @@ func TestATakenPortIsToldApart(t *testing.T) {
 			defer l.Close()
 			port = l.LocalAddr().(*net.UDPAddr).Port
 		}
-		if _, err := newTransport("127.0.0.1", port, log.New(io.Discard, "", 0), nil); !errors.Is(err, syscall.EADDRINUSE) {
+		if _, err := newTransport("127.0.0.1", port, slog.New(slog.DiscardHandler), nil); !errors.Is(err, syscall.EADDRINUSE) {
 			t.Errorf("%s port in use: %v", network, err)
 		}
 	}

@@ -1,38 +1,94 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"log"
+	"log/slog"
 	"net"
-	"strings"
+	"net/netip"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 )
 
-// transport is memberlist's own transport with a network that tests can cut.
+// transport implements memberlist.Transport, with a network that tests can cut. The library's
+// own allocates 64 KiB for each packet, which is more than all else that an idle node does.
 type transport struct {
-	*memberlist.NetTransport
+	tcp       *net.TCPListener
+	udp       *net.UDPConn
 	reachable func(addr string) bool
+	log       *slog.Logger
+
+	packets   chan *memberlist.Packet
+	streams   chan net.Conn
+	closed    chan struct{}
+	receiving sync.WaitGroup
 }
 
-func newTransport(host string, port int, logger *log.Logger, reachable func(string) bool) (*transport, error) {
+const (
+	maxPacket     = 1 << 16
+	packetBacklog = 2 << 20                // bytes that the system keeps while the node is busy
+	errorPause    = 250 * time.Millisecond // as when the process has no descriptor left
+)
+
+// newTransport listens for streams and packets on one port. Port 0 is any.
+func newTransport(host string, port int, log *slog.Logger, reachable func(string) bool) (*transport, error) {
 	if reachable == nil {
 		reachable = func(string) bool { return true }
 	}
-	nt, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
-		BindAddrs: []string{host}, BindPort: port, Logger: logger,
-	})
-	if err != nil && strings.HasSuffix(err.Error(), syscall.EADDRINUSE.Error()) {
-		err = fmt.Errorf("%w (%w)", err, syscall.EADDRINUSE) // of which memberlist keeps the text only
-	}
-	if err != nil {
+	t := &transport{reachable: reachable, log: log, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
+	var err error
+	if t.tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.ParseIP(host), Port: port}); err != nil {
 		return nil, err
 	}
-	return &transport{NetTransport: nt, reachable: reachable}, nil
+	if t.udp, err = net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host), Port: t.port()}); err != nil {
+		return nil, errors.Join(err, t.tcp.Close())
+	}
+	_ = t.udp.SetReadBuffer(packetBacklog) // else the default does
+	buffer := make([]byte, maxPacket)
+	t.receiving.Go(func() { t.repeat(func() error { return t.receivePacket(buffer) }) })
+	t.receiving.Go(func() { t.repeat(t.acceptStream) })
+	return t, nil
+}
+
+func (t *transport) port() int { return t.tcp.Addr().(*net.TCPAddr).Port }
+
+// repeat receives until Shutdown.
+func (t *transport) repeat(receive func() error) {
+	for err := receive(); !errors.Is(err, net.ErrClosed); err = receive() {
+		if err != nil {
+			t.log.Warn("receive gossip", "err", err)
+			time.Sleep(errorPause)
+		}
+	}
+}
+
+func (t *transport) receivePacket(buffer []byte) error {
+	n, from, err := t.udp.ReadFrom(buffer)
+	if err != nil || n == 0 {
+		return err
+	}
+	select {
+	case t.packets <- &memberlist.Packet{Buf: bytes.Clone(buffer[:n]), From: from, Timestamp: time.Now()}:
+	case <-t.closed:
+	}
+	return nil
+}
+
+func (t *transport) acceptStream() error {
+	conn, err := t.tcp.Accept()
+	if err != nil {
+		return err
+	}
+	select {
+	case t.streams <- conn:
+		return nil
+	case <-t.closed:
+		return conn.Close()
+	}
 }
 
 // refuse turns others away for a while, as long as nothing listens for them yet.
@@ -44,40 +100,45 @@ func (t *transport) refuse(ctx context.Context, pause time.Duration) bool {
 			return false
 		case <-over:
 			return true
-		case conn := <-t.StreamCh():
+		case conn := <-t.streams:
 			_ = conn.Close() // who asked will ask again
-		case <-t.PacketCh():
+		case <-t.packets:
 		}
 	}
 }
 
-// shutdownUnused is Shutdown for a transport that was never given to memberlist:
-// what came in meanwhile has to be taken out of its way.
-func (t *transport) shutdownUnused() error {
-	ctx, cancel := context.WithCancel(context.Background())
-	var refusing sync.WaitGroup
-	refusing.Go(func() {
-		for t.refuse(ctx, time.Hour) {
-		}
-	})
-	defer refusing.Wait()
-	defer cancel()
-	return t.Shutdown()
+func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
+func (t *transport) StreamCh() <-chan net.Conn           { return t.streams }
+
+// FinalAdvertiseAddr keeps an IPv4 address in four bytes: members compare addresses byte by byte.
+func (t *transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	addr, err := netip.ParseAddr(ip)
+	return addr.Unmap().AsSlice(), port, err
 }
 
-// WriteToAddress loses packets to addresses that cannot be reached, as a
-// network does.
-func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
-	if !t.reachable(addr.Addr) {
-		return time.Now(), nil
+// WriteTo loses packets to addresses that cannot be reached, as a network does.
+func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
+	to, err := net.ResolveUDPAddr("udp", addr)
+	if err == nil && t.reachable(addr) {
+		_, err = t.udp.WriteTo(b, to)
 	}
-	return t.NetTransport.WriteToAddress(b, addr)
+	return time.Now(), err
 }
 
-// DialAddressTimeout refuses addresses that cannot be reached.
-func (t *transport) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	if !t.reachable(addr.Addr) {
-		return nil, fmt.Errorf("gossip to %s: network cut", addr.Addr)
+// DialTimeout refuses addresses that cannot be reached.
+func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	if !t.reachable(addr) {
+		return nil, fmt.Errorf("gossip to %s: network cut", addr)
 	}
-	return t.NetTransport.DialAddressTimeout(addr, timeout)
+	return (&net.Dialer{Timeout: timeout}).Dial("tcp", addr)
+}
+
+// Shutdown may be called again.
+func (t *transport) Shutdown() error {
+	if err := t.tcp.Close(); errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	close(t.closed)
+	defer t.receiving.Wait()
+	return t.udp.Close()
 }
