@@ -327,8 +327,8 @@ func Options(fs vfs.FS) *pebble.Options {
 		DisableWAL:                  true,
 		FormatMajorVersion:          pebbleFormat,
 		CacheSize:                   64 << 20,
-		MemTableSize:                8 << 20,
-		MemTableStopWritesThreshold: 16,
+		MemTableSize:                4 << 20, // two stay in memory for ever
+		MemTableStopWritesThreshold: 32,
 		MaxOpenFiles:                256,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		Logger:                      pebbleLog{func(err error) { panic(err) }, slog.New(slog.DiscardHandler)}, // where nothing is written
