@@ -95,7 +95,7 @@ func (o *Orphans) Last() (last Pass, passes int) {
 // Run makes one pass after the other until ctx ends. In a cluster that is new to the store
 // the first begins at once, and others follow ever later: its registry may be made of a
 // backup, and parts wait to be stored anew from what only such a pass finds, once all nodes
-// have followed.
+// have followed. A store that is empty has nothing to offer.
 func (o *Orphans) Run(ctx context.Context) error {
 	pause, soon, isNew := o.cfg.Interval, soonest, o.now.Cluster != o.cfg.Cluster
 	if isNew {
@@ -106,6 +106,7 @@ func (o *Orphans) Run(ctx context.Context) error {
 			return nil
 		}
 		pass, err := o.Sweep(ctx)
+		isNew = isNew && (err != nil || pass.Chunks > 0)
 		if pause = o.cfg.Interval; isNew || err != nil || pass.Needed > 0 {
 			pause, soon = min(pause, soon), min(2*soon, pause)
 		} else {

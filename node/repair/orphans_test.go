@@ -6,6 +6,8 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -218,5 +220,23 @@ func TestALookForOrphansGoesOnAfterARestart(t *testing.T) {
 	b.read = 0
 	if pass, err := b.Sweep(t.Context()); err != nil || pass != (Pass{Chunks: chunks - 1}) || b.read != chunks-1 {
 		t.Errorf("the next pass: %+v, %v, with %d labels read", pass, err, b.read)
+	}
+}
+
+// Only a store that brings chunks into a cluster is looked at again soon.
+func TestANewStoreWaitsForTheInterval(t *testing.T) {
+	for _, brings := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newOrphanBench(t)
+			b.cfg.Cluster, b.cfg.Interval = layout.ClusterID{1}, time.Hour
+			if brings {
+				b.put(layout.AttemptID{1}, 1)
+			}
+			go func() { _ = b.Run(t.Context()) }() // ends with the test
+			time.Sleep(time.Minute)
+			if _, passes := b.Last(); passes == 0 || (passes > 1) != brings {
+				t.Errorf("with chunks %t: %d passes in a minute", brings, passes)
+			}
+		})
 	}
 }
