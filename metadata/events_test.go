@@ -91,6 +91,8 @@ func TestRepairPolicy(t *testing.T) {
 		{RepairChange{Verb: RepairAtOnce, Limit: 12}, RepairPolicy{Total: 9 << 20, Bandwidth: 7, AtOnce: 12}, 7},
 		{RepairChange{Verb: RepairThrottleTotal}, RepairPolicy{Bandwidth: 7, AtOnce: 12}, 8},
 		{RepairChange{Verb: RepairAtOnce}, RepairPolicy{Bandwidth: 7}, 9},
+		{RepairChange{Verb: RepairHurry}, RepairPolicy{Bandwidth: 7, Hurries: true}, 10},
+		{RepairChange{Verb: RepairYield}, RepairPolicy{Bandwidth: 7}, 11},
 	} {
 		step.change.Node = testNodeID(1)
 		x := &changeRepair{Request: testRequest(uint64(10 + n)), Change: step.change}
@@ -100,7 +102,7 @@ func TestRepairPolicy(t *testing.T) {
 		if _, err := getRow(b.db, repairKey(), p.code); err != nil || p != step.want {
 			t.Errorf("step %d: %+v, %v; want %+v", n, p, err, step.want)
 		}
-		events, _, err := lastEvents(b.db, 10)
+		events, _, err := lastEvents(b.db, 20)
 		if err != nil || len(events) != step.events {
 			t.Errorf("step %d: %d events, %v", n, len(events), err)
 		}
@@ -121,6 +123,7 @@ func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
 		{"\x00\x05\x07", RepairPolicy{Bandwidth: 5, Total: 7}},
 		{"\x00\x05\x07\x09", RepairPolicy{Bandwidth: 5, Total: 7, AtOnce: 9}},
 		{"\x00\x05\x00\x09", RepairPolicy{Bandwidth: 5, AtOnce: 9}},
+		{"\x00\x05\x00\x00\x01", RepairPolicy{Bandwidth: 5, Hurries: true}},
 	} {
 		got, err := codec.Encode(row.policy.code)
 		var back RepairPolicy
@@ -128,7 +131,7 @@ func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
 			t.Errorf("%+v is %x, %v, and %x is %+v", row.policy, got, err, row.bytes, back)
 		}
 	}
-	for _, row := range []string{"\x00\x05\x00", "\x00\x05\x07\x00"} {
+	for _, row := range []string{"\x00\x05\x00", "\x00\x05\x07\x00", "\x00\x05\x07\x09\x00"} {
 		if err := codec.Decode([]byte(row), new(RepairPolicy).code); err == nil {
 			t.Errorf("a bound of 0 has two forms: %x", row)
 		}

@@ -196,6 +196,8 @@ func (s *slotsModel) change(c RepairChange) {
 	switch c.Verb {
 	case RepairPause, RepairResume:
 		s.policy.Paused = c.Verb == RepairPause
+	case RepairHurry, RepairYield:
+		s.policy.Hurries = c.Verb == RepairHurry
 	case RepairThrottle:
 		s.policy.Bandwidth = c.Limit
 	case RepairThrottleTotal:
@@ -279,7 +281,11 @@ func (g *generator) slotChange(id uint64) command {
 	case 8:
 		return &unsettleSlot{request, UnsettledSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, With: store}}
 	case 5:
-		return &changeRepair{Request: request, Change: RepairChange{Verb: RepairVerb(1 + g.IntN(5)), Limit: uint64(g.IntN(3)), Node: testNodeID(1)}}
+		verbs := RepairAtOnce
+		if g.version >= Version6 {
+			verbs = RepairYield
+		}
+		return &changeRepair{Request: request, Change: RepairChange{Verb: RepairVerb(1 + g.IntN(int(verbs))), Limit: uint64(g.IntN(3)), Node: testNodeID(1)}}
 	case 6:
 		return &recordEvents{Request: request, Events: []Event{{Kind: EventSlotsMove, Store: store, Reason: "test"}, {Kind: EventRebuilt}}}
 	}

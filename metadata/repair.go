@@ -16,6 +16,7 @@ type RepairPolicy struct {
 	Bandwidth uint64 // bytes a second on each node; 0: what each is configured for
 	Total     uint64 // bytes a second on all nodes together; 0: no bound
 	AtOnce    uint64 // chunks made at a time on all nodes together; 0: no bound
+	Hurries   bool   // moves and re-encoding do not yield to clients; from Version6 on
 }
 
 // BandwidthOr is the bandwidth of one node, of so many that hold slots: that of the
@@ -41,24 +42,31 @@ func (p RepairPolicy) AtOnceOf(nodes int) int {
 	return max(1, int(p.AtOnce)/max(1, nodes))
 }
 
-// code leaves out what is not set at the end: rows from before there was a total, or
-// a bound of what is made at once, have none.
+// code leaves out what is not set at the end: rows from before there was a field have none.
 func (p *RepairPolicy) code(c *codec.Coder) {
 	c.Bool(&p.Paused)
 	c.Uint(&p.Bandwidth)
-	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && p.Total == 0 && p.AtOnce == 0 {
-		return
+	later := []func(){func() { c.Uint(&p.Total) }, func() { c.Uint(&p.AtOnce) }, func() { c.Bool(&p.Hurries) }}
+	n := 0
+	for ; n < len(later) && (c.Decoding && len(c.Buf) > 0 || !c.Decoding && n < p.laterFields()); n++ {
+		later[n]()
 	}
-	c.Uint(&p.Total)
-	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && p.AtOnce == 0 {
-		if p.Total == 0 {
-			c.Fail("total of 0")
-		}
-		return
+	if n != p.laterFields() {
+		c.Fail("the last field is not set")
 	}
-	if c.Uint(&p.AtOnce); p.AtOnce == 0 {
-		c.Fail("nothing made at once")
+}
+
+// laterFields counts those that may be left out, up to the last that is set.
+func (p *RepairPolicy) laterFields() int {
+	switch {
+	case p.Hurries:
+		return 3
+	case p.AtOnce > 0:
+		return 2
+	case p.Total > 0:
+		return 1
 	}
+	return 0
 }
 
 // RepairVerb is what an operator does to healing.
@@ -71,6 +79,8 @@ const (
 	RepairThrottle      RepairVerb = 3 // each node
 	RepairThrottleTotal RepairVerb = 4 // all nodes together
 	RepairAtOnce        RepairVerb = 5 // chunks made at a time on all nodes together
+	RepairHurry         RepairVerb = 6
+	RepairYield         RepairVerb = 7
 )
 
 // String returns the operator's word.
@@ -86,6 +96,10 @@ func (v RepairVerb) String() string {
 		return "throttle-total"
 	case RepairAtOnce:
 		return "at-once"
+	case RepairHurry:
+		return "hurry"
+	case RepairYield:
+		return "yield"
 	}
 	return "unknown"
 }
@@ -141,7 +155,10 @@ type changeRepair struct {
 func (*changeRepair) kind() commandKind { return kindChangeRepair }
 func (x *changeRepair) code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	codec.Uint(c, &x.Change.Verb, RepairAtOnce)
+	codec.Uint(c, &x.Change.Verb, RepairYield)
+	if x.Change.Verb >= RepairHurry {
+		needs(c, Version6)
+	}
 	c.Uint(&x.Change.Limit)
 	c.Fixed(x.Change.Node[:])
 }
@@ -160,10 +177,10 @@ func (x *changeRepair) apply(m *machine) (result, error) {
 		before := p
 		reason := x.Change.Verb.String()
 		switch x.Change.Verb {
-		case RepairPause:
-			p.Paused = true
-		case RepairResume:
-			p.Paused = false
+		case RepairPause, RepairResume:
+			p.Paused = x.Change.Verb == RepairPause
+		case RepairHurry, RepairYield:
+			p.Hurries = x.Change.Verb == RepairHurry
 		case RepairThrottle:
 			p.Bandwidth = x.Change.Limit
 			reason = fmt.Sprintf("throttle to %d bytes a second on each node", p.Bandwidth)

@@ -27,7 +27,7 @@ const (
 	Version3 Version = 3 // addGroups
 	Version4 Version = 4 // closeClass
 	Version5 Version = 5 // AccessKey.Configured
-	Version6 Version = 6 // nothing yet
+	Version6 Version = 6 // RepairHurry
 
 	// Known is the newest version that this program knows.
 	Known = Version6

@@ -11,7 +11,8 @@ import (
 func (o operator) Repair(context.Context) (admin.RepairPolicy, error) {
 	p, err := o.registry.RepairPolicy()
 	return admin.RepairPolicy{
-		Paused: p.Paused, BytesPerSecond: p.Bandwidth, TotalBytesPerSecond: p.Total, ChunksAtOnce: p.AtOnce, Nodes: o.currentView().Holding(),
+		Paused: p.Paused, Hurries: p.Hurries,
+		BytesPerSecond: p.Bandwidth, TotalBytesPerSecond: p.Total, ChunksAtOnce: p.AtOnce, Nodes: o.currentView().Holding(),
 	}, err
 }
 

@@ -285,6 +285,8 @@ func (f *fakeCluster) ChangeRepair(_ context.Context, verb metadata.RepairVerb, 
 		f.policy.TotalBytesPerSecond, f.policy.Nodes = limit, 5
 	case metadata.RepairAtOnce:
 		f.policy.ChunksAtOnce, f.policy.Nodes = limit, 5
+	case metadata.RepairHurry, metadata.RepairYield:
+		f.policy.Hurries = verb == metadata.RepairHurry
 	default:
 		f.policy.Paused = verb == metadata.RepairPause
 	}
@@ -434,6 +436,10 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"throttle all no more", sound, "repair throttle 0 --total", 0, []string{"bounded no more"}},
 		{"throttle no more", sound, "repair throttle 0", 0, []string{"as fast as it is configured to"}},
 		{"throttle to a number of no unit", sound, "repair throttle 10", 2, []string{"usage", "64KiB/s"}},
+		{"hurry", sound, "repair hurry", 0, []string{"do not yield"}},
+		{"repair, in a hurry", sound, "repair status", 0, []string{"do not yield"}},
+		{"yield", sound, "repair yield", 0, []string{"re-encoding yield to clients"}},
+		{"repair, yielding", sound, "repair status -o json", 0, []string{`"hurries": false`}},
 		{"make some at once", sound, "repair throttle --at-once 12", 0, []string{"at most 12 chunks at once"}},
 		{"repair, bounded", sound, "repair status", 0, []string{"make at most 12 chunks at once, which is 2 for each of 5"}},
 		{"make as many as there are", sound, "repair throttle --at-once 0", 0, []string{"bounded no more"}},

@@ -15,7 +15,8 @@ import (
 )
 
 func newRepair(e *env) *cobra.Command {
-	return group("repair", "Healing: making missing chunks anew", newRepairStatus(e), newRepairPause(e), newRepairResume(e), newRepairThrottle(e))
+	return group("repair", "Healing: making missing chunks anew",
+		newRepairStatus(e), newRepairPause(e), newRepairResume(e), newRepairHurry(e), newRepairYield(e), newRepairThrottle(e))
 }
 
 func newRepairStatus(e *env) *cobra.Command {
@@ -26,7 +27,7 @@ func newRepairStatus(e *env) *cobra.Command {
 how many chunks belong there, how many the pass rebuilt or only recorded, how
 many it could not heal, and how many parts, written while stores were away, have
 a narrower scheme than the others still; and what was healed since the node
-started. It also shows whether healing is paused or throttled.`,
+started. It also shows whether healing is paused, hurried or throttled.`,
 		Args: exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.repairStatus(ctx, c) }),
 	})
@@ -60,6 +61,9 @@ func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
 	return e.print(repairState{policy, nodes}, func(w io.Writer) {
 		if policy.Paused {
 			fmt.Fprintln(w, "Healing is paused.")
+		}
+		if policy.Hurries {
+			fmt.Fprintln(w, hurries)
 		}
 		if policy.BytesPerSecond > 0 {
 			fmt.Fprintf(w, "Each node moves at most %s a second.\n", size(int64(policy.BytesPerSecond)))
@@ -103,6 +107,37 @@ func newRepairResume(e *env) *cobra.Command {
 		Args:  exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
 			return e.changeRepair(ctx, c, metadata.RepairResume, 0, "Healing goes on.")
+		}),
+	}
+}
+
+// What is said of work that can wait.
+const (
+	hurries  = `Moves and re-encoding do not yield to clients, until "partctl repair yield".`
+	mayYield = `While there are clients it can take many times as long; "partctl repair hurry" prevents that.`
+)
+
+func newRepairHurry(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "hurry",
+		Short: "Have drains and changes of scheme not yield to clients",
+		Long: `While there are clients, the copies for a drain or a new drive, and a change of
+scheme, rest most of the time. Hurry has them go as fast as healing does, within
+the same bandwidth, until "repair yield". Clients will wait longer.`,
+		Args: exactly(),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+			return e.changeRepair(ctx, c, metadata.RepairHurry, 0, hurries)
+		}),
+	}
+}
+
+func newRepairYield(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "yield",
+		Short: "End a hurry",
+		Args:  exactly(),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+			return e.changeRepair(ctx, c, metadata.RepairYield, 0, "Moves and re-encoding yield to clients.")
 		}),
 	}
 }

@@ -79,6 +79,9 @@ exit status 4 and nothing is done, unless --force says otherwise.`,
 func printSchemePlan(w io.Writer, p admin.SchemePlan) {
 	fmt.Fprintf(w, "From %s to %s: %d parts are stored anew, %s read and written, in at least %s.\n",
 		p.From, p.To, p.Parts, size(p.Bytes), time.Duration(p.Seconds)*time.Second)
+	if p.Parts > 0 {
+		fmt.Fprintln(w, mayYield)
+	}
 	fmt.Fprintf(w, "It takes %s of room meanwhile; %s are free.\n", size(p.Room), size(p.Free))
 	fmt.Fprintf(w, "What may be lost as a whole before: %s; after: %s.\n", p.Before, p.Survives)
 	if p.Problem != "" {

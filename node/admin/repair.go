@@ -23,6 +23,7 @@ type RepairService interface {
 // RepairPolicy is what operators want of healing on all nodes.
 type RepairPolicy struct {
 	Paused              bool   `json:"paused"`
+	Hurries             bool   `json:"hurries"`                // moves and re-encoding do not yield to clients
 	BytesPerSecond      uint64 `json:"bytes_per_second"`       // on each node; 0: what each is configured for
 	TotalBytesPerSecond uint64 `json:"total_bytes_per_second"` // on all nodes together; 0: no bound
 	ChunksAtOnce        uint64 `json:"chunks_at_once"`         // made at a time on all nodes together; 0: no bound
@@ -36,7 +37,7 @@ func (c *Client) Repair(ctx context.Context) (RepairPolicy, error) {
 
 func (h *handler) repair(r *http.Request) (any, error) { return h.service.Repair(r.Context()) }
 
-// ChangeRepair pauses, resumes or throttles healing on all nodes; the limit, bytes a
+// ChangeRepair pauses, hurries or throttles healing on all nodes; the limit, bytes a
 // second or chunks, is that of a throttle.
 func (c *Client) ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error {
 	v := url.Values{"verb": {verb.String()}}
@@ -69,6 +70,8 @@ var repairVerbs = map[string]metadata.RepairVerb{
 	metadata.RepairThrottle.String():      metadata.RepairThrottle,
 	metadata.RepairThrottleTotal.String(): metadata.RepairThrottleTotal,
 	metadata.RepairAtOnce.String():        metadata.RepairAtOnce,
+	metadata.RepairHurry.String():         metadata.RepairHurry,
+	metadata.RepairYield.String():         metadata.RepairYield,
 }
 
 // limitName is what the limit of a verb is called on the wire.

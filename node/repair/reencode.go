@@ -254,7 +254,7 @@ func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, yields bool
 		err = nil
 	}
 	if yields && err == nil {
-		err = yield(ctx, time.Since(began))
+		err = hand.yieldAfterReencoding(ctx, p.Layout, time.Since(began))
 	}
 	return errors.Join(err, hand.cfg.Pacer.rest(ctx, began, hand.takes(moved)))
 }

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -13,18 +14,23 @@ import (
 // work takes longer, and so does the rest.
 
 const (
-	yieldFactor = 9 // how many times as long as the work the rest is
-	maxYield    = 10 * time.Second
+	yieldShare = 5 // such work takes one part in so many of a store's time
+	maxYield   = 10 * time.Second
 )
 
 // yields reports whether work that can wait is to yield now.
 func (h *Healer) yields(ctx context.Context) bool {
-	return h.cfg.Served != nil && h.cfg.Served(ctx)
+	if h.cfg.Served == nil || !h.cfg.Served(ctx) {
+		return false
+	}
+	p, err := h.cfg.Records.RepairPolicy()
+	return err != nil || !p.Hurries
 }
 
-// yield rests after work that took so long.
-func yield(ctx context.Context, worked time.Duration) error {
-	return rest(ctx, min(yieldFactor*worked, maxYield))
+// yield rests after work that kept so many stores busy for so long. Each of them may have such
+// work too, so the more they are, the longer the rest.
+func yield(ctx context.Context, stores int, worked time.Duration) error {
+	return rest(ctx, min(time.Duration(yieldShare*stores-1)*worked, maxYield))
 }
 
 // canWait reports whether a chunk only changes stores, and so do all that wait behind it:
@@ -42,5 +48,14 @@ func (h *Healer) canWait(s sick) bool {
 
 // yieldAfterCopy rests after a chunk was copied. What the bandwidth made that last was no work.
 func (h *Healer) yieldAfterCopy(ctx context.Context, l layout.Layout, took time.Duration) error {
-	return yield(ctx, took-h.takes(Moved(l, true)))
+	return yield(ctx, 2, took-h.takes(Moved(l, true)))
+}
+
+// yieldAfterReencoding rests after a part was read, and written to the stores of a current group.
+func (h *Healer) yieldAfterReencoding(ctx context.Context, was layout.Layout, took time.Duration) error {
+	view, stores := h.cfg.View(), int(was.Scheme.Data)
+	if i := slices.IndexFunc(view.Groups, func(g layout.Group) bool { return !g.Old && !g.Ended }); i >= 0 {
+		stores += view.Groups[i].Scheme.ForPart(was.Size).Total()
+	}
+	return yield(ctx, min(stores, len(view.Stores)), took)
 }

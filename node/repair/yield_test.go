@@ -19,7 +19,7 @@ func TestMovesYieldToClients(t *testing.T) {
 		want          time.Duration
 	}{
 		{false, true, time.Second},
-		{true, true, 3 * (1 + yieldFactor) * time.Second},
+		{true, true, 3 * 2 * yieldShare * time.Second},
 		{true, false, time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -47,8 +47,9 @@ func TestMovesYieldToClients(t *testing.T) {
 func TestReencodingYieldsToClients(t *testing.T) {
 	r := testrand.New(t)
 	synctest.Test(t, func(t *testing.T) {
-		took := func(served bool) time.Duration {
+		took := func(served, hurries bool) time.Duration {
 			b := newSchemeBench(t, r, 1)
+			b.policy.Hurries = hurries
 			for _, s := range b.stores {
 				s.takes = 10 * time.Millisecond
 			}
@@ -59,8 +60,9 @@ func TestReencodingYieldsToClients(t *testing.T) {
 			}
 			return time.Since(began).Round(time.Millisecond)
 		}
-		if alone, beside := took(false), took(true); alone == 0 || beside != (1+yieldFactor)*alone {
-			t.Errorf("a part takes %s, and %s beside clients", alone, beside)
+		alone, beside, hurried := took(false, false), took(true, false), took(true, true)
+		if alone == 0 || beside != 6*yieldShare*alone || hurried != alone { // all six stores work for a part
+			t.Errorf("a part takes %s, %s beside clients, and %s in a hurry", alone, beside, hurried)
 		}
 	})
 }

@@ -35,13 +35,22 @@ func (u *upgrade) keepsVersion(node int) {
 	})
 	if u.old.knows < replacesRootSince { // its nodes would go on taking the key
 		u.operate(node, "key", "create", "usr-root")
-		u.Await("the root key is not disabled yet", func() error {
-			if out, _ := u.ctl(today.partctl, node, "key", "disable", u.AccessKeyID); !strings.Contains(string(out), metadata.ErrNotYet.Error()) {
-				return fmt.Errorf("partctl says %s", out)
-			}
-			return nil
-		})
+		u.notYet(node, "key", "disable", u.AccessKeyID)
 	}
+	if u.old.knows < metadata.Version6 {
+		u.notYet(node, "repair", "hurry")
+	}
+}
+
+// notYet makes sure that a command is refused because of nodes that are not upgraded.
+func (u *upgrade) notYet(node int, args ...string) {
+	u.t.Helper()
+	u.Await(fmt.Sprint("partctl refuses ", args), func() error {
+		if out, _ := u.ctl(today.partctl, node, args...); !strings.Contains(string(out), metadata.ErrNotYet.Error()) {
+			return fmt.Errorf("it says %s", out)
+		}
+		return nil
+	})
 }
 
 // rises waits until the version is the newest one that all programs know, on every node.
