@@ -1,57 +1,50 @@
 package robustness
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/processes"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
 var (
 	costMeasure = flag.Bool("cost.measure", false, "have TestWhatChangesCost store more, go back to its first scheme, and print what clients notice")
-	costPause   = flag.Duration("cost.pause", 10*time.Millisecond, "mean pause of its clients between requests")
+	costRate    = flag.String("cost.rate", "125/s", "requests of its clients")
 )
 
 const (
-	costRequest = 64 << 10 // bytes that clients read or write at a time
-	costClients = 4
-	costCalm    = 6 * time.Second // measured before each change
+	costObject = 600_000          // bytes
+	costCalm   = 10 * time.Second // measured before each change
 )
 
 // costs is a cluster with objects that stay, so that it is known what a change must move.
 type costs struct {
 	*cluster
-	objects int
-	body    []byte // of each
-	done    gauge
+	keys    []string
+	clients *running // if they are measured
 }
 
 // Nodes join, the scheme changes, and a node is drained, all with default
-// settings. None of that moves a tenth more than it must.
+// settings. None of that moves a tenth more than it must, or takes from any part the
+// margin of the scheme that it had or gets.
 func TestWhatChangesCost(t *testing.T) {
 	t.Parallel()
-	c := &costs{objects: 64, body: payload(1, 0, 600_000)}
-	joining := 1
+	c, joining := &costs{}, 1
 	if *costMeasure {
-		c.objects, joining = 300, 4
+		joining = 4
 	}
 	c.cluster = run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: 7 - joining, Later: joining, Env: []string{"PARTSTORE_SCHEME=2+1"}})
-	c.fill()
+	stored := c.newBook()
 	if *costMeasure {
-		defer c.serve()()
+		c.serve(stored)
+	} else {
+		c.keys = stored.fill(64, fmt.Sprint(costObject))
 	}
 	before := c.held()
 	c.operate("repair", "pause") // programs that start on the same machine are not to be measured
@@ -59,66 +52,33 @@ func TestWhatChangesCost(t *testing.T) {
 		c.must(c.Start(7 - i))
 	}
 	c.ready()
-	c.moveSlots("nodes join", before, "repair", "resume")
+	c.moveSlots("nodes join", 1, before, "repair", "resume")
 	c.reencode(layout.Scheme{Data: 4, Parity: 2})
-	c.moveSlots("a node is drained", c.held(), "node", "drain", "node7")
+	c.moveSlots("a node is drained", 2, c.held(), "node", "drain", "node7")
 	if *costMeasure {
 		c.reencode(layout.Scheme{Data: 2, Parity: 1})
+		c.clients.stop()
 	}
+	stored.verify()
 }
 
-func (c *costs) fill() {
-	var puts errgroup.Group
-	puts.SetLimit(costClients)
-	for i := range c.objects {
-		puts.Go(func() error {
-			return c.insist(func() error {
-				return c.client(1).PutObject(c.t.Context(), bucket, fmt.Sprint(i), bytes.NewReader(c.body), int64(len(c.body)))
-			})
-		})
-	}
-	c.must(puts.Wait())
-}
-
-// serve has clients read ranges of the objects, and each write one key again and again.
-func (c *costs) serve() (stop func()) {
-	ctx, cancel := context.WithCancel(c.t.Context())
-	var clients sync.WaitGroup
-	seeds := testrand.New(c.t)
-	for i := range costClients {
-		rnd := rand.New(rand.NewPCG(seeds.Uint64(), 0))
-		clients.Go(func() {
-			for ctx.Err() == nil {
-				began := time.Now()
-				c.done.add(began, c.request(ctx, rnd, fmt.Sprint("client", i)))
-				time.Sleep(time.Duration(rnd.ExpFloat64() * float64(*costPause)))
-			}
-		})
-	}
-	return func() { cancel(); clients.Wait() }
-}
-
-func (c *costs) request(ctx context.Context, rnd *rand.Rand, key string) error {
-	client := c.client(1 + rnd.IntN(3))
-	if rnd.IntN(5) < 2 {
-		return client.PutObject(ctx, bucket, key, bytes.NewReader(c.body[:costRequest]), costRequest)
-	}
-	from := rnd.IntN(len(c.body) - costRequest)
-	r, err := client.GetObject(ctx, bucket, fmt.Sprint(rnd.IntN(c.objects)), fmt.Sprintf("bytes=%d-%d", from, from+costRequest-1))
-	if err != nil {
-		return err
-	}
-	got, err := io.ReadAll(r)
-	if err == nil && !bytes.Equal(got, c.body[from:from+costRequest]) {
-		c.t.Error("an object has other bytes")
-	}
-	return errors.Join(err, r.Close())
+// serve has clients read ranges of objects that stay, and write a few others again and again.
+func (c *costs) serve(b book) {
+	const objects = 300
+	cfg := c.loadConfig(32, testrand.New(c.t).Uint64())
+	var err error
+	cfg.Rate, err = mix.ParseRate(*costRate)
+	c.must(err)
+	c.clients = b.start(cfg,
+		fmt.Sprintf("{keys: {count: %d, size: %d}, mix: [{do: range, size: 64KiB}]}", objects, costObject),
+		"{keys: {count: 4}, mix: [{do: put, size: 64KiB}]}")
+	c.keys = b.keys()[:objects]
 }
 
 // moveSlots judges a command that gives slots to other stores. What must move is what stores
 // have more afterwards.
-func (c *costs) moveSlots(what string, before map[layout.StoreID]int, command ...string) {
-	moved := c.during(what, "partstore_heal_bytes_total", func() {
+func (c *costs) moveSlots(what string, margin int, before map[layout.StoreID]int, command ...string) {
+	moved := c.during(what, margin, "partstore_heal_bytes_total", func() {
 		c.operate(command...)
 		c.awaitSettled()
 	})
@@ -131,12 +91,12 @@ func (c *costs) moveSlots(what string, before map[layout.StoreID]int, command ..
 
 // reencode judges a change of scheme. Each object must be read once and written once.
 func (c *costs) reencode(to layout.Scheme) {
-	what, size := "scheme "+to.String(), int64(len(c.body))
-	moved := c.during(what, "partstore_scheme_moved_bytes_total", func() {
+	what, size := "scheme "+to.String(), int64(costObject)
+	moved := c.during(what, 1, "partstore_scheme_moved_bytes_total", func() {
 		c.setScheme(to)
 		c.awaitStage(stage{c.Nodes(), to, layout.LevelNode})
 	})
-	c.judgeBytes(what, moved, c.objects*int(size+int64(to.Total())*to.ChunkSize(size)))
+	c.judgeBytes(what, moved, len(c.keys)*int(size+int64(to.Total())*to.ChunkSize(size)))
 }
 
 func (c *costs) judgeBytes(what string, moved, must int) {
@@ -146,20 +106,26 @@ func (c *costs) judgeBytes(what string, moved, must int) {
 	}
 }
 
-// during returns how much a counter of all nodes grows during a change, and prints what
-// clients notice.
-func (c *costs) during(what, counter string, change func()) int {
-	before, calm := c.total(counter), time.Now()
-	if *costMeasure {
-		time.Sleep(costCalm)
-	}
-	began := time.Now()
-	change()
-	if ended := time.Now(); *costMeasure {
-		was, is := c.done.since(calm, began), c.done.since(began, ended)
-		c.t.Logf("%s: p99 is %.2f × that before, for %.1f s\nbefore: %s\nduring: %s", what, float64(is.p99)/float64(was.p99), ended.Sub(began).Seconds(), was, is)
+// during returns how much a counter of all nodes grows during a change. Meanwhile it looks
+// at the clients if there are any, else at the margins.
+func (c *costs) during(what string, margin int, counter string, change func()) int {
+	before := c.total(counter)
+	if c.clients != nil {
+		c.measure(what, change)
+	} else {
+		c.keepsMargin(margin, change)
 	}
 	return c.total(counter) - before
+}
+
+// measure prints what clients notice of a change.
+func (c *costs) measure(what string, change func()) {
+	c.clients.Lap()
+	time.Sleep(costCalm)
+	was, began := c.clients.Lap(), time.Now()
+	change()
+	is := c.clients.Lap()
+	c.t.Logf("%s: p99 is %.2f × that before, for %.1f s\nbefore: %s\nduring: %s", what, is.P99/was.P99, time.Since(began).Seconds(), describe(was), describe(is))
 }
 
 func (c *costs) total(counter string) (sum int) {
@@ -176,9 +142,9 @@ func (c *costs) held() map[layout.StoreID]int {
 	client, err := c.Admin(1)
 	c.must(err)
 	held := map[layout.StoreID]int{}
-	for i := range c.objects {
+	for _, key := range c.keys {
 		c.eventually("an inspection", func() error {
-			report, err := client.InspectObject(c.t.Context(), bucket, fmt.Sprint(i))
+			report, err := client.InspectObject(c.t.Context(), bucket, key)
 			for _, p := range report.Parts {
 				for _, chunk := range p.Chunks {
 					held[chunk.Store] += int(p.Scheme.ChunkSize(p.Size))

@@ -2,8 +2,6 @@ package robustness
 
 import (
 	"bytes"
-	"crypto/md5"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,9 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
+	"github.com/partstore/partstore/internal/load/content"
+	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/qsclient"
 )
 
@@ -23,12 +22,11 @@ import (
 // does not start, and says why.
 func TestARestoredClusterHasEveryPartOfTheBackup(t *testing.T) {
 	c := start(t)
-	kept := c.upload(3, "kept")
+	kept, resumed := c.upload(3), c.begin("resumed")
 	old := c.id(1)
 	backup := filepath.Join(c.dir, "backup")
 	c.partctl(0, "registry", "backup", backup, "--admin", c.AdminURL(2))
-	var late string
-	c.must(c.insist(func() (err error) { late, err = c.client(1).Initiate(t.Context(), bucket, "late"); return err }))
+	late := c.begin("late")
 
 	restore := []string{"registry", "restore", backup, "--data-dir", c.DataDir(1)}
 	if out := c.partctl(1, restore...); !strings.Contains(out, "another process") {
@@ -62,7 +60,7 @@ func TestARestoredClusterHasEveryPartOfTheBackup(t *testing.T) {
 	c.refusedAsSucceeded(c.Nodes(), old, successor)
 	c.partctl(0, "registry", "adopt", "--data-dir", c.DataDir(c.Nodes()), old, successor)
 	c.must(c.Start(c.Nodes()))
-	c.check(kept, successor, "late", late)
+	c.check(successor, kept, resumed, late)
 }
 
 // Property: of one copy of the registry that is left, the one that has most, comes a
@@ -70,7 +68,7 @@ func TestARestoredClusterHasEveryPartOfTheBackup(t *testing.T) {
 // It is refused as long as there is a quorum, or could be one.
 func TestARecoveredClusterHasEveryAcknowledgedPart(t *testing.T) {
 	c := start(t)
-	kept := c.upload(3, "kept")
+	kept, resumed := c.upload(3), c.begin("resumed")
 	old := c.id(1)
 	recover := func(i int, more ...string) []string {
 		return append([]string{"registry", "recover", "--data-dir", c.DataDir(i)}, more...)
@@ -109,7 +107,7 @@ func TestARecoveredClusterHasEveryAcknowledgedPart(t *testing.T) {
 		}
 		c.must(c.Start(i))
 	}
-	c.check(kept, successor, "", "")
+	c.check(successor, kept, resumed)
 }
 
 // id is the cluster that a node is of.
@@ -123,118 +121,83 @@ func (c *cluster) id(node int) (id string) {
 	return id
 }
 
-// stored is an upload with the bodies of its parts, or the object it became.
-type stored struct {
-	key, id string
-	open    bool
-	bodies  [][]byte
-}
-
 // upload makes n objects and n open uploads of two parts each.
-func (c *cluster) upload(n int, prefix string) (all []*stored) {
+func (c *cluster) upload(n int) book {
 	c.t.Helper()
-	for i := range 2 * n {
-		u := &stored{key: fmt.Sprintf("%s-%d", prefix, i), open: i >= n}
-		c.must(c.insist(func() (err error) {
-			u.id, err = c.client(1+i%c.Nodes()).Initiate(c.t.Context(), bucket, u.key)
-			return err
-		}))
-		for _, size := range []int{4<<20 + i, 100_000 + i} {
-			u.bodies = append(u.bodies, u.put(c, 1+(i+len(u.bodies))%c.Nodes(), len(u.bodies), size))
-		}
-		if !u.open {
-			u.complete(c, 1+i%c.Nodes())
-		}
-		all = append(all, u)
+	b := c.newBook()
+	b.start(c.loadConfig(1, 1), fmt.Sprintf("{keys: {count: %d, preload: %[1]d}, mix: [{do: upload, size: 4200KiB, part: 4MiB}]}", n)).stop()
+	for i := range n {
+		cfg := c.loadConfig(1, uint64(2+i))
+		cfg.Workload, cfg.PartSize, cfg.Ops = "put", "4MiB", 3
+		b.start(cfg).wait()
 	}
-	return all
+	return b
 }
 
-func (u *stored) put(c *cluster, node, number, size int) (body []byte) {
+// begin opens an upload and gives it a part.
+func (c *cluster) begin(key string) ledger.UploadName {
 	c.t.Helper()
-	body = payload(uint64(size), number, size)
+	u := ledger.UploadName{Key: key}
+	c.must(c.insist(func() (err error) { u.ID, err = c.client(1).Initiate(c.t.Context(), bucket, key); return err }))
+	c.putPart(u, content.Content{Seed: 1, Size: 100_000})
+	return u
+}
+
+func (c *cluster) putPart(u ledger.UploadName, body content.Content) {
+	c.t.Helper()
 	c.must(c.insist(func() error {
-		_, err := c.client(node).PutPart(c.t.Context(), bucket, u.key, u.id, number, bytes.NewReader(body), int64(size))
+		_, err := c.client(2).PutPart(c.t.Context(), bucket, u.Key, u.ID, 0, body.Reader(), body.Size)
 		return err
 	}))
-	return body
 }
 
-func (u *stored) complete(c *cluster, node int) {
+// resume replaces the part of an upload that was begun, completes it and reads it.
+func (c *cluster) resume(u ledger.UploadName) {
 	c.t.Helper()
-	var parts []qsclient.Part
-	for i := range u.bodies {
-		parts = append(parts, qsclient.Part{Number: i})
-	}
-	c.must(c.insist(func() error { return c.client(node).Complete(c.t.Context(), bucket, u.key, u.id, parts) }))
-	u.open = false
+	body := content.Content{Seed: 2, Size: 70_000}
+	c.putPart(u, body)
+	c.must(c.insist(func() error {
+		return c.client(3).Complete(c.t.Context(), bucket, u.Key, u.ID, []qsclient.Part{{Number: 0}})
+	}))
+	c.must(c.insist(func() error {
+		r, err := c.client(4).GetObject(c.t.Context(), bucket, u.Key, "")
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+		_, _, err = content.Match(r, content.Range{}, content.Object{body})
+		return err
+	}))
 }
 
-// check looks at a successor cluster from every node: open uploads have their
-// parts, objects their bytes, and what never was, or is lost, is 404. Then it
-// replaces a part of each open upload, completes it, and does the same with new
-// ones.
-func (c *cluster) check(kept []*stored, successor, lostKey, lost string) {
+// check looks at a successor cluster from every node: it has what was kept, and what never
+// was, or is lost, is 404. An old upload goes on, and new ones are taken.
+func (c *cluster) check(successor string, kept book, open ledger.UploadName, lost ...ledger.UploadName) {
 	c.t.Helper()
 	c.ready()
-	var wg sync.WaitGroup
+	kept.verify()
 	for node := 1; node <= c.Nodes(); node++ {
-		wg.Go(func() {
-			for _, u := range kept {
-				c.checkOne(u, node)
+		for _, u := range append(lost, ledger.UploadName{Key: "another", ID: open.ID}) {
+			err := c.insist(func() error {
+				_, err := c.client(node).ListParts(c.t.Context(), bucket, u.Key, u.ID, -1, 10)
+				return err
+			})
+			if qsclient.StatusOf(err) != http.StatusNotFound {
+				c.t.Errorf("node%d: unknown upload %v: %v, want 404", node, u, err)
 			}
-			for key, id := range map[string]string{lostKey: lost, kept[0].key: kept[0].id, kept[len(kept)-1].key: kept[len(kept)-2].id} {
-				if key == "" {
-					continue
-				}
-				err := c.insist(func() error { _, err := c.client(node).ListParts(c.t.Context(), bucket, key, id, -1, 10); return err })
-				if qsclient.StatusOf(err) != http.StatusNotFound {
-					c.t.Errorf("node%d: unknown upload %s of %s: %v, want 404", node, id, key, err)
-				}
-			}
-			if s, err := c.status(node); err != nil || s.Cluster.String() != successor {
-				c.t.Errorf("node%d is of cluster %s, not of %s: %v", node, s.Cluster, successor, err)
-			}
-		})
+		}
+		if id := c.id(node); id != successor {
+			c.t.Errorf("node%d is of cluster %s, not of %s", node, id, successor)
+		}
 	}
-	wg.Wait()
 	c.eventually("five voters", func() error {
 		if roles := c.roles(); voters(roles) != 5 {
 			return fmt.Errorf("roles %v", roles)
 		}
 		return nil
 	})
-	for i, u := range append(kept[len(kept)/2:], c.upload(1, "new")...) {
-		if u.open {
-			u.bodies[1] = u.put(c, 1+i%c.Nodes(), 1, 70_000+i)
-			u.complete(c, 1+(i+3)%c.Nodes())
-		}
-		c.checkOne(u, 1+(i+1)%c.Nodes())
-	}
-}
-
-func (c *cluster) checkOne(u *stored, node int) {
-	if u.open {
-		var page qsclient.PartPage
-		err := c.insist(func() (err error) {
-			page, err = c.client(node).ListParts(c.t.Context(), bucket, u.key, u.id, -1, 10)
-			return err
-		})
-		if err != nil || len(page.Parts) != len(u.bodies) {
-			c.t.Errorf("node%d: %s has %d parts, %v; want %d", node, u.key, len(page.Parts), err, len(u.bodies))
-			return
-		}
-		for i, p := range page.Parts {
-			if sum := md5.Sum(u.bodies[i]); p.ETag != hex.EncodeToString(sum[:]) || p.Size != int64(len(u.bodies[i])) {
-				c.t.Errorf("node%d: part %d of %s is %+v", node, i, u.key, p)
-			}
-		}
-		return
-	}
-	got, err := c.read(c.t.Context(), node, u.key)
-	if err != nil || !bytes.Equal(got, bytes.Join(u.bodies, nil)) {
-		c.t.Errorf("node%d: %s reads as %d bytes that differ, %v", node, u.key, len(got), err)
-	}
+	c.resume(open)
+	c.upload(1).verify()
 }
 
 // refusedAsSucceeded starts a node of the old cluster, which must end and say

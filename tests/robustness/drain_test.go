@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -33,7 +32,7 @@ func TestADrainGoesOnWhateverIsKilled(t *testing.T) {
 func drainAmongKills(t *testing.T, rnd *rand.Rand) {
 	// Nothing is done because of absence, and a drain takes some seconds.
 	c := startNodes(t, 7, "PARTSTORE_OUT_GRACE=1h", "PARTSTORE_HEAL_INTERVAL=200ms", "PARTSTORE_HEAL_BANDWIDTH=2500000")
-	kept := c.upload(3, "kept")
+	kept := c.upload(3)
 	order := rnd.Perm(c.Nodes())
 	drained, through := 1+order[0], 1+order[1]
 	name := fmt.Sprint("node", drained)
@@ -67,15 +66,7 @@ func drainAmongKills(t *testing.T, rnd *rand.Rand) {
 	dir := c.DataDir(drained)
 	c.must(c.Kill(drained))
 	c.must(os.RemoveAll(dir))
-	var wg sync.WaitGroup
-	for _, i := range order[1:] {
-		wg.Go(func() {
-			for _, u := range kept {
-				c.checkOne(u, 1+i)
-			}
-		})
-	}
-	wg.Wait()
+	kept.verify()
 	c.partctl(0, "node", "decommission", name, "--yes", "--admin", c.AdminURL(through))
 	c.eventually("the node is no member any more", func() error {
 		client, err := c.Admin(through)

@@ -78,9 +78,9 @@ func (c *cluster) measureGap(breakIt func(victim int) (mend func())) {
 func (c *cluster) measureState(state string, victim int, change func()) {
 	c.t.Helper()
 	clients := func(seed uint64, file string) *running {
-		cfg := c.loadConfig(4, seed, victim)
+		cfg := c.loadConfig(4, seed, upTo(c.Nodes(), victim)...)
 		cfg.Timeout = patience
-		return c.startMix(cfg, file)
+		return c.newBook().start(cfg, file)
 	}
 	loads := map[string]*running{
 		"put_object": clients(1, "{keys: {count: 4}, mix: [{do: put, size: 1MiB}]}"),
@@ -91,9 +91,8 @@ func (c *cluster) measureState(state string, victim int, change func()) {
 		c.progress(gapSamples, l.successes)
 	}
 	for name, l := range loads {
-		r := l.stop()
-		o := r.Operations[name]
-		c.t.Logf("%s, %s: %d done, %d failed, longest gap %.0f ms, p50 %.1f ms, p99 %.1f ms", name, state, o.Count, r.Errors, r.LongestGap, o.P50, o.P99)
+		o := l.stop().Operations[name]
+		c.t.Logf("%s, %s: %s", name, state, describe(l.Lap()))
 		for code, n := range o.Errors {
 			if !strings.HasPrefix(code, "503") {
 				c.t.Errorf("%s: %d × %s; only a clear \"not now\" may pass", name, n, code)

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/processes"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
@@ -24,6 +23,18 @@ import (
 var (
 	journeyKills = flag.Int("journey.kills", 4, "how often TestAClusterGrows kills a node")
 	journeyFar   = flag.Bool("journey.far", false, "have TestAClusterGrows go on to nine nodes in three zones, and back to six")
+)
+
+const (
+	journeySizes = "1-64KiB,32KiB-200KiB:2,200KiB-1MiB"
+	journeyMix   = `
+keys: {count: 100}
+mix:
+- {do: put, weight: 6, size: "` + journeySizes + `"}
+- {do: upload, size: "` + journeySizes + `"}
+- {do: get, weight: 10}
+- {do: list}
+- {do: delete}`
 )
 
 // stage is what a cluster is grown to.
@@ -52,7 +63,7 @@ func TestAClusterGrows(t *testing.T) {
 		j.reach(s, (*journeyKills+i)/len(stages))
 	}
 	j.must(j.Kill(2 + j.rnd.IntN(j.now.nodes-1)))
-	j.check()
+	j.book.verify()
 	j.awaitSpare(int(j.now.scheme.Parity) - 1) // the metrics do notice a loss
 	if j.looks.Load() == 0 || j.scrapes.Load() == 0 {
 		t.Error("margins were not judged on the way")
@@ -63,9 +74,8 @@ func TestAClusterGrows(t *testing.T) {
 type journey struct {
 	*cluster
 	rnd     *rand.Rand
-	clients users
-	kept    *user // never written again
-	serving atomic.Int32
+	book    book
+	kept    []string // keys that are never written again
 	now     stage
 	margin  atomic.Int32 // that parts have at any moment, but for what a kill takes
 	looks   atomic.Int32 // at parts, for that
@@ -93,21 +103,12 @@ func beginJourney(t *testing.T) *journey {
 		},
 	})
 	j.must(os.Mkdir(drive, 0o700))
-	newUser := func(name string) *user {
-		return &user{c: j.cluster, nodes: &j.serving, name: name, rnd: rand.New(rand.NewPCG(rnd.Uint64(), 0)), keys: map[string]*ledger.Register{}, done: &gauge{}}
-	}
-	j.serving.Store(1)
-	j.kept = newUser("kept")
-	for i := range 20 {
-		j.must(j.insist(func() error { return j.kept.put(t.Context(), fmt.Sprint("kept-", i)) }))
-	}
+	j.operate("repair", "hurry") // the more is under way, the more a kill can hit
+	j.book = j.newBook()
+	j.kept = j.book.fill(20, journeySizes)
 	if s, err := j.status(1); err != nil || s.Health != admin.HealthOK || s.Survives != "nothing" ||
 		!slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonNoRedundancy }) {
 		t.Errorf("a lone drive: %+v, %v", s, err)
-	}
-	for i := range 4 {
-		j.clients = append(j.clients, newUser(fmt.Sprint("client", i)))
-		j.clients[i].done = j.clients[0].done
 	}
 	return j
 }
@@ -117,12 +118,12 @@ func (j *journey) reach(s stage, kills int) {
 	j.t.Helper()
 	began := time.Now()
 	j.margin.Store(int32(min(j.now.scheme.Parity, s.scheme.Parity)))
-	stop := j.clients.work(j.t.Context())
+	clients := j.book.start(j.loadConfig(4, j.rnd.Uint64(), upTo(s.nodes)...), journeyMix) // new nodes are asked as soon as they listen
 	look, end := context.WithCancel(j.t.Context())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { j.watch(look) })
 	watcher.Go(func() { j.watchMargins(look) })
-	j.progress(200, j.clients[0].done.successes)
+	j.progress(50, clients.successes)
 	if s.nodes == 1 {
 		j.second.Store(true)
 		j.kill(1)
@@ -131,7 +132,7 @@ func (j *journey) reach(s stage, kills int) {
 		j.must(j.Start(i))
 	}
 	j.ready()
-	j.serving.Store(int32(s.nodes))
+	j.progress(150, clients.successes)
 	early := j.rnd.IntN(kills + 1)
 	j.killSome(early, s.nodes)
 	if s.nodes > 1 {
@@ -145,16 +146,13 @@ func (j *journey) reach(s stage, kills int) {
 	j.awaitStage(s)
 	end()
 	watcher.Wait()
-	stop()
+	clients.stop()
 	j.awaitSpare(int(s.scheme.Parity))
 	j.t.Logf("%d nodes, %s after %s, killed %d times; %d looks at parts and %d at metrics so far",
 		s.nodes, s.scheme, time.Since(began).Round(time.Second), kills, j.looks.Load(), j.scrapes.Load())
 	j.now = s
-	j.check()
+	j.book.verify()
 }
-
-// check reads all that was acknowledged.
-func (j *journey) check() { append(j.clients, j.kept).check() }
 
 // killSome kills random nodes at random moments.
 func (j *journey) killSome(times, nodes int) {
@@ -198,7 +196,7 @@ func (c *cluster) awaitStage(s stage) {
 	client, err := c.Admin(1)
 	c.must(err)
 	c.eventually(fmt.Sprintf("%d nodes, %s", s.nodes, s.scheme), func() error {
-		time.Sleep(200 * time.Millisecond) // the question is a walk through all parts
+		time.Sleep(time.Second) // the question is a walk through all parts
 		scheme, err := client.Scheme(c.t.Context())
 		if err != nil {
 			return err
@@ -241,18 +239,13 @@ func (c *cluster) operate(args ...string) {
 // they must have at any moment.
 func (j *journey) watch(ctx context.Context) {
 	rnd := rand.New(rand.NewPCG(uint64(j.margin.Load()), 1))
-	keys := make([]string, 0, len(j.kept.keys))
-	for key := range j.kept.keys {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
 	client, err := j.Admin(1)
 	if err != nil {
 		j.t.Error(err)
 		return
 	}
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		key := keys[rnd.IntN(len(keys))]
+		key := j.kept[rnd.IntN(len(j.kept))]
 		j.away.RLock()
 		report, err := client.InspectObject(ctx, bucket, key)
 		j.away.RUnlock()

@@ -5,7 +5,6 @@ package robustness
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/faults"
-	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/processes"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testrand"
@@ -157,27 +155,6 @@ func (c *cluster) progress(n int, count func() int) {
 	}
 }
 
-// payload is the bytes of a numbered part or object of a writer.
-func payload(seed uint64, number, size int) []byte {
-	b := make([]byte, size)
-	content.Content{Seed: content.Seed(seed<<32 + uint64(number)), Size: int64(size)}.ReadAt(b, 0)
-	return b
-}
-
-// read reads an object whole.
-func (c *cluster) read(ctx context.Context, node int, key string) ([]byte, error) {
-	var r io.ReadCloser
-	err := c.insist(func() (err error) {
-		r, err = c.client(node).GetObject(ctx, bucket, key, "")
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	return io.ReadAll(r)
-}
-
 // underUploads has 64 clients write while f does its worst, then verifies all that was
 // acknowledged. Most put parts into uploads that stay open; the others make objects.
 func underUploads(t *testing.T, c *cluster, rnd *rand.Rand, f func(progress func())) {
@@ -185,8 +162,8 @@ func underUploads(t *testing.T, c *cluster, rnd *rand.Rand, f func(progress func
 	const sizes = "1-400000,100000-400000:3"
 	cfg := c.loadConfig(48, rnd.Uint64())
 	cfg.Workload, cfg.Parts, cfg.PartSize = "put", 10_000, sizes
-	parts := c.startLoad(cfg)
-	objects := c.startMix(c.loadConfig(16, rnd.Uint64()), fmt.Sprintf("mix: [{do: upload, size: %q}, {do: put, size: %[1]q}]", sizes))
+	parts := c.newBook().start(cfg)
+	objects := c.newBook().start(c.loadConfig(16, rnd.Uint64()), fmt.Sprintf("mix: [{do: upload, size: %q}, {do: put, size: %[1]q}]", sizes))
 	c.progress(cfg.Clients, parts.successes) // about so many only open their uploads
 	f(func() {
 		t.Helper()

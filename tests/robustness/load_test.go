@@ -2,8 +2,12 @@ package robustness
 
 import (
 	"errors"
+	"fmt"
+	"maps"
+	"math"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,60 +18,123 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// running is a load of the engine behind partload, with a ledger.
-type running struct {
-	*load.Load
-	c    *cluster
-	cfg  load.Config
-	book *ledger.File
-	stop func() *report.Report // ends it; any finding fails the test
+// book is a ledger of loads that follow each other.
+type book struct {
+	*ledger.File
+	c *cluster
 }
 
-// loadConfig is that of clients who ask all nodes but some, and do not give up.
-func (c *cluster) loadConfig(clients int, seed uint64, but ...int) load.Config {
+func (c *cluster) newBook() book {
+	c.t.Helper()
+	file, err := ledger.Append(filepath.Join(c.t.TempDir(), "ledger"))
+	c.must(err)
+	c.t.Cleanup(func() { file.Close() })
+	return book{file, c}
+}
+
+// running is a load of the engine behind partload.
+type running struct {
+	*load.Load
+	book
+	wait func() *report.Report // for its end; any finding fails the test
+}
+
+// loadConfig is that of clients who do not give up, and ask some nodes: by default, all that run.
+func (c *cluster) loadConfig(clients int, seed uint64, nodes ...int) load.Config {
 	cfg := load.Defaults()
 	cfg.AccessKeyID, cfg.SecretAccessKey, cfg.Bucket = c.AccessKeyID, c.SecretAccessKey, bucket
 	cfg.Clients, cfg.Seed, cfg.Keep = clients, seed, true
 	cfg.Timeout, cfg.Retries = requestPatience, int(patience/time.Second)
 	for i := 1; i <= c.Nodes(); i++ {
-		if !slices.Contains(but, i) {
+		if nodes == nil && c.Running(i) || slices.Contains(nodes, i) {
 			cfg.Endpoints = append(cfg.Endpoints, c.Endpoint(i))
 		}
 	}
 	return cfg
 }
 
-// startMix starts the load of a workload file.
-func (c *cluster) startMix(cfg load.Config, file string) *running {
-	c.t.Helper()
-	m, err := mix.Parse([]byte(file))
-	c.must(err)
-	cfg.Mixes = []mix.Mix{m}
-	return c.startLoad(cfg)
+// upTo is the first n nodes, but some.
+func upTo(n int, but ...int) (nodes []int) {
+	for i := 1; i <= n; i++ {
+		if !slices.Contains(but, i) {
+			nodes = append(nodes, i)
+		}
+	}
+	return nodes
 }
 
-func (c *cluster) startLoad(cfg load.Config) *running {
+// start starts a load: that of the workload files, or else the one that cfg names.
+func (b book) start(cfg load.Config, files ...string) *running {
+	c := b.c
 	c.t.Helper()
-	book, err := ledger.Append(filepath.Join(c.t.TempDir(), "ledger"))
-	c.must(err)
-	c.must(book.Start(cfg.Head()))
-	l, err := load.New(cfg, book)
+	for _, file := range files {
+		m, err := mix.Parse([]byte(file))
+		c.must(err)
+		cfg.Mixes = append(cfg.Mixes, m)
+	}
+	c.must(b.Start(cfg.Head()))
+	l, err := load.New(cfg, b.File)
 	c.must(err)
 	c.must(l.Prepare(c.t.Context()))
 	var measuring sync.WaitGroup
 	var r *report.Report
 	measuring.Go(func() {
 		r, err = l.Measure(c.t.Context())
-		if err := errors.Join(err, r.Found.Err(), l.CleanUp(c.t.Context())); err != nil {
+		if err := errors.Join(err, r.Found.Err(), unclear(r), l.CleanUp(c.t.Context())); err != nil {
 			c.t.Errorf("%v\n%v", err, r.Details())
 		}
 	})
-	c.t.Cleanup(func() { measuring.Wait(); book.Close() })
-	return &running{l, c, cfg, book, func() *report.Report {
-		l.Stop("test")
-		measuring.Wait()
-		return r
-	}}
+	c.t.Cleanup(measuring.Wait)
+	return &running{l, b, func() *report.Report { measuring.Wait(); return r }}
+}
+
+// unclear names the errors of servers that are not a clear "not now".
+func unclear(r *report.Report) (all error) {
+	for name, o := range r.Operations {
+		for code, n := range o.Errors {
+			if strings.HasPrefix(code, "5") && !strings.HasPrefix(code, "503") {
+				all = errors.Join(all, fmt.Errorf("%s: %d × %s", name, n, code))
+			}
+		}
+	}
+	return all
+}
+
+// fill stores so many objects of some sizes, and returns the keys of all that it names.
+func (b book) fill(objects int, sizes string) []string {
+	b.c.t.Helper()
+	b.start(b.c.loadConfig(4+min(objects/1000, 28), 1), fmt.Sprintf("{keys: {count: %d, size: %q}, mix: [{do: head}]}", objects, sizes)).stop()
+	return b.keys()
+}
+
+// keys are those of all objects that were written, in order.
+func (b book) keys() (keys []string) {
+	b.c.t.Helper()
+	heads, err := b.Heads()
+	b.c.must(err)
+	for _, h := range heads {
+		b.c.must(b.Replay(h, math.MaxInt, func(s *ledger.State) error {
+			keys = append(keys, slices.Sorted(maps.Keys(s.Objects))...)
+			return nil
+		}))
+	}
+	return keys
+}
+
+// verify holds every node that runs against the ledger, and completes its uploads.
+func (b book) verify() {
+	b.c.t.Helper()
+	v, err := load.VerifyCompleting(b.c.t.Context(), b.c.loadConfig(8, 1), b.File, func(int, int) {})
+	b.c.must(err)
+	if v.Err() != nil || v.Bytes == 0 {
+		b.c.t.Errorf("%+v", v)
+	}
+	b.c.t.Logf("%d writes acknowledged, %d verified, %d ambiguous", v.Acknowledged, v.Verified, v.Ambiguous)
+}
+
+func (r *running) stop() *report.Report {
+	r.Stop("test")
+	return r.wait()
 }
 
 func (r *running) successes() int {
@@ -75,15 +142,8 @@ func (r *running) successes() int {
 	return int(total.Count)
 }
 
-// verify holds every node against the ledger.
-func (r *running) verify() {
-	r.c.t.Helper()
-	v, err := load.Verify(r.c.t.Context(), r.cfg, r.book, func(int, int) {})
-	r.c.must(err)
-	if v.Err() != nil || v.Verified == 0 {
-		r.c.t.Errorf("%+v", v)
-	}
-	r.c.t.Logf("%d writes acknowledged, %d verified, %d ambiguous", v.Acknowledged, v.Verified, v.Ambiguous)
+func describe(lap report.Point) string {
+	return fmt.Sprintf("%d done, %d failed, longest gap %.0f ms, p50 %.1f ms, p99 %.1f ms", lap.Count, lap.Errors, lap.Gap, lap.P50, lap.P99)
 }
 
 // hurt does a fault to nodes, all at once, until mend is called.

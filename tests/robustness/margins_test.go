@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"sync"
 	"time"
 )
 
@@ -52,26 +53,61 @@ func (c *cluster) awaitSpare(want int) {
 	})
 }
 
-// watchMargins judges all groups and parts by the metrics, whenever no node is missed. Every
-// group keeps the margin. So does a part, but one that is written while a node is away or a
-// slot moves may begin with less, though never with none.
-func (j *journey) watchMargins(ctx context.Context) {
+// judgeMargins holds the metrics against what every group and every part must be able to lose.
+// It reports whether it could, which it cannot while a node is missed.
+func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
 	allThere := func() bool {
-		s, err := j.status(1)
+		s, err := c.status(1)
 		return err == nil && s.Nodes.Down == s.Nodes.Idle
 	}
-	for margin := int(j.margin.Load()); ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		j.away.RLock()
-		before := allThere()
-		groups, parts, err := j.margins()
-		judged := before && err == nil && allThere()
-		j.away.RUnlock()
+	before := allThere()
+	groups, parts, err := c.margins()
+	if !before || err != nil || !allThere() {
+		return false
+	}
+	if groups.least() < ofGroups || parts.least() < ofParts {
+		c.t.Errorf("by spare chunks, groups are %v and parts %v; want %d and %d at least", groups, parts, ofGroups, ofParts)
+	}
+	return true
+}
+
+const marginPoll = 100 * time.Millisecond
+
+// keepsMargin demands the full margin of every part, all through a change without writers.
+// Empty groups of a scheme before may have less.
+func (c *cluster) keepsMargin(margin int, change func()) {
+	c.t.Helper()
+	c.eventually("parts are counted", func() error {
+		_, parts, err := c.margins()
+		if err == nil && parts.least() != margin {
+			err = fmt.Errorf("parts %v", parts)
+		}
+		return err
+	})
+	ctx, end := context.WithCancel(c.t.Context())
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer end()
+	watcher.Go(func() {
+		judged := false
+		for ; ctx.Err() == nil; time.Sleep(marginPoll) {
+			judged = c.judgeMargins(1, margin) || judged
+		}
 		if !judged {
-			continue
+			c.t.Error("margins were not judged")
 		}
-		j.scrapes.Add(1)
-		if groups.least() < margin || parts.least() < min(margin, 1) {
-			j.t.Errorf("by spare chunks, groups are %v and parts %v; the margin is %d", groups, parts, margin)
+	})
+	change()
+}
+
+// watchMargins judges all groups and parts between the kills. Every group keeps the margin. A
+// part that is written meanwhile is acknowledged with a write quorum, which may be one chunk less.
+func (j *journey) watchMargins(ctx context.Context) {
+	for margin := int(j.margin.Load()); ctx.Err() == nil; time.Sleep(marginPoll) {
+		j.away.RLock()
+		if j.judgeMargins(margin, min(margin, 1)) {
+			j.scrapes.Add(1)
 		}
+		j.away.RUnlock()
 	}
 }

@@ -1,7 +1,6 @@
 package robustness
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,10 +8,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 
+	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -35,15 +33,6 @@ func otherDrive(t *testing.T, dir string) string {
 	return other
 }
 
-// writer puts one object after the other, and remembers those that were acknowledged.
-type writer struct {
-	key   string
-	seed  uint64
-	acked []int // sizes
-}
-
-func (w *writer) object(i int) string { return fmt.Sprintf("%s/%d", w.key, i) }
-
 // Property: on a node with two drives, a SIGKILL and the loss of the drive of the data
 // directory lose nothing that was acknowledged: "partd recover" makes the directory again,
 // with the registry and who the node is.
@@ -57,48 +46,17 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 		}
 		return err
 	})
-	var acked atomic.Int64
-	writers := make([]*writer, 16)
-	write := func(during func()) {
-		var wg sync.WaitGroup
-		var stop atomic.Bool
-		for i, w := range writers {
-			wg.Go(func() {
-				for !stop.Load() {
-					n := len(w.acked)
-					size := 1 + (n*7919+i*104729)%150_000
-					err := c.client(1).PutObject(t.Context(), bucket, w.object(n), bytes.NewReader(payload(w.seed, n, size)), int64(size))
-					if err != nil {
-						continue // the same once more, unless that was the end
-					}
-					w.acked = append(w.acked, size)
-					acked.Add(1)
-				}
-			})
-		}
-		during()
-		stop.Store(true)
-		wg.Wait()
-	}
-	for i := range writers {
-		writers[i] = &writer{key: fmt.Sprint("writer", i), seed: uint64(i)}
-	}
-	write(func() {
-		c.progress(200, func() int { return int(acked.Load()) })
-		c.must(c.Kill(1))
-	})
+	cfg := c.loadConfig(16, testrand.New(t).Uint64())
+	cfg.Retries = 0 // nobody answers before the recovery
+	writers := c.newBook().start(cfg, `{keys: {count: 100000}, mix: [{do: put, size: "1-150000,30000-150000:3"}]}`)
+	c.progress(200, writers.successes)
+	c.must(c.Kill(1))
+	writers.stop()
 	c.must(os.RemoveAll(c.DataDir(1)))
 	lost := c.recoverDir(other)
 	c.must(c.Start(1))
 	c.ready()
-	for _, w := range writers {
-		for i, size := range w.acked {
-			got, err := c.read(t.Context(), 1, w.object(i))
-			if err != nil || !bytes.Equal(got, payload(w.seed, i, size)) {
-				t.Fatalf("%s, acknowledged, reads as %d bytes of %d, %v", w.object(i), len(got), size, err)
-			}
-		}
-	}
+	writers.verify()
 	c.partctl(0, "store", "replace", lost, "--override", "no-margin", "--admin", c.AdminURL(1))
 	c.eventually("a second copy of everything", func() error {
 		s, err := c.status(1)
@@ -109,7 +67,6 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 		}
 		return err
 	})
-	t.Logf("%d objects acknowledged", acked.Load())
 }
 
 // recoverDir makes the data directory again, first without confirmation, and returns the store

@@ -1,0 +1,58 @@
+package robustness
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/processes"
+)
+
+var restObjects = flag.Int("rest.objects", 0, "how many objects TestAtRest stores; without, it does not run")
+
+const (
+	restSettle  = 30 * time.Second // for a node to give back what a busy time took
+	restMeasure = 30 * time.Second
+)
+
+// TestAtRest prints what idle nodes take, empty and with objects, and how long one takes to start.
+func TestAtRest(t *testing.T) {
+	if *restObjects == 0 {
+		t.Skip("a measurement; give -rest.objects 100000")
+	}
+	for _, nodes := range []int{1, 6} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			c := run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: nodes})
+			c.measureRest("empty")
+			c.newBook().fill(*restObjects, "1KiB")
+			c.measureRest("filled")
+			c.measureStart("SIGTERM", c.Stop)
+			last := c.newBook()
+			last.fill(*restObjects/10, "1KiB")
+			c.measureStart("more PUTs and SIGKILL", c.Kill)
+			last.verify()
+		})
+	}
+}
+
+func (c *cluster) measureRest(state string) {
+	time.Sleep(restSettle)
+	before := map[int]time.Duration{}
+	for _, i := range upTo(c.Nodes()) {
+		before[i] = c.cpu(i)
+	}
+	time.Sleep(restMeasure)
+	for _, i := range upTo(c.Nodes()) {
+		c.t.Logf("%s, node%d: %.2f %% of a core, %d MiB of memory, %d MiB of disk",
+			state, i, 100*float64(c.cpu(i)-before[i])/float64(restMeasure), c.resident(i)>>10, c.disk(i)>>20)
+	}
+}
+
+func (c *cluster) measureStart(after string, end func(int) error) {
+	c.must(end(1))
+	began := time.Now()
+	c.must(c.Start(1))
+	c.must(c.WaitReady(c.t.Context()))
+	c.t.Logf("after %s: ready in %.2f s", after, time.Since(began).Seconds())
+}
