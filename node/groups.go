@@ -55,6 +55,10 @@ func (n *Node) createGroups(ctx context.Context, t metadata.Topology) error {
 	} else if len(stores) < class.Scheme.Total() {
 		return nil
 	}
+	// Nodes are ready once there are groups, and their first client may need the newest version.
+	if again := n.raiseNow(ctx); again {
+		return nil
+	}
 	if class.Auto || len(nodes) < class.Scheme.Total() {
 		return n.provide(ctx, t, class)
 	}
@@ -87,9 +91,6 @@ func newGroups(scheme layout.Scheme, stores []layout.Candidate) ([]layout.Group,
 // provide has new parts go to groups of a class's scheme from now on. It makes those that
 // are not there yet: whoever did it before may have got to any point.
 func (n *Node) provide(ctx context.Context, t metadata.Topology, class layout.Class) error {
-	if !n.registry.Knows(metadata.Version3) {
-		n.raiseNow(ctx)
-	}
 	if err := n.registry.Require(metadata.Version3); err != nil {
 		return err
 	}

@@ -29,21 +29,22 @@ func (n *Node) raiseVersion(ctx context.Context) error {
 }
 
 // raiseNow raises the version of the cluster if this node leads and every member knows the
-// next one.
-func (n *Node) raiseNow(ctx context.Context) {
+// next one. It reports whether only a change of members came in between.
+func (n *Node) raiseNow(ctx context.Context) (again bool) {
 	if !n.Leading() || n.registry.Knows(metadata.Known) {
-		return
+		return false
 	}
 	u := n.upgrade(ctx)
 	waits := u.Waits
 	if next := min(u.Common(), metadata.Known); next > u.Version && !u.Held() {
 		if err := n.registry.RaiseVersion(ctx, next); err != nil {
-			waits = err.Error()
+			waits, again = err.Error(), errors.Is(err, metadata.ErrMembersChanged)
 		}
 	}
 	if waits != "" {
 		n.log.Info("the cluster keeps its version", "version", u.Version, "reason", waits)
 	}
+	return again
 }
 
 // upgrade asks every member which version it knows.
