@@ -71,12 +71,17 @@ func (t *Team) start(command string, book ledger.Recorder, stderr io.Writer) err
 	t.members = append(t.members, m)
 	t.wg.Go(func() {
 		defer close(m.answers)
+		var silent atomic.Bool
 		watchdog := time.AfterFunc(maxSilence, func() {
+			silent.Store(true)
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // it may have ended
 			out.Close()
 		})
 		defer watchdog.Stop()
 		err := m.listen(json.NewDecoder(out), book, watchdog)
+		if silent.Load() {
+			err = fmt.Errorf("it said nothing for %s", maxSilence)
+		}
 		in.Close()
 		out.Close()
 		m.ended = fmt.Errorf("%q ended early: %w", command, errors.Join(err, cmd.Wait()))
