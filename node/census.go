@@ -65,9 +65,8 @@ func (n *Node) takeCensus(ctx context.Context, backlog *backlogCounter) error {
 	return err
 }
 
-// margins judges the last census by the stores that are alive now.
-func (n *Node) margins() (m admin.Margins) {
-	view := n.currentView()
+// margins judges the last census by the stores that are alive in a view.
+func (n *Node) margins(view *layout.View) (m admin.Margins) {
 	var parts map[int]int64
 	if c := n.census.Load(); c != nil {
 		parts, m.Counted = c.parts.BySpare(view), c.began
@@ -82,10 +81,10 @@ func (n *Node) margins() (m admin.Margins) {
 	return m
 }
 
-// marginGauges implements prometheus.Collector.
+// marginGauges implements prometheus.Collector. They are all of one view, so one explains the others.
 type marginGauges struct {
-	node          *Node
-	groups, parts *prometheus.Desc
+	node                     *Node
+	groups, parts, unreached *prometheus.Desc
 }
 
 func newMarginGauges(n *Node) marginGauges {
@@ -93,16 +92,20 @@ func newMarginGauges(n *Node) marginGauges {
 		n,
 		prometheus.NewDesc("partstore_groups", "Placement groups of the cluster by how many more stores they could lose; -1: unreadable.", []string{"spare"}, nil),
 		prometheus.NewDesc("partstore_parts", "Parts of the cluster by how many more chunks they could lose; -1: unreadable.", []string{"spare"}, nil),
+		prometheus.NewDesc("partstore_stores_unreached", "Stores with slots that are down, or that this node avoids after a failure.", nil, nil),
 	}
 }
 
 func (g marginGauges) Describe(ch chan<- *prometheus.Desc) {
 	ch <- g.groups
 	ch <- g.parts
+	ch <- g.unreached
 }
 
 func (g marginGauges) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range g.node.margins().BySpare {
+	view := g.node.currentView()
+	ch <- prometheus.MustNewConstMetric(g.unreached, prometheus.GaugeValue, float64(view.Unreached()))
+	for _, c := range g.node.margins(view).BySpare {
 		ch <- prometheus.MustNewConstMetric(g.groups, prometheus.GaugeValue, float64(c.Groups), strconv.Itoa(c.Spare))
 		ch <- prometheus.MustNewConstMetric(g.parts, prometheus.GaugeValue, float64(c.Parts), strconv.Itoa(c.Spare))
 	}

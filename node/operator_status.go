@@ -34,7 +34,7 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 	if own := o.cfg.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
 		s.Setting = &own
 	}
-	s.Margins = o.margins()
+	s.Margins = o.margins(view)
 	s.Digest, s.Room = o.digest(reg.Digest), reg.Room
 	if !reg.Leader.IsZero() {
 		leader := o.ref(reg.Leader)

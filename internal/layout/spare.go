@@ -24,6 +24,21 @@ func (v *View) reaches(g Group, slot uint8) bool {
 	return v.Stores[g.Slots[slot]].Alive
 }
 
+// Unreached counts the stores that may have chunks and are not alive.
+func (v *View) Unreached() int {
+	unreached := map[StoreID]bool{}
+	for _, g := range v.Groups {
+		for slot, holder := range g.Slots {
+			for _, s := range append([]StoreID{holder}, g.Formers(uint8(slot))...) {
+				if !s.IsZero() && !v.Stores[s].Alive {
+					unreached[s] = true
+				}
+			}
+		}
+	}
+	return len(unreached)
+}
+
 // GroupsBySpare counts the groups by what Spare says. Those that cannot be read are at -1.
 func (v *View) GroupsBySpare() map[int]int64 {
 	counts := map[int]int64{}

@@ -64,7 +64,7 @@ func TestAClusterGrows(t *testing.T) {
 	}
 	j.must(j.Kill(2 + j.rnd.IntN(j.now.nodes-1)))
 	j.book.verify()
-	j.awaitSpare(int(j.now.scheme.Parity) - 1) // the metrics do notice a loss
+	j.awaitSpare(int(j.now.scheme.Parity)-1, false) // the metrics do notice a loss
 	if j.looks.Load() == 0 || j.scrapes.Load() == 0 {
 		t.Error("margins were not judged on the way")
 	}
@@ -147,7 +147,7 @@ func (j *journey) reach(s stage, kills int) {
 	end()
 	watcher.Wait()
 	clients.stop()
-	j.awaitSpare(int(s.scheme.Parity))
+	j.awaitSpare(int(s.scheme.Parity), true)
 	j.t.Logf("%d nodes, %s after %s, killed %d times; %d looks at parts and %d at metrics so far",
 		s.nodes, s.scheme, time.Since(began).Round(time.Second), kills, j.looks.Load(), j.scrapes.Load())
 	j.now = s

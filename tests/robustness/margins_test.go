@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -25,11 +26,17 @@ func (b bySpare) least() int {
 
 var spareMetric = regexp.MustCompile(`(?m)^partstore_(groups|parts)\{spare="(-?\d+)"\} ([1-9]\d*)$`)
 
-// margins are what the metrics of the first node say of the cluster.
-func (c *cluster) margins() (groups, parts bySpare, err error) {
+// margins are what one scrape says of the cluster.
+type margins struct {
+	groups, parts bySpare
+	allReached    bool // of the stores
+}
+
+// margins asks the first node.
+func (c *cluster) margins() (margins, error) {
 	resp, err := http.Get(c.AdminURL(1) + "/metrics")
 	if err != nil {
-		return nil, nil, err
+		return margins{}, err
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
@@ -38,35 +45,37 @@ func (c *cluster) margins() (groups, parts bySpare, err error) {
 		spare, _ := strconv.Atoi(m[2]) // the pattern has digits only
 		all[m[1]][spare], _ = strconv.Atoi(m[3])
 	}
-	return all["groups"], all["parts"], err
+	return margins{all["groups"], all["parts"], bytes.Contains(b, []byte("\npartstore_stores_unreached 0\n"))}, err
 }
 
-// awaitSpare waits until the worst group and the worst part can lose just so many chunks.
-func (c *cluster) awaitSpare(want int) {
+func (c *cluster) awaitMargins(what string, ok func(margins) bool) {
 	c.t.Helper()
-	c.eventually(fmt.Sprint(want, " spare chunks"), func() error {
-		groups, parts, err := c.margins()
-		if err == nil && (groups.least() != want || parts.least() != want) {
-			err = fmt.Errorf("groups %v, parts %v", groups, parts)
+	c.eventually(what, func() error {
+		m, err := c.margins()
+		if err == nil && !ok(m) {
+			err = fmt.Errorf("%+v", m)
 		}
 		return err
 	})
 }
 
+// awaitSpare waits until the worst group and the worst part can lose just so many chunks.
+func (c *cluster) awaitSpare(want int, allReached bool) {
+	c.t.Helper()
+	c.awaitMargins(fmt.Sprint(want, " spare chunks"), func(m margins) bool {
+		return m.groups.least() == want && m.parts.least() == want && m.allReached == allReached
+	})
+}
+
 // judgeMargins holds the metrics against what every group and every part must be able to lose.
-// It reports whether it could, which it cannot while a node is missed.
+// It reports whether it could, which it cannot while a store is missed.
 func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
-	allThere := func() bool {
-		s, err := c.status(1)
-		return err == nil && s.Nodes.Down == s.Nodes.Idle
-	}
-	before := allThere()
-	groups, parts, err := c.margins()
-	if !before || err != nil || !allThere() {
+	m, err := c.margins()
+	if err != nil || !m.allReached {
 		return false
 	}
-	if groups.least() < ofGroups || parts.least() < ofParts {
-		c.t.Errorf("by spare chunks, groups are %v and parts %v; want %d and %d at least", groups, parts, ofGroups, ofParts)
+	if m.groups.least() < ofGroups || m.parts.least() < ofParts {
+		c.t.Errorf("by spare chunks, groups are %v and parts %v; want %d and %d at least", m.groups, m.parts, ofGroups, ofParts)
 	}
 	return true
 }
@@ -77,13 +86,7 @@ const marginPoll = 100 * time.Millisecond
 // Empty groups of a scheme before may have less.
 func (c *cluster) keepsMargin(margin int, change func()) {
 	c.t.Helper()
-	c.eventually("parts are counted", func() error {
-		_, parts, err := c.margins()
-		if err == nil && parts.least() != margin {
-			err = fmt.Errorf("parts %v", parts)
-		}
-		return err
-	})
+	c.awaitMargins("parts are counted", func(m margins) bool { return m.parts.least() == margin })
 	ctx, end := context.WithCancel(c.t.Context())
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
