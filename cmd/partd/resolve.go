@@ -152,8 +152,8 @@ func fromFile(path string) (source, error) {
 
 // parseFile reads a YAML mapping of settings to scalars or lists of scalars.
 func parseFile(b []byte) (map[string]string, error) {
-	var doc map[string]yaml.Node
-	if err := yaml.Unmarshal(b, &doc); err != nil {
+	doc, err := parseMapping(b)
+	if err != nil {
 		return map[string]string{}, err
 	}
 	var known []string
@@ -176,6 +176,19 @@ func parseFile(b []byte) (map[string]string, error) {
 	}
 	slices.SortFunc(errs, func(a, b error) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	return values, errors.Join(errs...)
+}
+
+// parseMapping quotes nothing of a file that is no mapping: it may be that of a secret.
+func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
+	var file yaml.Node
+	if err := yaml.Unmarshal(b, &file); err != nil || len(file.Content) == 0 {
+		return nil, err
+	}
+	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
+		return nil, fmt.Errorf(`line %d: want settings, a line "name: value" each`, top.Line)
+	}
+	err = file.Decode(&doc)
+	return doc, err
 }
 
 // scalars returns the text of a scalar, or of a list joined by commas.

@@ -183,3 +183,14 @@ func FuzzParseFile(f *testing.F) {
 		}
 	})
 }
+
+func TestAFileThatHasNoSettingsIsNotQuoted(t *testing.T) {
+	if _, err := parseFile([]byte("hidden-secret\n")); err == nil || strings.Contains(err.Error(), "hidden") {
+		t.Errorf("a secret as the file: %v", err)
+	}
+	for _, empty := range []string{"", "# nothing\n", "---\n"} {
+		if values, err := parseFile([]byte(empty)); err != nil || len(values) > 0 {
+			t.Errorf("%q: %v, %v", empty, values, err)
+		}
+	}
+}
