@@ -165,6 +165,9 @@ func TestOrphansAreFreedPastTheirFence(t *testing.T) {
 // Over many pages and verdicts, with registries that fall silent and chunks that
 // come and go meanwhile, all orphans go and nothing else.
 func TestAllOrphansGoAndNothingElse(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	r := testrand.New(t)
 	b := newOrphanBench(t)
 	for a := range 3000 {

@@ -87,6 +87,16 @@ func programsOf(t *testing.T, r released.Release) (p programs) {
 	return p
 }
 
+// Today's Go builds every release. CI runs this early, so that other tests find the programs.
+func TestReleasesBuild(t *testing.T) {
+	for _, r := range releases(t) {
+		programsOf(t, r)
+		if _, err := r.Build("reader", readerOf(t, r)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // cluster is a few processes, each of one build or another.
 type cluster struct {
 	*processes.Cluster

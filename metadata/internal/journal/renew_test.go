@@ -80,6 +80,9 @@ func TestRenewMakesDurableWhatCanBeRead(t *testing.T) {
 // A disk that still fails is no damage, wherever it fails; a file that cannot
 // be read on a disk that takes writes is. Neither changes what can be read.
 func TestRenewOnADiskThatStillFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	inject := func(fault func(op errorfs.Op) bool) errorfs.Injector {
 		return errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if fault(op) {
