@@ -143,7 +143,8 @@ type Config struct {
 	// and to append to this node's "log"; it must not block.
 	Observe func(do string, took time.Duration)
 
-	// Displaced, if set, hears of such chunks when this copy has their records. It must not block.
+	// Displaced, if set, hears of each displaced chunk once this copy has its record. It must
+	// not block.
 	Displaced func(Displaced)
 
 	// Logger receives all logs of the registry and of Raft. Default: discard.

@@ -30,16 +30,17 @@ type costs struct {
 	clients *running // if they are measured
 }
 
-// Nodes join, the scheme changes, and a node is drained, all with default
-// settings. None of that moves a tenth more than it must, or takes from any part the
-// margin of the scheme that it had or gets.
+// Nodes join, the scheme changes, and a node is drained. None of that moves a tenth more
+// than it must, or takes from any part the margin of the scheme that it had or gets.
 func TestWhatChangesCost(t *testing.T) {
 	t.Parallel()
-	c, joining := &costs{}, 1
+	c, joining, env := &costs{}, 1, []string{"PARTSTORE_SCHEME=2+1"}
 	if *costMeasure {
 		joining = 4
+	} else {
+		env = append(env, "PARTSTORE_HEAL_INTERVAL=2s") // parts are counted that often, however busy the machine is
 	}
-	c.cluster = run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: 7 - joining, Later: joining, Env: []string{"PARTSTORE_SCHEME=2+1"}})
+	c.cluster = run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: 7 - joining, Later: joining, Env: env})
 	stored := c.newBook()
 	if *costMeasure {
 		c.serve(stored)

@@ -47,7 +47,7 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 		return err
 	})
 	cfg := c.loadConfig(16, testrand.New(t).Uint64())
-	cfg.Retries = 0 // nobody answers before the recovery
+	cfg.Retries = 5 // they must give up before the recovery
 	writers := c.newBook().start(cfg, `{keys: {count: 100000}, mix: [{do: put, size: "1-150000,30000-150000:3"}]}`)
 	c.progress(200, writers.successes)
 	c.must(c.Kill(1))
