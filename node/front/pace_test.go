@@ -38,7 +38,11 @@ func TestWhoIsSlow(t *testing.T) {
 				})}
 				done := make(chan error)
 				go func() { done <- server.Serve(NewListener(conns, time.Hour, NewPlaces(), nil)) }()
-				defer func() { ours.Close(); server.Close(); <-done }()
+				defer func() {
+					server.Close()
+					<-done
+					time.Sleep(time.Second) // net/http lingers over a connection whose body is unread
+				}()
 				length := "1"
 				if !tc.answer {
 					length = "1000000"

@@ -43,6 +43,7 @@ func newPiped(t *testing.T, memory int64) *piped {
 	t.Cleanup(func() {
 		server.Close()
 		<-done
+		time.Sleep(time.Second) // net/http lingers over a connection whose body is unread
 	})
 	return s
 }
