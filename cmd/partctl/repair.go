@@ -94,9 +94,7 @@ func newRepairPause(e *env) *cobra.Command {
 It is recorded in the registry, and so outlives restarts. Reads and writes go on,
 and the margin of parts that lack a chunk stays as low as it is.`,
 		Args: exactly(),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			return e.changeRepair(ctx, c, metadata.RepairPause, 0, "Healing is paused on all nodes.")
-		}),
+		RunE: e.switchesRepair(metadata.RepairPause, "Healing is paused on all nodes."),
 	}
 }
 
@@ -105,9 +103,7 @@ func newRepairResume(e *env) *cobra.Command {
 		Use:   "resume",
 		Short: "End a pause",
 		Args:  exactly(),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			return e.changeRepair(ctx, c, metadata.RepairResume, 0, "Healing goes on.")
-		}),
+		RunE:  e.switchesRepair(metadata.RepairResume, "Healing goes on."),
 	}
 }
 
@@ -125,9 +121,7 @@ func newRepairHurry(e *env) *cobra.Command {
 scheme, rest most of the time. Hurry has them go as fast as healing does, within
 the same bandwidth, until "repair yield". Clients will wait longer.`,
 		Args: exactly(),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			return e.changeRepair(ctx, c, metadata.RepairHurry, 0, hurries)
-		}),
+		RunE: e.switchesRepair(metadata.RepairHurry, hurries),
 	}
 }
 
@@ -136,9 +130,7 @@ func newRepairYield(e *env) *cobra.Command {
 		Use:   "yield",
 		Short: "End a hurry",
 		Args:  exactly(),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			return e.changeRepair(ctx, c, metadata.RepairYield, 0, "Moves and re-encoding yield to clients.")
-		}),
+		RunE:  e.switchesRepair(metadata.RepairYield, "Moves and re-encoding yield to clients."),
 	}
 }
 
@@ -200,6 +192,13 @@ re-encoded counts as one.
 }
 
 const atOnceFlag = "at-once"
+
+// switchesRepair runs a verb that takes no limit.
+func (e *env) switchesRepair(verb metadata.RepairVerb, text string) func(*cobra.Command, []string) error {
+	return e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+		return e.changeRepair(ctx, c, verb, 0, text)
+	})
+}
 
 func (e *env) changeRepair(ctx context.Context, c *admin.Client, verb metadata.RepairVerb, limit uint64, text string) error {
 	if err := c.ChangeRepair(ctx, verb, limit); err != nil {
