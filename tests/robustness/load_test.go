@@ -126,7 +126,7 @@ func (b book) verify() {
 	b.c.t.Helper()
 	v, err := load.VerifyCompleting(b.c.t.Context(), b.c.loadConfig(8, 1), b.File, func(int, int) {})
 	b.c.must(err)
-	if v.Err() != nil || v.Bytes == 0 {
+	if v.Err() != nil || v.Verified == 0 || v.Bytes == 0 {
 		b.c.t.Errorf("%+v", v)
 	}
 	b.c.t.Logf("%d writes acknowledged, %d verified, %d ambiguous", v.Acknowledged, v.Verified, v.Ambiguous)
