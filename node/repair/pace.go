@@ -15,6 +15,9 @@ func Moved(l layout.Layout, copied bool) int64 {
 	return movedPerByte(l.Scheme, copied) * l.Scheme.ChunkSize(l.Size)
 }
 
+// movedAnew is how many bytes it takes to read a part and store it under a scheme.
+func movedAnew(size int64, s layout.Scheme) int64 { return size + int64(s.Total())*s.ChunkSize(size) }
+
 func movedPerByte(s layout.Scheme, copied bool) int64 {
 	if copied {
 		return 2
@@ -44,18 +47,36 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 	return w.h.cfg.Pacer.rest(w.ctx, w.began, w.h.takes(w.moved*int64(len(block))))
 }
 
+// pay waits until the bandwidth allows for a whole part that began to move at a time. It takes
+// a second's worth at a time: chunks are healed in between, and a new bandwidth counts at once.
+func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
+	for moved > 0 {
+		some := min(moved, max(1, h.bandwidth()))
+		if err := h.cfg.Pacer.rest(ctx, began, h.takes(some)); err != nil {
+			return err
+		}
+		moved -= some
+	}
+	return nil
+}
+
 // takes is how long it should take to move so many bytes, so as to keep to the
 // bandwidth.
 func (h *Healer) takes(moved int64) time.Duration {
-	bandwidth := h.cfg.Bandwidth
-	if p, err := h.cfg.Records.RepairPolicy(); err == nil {
-		nodes := 1
-		if p.Total > 0 {
-			nodes = h.cfg.Pacer.sharers(h.cfg.View())
-		}
-		bandwidth = p.BandwidthOr(bandwidth, nodes)
+	return time.Duration(float64(moved) / float64(h.bandwidth()) * float64(time.Second))
+}
+
+// bandwidth is how many bytes the node may move in a second.
+func (h *Healer) bandwidth() int64 {
+	p, err := h.cfg.Records.RepairPolicy()
+	if err != nil {
+		return h.cfg.Bandwidth
 	}
-	return time.Duration(float64(moved) / float64(bandwidth) * float64(time.Second))
+	nodes := 1
+	if p.Total > 0 {
+		nodes = h.cfg.Pacer.sharers(h.cfg.View())
+	}
+	return p.BandwidthOr(h.cfg.Bandwidth, nodes)
 }
 
 // atOnce is how many chunks the node may make at a time; 0 if there is no bound.

@@ -6,8 +6,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -181,42 +183,43 @@ func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 	}
 }
 
-// storeAll stores parts anew: one at a time while any node has clients. It ends early
-// with an error after which the next part would fare no better.
-func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (left int, err error) {
+// storeAll stores parts anew: one at a time while any node has clients, and none before the
+// bandwidth allows for the last. It ends early with an error after which the next part would
+// fare no better.
+func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (int, error) {
 	h := r.cfg.Healer
 	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeTurn)
-	var workers sync.WaitGroup
-	var mu sync.Mutex // of left and err
-	stuck := func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return err != nil
-	}
+	workers, goesOn := errgroup.WithContext(ctx)
+	var left atomic.Int32
 	for _, p := range parts {
-		yields := h.yields(ctx)
+		yields := h.yields(goesOn)
 		weight := h.weight(sick{part: p, good: len(p.Layout.Slots)}, yields)
-		if stuck() || r.mayGoOn(ctx, p) != nil || room.Acquire(ctx, weight) != nil {
+		if r.mayGoOn(goesOn, p) != nil || room.Acquire(goesOn, weight) != nil {
 			break
 		}
-		workers.Go(func() {
+		if !r.isOld(p) { // its group is current again
+			room.Release(weight)
+			continue
+		}
+		workers.Go(func() error {
 			defer room.Release(weight)
-			storeErr := r.store(ctx, p, yields)
-			if storeErr == nil {
-				return
+			err := r.store(ctx, p, yields)
+			if err == nil {
+				return nil
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			left++
-			if errors.Is(storeErr, errNoWholeGroup) || errors.Is(storeErr, shares.ErrBusy) || errors.Is(storeErr, erasure.ErrWriteQuorum) {
-				err = storeErr
-				return
+			left.Add(1)
+			if errors.Is(err, errNoWholeGroup) || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
+				return err
 			}
-			r.cfg.Logger.Info("part not stored anew", "upload", p.Upload, "part", p.Number, "err", storeErr)
+			r.cfg.Logger.Info("part not stored anew", "upload", p.Upload, "part", p.Number, "err", err)
+			return nil
 		})
+		if h.pay(goesOn, time.Now(), movedAnew(p.Layout.Size, h.schemeNow(p.Layout))) != nil {
+			break
+		}
 	}
-	workers.Wait()
-	return left, errors.Join(err, ctx.Err())
+	err := workers.Wait()
+	return int(left.Load()), errors.Join(err, ctx.Err())
 }
 
 // mayGoOn waits until nothing is to be healed here, operators want parts to move, and there
@@ -235,11 +238,8 @@ func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
 	return known && r.cfg.Paused(group.Class)
 }
 
-// store stores one part anew, unless its group is current by now, or its record another.
+// store stores one part anew, unless its record is another by now.
 func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, yields bool) error {
-	if !r.isOld(p) {
-		return nil
-	}
 	hand := <-r.hands
 	defer func() { r.hands <- hand }()
 	began := time.Now()
@@ -256,5 +256,5 @@ func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, yields bool
 	if yields && err == nil {
 		err = hand.yieldAfterReencoding(ctx, p.Layout, time.Since(began))
 	}
-	return errors.Join(err, hand.cfg.Pacer.rest(ctx, began, hand.takes(moved)))
+	return err
 }

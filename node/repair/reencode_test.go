@@ -174,3 +174,37 @@ func TestReencodingWaitsForASlowStore(t *testing.T) {
 		}
 	})
 }
+
+// A node without clients stores many parts at a time, but not more than its bandwidth allows. What a
+// part is yet to pay holds up neither healing nor a greater bandwidth.
+func TestReencodingKeepsToTheBandwidth(t *testing.T) {
+	r := testrand.New(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := newSchemeBench(t, r, 20)
+		var firstChunks [6]int64
+		for _, p := range b.parts {
+			firstChunks[p.Layout.Slots[0]]++
+		}
+		most := slices.Max(firstChunks[:])
+		x := b.reencoder(slices.Index(firstChunks[:], most), ReencoderState{}, unsaved)
+		h := x.cfg.Healer
+		h.cfg.Quiet, b.policy.Bandwidth = func() bool { return true }, 1000
+		go func() { _, _ = x.Sweep(t.Context()) }()
+
+		time.Sleep(time.Minute)
+		if got := x.State().Parts; got != 1 {
+			t.Errorf("%d parts are stored before the first is paid for", got)
+		}
+		began := time.Now()
+		if err := h.cfg.Pacer.rest(t.Context(), began, 0); err != nil || time.Since(began) > time.Second {
+			t.Errorf("healing waits for %s, %v", time.Since(began), err)
+		}
+		b.mu.Lock()
+		b.policy.Bandwidth = 0
+		b.mu.Unlock()
+		time.Sleep(2 * time.Second)
+		if got := x.State().Parts; got != most {
+			t.Errorf("%d of %d parts are stored once the throttle is gone", got, most)
+		}
+	})
+}

@@ -37,6 +37,16 @@ func (h *Healer) recorded(l layout.Layout) original {
 	return original{h.source(l), func(ctx context.Context) ([]byte, error) { return h.label(ctx, l, -1) }}
 }
 
+// schemeNow is the scheme under which a part would be stored anew.
+func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
+	for _, g := range h.cfg.View().Groups {
+		if !g.Old && !g.Ended {
+			return g.Scheme.ForPart(l.Size)
+		}
+	}
+	return l.Scheme
+}
+
 // store stores a part anew and has its record name what was stored. An earlier
 // attempt of which it is not known whether it was recorded comes first.
 func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from original) (moved int64, err error) {
@@ -57,7 +67,7 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from origina
 		return 0, err
 	}
 	wide := layout.Layout{Attempt: id, Scheme: place.Scheme, Size: p.Layout.Size, Group: place.Group.ID, Slots: place.Slots}
-	moved = wide.Size + int64(len(wide.Slots))*wide.Scheme.ChunkSize(wide.Size)
+	moved = movedAnew(wide.Size, wide.Scheme)
 	if wide.Durable, err = w.encode(ctx, p, from, wide); err != nil {
 		w.drop(ctx, wide) // nobody has proposed it
 		return moved, err

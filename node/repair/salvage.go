@@ -109,7 +109,7 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 	case ctx.Err() == nil:
 		s.cfg.Logger.Info("part not stored anew from chunks that no record names", "upload", p.Upload, "part", p.Number, "attempt", from.Attempt, "err", err)
 	}
-	return true, s.cfg.Pacer.rest(ctx, began, s.takes(moved))
+	return true, s.pay(ctx, began, moved)
 }
 
 // discardsAge is how old what is known of discarded uploads may be. To rescue one of

@@ -65,7 +65,7 @@ func (w *widening) widenAll(ctx context.Context, healed *Healed) error {
 		if w.wide.unrecorded != nil || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
 			return nil // the next one would fare no better
 		}
-		if err := w.cfg.Pacer.rest(ctx, began, w.takes(moved)); err != nil {
+		if err := w.pay(ctx, began, moved); err != nil {
 			return err
 		}
 	}

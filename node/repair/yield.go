@@ -2,7 +2,6 @@ package repair
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -20,11 +19,11 @@ const (
 
 // yields reports whether work that can wait is to yield now.
 func (h *Healer) yields(ctx context.Context) bool {
-	if h.cfg.Served == nil || !h.cfg.Served(ctx) {
+	if h.cfg.Served == nil {
 		return false
 	}
 	p, err := h.cfg.Records.RepairPolicy()
-	return err != nil || !p.Hurries
+	return (err != nil || !p.Hurries) && h.cfg.Served(ctx)
 }
 
 // yield rests after work that kept so many stores busy for so long. Each of them may have such
@@ -53,9 +52,6 @@ func (h *Healer) yieldAfterCopy(ctx context.Context, l layout.Layout, took time.
 
 // yieldAfterReencoding rests after a part was read, and written to the stores of a current group.
 func (h *Healer) yieldAfterReencoding(ctx context.Context, was layout.Layout, took time.Duration) error {
-	view, stores := h.cfg.View(), int(was.Scheme.Data)
-	if i := slices.IndexFunc(view.Groups, func(g layout.Group) bool { return !g.Old && !g.Ended }); i >= 0 {
-		stores += view.Groups[i].Scheme.ForPart(was.Size).Total()
-	}
-	return yield(ctx, min(stores, len(view.Stores)), took)
+	stores := int(was.Scheme.Data) + h.schemeNow(was).Total()
+	return yield(ctx, min(stores, len(h.cfg.View().Stores)), took)
 }
