@@ -79,8 +79,8 @@ func awaitExact(t *testing.T, c *testcluster.Cluster, rnd *rand.Rand, through in
 	checkExact(t, c, rnd, through, key, want)
 }
 
-// chunksOn counts the chunks on the drive of a stopped node.
-func chunksOn(c *testcluster.Cluster, i int) (n int) {
+// chunksOn lists the chunks on the drive of a stopped node.
+func chunksOn(c *testcluster.Cluster, i int) (ids []layout.ChunkID) {
 	onDisk(c, i, func(disk *chunkstore.Disk) {
 		for after := (layout.ChunkID{}); ; {
 			page, err := disk.List(c.T.Context(), after, 1000)
@@ -88,10 +88,12 @@ func chunksOn(c *testcluster.Cluster, i int) (n int) {
 			if len(page) == 0 {
 				return
 			}
-			n, after = n+len(page), page[len(page)-1].ID
+			for _, chunk := range page {
+				ids, after = append(ids, chunk.ID), chunk.ID
+			}
 		}
 	})
-	return n
+	return ids
 }
 
 // A node that is gone for good is missed, its slots go to the others, and they make
@@ -103,7 +105,7 @@ func TestNodeGoneForGoodIsReplaced(t *testing.T) {
 	voters, other := threeVoters(c, rnd)
 	lost, more := voters[0], voters[1:]
 	c.Must(c.Kill(lost))
-	if n := chunksOn(c, lost); n == 0 {
+	if len(chunksOn(c, lost)) == 0 {
 		t.Error("the node that is lost has no chunks")
 	}
 	c.Eventually("the cluster sees that a node is down", func() bool { _, ok := saysOK(c, other); return !ok })

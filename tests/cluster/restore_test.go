@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -86,6 +87,14 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 		waiting, err := adminOf(c, 1).Garbage(t.Context())
 		return err == nil && waiting.Entries == 0
 	})
+	var named []layout.ChunkID // a former holder's copy of what was deleted is an orphan, and stays for longer
+	for key := range objects {
+		report, err := adminOf(c, 1).InspectObject(t.Context(), bucket, key)
+		c.Must(err)
+		for _, chunk := range report.Parts[0].Chunks {
+			named = append(named, layout.ChunkID{Attempt: report.Parts[0].Attempt, Index: uint8(chunk.Index)})
+		}
+	}
 	drained := []int{5, 6}
 	for _, i := range drained {
 		appoint(c, i, "draining")
@@ -93,7 +102,7 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 	for _, i := range drained {
 		c.Await("the drained store has let go of its chunks", func() error {
 			c.Must(c.Stop(i))
-			n := chunksOn(c, i)
+			n := len(slices.DeleteFunc(chunksOn(c, i), func(id layout.ChunkID) bool { return !slices.Contains(named, id) }))
 			if n == 0 {
 				return nil
 			}
