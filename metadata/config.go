@@ -86,15 +86,10 @@ type Config struct {
 	// elections. Default DefaultTimeout.
 	Timeout time.Duration
 
-	// HeartbeatTimeout is how long a follower waits for its leader before it
-	// stands for election, at least (patience.go), and an election's own patience.
+	// HeartbeatTimeout is how long a follower waits for its leader and a leader for a
+	// majority, at least (patience.go), and an election's own patience.
 	// Default DefaultHeartbeatTimeout.
 	HeartbeatTimeout time.Duration
-
-	// LeaseTimeout is how long a leader goes without a majority before it steps
-	// down, once its patience is at an end; at most HeartbeatTimeout. Default two
-	// thirds of it.
-	LeaseTimeout time.Duration
 
 	// CommitTimeout is how late a follower learns of a commit that no other
 	// follows, unless it asks for a read index. Default 5ms.
@@ -220,7 +215,6 @@ func (c Config) withDefaults() Config {
 	}
 	span(&c.Timeout, DefaultTimeout)
 	span(&c.HeartbeatTimeout, DefaultHeartbeatTimeout)
-	span(&c.LeaseTimeout, c.HeartbeatTimeout*2/3)
 	span(&c.CommitTimeout, 5*time.Millisecond)
 	span(&c.SnapshotInterval, 5*time.Second)
 	span(&c.TickInterval, 10*time.Second)
@@ -267,8 +261,5 @@ func (c Config) validate() error {
 	need("Cluster", !c.Cluster.IsZero())
 	need("Peers", c.Peers != nil)
 	need("Raft", c.Raft != nil)
-	if c.LeaseTimeout > c.HeartbeatTimeout {
-		errs = append(errs, fmt.Errorf("LeaseTimeout %s is longer than HeartbeatTimeout %s", c.LeaseTimeout, c.HeartbeatTimeout))
-	}
 	return errors.Join(errs...)
 }

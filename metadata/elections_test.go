@@ -140,13 +140,13 @@ func TestPatience(t *testing.T) {
 		hear(time.Second, 2)
 		want("with the next leader", least)
 		hear(300*time.Millisecond, 2)
-		want("after a delay", 900*time.Millisecond)
+		want("after a delay", 800*time.Millisecond)
 		hear(patienceMost*least, 2)
-		want("after an outage", 900*time.Millisecond)
+		want("after an outage", 800*time.Millisecond)
 		time.Sleep(1500 * time.Millisecond) // in which the node did nothing itself
 		p.beat()
 		hear(0, 2)
-		want("after a stall", 900*time.Millisecond)
+		want("after a stall", 800*time.Millisecond)
 		hear(1500*time.Millisecond, 2)
 		want("after a long delay", patienceMost*least)
 		for range 2 * time.Minute / p.interval() {

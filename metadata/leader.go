@@ -85,6 +85,7 @@ func (r *Raft) leadWhileElected() {
 		case <-r.ctx.Done():
 			return
 		case <-r.raft.LeaderCh(): // keeps only the latest edge; we look at the state
+			r.patience.lookNow()
 			r.becomeReady()
 		case <-retry:
 			r.becomeReady()

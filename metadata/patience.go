@@ -13,9 +13,9 @@ import (
 // patience is how long this node goes without a word from the others before it
 // draws conclusions: a follower stands for election, a leader steps down. On a busy
 // machine or network words come late, and each conclusion drawn too soon is a pause
-// for every client. So it follows what is seen: patienceFactor times the longest
-// silence between two words of one server in one term, of this minute and the one
-// before; from the configured time-out to patienceMost times that.
+// for every client. So it follows what is seen: the configured time-out, and patienceFactor
+// times the longest that a word of a server came late after its last in the same term, in
+// this minute and the one before; patienceMost times the time-out at most.
 //
 // Silence is measured in this node's own time, which stands still while the node
 // does: its own stalls say nothing about the others, and would only have it elect
@@ -27,15 +27,15 @@ type patience struct {
 	least time.Duration
 	look  *time.Timer // when it is time to beat
 
-	mu       sync.Mutex
-	beaten   time.Time     // the last time that somebody awaited
-	follows  bool          // and was a follower
-	pulse    time.Time     // the last time this node was seen to be awake
-	own      time.Duration // its own time then
-	words    map[raft.ServerID]word
-	silences longest
-	stalls   [slowStalls]stall // the last long ones, in a ring
-	stalled  int               // how many there were
+	mu      sync.Mutex
+	beaten  time.Time     // the last time that somebody awaited
+	follows bool          // and was a follower
+	pulse   time.Time     // the last time this node was seen to be awake
+	own     time.Duration // its own time then
+	words   map[raft.ServerID]word
+	delays  longest
+	stalls  [slowStalls]stall // the last long ones, in a ring
+	stalled int               // how many there were
 }
 
 // stall is a time in which this node did nothing.
@@ -51,8 +51,11 @@ type word struct {
 }
 
 const (
-	patienceFactor = 3
+	patienceFactor = 4
 	patienceMost   = 5
+
+	// cheapInterval is one between heartbeats at which they cost an idle node little.
+	cheapInterval = 180 * time.Millisecond
 
 	// A node that stalls for slowTimeouts times the configured time-out, and does
 	// so slowStalls times in slowPeriod, is too slow to lead, and its vote comes late.
@@ -65,16 +68,18 @@ func newPatience(least time.Duration) *patience {
 	now := time.Now()
 	return &patience{
 		least: least, look: time.NewTimer(least),
-		beaten: now, pulse: now, words: map[raft.ServerID]word{}, silences: longest{began: now},
+		beaten: now, pulse: now, words: map[raft.ServerID]word{}, delays: longest{began: now},
 	}
 }
 
 // interval is how often the node looks whether it is awake, and a leader says that it is there:
-// three times that is less than the least patience, with some play for delays.
-func (p *patience) interval() time.Duration { return p.least / 5 }
+// more than twice within the least patience, and up to five times where that is cheap.
+func (p *patience) interval() time.Duration {
+	return min(max(cheapInterval, p.least/5), p.least*9/20)
+}
 
-// awake is the longest that the node says nothing of itself while it is awake.
-func (p *patience) awake() time.Duration { return p.least / 4 }
+// awake is the longest that a node says nothing of itself while it is awake. A word after that is late.
+func (p *patience) awake() time.Duration { return p.interval() * 10 / 9 }
 
 // await beats after an interval, and returns false once ctx ends. Each word of a leader shows that
 // its follower is awake, too: that need not wake up for it again while there is nothing new.
@@ -91,6 +96,9 @@ func (p *patience) await(ctx context.Context, follows bool) bool {
 		return false
 	}
 }
+
+// lookNow ends await.
+func (p *patience) lookNow() { p.look.Reset(0) }
 
 // beat notes that the node is awake.
 func (p *patience) beat() {
@@ -121,13 +129,13 @@ func (p *patience) hear(from raft.ServerID, term uint64) {
 	before := p.at(now)
 	w := word{term, p.own}
 	if last, ok := p.words[from]; ok && last.term == term && w.at-last.at < patienceMost*p.least {
-		p.silences.note(now, w.at-last.at)
+		p.delays.note(now, w.at-last.at-p.awake())
 	}
 	p.words[from] = w
 	switch {
-	case p.at(now) > before:
-		p.look.Reset(0)
-	case p.follows && now.Sub(p.beaten) < p.least:
+	case p.at(now) > before, now.Sub(p.beaten) >= p.least:
+		p.lookNow()
+	case p.follows:
 		p.look.Reset(p.awake())
 	}
 }
@@ -141,10 +149,10 @@ func (p *patience) silent(from raft.ServerID, term uint64) (d time.Duration, eve
 }
 
 // tolerates reports whether the silence of a member that this node leads is too short to
-// mean anything: the library's leader waits for a lease after it ends.
-func (p *patience) tolerates(member raft.ServerID, term uint64, lease time.Duration) bool {
+// mean anything: the library's leader waits for its lease, the least patience, after that.
+func (p *patience) tolerates(member raft.ServerID, term uint64) bool {
 	silent, ever := p.silent(member, term)
-	return ever && silent < p.now()-lease
+	return ever && silent < p.now()-p.least
 }
 
 func (p *patience) now() time.Duration {
@@ -154,7 +162,7 @@ func (p *patience) now() time.Duration {
 }
 
 func (p *patience) at(now time.Time) time.Duration {
-	return min(max(p.least, patienceFactor*p.silences.now(now)), patienceMost*p.least)
+	return min(p.least+patienceFactor*p.delays.now(now), patienceMost*p.least)
 }
 
 // slow is 0, or how long this node stands still again and again.

@@ -157,7 +157,7 @@ func TestPitfallNonVotersConfirmNothing(t *testing.T) {
 		opened := 0
 		w.tune = func(c *Config) {
 			if opened++; opened == 2 { // to be deposed, and not to notice by itself
-				c.HeartbeatTimeout, c.LeaseTimeout = time.Hour, time.Hour
+				c.HeartbeatTimeout = time.Hour
 			}
 		}
 		w.form(4)

@@ -45,7 +45,7 @@ func (r *Raft) tendMembers() {
 		case <-r.fsm.membersChanged:
 		case <-ticker.C:
 			applied := r.fsm.applied.load()
-			quiet := r.lead.allWell && applied == last
+			quiet := r.lead.allWell && applied <= last+1 // which may be a tick of registry time
 			r.lead.recent.Store(last)
 			last = applied
 			if skipped++; quiet && skipped < quietLooks {

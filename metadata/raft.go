@@ -162,12 +162,11 @@ func (r *Raft) link() link.Config {
 		Committed: r.commitIndex,
 		BringsUp:  r.bringsUp,
 		Stuck:     r.stuck,
-		Tolerates: func(member raft.ServerID, term uint64) bool {
-			return r.patience.tolerates(member, term, r.cfg.LeaseTimeout)
-		},
-		InTerm: r.journal.Votes.InTerm,
-		Check:  r.checkTwins,
-		Heard:  r.patience.hear,
+		Tolerates: r.patience.tolerates,
+		Interval:  r.patience.interval(),
+		InTerm:    r.journal.Votes.InTerm,
+		Check:     r.checkTwins,
+		Heard:     r.patience.hear,
 		Stored: func(member raft.ServerID, index, term uint64) {
 			r.lead.elsewhere.note(index, term)
 			r.marks.note(codec.ServerOf(member), min(index, r.commitIndex()), term)
@@ -204,7 +203,7 @@ func (r *Raft) raftConfig() *raft.Config {
 	c.LocalID = r.self.ID()
 	c.HeartbeatTimeout = r.cfg.HeartbeatTimeout
 	c.ElectionTimeout = r.cfg.HeartbeatTimeout
-	c.LeaderLeaseTimeout = r.cfg.LeaseTimeout
+	c.LeaderLeaseTimeout = r.cfg.HeartbeatTimeout
 	c.CommitTimeout = r.cfg.HeartbeatTimeout // until it tries again to reach a member; see spreadCommits
 	c.SnapshotThreshold = r.cfg.SnapshotEntries
 	c.SnapshotInterval = r.cfg.SnapshotInterval

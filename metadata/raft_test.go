@@ -202,7 +202,7 @@ func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 	opened := 0
 	c := newCluster(t, 3, func(cfg *Config) {
 		if opened++; opened == 3 { // the one to depose: slow to notice
-			cfg.HeartbeatTimeout, cfg.LeaseTimeout = 10*time.Minute, 10*time.Minute
+			cfg.HeartbeatTimeout = 10 * time.Minute
 		}
 	})
 	old := c.nodes[2]

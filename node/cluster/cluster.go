@@ -141,7 +141,7 @@ func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
 	// A crash is seen in about 1.5 s, at 0.3 % of a core; much tighter timings
 	// flap on a busy machine.
 	mc.ProbeInterval, mc.ProbeTimeout = 250*time.Millisecond, 100*time.Millisecond
-	mc.SuspicionMult, mc.GossipInterval = 3, 200*time.Millisecond
+	mc.SuspicionMult, mc.GossipInterval = 3, mc.ProbeInterval // one wake-up for both
 	mc.PushPullInterval = 5 * time.Second
 	mc.TCPTimeout = 2 * time.Second
 	mc.EnableCompression = false // of packets that are small: it costs more than all else about them

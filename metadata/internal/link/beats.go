@@ -2,9 +2,46 @@ package link
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
+
+// firstRetry is the pause after a heartbeat failed, maybe only on a stale connection.
+const firstRetry = 10 * time.Millisecond
+
+// heartbeat tries until a member is reached, or there is no use in it any more. After failures
+// Raft would pause for five intervals, in which a member that is back knows no leader.
+func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	call := func(resp *raft.AppendEntriesResponse) error {
+		if err := t.networkTransport.AppendEntries(id, target, args, resp); err != nil {
+			t.commits.lost(id)
+			return err
+		}
+		t.reach(id)
+		t.commits.reached(id)
+		t.cfg.Heard(id, args.Term)
+		return nil
+	}
+	for pause := firstRetry; ; pause = min(2*pause, t.cfg.Interval) {
+		if err := t.silence(); err != nil {
+			return err
+		}
+		err := t.beats.send(id, args, resp, call)
+		if err == nil {
+			return nil
+		}
+		t.cfg.Logger.Error("failed to heartbeat to", "peer", target, "error", err)
+		select {
+		case <-time.After(pause):
+		case <-t.ctx.Done():
+			return err
+		}
+		if !t.cfg.BringsUp(args.Term, id) {
+			return err
+		}
+	}
+}
 
 // leaderBeats are the heartbeats under way, one to each member. The library's leader
 // steps down when those to a majority take longer than its lease. So while a member's
@@ -36,8 +73,13 @@ func (b *leaderBeat) over() bool {
 
 // send sends a heartbeat, unless the last one is still under way.
 func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
+	tolerated := b.cfg.Tolerates(id, args.Term)
 	b.mu.Lock()
 	beat := b.way[id]
+	if beat == nil && !tolerated {
+		b.mu.Unlock()
+		return call(resp)
+	}
 	if beat != nil && beat.term == args.Term && beat.over() {
 		delete(b.way, id)
 		if beat.err != nil {
@@ -54,14 +96,12 @@ func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, re
 		beat = &leaderBeat{term: args.Term, done: make(chan struct{})}
 		b.way[id] = beat
 		b.going.Go(func() {
-			if beat.err = call(&beat.answer); beat.err == nil {
-				b.cfg.Heard(id, args.Term)
-			}
+			beat.err = call(&beat.answer)
 			close(beat.done)
 		})
 	}
 	b.mu.Unlock()
-	if b.cfg.Tolerates(id, args.Term) {
+	if tolerated {
 		*resp = raft.AppendEntriesResponse{RPCHeader: args.RPCHeader, Term: args.Term, Success: true}
 		return nil
 	}

@@ -2,8 +2,10 @@ package link
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -27,9 +29,10 @@ func (f *follower) AppendEntries(id raft.ServerID, address raft.ServerAddress, a
 func TestAMemberHearsOfACommitOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
-		f, leads := &follower{}, true
+		f, leads := &follower{}, &atomic.Bool{}
+		leads.Store(true)
 		cfg := quiet()
-		cfg.BringsUp = func(term uint64, _ raft.ServerID) bool { return leads && term == 2 }
+		cfg.BringsUp = func(term uint64, _ raft.ServerID) bool { return leads.Load() && term == 2 }
 		tr := newTransport(t.Context(), f, cfg)
 		expect := func(when string, want ...uint64) {
 			t.Helper()
@@ -43,7 +46,8 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		}
 		leave := func() {
 			f.away.Store(true)
-			beat()
+			go beat() // which is tried again and again
+			synctest.Wait()
 			tr.TellCommit(member, 5)
 			synctest.Wait()
 			f.away.Store(false)
@@ -60,10 +64,11 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		expect("the same again", 3, 5)
 		leave()
 		expect("while it is away", 3, 5)
-		beat()
+		time.Sleep(cfg.Interval)
 		expect("when it is back", 3, 5, 5)
 		leave()
-		leads = false
+		leads.Store(false)
+		time.Sleep(cfg.Interval)
 		beat()
 		expect("by a leader of the past", 3, 5, 5)
 	})

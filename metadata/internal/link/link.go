@@ -26,6 +26,9 @@ type Config struct {
 	Layer  Layer
 	Logger hclog.Logger
 
+	// Interval is that of a leader's heartbeats.
+	Interval time.Duration
+
 	// Meet is called before anything is said to a server, or heard of it. With an error
 	// nothing is.
 	Meet func(codec.Server) error

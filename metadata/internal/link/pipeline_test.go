@@ -19,6 +19,7 @@ func quiet() Config {
 	open := make(chan struct{})
 	close(open)
 	return Config{
+		Interval:  100 * time.Millisecond,
 		Logger:    hclog.NewNullLogger(),
 		Meet:      func(codec.Server) error { return nil },
 		Admitted:  open,

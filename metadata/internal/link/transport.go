@@ -24,7 +24,7 @@ type networkTransport interface {
 // seconds, and nothing ends such a pause: a member that was away for half a
 // minute would be left without entries for as long as that after its return.
 // So a failed attempt ends only once a heartbeat has reached the member again.
-// Raft sends those from elsewhere, and never pauses them for long.
+// Raft sends those from elsewhere, and hears of no failure there either.
 //
 // It keeps silent while this node's disk is stuck: a leader that cannot append
 // would otherwise be followed for ever, for its heartbeats need no disk, and
@@ -83,20 +83,11 @@ func (t *Transport) HangUp() { t.streams.hangUp() }
 
 // AppendEntries implements raft.Transport.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if isHeartbeat(args) {
+		return t.heartbeat(id, target, args, resp)
+	}
 	if err := t.silence(); err != nil {
 		return err
-	}
-	if isHeartbeat(args) {
-		return t.beats.send(id, args, resp, func(resp *raft.AppendEntriesResponse) error {
-			err := t.networkTransport.AppendEntries(id, target, args, resp)
-			if err == nil {
-				t.reach(id)
-				t.commits.reached(id)
-			} else {
-				t.commits.lost(id)
-			}
-			return err
-		})
 	}
 	trim(args)
 	if err := t.hold(id, args); err != nil {

@@ -39,35 +39,20 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 		inner := &remoteMember{}
 		inner.away.Store(true)
 		tr := newTransport(t.Context(), inner, quiet())
-		beat := func() error {
-			return tr.AppendEntries(member, "", &raft.AppendEntriesRequest{Term: 1}, &raft.AppendEntriesResponse{})
-		}
-		begin := time.Now()
-		attempt := make(chan error)
-		go func() { // ends with the attempt
-			attempt <- tr.AppendEntries(member, "", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 7}, &raft.AppendEntriesResponse{})
-		}()
-		for time.Since(begin) < away {
-			if err := beat(); !errors.Is(err, errAway) {
-				t.Fatalf("a heartbeat to a member that is away: %v", err)
-			}
-			time.Sleep(300 * time.Millisecond)
+		ended := make(chan error)
+		heartbeat, entries := raft.AppendEntriesRequest{Term: 1}, raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 7}
+		for _, args := range []*raft.AppendEntriesRequest{&heartbeat, &entries} {
+			go func() { ended <- tr.AppendEntries(member, "", args, &raft.AppendEntriesResponse{}) }()
 		}
 		select {
-		case err := <-attempt:
+		case err := <-ended:
 			t.Fatalf("Raft hears of a failure while the member is away: %v", err)
-		default:
+		case <-time.After(away):
 		}
 		inner.away.Store(false)
 		back := time.Now()
-		if err := beat(); err != nil {
-			t.Fatal(err)
-		}
-		if err := <-attempt; err != nil {
-			t.Errorf("the attempt ended with %v", err)
-		}
-		if waited := time.Since(back); waited != 0 {
-			t.Errorf("the attempt ended %s after the member was reached", waited)
+		if err := errors.Join(<-ended, <-ended); err != nil || time.Since(back) > tr.cfg.Interval {
+			t.Errorf("the attempts ended %s after the member was back, with %v", time.Since(back), err)
 		}
 		if n := inner.calls.Load(); n != 2 {
 			t.Errorf("%d attempts, want 2", n)
@@ -79,16 +64,17 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 func TestPatienceEndsWithTheLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
-		leads.Store(true)
 		inner := &remoteMember{}
 		inner.away.Store(true)
 		cfg := quiet()
 		cfg.BringsUp = func(uint64, raft.ServerID) bool { return leads.Load() }
 		tr := newTransport(t.Context(), inner, cfg)
-		time.AfterFunc(time.Minute, func() { leads.Store(false) })
-		err := tr.AppendEntries("member", "", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 7}, &raft.AppendEntriesResponse{})
-		if !errors.Is(err, errAway) {
-			t.Errorf("the attempt ended with %v", err)
+		for _, args := range []raft.AppendEntriesRequest{{Term: 1, PrevLogEntry: 7}, {Term: 1}} {
+			leads.Store(true)
+			time.AfterFunc(time.Minute, func() { leads.Store(false) })
+			if err := tr.AppendEntries("member", "", &args, &raft.AppendEntriesResponse{}); !errors.Is(err, errAway) {
+				t.Errorf("the attempt ended with %v", err)
+			}
 		}
 	})
 }
