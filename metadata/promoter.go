@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -34,8 +34,7 @@ const quietLooks = 5
 // tendMembers moves Raft's configuration towards the wanted one, on whichever
 // node leads.
 func (r *Raft) tendMembers() {
-	ticker := time.NewTicker(r.cfg.MembersInterval)
-	defer ticker.Stop()
+	next := tick.EndOf(r.cfg.MembersInterval)
 	last := uint64(0) // what was applied at the last tick
 	skipped := 0
 	for {
@@ -43,7 +42,8 @@ func (r *Raft) tendMembers() {
 		case <-r.ctx.Done():
 			return
 		case <-r.fsm.membersChanged:
-		case <-ticker.C:
+		case <-next:
+			next = tick.EndOf(r.cfg.MembersInterval)
 			applied := r.fsm.applied.load()
 			quiet := r.lead.allWell && applied <= last+1 // which may be a tick of registry time
 			r.lead.recent.Store(last)

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
@@ -299,14 +300,12 @@ func (d dutyLog) see(err error) error {
 
 // watchSpace keeps the judgement of the room fresh.
 func (r *Raft) watchSpace() {
-	tick := time.NewTicker(r.cfg.SpaceInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-r.ctx.Done():
 			return
 		case <-r.space.ranOut:
-		case <-tick.C:
+		case <-tick.EndOf(r.cfg.SpaceInterval):
 		}
 		before := r.space.look()
 		now := r.space.now()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -35,7 +36,7 @@ func (n *Node) keepPeers(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-endOf(peersInterval):
+		case <-tick.EndOf(peersInterval):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -92,7 +93,7 @@ func (n *Node) watchStores(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-n.fenced:
-		case <-endOf(storeInterval):
+		case <-tick.EndOf(storeInterval):
 		}
 	}
 }

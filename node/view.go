@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 )
@@ -25,7 +26,7 @@ func (n *Node) watchView(ctx context.Context) error {
 		case <-n.gossip.Changed():
 		case <-n.registry.TopologyChanged(version):
 		case <-n.viewStale:
-		case <-endOf(viewInterval):
+		case <-tick.EndOf(viewInterval):
 		}
 	}
 }

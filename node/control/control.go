@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -98,8 +99,8 @@ func New(cfg Config) *Controller {
 	return &Controller{cfg: cfg, seen: map[layout.NodeID]*sighting{}, told: map[subject]occasion{}}
 }
 
-// idlePaces is how much slower a controller is that found nothing to decide. Then it
-// waits until the topology changes, or for lookInterval: nodes go and come back.
+// A controller that found nothing to decide looks again idlePaces after the topology changes, or
+// after lookInterval: nodes go and come back.
 const (
 	idlePaces    = 10
 	lookInterval = time.Second
@@ -115,12 +116,12 @@ const askTimeout = 2 * time.Second
 func (c *Controller) Run(ctx context.Context) error {
 	look := min(c.cfg.Grace/8, lookInterval)
 	asked, pause := time.Time{}, c.cfg.Pace
-	for rest(ctx, pause, nil) {
+	for rest(ctx, pause) {
 		topology, version := c.cfg.Registry.LocalTopology()
 		if !c.cfg.Leads() || len(topology.Groups) == 0 {
 			clear(c.seen)
 			clear(c.told)
-			asked, pause = time.Time{}, look
+			asked, pause = time.Time{}, tick.Left(look)
 			continue
 		}
 		if time.Since(asked) > min(c.cfg.Grace/8, askInterval) {
@@ -133,18 +134,22 @@ func (c *Controller) Run(ctx context.Context) error {
 			c.cfg.Logger.Info("decide", "err", err)
 		}
 		if pause = c.cfg.Pace; !decided {
-			pause *= idlePaces
-			rest(ctx, look, c.cfg.Registry.TopologyChanged(version))
+			select {
+			case <-c.cfg.Registry.TopologyChanged(version):
+				pause *= idlePaces
+			case <-tick.EndOf(look):
+				pause = 0
+			case <-ctx.Done():
+			}
 		}
 	}
 	return nil
 }
 
-// rest waits for a time, or until enough is closed. It returns false once ctx ended.
-func rest(ctx context.Context, d time.Duration, enough <-chan struct{}) bool {
+// rest waits for a time. It returns false once ctx ended.
+func rest(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
-	case <-enough:
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/shares"
@@ -78,7 +79,7 @@ func (r *Reencoder) State() ReencoderState {
 func (r *Reencoder) Run(ctx context.Context) error {
 	var last []layout.GroupID
 	var due time.Time
-	for pause := policyPoll; rest(ctx, policyPoll) == nil; {
+	for pause := policyPoll; rest(ctx, tick.Left(policyPoll)) == nil; {
 		if old := r.oldGroups(); !slices.Equal(old, last) {
 			last, due, pause = old, time.Time{}, policyPoll
 			r.awaitBalance(ctx)

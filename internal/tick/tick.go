@@ -1,0 +1,20 @@
+// Package tick has all that a process does at intervals happen together. An idle process costs
+// what it costs to wake up, not what it does then.
+package tick
+
+import "time"
+
+// epoch is when intervals of this process began.
+var epoch = time.Now()
+
+// EndOf ends with the interval that it is now.
+func EndOf(interval time.Duration) <-chan time.Time { return time.After(Left(interval)) }
+
+// Left is what is left of the interval that it is now.
+func Left(interval time.Duration) time.Duration {
+	began := time.Since(epoch)
+	if began < 0 { // a test's own time, which is to be the same in each run
+		began = time.Duration(time.Now().UnixNano())
+	}
+	return interval - began%interval
+}
