@@ -37,8 +37,9 @@ type leadership struct {
 	allWell    bool // with the members, when tendMembers last looked
 	elsewhere  elsewhere
 
-	changing chan struct{} // has room for one: who changes Raft's configuration
-	deposed  chan uint64   // a term that this node led in, after it stepped down
+	changing    chan struct{} // has room for one: who changes Raft's configuration
+	deposed     chan uint64   // a term that this node led in, after it stepped down
+	interrupted chan struct{} // see resend
 
 	mu    sync.Mutex
 	base  layout.RegistryTime // registry time when the fence was applied

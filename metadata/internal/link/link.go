@@ -60,6 +60,9 @@ type Config struct {
 	// Heard hears of each word of another server in a term.
 	Heard func(from raft.ServerID, term uint64)
 
+	// Interrupted hears that Raft may have ceased to send a member what that lacks.
+	Interrupted func()
+
 	// Stored hears up to where a member has stored the log of this leader, and the term.
 	Stored func(member raft.ServerID, index, term uint64)
 }
@@ -73,6 +76,9 @@ type Layer interface {
 
 // CallTimeout is how long Raft waits for the answer to one message.
 const CallTimeout = 3 * time.Second
+
+// MaxEntries is how many entries Raft is to put into one message.
+const MaxEntries = 64
 
 // snapshotTimeoutScale is how many bytes of a snapshot the leader allows each
 // CallTimeout for.

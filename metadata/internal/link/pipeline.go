@@ -67,7 +67,10 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err := t.silence(); err != nil {
 		return nil, err
 	}
-	trim(args)
+	offered := len(args.Entries)
+	if trim(args); len(args.Entries) < offered || offered == MaxEntries {
+		t.cfg.Interrupted()
+	}
 	if err := t.hold(p.to, args); err != nil {
 		return nil, err
 	}
@@ -78,4 +81,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 
 // Close implements raft.AppendPipeline.
-func (p *pipeline) Close() error { return p.close() }
+func (p *pipeline) Close() error {
+	p.transport.cfg.Interrupted()
+	return p.close()
+}

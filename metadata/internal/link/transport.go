@@ -98,10 +98,12 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err != nil && t.await(reached, args.Term, id) {
 		err = t.networkTransport.AppendEntries(id, target, args, resp)
 	}
-	if err == nil {
-		t.noteAck(id, args, resp)
+	if err != nil {
+		t.cfg.Interrupted()
+		return err
 	}
-	return err
+	t.noteAck(id, args, resp)
+	return nil
 }
 
 // TellCommit has a member hear soon that entries up to index are committed, unless it knows.
@@ -136,6 +138,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	err := t.networkTransport.InstallSnapshot(id, target, args, resp, data)
 	if err != nil {
 		t.await(reached, args.Term, id)
+		t.cfg.Interrupted()
 	}
 	return err
 }
