@@ -28,7 +28,8 @@ type fsm struct {
 	note      func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
 	displaced func(Displaced)          // see Config
 
-	unflushed atomic.Int64 // bytes of rows that were written since they were last flushed, at most
+	changes   atomic.Uint64 // see Raft.Changes
+	unflushed atomic.Int64  // bytes of rows that were written since they were last flushed, at most
 
 	applied  progress
 	time     atomic.Uint64 // registry time of the applied state
@@ -54,7 +55,7 @@ func (f *fsm) reload() error {
 	if err != nil {
 		return err
 	}
-	f.machine = m
+	f.machine, m.changed = m, true
 	f.publish()
 	return nil
 }
@@ -66,6 +67,10 @@ func (f *fsm) publish() {
 	f.version.Store(uint32(f.machine.meta.version()))
 	if f.note != nil {
 		f.note(f.machine.meta.index, f.machine.meta.term)
+	}
+	if f.machine.changed {
+		f.machine.changed = false
+		f.changes.Add(1)
 	}
 	f.applied.advance(f.machine.meta.index)
 	if f.displaced != nil {

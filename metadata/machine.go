@@ -45,6 +45,7 @@ type machine struct {
 
 	nextExpiry     layout.RegistryTime // no expiry row is earlier
 	membersChanged bool                // since fsm.publish looked
+	changed        bool                // by a command, likewise
 	displaced      []Displaced         // likewise
 	digestDue      bool                // the entry just applied asks for a digest of the rows after it
 }
@@ -115,6 +116,7 @@ func (m *machine) applyPack(data []byte) ([]result, error) {
 	if err := m.expire(); err != nil {
 		return nil, err
 	}
+	m.changed = m.changed || len(p.commands) > 0
 	results := make([]result, len(p.commands))
 	for i, b := range p.commands {
 		cmd, _, err := decodeCommand(b)

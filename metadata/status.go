@@ -109,3 +109,6 @@ func since(t time.Time) time.Duration {
 	}
 	return time.Since(t)
 }
+
+// Changes grows whenever records of this copy may have changed, and not as time goes by.
+func (r *Raft) Changes() uint64 { return r.fsm.changes.Load() }

@@ -17,6 +17,21 @@ type census struct {
 	parts   layout.Census
 	backlog backlog
 	began   time.Time
+	of      censusBasis
+}
+
+// censusBasis is the same for as long as a census would be.
+type censusBasis struct {
+	records, topology uint64
+	chunks            int // on the node's stores
+}
+
+func (n *Node) censusBasis() censusBasis {
+	b := censusBasis{records: n.registry.Changes(), topology: n.currentView().Topology}
+	for _, s := range n.ownStores() {
+		b.chunks += s.Usage().Chunks
+	}
+	return b
 }
 
 // A node counts the parts every censusInterval, as long as that takes no more than one
@@ -34,6 +49,10 @@ func (n *Node) countParts(ctx context.Context) error {
 	var took time.Duration
 	backlog := backlogCounter{node: n}
 	return every(ctx, min(censusInterval, n.cfg.HealInterval), func() error {
+		if n.renewCensus() {
+			backlog.at = time.Now()
+			return nil
+		}
 		pause := censusShare * took
 		if n.lookedAt.Load() {
 			pause = watchedShare * took
@@ -51,8 +70,18 @@ func (n *Node) countParts(ctx context.Context) error {
 	})
 }
 
+// renewCensus reports whether the last census still holds, and dates it now if so.
+func (n *Node) renewCensus() bool {
+	last, now := n.census.Load(), time.Now()
+	if last == nil || last.of != n.censusBasis() || last.backlog != (backlog{}) {
+		return false
+	}
+	n.census.Store(&census{parts: last.parts, began: now, of: last.of})
+	return true
+}
+
 func (n *Node) takeCensus(ctx context.Context, backlog *backlogCounter) error {
-	c := census{parts: layout.Census{}, began: time.Now()}
+	c := census{parts: layout.Census{}, began: time.Now(), of: n.censusBasis()}
 	backlog.begin()
 	err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) {
 		c.parts.Add(p.Layout)
