@@ -57,7 +57,7 @@ func New(ctx context.Context, cfg Config) *Transport {
 	s := newStreams(cfg)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s,
-		MaxPool: 3,
+		MaxPool: 2, // for a heartbeat and an append; each has 256 KiB of buffer at both ends
 		Timeout: CallTimeout,
 		Logger:  cfg.Logger,
 	})
