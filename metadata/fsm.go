@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -176,13 +177,20 @@ const (
 	flushLeast    = 1 << 20
 )
 
+// flushRows begins at a time of its own. Copies have the same rows, and those that were started
+// together would all compact them at once, so that no majority is spared.
 func (r *Raft) flushRows() {
-	r.every(flushInterval, func() {
+	for pause := rand.N(flushInterval); ; pause = flushInterval {
+		select {
+		case <-time.After(pause):
+		case <-r.ctx.Done():
+			return
+		}
 		if r.fsm.unflushed.Load() >= flushLeast {
 			r.fsm.unflushed.Store(0)
 			r.state.Flush()
 		}
-	})
+	}
 }
 
 func (f *fsm) applyOne(l *raft.Log) ([]result, error) {
