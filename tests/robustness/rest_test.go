@@ -44,8 +44,8 @@ func (c *cluster) measureRest(state string) {
 	}
 	time.Sleep(restMeasure)
 	for _, i := range upTo(c.Nodes()) {
-		c.t.Logf("%s, node%d: %.2f %% of a core, %d MiB of memory, %d MiB of disk",
-			state, i, 100*float64(c.cpu(i)-before[i])/float64(restMeasure), c.resident(i)>>10, c.disk(i)>>20)
+		c.t.Logf("%s, node%d: %.2f %% of a core, %d MiB of memory (%d of files), %d MiB of disk",
+			state, i, 100*float64(c.cpu(i)-before[i])/float64(restMeasure), c.resident(i)>>10, c.memory(i, "RssFile")>>10, c.disk(i)>>20)
 	}
 }
 

@@ -39,12 +39,15 @@ func (c *cluster) metric(i int, name string) int {
 }
 
 // resident is the memory of node i in KiB.
-func (c *cluster) resident(i int) int {
+func (c *cluster) resident(i int) int { return c.memory(i, "VmRSS") }
+
+// memory is a line of the status of node i's process, in KiB.
+func (c *cluster) memory(i int, line string) int {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID(i)))
 	c.must(err)
-	m := regexp.MustCompile(`VmRSS:\s+(\d+) kB`).FindSubmatch(b)
+	m := regexp.MustCompile(line + `:\s+(\d+) kB`).FindSubmatch(b)
 	if m == nil {
-		c.t.Fatalf("no VmRSS in %s", b)
+		c.t.Fatalf("no %s in %s", line, b)
 	}
 	n, err := strconv.Atoi(string(m[1]))
 	c.must(err)
