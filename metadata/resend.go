@@ -31,7 +31,7 @@ func (r *Raft) resend() {
 		}
 		last := r.raft.LastIndex()
 		select {
-		case <-time.After(r.cfg.HeartbeatTimeout):
+		case <-time.After(r.cfg.HeartbeatTimeout / 8):
 		case <-r.ctx.Done():
 			return
 		}

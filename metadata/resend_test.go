@@ -17,7 +17,7 @@ func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
 				p.transport.HangUp()
 			}
 			newUpload(t, lead, "b", "k")
-			if took := time.Since(began); took > 3*lead.cfg.HeartbeatTimeout {
+			if took := time.Since(began); took > 2*lead.cfg.HeartbeatTimeout {
 				t.Errorf("a write took %s", took)
 			}
 		}
