@@ -158,8 +158,8 @@ var mutants = []mutant{
 		tests: "TestElectionsFollowBusyMachines",
 	}, {
 		name: "leaders do not wait for slow followers", file: "patience.go",
-		old:   "return ever && silent < p.now()-lease",
-		new:   "return ever && silent < 0*lease",
+		old:   "return ever && silent < p.now()-p.least",
+		new:   "return ever && silent < 0",
 		tests: "TestElectionsFollowBusyMachines",
 	}, {
 		name: "a deposed leader waits like all others", file: "elections.go",
