@@ -50,7 +50,10 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 			synctest.Wait()
 			tr.TellCommit(member, 5)
 			synctest.Wait()
+		}
+		comeBack := func() {
 			f.away.Store(false)
+			time.Sleep(cfg.Interval)
 		}
 		tr.TellCommit(member, 5)
 		expect("without the entry")
@@ -64,11 +67,11 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		expect("the same again", 3, 5)
 		leave()
 		expect("while it is away", 3, 5)
-		time.Sleep(cfg.Interval)
+		comeBack()
 		expect("when it is back", 3, 5, 5)
 		leave()
 		leads.Store(false)
-		time.Sleep(cfg.Interval)
+		comeBack()
 		beat()
 		expect("by a leader of the past", 3, 5, 5)
 	})
