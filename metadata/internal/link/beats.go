@@ -102,7 +102,7 @@ func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, re
 	}
 	b.mu.Unlock()
 	if tolerated {
-		*resp = raft.AppendEntriesResponse{RPCHeader: args.RPCHeader, Term: args.Term, Success: true}
+		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true} // nothing of args: the next answer is decoded over it
 		return nil
 	}
 	<-beat.done

@@ -1,0 +1,40 @@
+package link
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft uses one request and one answer for all heartbeats to a member, and decodes into the bytes
+// that the answer has. Were those the request's, the member would hear that it leads itself.
+func TestAnAnswerLeavesTheHeartbeatAlone(t *testing.T) {
+	listen := func() *raft.NetworkTransport {
+		network, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = network.Close() })
+		return network
+	}
+	member := listen()
+	member.SetHeartbeatHandler(func(rpc raft.RPC) {
+		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ID: []byte("member")}, Term: 1, Success: true}, nil)
+	})
+	tolerated, cfg := true, quiet()
+	cfg.Tolerates = func(raft.ServerID, uint64) bool { return tolerated }
+	tr := newTransport(t.Context(), listen(), cfg)
+	args := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("leader"), Addr: []byte("leader")}, Term: 1}
+	var resp raft.AppendEntriesResponse
+
+	if err := tr.AppendEntries("member", "no address", &args, &resp); err != nil {
+		t.Fatal(err)
+	}
+	tr.beats.going.Wait()
+	tolerated = false
+	if err := tr.AppendEntries("member", member.LocalAddr(), &args, &resp); err != nil || string(args.ID) != "leader" {
+		t.Errorf("heartbeats now come from the %s, %v", args.ID, err)
+	}
+}
