@@ -63,7 +63,7 @@ func TestPitfallsAreNotUsed(t *testing.T) {
 func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 	ways := map[string][]string{ // by what is called: who may
 		"Apply":       {"proposePack"},
-		"proposePack": {"RaiseVersion", "becomeReady", "flushToLog", "leadWhileElected", "resend"}, // two make empty packs
+		"proposePack": {"RaiseVersion", "becomeReady", "flushToLog", "leadWhileElected", "resend"}, // three make empty packs
 	}
 	set := token.NewFileSet()
 	packages, err := parser.ParseDir(set, ".", func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)

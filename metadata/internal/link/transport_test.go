@@ -51,8 +51,12 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 		}
 		inner.away.Store(false)
 		back := time.Now()
-		if err := errors.Join(<-ended, <-ended); err != nil || time.Since(back) > tr.cfg.Interval {
-			t.Errorf("the attempts ended %s after the member was back, with %v", time.Since(back), err)
+		if err := <-ended; err != nil || time.Since(back) > tr.cfg.Interval {
+			t.Errorf("the member was reached %s after it was back, with %v", time.Since(back), err)
+		}
+		reached := time.Now()
+		if err := <-ended; err != nil || time.Since(reached) != 0 {
+			t.Errorf("the attempt ended %s after the member was reached, with %v", time.Since(reached), err)
 		}
 		if n := inner.calls.Load(); n != 2 {
 			t.Errorf("%d attempts, want 2", n)
