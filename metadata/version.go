@@ -28,9 +28,10 @@ const (
 	Version4 Version = 4 // closeClass
 	Version5 Version = 5 // AccessKey.Configured
 	Version6 Version = 6 // RepairHurry
+	Version7 Version = 7 // the hold after a restore
 
 	// Known is the newest version that this program knows.
-	Known = Version6
+	Known = Version7
 
 	// never is what a command needs whose kind nobody gave a version.
 	never Version = 255
