@@ -10,6 +10,9 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
+// hurriesSince is the first cluster version with "partctl repair hurry".
+const hurriesSince = metadata.Version6
+
 // version asks a node of today's program for the version of the cluster.
 func (c *cluster) version(node int) (admin.Upgrade, error) {
 	client, err := c.Admin(node)
@@ -37,7 +40,7 @@ func (u *upgrade) keepsVersion(node int) {
 		u.operate(node, "key", "create", "usr-root")
 		u.notYet(node, "key", "disable", u.AccessKeyID)
 	}
-	if u.old.knows < metadata.Version6 {
+	if u.old.knows < hurriesSince {
 		u.notYet(node, "repair", "hurry")
 	}
 }
