@@ -33,9 +33,9 @@
 //	40      20    zero
 //	60      4     CRC-32C of bytes 0-59
 //
-// A damaged identity file keeps the store from opening (ErrBadStore), because
-// nothing else says whose chunks these are. Format 1 kept a file per chunk; it
-// is refused. The cluster changes once in a while, by Relabel; the store never.
+// A damaged identity file keeps the store from opening (ErrBadStore) until
+// RestoreIdentity rewrites it from the segment headers. Format 1 kept a file per
+// chunk; it is refused. The cluster changes once in a while, by Relabel; the store never.
 //
 // # Segment, format 2
 //

@@ -50,7 +50,7 @@ var mayImport = map[string][]string{
 	"node/s3":                    {"internal/checksum", "internal/digest", "internal/layout", "metadata", "node/dialect", "node/erasure", "node/front", "node/object", "node/s3/chunked", "node/s3/signature", "node/shares"},
 	"node/s3/chunked":            {"internal/digest", "node/s3/signature"},
 	"node/s3/signature":          {},
-	"node/datadir":               {"internal/layout", "internal/vfs", "chunkstore", "metadata", "node/peer"},
+	"node/datadir":               {"internal/layout", "internal/terminal", "internal/vfs", "chunkstore", "metadata", "node/peer"},
 	"node/backups":               {"internal/layout", "internal/vfs", "metadata"},
 	"node/admin":                 {"internal/layout", "internal/textfile", "metadata", "node/admin/console", "node/traffic"},
 	"node/admin/console":         {},

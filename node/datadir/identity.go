@@ -143,22 +143,31 @@ func HasCluster(dir string) bool {
 	return id.Formed || err != nil && !errors.Is(err, os.ErrNotExist)
 }
 
-// read reads node.json; none is os.ErrNotExist.
+// read reads node.json. It returns os.ErrNotExist if there is neither the file nor its copy.
 func read(dir string) (Identity, error) {
 	path := filepath.Join(dir, IdentityFile)
 	b, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) && hasCopy(dir, IdentityFile) {
+		return Identity{}, fmt.Errorf("%s is missing; %s", path, RestoreAdvice(dir, IdentityFile))
+	}
 	if err != nil {
 		return Identity{}, err
 	}
-	var id Identity
-	if err := json.Unmarshal(b, &id); err != nil {
-		return Identity{}, fmt.Errorf("%s is damaged: %w", path, err)
+	id, err := parseIdentity(b)
+	if err != nil {
+		return Identity{}, fmt.Errorf("%s %w: %w; %s", path, errDamaged, err, RestoreAdvice(dir, IdentityFile))
 	}
-	switch {
+	return id, nil
+}
+
+func parseIdentity(b []byte) (id Identity, err error) {
+	switch err := decodeChecked(b, &id); {
+	case err != nil:
+		return Identity{}, err
 	case id.Version < metadata.Version1:
-		return Identity{}, fmt.Errorf("%s is damaged: no version", path)
+		return Identity{}, errors.New("no version")
 	case id.Node.IsZero():
-		return Identity{}, fmt.Errorf("%s is damaged: no node ID", path)
+		return Identity{}, errors.New("no node ID")
 	}
 	return id, nil
 }
@@ -166,7 +175,7 @@ func read(dir string) (Identity, error) {
 // Save returns when the identity would survive power loss: write
 // temporary, sync file, rename, sync directory.
 func Save(dir string, id Identity) error {
-	if err := writeJSON(dir, IdentityFile, id); err != nil {
+	if err := writeChecked(dir, IdentityFile, id); err != nil {
 		return fmt.Errorf("save identity: %w", err)
 	}
 	return nil

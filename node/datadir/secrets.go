@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -42,8 +41,8 @@ func LoadSecrets(dir string) (s Secrets, err error) {
 		return s, nil
 	}
 	if err == nil {
-		if err = json.Unmarshal(b, &s); err != nil {
-			err = fmt.Errorf("%s is damaged: %w", path, err)
+		if err = decodeChecked(b, &s); err != nil {
+			s, err = Secrets{}, fmt.Errorf("%s %w: %w; %s", path, errDamaged, err, RestoreAdvice(dir, SecretsFile))
 		}
 	}
 	return s, explain(dir, err)
@@ -52,7 +51,7 @@ func LoadSecrets(dir string) (s Secrets, err error) {
 // SaveSecrets returns when the secrets would survive power loss. Only the owner of the
 // directory can read them.
 func SaveSecrets(dir string, s Secrets) error {
-	if err := writeJSON(dir, SecretsFile, s); err != nil {
+	if err := writeChecked(dir, SecretsFile, s); err != nil {
 		return fmt.Errorf("save secrets: %w", err)
 	}
 	return nil

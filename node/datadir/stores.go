@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -83,7 +84,8 @@ type StoresConfig struct {
 
 // OpenStores opens the stores of a node, and makes those that are new. A store
 // that cannot be opened leaves the others alone: it comes back without a Disk. It
-// is an error if no store is left, or if the data directory fails.
+// is an error if no store is left, or if the data directory fails. It also updates
+// the copies that Repair uses.
 func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	o := opener{StoresConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.StoreID]string{}}
 	defer func() {
@@ -93,6 +95,9 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 			}
 		}
 	}()
+	if err := keepCopies(cfg.DataDir); err != nil { // the node can run without them, for example on a full drive
+		cfg.Logger.Warn("cannot copy node.json and secrets.json; the next start tries again", "err", err)
+	}
 	stores = append(stores, Store{Dir: o.own})
 	for _, dir := range cfg.Dirs {
 		stores = append(stores, Store{Dir: filepath.Clean(dir)})
@@ -144,12 +149,12 @@ func (o *opener) identify(s *Store) {
 	there, twice := o.found[id]
 	switch {
 	case err != nil:
-		s.Err = err
+		s.Err = o.explainIdentity(s.Dir, err)
 		return
 	case twice:
 		s.Err = fmt.Errorf("store %s is here and in %s: %w", id, there, errTwice)
 		return
-	case !o.knows(id) && !(s.Dir == o.own && o.Identity.Store.IsZero()):
+	case !o.Identity.owns(id) && !(s.Dir == o.own && o.Identity.Store.IsZero()):
 		s.Err = fmt.Errorf("store %s is here: %w", id, errForeign)
 		return
 	}
@@ -159,9 +164,25 @@ func (o *opener) identify(s *Store) {
 	}
 }
 
-func (o *opener) knows(id layout.StoreID) bool {
-	return id == o.Identity.Store || id == o.Identity.NewStore ||
-		slices.ContainsFunc(o.Identity.Stores, func(k KnownStore) bool { return k.Store == id })
+// explainIdentity adds advice to the error of an identity file that Repair can restore.
+func (o *opener) explainIdentity(dir string, err error) error {
+	if store, _ := chunkstore.LostIdentity(vfs.OS{}, dir); !o.Identity.owns(store) {
+		return err
+	}
+	if errors.Is(err, fs.ErrNotExist) { // the directory must not be taken for an empty one
+		err = fmt.Errorf("%w: the identity file is missing", chunkstore.ErrBadStore)
+	}
+	command := repairCommand(o.DataDir)
+	if dir != o.own {
+		command += " --store-dirs " + terminal.Word(dir)
+	}
+	return fmt.Errorf("%w; to restore the file, stop the node and run: %s", err, command)
+}
+
+// owns reports whether the node made a store.
+func (id Identity) owns(store layout.StoreID) bool {
+	return !store.IsZero() && (store == id.Store || store == id.NewStore ||
+		slices.ContainsFunc(id.Stores, func(k KnownStore) bool { return k.Store == store }))
 }
 
 // missing are the stores of the node that were not found and are not lost for good.

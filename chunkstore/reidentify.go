@@ -1,0 +1,65 @@
+package chunkstore
+
+import (
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"path"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// LostIdentity returns the ID of the store in dir if its identity file is missing or fails
+// its checksum, and all intact segment headers name that store. Otherwise it returns zero.
+func LostIdentity(fsys vfs.FS, dir string) (layout.StoreID, error) {
+	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return layout.StoreID{}, err
+	}
+	if len(b) >= identitySize && checksum(b[:60]) == binary.LittleEndian.Uint32(b[60:]) {
+		return layout.StoreID{}, nil // intact, though perhaps of another format
+	}
+	return storeOfSegments(fsys, path.Join(dir, segmentsName))
+}
+
+// RestoreIdentity durably writes the identity file of a store that LostIdentity found, and
+// returns its path. The store must not be open.
+func RestoreIdentity(fsys vfs.FS, dir string, store layout.StoreID, cluster layout.ClusterID) (file string, err error) {
+	lock, err := fsys.Lock(path.Join(dir, lockName))
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	return path.Join(dir, identityName), writeSmall(fsys, dir, identityName, identity{store, cluster}.encode())
+}
+
+// storeOfSegments returns the store that the segments in dir belong to. It returns zero if
+// no header is intact or the headers disagree.
+func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) {
+	entries, err := fsys.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return store, nil
+	}
+	if err != nil {
+		return store, err
+	}
+	for _, e := range entries {
+		if _, ok := parseSegmentName(e.Name); !ok {
+			continue
+		}
+		b, err := readSmall(fsys, path.Join(dir, e.Name), headerSize)
+		if err != nil {
+			return layout.StoreID{}, err
+		}
+		h, err := parseSegmentHeader(b[:min(len(b), headerSize)])
+		if err != nil {
+			continue
+		}
+		if !store.IsZero() && h.store != store {
+			return layout.StoreID{}, nil
+		}
+		store = h.store
+	}
+	return store, nil
+}
