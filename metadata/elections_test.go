@@ -100,10 +100,17 @@ func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 		}
 		w.net.callsPass = true // as they would once the leader has woken up
 		heal := w.net.block(answers...)
-		for lead.raft.State() == raft.Leader {
-			time.Sleep(time.Millisecond)
-		}
-		heal()
+		// The answers pass again at the very moment that it steps down. It may ask for votes
+		// within a millisecond, and a dial that begins while the way is blocked hangs.
+		deposed := make(chan raft.Observation, 1)
+		lead.raft.RegisterObserver(raft.NewObserver(deposed, false, func(o *raft.Observation) bool {
+			if state, ok := o.Data.(raft.RaftState); !ok || state != raft.Follower {
+				return false
+			}
+			heal()
+			return true
+		}))
+		<-deposed
 		leads, down := false, time.Now()
 		for ; !leads && time.Since(down) < lead.cfg.HeartbeatTimeout; time.Sleep(time.Millisecond) { // then others stand
 			_, leads = lead.leads()
