@@ -15,6 +15,7 @@ import (
 // census is what the part records said at a time.
 type census struct {
 	parts   layout.Census
+	exposed int // see Node.exposed
 	backlog backlog
 	began   time.Time
 	of      censusBasis
@@ -73,7 +74,7 @@ func (n *Node) countParts(ctx context.Context) error {
 // renewCensus reports whether the last census still holds, and dates it now if so.
 func (n *Node) renewCensus() bool {
 	last, now := n.census.Load(), time.Now()
-	if last == nil || last.of != n.censusBasis() || last.backlog != (backlog{}) {
+	if last == nil || last.of != n.censusBasis() || last.backlog != (backlog{}) || last.exposed > 0 {
 		return false
 	}
 	n.census.Store(&census{parts: last.parts, began: now, of: last.of})
@@ -82,10 +83,14 @@ func (n *Node) renewCensus() bool {
 
 func (n *Node) takeCensus(ctx context.Context, backlog *backlogCounter) error {
 	c := census{parts: layout.Census{}, began: time.Now(), of: n.censusBasis()}
+	view := n.currentView()
 	backlog.begin()
 	err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) {
 		c.parts.Add(p.Layout)
 		backlog.add(p.Layout)
+		if n.exposed(view, p) {
+			c.exposed++
+		}
 	})
 	if err == nil {
 		c.backlog = backlog.end()

@@ -38,7 +38,7 @@ func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Pa
 		if renewErr != nil {
 			return errors.Join(err, renewErr)
 		}
-		s.cfg.Logger.InfoContext(ctx, "stored anew, for slots changed hands", "upload", p.label.ref.ID, "part", p.label.number)
+		s.cfg.Logger.InfoContext(ctx, "part written again because its placement changed during the upload", "upload", p.label.ref.ID, "part", p.label.number)
 		p = again
 	}
 }
