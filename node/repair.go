@@ -27,7 +27,7 @@ func (n *Node) openRepair() {
 		s.healer = repair.NewHealer(repair.HealerConfig{
 			Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
 			Stores: &n.holders, Topology: n.registry.Topology, Now: n.registry.Now, Grace: n.cfg.GCGrace,
-			Attempt: n.attempts.Next, Relabel: object.Relabel, Served: n.anyServes,
+			Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad,
 			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
 		})
 		salvage := repair.NewSalvage(repair.SalvageConfig{Healer: s.healer, PartOf: object.PartOf, Reach: n.storeByID})

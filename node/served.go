@@ -3,10 +3,13 @@ package node
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/repair"
 )
 
 // A node without clients of its own, as a new one is, must not take the cluster for idle. While
@@ -18,29 +21,52 @@ const (
 	servedTimeout = time.Second / 2
 )
 
-// served is what a node last heard of the clients of others.
+// served is the client load of this node, and what it last heard of that of others.
 type served struct {
-	mu    sync.Mutex
-	asked time.Time
-	by    layout.NodeID // one that had clients; zero: none
+	own loadMeter
+
+	mu      sync.Mutex
+	asked   time.Time
+	others  float64       // sum of the loads of the nodes that were asked
+	busiest layout.NodeID // of those; zero: none had any load
 }
 
-// anyServes reports whether this node or another has clients. Nodes of earlier releases do
-// not say.
-func (n *Node) anyServes(ctx context.Context) bool {
-	if !n.requests.quiet() {
-		return true
-	}
+// clientLoad is the share of the time in which the cluster works for clients, from 0 to 1.
+// A request on one node uses the drives of others, so the loads of the nodes add up.
+func (n *Node) clientLoad(ctx context.Context) float64 {
 	s := &n.served
+	own := s.own.load()
+	if own >= 1 {
+		return 1
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.asked) > servedAge {
-		if s.by.IsZero() || n.oneThatServes(ctx, s.by).IsZero() {
-			s.by = n.oneThatServes(ctx, n.someOthers()...)
+		nodes := n.someOthers()
+		if n.currentView().Nodes[s.busiest].Alive && !slices.Contains(nodes, s.busiest) {
+			nodes = append(nodes, s.busiest)
 		}
+		s.others, s.busiest = n.loadOf(ctx, nodes)
 		s.asked = time.Now()
 	}
-	return !s.by.IsZero()
+	return min(own+s.others, 1)
+}
+
+// assumedSpeed is how many bytes a second an estimate assumes that a node can move, if its
+// repair bandwidth is lower.
+const assumedSpeed = 64 << 20
+
+// yieldingSeconds estimates how long so many nodes take to move so many bytes: at the repair
+// bandwidth, plus the rests that the current client load calls for. Each piece of the work keeps
+// so many stores busy.
+func (n *Node) yieldingSeconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, stores int) int64 {
+	each := float64(bytes) / float64(nodes)
+	bandwidth := float64(policy.BandwidthOr(int64(n.cfg.HealBandwidth), nodes)) // if all are configured like this one
+	seconds := each / bandwidth
+	if !policy.Hurries {
+		seconds += (repair.Slowdown(n.clientLoad(ctx), stores) - 1) * each / max(bandwidth, assumedSpeed)
+	}
+	return int64(seconds)
 }
 
 // someOthers is a random sample of the other nodes that are alive.
@@ -54,21 +80,40 @@ func (n *Node) someOthers() (nodes []layout.NodeID) {
 	return nodes[:min(len(nodes), servedSample)]
 }
 
-// oneThatServes asks nodes at the same time, and returns one that has clients, or zero.
-func (n *Node) oneThatServes(ctx context.Context, nodes ...layout.NodeID) (found layout.NodeID) {
+// loadOf asks nodes at the same time, and returns the sum of their loads and the busiest of them.
+func (n *Node) loadOf(ctx context.Context, nodes []layout.NodeID) (sum float64, busiest layout.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
 	defer cancel()
-	var first sync.Once
+	loads := make([]float64, len(nodes))
 	var asking sync.WaitGroup
-	for _, id := range nodes {
-		asking.Go(func() {
-			if serves, err := ask[bool](ctx, n, id, serviceServes, struct{}{}); err == nil && serves {
-				first.Do(func() { found = id })
-			}
-		})
+	for i, id := range nodes {
+		asking.Go(func() { loads[i] = n.askLoad(ctx, id) })
 	}
 	asking.Wait()
-	return found
+	most := 0.0
+	for i, load := range loads {
+		if sum += load; load > most {
+			most, busiest = load, nodes[i]
+		}
+	}
+	return sum, busiest
+}
+
+// askLoad returns the load of another node, or 0 if it does not respond. Before Version7 a node
+// only says whether it has clients, which then count as full load.
+func (n *Node) askLoad(ctx context.Context, id layout.NodeID) float64 {
+	if n.registry.Knows(metadata.Version7) {
+		load, _ := ask[float64](ctx, n, id, serviceLoad, struct{}{})
+		return load
+	}
+	if serves, _ := ask[bool](ctx, n, id, serviceServes, struct{}{}); serves {
+		return 1
+	}
+	return 0
+}
+
+func (n *Node) handleLoad(context.Context, layout.NodeID, struct{}) (float64, error) {
+	return n.served.own.load(), nil
 }
 
 func (n *Node) handleServes(context.Context, layout.NodeID, struct{}) (bool, error) {

@@ -20,6 +20,7 @@ const (
 	serviceSweep   = "gc/sweep"
 	serviceScrub   = "scrub"
 	serviceServes  = "serves"
+	serviceLoad    = "load"
 	serviceSplit   = "registry/split"
 	serviceLead    = "registry/transfer"
 	serviceWatch   = "watch"
@@ -41,6 +42,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSweep:          handler(n.handleSweep),
 		serviceScrub:          handler(n.handleScrub),
 		serviceServes:         handler(n.handleServes),
+		serviceLoad:           handler(n.handleLoad),
 		serviceSplit:          handler(n.handleSplit),
 		serviceLead:           handler(n.handleTransfer),
 		serviceWatch:          handler(n.handleWatch),

@@ -110,7 +110,7 @@ func newRepairResume(e *env) *cobra.Command {
 // What is said of work that can wait.
 const (
 	hurries  = `Moves and re-encoding do not yield to clients, until "partctl repair yield".`
-	mayYield = `While there are clients it can take many times as long; "partctl repair hurry" prevents that.`
+	mayYield = `The estimate includes yielding to the current client load. To stop yielding, run "partctl repair hurry".`
 )
 
 func newRepairHurry(e *env) *cobra.Command {

@@ -30,6 +30,7 @@ type pace struct {
 	began time.Time     // when the node began to wait; zero: it does not
 	since time.Time     // when it last looked what came of that
 	late  time.Duration // how much longer the client took than by leastSpeed, lately
+	total time.Duration // of all waits that have ended
 }
 
 // begin notes that the node waits for the client.
@@ -54,7 +55,20 @@ func (p *pace) end(n int) {
 	p.look(n)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.began.IsZero() {
+		p.total += time.Since(p.began)
+	}
 	p.began = time.Time{}
+}
+
+// waited is how long the node has waited for the client so far.
+func (p *pace) waited() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.began.IsZero() {
+		return p.total
+	}
+	return p.total + time.Since(p.began)
 }
 
 func (p *pace) slow() bool {
@@ -85,6 +99,15 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 func WaitsForClient(ctx context.Context, d time.Duration) bool {
 	c, ok := ctx.Value(connKey{}).(*conn)
 	return ok && c.pace.waits(d)
+}
+
+// WaitedForClient returns how long the node has waited for the client on the connection of a
+// request, in total since the connection was opened.
+func WaitedForClient(ctx context.Context) time.Duration {
+	if c, ok := ctx.Value(connKey{}).(*conn); ok {
+		return c.pace.waited()
+	}
+	return 0
 }
 
 // lineOf is the connection of a request, by its context, as the clients have it that share

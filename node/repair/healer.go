@@ -30,7 +30,7 @@ type PartRecords interface {
 }
 
 // HealerConfig says how to heal the chunks of one store. All fields but Pacer, AtOnce,
-// Quiet and Served are required.
+// Quiet, Load and Served are required.
 type HealerConfig struct {
 	Records PartRecords
 	Engine  *erasure.Engine
@@ -68,7 +68,10 @@ type HealerConfig struct {
 	// Quiet reports whether no client waits for the node; a pass then heals up to
 	// four times as many small chunks at a time. Nil: it never is.
 	Quiet func() bool
-	// Served reports whether any node has clients; see yield.go. Nil: none ever has.
+	// Load is the client load of the cluster, from 0 to 1; see yield.go.
+	Load func(context.Context) float64
+	// Served is used if Load is nil: it reports whether any node has clients, which then
+	// count as full load. Nil: none ever has.
 	Served func(context.Context) bool
 	// Tell hears of changes an operator may want to know of: the kind of an
 	// event and a reason. It must not block.

@@ -184,7 +184,7 @@ func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 	}
 }
 
-// storeAll stores parts anew: one at a time while any node has clients, and none before the
+// storeAll stores parts anew: fewer at a time as the client load grows, and none before the
 // bandwidth allows for the last. It ends early with an error after which the next part would
 // fare no better.
 func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (int, error) {
@@ -193,18 +193,20 @@ func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (i
 	workers, goesOn := errgroup.WithContext(ctx)
 	var left atomic.Int32
 	for _, p := range parts {
-		yields := h.yields(goesOn)
-		weight := h.weight(sick{part: p, good: len(p.Layout.Slots)}, yields)
-		if r.mayGoOn(goesOn, p) != nil || room.Acquire(goesOn, weight) != nil {
+		if r.mayGoOn(goesOn, p) != nil {
+			break
+		}
+		y := h.yieldingFor(goesOn, sick{part: p, good: len(p.Layout.Slots)})
+		if room.Acquire(goesOn, y.weight) != nil {
 			break
 		}
 		if !r.isOld(p) { // its group is current again
-			room.Release(weight)
+			room.Release(y.weight)
 			continue
 		}
 		workers.Go(func() error {
-			defer room.Release(weight)
-			err := r.store(ctx, p, yields)
+			defer room.Release(y.weight)
+			err := r.store(ctx, p, y)
 			if err == nil {
 				return nil
 			}
@@ -240,7 +242,7 @@ func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
 }
 
 // store stores one part anew, unless its record is another by now.
-func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, yields bool) error {
+func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, y yielding) error {
 	hand := <-r.hands
 	defer func() { r.hands <- hand }()
 	began := time.Now()
@@ -254,8 +256,8 @@ func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, yields bool
 	if errors.Is(err, metadata.ErrPartChanged) {
 		err = nil
 	}
-	if yields && err == nil {
-		err = hand.yieldAfterReencoding(ctx, p.Layout, time.Since(began))
+	if err == nil {
+		err = hand.yieldAfterReencoding(ctx, y, p.Layout, time.Since(began))
 	}
 	return err
 }

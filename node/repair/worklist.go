@@ -64,20 +64,22 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	workers, work := errgroup.WithContext(ctx)
 	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeTurn)
 	for _, s := range list {
-		yields := h.canWait(s) && h.yields(work)
-		weight := h.weight(s, yields)
-		if room.Acquire(work, weight) != nil {
+		y := yielding{weight: h.weight(s, false)}
+		if h.canWait(s) {
+			y = h.yieldingFor(work, s)
+		}
+		if room.Acquire(work, y.weight) != nil {
 			break // the reason is a worker's, or the caller's
 		}
 		workers.Go(func() error {
-			defer room.Release(weight)
+			defer room.Release(y.weight)
 			if err := h.whilePaused(work); err != nil {
 				return err
 			}
 			began := time.Now()
 			how, err := h.heal(work, s)
-			if yields && how == copied && err == nil {
-				err = h.yieldAfterCopy(work, s.part.Layout, time.Since(began))
+			if how == copied && err == nil {
+				err = h.yieldAfterCopy(work, y, s.part.Layout, time.Since(began))
 			}
 			if work.Err() != nil {
 				return work.Err()
@@ -110,17 +112,21 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 // wholeTurn is one of the AtOnce chunks.
 const wholeTurn = 4
 
-// weight is how much of all turns a chunk takes: all of them if it yields, or while clients
-// wait for the node, unless its part would not survive another loss. A small one takes
-// less than a whole turn if nobody is kept waiting, for it spends its time waiting itself.
-func (h *Healer) weight(s sick, yields bool) int64 {
-	share := min(max(1, s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size)>>18), wholeTurn)
+// weight is how much of all turns a chunk takes: all of them if it is to be alone, or while
+// clients wait for the node, unless its part would not survive another loss.
+func (h *Healer) weight(s sick, alone bool) int64 {
 	switch urgent := s.good <= int(s.part.Layout.Scheme.Data); {
-	case yields:
+	case alone:
 	case h.cfg.Quiet():
-		return share
+		return turnShare(s)
 	case urgent:
 		return wholeTurn
 	}
 	return int64(h.cfg.AtOnce) * wholeTurn
+}
+
+// turnShare is the weight of a chunk if nobody is kept waiting. A small one takes less than a
+// whole turn, because it spends its time waiting itself.
+func turnShare(s sick) int64 {
+	return min(max(1, s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size)>>18), wholeTurn)
 }
