@@ -3,6 +3,7 @@ package metadata
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -24,7 +25,10 @@ func (r *Raft) exchange(ctx context.Context, to codec.Server, q request,
 	if err != nil {
 		return answer{}, err
 	}
-	if b, err = send(ctx, to.Node, b); err != nil {
+	began := time.Now()
+	b, err = send(ctx, to.Node, b)
+	r.noteCall(to, began, err)
+	if err != nil {
 		return answer{}, fmt.Errorf("call %s: %w", to, err)
 	}
 	var a answer
@@ -111,8 +115,8 @@ func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 
 // HandleTerm answers Peers.Term of another node with this node's current term,
 // which is stored before any vote in it is given. Errors wrap ErrInvalid.
-func (r *Raft) HandleTerm(_ context.Context, b []byte) ([]byte, error) {
-	q, err := r.receive(b, messageTerm, messageDigest, messageMark)
+func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
+	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach)
 	if err != nil {
 		return nil, err
 	}
@@ -124,6 +128,8 @@ func (r *Raft) HandleTerm(_ context.Context, b []byte) ([]byte, error) {
 		return r.reply(q, answer{mark: r.markOf(q.from.Node)})
 	case !r.admission.given():
 		return r.reply(q, answer{status: statusNotLeader}) // it may have forgotten a later term
+	case q.kind == messageReach:
+		return r.reply(q, r.answerReach(ctx, q))
 	}
 	return r.reply(q, answer{term: r.raft.CurrentTerm(), index: r.fsm.applied.load(), room: r.space.now(), pace: r.slowness()})
 }

@@ -314,6 +314,7 @@ func requestSamples() []request {
 		{kind: messageTerm, from: codec.Server{Node: testNodeID(1), Generation: 2}, to: codec.Server{Node: testNodeID(2), Generation: 300}},
 		{kind: messageDigest, index: 300, digest: [32]byte{2}},
 		{kind: messageMark, mark: mark{1, 2, 3000}},
+		{kind: messageReach, servers: []codec.Server{{Node: testNodeID(1), Generation: 2}}, bothWays: true},
 		{kind: messageMembers, members: membersRequest{id: testRequest(1), verb: MembersReplace, node: testNodeID(3), by: testNodeID(4), version: 7, force: true, generation: 2}},
 	}
 }
@@ -326,6 +327,7 @@ func answerSamples() []answer {
 		{kind: messageTerm, index: 1, term: 1000, room: roomNone, pace: 3},
 		{kind: messageDigest, index: 300, digest: [32]byte{1}},
 		{kind: messageMark, mark: mark{2, 1000, 300}},
+		{kind: messageReach, reached: 5},
 		{kind: messageMembers, status: statusMembersUnsafe, reason: ": no"},
 	}
 }

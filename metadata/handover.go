@@ -40,11 +40,14 @@ func (r *Raft) handOverIfBetter(seats []seat) {
 	if self < 0 {
 		return
 	}
-	to, why := r.lead.better.look(seats, self)
-	if to < 0 || time.Since(r.lead.handedOver) < handOverPause {
+	if to, _ := r.lead.better.look(seats, self); to < 0 || time.Since(r.lead.handedOver) < handOverPause {
 		return
 	}
 	r.lead.handedOver = time.Now()
+	to, why := r.lead.better.look(r.withoutWorseConnected(seats), self)
+	if to < 0 {
+		return
+	}
 	err := r.takeStep(changeHandOver, seats[to])
 	r.log.Warn("hand over leadership", "peer", seats[to].node, "because", why, "err", err)
 }

@@ -55,6 +55,9 @@ type knownLeader struct {
 	server codec.Server // zero: none
 	ctx    context.Context
 	cancel context.CancelFunc
+
+	failsSince time.Time // every call to it has failed since then; zero: the last one did not
+	cutOff     bool      // for cutOffAfter or longer
 }
 
 // leads reports whether this node may act as leader of term.

@@ -231,6 +231,7 @@ func (r *Raft) work() {
 	r.workers.Go(r.tendElections)
 	r.workers.Go(r.standWhenDeposed)
 	r.workers.Go(r.tendMembers)
+	r.workers.Go(r.watchConnectivity)
 	r.workers.Go(r.callRoll)
 	r.workers.Go(r.keepMarks)
 	r.workers.Go(r.keepMirror)

@@ -190,13 +190,20 @@ func repeatAll(t *testing.T, old *released.Reader) {
 			old.Repeats("command", enc.command)
 		}
 	}
+	knows := func(kind messageKind) bool {
+		since := map[messageKind]Version{
+			messageMark:  Version2, // refused by the first release, which askMark expects
+			messageReach: Version7,
+		}
+		return since[kind] <= Version(old.Version)
+	}
 	for _, q := range requestSamples() {
-		if q.kind != messageMark || old.Version > 1 { // refused by the first release, which askMark expects
+		if knows(q.kind) {
 			old.Repeats("request", mustEncodeValue(t, q.code))
 		}
 	}
 	for _, a := range answerSamples() {
-		if a.kind != messageMark || old.Version > 1 {
+		if knows(a.kind) {
 			old.Repeats("answer", mustEncodeValue(t, a.code))
 		}
 	}

@@ -32,6 +32,7 @@ type Status struct {
 	// the leader, -1 if never.
 	LastContact time.Duration
 
+	CutOff bool          // this node hears from the leader but cannot call it, and so serves no client
 	Alone  bool          // this leader refuses what clients write, for no other server has all it has
 	Slow   time.Duration // how long this node stands still again and again, too long to lead; 0: it does not
 	Room   string        // for this node's registry: "enough", "low" or "none"
@@ -74,6 +75,7 @@ func (r *Raft) Status() Status {
 		LastIndex:    r.raft.LastIndex(),
 		RegistryTime: r.Now(),
 		LastContact:  since(r.raft.LastContact()),
+		CutOff:       r.cutOff(),
 		Alone:        r.alone(),
 		Slow:         r.patience.slow(),
 		Room:         r.space.now().String(),

@@ -31,7 +31,11 @@ const (
 	messageMembers   messageKind = 4 // change of membership; travels as a proposal
 	messageDigest    messageKind = 5 // of the rows at an index; travels as a question for the term
 	messageMark      messageKind = 6 // how far the sender is, and once was; travels as a question for the term
+	messageReach     messageKind = 7 // how many of some servers the receiver can call; travels as a question for the term; since Version7
 )
+
+// maxServers bounds a list of servers in a message.
+const maxServers = 1 << 16
 
 type status uint8
 
@@ -58,6 +62,8 @@ type request struct {
 	index    uint64         // messageDigest: and what the sender found there
 	digest   [32]byte       // messageDigest
 	mark     mark           // messageMark: how far the sender is
+	servers  []codec.Server // messageReach
+	bothWays bool           // messageReach: count only those that can call the receiver, too
 }
 
 func (q *request) code(c *codec.Coder) {
@@ -78,6 +84,9 @@ func (q *request) code(c *codec.Coder) {
 		c.Fixed(q.digest[:])
 	case messageMark:
 		q.mark.code(c)
+	case messageReach:
+		codec.List(c, &q.servers, maxServers, (*codec.Server).Code)
+		c.Bool(&q.bothWays)
 	case messageReadIndex, messageTerm:
 	default:
 		c.Fail("message kind %d", q.kind)
@@ -98,6 +107,7 @@ type answer struct {
 	reason  string        // messageMembers, if refused
 	digest  [32]byte      // messageDigest
 	mark    mark          // messageMark
+	reached int           // messageReach
 }
 
 func (a *answer) code(c *codec.Coder) {
@@ -123,6 +133,8 @@ func (a *answer) code(c *codec.Coder) {
 		c.Fixed(a.digest[:])
 	case messageMark:
 		a.mark.code(c)
+	case messageReach:
+		codec.Uint(c, &a.reached, maxServers)
 	default:
 		c.Fail("message kind %d", a.kind)
 	}
