@@ -192,7 +192,7 @@ func (n *Node) answerFormation(ctx context.Context, req formRequest) (formReply,
 // the same objects.
 func (n *Node) serveClients() {
 	objects := object.New(object.Config{
-		Registry: n.registry, Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
+		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
 		Avoid: n.avoid.Add, Recheck: n.recheckStores, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
 		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Now: n.cfg.Now, Logger: n.log,
 	})
@@ -200,13 +200,13 @@ func (n *Node) serveClients() {
 	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
 	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
 		FetchHosts: n.cfg.FetchHosts, TrustedProxies: n.proxies,
-		Registry: n.registry, Objects: objects, Memory: n.memory, Keys: keys,
+		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: keys,
 		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
 		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
 	n.s3.speak(s3.NewHandler(s3.Config{
-		TrustedProxies: n.proxies, Registry: n.registry, Objects: objects, Memory: n.memory, Keys: keys,
+		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: keys,
 		BaseDomains: n.cfg.BaseDomains, Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
