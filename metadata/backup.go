@@ -86,6 +86,7 @@ func (u *untilDone) Write(p []byte) (int, error) {
 	return u.w.Write(p)
 }
 
+// writeBackup writes the rows of r, or none if r is nil.
 func writeBackup(w io.Writer, r pebble.Reader, info BackupInfo) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	header := append(append([]byte(backupMagic), backupVersion), info.Cluster[:]...)
@@ -104,7 +105,7 @@ func writeBackup(w io.Writer, r pebble.Reader, info BackupInfo) error {
 		frame = frame[:frameHeader]
 		return err
 	}
-	err := scan(r, nil, func(key, value []byte) error {
+	add := func(key, value []byte) error {
 		rows++
 		frame = append(binary.AppendUvarint(frame, uint64(len(key))), key...)
 		frame = append(binary.AppendUvarint(frame, uint64(len(value))), value...)
@@ -112,7 +113,11 @@ func writeBackup(w io.Writer, r pebble.Reader, info BackupInfo) error {
 			return nil
 		}
 		return flush()
-	})
+	}
+	var err error
+	if r != nil {
+		err = scan(r, nil, add)
+	}
 	if err == nil && len(frame) > frameHeader {
 		err = flush()
 	}
@@ -145,6 +150,15 @@ func readBackupHeader(r io.Reader) (info BackupInfo, err error) {
 	info.Index = binary.LittleEndian.Uint64(h[21:])
 	info.Created = time.UnixMicro(int64(binary.LittleEndian.Uint64(h[29:]))).UTC()
 	return info, nil
+}
+
+// CheckBackup verifies the checksums of a backup. Unlike VerifyBackup it does not compare rows
+// with each other, and so needs little memory.
+func CheckBackup(r io.Reader) error {
+	if _, err := readBackupHeader(r); err != nil {
+		return err
+	}
+	return readBackupRows(r, func(_, _ []byte) error { return nil })
 }
 
 // unexpected makes an error of an end that comes too early.

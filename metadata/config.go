@@ -131,6 +131,10 @@ type Config struct {
 	// Mirrors says where on other disks the registry may have a mirror. Default: nowhere.
 	Mirrors Mirrors
 
+	// Archive keeps the whole registry in one more file while this node is the only voter, so that
+	// Salvage can open a file copy of the running node. Default: no archive.
+	Archive bool
+
 	// MirrorInterval is how often the mirror is looked after, but when something happens. Default 5s.
 	MirrorInterval time.Duration
 

@@ -28,6 +28,7 @@ type fsm struct {
 	stopped   func() bool              // true once the registry is out of service; nil: never
 	note      func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
 	displaced func(Displaced)          // see Config
+	archiver  *archiver                // nil: the registry keeps no archive
 
 	changes   atomic.Uint64 // see Raft.Changes
 	unflushed atomic.Int64  // bytes of rows that were written since they were last flushed, at most
@@ -106,6 +107,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 		}
 		return answers
 	}
+	before := f.machine.meta.index
 	if err := f.applyGuarded(logs, answers); err != nil {
 		err = newerError(snapshot.RowsError(err))
 		f.failed = true
@@ -116,6 +118,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 		return answers
 	}
 	f.publish()
+	f.archiver.add(before, logs)
 	return answers
 }
 

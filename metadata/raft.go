@@ -77,6 +77,10 @@ func Open(cfg Config) (_ *Raft, err error) {
 	if err := r.openCopy(); err != nil {
 		return nil, err
 	}
+	if err := r.checkLogEnd(); err != nil {
+		return nil, err
+	}
+	r.openArchive()
 	if err := r.start(); err != nil {
 		return nil, err
 	}
@@ -235,6 +239,7 @@ func (r *Raft) work() {
 	r.workers.Go(r.callRoll)
 	r.workers.Go(r.keepMarks)
 	r.workers.Go(r.keepMirror)
+	r.workers.Go(r.keepArchive)
 	r.workers.Go(r.flushRows)
 	r.workers.Go(r.proposeDigests)
 	r.workers.Go(r.digestWhileOpen)
@@ -323,6 +328,9 @@ func (r *Raft) shutdown() error {
 	}
 	if m := r.mirroring.now; m != nil {
 		r.closeSoon(m)
+	}
+	if r.fsm != nil {
+		r.fsm.archiver.close()
 	}
 	if r.journal != nil {
 		errs = append(errs, r.journal.Close())

@@ -60,14 +60,27 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 			err = errors.Join(err, fs.RemoveAll(cfg.Dir))
 		}
 	}()
-	if err := restoreRows(r, cfg, &report, progress, then); err != nil {
+	err = restoreRows(r, cfg, &report, progress, func(s *snapshot.State) error {
+		if err := then(s); err != nil {
+			return err
+		}
+		self := cfg.owner().Server
+		servers := raft.Configuration{Servers: []raft.Server{{ID: self.ID(), Address: self.Address()}}}
+		began, err := beginHistory(s.DB(), servers)
+		if err != nil {
+			return err
+		}
+		report.Index, report.Time = began.index, began.time
+		return makeSnapshot(cfg, s, began, servers)
+	})
+	if err != nil {
 		return report, err
 	}
 	// The vote comes last: a directory without one was never used.
 	return report, journal.Format(cfg.journal())
 }
 
-// restoreRows makes rows and a snapshot of them for Raft to start from.
+// restoreRows loads and verifies the rows of a backup, and passes them to then.
 func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(rows int), then func(*snapshot.State) error) (err error) {
 	fs := cfg.fs
 	s, err := snapshot.OpenState(cfg.rows(fs, func(error) {}))
@@ -90,21 +103,16 @@ func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(ro
 	if len(report.Problems) > 0 {
 		return disk.Damagef("backup", "rows contradict each other: %s", strings.Join(report.Problems, "; "))
 	}
-	if err := then(s); err != nil {
-		return err
-	}
-	self := cfg.owner().Server
-	servers := raft.Configuration{Servers: []raft.Server{{ID: self.ID(), Address: self.Address()}}}
-	began, err := beginHistory(db, servers)
-	if err != nil {
-		return err
-	}
-	report.Index, report.Time = began.index, began.time
+	return then(s)
+}
+
+// makeSnapshot makes the snapshot of restored rows that Raft starts from.
+func makeSnapshot(cfg Config, s *snapshot.State, rows meta, servers raft.Configuration) error {
 	snapshots, err := snapshot.OpenStore(cfg.snapshots())
 	if err != nil {
 		return err
 	}
-	return snapshots.Make(context.Background(), s, report.Index, firstTerm, servers)
+	return snapshots.Make(context.Background(), s, rows.index, rows.term, servers)
 }
 
 // firstTerm is the term of the rows a history begins with. Its first leader has

@@ -75,6 +75,21 @@ func (r *Raft) logFollows(index uint64) error {
 	return nil
 }
 
+// checkLogEnd reports as damage rows that are ahead of both log and snapshots on the only voter.
+// That happens when files are copied at different times. No leader would send the missing
+// entries, so new ones would get their indexes and be skipped as already applied.
+func (r *Raft) checkLogEnd() error {
+	rows, last := r.fsm.machine.meta.index, max(r.journal.Log.Last(), r.snapshots.Newest())
+	if rows <= last {
+		return nil
+	}
+	c, err := readServers(r.state.DB())
+	if err != nil || !onlyVoter(c.Servers, r.self) {
+		return err
+	}
+	return disk.Damagef("log", "ends at entry %d, but the rows have entry %d", last, rows)
+}
+
 // snapshotRows makes a snapshot of the rows as they are, for Raft to start from.
 func (r *Raft) snapshotRows() error {
 	servers, err := readServers(r.state.DB())

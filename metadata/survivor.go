@@ -29,6 +29,11 @@ type Survivor struct {
 	r       *Raft
 	servers []raft.Server // by the latest configuration in the log, committed or not
 	report  SurvivorReport
+
+	rows    func(io.Writer) error                   // writes the rows as a backup
+	rest    func(visit func(*raft.Log) error) error // visits the entries that follow them
+	salvage *salvage                                // nil unless Salvage opened it
+	damaged bool                                    // the node cannot vote with this copy
 }
 
 // SurvivorReport is what a copy knows. What the voters acknowledged after its
@@ -43,6 +48,12 @@ type SurvivorReport struct {
 	Time       layout.RegistryTime // of entry Committed
 	Written    time.Time           // when the log was last changed, by the node's clock
 	Members    []RaftMember
+
+	// Only Salvage sets the rest.
+	Source   string   // where the rows come from
+	Damage   []string // what could not be read
+	Stored   uint64   // the last entry known to have been stored; those after Last are lost
+	Complete bool     // the copy provably has every entry that the node stored
 }
 
 // OpenSurvivor takes up the registry in cfg.Dir, which no other process may
@@ -56,35 +67,51 @@ func OpenSurvivor(cfg Config) (_ *Survivor, err error) {
 			err = errors.Join(fmt.Errorf("open registry in %s: %w", cfg.Dir, snapshot.RowsError(err)), s.Close())
 		}
 	}()
-	if info, err := cfg.fs.Stat(filepath.Join(cfg.Dir, journal.WitnessName)); err == nil {
-		s.report.Written = info.ModTime()
-	}
 	if err = s.r.openCopy(); err != nil {
 		return nil, err
 	}
-	return s, s.look()
+	rows, db := s.r.fsm.machine.meta, s.r.state.DB()
+	s.rows = func(w io.Writer) error { return writeBackup(w, db, BackupInfo{cfg.Cluster, rows.index, time.Now()}) }
+	s.rest = func(visit func(*raft.Log) error) error {
+		return s.replay(max(s.r.journal.Log.First(), rows.index+1), visit)
+	}
+	servers, err := readServers(db)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.look(rows, servers)
 }
 
 // Close releases the directory.
-func (s *Survivor) Close() error { return s.r.Close() }
+func (s *Survivor) Close() error { return errors.Join(s.r.Close(), s.salvage.close()) }
+
+// MarkDamaged records that the node cannot start from this copy, so AskOthers does not count
+// its vote.
+func (s *Survivor) MarkDamaged() { s.damaged = true }
+
+// OnlyVoter reports whether this copy's server has a vote, and no other has.
+func (s *Survivor) OnlyVoter() bool { return onlyVoter(s.servers, s.r.self) }
+
+func onlyVoter(servers []raft.Server, self codec.Server) bool {
+	return len(servers) > 0 && !slices.ContainsFunc(servers, func(s raft.Server) bool { return (s.Suffrage == raft.Voter) != (s.ID == self.ID()) })
+}
 
 // Report says what the copy has.
 func (s *Survivor) Report() SurvivorReport { return s.report }
 
-// look reads what there is to say of the copy.
-func (s *Survivor) look() error {
-	rows := s.r.fsm.machine.meta
+// look fills in the report, given the rows' last entry and configuration.
+func (s *Survivor) look(rows meta, c raft.Configuration) error {
+	cfg := s.r.cfg
 	s.report = SurvivorReport{
-		Cluster: s.r.cfg.Cluster, Node: s.r.self.Node, Generation: s.r.self.Generation,
-		Committed: rows.index, Last: rows.index, LastTerm: rows.term, Time: rows.time, Written: s.report.Written,
+		Cluster: cfg.Cluster, Node: s.r.self.Node, Generation: s.r.self.Generation,
+		Committed: rows.index, Last: rows.index, LastTerm: rows.term, Time: rows.time,
 	}
-	c, err := readServers(s.r.state.DB())
-	if err != nil {
-		return err
+	if info, err := cfg.fs.Stat(filepath.Join(cfg.Dir, journal.WitnessName)); err == nil {
+		s.report.Written = info.ModTime()
 	}
-	err = s.replay(s.r.journal.Log.First(), func(l *raft.Log) error {
-		s.report.Last, s.report.LastTerm = max(l.Index, rows.index), l.Term
-		if l.Type == raft.LogConfiguration && l.Index > rows.index {
+	err := s.rest(func(l *raft.Log) error {
+		s.report.Last, s.report.LastTerm = l.Index, l.Term
+		if l.Type == raft.LogConfiguration {
 			c = raft.DecodeConfiguration(l.Data)
 		}
 		return nil
@@ -132,7 +159,7 @@ func (s *Survivor) AskOthers(ctx context.Context) (silent map[layout.NodeID]erro
 			voters = append(voters, f.Node.String())
 		}
 		if f.Server == s.r.self {
-			if f.votes {
+			if f.votes && !s.damaged {
 				answering = append(answering, f.Node.String())
 			}
 			continue
@@ -163,19 +190,29 @@ func (s *Survivor) AskOthers(ctx context.Context) (silent map[layout.NodeID]erro
 // of a backup. It has every entry of the copy's log, also those of which is not
 // known whether they were committed: one may have been acknowledged, and who
 // was told nothing must expect either.
-func (s *Survivor) Recover(cfg Config, progress func(rows int)) (BackupReport, error) {
+func (s *Survivor) Recover(cfg Config, progress func(rows int)) (report BackupReport, err error) {
+	err = piped(s.r.ctx, s.rows, func(r io.Reader) (err error) {
+		report, err = restore(r, cfg, progress, func(to *snapshot.State) error { return s.applyRest(cfg, to) })
+		return err
+	})
+	return report, err
+}
+
+// piped has read take what write produces, and returns when both have ended.
+func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	written := make(chan struct{})
 	go func() { // ends with the pipe
 		defer close(written)
-		rows := s.r.state.DB().NewSnapshot()
-		err := writeBackup(w, rows, BackupInfo{s.report.Cluster, s.report.Committed, time.Now()})
-		w.CloseWithError(errors.Join(err, rows.Close()))
+		w.CloseWithError(write(&untilDone{ctx, context.Background(), w}))
 	}()
-	report, err := restore(r, cfg, progress, func(to *snapshot.State) error { return s.applyRest(cfg, to) })
+	err := read(r)
 	r.CloseWithError(err)
 	<-written
-	return report, err
+	if ctx.Err() != nil {
+		return context.Cause(ctx) // not damage, although the stream was cut off
+	}
+	return err
 }
 
 // applyRest applies the entries that the rows of the copy do not have.
@@ -186,8 +223,7 @@ func (s *Survivor) applyRest(cfg Config, to *snapshot.State) error {
 		return err
 	}
 	f.digests.stop() // nobody is here to compare them
-	first := max(s.r.journal.Log.First(), s.report.Committed+1)
-	return s.replay(first, func(l *raft.Log) error {
+	return s.rest(func(l *raft.Log) error {
 		if l.Type == raft.LogCommand || l.Type == raft.LogConfiguration {
 			f.Apply(l)
 		}

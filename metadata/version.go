@@ -28,7 +28,7 @@ const (
 	Version4 Version = 4 // closeClass
 	Version5 Version = 5 // AccessKey.Configured
 	Version6 Version = 6 // RepairHurry
-	Version7 Version = 7 // the hold after a restore
+	Version7 Version = 7 // the archive
 
 	// Known is the newest version that this program knows.
 	Known = Version7

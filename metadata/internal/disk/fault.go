@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"os"
 	"syscall"
 )
 
@@ -46,4 +47,10 @@ func IsFull(err error) bool {
 // IsOutOfFiles reports an error for want of file descriptors.
 func IsOutOfFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
+
+// IsRefusal reports an error that says nothing about the contents of a file: the process lacks
+// a permission or a resource.
+func IsRefusal(err error) bool {
+	return errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.EROFS) || IsOutOfFiles(err) || IsFull(err)
 }

@@ -310,8 +310,9 @@ func (f *boltFile) bucket(value []byte, inline func(boltPage) error) (root uint6
 // boltCheck is one look at a whole tree.
 type boltCheck struct {
 	*boltFile
-	meta boltMeta
-	seen []uint64 // pages, one bit each
+	meta  boltMeta
+	seen  []uint64       // pages, one bit each
+	visit func(boltPage) // called for each leaf of a bucket; may be nil
 }
 
 // checkTree looks at every page that can be reached: each is there once, says
@@ -359,6 +360,9 @@ func (c *boltCheck) once(p boltPage) error {
 }
 
 func (c *boltCheck) leaf(p boltPage, buckets bool) error {
+	if !buckets && c.visit != nil {
+		c.visit(p)
+	}
 	for i := range p.count {
 		switch flags := p.flags(i); {
 		case !buckets && flags != 0, buckets && flags != boltBucketFlag:

@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -148,9 +150,19 @@ func (s *State) open(number uint64) (*Database, error) {
 	}}
 	db, err := pebble.Open(path, opts)
 	if err != nil {
-		return nil, errors.Join(RowsError(fmt.Errorf("open state %s: %w", path, err)), lock.Close())
+		return nil, errors.Join(openError(fmt.Errorf("open state %s: %w", path, err)), lock.Close())
 	}
 	return &Database{DB: db, cache: opts.Cache, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
+}
+
+// openError makes damage of an error of pebble.Open that the system did not cause. Pebble
+// does not call it corruption if one of its files is missing or cannot be parsed.
+func openError(err error) error {
+	var errno syscall.Errno
+	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errGaveUp) && !disk.IsRefusal(err) {
+		return disk.Damaged("rows", err)
+	}
+	return RowsError(err)
 }
 
 // DB is the current database, for whoever alone replaces it.

@@ -1,0 +1,308 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+)
+
+const (
+	// The archive is rewritten when its records take more space than its backup, and at least
+	// minArchiveRecords bytes. So it costs a constant amount of work for each entry.
+	minArchiveRecords = 4 << 20
+	// maxArchivePending limits the entries held in memory during a rewrite, in bytes.
+	maxArchivePending = 256 << 20
+	// The pause between two checks of the archive, and its limit after failures.
+	archivePause    = 100 * time.Millisecond
+	maxArchivePause = time.Minute
+)
+
+// archiver appends applied entries to the archive while this node is the only voter.
+// No failure of it stops the registry.
+type archiver struct {
+	check chan struct{} // has a token when the file may need to be created, rewritten or removed
+	space *space
+
+	mu   sync.Mutex
+	file *archiveFile // nil: none is being appended to
+	last uint64       // index of its last record
+	buf  []byte
+
+	rewriting    bool
+	pending      []record // applied since the rewrite began
+	pendingBytes int
+}
+
+func (r *Raft) archivePath() string { return filepath.Join(r.cfg.Dir, archiveName) }
+
+// openArchive continues the archive of the last run, if the registry has its last entry.
+func (r *Raft) openArchive() {
+	if !r.cfg.Archive {
+		return
+	}
+	a := &archiver{check: make(chan struct{}, 1), space: r.space}
+	r.fsm.archiver = a
+	_ = r.cfg.fs.Remove(r.archivePath() + disk.NewSuffix) // a crash may have left one
+	var err error
+	if a.file, a.last, err = r.continueArchive(); err != nil && !errors.Is(err, os.ErrNotExist) {
+		r.log.Info("the archive of the registry will be rewritten", "reason", err)
+		r.removeArchive()
+	}
+}
+
+func (r *Raft) continueArchive() (*archiveFile, uint64, error) {
+	if _, err := r.cfg.fs.Stat(r.archivePath()); err != nil {
+		return nil, 0, err
+	}
+	f, err := r.cfg.fs.OpenReadWrite(r.archivePath(), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return nil, 0, err
+	}
+	file, err := newArchiveFile(f)
+	if err != nil {
+		return nil, 0, err
+	}
+	last, err := file.lastRecord()
+	if err == nil && !r.hasEntry(last.Index, last.Term) {
+		err = fmt.Errorf("it ends at entry %d of term %d, which is not in the log", last.Index, last.Term)
+	}
+	if err != nil {
+		return nil, 0, errors.Join(err, file.Close())
+	}
+	return file, last.Index, nil
+}
+
+// hasEntry reports whether an entry is the last one of the rows, or is in the log.
+func (r *Raft) hasEntry(index, term uint64) bool {
+	if rows := r.fsm.machine.meta; rows.index == index {
+		return rows.term == term
+	}
+	var l raft.Log
+	return r.journal.Log.Read(index, &l) == nil && l.Term == term
+}
+
+// add takes entries that were just applied to rows that ended at index before.
+func (a *archiver) add(before uint64, logs []*raft.Log) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	records, members := make([]record, 0, len(logs)), false
+	for _, l := range logs {
+		if l.Index > before {
+			records, before = append(records, record{before, *l}), l.Index
+			members = members || l.Type == raft.LogConfiguration
+		}
+	}
+	for _, r := range records {
+		if a.rewriting && a.pendingBytes <= maxArchivePending {
+			a.pending, a.pendingBytes = append(a.pending, r), a.pendingBytes+len(r.Data)
+		}
+	}
+	if a.file != nil && a.write(records) != nil {
+		a.closeFile()
+	}
+	if members || a.due() || a.space.now() != roomEnough {
+		select {
+		case a.check <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// write appends the records that the file does not have yet. The caller holds a.mu.
+func (a *archiver) write(records []record) error {
+	a.buf = a.buf[:0]
+	for _, r := range records {
+		if r.Index <= a.last {
+			continue
+		}
+		if r.before != a.last {
+			return fmt.Errorf("entry %d does not follow entry %d", r.Index, a.last)
+		}
+		a.buf, a.last = r.append(a.buf), r.Index
+	}
+	n, err := a.file.WriteAt(a.buf, a.file.size)
+	a.file.size += int64(n)
+	if cap(a.buf) > 1<<20 {
+		a.buf = nil
+	}
+	return err
+}
+
+// due reports whether a new file is needed. The caller holds a.mu.
+func (a *archiver) due() bool {
+	return a.file == nil || a.file.recordBytes() > max(a.file.backupSize, minArchiveRecords)
+}
+
+// closeFile stops appending. The caller holds a.mu.
+func (a *archiver) closeFile() {
+	if a.file != nil {
+		_ = a.file.Close() // nothing depends on its last records
+		a.file = nil
+	}
+}
+
+func (a *archiver) close() {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.closeFile()
+}
+
+// keepArchive creates, rewrites and removes the archive until the registry closes.
+func (r *Raft) keepArchive() {
+	a := r.fsm.archiver
+	if a == nil {
+		return
+	}
+	for pause := archivePause; ; {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-a.check:
+		}
+		if err := r.tendArchive(); err == nil {
+			pause = archivePause
+		} else if r.ctx.Err() == nil {
+			pause = min(4*pause, maxArchivePause)
+			r.log.Warn("cannot write the archive of the registry; a file copy of the running node may be incomplete", "err", err)
+		}
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+func (r *Raft) tendArchive() error {
+	a := r.fsm.archiver
+	if !onlyVoter(r.servers(), r.self) || !r.Knows(Version7) {
+		r.removeArchive()
+		return nil
+	}
+	a.mu.Lock()
+	due := a.due()
+	a.mu.Unlock()
+	err := errArchiveSpace
+	if r.space.now() == roomEnough {
+		if !due {
+			return nil
+		}
+		err = r.rewriteArchive()
+	}
+	if errors.Is(err, errArchiveSpace) || disk.IsFull(err) {
+		r.removeArchive() // the log and the rows need the space more
+	}
+	return err
+}
+
+var errArchiveSpace = errors.New("too little free space")
+
+func (r *Raft) removeArchive() {
+	r.fsm.archiver.close()
+	if err := r.cfg.fs.Remove(r.archivePath()); err != nil && !errors.Is(err, os.ErrNotExist) {
+		r.log.Warn("remove the archive of the registry", "err", err)
+	}
+}
+
+// rewriteArchive replaces the archive with one that starts from the current rows. The old one
+// is appended to until then.
+func (r *Raft) rewriteArchive() error {
+	a, partial := r.fsm.archiver, r.archivePath()+disk.NewSuffix
+	a.setRewriting(true) // before the rows are read, so that no entry is in neither
+	defer a.setRewriting(false)
+	f, err := r.cfg.fs.Create(partial, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	file := &archiveFile{File: f}
+	last, err := r.fillArchive(file)
+	if err == nil {
+		err = a.replace(file, last, func() error { return r.cfg.fs.Rename(partial, r.archivePath()) })
+	}
+	if err != nil {
+		return errors.Join(err, f.Close(), r.cfg.fs.Remove(partial))
+	}
+	return nil
+}
+
+func (a *archiver) setRewriting(on bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.rewriting, a.pending, a.pendingBytes = on, nil, 0
+}
+
+// fillArchive writes the header, the backup and the first record, and returns their index.
+func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
+	usage, err := r.cfg.fs.GetDiskUsage(r.cfg.Dir)
+	if err != nil {
+		return 0, err
+	}
+	out := &limitedWriter{io.NewOffsetWriter(file, archiveHeaderSize), int64(usage.AvailBytes) - int64(r.space.limit(usage))}
+	var m meta
+	err = r.view(func(rows pebble.Reader) error {
+		if err := find(rows, metaKey(), m.code, ErrUnavailable); err != nil {
+			return err
+		}
+		return writeBackup(&untilDone{r.ctx, r.ctx, out}, rows, BackupInfo{r.cfg.Cluster, m.index, time.Now()})
+	})
+	if err != nil {
+		return 0, err
+	}
+	file.backupSize, _ = out.to.Seek(0, io.SeekCurrent) // cannot fail
+	first := (&record{m.index, raft.Log{Index: m.index, Term: m.term, Type: raft.LogNoop}}).append(nil)
+	file.size = archiveHeaderSize + file.backupSize + int64(len(first))
+	_, errRecord := out.Write(first)
+	_, errHeader := file.WriteAt(archiveHeader(file.backupSize), 0)
+	return m.index, errors.Join(errRecord, errHeader, file.Sync())
+}
+
+// replace brings a new file up to date and publishes it.
+func (a *archiver) replace(file *archiveFile, last uint64, publish func() error) error {
+	a.mu.Lock()
+	old, oldLast := a.file, a.last
+	a.file, a.last = file, last
+	err := a.write(a.pending)
+	if a.pendingBytes > maxArchivePending {
+		err = errors.New("too many writes arrived during the rewrite")
+	}
+	if err == nil {
+		err = publish()
+	}
+	if err != nil {
+		a.file, a.last = old, oldLast
+	}
+	a.mu.Unlock()
+	if err == nil && old != nil {
+		_ = old.Close() // freeing a large file is slow, so the lock is not held
+	}
+	return err
+}
+
+// limitedWriter fails with errArchiveSpace once left is used up.
+type limitedWriter struct {
+	to   *io.OffsetWriter
+	left int64
+}
+
+func (w *limitedWriter) Write(p []byte) (int, error) {
+	if w.left -= int64(len(p)); w.left < 0 {
+		return 0, errArchiveSpace
+	}
+	return w.to.Write(p)
+}

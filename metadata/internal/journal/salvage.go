@@ -1,0 +1,197 @@
+package journal
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+)
+
+// Remains is what can be read of a journal that may be damaged, or whose files were copied
+// at different times.
+type Remains struct {
+	// Last is the last entry known to have been stored, readable or not.
+	Last uint64
+	// End is the last entry of the log file. It is valid only if EndKnown is true: the file
+	// shows where it ends, and nothing shows that it once had more.
+	End      uint64
+	EndKnown bool
+	// Term is the highest term found.
+	Term uint64
+	// Damage lists what could not be read.
+	Damage []error
+
+	entries    map[uint64]raft.Log
+	unreadable []uint64 // keys of entries that fail their checksum
+}
+
+// Salvage reads the journal in dir and changes nothing. Damage is not an error. It fails
+// only if a file cannot be opened for another reason, such as its permissions.
+func Salvage(fs vfs.FS, dir string) (*Remains, error) {
+	r := &Remains{entries: map[uint64]raft.Log{}}
+	errs := []error{r.readLog(filepath.Join(dir, LogName)), r.readWitness(fs, dir), r.readVote(fs, dir)}
+	for _, err := range errs {
+		if disk.IsRefusal(err) {
+			return nil, err
+		}
+		if err != nil {
+			r.Damage = append(r.Damage, err)
+		}
+	}
+	return r, nil
+}
+
+func (r *Remains) readWitness(fs vfs.FS, dir string) error {
+	b, err := readSector(fs, dir, WitnessName)
+	if err != nil {
+		return err
+	}
+	seen, err := decodeSighting(b)
+	if err != nil {
+		return err
+	}
+	r.Last, r.Term = max(r.Last, seen.last, seen.removed, seen.applied), max(r.Term, seen.term)
+	if r.EndKnown && r.End < seen.last {
+		r.EndKnown = false
+		return disk.Damagef("log", "ends at entry %d, but had entry %d", r.End, seen.last)
+	}
+	return nil
+}
+
+func (r *Remains) readVote(fs vfs.FS, dir string) error {
+	b, err := readSector(fs, dir, VoteName)
+	if err != nil {
+		return err
+	}
+	v, err := decodeVote(b)
+	r.Term = max(r.Term, v.term)
+	return err
+}
+
+// readLog follows the tree of the log file. If that is damaged, it also searches all pages.
+func (r *Remains) readLog(path string) error {
+	file, f, err := openBoltFile(path)
+	if err != nil {
+		return disk.Damaged("log", err)
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	pages := uint64(info.Size() / logPageSize)
+	m, err := file.meta()
+	if err == nil {
+		m.used = min(m.used, pages)
+		r.EndKnown = file.checkPath(m, logsBucket, indexKey(math.MaxUint64)) == nil
+		err = (&boltCheck{boltFile: file, meta: m, visit: r.readLeaf}).tree(m.root, bounds{}, true, 0)
+	}
+	if err != nil {
+		r.searchPages(file, pages)
+	}
+	slices.Sort(r.unreadable)
+	for _, index := range r.unreadable {
+		if index == r.Last+1 {
+			r.Last = index
+		}
+		r.EndKnown = r.EndKnown && index <= r.Last
+	}
+	r.End = r.Last
+	if err == nil && len(r.unreadable) > 0 {
+		err = disk.Damagef("log", "entry %d fails its checksum", r.unreadable[0])
+	}
+	return err
+}
+
+// searchPages reads every page that looks like a leaf. Free pages hold old copies of entries,
+// and entries that a later leader replaced.
+func (r *Remains) searchPages(file *boltFile, pages uint64) {
+	var head [8]byte
+	for number := uint64(2); number < pages; number++ {
+		if file.read(head[:], int64(number)*logPageSize) != nil || binary.NativeEndian.Uint64(head[:]) != number {
+			continue
+		}
+		if p, err := file.page(boltMeta{used: pages}, number); err == nil && !p.branch {
+			r.readLeaf(p)
+		}
+	}
+}
+
+// readLeaf keeps the entries of a page that pass their checksum. raft-boltdb encodes them
+// with MessagePack.
+func (r *Remains) readLeaf(p boltPage) {
+	for i := range p.count {
+		if p.flags(i) != 0 || len(p.key(i)) != len(indexKey(0)) {
+			continue
+		}
+		var l raft.Log
+		err := disk.Guarded("log", func() error { return codec.NewDecoderBytes(p.value(i), &codec.MsgpackHandle{}).Decode(&l) })
+		if err == nil {
+			_, err = unseal(&l)
+		}
+		if err != nil {
+			r.unreadable = append(r.unreadable, binary.BigEndian.Uint64(p.key(i)))
+			continue
+		}
+		r.keep(l)
+	}
+}
+
+// keep adds an entry. Of two with the same index, the one of the later term replaced the other.
+func (r *Remains) keep(l raft.Log) {
+	if other, found := r.entries[l.Index]; !found || other.Term < l.Term {
+		r.entries[l.Index] = l
+	}
+	r.Last, r.Term = max(r.Last, l.Index), max(r.Term, l.Term)
+}
+
+// Merge adds what a mirror of the journal has.
+func (r *Remains) Merge(mirror *Remains) {
+	for _, l := range mirror.entries {
+		r.keep(l)
+	}
+	r.Last, r.Term = max(r.Last, mirror.Last), max(r.Term, mirror.Term)
+}
+
+// After returns the entries that follow the one of the given index and term without a gap.
+func (r *Remains) After(index, term uint64) (entries []raft.Log) {
+	for sum := uint32(0); ; index++ {
+		l, found := r.entries[index+1]
+		if !found {
+			return entries
+		}
+		e, _ := unseal(&l) // it was checked when it was read
+		if l.Term < term || !e.follows(sum) {
+			return entries
+		}
+		entries, term, sum = append(entries, l), l.Term, e.sum
+	}
+}
+
+// Replace makes a new journal with the given entries for a server that is the only voter.
+// The old one may have forgotten terms, so the new one starts far beyond all that is known.
+func (r *Remains) Replace(cfg Config, entries []raft.Log) (err error) {
+	if err := Format(cfg); err != nil {
+		return err
+	}
+	cfg.Covered, cfg.Fail = func() uint64 { return 0 }, func(error) {} // each call returns its error
+	j, err := Open(cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, j.Close()) }()
+	for _, l := range entries {
+		if err := j.Log.StoreLog(&l); err != nil {
+			return fmt.Errorf("log entry %d: %w", l.Index, err)
+		}
+	}
+	return j.Votes.adopt(vote{term: r.Term + restoredTerms})
+}

@@ -1,0 +1,345 @@
+package metadata
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+	"github.com/partstore/partstore/metadata/internal/journal"
+	"github.com/partstore/partstore/metadata/internal/snapshot"
+)
+
+// SalvageSources are places outside the registry's directory that Salvage searches too. It
+// ignores those that do not exist or belong to another cluster.
+type SalvageSources struct {
+	BackupDirs []string // with files named *.backup
+	Mirrors    []string
+}
+
+// Salvage is OpenSurvivor for a copy that may be damaged, or whose files were copied while
+// the node ran. Of the rows, the snapshots, the archive and the backups, it takes the intact
+// one that the remaining log entries bring furthest. It changes nothing. If nothing is
+// intact, the error wraps ErrDamaged.
+func Salvage(ctx context.Context, cfg Config, sources SalvageSources) (_ *Survivor, err error) {
+	cfg = cfg.withDefaults()
+	v := &salvage{cfg: cfg}
+	s := &Survivor{r: newRaft(cfg), salvage: v}
+	defer func() {
+		if err != nil {
+			err = errors.Join(fmt.Errorf("registry in %s: %w", cfg.Dir, err), s.Close())
+		}
+	}()
+	if err := v.search(sources); err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(v.bases, func(a, b *base) int { return cmp.Or(cmp.Compare(b.reach, a.reach), cmp.Compare(b.index, a.index)) })
+	for _, b := range v.bases {
+		if b.reach == 0 {
+			break
+		}
+		err := v.use(ctx, b, s)
+		if err == nil {
+			return s, nil
+		}
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if err := v.note(b.name, err); err != nil {
+			return nil, err
+		}
+	}
+	if len(v.damage) == 0 && v.log.Last == 0 {
+		return nil, fmt.Errorf("%w: the copy is empty", ErrInvalid)
+	}
+	return nil, fmt.Errorf("%w: no intact rows, snapshot or backup were found: %s", ErrDamaged, strings.Join(v.damage, "; "))
+}
+
+// salvage is what was found of a copy.
+type salvage struct {
+	cfg     Config
+	log     *journal.Remains
+	archive *archiveFile // nil: none
+	bases   []*base
+	claim   uint64 // the highest index of the copy's rows, snapshots and archive
+	damage  []string
+}
+
+// base is a set of rows from which the registry can be rebuilt.
+type base struct {
+	name        string
+	index, term uint64                // of the rows; the term is 0 until they were read
+	reach       uint64                // the index they get to with the entries that are left
+	write       func(io.Writer) error // writes them as a backup
+}
+
+// note records damage. It returns err if that is not damage.
+func (v *salvage) note(name string, err error) error {
+	if disk.IsRefusal(err) {
+		return err
+	}
+	if err != nil {
+		text := strings.ReplaceAll(err.Error(), ErrDamaged.Error()+": ", "")
+		v.damage = append(v.damage, strings.TrimPrefix(name+": ", ": ")+strings.Join(strings.Fields(text), " "))
+	}
+	return nil
+}
+
+func (v *salvage) search(sources SalvageSources) (err error) {
+	fs, dir := v.cfg.fs, v.cfg.Dir
+	if seen, err := journal.Look(fs, dir); err == nil && seen.Owner != v.cfg.owner() {
+		return fmt.Errorf("%w: it belongs to server %s of cluster %s", ErrInvalid, seen.Owner.Server, seen.Owner.Cluster)
+	}
+	if v.log, err = journal.Salvage(fs, dir); err != nil {
+		return err
+	}
+	for _, err := range v.log.Damage {
+		_ = v.note("", err) // journal.Salvage returns all other errors
+	}
+	var errs []error
+	snapshots, claim := snapshot.FindSnapshots(fs, v.cfg.snapshots().Dir)
+	v.claim = claim
+	errs = append(errs, v.note("", v.addArchive()))
+	for _, path := range append(snapshot.FindRows(fs, filepath.Join(dir, rowsName)), snapshots...) {
+		errs = append(errs, v.note(path, v.addRows(path)))
+	}
+	for _, b := range v.bases {
+		v.claim = max(v.claim, b.index)
+	}
+	for _, mirror := range sources.Mirrors {
+		errs = append(errs, v.addMirror(mirror))
+	}
+	for _, dir := range sources.BackupDirs {
+		errs = append(errs, v.addBackups(dir))
+	}
+	v.bases = append(v.bases, &base{name: "the log", write: func(w io.Writer) error {
+		return writeBackup(w, nil, BackupInfo{Cluster: v.cfg.Cluster})
+	}})
+	for _, b := range v.bases {
+		b.reach = b.index
+		errs = append(errs, v.entries(b, func(l *raft.Log) error { b.reach = l.Index; return nil }))
+	}
+	return errors.Join(errs...)
+}
+
+func (v *salvage) addRows(path string) error {
+	var m meta
+	err := snapshot.ReadRows(v.cfg.fs, path, func(rows pebble.Reader) error {
+		_, err := getRow(rows, metaKey(), m.code)
+		return err
+	})
+	if err != nil || m.index == 0 {
+		return err
+	}
+	v.bases = append(v.bases, &base{name: path, index: m.index, term: m.term, write: func(w io.Writer) error {
+		return snapshot.ReadRows(v.cfg.fs, path, func(rows pebble.Reader) error {
+			return writeBackup(w, rows, BackupInfo{v.cfg.Cluster, m.index, time.Now()})
+		})
+	}})
+	return nil
+}
+
+func (v *salvage) addArchive() error {
+	path := filepath.Join(v.cfg.Dir, archiveName)
+	f, err := v.cfg.fs.Open(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	file, err := newArchiveFile(f)
+	if err != nil {
+		return err
+	}
+	info, err := readBackupHeader(file.backup())
+	if err != nil || info.Cluster != v.cfg.Cluster {
+		return errors.Join(err, file.Close())
+	}
+	v.archive = file
+	v.bases = append(v.bases, &base{name: path, index: info.Index, write: func(w io.Writer) error {
+		_, err := io.Copy(w, file.backup())
+		return err
+	}})
+	return file.after(info.Index, func(l *raft.Log) error { v.claim = max(v.claim, l.Index); return nil })
+}
+
+func (v *salvage) addMirror(dir string) error {
+	if seen, err := journal.Look(v.cfg.fs, dir); err != nil || seen.Owner != v.cfg.owner() {
+		return nil
+	}
+	log, err := journal.Salvage(v.cfg.fs, dir)
+	if err != nil {
+		return err
+	}
+	v.log.Merge(log)
+	mirror := v.cfg
+	mirror.Dir = dir
+	paths, _ := snapshot.FindSnapshots(v.cfg.fs, mirror.snapshots().Dir)
+	for _, path := range paths {
+		if err := v.note(path, v.addRows(path)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *salvage) addBackups(dir string) error {
+	names, err := v.cfg.fs.List(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, name := range names {
+		if path := filepath.Join(dir, name); filepath.Ext(name) == ".backup" {
+			err = errors.Join(err, v.addBackup(path))
+		}
+	}
+	if err != nil { // a backup directory on another machine must not prevent a recovery without it
+		v.damage = append(v.damage, fmt.Sprintf("backups in %s: %v", dir, err))
+	}
+	return nil
+}
+
+func (v *salvage) addBackup(path string) error {
+	f, err := v.cfg.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := readBackupHeader(f)
+	if err != nil || info.Cluster != v.cfg.Cluster {
+		return err
+	}
+	name := fmt.Sprintf("%s, made %s", path, info.Created.Format(time.RFC3339))
+	v.bases = append(v.bases, &base{name: name, index: info.Index, write: func(w io.Writer) error {
+		f, err := v.cfg.fs.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		_, err = io.Copy(w, f)
+		return err
+	}})
+	return nil
+}
+
+// entries visits the entries that follow a base: first those of the archive, then those of
+// the log.
+func (v *salvage) entries(b *base, visit func(*raft.Log) error) error {
+	index, term := b.index, b.term
+	if v.archive != nil {
+		err := v.archive.after(index, func(l *raft.Log) error {
+			index, term = l.Index, l.Term
+			return visit(l)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, l := range v.log.After(index, term) {
+		if err := visit(&l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// use verifies every row of a base, and makes s the copy that results from it.
+func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
+	var servers raft.Configuration
+	check := newRowCheck(new(RowCounts))
+	err := piped(ctx, b.write, func(r io.Reader) error {
+		if _, err := readBackupHeader(r); err != nil {
+			return err
+		}
+		return readBackupRows(r, func(key, value []byte) error {
+			err := check.row(key, value)
+			if err == nil && key[0] == rowServers {
+				servers = raft.DecodeConfiguration(value)
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	if check.finish(b.index); len(check.problems) > 0 {
+		return errors.New(check.problems[0])
+	}
+	b.term = check.meta.term
+	s.rows, s.rest = b.write, func(visit func(*raft.Log) error) error { return v.entries(b, visit) }
+	if err := s.look(check.meta, servers); err != nil {
+		return err
+	}
+	r := &s.report
+	v.log.Term = max(v.log.Term, r.LastTerm)
+	r.Source, r.Damage, r.Stored = b.name, v.damage, max(v.log.Last, v.claim, r.Last)
+	r.Complete = r.Last == r.Stored && v.endProven()
+	s.damaged = len(v.damage) > 0 || !r.Complete
+	return nil
+}
+
+// endProven reports whether the log shows that the node stored no later entry. Rows beyond its
+// end mean that it is an older file, unless it is empty, as it is after a restore.
+func (v *salvage) endProven() bool {
+	if v.log.End == 0 {
+		return v.log.EndKnown && v.claim > 0
+	}
+	return v.log.EndKnown && v.claim <= v.log.End
+}
+
+func (v *salvage) close() error {
+	if v == nil || v.archive == nil {
+		return nil
+	}
+	file := v.archive
+	v.archive = nil
+	return file.Close()
+}
+
+// Rebuild makes a new registry in dir, which must not exist, to replace the one that Salvage
+// read. It continues as the same server of the same cluster. That is safe only if the copy is
+// complete and its node is the only voter: no other server depends on its vote. The registry
+// is durable on return, except for the name of dir.
+func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
+	if s.salvage == nil || !s.report.Complete || !s.OnlyVoter() {
+		return fmt.Errorf("%w: only a complete copy of the only voter can be rebuilt", ErrInvalid)
+	}
+	cfg := s.r.cfg
+	cfg.Dir, cfg.Existing = dir, false
+	if err := disk.MakeDir(cfg.fs, dir); err != nil {
+		return err
+	}
+	var rows meta
+	err = piped(ctx, s.rows, func(r io.Reader) (err error) {
+		var report BackupReport
+		if report.BackupInfo, err = readBackupHeader(r); err != nil {
+			return err
+		}
+		return restoreRows(r, cfg, &report, func(int) {}, func(state *snapshot.State) error {
+			if err := s.applyRest(cfg, state); err != nil {
+				return err
+			}
+			if _, err := getRow(state.DB(), metaKey(), rows.code); err != nil {
+				return err
+			}
+			return makeSnapshot(cfg, state, rows, raft.Configuration{Servers: s.servers})
+		})
+	})
+	if err != nil {
+		return err
+	}
+	// Entries that change no row, such as the first of a term, stay in the log: a mirror or
+	// another member may have them.
+	return s.salvage.log.Replace(cfg.journal(), s.salvage.log.After(rows.index, rows.term))
+}
