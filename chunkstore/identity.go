@@ -141,9 +141,9 @@ func checkEmpty(fsys vfs.FS, dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		switch e.Name {
-		case lockName, identityName + tempSuffix, "lost+found":
-		case segmentsName:
+		switch {
+		case e.Name == lockName, e.Name == identityName+tempSuffix, vfs.IsSystemEntry(e.Name):
+		case e.Name == segmentsName:
 			segments, err := fsys.ReadDir(path.Join(dir, segmentsName))
 			if err != nil {
 				return err

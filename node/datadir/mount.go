@@ -12,17 +12,25 @@ import (
 // directory itself, at which the machine's table of file systems wants a drive and there
 // is none; "" if all are there.
 func Unmounted(dir string) string {
-	there, err := resolved(dir)
-	for err != nil && dir != filepath.Dir(dir) {
-		dir = filepath.Dir(dir)
-		there, err = resolved(dir)
-	}
+	dir, err := filepath.Abs(dir)
 	wanted, errWanted := os.ReadFile("/etc/fstab")
 	mounted, errMounted := os.ReadFile("/proc/self/mountinfo")
 	if err != nil || errWanted != nil || errMounted != nil {
 		return ""
 	}
-	return unmounted(there, string(wanted), string(mounted))
+	return unmounted(resolvedAsFarAsItExists(dir), string(wanted), string(mounted))
+}
+
+// resolvedAsFarAsItExists follows the symbolic links in an absolute, clean path whose last
+// elements may be missing.
+func resolvedAsFarAsItExists(path string) string {
+	if there, err := filepath.EvalSymlinks(path); err == nil {
+		return there
+	}
+	if up := filepath.Dir(path); up != path {
+		return filepath.Join(resolvedAsFarAsItExists(up), filepath.Base(path))
+	}
+	return path
 }
 
 func unmounted(dir, fstab, mountinfo string) string {
@@ -33,14 +41,28 @@ func unmounted(dir, fstab, mountinfo string) string {
 		}
 	}
 	for l := range strings.Lines(fstab) {
-		fields := strings.Fields(l)
-		if len(fields) < 4 || strings.HasPrefix(fields[0], "#") || slices.Contains(strings.Split(fields[3], ","), "noauto") {
+		at := mountPointAtBoot(l)
+		if at == "" || slices.Contains(mounted, at) {
 			continue
 		}
-		at := unescaped(fields[1])
-		if below, err := filepath.Rel(at, dir); err == nil && filepath.IsAbs(at) && filepath.IsLocal(below) && !slices.Contains(mounted, at) {
+		at = resolvedAsFarAsItExists(at) // as the kernel lists it
+		if below, err := filepath.Rel(at, dir); err == nil && filepath.IsLocal(below) && !slices.Contains(mounted, at) {
 			return at
 		}
+	}
+	return ""
+}
+
+// mountPointAtBoot returns the clean path at which a line of fstab has a file system other than
+// the root mounted at boot; "" if it has none.
+func mountPointAtBoot(line string) string {
+	fields := strings.Fields(line) // device, mount point, type, and optionally options
+	if len(fields) < 3 || strings.HasPrefix(fields[0], "#") || fields[2] == "swap" || fields[2] == "ignore" ||
+		len(fields) > 3 && slices.Contains(strings.Split(fields[3], ","), "noauto") {
+		return ""
+	}
+	if at := filepath.Clean(unescaped(fields[1])); filepath.IsAbs(at) && at != "/" {
+		return at
 	}
 	return ""
 }

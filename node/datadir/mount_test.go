@@ -1,6 +1,11 @@
 package datadir
 
-import "testing"
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
 
 func TestADriveThatIsNotMountedIsMissed(t *testing.T) {
 	const fstab = `# /srv/old
@@ -24,6 +29,28 @@ UUID=5 none swap sw 0 0
 	} {
 		if got := unmounted(tc.dir, fstab, tc.mounted); got != tc.want {
 			t.Errorf("%s with %q: %q, want %q", tc.dir, tc.mounted, got, tc.want)
+		}
+	}
+}
+
+func TestEverySpellingOfAMountPointIsUnderstood(t *testing.T) {
+	top, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	drive := top + "/drive"
+	if err := errors.Join(os.Mkdir(drive, 0o700), os.Symlink("drive", top+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	for _, spelled := range []string{"/drive/", "/drive//", "//drive", "/drive/.", "/./drive", "/drive/../drive", "/link", "/link/"} {
+		for _, rest := range []string{" ext4 defaults 0 2\n", "\text4\r\n"} {
+			fstab := "UUID=1 / ext4 defaults 0 1\nUUID=2 " + top + spelled + rest
+			if got := unmounted(drive+"/data", fstab, "30 22 8:2 / "+drive+" rw - ext4 /dev/sdb rw\n"); got != "" {
+				t.Errorf("%q: %s counts as unmounted", fstab, got)
+			}
+			if got := unmounted(drive+"/data", fstab, ""); got != drive {
+				t.Errorf("%q without the drive: got %q, want %s", fstab, got, drive)
+			}
 		}
 	}
 }
