@@ -41,7 +41,6 @@ type Node struct {
 	fresh atomic.Bool // nothing was kept in the data directory yet
 
 	secrets  *datadir.Secrets // to be kept with the identity; nil: none. Of formation.mu
-	named    bool             // settings name seeds
 	secluded bool             // nobody else has the cluster secret, if there is no cluster yet
 
 	run        layout.RequestID // of this process
@@ -231,9 +230,9 @@ func (n *Node) openDir() (datadir.Identity, error) {
 	if n.cfg, n.secrets, err = n.cfg.withSecrets(); err != nil {
 		return id, err
 	}
-	n.named, n.secluded = len(set.Seeds) > 0, set.ClusterSecret == "" && len(n.cfg.Seeds) == 0
-	if n.cfg.Name = id.Name; id.Formed && !n.named {
-		n.cfg.Seeds = append(n.cfg.Seeds, n.knownSeeds(id)...)
+	n.secluded = set.ClusterSecret == "" && len(n.cfg.Seeds) == 0
+	if n.cfg.Name = id.Name; id.Formed {
+		n.loadPeers()
 	}
 	_, err = os.Stat(filepath.Join(n.cfg.DataDir, datadir.IdentityFile))
 	n.fresh.Store(errors.Is(err, os.ErrNotExist))
@@ -245,6 +244,7 @@ func (n *Node) openPeers() (err error) {
 	n.peers, err = peer.NewClient(peer.ClientConfig{
 		Self: n.id, Cluster: cluster, Secret: n.cfg.ClusterSecret, Logger: n.log,
 		TLS: n.cfg.peerTLS(), Resolve: n.resolvePeer, Dial: n.cfg.DialPeer, Observe: observer(n.metrics.latencies.peers),
+		Numeric: func(addr string) string { return n.gossip.Numeric(addr) },
 	})
 	if err != nil {
 		return err
@@ -275,7 +275,7 @@ func (n *Node) openGossip(id datadir.Identity) (err error) {
 			PeerPort:   n.listeners.port(n.listeners.peer),
 			AdminPort:  n.listeners.port(n.listeners.admin),
 		},
-		Listen: n.cfg.GossipListen, Seeds: n.cfg.Seeds, Secret: n.cfg.ClusterSecret,
+		Listen: n.cfg.GossipListen, Seeds: n.cfg.Seeds, Known: n.knownAddrs, LastAddr: id.Gossip, Secret: n.cfg.ClusterSecret,
 		Reachable: n.cfg.GossipReachable, Logger: n.log.With("component", "gossip"),
 	})
 	if err != nil {

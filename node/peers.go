@@ -41,29 +41,31 @@ func (n *Node) keepPeers(ctx context.Context) error {
 	}
 }
 
-// knownSeeds are the gossip addresses that a data directory knows, for a member whose
-// settings name no seeds. Its own of before is one: containers that are started in another
-// order have each other's.
-func (n *Node) knownSeeds(id datadir.Identity) (seeds []string) {
+// loadPeers reads where the other members were when the node last ran.
+func (n *Node) loadPeers() {
 	peers, err := datadir.LoadPeers(n.cfg.DataDir)
 	if err != nil {
 		n.log.Warn("look for peers", "err", err)
 	}
-	for _, p := range peers {
-		if p.Gossip != "" {
-			seeds = append(seeds, p.Gossip)
-		}
-	}
-	if len(seeds) > 0 && id.Gossip != "" {
-		seeds = append(seeds, id.Gossip)
-	}
-	return seeds
+	n.knownPeers.Store(&peers)
 }
 
-// rememberAddress writes down where others reach this node, for knownSeeds.
+// knownAddrs are the gossip addresses at which the other members were seen last.
+func (n *Node) knownAddrs() (addrs []string) {
+	if known := n.knownPeers.Load(); known != nil {
+		for _, p := range *known {
+			if p.Gossip != "" {
+				addrs = append(addrs, p.Gossip)
+			}
+		}
+	}
+	return addrs
+}
+
+// rememberAddress writes down where others reach this node, for its next start.
 func (n *Node) rememberAddress() {
 	own := n.gossip.Addr(n.id)
-	if n.named || own == "" || own == n.formation.identity().Gossip {
+	if own == "" || own == n.formation.identity().Gossip {
 		return
 	}
 	if err := n.formation.update(func(id *datadir.Identity) { id.Gossip = own }); err != nil {
@@ -76,7 +78,7 @@ func (n *Node) rememberAddress() {
 func (n *Node) lookAtPeers(known []datadir.Peer) (peers []datadir.Peer) {
 	topology, _ := n.registry.LocalTopology()
 	for _, p := range known {
-		gone := !slices.ContainsFunc(topology.Members, func(m metadata.Member) bool { return m.ID == p.Node })
+		gone := len(topology.Members) > 0 && !slices.ContainsFunc(topology.Members, func(m metadata.Member) bool { return m.ID == p.Node })
 		if _, seen := n.gossip.Member(p.Node); !seen && !gone {
 			peers = append(peers, p)
 		}

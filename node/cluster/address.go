@@ -15,17 +15,55 @@ type whereabouts struct {
 	host   string   // as the node was told; "" if it is to be found
 	bound  net.IP   // where gossip listens; unspecified for all addresses
 	seeds  []string // host:port
+	known  []string // ip:port of the members, as earlier runs saw them
+	last   net.IP   // the gossip address of the last run; nil if it is not known
 	lookup func(ctx context.Context, host string) (net.IP, error)
 	route  func(to net.IP) (net.IP, error) // the machine's own address on the way there
 	own    func() net.IP                   // an address that others may reach; nil if it has none
+	has    func(net.IP) bool               // whether an address is the machine's
 }
 
 // lookupTimeout bounds the questions for one name.
 const lookupTimeout = 5 * time.Second
 
+// shortLookupTimeout bounds all questions together for a node that can do without names.
+const shortLookupTimeout = time.Second
+
 // find returns the host that the node announces, and its address for gossip. An
-// error names what is not known yet and may be later.
+// error names what is not known yet and may be later. If names do not resolve, a node that
+// has run before goes by the addresses it stored.
 func (w whereabouts) find(ctx context.Context) (host string, gossip net.IP, err error) {
+	if len(w.seeds) == 0 {
+		w.seeds = w.known
+	}
+	storedHost, storedGossip, ok := w.byStoredAddresses(ctx)
+	if !ok {
+		return w.byNames(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, shortLookupTimeout)
+	defer cancel()
+	if host, gossip, err = w.byNames(ctx); err != nil {
+		return storedHost, storedGossip, nil
+	}
+	return host, gossip, nil
+}
+
+// byStoredAddresses is find without DNS.
+func (w whereabouts) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
+	stays := w.last != nil && w.has(w.last) // an address that was lost would be announced until the next start
+	switch {
+	case w.host != "":
+		return w.host, w.last, stays
+	case len(w.known) > 0:
+		w.seeds = w.known
+		host, gossip, err := w.byNames(ctx)
+		return host, gossip, err == nil
+	}
+	return w.last.String(), w.last, stays
+}
+
+// byNames is find by the settings alone.
+func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, err error) {
 	if w.host == "" {
 		own, err := w.onTheWay(ctx)
 		if err != nil {
@@ -127,6 +165,18 @@ func own() (first net.IP) {
 		}
 	}
 	return first
+}
+
+// has reports whether the machine has an address.
+func has(ip net.IP) bool {
+	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
+	return err == nil && conn.Close() == nil
+}
+
+// ipOf returns the IP address in ip:port, or nil.
+func ipOf(addr string) net.IP {
+	host, _, _ := net.SplitHostPort(addr) // "" is no address
+	return net.ParseIP(host)
 }
 
 // route connects a UDP socket, which sends nothing: it asks the kernel for the way.

@@ -49,12 +49,14 @@ func TestTheAddressOthersReach(t *testing.T) {
 		hosts: map[string]string{"localhost": "127.0.0.1", "node1": "127.0.1.1", "node2": "10.0.0.2", "node3": "10.0.0.3"},
 		ways:  map[string]string{"10.0.0.": "10.0.0.1", "": "192.168.7.1"},
 	}
+	noDNS := machine{ways: debian.ways, own: "10.0.0.1"}
 	tests := []struct {
 		name         string
 		on           machine
 		host         string
 		bound        string
 		seeds        string
+		known, last  string // addresses that the last run stored
 		want, gossip string
 		unknown      string // a name that the error tells
 	}{
@@ -74,6 +76,12 @@ func TestTheAddressOthersReach(t *testing.T) {
 		{name: "the network is not up yet", on: machine{hosts: debian.hosts}, seeds: "node2:7072", unknown: "node2"},
 		{name: "gossip on one address", on: debian, bound: "10.1.0.1", seeds: "node2:7072", want: "10.0.0.1", gossip: "10.1.0.1"},
 		{name: "a seed without a port", on: debian, seeds: "node2", unknown: "node2"},
+		{name: "no DNS, and stored peers", on: noDNS, seeds: "node2:7072", known: "10.0.0.2:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
+		{name: "no DNS, and no peers", on: noDNS, seeds: "node1:7072", last: "10.0.0.1", want: "10.0.0.1", gossip: "10.0.0.1"},
+		{name: "no DNS, and an advertised name", on: noDNS, host: "node1", seeds: "node2:7072", last: "10.0.0.1", want: "node1", gossip: "10.0.0.1"},
+		{name: "no DNS, an advertised name and a new address", on: noDNS, host: "node1", known: "10.0.0.2:7072", last: "10.0.0.9", unknown: "node1"},
+		{name: "seeds that resolve win over stored peers", on: debian, seeds: "node2:7072", known: "172.16.0.2:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
+		{name: "no seeds, and stored peers", on: debian, known: "10.0.0.2:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
 		{name: "IPv6", on: machine{hosts: map[string]string{"node1": "::1", "node2": "fd00::2"}, ways: map[string]string{"fd00::": "fd00::1"}},
 			bound: "::", seeds: "node1:7072 node2:7072", want: "fd00::1", gossip: "fd00::1"},
 	}
@@ -83,6 +91,7 @@ func TestTheAddressOthersReach(t *testing.T) {
 				tc.bound = "0.0.0.0"
 			}
 			w := whereabouts{host: tc.host, bound: net.ParseIP(tc.bound), seeds: strings.Fields(tc.seeds), lookup: tc.on.lookup, route: tc.on.route, own: func() net.IP { return net.ParseIP(tc.on.own) }}
+			w.known, w.last, w.has = strings.Fields(tc.known), net.ParseIP(tc.last), func(ip net.IP) bool { return ip.String() == tc.on.own }
 			host, gossip, err := w.find(t.Context())
 			switch {
 			case tc.unknown != "":

@@ -7,7 +7,6 @@ package cluster
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -38,6 +37,12 @@ type Config struct {
 	// seed may start later or come back at another address.
 	Seeds []string
 
+	// Known returns the gossip addresses, ip:port, at which the other members were seen last,
+	// and LastAddr is the node's own. They are joined like Seeds, and need no DNS. Both are
+	// optional.
+	Known    func() []string
+	LastAddr string
+
 	// Secret is shared by all nodes; gossip is encrypted with a key made of it.
 	Secret string
 
@@ -50,11 +55,14 @@ type Config struct {
 
 	rejoin time.Duration                                          // default rejoinInterval
 	lookup func(ctx context.Context, host string) (net.IP, error) // default that of the system
+	names  resolver                                               // of seeds; default that of the system
 }
 
 // Cluster is one node's part in gossip.
 type Cluster struct {
 	seeds   []string
+	known   func() []string
+	names   resolver
 	id      layout.NodeID
 	rejoin  time.Duration
 	port    int
@@ -75,6 +83,7 @@ type Cluster struct {
 	members map[layout.NodeID]Member // alive, self included
 	gone    map[layout.NodeID]goneMember
 	addrs   map[layout.NodeID]string // their gossip addresses
+	hostIPs map[string]string        // the IP address in those, by Member.Host; of gone members too
 }
 
 // A node that crashed and came back at another address is accepted by the
@@ -96,6 +105,9 @@ func Open(cfg Config) (*Cluster, error) {
 	if cfg.lookup == nil {
 		cfg.lookup = lookup
 	}
+	if cfg.names == nil {
+		cfg.names = net.DefaultResolver
+	}
 	if _, err := cfg.Self.encode(); err != nil {
 		return nil, err
 	}
@@ -104,11 +116,16 @@ func Open(cfg Config) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{
-		seeds:   cfg.Seeds,
-		id:      cfg.Self.ID,
-		rejoin:  cfg.rejoin,
-		secret:  cfg.Secret,
-		where:   whereabouts{host: cfg.Self.Host, bound: net.ParseIP(host), seeds: cfg.Seeds, lookup: cfg.lookup, route: route, own: own},
+		seeds:  cfg.Seeds,
+		known:  cfg.known,
+		names:  cfg.names,
+		id:     cfg.Self.ID,
+		rejoin: cfg.rejoin,
+		secret: cfg.Secret,
+		where: whereabouts{
+			host: cfg.Self.Host, bound: net.ParseIP(host), seeds: cfg.Seeds, known: cfg.known(), last: ipOf(cfg.LastAddr),
+			lookup: cfg.lookup, route: route, own: own, has: has,
+		},
 		log:     cfg.Logger,
 		changed: make(chan struct{}, 1),
 		twins:   make(chan Member, 1),
@@ -116,6 +133,7 @@ func Open(cfg Config) (*Cluster, error) {
 		members: map[layout.NodeID]Member{cfg.Self.ID: cfg.Self},
 		gone:    make(map[layout.NodeID]goneMember),
 		addrs:   make(map[layout.NodeID]string),
+		hostIPs: make(map[string]string),
 	}
 	if c.network, err = newTransport(host, port, c.log, cfg.Reachable); err != nil {
 		return nil, fmt.Errorf("listen for gossip on %s: %w", cfg.Listen, err)
@@ -164,20 +182,12 @@ func (c *Cluster) Run(ctx context.Context) error {
 	if err := c.announce(host, address); err != nil {
 		return fmt.Errorf("start gossip: %w", err)
 	}
-	tick := time.NewTicker(c.rejoin)
-	defer tick.Stop()
-	for round := 0; ; round++ {
-		err := c.join(ctx, round < eagerRounds)
-		if round >= eagerRounds && err != nil && len(c.Members()) == 1 {
-			c.log.Warn("no seed lets this node in; can they be reached, and is cluster_secret the same on all nodes?", "seeds", c.seeds, "err", err)
-		}
-		select {
-		case <-ctx.Done():
-			c.Leave()
-			return nil
-		case <-tick.C:
-		}
-	}
+	var joining sync.WaitGroup // apart, so that a hanging name server delays no known address
+	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds) })
+	joining.Go(func() { c.keepJoined(ctx, c.missingKnown) })
+	joining.Wait()
+	c.Leave()
+	return nil
 }
 
 // findAddress tries until the node knows where others reach it, or ctx ends.
@@ -219,39 +229,6 @@ func (c *Cluster) announce(host string, address net.IP) error {
 	}
 	c.list.Store(list)
 	return c.Update(func(*Member) {}) // what changed while the list was being made
-}
-
-// join contacts all seeds, or those that no live member answers for. The error
-// is that none of them let it in.
-func (c *Cluster) join(ctx context.Context, all bool) error {
-	if c.ended() {
-		return nil
-	}
-	known := make(map[string]bool)
-	if !all {
-		c.mu.Lock()
-		for _, addr := range c.addrs {
-			known[addr] = true
-		}
-		c.mu.Unlock()
-	}
-	var missing []string
-	var unknown []error
-	for _, seed := range c.seeds {
-		addrs, err := resolveSeed(ctx, net.DefaultResolver, seed, known)
-		if err != nil {
-			unknown = append(unknown, fmt.Errorf("seed %s: %w", seed, err))
-		}
-		missing = append(missing, addrs...)
-	}
-	if len(missing) == 0 {
-		return errors.Join(unknown...)
-	}
-	n, err := c.list.Load().Join(missing)
-	if n > 0 {
-		return nil
-	}
-	return errors.Join(append(unknown, err)...)
 }
 
 func (c *Cluster) ended() bool {
@@ -312,6 +289,18 @@ func (c *Cluster) Addr(id layout.NodeID) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.addrs[id]
+}
+
+// Numeric replaces the host name in host:port with the IP address from which the member that
+// announces this name gossips. It returns "" if the host is no such name.
+func (c *Cluster) Numeric(addr string) string {
+	host, port, err := net.SplitHostPort(addr)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ip, ok := c.hostIPs[host]; ok && err == nil && net.ParseIP(host) == nil {
+		return net.JoinHostPort(ip, port)
+	}
+	return ""
 }
 
 // lateNews is for how long a member that does not seem alive may be so all the
@@ -422,6 +411,7 @@ func (l listener) note(n *memberlist.Node) {
 		return
 	}
 	l.c.members[id], l.c.addrs[id] = m, n.Address()
+	l.c.hostIPs[m.Host] = n.Addr.String()
 	delete(l.c.gone, id)
 	l.c.mu.Unlock()
 	l.c.signal()

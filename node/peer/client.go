@@ -37,6 +37,10 @@ type ClientConfig struct {
 	// Dial opens connections. Default: a net.Dialer that notices dead hosts.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
+	// Numeric, if set, returns ip:port for a host:port whose host is a name with a known
+	// address, and "" otherwise. That address is tried first, so that DNS may be down.
+	Numeric func(hostport string) string
+
 	// Timeout bounds one small request, and every wait for progress in a chunk
 	// stream. Default 5s.
 	Timeout time.Duration
@@ -61,6 +65,9 @@ func (c ClientConfig) withDefaults() ClientConfig {
 			KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 5 * time.Second, Count: 3},
 		}
 		c.Dial = dialer.DialContext
+	}
+	if c.Numeric != nil {
+		c.Dial = numericFirst(c.Dial, c.Numeric)
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
