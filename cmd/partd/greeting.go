@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 )
@@ -18,16 +20,26 @@ import (
 type greeter struct {
 	out       io.Writer
 	journal   bool   // what is printed is kept for others to read: the secrets stay in their file
+	terminal  bool   // out is a terminal
 	container string // that the node is in, by its host name; "" for a machine
 }
 
 func newGreeter(out io.Writer, environ []string) greeter {
-	g := greeter{out: out, journal: slices.ContainsFunc(environ, isJournal)}
+	g := greeter{out: out, journal: slices.ContainsFunc(environ, isJournal), terminal: isTerminal(os.Stdout)}
 	if path, err := os.Executable(); err == nil && path == imagePath {
 		g.container, _ = os.Hostname() // engines give it the ID, unless somebody says otherwise
 	}
 	return g
 }
+
+func isTerminal(f *os.File) bool {
+	_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	return err == nil
+}
+
+// showsToken reports whether a join token, which yields every secret, stays out of logs. A
+// container engine also logs what a container prints on its terminal.
+func (g greeter) showsToken() bool { return g.terminal && g.container == "" }
 
 // imagePath is where the program is in the project's image, and nowhere else.
 const imagePath = "/partd"
@@ -80,6 +92,9 @@ func (g greeter) founded(about node.Greeting) string {
 	for _, command := range g.commands(about) {
 		fmt.Fprintf(&b, "  %s\n", command)
 	}
+	if about.Invite != nil && !g.showsToken() {
+		fmt.Fprintf(&b, "\nTo add a machine, get a join command with a token:\n\n  %s node invite\n", g.partctl(about.Addrs.Admin))
+	}
 	b.WriteString("\n")
 	return b.String()
 }
@@ -123,11 +138,7 @@ func (g greeter) commands(about node.Greeting) (commands []string) {
 		commands = append(commands, fmt.Sprintf("curl -X PUT '%s'", presign(http.MethodPut, g.url(about.Addrs.Client, about), "/first-bucket", id, secret)))
 	}
 	commands = append(commands, g.partctl(about.Addrs.Admin)+" status")
-	switch {
-	case about.Invite == nil:
-	case g.journal:
-		commands = append(commands, g.partctl(about.Addrs.Admin)+" node invite")
-	default:
+	if about.Invite != nil && g.showsToken() {
 		commands = append(commands, fmt.Sprintf("partd join %s --token %s --data-dir %s", about.Invite.Address, about.Invite.Token, terminal.Word(about.DataDir)))
 	}
 	return commands

@@ -23,8 +23,8 @@ func newJoin(environ []string) *cobra.Command {
 one has to know, keeps that in the data directory, and runs the node as "partd
 serve" does. From then on "partd serve" with the same data directory is enough.
 
-A token lets it in. A new cluster prints one, and "partctl node invite" makes
-others. Nothing has to be changed on the other nodes.`,
+A token lets it in. "partctl node invite" creates one, and so does a new cluster that
+is started on a terminal. Nothing has to be changed on the other nodes.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("%w: join takes one address of a node, such as 10.0.0.1", errUsage)

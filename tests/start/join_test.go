@@ -25,11 +25,21 @@ func (m machine) command(printed string) *exec.Cmd {
 	return exec.Command(filepath.Join(m.bin, words[0]), words[1:]...)
 }
 
-// invitation is the command for further machines that a new node prints.
+// greeted waits until a new node has printed its keys.
+func (p *process) greeted() {
+	p.m.t.Helper()
+	p.await("a greeting", func() bool { return strings.Contains(p.out.String(), "partctl node invite") })
+}
+
+// invitation is the command for further machines, obtained as a new node's greeting says.
 func (p *process) invitation() string {
 	p.m.t.Helper()
-	p.await("a greeting", func() bool { return line(p.out.String(), "partd join") != "" })
-	return "partd join " + line(p.out.String(), "partd join")
+	p.greeted()
+	out, status := p.m.ask("node", "invite")
+	if status != 0 {
+		p.m.t.Fatalf("partctl node invite: %d, %s", status, out)
+	}
+	return "partd join " + line(out, "partd join")
 }
 
 func (p *process) joined() {

@@ -93,7 +93,9 @@ type process struct {
 func (m machine) start(cmd *exec.Cmd) *process {
 	m.t.Helper()
 	p := &process{m: m, cmd: cmd, done: make(chan struct{})}
-	cmd.Stdout, cmd.Stderr = &p.out, &p.err
+	if cmd.Stderr = &p.err; cmd.Stdout == nil {
+		cmd.Stdout = &p.out
+	}
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GOMAXPROCS=" + os.Getenv("GOMAXPROCS")}
 	if err := m.lan.Start(m.host, cmd); err != nil {
 		m.t.Fatal(err)
