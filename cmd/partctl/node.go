@@ -85,11 +85,20 @@ all secrets of the cluster.`,
 			return err
 		}
 		return e.print(i, func(w io.Writer) {
-			fmt.Fprintf(w, "partd join %s --token %s --data-dir /var/lib/partstore\n\nThe token holds until %s.\n", i.Address, i.Token, timestamp(i.Until))
+			fmt.Fprintf(w, "partd join %s --token %s --data-dir %s\n\nThe token holds until %s.\n\n%s", i.Address, i.Token, packagedDataDir, timestamp(i.Until), joinAdvice)
 		})
 	})
 	return cmd
 }
+
+// packagedDataDir is the data_dir of deploy/systemd/partstore.yaml.
+const packagedDataDir = "/var/lib/partstore/data"
+
+const joinAdvice = `If the new machine has the Debian package or the systemd unit, put "runuser -u partstore --"
+before the command, and add "--config /etc/partstore/partstore.yaml". If you changed data_dir
+in that file, leave out --data-dir. When the node has joined, press Ctrl-C and run
+"systemctl enable --now partstore". In a container, leave out --data-dir.
+`
 
 func newNodeOKToStop(e *env) *cobra.Command {
 	return &cobra.Command{

@@ -19,8 +19,11 @@ func explain(dir string, err error) error {
 		return err
 	}
 	owner, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || int(owner.Uid) == os.Geteuid() {
+	if !ok {
 		return err
+	}
+	if int(owner.Uid) == os.Geteuid() {
+		return fmt.Errorf("%w: if partd or partctl ran as root in this directory, give its files back with \"chown -R %d %s\"", err, owner.Uid, dir)
 	}
 	return fmt.Errorf("%w: directory %s belongs to user %d, and this is user %d", err, dir, owner.Uid, os.Geteuid())
 }

@@ -1,0 +1,51 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// CheckNesting refuses to make dir the data directory of a new node if it is inside another
+// node's data directory, or directly contains one. Both usually mean that data_dir is off by
+// one level, and the new node would start a second, empty cluster. A directory that already
+// has a node is always accepted.
+func CheckNesting(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); dir == "" || !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	const advice = "To run that node, set data_dir to %s. To create a new node, choose a directory elsewhere"
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	for at := resolvedAsFarAsItExists(abs); at != filepath.Dir(at); {
+		if at = filepath.Dir(at); holdsNode(at) {
+			return fmt.Errorf("data directory %s is inside %s, the data directory of another node. "+advice, dir, at, at)
+		}
+	}
+	entries, _ := os.ReadDir(abs) // opening the directory reports what is wrong with it
+	for _, e := range entries {
+		if below := filepath.Join(abs, e.Name()); e.Name() != recoveringDir && !vfs.IsSystemEntry(e.Name()) && holdsNode(below) {
+			return fmt.Errorf("data directory %s contains %s, the data directory of another node. "+advice, dir, below, below)
+		}
+	}
+	return nil
+}
+
+// holdsNode reports whether dir is a data directory. A node.json that cannot be read may be
+// another program's, so it counts only beside a lock file.
+func holdsNode(dir string) bool {
+	if info, err := os.Stat(filepath.Join(dir, IdentityFile)); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	if _, err := read(dir); err == nil {
+		return true
+	}
+	_, err := os.Stat(filepath.Join(dir, lockFile))
+	return err == nil
+}
