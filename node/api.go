@@ -82,7 +82,7 @@ func (n *Node) openAPIs() {
 	n.admin = &http.Server{
 		Handler: admin.NewHandler(admin.Config{
 			Service: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
-			Access: admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken},
+			Access: admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
 			Record: n.recordChange, Starting: n.starting, Logger: n.log,
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,

@@ -105,6 +105,9 @@ type Config struct {
 	// AdminTokensFile has further tokens, each with a name and a role (admin.ReadTokens).
 	AdminTokensFile string
 
+	// AdminLocalAccess applies while neither of these is set. Default: LocalAccessAuto.
+	AdminLocalAccess LocalAccess
+
 	// BaseDomains are the domains clients address, such as "qs.example.com"; a host name
 	// below one names a bucket or zone. QingStorZone is the zone ID shown to clients.
 	BaseDomains  []string
@@ -232,6 +235,7 @@ func (c Config) WithDefaults() Config {
 	c.PeerListen = cmp.Or(c.PeerListen, ":7071")
 	c.GossipListen = cmp.Or(c.GossipListen, ":7072")
 	c.AdminListen = cmp.Or(c.AdminListen, "127.0.0.1:7073")
+	c.AdminLocalAccess = cmp.Or(c.AdminLocalAccess, LocalAccessAuto)
 	c.PeerTLS = cmp.Or(c.PeerTLS, "auto")
 	c.QingStorZone = cmp.Or(c.QingStorZone, "pek3a")
 	c.MaxBuckets = cmp.Or(c.MaxBuckets, 10_000)
@@ -265,7 +269,7 @@ func (c Config) WithDefaults() Config {
 // included.
 func (c Config) Validate() error {
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkBackups()}
+	errs := []error{err, c.checkBackups(), c.checkLocalAccess(), datadir.CheckNesting(c.DataDir)}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))

@@ -206,7 +206,7 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 	case !f.mayPropose(members) || promised && !f.isByHand():
 	default:
 		f.log.Info("propose new cluster", "nodes", len(members))
-		return f.change(layout.ClusterID{}, func(id *datadir.Identity) { id.Cluster, id.Proposer = layout.NewClusterID(), f.self })
+		return f.change(layout.ClusterID{}, func(id *datadir.Identity) { id.Cluster, id.Proposer = layout.NewRestrictedClusterID(), f.self })
 	}
 	return nil
 }

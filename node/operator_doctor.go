@@ -77,7 +77,7 @@ func (n *Node) handleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (e
 	drives := n.examineDrives(ctx)
 	all.Wait()
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(n.cfg.PayloadMemory)<<20),
-		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus())})
+		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus()), n.cfg.examineAdminAccess(n.formation.cluster())})
 	return examination{Node: n.cfg.Name, Checks: checks, Program: version.String(), Seals: n.ring.First()}, nil
 }
 
@@ -110,11 +110,11 @@ func (c Config) examineNames(ctx context.Context) admin.Check {
 	return doctor.Names(ctx, net.DefaultResolver.LookupHost, hosts)
 }
 
-// neighbours are the addresses of other nodes that this one should reach: its seeds, until it
-// has a cluster.
+// neighbours are the addresses of other nodes that this one should reach: its seeds and the
+// stored ones, until its registry is open.
 func (n *Node) neighbours() (addrs []string) {
 	if !n.isOpen() {
-		return n.cfg.Seeds
+		return slices.Concat(n.cfg.Seeds, n.knownAddrs())
 	}
 	members := n.gossip.Members()
 	slices.SortFunc(members, func(a, b cluster.Member) int { return compareNodes(a.ID, b.ID) })
@@ -150,6 +150,8 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports one that does not load
 		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
 	}
+	id, _ := datadir.Load(c.DataDir, "") // an unreadable identity counts as none
+	checks = append(checks, c.examineAdminAccess(id.Cluster))
 	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{c.examineNames(ctx), doctor.Free(listens), doctor.Certificate(described)})
 }
 

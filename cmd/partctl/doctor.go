@@ -17,9 +17,10 @@ func newDoctor(e *env) *cobra.Command {
 		Short: "Examine the machines and settings of all nodes",
 		Long: `Doctor has every node try what it depends on: its clock, how long its drives take to
 sync, their room, limits of files and memory, names, the ports of other nodes, its
-certificate and backups. It also compares their programs and sealing keys.
+certificate and backups, and who may use its admin port. It also compares their programs
+and sealing keys.
 
-It prints PASS or FAIL for each check, with the cure, and exits 3 if any fails. It
+It prints PASS, WARN or FAIL for each check, with the fix, and exits 3 if any fails. It
 changes nothing, and takes a few seconds.`,
 		Args: exactly(),
 	}
@@ -37,15 +38,15 @@ changes nothing, and takes a few seconds.`,
 	return cmd
 }
 
-// printChecks shows the failures last, where the eye is. Unless all are wanted, one node stands
+// printChecks shows warnings and failures last, where the eye is. Unless all are wanted, one node stands
 // for those that passed a check.
 func printChecks(w io.Writer, checks []admin.Check, all bool) {
 	first, passed := map[string]string{}, map[string]map[string]bool{} // nodes, by check
 	for _, c := range checks {
-		if c.OK && passed[c.Check] == nil {
+		if c.Passed() && passed[c.Check] == nil {
 			first[c.Check], passed[c.Check] = c.Node, map[string]bool{}
 		}
-		if c.OK {
+		if c.Passed() {
 			passed[c.Check][c.Node] = true
 		}
 	}
@@ -54,14 +55,14 @@ func printChecks(w io.Writer, checks []admin.Check, all bool) {
 	}
 	for _, c := range checks {
 		switch others := len(passed[c.Check]) - 1; {
-		case c.OK && (all || others == 0):
+		case c.Passed() && (all || others == 0):
 			line(c, "")
-		case c.OK && c.Node == first[c.Check]:
+		case c.Passed() && c.Node == first[c.Check]:
 			line(c, fmt.Sprintf(" (passed on %d more)", others))
 		}
 	}
 	for _, c := range checks {
-		if !c.OK {
+		if !c.Passed() {
 			line(c, "")
 			fmt.Fprintf(w, "%17s  %s\n", "cure:", c.Cure)
 		}

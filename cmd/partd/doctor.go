@@ -28,6 +28,8 @@ leaves nothing behind, and exits 1 if a check fails.
 			fmt.Fprintf(cmd.OutOrStdout(), "%s  %-11s  %s\n", c.Verdict(), c.Check, c.Found)
 			if !c.OK {
 				failed++
+			}
+			if !c.Passed() {
 				fmt.Fprintf(cmd.OutOrStdout(), "%17s  %s\n", "cure:", c.Cure)
 			}
 		}

@@ -69,7 +69,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.PeerTLS })},
 	{key: "advertise", kind: "host", help: "host name or IP address under which other nodes reach this one; default: found from peer_listen or the way to the first seed on another machine",
 		field: text(func(c *serveConfig) *string { return &c.node.Advertise })},
-	{key: "seeds", kind: "list of host:port", help: "gossip addresses of nodes to join; a name may lead to several; the node's own is harmless; default: where a member of a cluster saw the others last",
+	{key: "seeds", kind: "list of host:port", help: "gossip addresses of nodes to join; a name may lead to several; the node's own is harmless; a member of a cluster also joins the addresses at which it last saw the others",
 		field: list(func(c *serveConfig) *[]string { return &c.node.Seeds })},
 	{key: "bootstrap_expect", kind: "count", help: "nodes that found a new cluster together; no effect on a member of a cluster; default: a node with seeds joins their cluster or waits for it, one without founds its own",
 		field: count(func(c *serveConfig) *int { return &c.node.BootstrapExpect })},
@@ -96,10 +96,12 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.SealingKeys })},
 	{key: "cluster_secret", kind: "secret", secret: true, help: "shared by all nodes, at least 16 bytes; default: as for access_key_id",
 		field: text(func(c *serveConfig) *string { return &c.node.ClusterSecret })},
-	{key: "admin_token", kind: "secret", secret: true, help: "bearer token of the operator API, at least 16 bytes in a new cluster; required unless admin_listen is a loopback address or admin_tokens_file is set; default: the node makes one, which partctl on its machine finds and programs there do without",
+	{key: "admin_token", kind: "secret", secret: true, help: "bearer token of the operator API, at least 16 bytes in a new cluster; required unless admin_listen is a loopback address or admin_tokens_file is set; default: the node makes one, which partctl finds when it runs as root or as the node's account, and admin_local_access applies",
 		field: text(func(c *serveConfig) *string { return &c.node.AdminToken })},
 	{key: "admin_tokens_file", kind: "path", help: "file of further tokens of the operator API, a line NAME ROLE TOKEN each, where the role is metrics, read or admin; changes count within a second; with it nobody gets in without a token",
 		field: text(func(c *serveConfig) *string { return &c.node.AdminTokensFile })},
+	{key: "admin_local_access", kind: "auto, restricted or open", help: "which local accounts may make changes and read secrets through the admin API without a token: restricted allows root and the account that runs partd, and open allows all; auto is restricted, except in a cluster that was bootstrapped by a release without this setting",
+		field: text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
 	{key: "base_domains", kind: "list of domains", help: "domains clients address; a host name below one names a bucket or zone",
 		field: list(func(c *serveConfig) *[]string { return &c.node.BaseDomains })},
 	{key: "qingstor_zone", kind: "text", help: "zone ID shown to clients",
@@ -184,13 +186,13 @@ func (s setting) names() []string {
 	return []string{s.key}
 }
 
-func text(of func(*serveConfig) *string) field {
+func text[T ~string](of func(*serveConfig) *T) field {
 	return field{
 		set: func(c *serveConfig, s string) error {
-			*of(c) = s
+			*of(c) = T(s)
 			return nil
 		},
-		show: func(c *serveConfig) string { return *of(c) },
+		show: func(c *serveConfig) string { return string(*of(c)) },
 	}
 }
 

@@ -18,15 +18,24 @@ type Check struct {
 	Check string `json:"check"`
 	OK    bool   `json:"ok"`
 	Found string `json:"found"`
-	Cure  string `json:"cure,omitempty"` // unless it is OK
+	Cure  string `json:"cure,omitempty"` // unless it passed
+
+	// Warning marks a check that is OK and found a risk. It has a Cure.
+	Warning bool `json:"warning,omitempty"`
 }
 
-// Verdict is PASS or FAIL.
+// Passed reports whether the check found neither a failure nor a risk.
+func (c Check) Passed() bool { return c.OK && !c.Warning }
+
+// Verdict is PASS, WARN or FAIL.
 func (c Check) Verdict() string {
-	if c.OK {
-		return "PASS"
+	switch {
+	case !c.OK:
+		return "FAIL"
+	case c.Warning:
+		return "WARN"
 	}
-	return "FAIL"
+	return "PASS"
 }
 
 // Diagnosis is the answer to "doctor".

@@ -28,6 +28,10 @@ type Access struct {
 	// Unless there is a TokensFile they get in without it, too, for those written before
 	// there was one; pages from elsewhere that a browser there shows do not.
 	Own func() (token, file string)
+
+	// Restricted reports whether a request without a token has only RightRead, unless it
+	// comes from root or from the account that runs the node. Nil: it has RightAdmin.
+	Restricted func() bool
 }
 
 // TokenFile is where a program of the node's own machine finds the token.
@@ -54,7 +58,11 @@ func (a Access) own() (token, file string) {
 // guard lets only those through who may use a route.
 func (h *handler) guard(to route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch actor, err := h.identify(r); {
+		actor, err := h.identify(r)
+		if err == nil && actor.Token == "" && to.needs > RightRead {
+			err = h.admitWithoutToken(r)
+		}
+		switch {
 		case err != nil:
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			h.writeError(w, r, err)
@@ -73,7 +81,7 @@ func (h *handler) identify(r *http.Request) (Actor, error) {
 	actor.Address, _, _ = net.SplitHostPort(r.RemoteAddr)
 	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // a claim that makes no sense is none
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	own, file := h.access.own()
+	own, _ := h.access.own()
 	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(h.access.Token, own)}}, h.listed.now()...) {
 		if isToken(given, t.Secret) {
 			actor.Token, actor.Right = t.Name, t.Right
@@ -85,12 +93,28 @@ func (h *handler) identify(r *http.Request) (Actor, error) {
 		return Actor{}, ErrUnauthorized
 	case isOfPage(r):
 		return Actor{}, fmt.Errorf("%w: without a token, web pages and names other than this machine's are refused", ErrUnauthorized)
-	case file != "":
+	case own != "" && !h.access.restricted():
 		h.warned.Do(func() {
-			h.log.Info("the operator API was used without a token, as every program of this machine may while admin_token is not set", "path", r.URL.Path)
+			h.log.Info("the admin API was used without a token, and every local account may make changes this way; set admin_local_access to restricted, or set admin_token", "path", r.URL.Path)
 		})
 	}
 	return actor, nil
+}
+
+func (a Access) restricted() bool { return a.Restricted != nil && a.Restricted() }
+
+// admitWithoutToken returns nil if a request that has no token may change something or read secrets.
+func (h *handler) admitWithoutToken(r *http.Request) error {
+	if !h.access.restricted() {
+		return nil
+	}
+	err := checkCaller(r)
+	if err == nil {
+		return nil
+	}
+	h.log.WarnContext(r.Context(), "refused an admin request without a token", "route", r.Pattern, "reason", err)
+	return fmt.Errorf("%w: without a token, only root and the account that runs partd may make changes or read secrets, and %w; "+
+		"run the command with sudo, or pass the node's token with --token-file", ErrUnauthorized, err)
 }
 
 // isToken reports whether a request brought a token, which is "" if there is none.

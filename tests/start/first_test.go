@@ -83,7 +83,7 @@ func (p *process) store(bucket, key, text string) {
 func TestOneCommandOnOneMachine(t *testing.T) {
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
-	p.await("a greeting", func() bool { return line(p.out.String(), "partd join") != "" })
+	p.greeted()
 	p.store("first-bucket", "hello", "to both dialects")
 	if status, body := m.s3(http.MethodGet, "/first-bucket/hello"); status != http.StatusOK || body != "to both dialects" {
 		t.Errorf("by S3: %d, %q", status, body)
@@ -92,6 +92,9 @@ func TestOneCommandOnOneMachine(t *testing.T) {
 		t.Errorf("partctl status ends with %d: %s", status, out)
 	}
 
+	if all := p.out.String() + p.err.String(); strings.Contains(all, "--token") {
+		t.Errorf("a join token went into a pipe: %s", all)
+	}
 	made := m.secrets()
 	for _, secret := range []string{made.AccessKeyID, made.SecretAccessKey} {
 		if !strings.Contains(p.out.String(), secret) || strings.Contains(p.err.String(), secret) {
@@ -190,7 +193,7 @@ func TestSettingsWin(t *testing.T) {
 	p := m.partd("serve", "--name", "mine", "--access-key-id", "me", "--secret-access-key-file", secret)
 	c := &qsclient.Client{Endpoint: "http://" + m.addr() + ":7070", AccessKeyID: "me", SecretAccessKey: "a secret of my own", HTTP: client}
 	p.await("serving", func() bool { return c.CreateBucket(t.Context(), "first-bucket") == nil })
-	p.await("a greeting", func() bool { return line(p.out.String(), "partd join") != "" })
+	p.greeted()
 	if strings.Contains(p.out.String(), "a secret of my own") || m.secrets().SecretAccessKey != "" || m.secrets().ClusterSecret == "" || m.identity().Name != "mine" {
 		t.Errorf("it keeps %+v of %s, and prints %q", m.secrets(), m.identity().Name, p.out.String())
 	}
@@ -237,5 +240,22 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestNoClusterIsBootstrappedInsideOrAroundANode(t *testing.T) {
+	m := machines(t, 1)[0]
+	p := m.partd("serve")
+	p.greeted()
+	p.end(syscall.SIGTERM)
+	for _, dir := range []string{filepath.Join(m.dir, "data"), filepath.Dir(m.dir)} {
+		other := m
+		other.dir = dir
+		if p := other.partd("serve"); p.wait() != 1 || !strings.Contains(p.err.String(), "set data_dir to "+m.dir+".") {
+			t.Errorf("in %s: %q", dir, p.err.String())
+		}
+		if _, err := os.Stat(filepath.Join(dir, "LOCK")); err == nil {
+			t.Errorf("it wrote to %s", dir)
+		}
 	}
 }

@@ -1,0 +1,20 @@
+package doctor
+
+import "github.com/partstore/partstore/node/admin"
+
+// AdminAccess reports who may make changes through a node's admin API. Open access is a
+// warning and no failure, because clusters of earlier releases have it by default.
+func AdminAccess(tokenRequired, restricted bool) admin.Check {
+	const check = "admin"
+	switch {
+	case tokenRequired:
+		return judge(check, true, "every request needs a token", "")
+	case restricted:
+		return judge(check, true, "without a token, only root and the account that runs partd can make changes", "")
+	}
+	return admin.Check{
+		Check: check, OK: true, Warning: true,
+		Found: "every local account can make changes through the admin port without a token, and can create a root key",
+		Cure:  "set admin_local_access to restricted, or set admin_token, and restart the node",
+	}
+}

@@ -1,0 +1,63 @@
+package released
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/partstore/partstore/internal/processes"
+)
+
+// An upgrade locks no local account out, on the old nodes or on one that joins later, until
+// the operator asks for it.
+func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
+	t.Parallel()
+	all := releases(t)
+	access := "auto"
+	c := start(t, processes.Config{
+		Partd: programsOf(t, all[5]).partd, Dir: t.TempDir(), Nodes: 1, Later: 1, // the last release without the setting
+		Own: func(int) []string {
+			if access == "auto" {
+				return nil
+			}
+			return []string{"PARTSTORE_ADMIN_LOCAL_ACCESS=" + access}
+		},
+	})
+	c.must(os.Chmod(filepath.Dir(today.partctl), 0o755))
+	createsKey := func(node int) bool {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), today.partctl, "key", "create", "usr-root", "--admin", c.AdminURL(node))
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 4711, Gid: 4711}}
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState == nil {
+			t.Skipf("SKIPPED: there are no other accounts here: %v", err)
+		}
+		t.Logf("node %d: %v: %s", node, err, out)
+		return err == nil
+	}
+	restart := func() {
+		c.must(c.Stop(1))
+		c.Use(1, today.partd)
+		c.must(c.Start(1))
+		c.ready()
+	}
+
+	restart()
+	c.Use(2, today.partd)
+	c.must(c.Start(2))
+	c.ready()
+	if !createsKey(1) || !createsKey(2) {
+		t.Error("the upgrade locked an account out")
+	}
+	if out, _ := c.ctl(today.partctl, 1, "doctor"); strings.Count(string(out), "WARN  admin") != 2 {
+		t.Errorf("doctor should warn about both nodes: %s", out)
+	}
+	access = "restricted"
+	restart()
+	if createsKey(1) {
+		t.Error("the setting has no effect")
+	}
+}
