@@ -70,6 +70,7 @@ func (n *Node) openAPIs() {
 				panic(http.ErrAbortHandler) // Close was called while this one was on its way in
 			}
 			defer n.requests.end(r.Context())
+			defer n.served.own.track(r.Context())()
 			r.Context().Value(dialectKey{}).(*clientListener).ServeHTTP(w, r)
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,

@@ -132,7 +132,7 @@ var settings = []setting{
 		field: count(func(c *serveConfig) *int { return &c.node.BackupKeep })},
 	{key: "gc_grace", kind: "duration", help: "how long the chunks of deleted, replaced and aborted uploads wait before they are freed; a reader that takes longer may be cut off",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GCGrace })},
-	{key: "gc_interval", kind: "duration", help: "pause between two looks at what is to be freed",
+	{key: "gc_interval", kind: "duration", help: "how often garbage collection starts; a run that takes longer is followed by the next at once",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GCInterval })},
 	{key: "orphan_interval", kind: "duration", help: "pause between two passes over a store that look for chunks no record names",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OrphanInterval })},
