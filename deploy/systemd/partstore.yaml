@@ -22,8 +22,9 @@ data_dir: /var/lib/partstore/data
 # A backup of the registry every day. Mount another machine's drive here.
 #backup_dir: /var/lib/partstore/backups
 
-# Without a token, every account of this machine may use partctl. Other machines, such as
-# that of Prometheus, also need an address to reach.
+# Without a token, every account of this machine can read the status, and only root and the
+# user partstore can make changes (see admin_local_access). Other machines, such as that of
+# Prometheus, need a token and an address to reach.
 #admin_token_file: /etc/partstore/admin_token
 #admin_listen: 0.0.0.0:7073
 
