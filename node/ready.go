@@ -58,7 +58,7 @@ func (n *Node) starting() error {
 	}
 	n.formation.mu.Lock()
 	defer n.formation.mu.Unlock()
-	if text := n.formation.waits.text; text != "" && !n.formation.id.Formed {
+	if text := n.formation.waits.text; text != "" && (!n.formation.id.Formed || n.formation.waits.space) {
 		return fmt.Errorf("%w: %s", errStarting, text)
 	}
 	return errStarting

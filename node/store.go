@@ -89,6 +89,7 @@ func (n *Node) watchStores(ctx context.Context) error {
 			}
 		}
 		n.rememberStores()
+		n.reopenForFullStores()
 		select {
 		case <-ctx.Done():
 			return nil

@@ -9,6 +9,7 @@ import (
 type wait struct {
 	text  string
 	since time.Time
+	space bool // it has a cluster, and waits for free space
 }
 
 // waitLasts is how long a wait is not worth a line in the log.

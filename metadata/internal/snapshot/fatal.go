@@ -1,12 +1,17 @@
 package snapshot
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"runtime"
+	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -34,13 +39,106 @@ func (l pebbleLog) Errorf(format string, args ...any) {
 
 // Fatalf implements pebble.Logger. It must not return.
 func (l pebbleLog) Fatalf(format string, args ...any) {
-	l.fatal(fmt.Errorf(format, args...))
+	err := fatalError{text: fmt.Sprintf(format, args...)}
+	for _, arg := range args {
+		if cause, ok := arg.(error); ok {
+			err.cause = cause
+		}
+	}
+	l.fatal(err)
 	runtime.Goexit() // with the deferred calls of whoever it was: Raft still ends
 }
 
+// fatalError keeps the cause that Pebble only prints, so that a full disk can be recognized.
+type fatalError struct {
+	text  string
+	cause error // may be nil
+}
+
+func (e fatalError) Error() string { return e.text }
+func (e fatalError) Unwrap() error { return e.cause }
+
 func (s *State) fatal(err error) {
-	s.GiveUp()
-	s.cfg.Fail(fmt.Errorf("%w: rows: %w", disk.ErrFault, err))
+	err = fmt.Errorf("%w: rows: %w", disk.ErrFault, err)
+	s.dead.Store(true)
+	s.cfg.Fail(err)
+	s.giveUpFor(err)
+}
+
+func (s *State) giveUpFor(reason error) {
+	s.dead.Store(true)
+	s.giveUp(reason)
+}
+
+// unlessGivenUp returns the result of a call to Pebble, or the reason once Pebble gives up.
+// Opening and closing a database wait for a flush, and would wait forever for one whose
+// goroutine has ended. The call is then left behind.
+func (s *State) unlessGivenUp(call func() error) error {
+	if s.GaveUp() {
+		return cmp.Or(context.Cause(s.alive), errGaveUp)
+	}
+	done := make(chan error, 1)
+	go func() { done <- call() }()
+	select {
+	case err := <-done:
+		return err
+	case <-s.alive.Done():
+		return context.Cause(s.alive)
+	}
+}
+
+func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error) {
+	var db *pebble.DB
+	err := s.unlessGivenUp(func() (err error) {
+		db, err = pebble.Open(path, opts)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return db, nil
+}
+
+// locks are the file locks that the databases of a State have taken. A database that gave
+// up does not release its own.
+type locks struct {
+	mu    sync.Mutex
+	taken []releaser
+}
+
+// releaser releases a lock the first time that it is closed.
+type releaser func() error
+
+func (r releaser) Close() error { return r() }
+
+func (l *locks) release() (err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, lock := range l.taken {
+		err = errors.Join(err, lock.Close())
+	}
+	return err
+}
+
+// lockingFS records its locks.
+type lockingFS struct {
+	vfs.FS
+	locks *locks
+}
+
+// Unwrap implements vfs.FS.
+func (f lockingFS) Unwrap() vfs.FS { return f.FS }
+
+func (f lockingFS) Lock(name string) (io.Closer, error) {
+	lock, err := f.FS.Lock(name)
+	if err != nil {
+		return nil, err
+	}
+	once := releaser(sync.OnceValue(lock.Close))
+	f.locks.mu.Lock()
+	defer f.locks.mu.Unlock()
+	f.locks.taken = append(f.locks.taken, once)
+	return once, nil
 }
 
 var errGaveUp = errors.New("the database gave up")

@@ -6,6 +6,7 @@
 package snapshot
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -41,7 +42,10 @@ type State struct {
 	mu      sync.Mutex
 	current *Database // nil once closed
 
-	dead atomic.Bool // Pebble gave up; see fatal.go
+	dead   atomic.Bool     // Pebble gave up; see fatal.go
+	alive  context.Context //nolint:containedctx // ends then, with the reason
+	giveUp context.CancelCauseFunc
+	locks  locks
 }
 
 // StateConfig says where the rows are. Every field is required.
@@ -62,6 +66,7 @@ type StateConfig struct {
 // snapshot being written keep the old one alive through a restore.
 type Database struct {
 	DB     *pebble.DB
+	state  *State
 	cache  *pebble.Cache
 	lock   *pebble.Lock // ours, so that it can be released if Pebble gave up
 	fs     vfs.FS
@@ -84,7 +89,8 @@ func OpenState(cfg StateConfig) (*State, error) {
 		return nil, err
 	}
 	s := &State{cfg: cfg}
-	s.fs = mortalFS{cfg.FS, &s.dead}
+	s.alive, s.giveUp = context.WithCancelCause(context.Background())
+	s.fs = lockingFS{mortalFS{cfg.FS, &s.dead}, &s.locks}
 	number, err := s.sweep()
 	if err != nil {
 		return nil, fmt.Errorf("sweep state: %w", err)
@@ -137,7 +143,11 @@ func (s *State) open(number uint64) (*Database, error) {
 	}
 	opts := Options(s.fs)
 	opts.Lock, opts.Cache = lock, pebble.NewCache(opts.CacheSize)
-	defer opts.Cache.Unref() // the database has a reference of its own
+	defer func() {
+		if !s.GaveUp() { // an Open that was left behind may still use it
+			opts.Cache.Unref() // the database has a reference of its own
+		}
+	}()
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 		s.cfg.Fail(disk.Damagef("rows", "%s: %w", info.Path, info.Details))
@@ -148,11 +158,11 @@ func (s *State) open(number uint64) (*Database, error) {
 			s.cfg.Fail(fmt.Errorf("%w: rows: %w", disk.ErrFault, err))
 		}
 	}}
-	db, err := pebble.Open(path, opts)
+	db, err := s.openPebble(path, opts)
 	if err != nil {
 		return nil, errors.Join(openError(fmt.Errorf("open state %s: %w", path, err)), lock.Close())
 	}
-	return &Database{DB: db, cache: opts.Cache, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
+	return &Database{DB: db, state: s, cache: opts.Cache, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
 }
 
 // openError makes damage of an error of pebble.Open that the system did not cause. Pebble
@@ -170,7 +180,7 @@ func (s *State) DB() *pebble.DB { return s.current.DB }
 
 // GiveUp marks a database that cannot go on. It may hold any of its locks, so it
 // is not closed any more.
-func (s *State) GiveUp() { s.dead.Store(true) }
+func (s *State) GiveUp() { s.giveUpFor(errGaveUp) }
 
 // GaveUp reports whether the database is one that cannot go on.
 func (s *State) GaveUp() bool { return s.dead.Load() }
@@ -222,7 +232,9 @@ func (s *State) EmptyCache() {
 	release()
 }
 
-func (d *Database) close() error { return errors.Join(d.DB.Close(), d.lock.Close()) }
+func (d *Database) close() error {
+	return errors.Join(d.state.unlessGivenUp(d.DB.Close), d.lock.Close())
+}
 
 // discard closes and removes a database nobody uses any more. A failure is
 // harmless: the next open sweeps.
@@ -279,12 +291,12 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 func (s *State) try(path string, index uint64) error {
 	opts := Options(s.fs)
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
-	db, err := pebble.Open(path, opts)
+	db, err := s.openPebble(path, opts)
 	if err != nil {
 		return RowsError(err)
 	}
 	err = s.cfg.Follows(s.current.DB, db, index)
-	return errors.Join(err, db.Close())
+	return errors.Join(err, s.unlessGivenUp(db.Close))
 }
 
 // take makes a renamed database durable and opens it.
@@ -303,6 +315,14 @@ const closePatience = 3 * time.Second
 // database. Rows in memory go to disk, so that the next start need not have
 // them from the log.
 func (s *State) Close() error {
+	err := s.closeCurrent()
+	if s.GaveUp() {
+		return s.locks.release() // Fail has heard why
+	}
+	return err
+}
+
+func (s *State) closeCurrent() error {
 	s.mu.Lock()
 	d := s.current
 	s.current = nil
@@ -310,11 +330,8 @@ func (s *State) Close() error {
 		d.idle.Wait()
 	}
 	s.mu.Unlock()
-	if d == nil {
+	if d == nil || s.GaveUp() {
 		return nil
-	}
-	if s.dead.Load() {
-		return errors.Join(d.lock.Close(), d.lock.Close()) // ours and that of the database
 	}
 	if flushed, err := d.DB.AsyncFlush(); err == nil {
 		timer := time.NewTimer(closePatience)
@@ -322,6 +339,7 @@ func (s *State) Close() error {
 		select {
 		case <-flushed:
 		case <-timer.C:
+		case <-s.alive.Done():
 		}
 	}
 	return d.close()

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+)
+
+// Opening a store or the registry writes a few files. A node that starts on a full volume
+// waits until there is free space, and is then opened again; see Serve.
+
+const (
+	// startSpace is the free space that a start waits for, in bytes.
+	startSpace = 4 << 20
+	// spaceInterval is how often it checks.
+	spaceInterval = 500 * time.Millisecond
+)
+
+// isFull reports whether an error means that a volume is full, or a quota is used up.
+func isFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// awaitSpace returns full, the error of a start, once the data directory has free space.
+// Meanwhile the admin API says what the node waits for.
+func (n *Node) awaitSpace(ctx context.Context, full error) error {
+	for {
+		err := trySpace(n.cfg.DataDir)
+		if !isFull(err) {
+			return full
+		}
+		text := fmt.Sprintf("the volume of %s is full; free at least %d MiB there, and the node continues automatically", n.cfg.DataDir, 4*startSpace>>20)
+		n.formation.mu.Lock()
+		first := !n.formation.waits.space
+		n.formation.waits = wait{text: text, space: true}
+		n.formation.mu.Unlock()
+		if first {
+			n.log.Error("cannot start: "+text, "err", full)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(spaceInterval):
+		}
+	}
+}
+
+// reopenForFullStores has the node opened again once there is space for a store that could
+// not be opened on a full volume.
+func (n *Node) reopenForFullStores() {
+	for _, s := range n.lost {
+		if !isFull(s.Err) || trySpace(s.Dir) != nil {
+			continue
+		}
+		select {
+		case n.moved <- fmt.Errorf("the store in %s can be opened now; it failed with: %w", s.Dir, s.Err):
+		default:
+		}
+	}
+}
+
+// trySpace writes startSpace bytes in a directory. Statistics of the file system would miss
+// quotas and a lack of inodes.
+func trySpace(dir string) error {
+	f, err := os.CreateTemp(dir, "space-*.tmp")
+	if err != nil {
+		return err
+	}
+	if err = os.Remove(f.Name()); err == nil { // first, so that a crash leaves nothing
+		_, err = f.Write(make([]byte, startSpace))
+	}
+	return errors.Join(err, f.Sync(), f.Close())
+}
