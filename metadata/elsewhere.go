@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -72,9 +73,13 @@ func (e *elsewhere) missing() (time.Duration, bool) {
 
 // backers are the other servers that should have what is answered for: those whose nodes
 // have drives that are in. A new node has them once it has caught up, and one that is lost
-// has none as soon as the cluster, or an operator, says so.
+// has none as soon as the cluster, or an operator, says so. Under scheme 1+0 there are none:
+// the operator has chosen to depend on one node.
 func (r *Raft) backers() (backers []codec.Server) {
 	topology, _ := r.LocalTopology()
+	if topology.Scheme() == layout.SingleCopy {
+		return nil
+	}
 	leaving := leavingNodes(topology)
 	for _, s := range r.servers() {
 		server := codec.ServerOf(s.ID)

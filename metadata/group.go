@@ -13,6 +13,9 @@ import (
 func codeScheme(c *codec.Coder, s *layout.Scheme) {
 	c.Byte(&s.Data)
 	c.Byte(&s.Parity)
+	if *s == layout.SingleCopy {
+		needs(c, Version7)
+	}
 }
 
 func codeGroup(g *layout.Group, c *codec.Coder) {
@@ -141,7 +144,7 @@ func (x *addGroups) apply(m *machine) (result, error) {
 // be the only one that has a store.
 func (m *machine) takes(groups []layout.Group) bool {
 	for i, g := range groups {
-		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.Validate() != nil || len(g.Slots) != g.Scheme.Total() {
+		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.ValidateStored() != nil || len(g.Slots) != g.Scheme.Total() {
 			return false
 		}
 		held := map[layout.StoreID]bool{}

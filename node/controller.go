@@ -26,6 +26,7 @@ func (n *Node) newController() *control.Controller {
 			return bytes, eachPart(ctx, n.registry, func(p metadata.OwnedPart) { bytes.Add(p.Layout) })
 		},
 		Gossips: func(node layout.NodeID) bool { _, there := n.gossip.Member(node); return there },
+		View:    n.currentView,
 		Grace:   n.cfg.OutGrace, Pace: controlPace, Moves: controlMoves, Rebalance: n.cfg.Rebalance == "on",
 		Logger: n.log.With("component", "controller"),
 	})

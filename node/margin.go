@@ -49,7 +49,7 @@ func settledSpare(left *layout.View, g layout.Group) int {
 // serves until others have its chunks, so a whole group stays whole, whatever its parity.
 func endangers(now, left *layout.View, drains bool) bool {
 	return slices.ContainsFunc(left.Groups, func(g layout.Group) bool {
-		staysWhole := drains && now.Spare(g) == int(g.Scheme.Parity)
+		staysWhole := drains && (now.Spare(g) == int(g.Scheme.Parity) || g.Old && g.HasEmpty() && now.Spare(g) == 0)
 		return !g.Ended && !staysWhole && settledSpare(left, g) < 1
 	})
 }

@@ -85,6 +85,11 @@ func (o operator) changeScheme(ctx context.Context, c admin.SchemeChange, auto b
 	if err := o.registry.Require(metadata.Version3); err != nil {
 		return admin.SchemePlan{}, err
 	}
+	if c.To == layout.SingleCopy {
+		if err := o.allowSingleCopy(c); err != nil {
+			return admin.SchemePlan{}, err
+		}
+	}
 	t, err := o.registry.Topology(ctx)
 	if err != nil {
 		return admin.SchemePlan{}, err
@@ -95,15 +100,24 @@ func (o operator) changeScheme(ctx context.Context, c admin.SchemeChange, auto b
 		return admin.SchemePlan{}, err
 	}
 	fleet := fleetWithout(nodes, nil)
+	if c.To == layout.SingleCopy {
+		fleet.Takers = o.homeDrives(fleet.Takers)
+	}
 	groups, err := groupsFor(t, c.To, fleet.Takers)
+	if err == nil {
+		err = checkReturn(t, c.To, len(fleet.Takers))
+	}
 	if err != nil {
 		return admin.SchemePlan{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
 	plan, err := o.planScheme(ctx, t, c.To, groups, fleet)
+	if c.To == layout.SingleCopy && !c.NoMargin {
+		plan.Problem = singleCopyProblem
+	}
 	switch {
 	case err != nil || c.DryRun:
 		return plan, err
-	case plan.Problem != "" && !c.Force:
+	case plan.Problem != "" && !c.Force && !c.NoMargin:
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
 	if len(groups) > 0 {
@@ -119,6 +133,18 @@ func (o operator) changeScheme(ctx context.Context, c admin.SchemeChange, auto b
 	}
 	plan.Done = true
 	return plan, nil
+}
+
+// checkReturn refuses a return to the old groups of a scheme while too few drives are left for
+// any of them to accept uploads.
+func checkReturn(t metadata.Topology, to layout.Scheme, drives int) error {
+	if to == t.Scheme() || drives >= to.FewestStores() {
+		return nil
+	}
+	if slices.ContainsFunc(t.Groups, func(g layout.Group) bool { return g.Scheme == to && !g.Ended && !g.HasEmpty() }) {
+		return fmt.Errorf("scheme %s needs %d healthy drives to accept uploads, and there are %d; add a drive or a node first", to, to.FewestStores(), drives)
+	}
+	return nil
 }
 
 // groupsFor makes the groups that a scheme lacks: all of them, or none if parts were in

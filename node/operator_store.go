@@ -73,6 +73,7 @@ func (n *Node) planStore(ctx context.Context, t metadata.Topology, nodes []admin
 func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
 	id := d.Store
 	gone := append([]layout.StoreID{id}, d.Besides...)
+	t.Groups = neededGroups(t, gone...)
 	now, left := viewWithout(t, nodes, nil), viewWithout(t, nodes, gone)
 	slots, gives := countSlots(t)[id], now.Stores[id].Alive
 	plan.Margin, _ = margin(left)
@@ -105,6 +106,8 @@ func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, n
 		if stores >= t.Scheme().Total() {
 			plan.Problem += "; it is of an earlier scheme, and ends once it is empty and gc_grace is over"
 		}
+	case plan.Margin < 0 && !drains && t.Scheme() == layout.SingleCopy:
+		plan.Problem = "scheme 1+0 keeps no other copy, so the objects on this drive would be lost; if the drive works, drain it instead"
 	case narrow > 0:
 		plan.Problem = fmt.Sprintf("%d groups would survive less: the stores that are left are on too few nodes, or in too few zones", narrow)
 	case homeless > 0:
@@ -130,10 +133,13 @@ func viewWithout(t metadata.Topology, nodes []admin.Node, gone []layout.StoreID)
 	return v
 }
 
-// widest is how many slots the group with the most has.
+// widest is how many slots the group with the most has. An old group with an empty slot has
+// one copy, and needs no more.
 func widest(groups []layout.Group) (slots int) {
 	for _, g := range groups {
-		slots = max(slots, len(g.Slots))
+		if !g.Old || !g.HasEmpty() {
+			slots = max(slots, len(g.Slots))
+		}
 	}
 	return slots
 }
@@ -209,7 +215,7 @@ func countSlots(t metadata.Topology) map[layout.StoreID]slotCount {
 		c := counts[s]
 		counts[s] = slotCount{c.held + more.held, c.arriving + more.arriving, c.leaving + more.leaving}
 	}
-	for _, g := range t.Groups {
+	for _, g := range neededGroups(t) {
 		for slot, holder := range g.Slots {
 			if holder.IsZero() {
 				continue

@@ -93,6 +93,9 @@ func (e *env) durability(ctx context.Context, c *admin.Client, w whatIf) error {
 	if err != nil {
 		return err
 	}
+	if status.Scheme == layout.SingleCopy {
+		return fmt.Errorf("%w: scheme 1+0 keeps one copy, so every drive failure loses data; there is nothing to estimate", admin.ErrRefused)
+	}
 	list, err := c.Nodes(ctx)
 	if err != nil {
 		return err

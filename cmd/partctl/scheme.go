@@ -41,6 +41,7 @@ func printScheme(w io.Writer, s admin.Scheme) {
 
 func newSchemeSet(e *env) *cobra.Command {
 	var c admin.SchemeChange
+	var override string
 	cmd := &cobra.Command{
 		Use:   "set DATA+PARITY",
 		Short: "Have all parts cut up in another way",
@@ -51,12 +52,19 @@ With --dry-run it only says what would follow: the bytes to be read and written,
 the time and the room that takes, and what may be lost before and after.
 
 If less would be survived than before, or there is no room, the command ends with
-exit status 4 and nothing is done, unless --force says otherwise.`,
-		Example: "  partctl scheme set 4+2 --dry-run",
+exit status 4 and nothing is done, unless --force says otherwise.
+
+Scheme 1+0 keeps one copy of each object, on the drives of one node. Use it to go
+back to one node or one drive, or to use the space of all drives of a node. A drive
+failure then loses data, so it requires --override no-margin.`,
+		Example: "  partctl scheme set 4+2 --dry-run\n  partctl scheme set 1+0 --override no-margin",
 		Args:    exactly("DATA+PARITY"),
 		RunE: e.runs(func(ctx context.Context, client *admin.Client, args []string) (err error) {
-			if c.To, err = layout.ParseScheme(args[0]); err != nil {
+			if c.To, err = layout.ParseStoredScheme(args[0]); err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
+			}
+			if c.NoMargin = override == "no-margin"; override != "" && !c.NoMargin {
+				return fmt.Errorf("%w: unknown override %q; the only one is no-margin", errUsage, override)
 			}
 			plan, err := client.ChangeScheme(ctx, c)
 			if err != nil {
@@ -65,7 +73,7 @@ exit status 4 and nothing is done, unless --force says otherwise.`,
 			if err := e.print(plan, func(w io.Writer) { printSchemePlan(w, plan) }); err != nil {
 				return err
 			}
-			if plan.Problem != "" && !c.Force {
+			if plan.Problem != "" && !c.NoMargin && (!c.Force || c.To == layout.SingleCopy) {
 				return admin.ErrMargin
 			}
 			return nil
@@ -73,6 +81,7 @@ exit status 4 and nothing is done, unless --force says otherwise.`,
 	}
 	cmd.Flags().BoolVar(&c.DryRun, "dry-run", false, "only say what would follow")
 	cmd.Flags().BoolVar(&c.Force, "force", false, "though less would be survived, or there is no room")
+	cmd.Flags().StringVar(&override, "override", "", "`name` of the check to skip: no-margin allows 1+0, and implies --force")
 	return cmd
 }
 
@@ -84,7 +93,9 @@ func printSchemePlan(w io.Writer, p admin.SchemePlan) {
 	}
 	fmt.Fprintf(w, "It takes %s of room meanwhile; %s are free.\n", size(p.Room), size(p.Free))
 	fmt.Fprintf(w, "What may be lost as a whole before: %s; after: %s.\n", p.Before, p.Survives)
-	if p.Problem != "" {
+	if p.Done && p.To == layout.SingleCopy {
+		fmt.Fprintln(w, "Each object now has one copy. \"partctl store list\" shows which drives hold slots; the others can be removed.")
+	} else if p.Problem != "" {
 		fmt.Fprintln(w, "problem:", p.Problem)
 	}
 	if !p.Done {

@@ -18,7 +18,19 @@ type Change struct {
 	To    StoreID
 }
 
-func weight(c Candidate) float64 { return float64(max(c.CapacityBytes>>30, 1)) } // GiB
+// weight is a store's capacity in GiB. It is rounded to whole GiB, so that drives of nearly the
+// same size weigh the same, except for small drives, where that would distort their shares.
+// Sums of weights are exact.
+func weight(c Candidate) float64 {
+	const small, mebibyte = 16 << 30, 1 << 20
+	switch {
+	case c.CapacityBytes < mebibyte: // not known
+		return 1
+	case c.CapacityBytes < small:
+		return float64(c.CapacityBytes/mebibyte) / 1024
+	}
+	return float64(c.CapacityBytes >> 30)
+}
 
 // AnyUnsettled reports whether chunks of any slot may still be with former holders only.
 func (g Group) AnyUnsettled() bool {

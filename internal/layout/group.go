@@ -14,8 +14,9 @@ type Candidate struct {
 	Store         StoreID
 	Node          NodeID
 	Zone          string
-	CapacityBytes int64 // weight; at least 1 is assumed
+	CapacityBytes int64 // weight
 	FreeBytes     int64 // matters only where a Fleet has Bytes
+	Refuses       bool  // it takes no chunks now, so a Plan gives it no further slot
 }
 
 // GroupCount is how many groups a new cluster of n stores gets when each group
@@ -103,7 +104,7 @@ func newPicker(candidates []Candidate) *picker {
 // drawn is what a group has of a zone or a rack, and what it may still have in this round.
 type drawn struct {
 	slots  int
-	weight float64 // whole numbers, so 0 when there is none
+	weight float64 // sums are exact, so 0 when there is none
 	racks  []drawn // of a zone
 	nodes  []int32 // of a rack, each as often as it was drawn
 }

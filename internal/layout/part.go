@@ -39,7 +39,7 @@ func (l Layout) Validate() error {
 	if l.Size == 0 && l.Scheme == (Scheme{}) && len(l.Slots) == 0 && l.Durable == 0 {
 		return nil // an empty part has no chunks
 	}
-	if err := l.Scheme.Validate(); err != nil {
+	if err := l.Scheme.ValidateStored(); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadLayout, err)
 	}
 	var seen [256]bool

@@ -47,7 +47,7 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 			lacks = ErrNoRoom
 		}
 		return Placement{}, fmt.Errorf("%w: %d of %d stores of the best group take chunks, scheme %s needs %d",
-			lacks, len(slots), roomy.Scheme.Total(), roomy.Scheme, max(roomy.Scheme.Data, 2))
+			lacks, len(slots), roomy.Scheme.Total(), roomy.Scheme, roomy.Scheme.FewestStores())
 	}
 	slots = spread(v, group, slots, int(seed%uint64(len(slots))))
 	return Placement{Group: group, Scheme: scheme, Slots: slots[:scheme.Total()]}, nil
@@ -105,6 +105,9 @@ func schemeFor(full Scheme, stores int, size int64) (s Scheme, ok bool) {
 // the full one if they all do, otherwise as many data shards as leave the parity
 // whole. Small parts are copies. ok is false if no margin would be left.
 func narrow(full Scheme, stores int, size int64) (s Scheme, ok bool) {
+	if full == SingleCopy {
+		return full, stores >= 1
+	}
 	data := full.Data
 	switch spare := stores - int(full.Parity); {
 	case size >= 0 && size <= SmallPartSize, spare < 1:

@@ -150,6 +150,11 @@ func (p *Plan) successorOf(group GroupID, slot uint8) (to int32, ok bool) {
 	if p.successor.order == nil {
 		p.successor = newRanking(len(p.takers), p.load)
 	}
+	if p.Groups[group].Scheme == SingleCopy {
+		if to, ok := p.homeSuccessor(group); ok {
+			return to, true
+		}
+	}
 	g, u := p.Groups[group], p.usage(group, slot)
 	formers, most := map[int32]int{}, 0 // by node, stores that may be the only ones with chunks of another slot
 	for i := range g.Moves {
@@ -260,9 +265,24 @@ func (p *Plan) Fill() (c Change, ok bool) {
 // fewer of the group, or a rack or a zone that has more than may be lost for one that then
 // has no more; ok is false if there is none. It leaves groups alone that have an unsettled
 // slot.
-func (p *Plan) Widen() (c Change, ok bool) {
+func (p *Plan) Widen() (c Change, ok bool) { return p.widen(func(Group) bool { return true }) }
+
+// Restore is Widen for only those groups that survive less than they once did.
+func (p *Plan) Restore() (c Change, ok bool) {
+	return p.widen(func(g Group) bool {
+		var places []place
+		for _, s := range p.slots[g.ID] {
+			if s != nobody {
+				places = append(places, p.places[s])
+			}
+		}
+		return level(places, int(g.Scheme.Parity)) < g.Survives
+	})
+}
+
+func (p *Plan) widen(wanted func(Group) bool) (c Change, ok bool) {
 	for _, g := range p.Groups {
-		if g.AnyUnsettled() {
+		if g.AnyUnsettled() || !wanted(g) {
 			continue
 		}
 		for slot, s := range p.slots[g.ID] {
@@ -344,6 +364,9 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 			continue
 		}
 		g := p.Groups[id]
+		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
+			continue // a node that joins never gets the only copy of anything
+		}
 		slot := slices.Index(p.slots[id], from)
 		if !slices.Contains(p.slots[id], to) && p.fits(g.ID, uint8(slot), to) && !p.crowds(g.ID, slot, from, to) && !g.AnyUnsettled() {
 			best, most, ok = Change{Group: g, Slot: uint8(slot), To: receiver}, draw(g.ID, receiver), true

@@ -52,7 +52,7 @@ func (p *Plan) Room() (bytes int64) {
 	return bytes
 }
 
-// fits reports whether a taker has room for a slot.
+// fits reports whether a taker accepts chunks and has room for a slot.
 func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
-	return p.bytes == nil || p.bytes[group][slot] <= max(p.room[taker], 0)
+	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.room[taker], 0))
 }

@@ -52,10 +52,10 @@ func (s Scheme) Total() int { return int(s.Data) + int(s.Parity) }
 
 // WriteQuorum is how many chunks must be durable before a part is committed:
 // k + max(1, m-1), so that an acknowledged part always survives the loss of one
-// more store.
+// more store. Without parity it is k.
 func (s Scheme) WriteQuorum() int {
-	if s.Data == 0 {
-		return 0
+	if s.Data == 0 || s.Parity == 0 {
+		return int(s.Data)
 	}
 	return int(s.Data) + max(1, int(s.Parity)-1)
 }
@@ -99,6 +99,6 @@ func (s *Scheme) UnmarshalText(b []byte) (err error) {
 		*s = Scheme{}
 		return nil
 	}
-	*s, err = ParseScheme(string(b))
+	*s, err = ParseStoredScheme(string(b))
 	return err
 }

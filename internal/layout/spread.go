@@ -57,6 +57,8 @@ func level(slots []place, mayLose int) Level {
 		most = crowd{max(most.node, c.node), max(most.rack, c.rack), max(most.zone, c.zone)}
 	}
 	switch {
+	case mayLose < 1 && len(slots) > 0:
+		return LevelNone
 	case most.node > mayLose:
 		return LevelDrive
 	case most.rack > mayLose:
@@ -118,4 +120,19 @@ func (v *View) Survives() Level {
 		return LevelNone
 	}
 	return least
+}
+
+// MajoritySurvives is the widest level at which one loss leaves a majority of the voters alive.
+func (v *View) MajoritySurvives(voters []NodeID) Level {
+	all, up := newPlaces(), make([]place, 0, len(voters))
+	for _, id := range voters {
+		if node := v.Nodes[id]; node.Alive {
+			up = append(up, all.of(Candidate{Node: id, Zone: node.Zone}))
+		}
+	}
+	spare := len(up) - (len(voters)/2 + 1)
+	if spare < 1 {
+		return LevelNone
+	}
+	return level(up, spare)
 }

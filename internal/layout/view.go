@@ -38,6 +38,9 @@ func (g Group) Check(l Layout) error {
 	if err := l.Validate(); err != nil {
 		return err
 	}
+	if l.Scheme == SingleCopy && g.Scheme != SingleCopy {
+		return fmt.Errorf("%w: one copy in group %d of scheme %s", ErrBadLayout, g.ID, g.Scheme)
+	}
 	for _, slot := range l.Slots {
 		if int(slot) >= len(g.Slots) {
 			return fmt.Errorf("%w: slot %d of group %d, which has %d", ErrBadLayout, slot, g.ID, len(g.Slots))

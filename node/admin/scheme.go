@@ -45,6 +45,8 @@ type SchemeChange struct {
 	To     layout.Scheme
 	DryRun bool // only say what would follow
 	Force  bool // though less would be survived, or there is no room
+	// NoMargin is Force that also allows scheme 1+0, which has no redundancy.
+	NoMargin bool
 }
 
 // SchemePlan is what follows from a change of scheme.
@@ -73,18 +75,22 @@ func (h *handler) scheme(r *http.Request) (any, error) { return h.service.Scheme
 // ChangeScheme changes the scheme, or says what would follow.
 func (c *Client) ChangeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
 	return ask[SchemePlan](ctx, c, "POST /v1/scheme", url.Values{
-		"to": {x.To.String()}, "dry_run": {strconv.FormatBool(x.DryRun)}, "force": {strconv.FormatBool(x.Force)},
+		"to": {x.To.String()}, "dry_run": {strconv.FormatBool(x.DryRun)}, "force": {strconv.FormatBool(x.Force || x.NoMargin)},
+		"no_margin": {strconv.FormatBool(x.NoMargin)},
 	})
 }
 
 func (h *handler) changeScheme(r *http.Request) (any, error) {
 	v := r.URL.Query()
 	var x SchemeChange
-	var err, dryErr, forceErr error
-	x.To, err = layout.ParseScheme(v.Get("to"))
+	var err, dryErr, forceErr, marginErr error
+	x.To, err = layout.ParseStoredScheme(v.Get("to"))
 	x.DryRun, dryErr = strconv.ParseBool(v.Get("dry_run"))
 	x.Force, forceErr = strconv.ParseBool(v.Get("force"))
-	if err := errors.Join(err, dryErr, forceErr); err != nil {
+	if v.Has("no_margin") { // earlier clients do not send it
+		x.NoMargin, marginErr = strconv.ParseBool(v.Get("no_margin"))
+	}
+	if err := errors.Join(err, dryErr, forceErr, marginErr); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return h.service.ChangeScheme(r.Context(), x)

@@ -17,6 +17,7 @@ const (
 	reasonFill      = "a second store for what only one has"
 	reasonWiden     = "spread wider"
 	reasonRebalance = "rebalance"
+	reasonRescue    = "no group accepts uploads"
 )
 
 // burst is moves with one reason, of which one event tells: the slots of a store that

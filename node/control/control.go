@@ -40,7 +40,7 @@ type Report struct {
 	Free    map[layout.StoreID]int64 // bytes, of its stores that are open
 }
 
-// Config says how to decide. All fields are required.
+// Config says how to decide. All fields but View are required.
 type Config struct {
 	Registry Registry
 	// Leads reports whether this node is to decide.
@@ -50,6 +50,9 @@ type Config struct {
 	// Gossips reports whether gossip believes that a node is there. It can only
 	// keep a node from being out, never make it so.
 	Gossips func(node layout.NodeID) bool
+	// View says which stores take chunks, as uploads on this node see it. If it is nil,
+	// only the reports of the nodes count.
+	View func() *layout.View
 	// SlotBytes looks at every part to say what slots hold.
 	SlotBytes func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error)
 	// Grace is how long a node does not answer before its stores are out.
@@ -67,6 +70,8 @@ type Config struct {
 type Controller struct {
 	cfg  Config
 	seen map[layout.NodeID]*sighting
+
+	unwritable map[layout.StoreID]refusal
 
 	filled   state     // of which it is known that no empty slot can be given to a store
 	looked   time.Time // when that was found
@@ -96,7 +101,9 @@ type sighting struct {
 
 // New returns a Controller that decides nothing before Run.
 func New(cfg Config) *Controller {
-	return &Controller{cfg: cfg, seen: map[layout.NodeID]*sighting{}, told: map[subject]occasion{}}
+	return &Controller{
+		cfg: cfg, seen: map[layout.NodeID]*sighting{}, unwritable: map[layout.StoreID]refusal{}, told: map[subject]occasion{},
+	}
 }
 
 // A controller that found nothing to decide looks again idlePaces after the topology changes, or
@@ -115,19 +122,21 @@ const askTimeout = 2 * time.Second
 // Run decides until ctx ends.
 func (c *Controller) Run(ctx context.Context) error {
 	look := min(c.cfg.Grace/8, lookInterval)
-	asked, pause := time.Time{}, c.cfg.Pace
+	asked, pause, stores := time.Time{}, c.cfg.Pace, 0 // stores: how many there were when the nodes were asked
 	for rest(ctx, pause) {
 		topology, version := c.cfg.Registry.LocalTopology()
 		if !c.cfg.Leads() || len(topology.Groups) == 0 {
 			clear(c.seen)
+			clear(c.unwritable)
 			clear(c.told)
 			asked, pause = time.Time{}, tick.Left(look)
 			continue
 		}
-		if time.Since(asked) > min(c.cfg.Grace/8, askInterval) {
+		if time.Since(asked) > min(c.cfg.Grace/8, askInterval) || len(topology.Stores) != stores {
 			c.ask(ctx, topology)
-			asked = time.Now()
+			asked, stores = time.Now(), len(topology.Stores)
 		}
+		c.noteUnwritable(topology, time.Now())
 		decided, err := c.decide(ctx, topology, version)
 		if err != nil && ctx.Err() == nil &&
 			!errors.Is(err, metadata.ErrSlotChanged) && !errors.Is(err, metadata.ErrDutyChanged) {

@@ -18,7 +18,7 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 		candidate := layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes}
 		f.Places[s.ID] = candidate
 		if node := c.seen[s.Node]; t.Duty(s.ID).State == metadata.DutyIn && node != nil && node.answers && !node.lacks(s.ID) {
-			candidate.FreeBytes = node.report.Free[s.ID]
+			candidate.FreeBytes, candidate.Refuses = node.report.Free[s.ID], c.use(s) != layout.UseWritable
 			f.Takers = append(f.Takers, candidate)
 		}
 	}
@@ -89,6 +89,9 @@ const roomInterval = time.Minute
 
 // fill is the next slot that nobody has and a store can have, if there is one.
 func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fleet, now state) (*metadata.MoveSlot, *burst, error) {
+	if layout.IsSingleCopy(t.Groups) { // no second copy is wanted
+		return nil, nil, nil
+	}
 	if c.filled == now && time.Since(c.looked) < roomInterval || !slices.ContainsFunc(t.Groups, layout.Group.HasEmpty) {
 		return nil, nil, nil
 	}
@@ -137,17 +140,27 @@ func (c *Controller) widened(t metadata.Topology, version uint64) (changes []met
 	return changes
 }
 
-// move is the next slot to change hands, if there is one: one that nobody has, a wish that
-// can be met, or one that spreads a group wider or evens out what the stores hold. It comes
-// with what is to be told before.
+// move is the next slot to change hands, if there is one: one that nobody has, one that lets
+// uploads resume, a wish that can be met, or one that spreads a group wider or evens out what
+// the stores hold. It comes with what is to be told before.
 func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint64) (*metadata.MoveSlot, *burst, error) {
-	wishes, underWay := wishes(t)
+	needed := t
+	needed.Groups = layout.WithoutSecondCopies(t.Groups, func(s layout.StoreID) bool { return t.Duty(s).State == metadata.DutyIn })
+	wishes, underWay := wishes(needed)
 	f := c.fleet(t)
-	now := state{version, len(f.Takers)}
+	now := state{topology: version}
+	for _, taker := range f.Takers {
+		if !taker.Refuses {
+			now.takers++
+		}
+	}
 	if move, news, err := c.fill(ctx, t, f, now); move != nil || err != nil {
 		return move, news, err
 	}
-	balances := c.cfg.Rebalance && underWay < c.cfg.Moves && c.balanced != now
+	if move, news, err := c.rescue(ctx, t, *f, version); move != nil || err != nil {
+		return move, news, err
+	}
+	balances := underWay < c.cfg.Moves && c.balanced != now
 	switch {
 	case len(wishes) > 0:
 		var err error
@@ -169,11 +182,17 @@ func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint
 	if b := c.waiting(t, plan, wishes); b != nil || !balances {
 		return nil, b, nil
 	}
-	if change, ok := plan.Widen(); ok {
-		return moveOf(change, reasonWiden), c.series(t, plan, reasonWiden, plan.Widen), nil
+	widen := plan.Restore
+	if c.cfg.Rebalance {
+		widen = plan.Widen
 	}
-	if change, ok := plan.Balance(); ok { // which may make room for the wishes, too
-		return moveOf(change, reasonRebalance), c.series(t, plan, reasonRebalance, plan.Balance), nil
+	if change, ok := widen(); ok {
+		return moveOf(change, reasonWiden), c.series(t, plan, reasonWiden, widen), nil
+	}
+	if c.cfg.Rebalance {
+		if change, ok := plan.Balance(); ok { // which may make room for the wishes, too
+			return moveOf(change, reasonRebalance), c.series(t, plan, reasonRebalance, plan.Balance), nil
+		}
 	}
 	if c.balanced = now; underWay == 0 { // else more may be possible once they settled
 		for _, reason := range []string{reasonWiden, reasonRebalance} {
@@ -188,7 +207,7 @@ const countInterval = 10 * time.Minute
 
 // slotBytes is what the slots held a short time ago.
 func (c *Controller) slotBytes(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error) {
-	if c.bytes == nil || time.Since(c.counted) > countInterval {
+	if len(c.bytes) != len(t.Groups) || time.Since(c.counted) > countInterval {
 		bytes, err := c.cfg.SlotBytes(ctx, t)
 		if err != nil {
 			return nil, err

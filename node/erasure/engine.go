@@ -138,7 +138,7 @@ func (e *Engine) coder(s layout.Scheme) (Coder, error) {
 	if c, ok := e.coders[s]; ok {
 		return c, nil
 	}
-	if err := s.Validate(); err != nil {
+	if err := s.ValidateStored(); err != nil {
 		return nil, err
 	}
 	c, err := e.cfg.NewCoder(s)

@@ -75,10 +75,28 @@ func (a *arrivals) incomplete(id slotID) { delete(a.waiting, id) }
 // holder of its slot. Where none has got it, nothing is gained by asking on: a
 // part that is lost would keep its slots unsettled for ever.
 func (a *arrivals) needsFormers(ctx context.Context, s sick) bool {
+	if a.onlyCopyIsDead(ctx, s.part.Layout) {
+		return false
+	}
 	formers := a.cfg.Formers(s.part.Layout, s.index)
 	return len(formers) == 0 || slices.ContainsFunc(formers, func(former chunkstore.Store) bool {
 		_, err := former.Stat(ctx, s.part.Layout.Chunk(s.index))
 		return !errors.Is(err, chunkstore.ErrNotFound)
+	})
+}
+
+// onlyCopyIsDead reports whether a part of scheme 1+0 was on drives that are offline and that an
+// operator has marked dead. Nothing is left to wait for. If such a drive returns after all, its
+// healer reports the chunks that it finds.
+func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
+	view := a.cfg.View()
+	g, known := view.Group(l.Group)
+	if !known || g.Scheme != layout.SingleCopy {
+		return false
+	}
+	t, err := a.cfg.Topology(ctx)
+	return err == nil && !slices.ContainsFunc(g.Formers(0), func(s layout.StoreID) bool {
+		return view.Stores[s].Alive || t.Duty(s).State != metadata.DutyDead
 	})
 }
 

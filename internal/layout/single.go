@@ -1,0 +1,74 @@
+package layout
+
+import "slices"
+
+// SingleCopy is the scheme 1+0: one copy of each part and no redundancy. Only an operator's
+// explicit override selects it, so ParseScheme and Validate reject it.
+var SingleCopy = Scheme{Data: 1}
+
+// ParseStoredScheme is ParseScheme that also accepts SingleCopy.
+func ParseStoredScheme(s string) (Scheme, error) {
+	if s == SingleCopy.String() {
+		return SingleCopy, nil
+	}
+	return ParseScheme(s)
+}
+
+// ValidateStored is Validate that also accepts SingleCopy.
+func (s Scheme) ValidateStored() error {
+	if s == SingleCopy {
+		return nil
+	}
+	return s.Validate()
+}
+
+// IsSingleCopy reports whether new parts go to groups of SingleCopy.
+func IsSingleCopy(groups []Group) bool {
+	return slices.ContainsFunc(groups, func(g Group) bool { return g.Scheme == SingleCopy && !g.Old && !g.Ended })
+}
+
+// WithoutSecondCopies returns the groups without the slots that a cluster no longer needs
+// after a change from 1+1 to SingleCopy. In an old 1+1 group, either slot has every part. If
+// one is settled on a store that stays (it is in, and takes new parts), the other is returned
+// as empty, unless its store stays too. That store can be removed before the parts are re-encoded.
+//
+// Use the result to judge what is needed, never to locate chunks.
+func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
+	if !IsSingleCopy(groups) {
+		return groups
+	}
+	stays := map[StoreID]bool{}
+	for _, g := range groups {
+		if g.Scheme == SingleCopy && !g.Old && !g.Ended {
+			stays[g.Slots[0]] = isIn(g.Slots[0])
+		}
+	}
+	groups = slices.Clone(groups)
+	for i, g := range groups {
+		if g.Ended || g.Scheme != (Scheme{1, 1}) || len(g.Slots) != 2 {
+			continue
+		}
+		for kept := range uint8(2) {
+			if stays[g.Slots[kept]] && !g.Unsettled(kept) && !stays[g.Slots[1-kept]] {
+				groups[i].Slots, groups[i].Moves, groups[i].Past = make([]StoreID, 2), nil, nil
+				groups[i].Slots[kept], groups[i].Survives = g.Slots[kept], LevelNone
+			}
+		}
+	}
+	return groups
+}
+
+// homeSuccessor chooses the successor for a group of SingleCopy among the stores of the nodes
+// that already hold such groups. Each further node would be one more whose loss loses data.
+func (p *Plan) homeSuccessor(group GroupID) (to int32, ok bool) {
+	holder := p.slots[group][0]
+	homes := map[int32]bool{p.places[holder].node: true}
+	for i, held := range p.held {
+		if held > 0 {
+			homes[p.places[i].node] = true
+		}
+	}
+	return p.successor.first(uint64(group), func(i int32) bool {
+		return homes[p.places[i].node] && i != holder && p.fits(group, 0, i)
+	})
+}

@@ -1,0 +1,95 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// A store that is down keeps its slots for the grace period. If that leaves no group that
+// accepts uploads while other stores could take them, the controller reassigns slots of one
+// group at once. The store stays in, and balancing gives it its share back when it returns.
+
+// unwritablePatience is how long a store on a node that answers must refuse chunks before the
+// controller believes it. One slow write moves nothing.
+const unwritablePatience = 2 * time.Second
+
+// noteUnwritable records since when each store has refused chunks.
+func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
+	if c.cfg.View == nil {
+		return
+	}
+	view := c.cfg.View()
+	for _, s := range t.Stores {
+		state, known := view.Stores[s.ID]
+		if !known || state.Writable {
+			delete(c.unwritable, s.ID)
+			continue
+		}
+		r, noted := c.unwritable[s.ID]
+		if !noted {
+			r.since = now
+		}
+		r.full = state.Full
+		c.unwritable[s.ID] = r
+	}
+}
+
+// refusal is a store that this node sees as not writable.
+type refusal struct {
+	since time.Time
+	full  bool
+}
+
+// use says whether a store takes chunks, as far as this leader knows.
+func (c *Controller) use(s metadata.Store) layout.StoreUse {
+	node := c.seen[s.Node]
+	r, refuses := c.unwritable[s.ID]
+	switch {
+	case node == nil: // it has just joined, and has not been asked yet
+		return layout.UseWritable
+	case !node.answers || node.lacks(s.ID):
+		return layout.UseDown
+	case !refuses || time.Since(r.since) < unwritablePatience:
+		return layout.UseWritable
+	case r.full:
+		return layout.UseFull
+	}
+	return layout.UseDown
+}
+
+// rescue returns the next move on the way to a group that accepts uploads, if none does.
+func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *burst, error) {
+	uses := make(map[layout.StoreID]layout.StoreUse, len(t.Stores))
+	for _, s := range t.Stores {
+		uses[s.ID] = c.use(s)
+	}
+	use := func(s layout.StoreID) layout.StoreUse { return uses[s] }
+	if !layout.Blocked(t.Groups, use) {
+		return nil, nil, nil
+	}
+	fleet.Bytes = layout.NewSlotBytes(t.Groups)
+	change, ok := fleet.Plan(t.Groups).Rescue(use)
+	if ok { // only then is a scan of all records worth its time
+		var err error
+		if fleet.Bytes, err = c.slotBytes(ctx, t); err != nil {
+			return nil, nil, err
+		}
+		change, ok = fleet.Plan(t.Groups).Rescue(use)
+	}
+	if !ok {
+		return nil, nil, nil
+	}
+	b := &burst{
+		subject:  subject{store: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},
+		occasion: occasion{decisions: version},
+	}
+	if c.told[b.subject] == b.occasion {
+		return moveOf(change, reasonRescue), nil, nil
+	}
+	b.say(t, fmt.Sprintf("%s: 1 slot to %s", reasonRescue, change.To))
+	return moveOf(change, reasonRescue), b, nil
+}
