@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/repair"
 )
 
 // Scheme implements admin.Service.
@@ -197,7 +198,7 @@ func (n *Node) planScheme(ctx context.Context, t metadata.Topology, to layout.Sc
 	}
 	holding := max(1, len(fleet.Takers))
 	bandwidth := policy.BandwidthOr(int64(n.cfg.HealBandwidth), holding) * int64(holding) // if all are configured like this one
-	plan.Seconds = plan.Bytes / bandwidth
+	plan.Seconds = n.yieldingSeconds(ctx, policy, plan.Bytes, holding, repair.ReencodeStores(plan.From, to, holding))
 	waiting := min(written, int64(float64(bandwidth)*n.cfg.GCGrace.Seconds())) // as garbage
 	plan.Room = max(0, growth) + waiting
 	switch {

@@ -27,9 +27,11 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 func (o operator) status(nodes []admin.Node) admin.Status {
 	topology, _ := o.registry.LocalTopology()
 	view, reg := o.currentView(), o.registry.Status()
+	needed := *view
+	needed.Groups = neededGroups(topology)
 	s := admin.Status{
 		Cluster: o.formation.cluster(), Scheme: topology.Scheme(), Version: version.String(),
-		Node: o.ref(o.id), Term: reg.Term, Voters: []admin.NodeRef{}, Groups: admin.CountGroups(view),
+		Node: o.ref(o.id), Term: reg.Term, Voters: []admin.NodeRef{}, Groups: admin.CountGroups(&needed), DataDir: o.cfg.DataDir,
 	}
 	if own := o.cfg.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
 		s.Setting = &own
@@ -40,16 +42,17 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 		leader := o.ref(reg.Leader)
 		s.Leader = &leader
 	}
+	var voters []layout.NodeID
 	for _, server := range reg.Servers {
 		if server.Voter {
-			s.Voters = append(s.Voters, o.ref(server.Node))
+			s.Voters, voters = append(s.Voters, o.ref(server.Node)), append(voters, server.Node)
 		} else if server.Backs {
 			s.Copies = append(s.Copies, o.ref(server.Node))
 		}
 	}
-	survives := view.Survives()
-	if len(s.Voters) == 1 && len(s.Copies) == 0 {
-		survives = min(survives, layout.LevelDrive) // the node that has the registry is needed
+	survives := o.survives(view)
+	if len(s.Voters) > 1 || len(s.Copies) == 0 { // else Survived says how to recover from the copy
+		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
 	s.Survives = survives.String()
 	for _, node := range admin.Present(nodes) {
@@ -73,8 +76,12 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 		s.Upkeep.Add(node)
 		s.Stores.NoDrives += len(node.Refused)
 		for _, store := range node.Stores {
-			if store.State == admin.StoreFenced && !store.Retired() {
-				s.Fenced = append(s.Fenced, admin.StoreRef{ID: store.ID, Node: node.Ref(), Dir: store.Dir})
+			switch ref := (admin.StoreRef{ID: store.ID, Node: node.Ref(), Dir: store.Dir}); {
+			case store.Retired():
+			case store.State == admin.StoreFenced:
+				s.Fenced = append(s.Fenced, ref)
+			case store.State == admin.StoreDown && store.Duty != "dead":
+				s.Lost = append(s.Lost, admin.LostStore{StoreRef: ref, Needed: store.Slots+store.Leaving > 0})
 			}
 		}
 		if ahead := node.ClockAheadSeconds; ahead != 0 {
@@ -87,6 +94,9 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 			}
 		}
 		s.Alone = s.Alone || node.Alone
+		if node.CutOff {
+			s.CutOff = append(s.CutOff, node.Ref())
+		}
 		if node.Damage != "" {
 			s.Damaged = append(s.Damaged, node.Ref())
 		}
@@ -113,6 +123,10 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 		s.Damaged = append(s.Damaged, s.Node) // it does not know the nodes yet, not even itself
 	}
 	s.Alone = s.Alone || s.OthersDown() && s.Mirror == "" // which the leader finds out with the next write
+	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
+		s.CutOff = append(s.CutOff, s.Node)
+	}
+	s.EstimateUsable(nodes)
 	s.ClocksDiffer = o.clock.undecided()
 	return s
 }

@@ -62,8 +62,7 @@ func (n *Node) planStore(ctx context.Context, t metadata.Topology, nodes []admin
 		return plan, err
 	}
 	targets := max(plan.Targets, 1)
-	bandwidth := policy.BandwidthOr(int64(n.cfg.HealBandwidth), targets) // of each node, if all are configured like this one
-	plan.Seconds = moved / (bandwidth * int64(targets))
+	plan.Seconds = n.storeSeconds(ctx, policy, d.Store, moved, targets)
 	return plan, nil
 }
 

@@ -24,7 +24,8 @@ type nodeStatus struct {
 	Room         string           `json:"room,omitempty"`   // for the registry, on its disk
 	Mirror       string           `json:"mirror,omitempty"` // of the data directory
 	MirrorFault  string           `json:"mirror_fault,omitempty"`
-	Alone        bool             `json:"alone,omitempty"` // no other node has all that is in its registry
+	Alone        bool             `json:"alone,omitempty"`   // no other node has all that is in its registry
+	CutOff       bool             `json:"cut_off,omitempty"` // it cannot call the leader
 	StallSeconds float64          `json:"stall_seconds,omitempty"`
 	OtherHistory string           `json:"other_history,omitempty"` // why the node stands aside
 	FreedChunks  int64            `json:"freed_chunks"`
@@ -82,7 +83,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	node.OtherHistory = s.OtherHistory
 	node.Certificate, node.Backup = s.Certificate, s.Backup
 	node.Heal, node.Scrub, node.Lifecycle = &s.Heal, &s.Scrub, &s.Lifecycle
-	node.StallSeconds, node.Alone = s.StallSeconds, s.Alone
+	node.StallSeconds, node.Alone, node.CutOff = s.StallSeconds, s.Alone, s.CutOff
 	node.Freed = &admin.Amount{Chunks: int(s.FreedChunks), Bytes: s.FreedBytes}
 	node.Addresses.Gossip = withPort(node.Addresses.Peer, s.GossipPort)
 	if len(s.Stores) == 0 && s.FreeBytes == 0 {
@@ -121,7 +122,7 @@ func (n *Node) ownStatus() nodeStatus {
 		s.Outdated = *why
 	}
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes
-	s.Room, s.StallSeconds, s.Alone = reg.Room, reg.Slow.Seconds(), reg.Alone
+	s.Room, s.StallSeconds, s.Alone, s.CutOff = reg.Room, reg.Slow.Seconds(), reg.Alone, reg.CutOff
 	if s.Mirror = reg.Mirror; reg.MirrorFault != nil {
 		s.MirrorFault = reg.MirrorFault.Error()
 	}

@@ -94,7 +94,10 @@ func newMemberReplace(e *env) *cobra.Command {
 		Short: "Give a member's vote to another and remove it",
 		Long: `Replace gives a vote to NEW, or without NEW to a member without a vote, and then
 removes OLD, whether that is up or dead. NEW must be a member that has caught up:
-start the node, and wait until member list shows it.`,
+start the node, and wait until member list shows it. If OLD has no vote to give, as in a
+cluster of two nodes or after a recovery, it is only removed.
+
+The data of a dead OLD is rebuilt after out_grace, or at once after "store replace".`,
 		Args: oneOrTwo("OLD", "NEW"),
 	}
 	m := newMemberChange(e, cmd, metadata.MembersReplace)
@@ -173,14 +176,15 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 	if m.version != 0 {
 		change.Version = m.version
 	}
-	if change.Node, err = findMember(l, node, m.verb == metadata.MembersUnwish); err != nil {
-		return err
-	}
 	if by != "" {
 		if change.By, err = findMember(l, by, false); err != nil {
 			return err
 		}
 	}
+	if change.Node, err = findMember(l, node, m.verb == metadata.MembersUnwish); err != nil {
+		return m.noMember(ctx, c, l, node, err)
+	}
+	change = withoutVoteToGive(l, change)
 	if m.yes {
 		if err := c.ChangeMembers(ctx, change); err != nil {
 			return err
@@ -199,6 +203,37 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 		return errDegraded
 	}
 	return err
+}
+
+// noMember ends a command about a node that is not a member. If the node is to be removed and
+// the cluster knows it, as it knows those lost before a recovery, there is nothing left to do.
+func (m *memberChange) noMember(ctx context.Context, c *admin.Client, l admin.MemberList, node string, notFound error) error {
+	if m.verb != metadata.MembersRemove && m.verb != metadata.MembersReplace || !errors.Is(notFound, admin.ErrNotFound) {
+		return notFound
+	}
+	if _, err := findNodeOf(ctx, c, node); err != nil {
+		return notFound
+	}
+	return m.env.print(memberResult{m.yes, l}, func(w io.Writer) {
+		printMembers(w, l)
+		fmt.Fprintf(w, "\nNode %s is already out of the registry.\n", node)
+	})
+}
+
+// withoutVoteToGive turns the replacement of a member that has no vote into its removal, if the
+// new node has got a vote automatically. That happens to the third member of a cluster of two.
+// Going from two voters back to one needs no --force: two survive no failure either.
+func withoutVoteToGive(l admin.MemberList, c metadata.MembersChange) metadata.MembersChange {
+	voters := map[layout.NodeID]bool{}
+	for _, m := range l.Members {
+		if m.Role != admin.RoleNonvoter {
+			voters[m.ID] = true
+		}
+	}
+	if c.Verb == metadata.MembersReplace && !voters[c.Node] && c.By != c.Node && (voters[c.By] || len(l.Members) == 3) {
+		c.Verb, c.By, c.Force = metadata.MembersRemove, layout.NodeID{}, c.Force || len(voters) <= 2
+	}
+	return c
 }
 
 // nameOf is what an operator calls a member.

@@ -37,6 +37,9 @@ func printOverview(w io.Writer, o admin.Overview) {
 		}
 	}
 	t.AppendRow(row("space", fmt.Sprintf("%s of %s free; %s", size(o.Space.FreeBytes), size(o.Space.CapacityBytes), forecast(o.Space))))
+	if o.Status.Usable != nil {
+		t.AppendRow(row("usable", usable(o.Status.Usable)))
+	}
 	for _, work := range o.Work {
 		t.AppendRow(row("work", howFar(work)))
 	}

@@ -63,10 +63,17 @@ func printStatus(w io.Writer, s admin.Status) {
 	t.AppendRow(row("nodes", fmt.Sprintf("%d up, %d down", s.Nodes.Up, s.Nodes.Down)))
 	t.AppendRow(row("stores", fmt.Sprintf("%d up, %d down, %d fenced; %s of %s free", s.Stores.Up, s.Stores.Down,
 		s.Stores.Fenced, size(s.Stores.FreeBytes), size(s.Stores.CapacityBytes))))
+	if s.Usable != nil {
+		t.AppendRow(row("usable", usable(s.Usable)))
+	}
 	t.AppendRow(row("groups", fmt.Sprintf("%d: %d whole, %d degraded, %d without margin, %d unreadable", s.Groups.Total,
 		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable)))
 	t.AppendRow(row("parts at risk", atRisk(s.Groups)))
 	t.Render()
+}
+
+func usable(u *admin.Usable) string {
+	return fmt.Sprintf("%s of %s free for objects", size(u.FreeBytes), size(u.CapacityBytes))
 }
 
 func digest(d *admin.Digest) string {

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "no majority of voters; reads and writes answer 503"
-          description: "At risk: all reads and writes are refused. Do: start the voters. If a majority is gone for good, follow Disaster in the manual."
+          description: "At risk: all reads and writes are refused. Do: start the voters. If a majority is lost permanently, stop this node and recover without a quorum: partctl registry recover shows what it would do."
           runbook: docs/operations/recover.md#no_leader
       - alert: PartstoreNoGroups
         expr: max by (job) (max_over_time(partstore_finding{code="no_groups",severity="warning"}[2m])) > 0
@@ -27,7 +27,7 @@ groups:
           severity: critical
         annotations:
           summary: "fewer than k slots of some group can be read, and so the parts in it cannot now"
-          description: "At risk: objects in these groups cannot be read. Do: bring stores back: start the nodes that are down."
+          description: "At risk: objects in these groups cannot be read. Do: start the nodes that are down, and mount the missing drives. Give up a drive only if it is lost permanently: objects that have no other copy stay unreadable."
           runbook: docs/operations/recover.md#group_unreadable
       - alert: PartstoreRegistrySplit
         expr: max by (job) (max_over_time(partstore_finding{code="registry_split",severity="critical"}[2m])) > 0
@@ -45,7 +45,7 @@ groups:
           severity: critical
         annotations:
           summary: "uploads are refused (507), because too many drives are full. All else goes on"
-          description: "At risk: all uploads are refused. Do: delete, or add drives; see full drives."
+          description: "At risk: all uploads are refused. Do: delete objects, or add drives; see full drives. If one drive still has free space, scheme 1+0 uses it, without redundancy."
           runbook: docs/operations/recover.md#drives_full
       - alert: PartstoreStoreFenced
         expr: max by (job) (max_over_time(partstore_finding{code="store_fenced",severity="critical"}[2m])) > 0
@@ -63,8 +63,17 @@ groups:
           severity: critical
         annotations:
           summary: "one of two nodes is away, or its registry is being filled, and clients' writes are refused (503): what they acknowledge has to be in the registry of both. Reading goes on"
-          description: "At risk: all writes are refused, and the next loss is not survived. Do: start the node. If it is gone for good, replace it."
+          description: "At risk: all writes are refused, and the next loss is not survived. Do: start the node. If it is lost permanently, replace it, or go back to one node and one copy of each object."
           runbook: docs/operations/recover.md#registry_alone
+      - alert: PartstoreUploadsRefused
+        expr: max by (job) (max_over_time(partstore_finding{code="uploads_refused",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "uploads are refused (503), because too few drives are online to store them with redundancy. Reads and deletes continue"
+          description: "At risk: all uploads are refused, and the next drive failure loses data. Do: start the node or mount the drive that is offline. If it is lost permanently, add a node or a drive: uploads resume within seconds. To continue with one drive and no redundancy, run partctl scheme set 1+0 --override no-margin."
+          runbook: docs/operations/recover.md#uploads_refused
       - alert: PartstoreRegistryRoom
         expr: max by (job) (max_over_time(partstore_finding{code="registry_room",severity="critical"}[2m])) > 0
         for: 3m
@@ -74,6 +83,15 @@ groups:
           summary: "uploads are refused (507), because most voters have little room for the registry. All else goes on"
           description: "At risk: all uploads are refused. Do: make room on the disks of the registry; see a full disk."
           runbook: docs/operations/recover.md#registry_room
+      - alert: PartstoreNodeCutOff
+        expr: max by (job) (max_over_time(partstore_finding{code="node_cut_off",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the node that answers hears from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter"
+          description: "At risk: requests to this node fail with 503. Do: allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes; check with partctl doctor."
+          runbook: docs/operations/recover.md#node_cut_off
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
         for: 5m
@@ -101,6 +119,15 @@ groups:
           summary: "nodes found their copy of the registry damaged, or an earlier one, and are being filled with another; it needs a majority of the other voters"
           description: "At risk: one copy of the registry is missing until then. Do: look at their drives, and who put old directories back; the copy that was given up is in registry-quarantined-<n> in the data directory, until the next one. A node that was alone is not filled: make its registry of its mirror."
           runbook: docs/operations/recover.md#registry_damaged
+      - alert: PartstoreNodeCutOff
+        expr: max by (job) (max_over_time(partstore_finding{code="node_cut_off",severity="warning"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the named node hears from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter"
+          description: "At risk: requests to that node fail with 503. Do: allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes; check with partctl doctor."
+          runbook: docs/operations/recover.md#node_cut_off
       - alert: PartstoreRegistryDisk
         expr: max by (job) (max_over_time(partstore_finding{code="registry_disk",severity="warning"}[2m])) > 0
         for: 5m
@@ -144,7 +171,7 @@ groups:
           severity: critical
         annotations:
           summary: "readable, and the next loss is not survived; a fenced store counts as lost here"
-          description: "At risk: parts, with the next loss. Do: at once: bring a store back."
+          description: "At risk: parts, with the next loss. Do: start the node or mount the drive at once. If it is lost permanently, replace the node or the drive."
           runbook: docs/operations/recover.md#group_without_margin
       - alert: PartstoreGroupDegraded
         expr: max by (job) (max_over_time(partstore_finding{code="group_degraded",severity="warning"}[2m])) > 0
@@ -189,7 +216,7 @@ groups:
           severity: warning
         annotations:
           summary: "a node is down that has no slots"
-          description: "At risk: room, and one copy of the registry. Do: restart it, or take it out of the registry."
+          description: "At risk: room, and one copy of the registry. Do: start it. If you no longer need it, remove it: partctl node decommission."
           runbook: docs/operations/recover.md#node_down
       - alert: PartstoreStoreDown
         expr: max by (job) (max_over_time(partstore_finding{code="store_down",severity="warning"}[2m])) > 0
@@ -198,7 +225,7 @@ groups:
           severity: warning
         annotations:
           summary: "a node runs without one of its stores, or has none in a directory that store_dirs names"
-          description: "At risk: margin, and room. Do: mount the drive and restart the node; partctl node list says why it is not open."
+          description: "At risk: margin, and room. Do: mount the drive and restart the node; partctl node list says why it is not open. If it is lost permanently, replace it."
           runbook: docs/operations/recover.md#store_down
       - alert: PartstoreStoreFenced
         expr: max by (job) (max_over_time(partstore_finding{code="store_fenced",severity="warning"}[2m])) > 0

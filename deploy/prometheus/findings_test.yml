@@ -128,6 +128,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryAlone",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
+  - name: uploads_refused, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="uploads_refused",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreUploadsRefused",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: uploads_refused, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="uploads_refused",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreUploadsRefused",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
   - name: registry_room, critical, lasts
     interval: 1m
     input_series:
@@ -144,6 +162,24 @@ tests:
         values: '_ 1 stale _x4'
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryRoom",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
+  - name: node_cut_off, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="node_cut_off",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: node_cut_off, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="node_cut_off",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_differs, critical, lasts
@@ -199,6 +235,24 @@ tests:
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
+        exp_samples: [{value: 0}]
+  - name: node_cut_off, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="node_cut_off",severity="warning",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: node_cut_off, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="node_cut_off",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_disk, warning, lasts
     interval: 1m

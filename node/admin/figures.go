@@ -77,6 +77,14 @@ func space(nodes []Node, growth Growth) Space {
 	return all
 }
 
+// within bases the forecast on the free space that the scheme can use.
+func (s Space) within(u *Usable) Space {
+	if u != nil && s.DaysToFull != nil {
+		s.DaysToFull = new(float64(u.RawFreeBytes) / float64(s.BytesPerDay))
+	}
+	return s
+}
+
 // Answers is how clients were served in the last minutes, by the nodes that answer now.
 type Answers struct {
 	Minutes int         `json:"minutes"`

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,10 @@ const (
 	ReasonSetting       = "scheme_setting"
 	ReasonChunksMissing = "chunks_missing"
 
+	ReasonCutOff          = "node_cut_off"
+	ReasonUploadsRefused  = "uploads_refused"
+	ReasonCapacityLimited = "capacity_limited"
+
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
 	ReasonBackupOld           = "backup_old"
@@ -89,10 +94,10 @@ var findings = []finding{
 		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
 		means: "no majority of voters; reads and writes answer 503",
 		risk:  "all reads and writes are refused",
-		do:    "start the voters. If a majority is gone for good, follow [Disaster](#disaster) in the manual",
+		do:    "start the voters. If a majority is lost permanently, stop this node and [recover without a quorum](#recover-without-a-quorum): `partctl registry recover` shows what it would do",
 		found: func(s *Status) string { return when(s.Leader == nil, "no leader is known") },
 		nodes: (*Status).down,
-		cure:  askDoctor,
+		cure:  recoverQuorum,
 	},
 	{
 		code: ReasonNoGroups, health: HealthUnavailable, severity: SeverityWarning, patience: 15 * time.Minute,
@@ -105,12 +110,13 @@ var findings = []finding{
 		code: ReasonUnreadable, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
 		means: "fewer than k slots of some group can be read, and so the parts in it cannot now",
 		risk:  "objects in these groups cannot be read",
-		do:    "bring stores back: start the nodes that are down",
+		do:    "start the nodes that are down, and mount the missing drives. Give up a drive only if it is lost permanently: objects that have no other copy stay unreadable",
 		found: func(s *Status) string {
-			return when(s.Groups.Unreadable > 0, count(s.Groups.Unreadable, "group")+" with too few slots up to be read"+s.whoIsDown())
+			return when(s.Groups.Unreadable > 0, count(s.Groups.Unreadable, "group")+" with too few slots up to be read"+
+				when(s.Groups.Refusing, ", and uploads are refused")+s.whoIsDown())
 		},
 		nodes: (*Status).down,
-		cure:  askDoctor,
+		cure:  goOnWithoutData,
 	},
 	{
 		code: ReasonSplit, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -127,11 +133,11 @@ var findings = []finding{
 		code: ReasonDrivesFull, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
 		means: "uploads are refused (507), because too many drives are full. All else goes on",
 		risk:  "all uploads are refused",
-		do:    "delete, or add drives; see [full drives](#full-drives)",
+		do:    "delete objects, or add drives; see [full drives](#full-drives). If one drive still has free space, [scheme 1+0](operate.md#use-all-drives-of-a-node-without-redundancy) uses it, without redundancy",
 		found: func(s *Status) string {
 			return when(s.Groups.Refusing && s.Stores.Full > 0, s.Stores.full()+", and uploads are refused; reading and deleting go on")
 		},
-		cure: inviteNode,
+		cure: resumeUploads,
 	},
 	{
 		code: ReasonStoreFenced, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -147,11 +153,25 @@ var findings = []finding{
 		code: ReasonAlone, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
 		means: "one of two nodes is away, or its registry is being filled, and clients' writes are refused (503): what they acknowledge has to be in the registry of both. Reading goes on",
 		risk:  "all writes are refused, and the next loss is not survived",
-		do:    "start the node. If it is gone for good, [replace it](operate.md#nodes)",
+		do:    "start the node. If it is lost permanently, [replace it](#replace-one-of-two-nodes), or [go back to one node](operate.md#go-back-to-one-node) and one copy of each object",
 		found: func(s *Status) string {
 			return when(s.Alone, "the other node with a copy of the registry is away, or behind, and clients' writes are refused; reading goes on"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
+		cure:  endAlone,
+	},
+	{
+		code: ReasonUploadsRefused, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "uploads are refused (503), because too few drives are online to store them with redundancy. Reads and deletes continue",
+		risk:  "all uploads are refused, and the next drive failure loses data",
+		do:    "start the node or mount the drive that is offline. If it is lost permanently, add a node or a drive: uploads resume within seconds. To continue with one drive and no redundancy, run `partctl scheme set 1+0 --override no-margin`",
+		found: func(s *Status) string {
+			explained := s.Leader == nil || s.Alone || s.Groups.Unreadable+s.Stores.Full+s.Stores.Fenced > 0 // by a finding above
+			return when(s.Groups.Refusing && !explained, fmt.Sprintf("uploads are refused: no group has the %d writable drives that scheme %s needs%s",
+				s.Scheme.FewestStores(), s.Scheme, s.whoIsDown()))
+		},
+		nodes: (*Status).down,
+		cure:  resumeUploads,
 	},
 	{
 		code: ReasonRoom, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -162,6 +182,15 @@ var findings = []finding{
 			return when(s.registryFull(), "little room for the registry on most voters, and uploads are refused; reading and deleting go on: "+names(s.Tight))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Tight },
+	},
+	{
+		code: ReasonCutOff, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "the node that answers hears from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter",
+		risk:  "requests to this node fail with 503",
+		do:    "allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes; check with `partctl doctor`",
+		found: func(s *Status) string { return when(slices.Contains(s.CutOff, s.Node), s.cutOff()) },
+		nodes: func(s *Status) []NodeRef { return s.CutOff },
+		cure:  askDoctor,
 	},
 	{
 		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
@@ -189,6 +218,15 @@ var findings = []finding{
 			return when(len(s.Damaged) > 0, "found its registry damaged, or an earlier copy, and the others fill another: "+names(s.Damaged))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Damaged },
+		cure:  askDoctor,
+	},
+	{
+		code: ReasonCutOff, health: HealthDegraded, severity: SeverityWarning, patience: 3 * time.Minute,
+		means: "the named node hears from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter",
+		risk:  "requests to that node fail with 503",
+		do:    "allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes; check with `partctl doctor`",
+		found: func(s *Status) string { return when(!slices.Contains(s.CutOff, s.Node), s.cutOff()) },
+		nodes: func(s *Status) []NodeRef { return s.CutOff },
 		cure:  askDoctor,
 	},
 	{
@@ -244,12 +282,12 @@ var findings = []finding{
 		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
 		means: "readable, and the next loss is not survived; a fenced store counts as lost here",
 		risk:  "parts, with the next loss",
-		do:    "at once: bring a store back",
+		do:    "start the node or mount the drive at once. If it is lost permanently, [replace the node](operate.md#replace-a-dead-node) or [the drive](operate.md#drives)",
 		found: func(s *Status) string {
 			return when(s.Groups.WithoutMargin > 0, count(s.Groups.WithoutMargin, "group")+" would not survive another loss"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
-		cure:  askDoctor,
+		cure:  restoreRedundancy,
 	},
 	{
 		code: ReasonGroupDegraded, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
@@ -296,21 +334,22 @@ var findings = []finding{
 		code: ReasonNodeDown, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
 		means: "a node is down that has no slots",
 		risk:  "room, and one copy of the registry",
-		do:    "restart it, or take it out of the registry",
+		do:    "start it. If you no longer need it, remove it: `partctl node decommission`",
 		found: func(s *Status) string {
 			return when(s.Nodes.Idle > 0, count(s.Nodes.Idle, "node")+" without a slot down"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
+		cure:  removeIdle,
 	},
 	{
 		code: ReasonStoreDown, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "a node runs without one of its stores, or has none in a directory that `store_dirs` names",
 		risk:  "margin, and room",
-		do:    "mount the drive and restart the node; `partctl node list` says why it is not open",
+		do:    "mount the drive and restart the node; `partctl node list` says why it is not open. If it is lost permanently, [replace it](operate.md#drives)",
 		found: func(s *Status) string {
 			return when(s.Stores.Missing+s.Stores.NoDrives > 0, count(s.Stores.Missing+s.Stores.NoDrives, "store")+" missing on a node that runs")
 		},
-		cure: func(*Status) [][]string { return commands("partctl", "node", "list") },
+		cure: forgetMissing,
 	},
 	{
 		code: ReasonStoreFenced, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
@@ -364,13 +403,24 @@ var findings = []finding{
 	},
 	{
 		code: ReasonNoRedundancy, health: HealthOK, severity: SeverityInfo,
-		means: "there is one drive, and one copy of everything",
-		risk:  "everything, with this drive",
-		do:    "add a drive or a node; it gets the second copy by itself",
+		means: "each object has one copy, because there is one drive or the scheme is 1+0",
+		risk:  "everything on a drive, if it fails",
+		do:    "add a drive or a node; it gets the second copy automatically. With scheme 1+0, also run `partctl scheme set 1+1`",
 		found: func(s *Status) string {
+			if s.Scheme == layout.SingleCopy {
+				return "scheme 1+0 keeps one copy of each object; a drive failure will lose data"
+			}
 			return when(s.Groups.Empty > 0, "there is one copy of everything, on one drive: add another drive, or a node")
 		},
-		cure: inviteNode,
+		cure: addSecondCopy,
+	},
+	{
+		code: ReasonCapacityLimited, health: HealthOK, severity: SeverityInfo,
+		means: "a small drive limits the usable capacity: the scheme cannot use more than 20% of the total space",
+		risk:  "uploads are refused, or take more space, once that drive is full, although others have free space",
+		do:    "keep the mirror or erasure coding, and add a drive or replace the small one. Or, on one node, [use all drives without redundancy](operate.md#use-all-drives-of-a-node-without-redundancy): `partctl scheme set 1+0 --override no-margin`",
+		found: (*Status).capacityLimit,
+		cure:  useAllDrives,
 	},
 	{
 		code: ReasonOneDrive, health: HealthOK, severity: SeverityInfo,
@@ -480,6 +530,10 @@ func (s *Status) OthersDown() bool {
 		!slices.ContainsFunc(s.Copies, func(n NodeRef) bool { return !slices.Contains(s.Down, n) })
 }
 
+func (s *Status) cutOff() string {
+	return when(len(s.CutOff) > 0, "cannot connect to the registry leader, so it answers every request with 503: "+names(s.CutOff))
+}
+
 func (s *Status) whoIsDown() string { return when(len(s.Down) > 0, "; down: "+names(s.Down)) }
 
 func commands(words ...string) [][]string { return [][]string{words} }
@@ -499,16 +553,6 @@ func inviteNode(*Status) [][]string { return commands("partctl", "node", "invite
 func fencedNodes(s *Status) (all []NodeRef) {
 	for _, f := range s.Fenced {
 		all = append(all, f.Node)
-	}
-	return all
-}
-
-func replaceFenced(s *Status) (all [][]string) {
-	if s.Stores.Up < s.Scheme.Total() { // "store replace" would be refused
-		return inviteNode(s)
-	}
-	for _, f := range s.Fenced {
-		all = append(all, []string{"partctl", "store", "replace", f.ID.String()})
 	}
 	return all
 }

@@ -42,6 +42,8 @@ func (s *Status) Survived() string {
 		return fmt.Sprintf("the loss of any %s but that with the registry", s.Survives)
 	case len(s.Voters) == 1 && len(s.Copies) > 0:
 		return fmt.Sprintf("the loss of any %s; after that of %s, recover the registry", s.Survives, s.Voters[0].Name)
+	case len(s.Voters) == 2 && s.Survives == "drive":
+		return "the loss of any drive; after that of a voter's data directory, recover the registry"
 	}
 	return fmt.Sprintf("the loss of any %s", s.Survives)
 }

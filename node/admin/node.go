@@ -71,6 +71,9 @@ type Node struct {
 	// node has all that it has.
 	Alone bool `json:"registry_alone,omitempty"`
 
+	// CutOff says that the node hears from the registry leader but cannot connect to it.
+	CutOff bool `json:"cut_off,omitempty"`
+
 	// StallSeconds is for how long the node stands still again and again, because its
 	// machine has too much to do; 0 unless that is too long for its vote.
 	StallSeconds float64 `json:"stall_seconds,omitempty"`

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/traffic"
 )
 
@@ -95,7 +96,7 @@ func (l Look) overview(events []Event, now time.Time) Overview {
 	nodes := Present(l.Nodes)
 	return Overview{
 		Time: now.UTC(), Summary: l.Status.summary(), Status: l.Status, Zones: zones(nodes, l.Status.Reasons),
-		Work: list(slices.Concat(l.Work, scrubbing(nodes, now))), Space: space(nodes, l.Growth), Answers: answers(&l.Minutes),
+		Work: list(slices.Concat(l.Work, scrubbing(nodes, now))), Space: space(nodes, l.Growth).within(l.Status.Usable), Answers: answers(&l.Minutes),
 		Events: list(events[max(0, len(events)-overviewEvents):]),
 	}
 }
@@ -127,7 +128,7 @@ func (s *Status) consequence() string {
 		return s.Reasons[0].Risk
 	case len(s.Unhealed) > 0: // the count of parts goes by their records, which do not know
 		return "some chunks are missing and could not be healed"
-	case s.Groups.Empty > 0:
+	case s.Groups.Empty > 0 || s.Scheme == layout.SingleCopy:
 		return "there is one copy of everything"
 	case s.Survives == "nothing" || least >= 0 && s.Margins.BySpare[least].Spare == 0:
 		return "all data can be read, but not after another loss"

@@ -57,7 +57,7 @@ type SchemePlan struct {
 	Groups   int           `json:"groups"`  // to be made for it
 	Parts    int64         `json:"parts"`   // to be stored anew
 	Bytes    int64         `json:"bytes"`   // to be read and written for that
-	Seconds  int64         `json:"seconds"` // that it takes at least, at the bandwidth healing has now
+	Seconds  int64         `json:"seconds"` // that it takes at least, at the current repair bandwidth and client load
 	Room     int64         `json:"room"`    // bytes it takes meanwhile
 	Free     int64         `json:"free"`    // that there are
 	Before   layout.Level  `json:"survived_before"`

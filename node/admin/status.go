@@ -58,6 +58,9 @@ type Status struct {
 	// Split are the nodes whose registry has another history than the others'.
 	Split []NodeRef `json:"split,omitempty"`
 
+	// CutOff are the nodes that hear from the registry leader but cannot connect to it.
+	CutOff []NodeRef `json:"cut_off,omitempty"`
+
 	// Down are the nodes that are down and not retired.
 	Down []NodeRef `json:"down,omitempty"`
 
@@ -81,6 +84,12 @@ type Status struct {
 	// Fenced are the stores that take no writes after a failed sync.
 	Fenced []StoreRef `json:"fenced,omitempty"`
 
+	// Lost are the drives that are offline and have not been marked dead or replaced.
+	Lost []LostStore `json:"lost,omitempty"`
+
+	// DataDir is the data directory of the answering node.
+	DataDir string `json:"data_dir,omitempty"`
+
 	// Room is what the answering node's registry has on its disk: "enough",
 	// "low" or "none".
 	Room string `json:"registry_room"`
@@ -93,6 +102,9 @@ type Status struct {
 	Nodes  NodeCounts  `json:"nodes"`
 	Stores StoreCounts `json:"stores"`
 	Groups GroupCounts `json:"groups"`
+
+	// Usable is absent while the cluster forms, and in the answers of earlier releases.
+	Usable *Usable `json:"usable,omitempty"`
 
 	Margins Margins `json:"margins,omitzero"`
 

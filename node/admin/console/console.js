@@ -118,8 +118,9 @@ function parts({status}) {
     el('li', pair(name(step.spare), el(step.parts ? 'strong' : 'span', number(step.parts))), bar(tone(step.spare), step.parts / total))));
 }
 
-function space({space}) {
-  const used = space.capacity_bytes - space.free_bytes, share = used / space.capacity_bytes || 0;
+function space({space, status}) {
+  const shown = status.usable ?? space; // usable is absent while the cluster forms
+  const used = shown.capacity_bytes - shown.free_bytes, share = used / shown.capacity_bytes || 0;
   const days = space.days_to_full, lately = `the last ${span(space.growth_seconds)}`;
   let forecast = el('p.aside', space.growth_seconds ? `It has not grown in ${lately}.` : 'Its growth is not known yet.');
   if (days !== null) {
@@ -127,9 +128,10 @@ function space({space}) {
       el('span.aside', ` at ${size(space.growth_bytes_per_day)} a day, as in ${lately}`));
   }
   return el('div.rows',
-    el('div', pair([el('strong.figure', percent(share)), ` of ${size(space.capacity_bytes)}`], `${size(space.free_bytes)} free`),
+    el('div', pair([el('strong.figure', percent(share)), ` of ${size(shown.capacity_bytes)}${status.usable ? ' usable' : ''}`], `${size(shown.free_bytes)} free`),
       bar(share >= 0.9 ? 'bad' : share >= 0.8 ? 'warn' : 'good', share)),
     forecast,
+    status.usable && el('p.aside', `The drives have ${size(space.free_bytes)} of ${size(space.capacity_bytes)} free before redundancy.`),
     space.fullest && el('p.aside', `The fullest drive is on ${space.fullest.node.name}: ${space.fullest_percent} %.`));
 }
 
