@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -14,6 +16,24 @@ import (
 func (d *Disk) sparse(s *segment) bool {
 	return !d.can.punch && s.sealed && s.live > 0 && 2*s.live < int64(s.next)
 }
+
+// compactIfSparse has a segment compacted if it is sparse.
+func (d *Disk) compactIfSparse(number uint32) {
+	d.mu.Lock()
+	s := d.segments[number]
+	due := s != nil && d.sparse(s) && !s.compacting
+	if due {
+		s.compacting = true
+	}
+	d.mu.Unlock()
+	if due {
+		d.keeper.add(func() { d.compact(s) })
+	}
+}
+
+// movesAtOnce is how many chunks a compaction moves at a time. They share syncs, as the writes
+// of clients do; one at a time would fall behind those.
+const movesAtOnce = 32
 
 // manyShort is how many short segments, which restarts leave, are put up with.
 const manyShort = 16
@@ -37,6 +57,10 @@ func (d *Disk) shortSegments() []*segment {
 // compact moves the chunks of a segment elsewhere, until nothing is left in it.
 func (d *Disk) compact(s *segment) {
 	d.mu.RLock()
+	if s.live == 0 { // emptied while it waited
+		d.mu.RUnlock()
+		return
+	}
 	var chunks []layout.ChunkID
 	d.index.all(func(e entry, table []place) {
 		inside := func(p place) bool { return p.segment == s.number }
@@ -45,17 +69,29 @@ func (d *Disk) compact(s *segment) {
 		}
 	})
 	d.mu.RUnlock()
+	var failed atomic.Bool
+	var moving sync.WaitGroup
+	turns := make(chan struct{}, movesAtOnce)
 	for _, id := range chunks {
-		if d.closing.Err() != nil {
-			return
+		if turns <- struct{}{}; d.closing.Err() != nil || failed.Load() {
+			break
 		}
-		if err := d.move(d.closing, id); err != nil && !errors.Is(err, ErrNotFound) {
-			// A damaged chunk stays where it is, for others to find.
-			d.log.Info("a chunk could not be moved", "chunk", id, "segment", segmentName(s.number), "err", err)
-			if !errors.Is(err, ErrCorrupt) {
-				return
+		moving.Go(func() {
+			defer func() { <-turns }()
+			if err := d.move(d.closing, id); err != nil && !errors.Is(err, ErrNotFound) {
+				// A damaged chunk stays where it is, for others to find.
+				d.log.Info("a chunk could not be moved", "chunk", id, "segment", segmentName(s.number), "err", err)
+				if !errors.Is(err, ErrCorrupt) {
+					failed.Store(true)
+				}
 			}
-		}
+		})
+	}
+	moving.Wait()
+	if failed.Load() { // the next delete in the segment tries again
+		d.mu.Lock()
+		s.compacting = false
+		d.mu.Unlock()
 	}
 }
 

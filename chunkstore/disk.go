@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -133,7 +134,7 @@ type Disk struct {
 
 	short, long lane // of chunks that are one record, and of others
 	graves      graveyard
-	bury        batcher[tombstone] // its batches own graves
+	bury        batcher[[]tombstone] // its batches own graves
 	files       openFiles
 	keeper      keeper
 	closing     context.Context // ends when the store closes
@@ -169,7 +170,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	for _, l := range []*lane{&d.short, &d.long} {
 		l.disk, l.commits.do = d, l.write
 	}
-	d.bury.do = d.writeTombstones
+	d.bury.do = func(batch [][]tombstone) error { return d.writeTombstones(slices.Concat(batch...)) }
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("open store in %s: %w", cfg.Dir, err), d.Close())

@@ -1,10 +1,12 @@
 package chunkstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 
@@ -13,26 +15,65 @@ import (
 
 // Delete implements Store.
 func (d *Disk) Delete(ctx context.Context, id layout.ChunkID) error {
-	if err := d.delete(ctx, id); err != nil {
-		return fmt.Errorf("delete chunk %s: %w", id, err)
-	}
-	return nil
+	return d.DeleteAll(ctx, []layout.ChunkID{id})[0]
 }
 
-func (d *Disk) delete(ctx context.Context, id layout.ChunkID) error {
-	if err := errors.Join(ctx.Err(), d.Fenced()); err != nil {
-		return err
+// DeleteAll deletes chunks together and returns what Delete would for each of them. They share
+// one sync, and those that lie side by side share one hole.
+func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
+	// Claims are taken in the order of the IDs, so that two calls cannot wait for each other.
+	sorted := slices.Compact(slices.SortedFunc(slices.Values(ids), layout.ChunkID.Compare))
+	failed := map[layout.ChunkID]error{}
+	for batch := range slices.Chunk(sorted, maxDeletes) {
+		d.deleteBatch(ctx, batch, failed)
 	}
-	e, err := d.condemn(id)
-	if err != nil {
-		return err
+	errs := make([]error, len(ids))
+	for i, id := range ids {
+		if err := failed[id]; err != nil {
+			errs[i] = fmt.Errorf("delete chunk %s: %w", id, err)
+		}
 	}
-	defer d.unclaim(id)
-	if err := d.entomb(tombstone{id, e.at.segment, e.sequence}); err != nil {
-		return err
+	return errs
+}
+
+// maxDeletes is how many chunks are deleted by one sync. Their tombstones fit into the space
+// that is reserved for them on a full drive.
+const maxDeletes = 512
+
+// deleteBatch deletes chunks whose IDs ascend, and notes the errors in failed.
+func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map[layout.ChunkID]error) {
+	var entries []entry
+	var dead []tombstone
+	refused := errors.Join(ctx.Err(), d.Fenced())
+	for _, id := range ids {
+		if refused != nil {
+			failed[id] = refused
+			continue
+		}
+		e, err := d.condemn(id)
+		if err != nil {
+			failed[id] = err
+			continue
+		}
+		defer d.unclaim(id)
+		entries, dead = append(entries, e), append(dead, tombstone{id, e.at.segment, e.sequence})
 	}
-	d.forget(e)
-	return nil
+	// If the reserve is nearly used up, smaller batches may still fit, and they free space.
+	for size := len(dead); len(dead) > 0; size = min(size, len(dead)) {
+		err := d.entomb(dead[:size]...)
+		switch {
+		case err == nil:
+			d.forget(entries[:size]...)
+			entries, dead = entries[size:], dead[size:]
+		case errors.Is(err, ErrFull) && size > 1:
+			size /= 2
+		default:
+			for _, t := range dead {
+				failed[t.id] = err
+			}
+			return
+		}
+	}
 }
 
 // condemn finds a chunk and claims it, so that nobody else moves or deletes it.
@@ -75,34 +116,42 @@ func (d *Disk) unclaim(id layout.ChunkID) {
 	d.unclaimed.Broadcast()
 }
 
-// forget drops a chunk that is durably dead and gives its room back.
-func (d *Disk) forget(e entry) {
+// forget drops chunks that are durably dead and gives their room back.
+func (d *Disk) forget(entries ...entry) {
+	var pieces []place
+	var emptied []*segment
 	d.mu.Lock()
-	table := d.index.table(e)
-	emptied := d.hide(e.id)
-	d.mu.Unlock()
-	d.giveBack(e, table, emptied)
-}
-
-// giveBack frees the room of a record that is durably dead and not shown any
-// more.
-func (d *Disk) giveBack(e entry, table []place, emptied []*segment) {
-	d.mu.Lock()
-	var sparse []*segment
-	for _, p := range append(table[:len(table):len(table)], e.at) {
-		if s := d.segments[p.segment]; s != nil && d.sparse(s) && !s.compacting {
-			s.compacting = true
-			sparse = append(sparse, s)
-		}
+	for _, e := range entries {
+		pieces = append(pieces, d.index.table(e)...)
+		emptied = append(emptied, d.hide(e.id)...)
 	}
 	d.mu.Unlock()
+	d.giveBack(entries, pieces, emptied)
+}
+
+// extent is a run of units in a segment.
+type extent struct {
+	place
+	end uint32
+}
+
+// giveBack frees the room of records that are durably dead and not shown any
+// more, and of their pieces.
+func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)
 	}
-	d.punchAll([]place{e.at}, e.units())
-	d.punchAll(table, pieceUnits)
-	for _, s := range sparse {
-		d.keeper.add(func() { d.compact(s) })
+	records, touched := make([]extent, len(entries)), map[uint32]bool{}
+	for i, e := range entries {
+		records[i], touched[e.at.segment] = extent{e.at, e.at.unit + e.units()}, true
+	}
+	for _, p := range pieces {
+		touched[p.segment] = true
+	}
+	d.punchExtents(records)
+	d.punchAll(pieces, pieceUnits)
+	for _, number := range slices.Sorted(maps.Keys(touched)) {
+		d.compactIfSparse(number)
 	}
 }
 
@@ -164,17 +213,29 @@ func (d *Disk) tidyGraves() error {
 }
 
 // punchAll punches holes for what begins at the places, each so many units long.
-// It is a favour to the drive: failures cost room until the segment goes.
 func (d *Disk) punchAll(places []place, units uint32) {
+	extents := make([]extent, len(places))
+	for i, p := range places {
+		extents[i] = extent{p, p.unit + units}
+	}
+	d.punchExtents(extents)
+}
+
+// punchExtents punches one hole for each run of extents that lie side by side.
+// It is a favour to the drive: failures cost room until the segment goes.
+func (d *Disk) punchExtents(extents []extent) {
 	if !d.can.punch || d.Fenced() != nil {
 		return
 	}
-	for i := 0; i < len(places); {
-		start, end := places[i], places[i].unit+units
-		for i++; i < len(places) && places[i] == (place{start.segment, end}); i++ {
-			end += units
+	slices.SortFunc(extents, func(a, b extent) int {
+		return cmp.Or(cmp.Compare(a.segment, b.segment), cmp.Compare(a.unit, b.unit))
+	})
+	for i := 0; i < len(extents); {
+		run := extents[i]
+		for i++; i < len(extents) && extents[i].place == (place{run.segment, run.end}); i++ {
+			run.end = extents[i].end
 		}
-		d.punch(start, end)
+		d.punch(run.place, run.end)
 	}
 }
 

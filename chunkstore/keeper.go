@@ -73,7 +73,10 @@ func (k *keeper) tryClose() bool {
 // release ends a use of a growing segment.
 func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
-		d.keeper.add(func() { d.seal(s) })
+		d.keeper.add(func() {
+			d.seal(s)
+			d.compactIfSparse(s.number) // its chunks may have been deleted while it grew
+		})
 	}
 }
 

@@ -136,6 +136,9 @@ func (d *Disk) settle(scans []*scan, tombstones, doubles []tombstone) error {
 	for _, s := range d.shortSegments() {
 		d.keeper.add(func() { d.compact(s) })
 	}
+	for _, s := range scans {
+		d.compactIfSparse(s.segment.number)
+	}
 	return nil
 }
 

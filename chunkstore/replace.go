@@ -55,24 +55,27 @@ func (d *Disk) bereave(old entry, table []place, emptied []*segment) {
 		d.log.Warn("a replaced chunk keeps its room", "chunk", old.id, "err", err)
 		return
 	}
-	d.giveBack(old, table, emptied)
+	d.giveBack([]entry{old}, table, emptied)
 }
 
-// entomb makes the death of a record durable, after that of older ones with its
-// ID: a crash between the two must not bring an older one back. The caller has
-// claimed the chunk.
-func (d *Disk) entomb(t tombstone) error {
+// entomb makes the death of records durable, after that of older ones with their
+// IDs: a crash between the two must not bring an older one back. The caller has
+// claimed the chunks.
+func (d *Disk) entomb(dead ...tombstone) error {
+	var ghosts []tombstone
 	d.mu.Lock()
-	due := append(d.ghosts[t.id], t)
-	delete(d.ghosts, t.id)
+	for _, t := range dead {
+		ghosts = append(ghosts, d.ghosts[t.id]...)
+		delete(d.ghosts, t.id)
+	}
 	d.mu.Unlock()
-	for i, t := range due {
-		if err := d.bury.add(t); err != nil {
-			d.haunt(due[i : len(due)-1]...)
+	for i := range ghosts {
+		if err := d.bury.add(ghosts[i : i+1]); err != nil {
+			d.haunt(ghosts[i:]...)
 			return err
 		}
 	}
-	return nil
+	return d.bury.add(dead)
 }
 
 // haunt remembers records that have a successor and no tombstone yet.
