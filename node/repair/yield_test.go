@@ -66,3 +66,51 @@ func TestReencodingYieldsToClients(t *testing.T) {
 		}
 	})
 }
+
+// A light load costs little, more load costs more, and a hurry ends the resting.
+func TestYieldingFollowsTheLoad(t *testing.T) {
+	r := testrand.New(t)
+	move := func(t *testing.T, load func(context.Context) float64, hurries bool) {
+		b := newHealBench(t)
+		for range 16 {
+			b.put(r, 1000)
+		}
+		b.move(2)
+		slots := b.view.Groups[0].Slots
+		b.view.Stores[slots[2]] = layout.StoreState{Alive: true}
+		b.stores[2].takes, b.policy.Hurries = 100*time.Millisecond, hurries
+		h := b.healer(2)
+		h.cfg.Load = load
+		if healed, err := h.Sweep(t.Context()); err != nil || healed.Copied != 16 {
+			t.Fatalf("%+v, %v", healed, err)
+		}
+	}
+	reencode := func(t *testing.T, load func(context.Context) float64, hurries bool) {
+		b := newSchemeBench(t, r, 1)
+		b.policy.Hurries = hurries
+		for _, s := range b.stores {
+			s.takes = 100 * time.Millisecond
+		}
+		x := b.reencoder(int(b.parts[0].Layout.Slots[0]), ReencoderState{}, unsaved)
+		x.cfg.Healer.cfg.Load = load
+		if _, err := x.Sweep(t.Context()); err != nil || x.State().Parts != 1 {
+			t.Fatalf("%+v, %v", x.State(), err)
+		}
+	}
+	for name, work := range map[string]func(*testing.T, func(context.Context) float64, bool){"move": move, "re-encode": reencode} {
+		synctest.Test(t, func(t *testing.T) {
+			took := func(load float64, hurries bool) time.Duration {
+				began := time.Now()
+				work(t, func(context.Context) float64 { return load }, hurries)
+				return time.Since(began).Round(time.Millisecond)
+			}
+			idle, light, half, full := took(0, false), took(0.02, false), took(0.5, false), took(1, false)
+			if light > idle*11/10 || half < 2*idle || full < 2*half {
+				t.Errorf("%s: %s when idle, %s at 2%% load, %s at 50%%, %s at 100%%", name, idle, light, half, full)
+			}
+			if hurried := took(0.02, true); hurried != idle || took(1, true) > full/yieldShare {
+				t.Errorf("%s: in a hurry it takes %s at 2%% load and %s at 100%%", name, hurried, took(1, true))
+			}
+		})
+	}
+}
