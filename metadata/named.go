@@ -53,12 +53,11 @@ func (r *Raft) StillNamed(ctx context.Context, entries []Garbage) (named []bool,
 func stillNamed(rows pebble.Reader, entries []Garbage) (named []bool, err error) {
 	named = make([]bool, len(entries))
 	uploads := map[layout.UploadID]keptOf{}
+	parts := map[layout.UploadID][]int{} // the entries for single parts
 	for i, g := range entries {
 		switch g.extent() {
 		case garbagePart:
-			err = eachAttempt(rows, partsPrefix(g.Upload), func(a layout.AttemptID) {
-				named[i] = named[i] || a == g.Part.Layout.Attempt
-			})
+			parts[g.Upload] = append(parts[g.Upload], i)
 		case garbageRest:
 			uploads[g.Upload], err = readKept(rows, i, g)
 		default:
@@ -69,6 +68,15 @@ func stillNamed(rows pebble.Reader, entries []Garbage) (named []bool, err error)
 		}
 		if err != nil {
 			return nil, err
+		}
+	}
+	for upload, its := range parts { // the rows of an upload are read once, however many entries it has
+		attempts := map[layout.AttemptID]bool{}
+		if err := eachAttempt(rows, partsPrefix(upload), func(a layout.AttemptID) { attempts[a] = true }); err != nil {
+			return nil, err
+		}
+		for _, i := range its {
+			named[i] = attempts[entries[i].Part.Layout.Attempt]
 		}
 	}
 	if len(uploads) == 0 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -88,10 +87,6 @@ func (n *Node) handleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 	return dropReply{n.drop(ctx, s, chunks)}, nil
 }
 
-// dropsAtOnce is how many chunks of one call are deleted at the same time, so
-// that they share syncs and yet leave the drive to others.
-const dropsAtOnce = 4
-
 // drop deletes chunks of a store of this node and says which are gone.
 func (n *Node) drop(ctx context.Context, s *localStore, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
@@ -99,22 +94,22 @@ func (n *Node) drop(ctx context.Context, s *localStore, chunks []repair.Chunk) [
 		n.log.Info("garbage stays for now", "err", err)
 		return gone
 	}
-	slots := make(chan struct{}, dropsAtOnce)
-	var wg sync.WaitGroup
+	ids := make([]layout.ChunkID, len(chunks))
 	for i, c := range chunks {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			err := s.Delete(ctx, c.ID)
-			if gone[i] = err == nil || errors.Is(err, chunkstore.ErrNotFound); !gone[i] {
-				n.log.Info("garbage stays for now", "chunk", c.ID, "err", err)
-			}
-			if err == nil {
-				s.freed.add(c.Bytes)
-			}
-		})
+		ids[i] = c.ID
 	}
-	wg.Wait()
+	var failed error
+	for i, err := range s.DeleteAll(ctx, ids) {
+		if gone[i] = err == nil || errors.Is(err, chunkstore.ErrNotFound); !gone[i] {
+			failed = err
+		}
+		if err == nil {
+			s.freed.add(chunks[i].Bytes)
+		}
+	}
+	if failed != nil {
+		n.log.Info("garbage stays for now", "store", s.ID(), "err", failed)
+	}
 	return gone
 }
 

@@ -17,7 +17,7 @@ import (
 func (n *Node) openRepair() {
 	n.garbage = repair.NewCollector(repair.CollectorConfig{
 		Queue: n.registry, Stores: chunkHolders{n}, Leads: func() bool { return n.Leading() && n.split() == nil },
-		Grace: n.cfg.GCGrace, Interval: n.cfg.GCInterval, Logger: n.log,
+		Grace: n.cfg.GCGrace, Interval: n.cfg.GCInterval, CommitsAtOnce: 8, Logger: n.log,
 		Tell: func(kind, reason string) { n.tell(kind, layout.StoreID{}, reason) },
 	})
 	for _, s := range n.stores {

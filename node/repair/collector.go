@@ -4,8 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -47,8 +52,11 @@ type CollectorConfig struct {
 	// Grace is how long garbage waits, in registry time, so that readers that
 	// began before can end.
 	Grace time.Duration
-	// Interval is the pause between two sweeps.
+	// Interval is the time from the start of one sweep to that of the next. A sweep that
+	// takes longer is followed by the next at once.
 	Interval time.Duration
+	// CommitsAtOnce is how many calls of FreeGarbage may run at a time. 0: 1.
+	CommitsAtOnce int
 	// Tell is as of HealerConfig. Nil: nobody hears.
 	Tell   func(kind, reason string)
 	Logger *slog.Logger
@@ -58,13 +66,15 @@ type CollectorConfig struct {
 // when all their chunks are gone. It is safe for concurrent use.
 type Collector struct {
 	cfg  CollectorConfig
-	turn sync.Mutex // one sweep at a time
+	turn *semaphore.Weighted // one sweep at a time
 
 	// gone remembers what is deleted of parts that wait for another store, so
 	// that it is not deleted again with every sweep. Guarded by turn.
 	gone map[layout.AttemptID]uint32
 
-	refused int // by the last sweep of Run
+	cursor  *metadata.Garbage // the last entry that a sweep has worked on; nil: none. Guarded by turn
+	checked checked           // guarded by turn
+	stuck   stuck             // guarded by turn
 
 	surveys  sync.Mutex // guards what follows
 	survey   Survey
@@ -73,16 +83,17 @@ type Collector struct {
 
 // NewCollector returns a Collector that does nothing before Run or Sweep.
 func NewCollector(cfg CollectorConfig) *Collector {
-	return &Collector{cfg: cfg, gone: map[layout.AttemptID]uint32{}}
+	return &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
 }
 
 // Bounds of what a sweep holds in memory or does at once.
 const (
-	pageEntries   = 4096    // entries of the queue checked together
-	pieceParts    = 256     // parts whose chunks are deleted before it is recorded
-	callChunks    = 64      // deleted by one call
-	callsAtOnce   = 8       // to different stores
-	maxRemembered = 100_000 // parts in Collector.gone
+	pageEntries   = 4096                     // entries of the queue read together
+	pieceParts    = 2048                     // parts whose chunks are deleted before it is recorded
+	commitParts   = metadata.MaxFreedEntries // recorded by one command
+	callChunks    = 512                      // deleted by one call
+	callsAtOnce   = 8                        // to different stores
+	maxRemembered = 100_000                  // parts in Collector.gone
 
 	// restFactor keeps background scans to a twentieth of one core: a pause is
 	// at least so many times as long as the work before it.
@@ -100,59 +111,90 @@ type Swept struct {
 
 // Run sweeps until ctx ends.
 func (c *Collector) Run(ctx context.Context) error {
-	rest := c.cfg.Interval
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(rest):
-		}
-		rest = c.cfg.Interval
-		if !c.cfg.Leads() {
-			continue
-		}
+	for pause := c.cfg.Interval; rest(ctx, pause) == nil; {
 		began := time.Now()
-		swept, err := c.Sweep(ctx)
-		rest = max(rest, restFactor*time.Since(began))
-		if swept.Refused > c.refused && c.cfg.Tell != nil {
-			c.cfg.Tell(metadata.EventGarbageNamed, fmt.Sprintf("a record names %d entries of the garbage queue; they stay", swept.Refused))
-		}
-		c.refused = swept.Refused
+		swept, err := c.step(ctx)
+		pause = c.cfg.Interval - time.Since(began)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
+			pause = c.cfg.Interval
 			c.cfg.Logger.Info("sweep garbage", "err", err)
 		case swept != Swept{}:
 			c.cfg.Logger.Info("sweep garbage", "parts", swept.Parts, "chunks", swept.Chunks, "bytes", swept.Bytes, "waiting", swept.Waiting)
 		}
 	}
+	return nil
 }
 
-// Sweep goes through the queue once and frees what is due.
+// step is one sweep of Run. It begins at the cursor while entries that earlier sweeps had to leave
+// wait for their next try, and at the head of the queue otherwise.
+func (c *Collector) step(ctx context.Context) (Swept, error) {
+	if err := c.turn.Acquire(ctx, 1); err != nil {
+		return Swept{}, err
+	}
+	defer c.turn.Release(1)
+	if !c.cfg.Leads() {
+		c.cursor, c.checked, c.stuck = nil, checked{}, stuck{}
+		clear(c.gone)
+		return Swept{}, nil
+	}
+	away, back := c.probe(ctx)
+	if back || !c.stuck.backsOff() {
+		c.cursor = nil
+	}
+	return c.sweep(ctx, away)
+}
+
+// Sweep goes through the whole queue once and frees what is due.
 func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
-	c.turn.Lock()
-	defer c.turn.Unlock()
-	s := sweep{Collector: c, away: map[layout.StoreID]bool{}}
-	var last *metadata.Garbage
+	if err := c.turn.Acquire(ctx, 1); err != nil {
+		return Swept{}, err
+	}
+	defer c.turn.Release(1)
+	c.cursor = nil
+	return c.sweep(ctx, map[layout.StoreID]bool{})
+}
+
+// sweep frees the entries behind the cursor that are due now, without asking the stores that are
+// away. The caller holds the turn.
+func (c *Collector) sweep(ctx context.Context, away map[layout.StoreID]bool) (Swept, error) {
+	s := sweep{Collector: c, away: away}
+	refused, fromHead := c.stuck.refused, c.cursor == nil
+	err := s.run(ctx)
+	c.stuck.note(&s, fromHead, c.cfg.Interval)
+	if c.stuck.refused > refused && c.cfg.Tell != nil {
+		c.cfg.Tell(metadata.EventGarbageNamed, fmt.Sprintf("a record names %d entries of the garbage queue; they stay", c.stuck.refused))
+	}
+	return s.Swept, err
+}
+
+// run moves the cursor through the queue a page at a time.
+func (s *sweep) run(ctx context.Context) error {
+	now := s.cfg.Queue.Now() // what falls due later is for the next sweep, so that this one ends
 	for {
-		page, err := c.cfg.Queue.Garbage(last, pageEntries)
+		page, err := s.cfg.Queue.Garbage(s.cursor, pageEntries)
 		if err != nil {
-			return s.Swept, err
+			return err
 		}
-		due := c.due(page)
+		due := s.due(page, now)
+		if len(due) == 0 {
+			return nil
+		}
 		if err := s.free(ctx, due); err != nil {
-			return s.Swept, err
+			return err
 		}
-		if len(due) < len(page) || len(page) == 0 {
-			return s.Swept, nil
+		last := due[len(due)-1]
+		s.cursor = &last
+		if len(due) < len(page) {
+			return nil
 		}
-		last = &page[len(page)-1]
 	}
 }
 
 // due returns those at the head of a page whose grace period is over.
-func (c *Collector) due(page []metadata.Garbage) []metadata.Garbage {
-	now, grace := c.cfg.Queue.Now(), layout.RegistryTime(c.cfg.Grace.Milliseconds())
+func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []metadata.Garbage {
+	grace := layout.RegistryTime(c.cfg.Grace.Milliseconds())
 	for i, g := range page {
 		if g.Since+grace > now {
 			return page[:i]
@@ -178,10 +220,7 @@ type claim struct {
 
 // free works off entries that are due, a bounded number of parts at a time.
 func (s *sweep) free(ctx context.Context, entries []metadata.Garbage) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	named, err := s.cfg.Queue.StillNamed(ctx, entries)
+	named, err := s.checked.stillNamed(ctx, s.cfg.Queue, entries)
 	if err != nil {
 		return err
 	}
@@ -238,38 +277,52 @@ func (s *sweep) flush(ctx context.Context) error {
 	if err := s.dropAll(ctx, piece); err != nil {
 		return err
 	}
-	var freed []metadata.FreedGarbage
-	done := 0
-	for _, c := range piece {
-		if c.part != nil && !s.isGone(c.part.Layout) {
+	piece = slices.DeleteFunc(piece, func(c claim) bool {
+		waits := c.part != nil && !s.isGone(c.part.Layout)
+		if waits {
 			s.Waiting++
-			continue
 		}
+		return waits
+	})
+	var commits errgroup.Group
+	commits.SetLimit(max(1, s.cfg.CommitsAtOnce))
+	var mu sync.Mutex // guards s
+	var failed atomic.Bool
+	for claims := range slices.Chunk(piece, commitParts) {
+		commits.Go(func() error {
+			if failed.Load() {
+				return nil
+			}
+			if err := s.cfg.Queue.FreeGarbage(ctx, freedBy(claims)); err != nil {
+				failed.Store(true)
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for _, c := range claims {
+				if c.part != nil {
+					s.Parts++
+					delete(s.gone, c.part.Layout.Attempt)
+				}
+			}
+			return nil
+		})
+	}
+	return commits.Wait()
+}
+
+// freedBy tells the registry of claims whose chunks are gone.
+func freedBy(claims []claim) (freed []metadata.FreedGarbage) {
+	for _, c := range claims {
 		if n := len(freed); n == 0 || freed[n-1].Since != c.entry.Since || freed[n-1].Sequence != c.entry.Sequence {
 			freed = append(freed, metadata.FreedGarbage{Since: c.entry.Since, Sequence: c.entry.Sequence, Upload: c.entry.Upload})
 		}
-		if c.part == nil {
-			continue
-		}
-		done++
-		if c.entry.Part == nil {
+		if c.part != nil && c.entry.Part == nil {
 			f := &freed[len(freed)-1]
 			f.Parts = append(f.Parts, metadata.FreedPart{Number: c.part.Number, Attempt: c.part.Layout.Attempt})
 		}
 	}
-	if len(freed) == 0 {
-		return nil
-	}
-	if err := s.cfg.Queue.FreeGarbage(ctx, freed); err != nil {
-		return err
-	}
-	s.Parts += done
-	for _, c := range piece {
-		if c.part != nil && s.isGone(c.part.Layout) {
-			delete(s.gone, c.part.Layout.Attempt)
-		}
-	}
-	return nil
+	return freed
 }
 
 func (c *Collector) isGone(l layout.Layout) bool {

@@ -43,7 +43,7 @@ func (c *Collector) Survey(ctx context.Context) (Survey, error) {
 		if last == nil {
 			v.Oldest = now - min(now, page[0].Since)
 		}
-		due := len(c.due(page))
+		due := len(c.due(page, now))
 		for i, g := range page {
 			if err := c.surveyEntry(&v, g, i < due); err != nil {
 				return v, err
