@@ -56,7 +56,9 @@ func (h *Healer) heal(ctx context.Context, s sick) (done outcome, err error) {
 	case errors.Is(err, chunkstore.ErrNotFound):
 		done, err = h.restore(ctx, l, s.index, h.cfg.Store.Create)
 	case errors.Is(err, chunkstore.ErrCorrupt):
-		done, err = h.restore(ctx, l, s.index, h.cfg.Store.Replace)
+		if done, err = h.restore(ctx, l, s.index, h.cfg.Store.Replace); err != nil {
+			h.Doubt(l.Chunk(s.index)) // so that passes try again, and health reports it
+		}
 	}
 	if err != nil {
 		return foundWhole, err
