@@ -34,6 +34,22 @@ func RestoreIdentity(fsys vfs.FS, dir string, store layout.StoreID, cluster layo
 	return path.Join(dir, identityName), writeSmall(fsys, dir, identityName, identity{store, cluster}.encode())
 }
 
+// LostSegments reports whether the directory of a store's segments is missing.
+func LostSegments(fsys vfs.FS, dir string) bool {
+	_, err := fsys.Stat(path.Join(dir, segmentsName))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// RestoreSegments durably creates that directory, and returns its path. The store then
+// opens without its chunks.
+func RestoreSegments(fsys vfs.FS, dir string) (segments string, err error) {
+	segments = path.Join(dir, segmentsName)
+	if err := fsys.Mkdir(segments); err != nil {
+		return "", err
+	}
+	return segments, fsys.SyncDir(dir)
+}
+
 // storeOfSegments returns the store that the segments in dir belong to. It returns zero if
 // no header is intact or the headers disagree.
 func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) {

@@ -2,9 +2,11 @@ package main
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -16,11 +18,16 @@ func newRepair(environ []string) *cobra.Command {
 directory, and the identity file of each of its stores from the store's segments.
 Intact files are not changed, and no data is lost.
 
-Stop the node first. The command takes the settings of "partd serve".`,
+If the directory "store" of the data directory is lost permanently, --new-store
+creates an empty one. The node then rebuilds the chunks that other drives have.
+
+Stop the node first. Run the command as the node's user, with the settings of
+"partd serve".`,
 		Example: "  partd repair --data-dir /var/lib/partstore/data",
 		Args:    noArgs,
 	}
 	addSettingFlags(cmd.Flags())
+	newStore := cmd.Flags().Bool("new-store", false, "create an empty store in the place of the lost store of the data directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		values, err := resolve(cmd.Flags(), environ)
 		if err != nil {
@@ -32,6 +39,9 @@ Stop the node first. The command takes the settings of "partd serve".`,
 		}
 		if cfg.node.DataDir == "" {
 			return fmt.Errorf("%w: repair needs --data-dir", errUsage)
+		}
+		if *newStore {
+			return replaceStore(cmd.OutOrStdout(), cfg.node)
 		}
 		restored, err := datadir.Repair(cfg.node.DataDir, cfg.node.StoreDirs)
 		for _, file := range restored {
@@ -48,4 +58,15 @@ Stop the node first. The command takes the settings of "partd serve".`,
 		return nil
 	}
 	return cmd
+}
+
+func replaceStore(w io.Writer, cfg node.Config) error {
+	lost, err := datadir.ReplaceStore(cfg.DataDir, cfg.StoreDirs)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(w, `Created an empty store. Start the node, and then give up the lost store:
+  partctl store replace %s --override no-margin
+`, lost)
+	return err
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -17,12 +18,10 @@ func repairCommand(dir string) string { return "partd repair --data-dir " + term
 
 // Repair restores missing or damaged files that keep a node or one of its stores from
 // opening, and returns their paths: node.json and secrets.json from their copies, and the
-// identity file of a store from its segments. The node must not be running.
+// identity file of a store from its segments. A store without its directory of segments gets
+// an empty one. The node must not be running.
 func Repair(dir string, storeDirs []string) (restored []string, err error) {
-	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); errors.Is(err, fs.ErrNotExist) && !hasCopy(dir, IdentityFile) {
-		return nil, fmt.Errorf("%s has neither %s nor an intact copy of it; check the path, and that the drive is mounted", dir, IdentityFile)
-	}
-	lock, err := Lock(dir)
+	lock, err := lockAsOwner(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -44,23 +43,69 @@ func Repair(dir string, storeDirs []string) (restored []string, err error) {
 		return restored, err
 	}
 	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, storeDirs...) {
-		store, err := chunkstore.LostIdentity(vfs.OS{}, storeDir)
+		file, err := repairStore(storeDir, id)
 		if err != nil {
 			return restored, err
 		}
-		if !id.owns(store) {
-			continue
+		if file != "" {
+			restored = append(restored, file)
 		}
-		file, err := chunkstore.RestoreIdentity(vfs.OS{}, storeDir, store, id.Cluster)
-		if err == nil {
-			err = ownLike(file, filepath.Join(dir, IdentityFile))
-		}
-		if err != nil {
-			return restored, err
-		}
-		restored = append(restored, file)
 	}
 	return restored, nil
+}
+
+// repairStore returns the path of what it restored in a store of the node, or "".
+func repairStore(dir string, id Identity) (string, error) {
+	if store, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && id.owns(store) && chunkstore.LostSegments(vfs.OS{}, dir) {
+		return chunkstore.RestoreSegments(vfs.OS{}, dir)
+	}
+	store, err := chunkstore.LostIdentity(vfs.OS{}, dir)
+	if err != nil || !id.owns(store) {
+		return "", err
+	}
+	return chunkstore.RestoreIdentity(vfs.OS{}, dir, store, id.Cluster)
+}
+
+// ReplaceStore creates an empty store in the place of the missing store of the data
+// directory, and returns the ID of the missing one. That stays the node's, so it is used
+// again if it is found in one of storeDirs. The node must not be running.
+func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err error) {
+	lock, err := lockAsOwner(dir)
+	if err != nil {
+		return lost, err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	id, err := read(dir)
+	if err == nil {
+		err = id.CheckVersion()
+	}
+	if err != nil {
+		return lost, err
+	}
+	for _, storeDir := range storeDirs {
+		if store, _, err := chunkstore.Identify(vfs.OS{}, storeDir); err == nil && store == id.Store {
+			return lost, fmt.Errorf("store %s is not lost: it is in %s", store, storeDir)
+		}
+	}
+	own := filepath.Join(dir, StoreDir)
+	if _, _, err := chunkstore.Identify(vfs.OS{}, own); !errors.Is(err, fs.ErrNotExist) {
+		return lost, fmt.Errorf("%s holds a store; move it away to replace it", own)
+	}
+	// The ID is durable before the store exists, so that an interrupted run leaves no foreign store.
+	id.NewStore = layout.NewStoreID()
+	if err := Save(dir, id); err != nil {
+		return lost, err
+	}
+	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: own, ID: id.NewStore, Make: true, Cluster: id.Cluster})
+	if err != nil {
+		return lost, err
+	}
+	if err := disk.Close(); err != nil {
+		return lost, err
+	}
+	lost, id.Store, id.NewStore = id.Store, id.NewStore, layout.StoreID{}
+	id.Stores = append(id.Stores, KnownStore{Store: lost, Dir: own})
+	return lost, Save(dir, id)
 }
 
 // repairFile restores a file from its copy. A damaged file is kept with the suffix .damaged.
@@ -83,21 +128,25 @@ func repairFile(dir, name string) (restored bool, err error) {
 			return false, err
 		}
 	}
-	if err := writeFile(dir, name, b); err != nil {
-		return false, err
-	}
-	return true, ownLike(path, path+copySuffix)
+	err = writeFile(dir, name, b)
+	return err == nil, err
 }
 
-// ownLike gives a file that root wrote to the owner of another, who runs the node.
-func ownLike(path, other string) error {
-	if os.Geteuid() != 0 {
-		return nil
+// lockAsOwner locks a data directory, unless another account owns its files: the node could
+// not read what this process writes.
+func lockAsOwner(dir string) (*os.File, error) {
+	for _, name := range []string{IdentityFile, IdentityFile + copySuffix} {
+		info, err := os.Stat(filepath.Join(dir, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, explain(dir, err)
+		}
+		if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != os.Geteuid() {
+			return nil, fmt.Errorf("%s belongs to user %d; run the command as that user, for example with sudo -u '#%[2]d'", dir, owner)
+		}
+		return Lock(dir)
 	}
-	info, err := os.Stat(other)
-	if err != nil {
-		return err
-	}
-	owner := info.Sys().(*syscall.Stat_t)
-	return os.Chown(path, int(owner.Uid), int(owner.Gid))
+	return nil, fmt.Errorf("%s has neither %s nor a copy of it; check the path, and that the drive is mounted", dir, IdentityFile)
 }

@@ -118,3 +118,32 @@ func TestRepairRefusesADamagedCopy(t *testing.T) {
 		t.Errorf("Repair = %v", err)
 	}
 }
+
+func TestRepairLetsAStoreOpenWithoutItsSegments(t *testing.T) {
+	d := newCopied(t)
+	d.rename("b/segments", "elsewhere")
+	d.check([]string{"a", "b"}, "store: store", "a: a", "b: b: partd repair")
+	d.repair("b/segments")
+	for _, s := range d.open("a", "b") {
+		if s.Err != nil {
+			t.Errorf("store in %s: %v", s.Dir, s.Err)
+		}
+		d.close(s)
+	}
+}
+
+func TestOnlyALostStoreIsReplaced(t *testing.T) {
+	d := newCopied(t)
+	if _, err := ReplaceStore(d.path("data"), nil); err == nil {
+		t.Fatal("replaced a store that is there")
+	}
+	d.rename("data/store", "moved")
+	if _, err := ReplaceStore(d.path("data"), []string{d.path("moved")}); err == nil {
+		t.Fatal("replaced a store that is in another directory")
+	}
+	d.check([]string{"a", "b"}, "store: store: --new-store", "a: a", "b: b")
+	if lost, err := ReplaceStore(d.path("data"), nil); err != nil || lost != d.had[StoreDir] {
+		t.Fatalf("ReplaceStore = %v, %v", lost, err)
+	}
+	d.check([]string{"a", "b", "moved"}, "store: new", "a: a", "b: b", "moved: store")
+}

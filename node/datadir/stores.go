@@ -162,6 +162,9 @@ func (o *opener) identify(s *Store) {
 	if slices.Contains(o.Identity.Predecessors, cluster) { // it was away when the node went into the successor
 		s.Err = chunkstore.Relabel(vfs.OS{}, s.Dir, cluster, o.Identity.Cluster)
 	}
+	if chunkstore.LostSegments(vfs.OS{}, s.Dir) {
+		s.Err = o.advise(s.Dir, fmt.Errorf("%w: the directory of its segments is missing", chunkstore.ErrBadStore))
+	}
 }
 
 // explainIdentity adds advice to the error of an identity file that Repair can restore.
@@ -172,11 +175,16 @@ func (o *opener) explainIdentity(dir string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) { // the directory must not be taken for an empty one
 		err = fmt.Errorf("%w: the identity file is missing", chunkstore.ErrBadStore)
 	}
+	return o.advise(dir, err)
+}
+
+// advise adds the command that repairs the store in dir to its error.
+func (o *opener) advise(dir string, err error) error {
 	command := repairCommand(o.DataDir)
 	if dir != o.own {
 		command += " --store-dirs " + terminal.Word(dir)
 	}
-	return fmt.Errorf("%w; to restore the file, stop the node and run: %s", err, command)
+	return fmt.Errorf("%w; to repair the store, stop the node and run: %s", err, command)
 }
 
 // owns reports whether the node made a store.
@@ -222,6 +230,9 @@ func (o *opener) openFound(stores []Store) {
 func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 	if len(missing) > 0 {
 		s.Err = fmt.Errorf("no store is here, and none is made while store %s %w", missing[0].Store, chunkstore.ErrMissing)
+		if s.Dir == o.own && missing[0].Store == o.Identity.Store {
+			s.Err = fmt.Errorf("%w; if it is lost permanently, stop the node and run: %s --new-store", s.Err, repairCommand(o.DataDir))
+		}
 		return nil
 	}
 	if _, err := os.Stat(s.Dir); err != nil {
