@@ -38,6 +38,6 @@ func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 // starts, the copy is set aside, and the others fill another.
 func (d *Directory) Discard() error {
 	return d.set(func(id *Identity) {
-		id.Generation, id.Damage = id.CurrentGeneration()+1, "discarded by an operator"
+		id.Generation, id.Damage, id.Unusable = id.CurrentGeneration()+1, "discarded by an operator", ""
 	})
 }

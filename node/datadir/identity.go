@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -57,6 +58,13 @@ type Identity struct {
 	// Damage is why the generation before was given up, until the node has
 	// caught up with the others again.
 	Damage string `json:"damage,omitempty"`
+	// Unusable is why the registry of this generation must not be opened as it is. Unlike one
+	// that was given up, it stays in place until it is rebuilt or recovered.
+	Unusable string `json:"registry_unusable,omitempty"`
+	// RestoreHold is true from a restore, recovery or adoption until an operator releases it.
+	// The node frees no chunk meanwhile, nor before GCPausedUntil.
+	RestoreHold   bool      `json:"restore_hold,omitempty"`
+	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 	// Gossip is the address at which others reached the node last, if its settings name no
 	// seeds. Another of them may have it by now.
 	Gossip string `json:"gossip,omitempty"`

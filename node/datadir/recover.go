@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -80,7 +81,7 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	part := filepath.Join(dir, recoveringDir)
-	if id, err := read(dir); err == nil && id.Node == m.Node && id.Damage != "" {
+	if id, err := read(dir); err == nil && id.Node == m.Node && (id.Damage != "" || id.Unusable != "") {
 		return m.replaceRegistry(ctx, dir, part, id)
 	}
 	if err := clearRecovery(dir); err != nil {
@@ -111,7 +112,7 @@ func clearRecovery(dir string) error {
 	begun := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == recoveringDir })
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case name == lockFile, name == "lost+found", name == recoveringDir:
+		case name == lockFile, vfs.IsSystemEntry(name), name == recoveringDir:
 		case !begun || !slices.Contains(places, name):
 			return fmt.Errorf("%s is not empty: it holds %q", dir, name)
 		}
@@ -160,7 +161,7 @@ func (m Mirror) restore(ctx context.Context, part string) (metadata.SurvivorRepo
 
 // owns returns the identity of a node whose registry is that of the mirror.
 func (m Mirror) owns(id Identity) Identity {
-	id.Generation, id.Registry, id.Damage = m.Generation, m.Generation, ""
+	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
 	return id
 }
 
@@ -174,13 +175,26 @@ func (m Mirror) replaceRegistry(ctx context.Context, dir, part string, id Identi
 		return r, errors.Join(err, os.RemoveAll(part))
 	}
 	registry := filepath.Join(dir, RegistryDir)
-	if err := errors.Join(syncDir(part), os.RemoveAll(registry)); err != nil {
+	if err := errors.Join(syncDir(part), clearRegistry(dir, id)); err != nil {
 		return r, err
 	}
 	if err := os.Rename(filepath.Join(part, RegistryDir), registry); err != nil {
 		return r, err
 	}
 	return r, errors.Join(syncDir(dir), Save(dir, m.owns(id)), os.Remove(part))
+}
+
+// clearRegistry removes the empty registry of a node that gave up its own. One that is only
+// unusable is kept beside: it may have more than the mirror.
+func clearRegistry(dir string, id Identity) error {
+	registry, damaged := filepath.Join(dir, RegistryDir), filepath.Join(dir, DamagedDir)
+	if _, err := os.Stat(registry); err != nil || id.Unusable == "" {
+		return os.RemoveAll(registry)
+	}
+	if err := os.RemoveAll(damaged); err != nil {
+		return err
+	}
+	return os.Rename(registry, damaged)
 }
 
 func takePlaces(part, dir string) error {

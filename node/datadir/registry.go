@@ -26,7 +26,7 @@ func MoveRegistryAside(dir string, generation metadata.Generation) error {
 		return nil
 	}
 	registry := filepath.Join(dir, RegistryDir)
-	aside := filepath.Join(dir, QuarantinedPrefix+strconv.FormatUint(uint64(generation-1), 10))
+	aside := quarantinedDir(dir, generation-1)
 	_, err := os.Stat(aside)
 	switch {
 	case err == nil:

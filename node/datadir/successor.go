@@ -134,7 +134,7 @@ func fresh(path, name string) (Identity, error) {
 		return Identity{}, err
 	}
 	for _, e := range entries {
-		if !slices.Contains([]string{lockFile, IdentityFile + ".tmp", successorDir, "lost+found"}, e.Name()) {
+		if !slices.Contains([]string{lockFile, IdentityFile + ".tmp", successorDir}, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
 			return Identity{}, fmt.Errorf("%w: %s has no %s, and holds %q", ErrNotNode, path, IdentityFile, e.Name())
 		}
 	}
@@ -270,7 +270,7 @@ func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Suc
 // succeed makes the registry of a successor beside the old one and takes the
 // directory over.
 func (d *Directory) succeed(to Successor, fill func(metadata.Config) error) (*Successor, error) {
-	to.Cluster = layout.NewClusterID()
+	to.Cluster = to.Predecessor.NewSuccessor()
 	if err := d.checkStore(to); err != nil {
 		return nil, err
 	}
@@ -446,6 +446,7 @@ func (d *Directory) takeIdentity() error {
 		id.Cluster, id.Formed, id.Bootstrapped = s.Cluster, true, false
 		id.Proposer, id.Promised, id.Released = layout.NodeID{}, nil, nil
 		id.Generation, id.Damage, id.Successor = s.Generation, "", nil
+		id.Unusable, id.RestoreHold, id.GCPausedUntil = "", true, time.Time{}
 		if s.By != ByAdopt {
 			id.Registry = s.Generation
 		}
