@@ -79,7 +79,11 @@ func (s *Schedule) write(ctx context.Context, file string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	w := bufio.NewWriterSize(io.NewOffsetWriter(f, 0), bufferSize)
+	var out io.Writer = io.NewOffsetWriter(f, 0)
+	if s.cfg.Shared {
+		out = sparing{out, s}
+	}
+	w := bufio.NewWriterSize(out, bufferSize)
 	if err := s.cfg.Write(ctx, w); err != nil {
 		return err
 	}
@@ -108,13 +112,14 @@ func (s *Schedule) verify(ctx context.Context, file string) error {
 
 // prune deletes the oldest backups beyond those to keep.
 func (s *Schedule) prune(made []time.Time) error {
-	if len(made) <= s.cfg.Keep {
+	keep := min(s.cfg.Keep, s.fitting(made))
+	if len(made) <= keep {
 		return nil
 	}
 	if err := s.cfg.FS.SyncDir(s.cfg.Dir); err != nil { // the round that named the newest may have failed there
 		return err
 	}
-	for _, at := range made[:len(made)-s.cfg.Keep] {
+	for _, at := range made[:len(made)-keep] {
 		if err := s.remove(s.file(at)); err != nil {
 			return err
 		}

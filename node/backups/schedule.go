@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Config says which backups to keep. Every field is required.
+// Config says which backups to keep. Every field but Shared and Needed is required.
 type Config struct {
 	FS      vfs.FS
 	Dir     string // made if absent
@@ -29,6 +29,14 @@ type Config struct {
 	Write  func(context.Context, io.Writer) error
 	Verify func(io.Reader) error
 
+	// Shared says that Dir is on a drive that holds data too. Old backups are then deleted until
+	// all take at most 5% of the drive, or only the newest is left, and none is written into the
+	// free space that the registry needs.
+	Shared bool
+
+	// Needed reports whether backups are to be made now. Nil: always.
+	Needed func() bool
+
 	Now    func() time.Time
 	Logger *slog.Logger
 }
@@ -40,12 +48,15 @@ const (
 	firstRetry = 2 * time.Second
 	// longestPause bounds every pause, so that a repaired or emptied directory is noticed.
 	longestPause = 15 * time.Minute
+	// neededInterval is how often Config.Needed is asked while it says no.
+	neededInterval = 20 * time.Second
 	// patience is how long a backup may be due, or under way, before that is reported.
 	patience = time.Hour
 )
 
 // State is how the backups of a node are.
 type State struct {
+	Dir   string
 	File  string    // the newest; "" if there is none
 	Made  time.Time // when that was begun
 	Fault error     // of the last attempt
@@ -55,10 +66,10 @@ type State struct {
 // Schedule makes a backup whenever the newest one in the directory is an interval old. So a
 // restart neither skips a backup nor adds one.
 type Schedule struct {
-	cfg   Config
-	began time.Time
+	cfg Config
 
 	mu     sync.Mutex
+	began  time.Time // since when backups are needed
 	newest time.Time
 	fault  error
 }
@@ -75,7 +86,7 @@ func (s *Schedule) State() State {
 	defer s.mu.Unlock()
 	now := s.cfg.Now()
 	overdue := min(now.Sub(s.newest.Add(s.cfg.Interval)), now.Sub(s.began))
-	state := State{Made: s.newest, Fault: s.fault, Old: s.fault != nil || overdue > patience}
+	state := State{Dir: s.cfg.Dir, Made: s.newest, Fault: s.fault, Old: s.fault != nil || overdue > patience}
 	if !s.newest.IsZero() {
 		state.File = s.file(s.newest)
 	}
@@ -87,6 +98,8 @@ func (s *Schedule) Run(ctx context.Context) error {
 	for retry := firstRetry; ; {
 		pause := firstRetry
 		switch err := s.round(ctx); {
+		case errors.Is(err, errNotNeeded):
+			pause = neededInterval
 		case ctx.Err() != nil, errors.Is(err, metadata.ErrUnavailable):
 		case err != nil:
 			s.setFault(err)
@@ -104,9 +117,17 @@ func (s *Schedule) Run(ctx context.Context) error {
 	}
 }
 
+var errNotNeeded = errors.New("no backup is needed")
+
 // round makes a backup if one is due, and then deletes those that are too many.
 func (s *Schedule) round(ctx context.Context) error {
 	now := s.cfg.Now()
+	if s.cfg.Needed != nil && !s.cfg.Needed() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.began, s.fault = now, nil
+		return errNotNeeded
+	}
 	made, err := s.list(now)
 	if err != nil {
 		return err
