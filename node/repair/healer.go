@@ -32,6 +32,9 @@ type PartRecords interface {
 // HealerConfig says how to heal the chunks of one store. All fields but Pacer, AtOnce,
 // Quiet, Load and Served are required.
 type HealerConfig struct {
+	// KeepsChunks reports whether chunks that moved to another store must stay here too. Nil: never.
+	KeepsChunks func() bool
+
 	Records PartRecords
 	Engine  *erasure.Engine
 	Self    layout.StoreID

@@ -50,7 +50,8 @@ type OrphansState struct {
 // where it was when the node starts anew: each label is a read of the drive. It is
 // safe for concurrent use.
 type Orphans struct {
-	cfg OrphansConfig
+	cfg  OrphansConfig
+	wake chan struct{}
 
 	turn sync.Mutex // one pass at a time
 	now  OrphansState
@@ -74,7 +75,15 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 	if from.Cluster != cfg.Cluster {
 		from = OrphansState{}
 	}
-	return &Orphans{cfg: cfg, now: from}
+	return &Orphans{cfg: cfg, now: from, wake: make(chan struct{}, 1)}
+}
+
+// Wake makes Run start its next pass without a pause.
+func (o *Orphans) Wake() {
+	select {
+	case o.wake <- struct{}{}:
+	default:
+	}
 }
 
 // soonest is the pause after a pass that has to be repeated. It doubles each time.
@@ -102,8 +111,11 @@ func (o *Orphans) Run(ctx context.Context) error {
 		pause = 0
 	}
 	for {
-		if rest(ctx, pause) != nil {
+		select {
+		case <-ctx.Done():
 			return nil
+		case <-o.wake:
+		case <-time.After(pause):
 		}
 		pass, err := o.Sweep(ctx)
 		isNew = isNew && (err != nil || pass.Chunks > 0)

@@ -65,7 +65,7 @@ func (a *arrivals) letGo(ctx context.Context, healed *Healed) error {
 		return err
 	}
 	for _, s := range doubles {
-		if !a.mayGo(topology, s) {
+		if !a.mayGo(topology, s) || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
 			continue
 		}
 		switch err := a.cfg.Store.Delete(ctx, s.id()); {
