@@ -42,6 +42,8 @@ const (
 	EventFindingBegins = "finding-begins" // something is wrong for a while; the reason begins with its code and a colon
 	EventFindingEnds   = "finding-ends"   // it is no more; the reason is its code
 
+	EventRegistryRebuilt = "registry-rebuilt" // the only voter rebuilt its damaged registry without loss
+
 	// Of these, and of EventMember, the reason ends with who did it.
 	EventUser     = "user-changed"     // an operator made or deleted a user
 	EventKey      = "key-changed"      // an operator made, disabled, enabled, deleted or resealed access keys

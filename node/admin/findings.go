@@ -70,6 +70,9 @@ const (
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
 	ReasonBackupOld           = "backup_old"
+	ReasonRestoreHold         = "restore_hold"
+	ReasonGCPaused            = "gc_paused"
+	ReasonKeyMissing          = "encryption_key_missing"
 )
 
 // finding is something to look for in a Status, and what is known of it beforehand. The
@@ -91,11 +94,20 @@ type finding struct {
 // findings are in the order of how bad they are.
 var findings = []finding{
 	{
+		code: ReasonDamaged, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
+		means: "the only voter's registry is damaged or outdated, and it cannot be rebuilt automatically without risking acknowledged writes",
+		risk:  "all reads and writes are refused",
+		do:    "stop the node and [recover the registry](#recover-a-damaged-registry). Without `--confirm`, the command only shows what would be lost",
+		found: func(s *Status) string { return s.Recovery.message() },
+		nodes: func(s *Status) []NodeRef { return []NodeRef{s.Recovery.Node} },
+		cure:  func(s *Status) [][]string { return s.Recovery.commands() },
+	},
+	{
 		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
 		means: "no majority of voters; reads and writes answer 503",
 		risk:  "all reads and writes are refused",
 		do:    "start the voters. If a majority is lost permanently, stop this node and [recover without a quorum](#recover-without-a-quorum): `partctl registry recover` shows what it would do",
-		found: func(s *Status) string { return when(s.Leader == nil, "no leader is known") },
+		found: func(s *Status) string { return when(s.Leader == nil && s.Recovery == nil, "no leader is known") },
 		nodes: (*Status).down,
 		cure:  recoverQuorum,
 	},
@@ -104,7 +116,9 @@ var findings = []finding{
 		means: "the cluster is still forming",
 		risk:  "nothing yet: uploads wait for it",
 		do:    "start the missing nodes; a scheme that was set needs k+m drives",
-		found: func(s *Status) string { return when(s.Groups.Total == 0, "there are no placement groups yet") },
+		found: func(s *Status) string {
+			return when(s.Groups.Total == 0 && s.Recovery == nil, "there are no placement groups yet")
+		},
 	},
 	{
 		code: ReasonUnreadable, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -193,6 +207,15 @@ var findings = []finding{
 		cure:  askDoctor,
 	},
 	{
+		code: ReasonKeyMissing, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "the named nodes lack a key-encryption key that SSE-S3 objects or access keys were encrypted with",
+		risk:  "these objects and access keys get 503 from those nodes",
+		do:    "add the key to `sealing_keys`, or restore `secrets.json`, and restart the node. If the key is lost, delete the objects and access keys that need it",
+		found: func(s *Status) string { return s.Upkeep.KeysMissing.message("a key-encryption key is missing") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.KeysMissing.nodes() },
+		cure:  askDoctor,
+	},
+	{
 		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
 		means: "members have different registry states at the same log index. One that differs from a majority has left by itself",
 		risk:  "nodes may answer differently",
@@ -213,9 +236,9 @@ var findings = []finding{
 		code: ReasonDamaged, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "nodes found their copy of the registry damaged, or [an earlier one](#a-directory-that-went-back-in-time), and are being filled with another; it needs a majority of the other voters",
 		risk:  "one copy of the registry is missing until then",
-		do:    "look at their drives, and who put old directories back; the copy that was given up is in `registry-quarantined-<n>` in the data directory, until the next one. A node that was alone is not filled: make its registry of [its mirror](#the-drive-of-the-data-directory)",
+		do:    "look at their drives, and who put old directories back; the copy that was given up is in `registry-quarantined-<n>` in the data directory, until the next one. If most voters are damaged, [recover without a quorum](#recover-without-a-quorum)",
 		found: func(s *Status) string {
-			return when(len(s.Damaged) > 0, "found its registry damaged, or an earlier copy, and the others fill another: "+names(s.Damaged))
+			return when(len(s.Damaged) > 0 && s.Recovery == nil, "found its registry damaged, or an earlier copy, and the others fill another: "+names(s.Damaged))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Damaged },
 		cure:  askDoctor,
@@ -231,7 +254,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonDisk, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
-		means: "a registry file could not be written or synced. The node serves no registry, tries again every minute, and goes on by itself",
+		means: "a registry file could not be written or synced. The node serves no registry, tries again every 2 s, and goes on by itself",
 		risk:  "one copy of the registry is missing until then",
 		do:    "look at the drive and the kernel's log",
 		found: func(s *Status) string {
@@ -400,6 +423,27 @@ var findings = []finding{
 		},
 		nodes: func(s *Status) []NodeRef { return s.Unhealed },
 		cure:  func(*Status) [][]string { return commands("partctl", "repair", "status") },
+	},
+	{
+		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, patience: 12 * time.Hour,
+		means: "the registry was restored or recovered. The named nodes free no chunks, so a newer backup can still be restored",
+		risk:  "deleted and overwritten objects keep their space, and drives fill up",
+		do:    "check that the objects you expect are there, then [release the hold](#release-the-hold)",
+		found: func(s *Status) string {
+			held := s.Upkeep.RestoreHolds.nodes()
+			return when(len(held) > 0, "chunks are on hold since the registry was restored, and none is freed on: "+names(held))
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.RestoreHolds.nodes() },
+		cure:  func(*Status) [][]string { return commands("partctl", "registry", "release") },
+	},
+	{
+		code: ReasonGCPaused, health: HealthOK, severity: SeverityInfo,
+		means: "an operator paused garbage collection, usually for a [backup](operate.md#back-up-a-single-node)",
+		risk:  "deleted and overwritten objects keep their space until the pause ends",
+		do:    "wait for the backup, then end the pause",
+		found: func(s *Status) string { return s.Upkeep.GCPauses.message("garbage collection is paused") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.GCPauses.nodes() },
+		cure:  func(*Status) [][]string { return commands("partctl", "gc", "resume") },
 	},
 	{
 		code: ReasonNoRedundancy, health: HealthOK, severity: SeverityInfo,

@@ -54,6 +54,13 @@ type Config struct {
 	// Default: it can.
 	Starting func() error
 
+	// Unusable returns the status of a node that cannot start because its registry needs recovery,
+	// and nil for any other node. Default: nil.
+	Unusable func() *Status
+
+	// Holds serves the routes that hold and release chunks. Default: there are no such routes.
+	Holds HoldService
+
 	// Record makes an event of what an operator changed. Default: it is only logged.
 	Record func(ctx context.Context, kind, reason string)
 
@@ -65,6 +72,7 @@ type Config struct {
 func NewHandler(cfg Config) http.Handler {
 	h := &handler{
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
+		unusable: cfg.Unusable, holds: cfg.Holds,
 		log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -86,6 +94,8 @@ type handler struct {
 	access   Access
 	listed   listedTokens
 	starting func() error
+	unusable func() *Status
+	holds    HoldService
 	record   func(ctx context.Context, kind, reason string)
 	warned   sync.Once
 	last     lastOverview

@@ -81,6 +81,14 @@ type Node struct {
 	// registry has applied; "" unless the node stands aside for it.
 	OtherHistory string `json:"other_history,omitempty"`
 
+	// RestoreHold is true while the node frees no chunk because the registry was restored, and
+	// GCPausedUntil is the end of a pause of garbage collection.
+	RestoreHold   bool      `json:"restore_hold,omitempty"`
+	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
+
+	// MissingKeys are the IDs of key-encryption keys that records need and the node lacks.
+	MissingKeys []string `json:"missing_keys,omitempty"`
+
 	// Certificate is absent if the node has none for clients, or could not be asked.
 	Certificate *Certificate `json:"certificate,omitempty"`
 	// Backup is absent if the node makes none, or could not be asked.

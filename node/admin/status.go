@@ -48,6 +48,9 @@ type Status struct {
 	// up with another yet.
 	Damaged []NodeRef `json:"damaged,omitempty"`
 
+	// Recovery is set while the registry serves nothing until an operator recovers it.
+	Recovery *Recovery `json:"recovery,omitempty"`
+
 	// Faulty are the nodes that wait until the disk of their registry takes
 	// writes again.
 	Faulty []NodeRef `json:"faulty,omitempty"`

@@ -6,12 +6,15 @@ import (
 	"time"
 )
 
-// Upkeep lists the nodes on which something that is renewed regularly was not.
+// Upkeep lists the nodes that need an operator's attention for a reason of their own.
 type Upkeep struct {
 	CertificatesExpired  Lapses `json:"certificates_expired,omitempty"`
 	CertificatesExpiring Lapses `json:"certificates_expiring,omitempty"`
 	CertificatesUnusable Lapses `json:"certificates_unusable,omitempty"`
 	BackupsOld           Lapses `json:"backups_old,omitempty"`
+	RestoreHolds         Lapses `json:"restore_holds,omitempty"`
+	GCPauses             Lapses `json:"gc_pauses,omitempty"`
+	KeysMissing          Lapses `json:"keys_missing,omitempty"`
 }
 
 // Lapse is one such node, with the time or the error.
@@ -31,6 +34,9 @@ func (u *Upkeep) Add(n Node) {
 		u.CertificatesExpiring.addIf(c.Expiring, n, end)
 		u.CertificatesUnusable.addIf(c.Fault != "", n, c.Fault)
 	}
+	u.RestoreHolds.addIf(n.RestoreHold, n, "held")
+	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
+	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	if b := n.Backup; b != nil {
 		u.BackupsOld.addIf(b.Old, n, b.String())
 	}

@@ -64,6 +64,15 @@ func Backup(b *admin.Backup) admin.Check {
 	return judge("backups", !b.Old, b.Dir+": "+b.String(), "see that backup_dir is mounted, writable and has room")
 }
 
+// Keys judges the IDs of the key-encryption keys that a node lacks.
+func Keys(missing []string) admin.Check {
+	if len(missing) == 0 {
+		return judge("encryption keys", true, "no key-encryption key was found missing", "")
+	}
+	return judge("encryption keys", false, "SSE-S3 objects or access keys need missing key-encryption keys: ID "+strings.Join(missing, ", "),
+		"add them to sealing_keys, or restore secrets.json, and restart the node")
+}
+
 // Alike judges what should be the same on all nodes, given by their names. Those fail that differ
 // from the most common.
 func Alike(check string, values map[string]string, cure string) (checks []admin.Check) {

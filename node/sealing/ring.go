@@ -96,6 +96,14 @@ func (r Ring) First() string {
 	return hex.EncodeToString(r[0].id[:])
 }
 
+// Missing returns the ID of the key that sealed something if the ring lacks it, and else "".
+func (r Ring) Missing(sealed []byte) string {
+	if _, err := r.find(sealed); !errors.Is(err, ErrNoKey) {
+		return ""
+	}
+	return hex.EncodeToString(sealed[1:headerSize])
+}
+
 // find returns the key that sealed something.
 func (r Ring) find(sealed []byte) (sealingKey, error) {
 	if len(sealed) < headerSize || sealed[0] != version {

@@ -1,0 +1,46 @@
+package admin
+
+import "net/http"
+
+// Recovery describes a registry that serves nothing until an operator recovers it.
+type Recovery struct {
+	Node   NodeRef `json:"node"` // whose copy is unusable
+	Reason string  `json:"reason"`
+	// Others is true if the cluster has other nodes, whose copies may be better.
+	Others bool `json:"other_nodes,omitempty"`
+	// Command recovers the copy of the answering node. It is absent if that copy is outdated.
+	Command []string `json:"command,omitempty"`
+}
+
+func (r *Recovery) message() string {
+	if r == nil {
+		return ""
+	}
+	return r.Node.Name + " has no usable copy of the registry: " + r.Reason +
+		when(r.Others, ". Stop all nodes, run partctl registry recover on each, and confirm on the one with the highest last entry")
+}
+
+func (r *Recovery) commands() [][]string {
+	if len(r.Command) == 0 {
+		return nil
+	}
+	return [][]string{r.Command}
+}
+
+// statusRoute also answers on a node that cannot start because its registry is unusable.
+func (h *handler) statusRoute() route {
+	usual := h.shows(h.status)
+	return route{usual.needs, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var s *Status
+		if h.unusable != nil {
+			s = h.unusable()
+		}
+		if s == nil {
+			usual.serve.ServeHTTP(w, r)
+			return
+		}
+		s.Assess()
+		s.Voters = list(s.Voters)
+		writeJSON(w, http.StatusOK, s)
+	})}
+}
