@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // checkBackups reports what is wrong with the settings of backups.
@@ -24,16 +26,33 @@ func (c Config) checkBackups() error {
 	return nil
 }
 
-// scheduleBackups returns nil for a node that makes none.
+// backupsOff is the value of backup_dir that turns the default backups off.
+const backupsOff = "off"
+
+// backupDir is the directory that the settings name for backups, or empty.
+func (c Config) backupDir() string {
+	if c.BackupDir == backupsOff {
+		return ""
+	}
+	return c.BackupDir
+}
+
+// scheduleBackups returns nil for a node that makes none. By default a node makes them in its
+// data directory while it has the only copy of the registry.
 func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
-	if n.cfg.BackupDir == "" {
+	if n.cfg.BackupDir == backupsOff {
 		return nil
 	}
-	return backups.New(backups.Config{
+	cfg := backups.Config{
 		FS: vfs.OS{}, Dir: n.cfg.BackupDir, Node: n.cfg.Name, Cluster: cluster,
 		Interval: n.cfg.BackupInterval, Keep: n.cfg.BackupKeep,
 		Write: n.writeBackup, Verify: verifyBackup, Now: n.cfg.Now, Logger: n.log,
-	})
+	}
+	if cfg.Dir == "" {
+		cfg.Dir, cfg.Shared, cfg.Needed = filepath.Join(n.cfg.DataDir, datadir.BackupsDir), true, n.isAlone
+		cfg.Verify = metadata.CheckBackup // comparing the rows takes memory for each object
+	}
+	return backups.New(cfg)
 }
 
 // writeBackup waits for the cluster to form: a backup without its stores would restore nothing.
@@ -55,11 +74,11 @@ func verifyBackup(r io.Reader) error {
 
 // backupStatus is nil for a node that makes no backups, or has not opened its registry.
 func (n *Node) backupStatus() *admin.Backup {
-	if !n.isOpen() || n.backups == nil {
+	if !n.isOpen() || n.backups == nil || n.cfg.BackupDir == "" && !n.isAlone() {
 		return nil
 	}
 	s := n.backups.State()
-	b := &admin.Backup{Dir: n.cfg.BackupDir, File: s.File, Made: s.Made, Old: s.Old}
+	b := &admin.Backup{Dir: s.Dir, File: s.File, Made: s.Made, Old: s.Old}
 	if s.Fault != nil {
 		b.Fault = s.Fault.Error()
 	}

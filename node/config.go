@@ -149,7 +149,8 @@ type Config struct {
 	SnapshotEntries int
 
 	// BackupDir gets a backup of the registry every BackupInterval, and keeps the last
-	// BackupKeep of this node. It is made if absent. Default: the node makes no backups.
+	// BackupKeep of this node. It is made if absent. "off": no backups. Default: backups/ in
+	// DataDir, while the node is alone.
 	BackupDir      string
 	BackupInterval time.Duration
 	BackupKeep     int
@@ -278,6 +279,10 @@ func (c Config) Validate() error {
 	need("data directory", c.DataDir)
 	if len(c.StoreDirs) >= cluster.MaxStores {
 		errs = append(errs, fmt.Errorf("%d store directories; a node has %d stores at most, that in the data directory included", len(c.StoreDirs), cluster.MaxStores))
+	}
+	if err == nil && (c.AccessKeyID == "" || c.SecretAccessKey == "" || c.ClusterSecret == "") {
+		err = missingSecrets(c.DataDir)
+		errs = append(errs, err)
 	}
 	if err == nil { // else the directory may have them
 		need("access key ID", c.AccessKeyID)

@@ -90,7 +90,7 @@ func (n *Node) handleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 // drop deletes chunks of a store of this node and says which are gone.
 func (n *Node) drop(ctx context.Context, s *localStore, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
-	if err := n.split(); err != nil { // whoever leads may not know yet
+	if err := errors.Join(n.split(), n.chunksHeld()); err != nil { // whoever leads may not know yet
 		n.log.Info("garbage stays for now", "err", err)
 		return gone
 	}

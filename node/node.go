@@ -65,6 +65,8 @@ type Node struct {
 	clock      clock
 	lifecycle  object.Lifecycle
 
+	keysMissing atomic.Pointer[[]string] // IDs of key-encryption keys that are in use and not in ring
+
 	certificate *front.Certificate // for clients and operators; nil: they speak plain HTTP
 
 	listeners listeners
@@ -110,6 +112,7 @@ type Node struct {
 	found    atomic.Pointer[[]admin.Reason] // what is wrong with the cluster; nil: this node does not lead
 	outdated atomic.Pointer[string]         // why the registry needs a newer program; nil: it does not
 	aside    atomic.Pointer[string]         // why the node stands aside; nil: it does not
+	unusable atomic.Pointer[string]         // why the registry needs recovery; nil: it does not
 	splits   splits                         // of others
 	fail     context.CancelCauseFunc        // ends Run
 
@@ -288,7 +291,7 @@ func (n *Node) openGossip(id datadir.Identity) (err error) {
 // Run serves until ctx is cancelled or a part of the node fails, then drains
 // and waits for every goroutine it started. It returns nil after a clean
 // shutdown, and an error wrapping metadata.ErrDamaged or metadata.ErrEarlierCopy
-// if the node gave up its registry, or metadata.ErrDiskFault if its disk had one; opened again, it goes
+// if the node found its registry unusable, or metadata.ErrDiskFault if its disk had one; opened again, it goes
 // on (see Serve).
 func (n *Node) Run(ctx context.Context) error {
 	// What the drain needs lives on after ctx ended.
@@ -337,7 +340,9 @@ func (n *Node) Run(ctx context.Context) error {
 	if ctx.Err() != nil {
 		err = nil
 	}
-	if givenUp(err) {
+	if n.keepsDamaged(err) {
+		err = errors.Join(err, n.markUnusable(err))
+	} else if givenUp(err) {
 		err = errors.Join(err, n.giveUpRegistry(err))
 	}
 	stop(nil)
@@ -361,11 +366,14 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	}
 	serve("other clusters", n.formation.tellOfForeign)
 	n.leaveTrace()
-	if err := n.openCore(); errors.Is(err, metadata.ErrDiskFault) {
+	if err := n.openCore(ctx); errors.Is(err, metadata.ErrDiskFault) {
 		return n.awaitDisk(ctx, err)
 	} else if errors.Is(err, metadata.ErrNewer) {
 		serve("stores", n.watchStores)
 		return n.awaitUpgrade(ctx, err)
+	} else if errors.Is(err, errUnusable) {
+		serve("stores", n.watchStores)
+		return n.awaitRecovery(ctx, err)
 	} else if errors.Is(err, metadata.ErrOtherHistory) {
 		serve("stores", n.watchStores)
 		return n.standAside(ctx, err)
@@ -379,6 +387,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("stores", n.watchStores)
 	serve("membership", n.keepMembership)
 	serve("clock", n.clock.watch)
+	serve("keys", n.watchKeys)
 	serve("version", n.raiseVersion)
 	serve("groups", n.makeGroups)
 	serve("end groups", n.endGroups)

@@ -77,7 +77,7 @@ func (n *Node) handleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (e
 	drives := n.examineDrives(ctx)
 	all.Wait()
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(n.cfg.PayloadMemory)<<20),
-		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus()), n.cfg.examineAdminAccess(n.formation.cluster())})
+		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus()), doctor.Keys(n.missingKeys()), n.cfg.examineAdminAccess(n.formation.cluster())})
 	return examination{Node: n.cfg.Name, Checks: checks, Program: version.String(), Seals: n.ring.First()}, nil
 }
 

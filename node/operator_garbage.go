@@ -55,6 +55,9 @@ func (o operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) 
 const sweepTime = 3 * time.Second
 
 func (n *Node) sweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
+	if err := n.chunksHeld(); err != nil {
+		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	}
 	bounded, cancel := context.WithTimeout(ctx, sweepTime)
 	defer cancel()
 	swept, err := n.garbage.Sweep(bounded)

@@ -128,6 +128,7 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 	}
 	s.EstimateUsable(nodes)
 	s.ClocksDiffer = o.clock.undecided()
+	s.Recovery = o.recovery(s, nodes)
 	return s
 }
 

@@ -53,7 +53,7 @@ func (n *Node) starting() error {
 	if n.isOpen() {
 		return nil
 	}
-	if err := n.tooOld(); err != nil {
+	if err := errors.Join(n.tooOld(), n.needsRecovery()); err != nil {
 		return err
 	}
 	n.formation.mu.Lock()

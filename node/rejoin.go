@@ -14,8 +14,9 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// A registry that is found damaged is given up, and the node goes on with an
-// empty one of its next generation, which the others fill. No operator is asked:
+// A registry that is found damaged is given up, unless the node is the only voter (see
+// rebuild.go). The node goes on with an empty one of its next generation, which the others
+// fill. No operator is asked:
 //
 //  1. node.json names the next generation, and why
 //  2. registry/ becomes registry-quarantined-<generation>, for a look
@@ -46,7 +47,7 @@ func (n *Node) giveUpRegistry(reason error) error {
 	if n.registry != nil {
 		next = max(next, n.registry.NextGeneration())
 	}
-	err := f.set(func(id *datadir.Identity) { id.Generation, id.Damage = next, reason.Error() })
+	err := f.set(func(id *datadir.Identity) { id.Generation, id.Damage, id.Unusable = next, reason.Error(), "" })
 	if err != nil {
 		return fmt.Errorf("give up registry: %w", err)
 	}
@@ -115,6 +116,8 @@ func (n *Node) finishRejoin(ctx context.Context) error {
 const (
 	rejoinPause    = 100 * time.Millisecond
 	maxRejoinPause = time.Minute
+	// maxFaultPause replaces maxRejoinPause after a fault that an operator may repair at any time.
+	maxFaultPause = 2 * time.Second
 )
 
 // runRegistry runs the registry. After a fault of its disk, the node stays as
@@ -147,7 +150,7 @@ func (n *Node) runRegistry(ctx context.Context) error {
 // opened anew. If something of it cannot be read, it returns ErrDamaged.
 func (n *Node) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
-	for pause := rejoinPause; ; pause = min(2*pause, maxRejoinPause) {
+	for pause := rejoinPause; ; pause = min(2*pause, maxFaultPause) {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -189,6 +192,9 @@ func (n *Node) runAndClose(ctx context.Context) error { return errors.Join(n.Run
 func serve(ctx context.Context, log *slog.Logger, run func(context.Context) error, reopen func(context.Context) (func(context.Context) error, error)) error {
 	err := run(ctx)
 	for pause := rejoinPause; passes(err); pause = min(2*pause, maxRejoinPause) {
+		if !givenUp(err) {
+			pause = min(pause, maxFaultPause)
+		}
 		log.Error("the node is opened again", "in", pause, "err", err)
 		select {
 		case <-ctx.Done():

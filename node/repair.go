@@ -16,7 +16,7 @@ import (
 // openRepair prepares the background work of the node.
 func (n *Node) openRepair() {
 	n.garbage = repair.NewCollector(repair.CollectorConfig{
-		Queue: n.registry, Stores: chunkHolders{n}, Leads: func() bool { return n.Leading() && n.split() == nil },
+		Queue: n.registry, Stores: chunkHolders{n}, Leads: func() bool { return n.Leading() && n.split() == nil && !n.holdsChunks() },
 		Grace: n.cfg.GCGrace, Interval: n.cfg.GCInterval, CommitsAtOnce: 8, Logger: n.log,
 		Tell: func(kind, reason string) { n.tell(kind, layout.StoreID{}, reason) },
 	})
@@ -26,14 +26,14 @@ func (n *Node) openRepair() {
 		reencodeFile := n.stateFile("reencode", s.ID())
 		s.healer = repair.NewHealer(repair.HealerConfig{
 			Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
-			Stores: &n.holders, Topology: n.registry.Topology, Now: n.registry.Now, Grace: n.cfg.GCGrace,
+			Stores: &n.holders, Topology: n.registry.Topology, Now: n.registry.Now, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
 			Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad,
 			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
 		})
 		salvage := repair.NewSalvage(repair.SalvageConfig{Healer: s.healer, PartOf: object.PartOf, Reach: n.storeByID})
 		s.orphans = repair.NewOrphans(repair.OrphansConfig{
 			Cluster: n.formation.identity().Cluster, Records: orphanRecords{n.registry, n.split}, Store: s, Freed: s.freed.add, Interval: n.cfg.OrphanInterval, Logger: n.log,
-			Needs: salvage.Needs, Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
+			Needs: n.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
 		}, loadState[repair.OrphansState](n, orphansFile))
 		s.reencoder = repair.NewReencoder(repair.ReencoderConfig{
 			Healer: s.healer, Paused: n.schemePaused, Roomy: func() bool { return n.roomToMove(s) }, Logger: n.log,

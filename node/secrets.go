@@ -1,7 +1,11 @@
 package node
 
 import (
+	"errors"
+	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 
@@ -43,6 +47,16 @@ func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 	c.AccessKeyID, c.SecretAccessKey = all.AccessKeyID, all.SecretAccessKey
 	c.ClusterSecret, c.SealingKeys, c.Seeds = all.ClusterSecret, all.SealingKeys, all.Seeds
 	return c, fresh, nil
+}
+
+// missingSecrets returns an error if a directory belongs to a cluster and has no secrets.json.
+func missingSecrets(dir string) error {
+	path := filepath.Join(dir, datadir.SecretsFile)
+	if _, err := os.Stat(path); dir == "" || !errors.Is(err, os.ErrNotExist) || !datadir.HasCluster(dir) {
+		return nil
+	}
+	return fmt.Errorf("%s is missing, and the settings lack one of access_key_id, secret_access_key and cluster_secret. Set them and sealing_keys to their previous values, or %s",
+		path, datadir.RestoreAdvice(dir, datadir.SecretsFile))
 }
 
 // newSecrets are those of a node without a cluster, if it was handed some, or makes what

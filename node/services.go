@@ -18,6 +18,7 @@ const (
 	serviceDrop    = "chunks/drop"
 	serviceSuspect = "chunks/suspect"
 	serviceSweep   = "gc/sweep"
+	serviceHold    = "gc/hold"
 	serviceScrub   = "scrub"
 	serviceServes  = "serves"
 	serviceLoad    = "load"
@@ -40,6 +41,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceDrop:           handler(n.handleDrop),
 		serviceSuspect:        n.handleSuspect,
 		serviceSweep:          handler(n.handleSweep),
+		serviceHold:           handler(n.handleHold),
 		serviceScrub:          handler(n.handleScrub),
 		serviceServes:         handler(n.handleServes),
 		serviceLoad:           handler(n.handleLoad),

@@ -19,7 +19,7 @@ import (
 )
 
 // openCore opens the stores and the registry of a node that knows its cluster.
-func (n *Node) openCore() (err error) {
+func (n *Node) openCore(ctx context.Context) (err error) {
 	id := n.formation.identity()
 	newer := id.CheckVersion()
 	if err := n.openStores(id); err != nil {
@@ -32,7 +32,7 @@ func (n *Node) openCore() (err error) {
 	}
 	cfg := metadata.Config{
 		Dir: filepath.Join(n.cfg.DataDir, datadir.RegistryDir), Node: n.id, Generation: id.CurrentGeneration(), Cluster: id.Cluster,
-		Peers: peer.Registry{Client: n.peers}, Raft: raftStreams{n.server.RaftListener(), n.peers}, Existing: true, Pledges: pledges{n},
+		Peers: peer.Registry{Client: n.peers}, Existing: true, Archive: true, Pledges: pledges{n},
 		Mirrors: n.mirrors(), Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, Logger: n.log,
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
 		Observe: observer(n.metrics.latencies.registry), Displaced: n.displaced,
@@ -40,12 +40,9 @@ func (n *Node) openCore() (err error) {
 	if err := n.makeRegistry(cfg, n.stores[0].ID()); err != nil {
 		return err
 	}
-	n.registry, err = metadata.Open(cfg)
-	if errors.Is(err, metadata.ErrLost) {
-		err = fmt.Errorf("%w: to bring node %s back as a new node, empty all of %s", err, n.cfg.Name, n.cfg.DataDir)
-	}
+	n.registry, err = n.openRegistry(ctx, cfg)
 	if err != nil {
-		return fmt.Errorf("open registry: %w", err)
+		return err
 	}
 	n.onClose(closeData, n.registry.Close)
 	if v := n.registry.Version(); v > id.Version { // it was made of a backup

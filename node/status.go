@@ -49,6 +49,10 @@ type nodeStatus struct {
 	Holds   bool             `json:"holds,omitempty"`
 
 	Seals string `json:"seals,omitempty"` // which key it seals with
+
+	RestoreHold   bool      `json:"restore_hold,omitempty"`
+	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
+	MissingKeys   []string  `json:"missing_keys,omitempty"`
 }
 
 // storeStatus is what a node tells of a store, or of a directory for one.
@@ -79,6 +83,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		node.ClockAheadSeconds = ahead.Seconds()
 	}
 	node.Outdated = s.Outdated
+	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
 	node.OtherHistory = s.OtherHistory
 	node.Certificate, node.Backup = s.Certificate, s.Backup
@@ -117,7 +122,14 @@ func (n *Node) ownStatus() nodeStatus {
 	reg, freed := n.registryStatus(), n.freed()
 	s := nodeStatus{AppliedIndex: reg.AppliedIndex, Version: version.String(), GossipPort: n.gossip.Port(), Clock: n.cfg.Now(), Damage: n.formation.identity().Damage}
 	s.Knows, s.Pledged, s.Holds = metadata.Known, pledges{n}.Own(), n.formation.identity().Held
-	s.Seals = n.ring.First()
+	s.Seals, s.MissingKeys = n.ring.First(), n.missingKeys()
+	id := n.formation.identity()
+	if s.RestoreHold = id.RestoreHold; s.Clock.Before(id.GCPausedUntil) {
+		s.GCPausedUntil = id.GCPausedUntil
+	}
+	if why := n.unusable.Load(); why != nil {
+		s.Damage = *why
+	}
 	if why := n.outdated.Load(); why != nil {
 		s.Outdated = *why
 	}

@@ -59,7 +59,7 @@ var mayImport = map[string][]string{
 	"node/control":               {"internal/layout", "internal/tick", "metadata"},
 	"node/repair":                {"internal/layout", "internal/tick", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node": {
-		"internal/layout", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
+		"internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
 		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/front", "node/holders", "node/object", "node/peer", "node/qingstor", "node/repair", "node/s3", "node/sealing", "node/shares", "node/support", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
@@ -103,6 +103,7 @@ var mayImport = map[string][]string{
 var owner = map[string][]string{
 	"github.com/hashicorp/raft":               {"metadata"},
 	"github.com/hashicorp/raft-boltdb/v2":     {"metadata"},
+	"github.com/hashicorp/go-msgpack/v2":      {"metadata"},
 	"go.etcd.io/bbolt":                        {"metadata"},
 	"github.com/cockroachdb/pebble/v2":        {"metadata"},
 	"github.com/hashicorp/go-hclog":           {"metadata"},

@@ -1,0 +1,93 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// A node frees no chunk after a restore, because a newer backup may reference it, and during a
+// pause, because a backup is copying it. Both are recorded in node.json and not in the registry:
+// each node protects its own drives, whatever the registry's version is and whichever node leads.
+
+var (
+	errRestoreHold = errors.New(`no chunk is freed after a restore until you run "partctl registry release"`)
+	errGCPaused    = errors.New(`garbage collection is paused; "partctl gc resume" ends the pause`)
+)
+
+// chunksHeld returns why this node frees no chunk, or nil.
+func (n *Node) chunksHeld() error {
+	switch id := n.formation.identity(); {
+	case id.RestoreHold:
+		return errRestoreHold
+	case n.cfg.Now().Before(id.GCPausedUntil):
+		return errGCPaused
+	}
+	return nil
+}
+
+// holdsChunks is chunksHeld for node/repair.
+func (n *Node) holdsChunks() bool { return n.chunksHeld() != nil }
+
+// keptOrphan has salvage check each orphan as usual, and keeps the others too during a hold.
+func (n *Node) keptOrphan(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
+	return func(ctx context.Context, info chunkstore.Info) (bool, error) {
+		needed, err := needs(ctx, info)
+		return needed || n.holdsChunks(), err
+	}
+}
+
+// holdChange ends the hold after a restore, or else sets the pause.
+type holdChange struct {
+	Release bool          `json:"release,omitempty"`
+	Pause   time.Duration `json:"pause,omitempty"`
+}
+
+func (n *Node) handleHold(_ context.Context, _ layout.NodeID, change holdChange) (struct{}, error) {
+	err := n.formation.update(func(id *datadir.Identity) {
+		switch {
+		case change.Release:
+			id.RestoreHold = false
+		case change.Pause > 0:
+			id.GCPausedUntil = n.cfg.Now().Add(change.Pause).UTC()
+		default:
+			id.GCPausedUntil = time.Time{}
+		}
+	})
+	if err == nil && change.Release {
+		for _, s := range n.ownStores() {
+			s.orphans.Wake()
+		}
+	}
+	return struct{}{}, err
+}
+
+// ReleaseRegistry implements admin.HoldService.
+func (o operator) ReleaseRegistry(ctx context.Context) error {
+	return o.changeHold(ctx, holdChange{Release: true})
+}
+
+// PauseGarbage implements admin.HoldService.
+func (o operator) PauseGarbage(ctx context.Context, d time.Duration) error {
+	return o.changeHold(ctx, holdChange{Pause: d})
+}
+
+// holdTimeout limits the wait for one node, which syncs a file.
+const holdTimeout = 4 * time.Second
+
+func (o operator) changeHold(ctx context.Context, change holdChange) (err error) {
+	_, silent := question[holdChange, struct{}]{serviceHold, o.handleHold, holdTimeout}.askAll(ctx, o.Node, o.everybody(), change)
+	for _, node := range silent {
+		err = errors.Join(err, fmt.Errorf("%s: %s", node.Name, node.Why))
+	}
+	if err != nil {
+		return fmt.Errorf("%w: done on all nodes but these; repeat the command when they are back: %w", admin.ErrUnavailable, err)
+	}
+	return nil
+}

@@ -1,0 +1,187 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// A node gives up a damaged registry only if other voters can refill it (see rejoin.go). The only
+// voter rebuilds it from what is intact, if that provably loses nothing. Otherwise it leaves the
+// files as they are, and waits for an operator to run "partctl registry recover".
+
+// errUnusable reports a damaged registry that the node can neither rebuild nor give up.
+var errUnusable = errors.New("the registry is damaged and cannot be rebuilt automatically")
+
+// openRegistry opens the node's registry, and rebuilds it first if it is damaged. It returns
+// metadata.ErrDamaged if the copy is to be given up.
+func (n *Node) openRegistry(ctx context.Context, cfg metadata.Config) (*metadata.Raft, error) {
+	if why := n.formation.identity().Unusable; why != "" {
+		if err := n.rebuildRegistry(ctx, cfg, why); err != nil {
+			return nil, err
+		}
+	}
+	cfg.Raft = raftStreams{n.server.RaftListener(), n.peers}
+	registry, err := metadata.Open(cfg)
+	switch lost := errors.Is(err, metadata.ErrLost); {
+	case lost && n.hasPeers():
+		err = fmt.Errorf("%w: if other nodes serve the registry, empty all of %s to bring node %s back as a new node; if not, run: %s",
+			err, n.cfg.DataDir, n.cfg.Name, n.recoverCommandLine())
+	case lost:
+		err = fmt.Errorf("%w: if its drive is mounted, recover it from a backup: %s", err, n.recoverCommandLine())
+	case errors.Is(err, metadata.ErrDamaged):
+		// The registry has closed its listener, so the rebuild follows when the node is opened again.
+		err = errors.Join(err, errRebuild)
+	}
+	return registry, err
+}
+
+// errRebuild marks damage after which the node tries a rebuild before it gives up its copy.
+var errRebuild = errors.New("the node will rebuild it, or have it refilled")
+
+// keepsDamaged reports whether the node keeps a registry that ended with err, to rebuild it.
+func (n *Node) keepsDamaged(err error) bool {
+	if errors.Is(err, errRebuild) {
+		return true
+	}
+	return errors.Is(err, metadata.ErrDamaged) && n.registry != nil &&
+		!slices.ContainsFunc(n.registry.Status().Servers, func(s metadata.Server) bool { return s.Voter && s.Node != n.id })
+}
+
+// markUnusable records durably that the registry must not be opened as it is.
+func (n *Node) markUnusable(reason error) error {
+	why, _, _ := strings.Cut(reason.Error(), "\n")
+	return n.formation.update(func(id *datadir.Identity) { id.Unusable = why })
+}
+
+// rebuildRegistry replaces a registry that was found damaged for the given reason.
+func (n *Node) rebuildRegistry(ctx context.Context, cfg metadata.Config, why string) (err error) {
+	dir, id := n.cfg.DataDir, n.formation.identity()
+	if id.Damage != "" { // it was being refilled, and so is not the last copy
+		return fmt.Errorf("%w: %s", metadata.ErrDamaged, why)
+	}
+	if err := datadir.FinishRebuild(dir); err != nil {
+		return err
+	}
+	sources := datadir.SalvageSources(dir, id, n.cfg.backupDir())
+	sources.Mirrors = n.mirrorDirs() // drives may have changed places
+	s, err := metadata.Salvage(ctx, cfg, sources)
+	if errors.Is(err, metadata.ErrDamaged) || errors.Is(err, metadata.ErrInvalid) {
+		return fmt.Errorf("%w: %s; nothing intact was found", errUnusable, why)
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	report := s.Report()
+	switch {
+	case !s.OnlyVoter():
+		return fmt.Errorf("%w: %s", metadata.ErrDamaged, why)
+	case report.Last < report.Stored:
+		return fmt.Errorf("%w: %s; log entries %d to %d are lost", errUnusable, why, report.Last+1, report.Stored)
+	case !report.Complete:
+		return fmt.Errorf("%w: %s; log entries after %d may be lost", errUnusable, why, report.Last)
+	}
+	if err := datadir.RebuildRegistry(dir, func(dir string) error { return s.Rebuild(ctx, dir) }); err != nil {
+		return fmt.Errorf("rebuild registry: %w", err)
+	}
+	n.log.Warn("rebuilt the damaged registry without loss; check the drive",
+		"damage", why, "from", report.Source, "damaged_copy", filepath.Join(dir, datadir.DamagedDir))
+	n.tellEvent(metadata.Event{Kind: metadata.EventRegistryRebuilt, Node: n.id, Reason: why})
+	return n.formation.update(func(id *datadir.Identity) { id.Unusable = "" })
+}
+
+// awaitRecovery keeps a node with an unusable registry running, so that health can say what to do.
+// What is left of the registry may be too old to name the other voters. So the node asks to be
+// refilled, and gives up its copy if a leader agrees.
+func (n *Node) awaitRecovery(ctx context.Context, why error) error {
+	text := why.Error()
+	n.unusable.Store(&text)
+	n.log.Error("the registry needs recovery; stop the node and run the command", "err", why, "command", n.recoverCommandLine())
+	if !n.joinAs(ctx, n.formation.identity().CurrentGeneration()+1, func(accepted bool) bool { return accepted }) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", metadata.ErrDamaged, text)
+}
+
+// needsRecovery returns an error while the node waits in awaitRecovery.
+func (n *Node) needsRecovery() error {
+	if why := n.unusable.Load(); why != nil {
+		return fmt.Errorf("%w: %s; stop the node and run: %s", metadata.ErrUnavailable, *why, n.recoverCommandLine())
+	}
+	return nil
+}
+
+// recoverCommand is the command that recovers this node's copy of the registry.
+func (n *Node) recoverCommand() []string {
+	abs := func(path string) string {
+		if full, err := filepath.Abs(path); err == nil {
+			return full
+		}
+		return path
+	}
+	words := []string{"partctl", "registry", "recover", "--data-dir", abs(n.cfg.DataDir)}
+	if dir := n.cfg.backupDir(); dir != "" {
+		words = append(words, "--backup-dir", abs(dir))
+	}
+	return words
+}
+
+func (n *Node) recoverCommandLine() string {
+	words := n.recoverCommand()
+	for i, word := range words {
+		words[i] = terminal.Word(word)
+	}
+	return strings.Join(words, " ")
+}
+
+// unusableStatus is the status of a node that waits in awaitRecovery, and nil for any other.
+func (n *Node) unusableStatus() *admin.Status {
+	why := n.unusable.Load()
+	if why == nil {
+		return nil
+	}
+	self := admin.NodeRef{ID: n.id, Name: n.cfg.Name}
+	return &admin.Status{
+		Cluster: n.formation.cluster(), Node: self, Version: version.String(), Damaged: []admin.NodeRef{self},
+		Recovery: &admin.Recovery{Node: self, Reason: *why, Others: n.hasPeers(), Command: n.recoverCommand()},
+	}
+}
+
+// recovery says how to recover a registry that has no leader because its only voter has no usable
+// copy, and is nil otherwise.
+func (n *Node) recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
+	if s.Leader != nil {
+		return nil
+	}
+	if damage := n.formation.identity().Damage; damage != "" && len(s.Voters) == 0 && !n.hasPeers() {
+		// An earlier release gave up the only copy.
+		return &admin.Recovery{Node: s.Node, Reason: damage, Command: n.recoverCommand()}
+	}
+	for _, node := range nodes {
+		if node.Damage == "" || len(s.Voters) != 1 || s.Voters[0].ID != node.ID {
+			continue
+		}
+		r := &admin.Recovery{Node: node.Ref(), Reason: node.Damage, Others: len(nodes) > 1}
+		if node.ID != n.id {
+			r.Command = n.recoverCommand()
+		}
+		return r
+	}
+	return nil
+}
+
+// hasPeers reports whether the data directory names other nodes.
+func (n *Node) hasPeers() bool {
+	peers, err := datadir.LoadPeers(n.cfg.DataDir)
+	return err != nil || len(peers) > 0
+}
