@@ -12,7 +12,7 @@ import (
 )
 
 func newGC(e *env) *cobra.Command {
-	return group("gc", "Garbage collection: space that deleted, replaced and aborted uploads give back", newGCStatus(e), newGCRun(e))
+	return group("gc", "Garbage collection: space that deleted, replaced and aborted uploads give back", newGCStatus(e), newGCRun(e), newGCPause(e), newGCResume(e))
 }
 
 func newGCStatus(e *env) *cobra.Command {

@@ -19,7 +19,7 @@ import (
 
 func newRegistry(e *env) *cobra.Command {
 	return group("registry", "The replicated record itself", newRegistryCapacity(e), newRegistryBackup(e), newRegistryVerify(e),
-		newRegistryRestore(e), newRegistryRecover(e), newRegistryAdopt(e), newRegistryDiscard(e), newTransfer(e))
+		newRegistryRestore(e), newRegistryRecover(e), newRegistryAdopt(e), newRegistryRelease(e), newRegistryDiscard(e), newTransfer(e))
 }
 
 func newRegistryCapacity(e *env) *cobra.Command {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -21,10 +22,12 @@ type takeover struct {
 	dir        string
 	secretFile string
 	confirmed  string
+	backupDir  string
 }
 
 const (
 	dataDirEnv    = "PARTSTORE_DATA_DIR"
+	backupDirEnv  = "PARTSTORE_BACKUP_DIR"
 	secretEnv     = "PARTSTORE_CLUSTER_SECRET"
 	secretFileEnv = "PARTSTORE_CLUSTER_SECRET_FILE"
 
@@ -68,6 +71,9 @@ func (t *takeover) secret() (string, error) {
 		return s, nil
 	}
 	kept, err := datadir.LoadSecrets(t.dir)
+	if peers, _ := datadir.LoadPeers(t.dir); err == nil && kept.ClusterSecret == "" && len(peers) == 0 {
+		return rand.Text(), nil // there is no node to ask
+	}
 	if err == nil && kept.ClusterSecret == "" {
 		err = fmt.Errorf("%w: the other nodes must be asked, which takes --cluster-secret-file", errUsage)
 	}
@@ -138,6 +144,8 @@ func (r *takeoverResult) writeNext(w io.Writer) {
 	fmt.Fprintf(w, `
 Done. Before any node starts, on every other node of the cluster:
   partctl registry adopt --data-dir DIR %s %s
+Then start the nodes. They free no chunks until you have checked your objects and run:
+  partctl registry release
 `, r.Predecessor, *r.Successor)
 }
 

@@ -1,15 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
+	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -17,29 +21,29 @@ import (
 func newRegistryRecover(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Make a successor cluster of the one copy that is left, offline",
-		Long: `Recover is for a registry that has lost its quorum for good: more than half of its
-voters are gone, and with them nobody can tell what they acknowledged last. It
-makes the registry of a new cluster of the copy in the data directory of one node
-that does not run. The new cluster succeeds the old one: it has an ID of its own,
-and goes on with nodes and stores, each of which follows by "registry adopt".
+		Short: "Recover a registry that is damaged or has lost its quorum (stop the node first)",
+		Long: `Recover rebuilds the registry from what is left in one node's data directory. Use it
+when most voters are gone permanently, when health says registry_damaged and names
+this command, or on a file copy of a running single node.
 
-What may be lost: everything that was acknowledged and had not reached this copy.
-Look at the copies of all nodes that are left, by recover without --confirm on
-each, and take the one with the highest term of the last entry, and of those the
-one with the highest last entry. Entries beyond the last one known to be
-committed are kept; a client that was told of no outcome may find either.
+It uses whichever of the log, rows, snapshots, archive, mirror and backups is intact
+and reaches furthest. Without --confirm it only shows what it found and what would
+be lost. With several nodes, run it on each, and confirm on the one whose last entry
+has the highest term and, among those, the highest index. A request that had no
+response may or may not have taken effect.
 
-It is refused while there is a quorum, or can be one: if a member answers that
-reads the registry, or so many voters that this node, once started, would make
-them a majority. Members are asked at the addresses the node has seen last.
-Those that cannot be asked are shown: make sure that they are gone. It is refused
-for a copy that is damaged. The copy is kept beside the new registry, unchanged.
-Stopped half-way, the same command goes on.`,
-		Args: exactly(),
+The result is a restored cluster with a new ID. Every other node follows with
+"registry adopt". No chunk is freed until you run "registry release". The old copy
+is kept unchanged. If the command is interrupted, run it again.
+
+Recover is refused while the other nodes have a quorum, or would have one with this
+node. It lists those that it cannot reach: make sure that they are stopped.`,
+		Example: "  partctl registry recover --data-dir /var/lib/partstore/data",
+		Args:    exactly(),
 	}
 	t := newTakeover(e, cmd)
 	t.asks(cmd)
+	cmd.Flags().StringVar(&t.backupDir, "backup-dir", "", "also use the backups in this `directory`, the node's backup_dir; also "+backupDirEnv)
 	cmd.RunE = e.offline(func(ctx context.Context, _ []string) error { return t.recover(ctx) })
 	return cmd
 }
@@ -59,6 +63,10 @@ type copyReport struct {
 	Written      time.Time           `json:"written"`
 	Members      int                 `json:"members"`
 	Voters       int                 `json:"voters"`
+	Source       string              `json:"source"`       // of the rows
+	Damage       []string            `json:"damage"`       // what could not be read
+	Stored       uint64              `json:"stored_index"` // entries after last_index up to here are lost
+	Complete     bool                `json:"complete"`     // provably nothing that the node stored is lost
 }
 
 func (t *takeover) recover(ctx context.Context) (err error) {
@@ -88,7 +96,11 @@ func (t *takeover) recoverNow(ctx context.Context, d *datadir.Directory, r *reco
 	if err != nil {
 		return nil, err
 	}
-	s, err := d.Survivor(secret)
+	backupDir := cmp.Or(t.backupDir, t.env.getenv(backupDirEnv))
+	if _, err := os.Stat(t.backupDir); t.backupDir != "" && err != nil {
+		fmt.Fprintln(terminal.NewWriter(t.env.err), "partctl: continuing without --backup-dir:", err)
+	}
+	s, err := d.Salvage(ctx, secret, backupDir)
 	if err != nil {
 		return nil, err
 	}
@@ -109,6 +121,7 @@ func (t *takeover) recoverNow(ctx context.Context, d *datadir.Directory, r *reco
 
 func newCopyReport(s metadata.SurvivorReport) *copyReport {
 	c := &copyReport{Committed: s.Committed, Last: s.Last, LastTerm: s.LastTerm, RegistryTime: s.Time, Written: s.Written, Members: len(s.Members)}
+	c.Source, c.Damage, c.Stored, c.Complete = s.Source, append([]string{}, s.Damage...), s.Stored, s.Complete
 	for _, m := range s.Members {
 		if m.Voter {
 			c.Voters++
@@ -124,16 +137,43 @@ func (r *recoverResult) write(w io.Writer) {
 		r.writeNext(w)
 		return
 	}
-	r.takeoverResult.write(w,
+	rows := []table.Row{
 		row("copy", fmt.Sprintf("%d members, %d of them voters", c.Members, c.Voters)),
+		row("rows from", c.Source),
 		row("last entry", fmt.Sprintf("%d of term %d; known to be committed: up to %d", c.Last, c.LastTerm, c.Committed)),
 		row("registry time", time.Duration(c.RegistryTime)*time.Millisecond),
-		row("written", fmt.Sprintf("%s, %s ago", timestamp(c.Written), time.Since(c.Written).Round(time.Second))),
-	)
+	}
+	if !c.Written.IsZero() {
+		rows = append(rows, row("written", fmt.Sprintf("%s, %s ago", timestamp(c.Written), time.Since(c.Written).Round(time.Second))))
+	}
+	r.takeoverResult.write(w, rows...)
+	for i, damage := range c.Damage {
+		if i == 0 {
+			fmt.Fprintln(w, "\nUnreadable:")
+		}
+		fmt.Fprintln(w, "  "+damage)
+	}
+	fmt.Fprintf(w, "\n%s\n", c.loss())
 	if r.Done {
 		r.writeNext(w)
 		return
 	}
-	fmt.Fprintf(w, "\nWould make a successor of cluster %s of this copy. What was acknowledged after entry %d would be lost.\nNothing was done; --confirm %s does it.\n",
-		r.Predecessor, c.Last, r.Predecessor)
+	fmt.Fprintf(w, "Nothing was done; --confirm %s does it.\n", r.Predecessor)
+}
+
+// loss says what a recovery of the copy loses.
+func (c *copyReport) loss() string {
+	var text string
+	switch {
+	case c.Stored > c.Last:
+		text = fmt.Sprintf("Lost: log entries %d to %d, and any later ones. Objects written in them will be missing, and objects deleted in them will be listed again.", c.Last+1, c.Stored)
+	case !c.Complete:
+		text = fmt.Sprintf("No entry is known to be lost, but the end of the log cannot be verified. Anything acknowledged after entry %d will be lost.", c.Last)
+	default:
+		text = fmt.Sprintf("This copy has all that its log stored, up to entry %d. Anything acknowledged after that will be lost.", c.Last)
+	}
+	if c.Members > 1 {
+		text += "\nAnother node may have a later entry. Compare the copies before you confirm."
+	}
+	return text
 }

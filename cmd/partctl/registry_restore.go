@@ -28,6 +28,7 @@ All nodes of the cluster must be stopped; restore asks those the directory knows
 and refuses if one answers. It reads the whole backup before it touches anything,
 and refuses one that is damaged, whose rows contradict each other, or that is of
 another cluster than the directory. The old registry is kept beside the new one.
+No chunk is freed afterwards until you run "registry release".
 Stopped half-way, the same command goes on. Without --confirm it only shows what
 it would do.
 

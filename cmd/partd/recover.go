@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -47,6 +48,9 @@ func recoverDir(cmd *cobra.Command, dir string, stores []string, confirmed strin
 		return fmt.Errorf("%s is a mount point by /etc/fstab; mount a drive first", at)
 	}
 	m, err := datadir.FindMirror(stores)
+	if errors.Is(err, datadir.ErrNoMirror) && datadir.HasCluster(dir) {
+		return fmt.Errorf("%w; to recover a damaged registry without a mirror, run: partctl registry recover --data-dir %s", err, terminal.Word(dir))
+	}
 	if err != nil {
 		return err
 	}

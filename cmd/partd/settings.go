@@ -124,7 +124,7 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ElectionTimeout })},
 	{key: "registry_snapshot_entries", kind: "count", help: "log entries between two snapshots of the registry; a node that missed more than a few more is brought up by a snapshot",
 		field: count(func(c *serveConfig) *int { return &c.node.SnapshotEntries })},
-	{key: "backup_dir", kind: "path", help: "directory into which the node backs up the registry, best on another machine's drive; made if absent; default: it makes no backups",
+	{key: "backup_dir", kind: "path", help: "directory into which the node backs up the registry, best on another machine's drive; made if absent; off: no backups; default: backups in data_dir, while the cluster has one node",
 		field: text(func(c *serveConfig) *string { return &c.node.BackupDir })},
 	{key: "backup_interval", kind: "duration", help: "time from one of these backups to the next",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.BackupInterval })},

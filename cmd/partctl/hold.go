@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+func newRegistryRelease(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "release",
+		Short: "Allow chunks to be freed again after a restore or recovery",
+		Long: `After "registry restore" or "registry recover", nodes free no chunks, so you can
+still restore a newer backup. Release ends that hold on every node.
+
+Check first that the objects you expect are there. Release permanently deletes the
+data of every object that the restored registry does not know.`,
+		Example: "  partctl registry release",
+		Args:    exactly(),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+			if err := c.ReleaseRegistry(ctx); err != nil {
+				return err
+			}
+			return e.printDone("release", "Released. Chunks that the registry does not reference will be freed.")
+		}),
+	}
+}
+
+func newGCPause(e *env) *cobra.Command {
+	var d time.Duration
+	cmd := &cobra.Command{
+		Use:   "pause",
+		Short: "Stop freeing chunks for a time, such as during a backup",
+		Long: `Pause keeps the chunks of deleted and overwritten objects on every node. Drives
+fill faster meanwhile. The pause survives restarts. It ends after --for, or with
+"gc resume".`,
+		Example: "  partctl gc pause --for 6h",
+		Args:    exactly(),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+			if d <= 0 {
+				return fmt.Errorf("%w: --for must be positive; \"partctl gc resume\" ends a pause", errUsage)
+			}
+			if err := c.PauseGarbage(ctx, d); err != nil {
+				return err
+			}
+			return e.printDone("pause", fmt.Sprintf("Garbage collection is paused until %s.", timestamp(time.Now().Add(d))))
+		}),
+	}
+	cmd.Flags().DurationVar(&d, "for", 12*time.Hour, "how long to pause; at most 720h")
+	return cmd
+}
+
+func newGCResume(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "resume",
+		Short:   "End a pause of garbage collection",
+		Long:    `Resume ends "gc pause". It does not end the hold after a restore; "registry release" does.`,
+		Example: "  partctl gc resume",
+		Args:    exactly(),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+			if err := c.PauseGarbage(ctx, 0); err != nil {
+				return err
+			}
+			return e.printDone("resume", "Garbage collection is no longer paused.")
+		}),
+	}
+}
