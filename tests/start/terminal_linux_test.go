@@ -14,13 +14,13 @@ import (
 
 func TestATerminalGetsAJoinCommandThatWorks(t *testing.T) {
 	all := machines(t, 2)
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Skipf("SKIPPED: there are no terminals here: %v", err)
 	}
-	defer master.Close()
-	must(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
-	number, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
+	defer screen.Close()
+	must(t, unix.IoctlSetPointerInt(int(screen.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetInt(int(screen.Fd()), unix.TIOCGPTN)
 	must(t, err)
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	must(t, err)
@@ -29,7 +29,7 @@ func TestATerminalGetsAJoinCommandThatWorks(t *testing.T) {
 	cmd := exec.Command(filepath.Join(programs, "partd"), "serve", "--data-dir", all[0].dir)
 	cmd.Stdout = terminal
 	first := all[0].start(cmd)
-	go io.Copy(&first.out, master) //nolint:errcheck // it ends with an error when the node does
+	go io.Copy(&first.out, screen) //nolint:errcheck // it ends with an error when the node does
 	first.await("a greeting", func() bool { return strings.HasSuffix(line(first.out.String(), "partd join"), all[0].dir) })
 	all[1].start(all[1].command("partd join " + line(first.out.String(), "partd join"))).joined()
 }

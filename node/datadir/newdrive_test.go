@@ -1,0 +1,56 @@
+package datadir
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// newDrive returns a directory as a NAS leaves it after formatting.
+func newDrive(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, name := range []string{"lost+found", "@eaDir", "@Recently-Snapshot", "#recycle", ".Trash-1000"} {
+		if err := os.Mkdir(filepath.Join(dir, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestAMirrorIsRecoveredOntoADriveWithSystemFolders(t *testing.T) {
+	_, store, old := mirroredNode(t)
+	dir := newDrive(t)
+	if _, err := findMirror(t, store).Recover(t.Context(), dir); err != nil {
+		t.Fatal(err)
+	}
+	checkRecovered(t, dir, old)
+}
+
+// Nothing but the backup tells the new machine what the cluster's default was.
+func TestARestoreOntoANewDriveKeepsTheAdminDefault(t *testing.T) {
+	for _, cluster := range []layout.ClusterID{layout.NewClusterID(), layout.NewRestrictedClusterID()} {
+		id := newIdentity("old")
+		id.Cluster = cluster
+		r := openRegistry(t, t.TempDir(), id)
+		var backup bytes.Buffer
+		err := errors.Join(r.Bootstrap([]layout.NodeID{id.Node}), r.CreateBucket(t.Context(), metadata.Bucket{Name: "kept", Owner: "me"}),
+			r.Backup(t.Context(), &backup), r.Close())
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := open(t, newDrive(t), "new")
+		_, err = d.Restore(verified(t, backup.Bytes()), &backup, quiet)
+		if err := errors.Join(err, d.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if restored := d.Identity().Cluster; restored == cluster || restored.Restricted() != cluster.Restricted() {
+			t.Errorf("cluster %s was restored as %s", cluster, restored)
+		}
+	}
+}
