@@ -366,7 +366,9 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	}
 	serve("other clusters", n.formation.tellOfForeign)
 	n.leaveTrace()
-	if err := n.openCore(ctx); errors.Is(err, metadata.ErrDiskFault) {
+	if err := n.openCore(ctx); isFull(err) {
+		return n.awaitSpace(ctx, err)
+	} else if errors.Is(err, metadata.ErrDiskFault) {
 		return n.awaitDisk(ctx, err)
 	} else if errors.Is(err, metadata.ErrNewer) {
 		serve("stores", n.watchStores)
