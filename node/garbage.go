@@ -38,7 +38,7 @@ type chunkHolders struct{ n *Node }
 
 // Holder implements repair.Stores.
 func (c chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
-	return c.n.holders.ID(l, i)
+	return c.n.garbageHolder(l, i)
 }
 
 // dropRequest asks a node to delete chunks of a store; the answer has a

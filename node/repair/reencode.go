@@ -20,8 +20,8 @@ import (
 )
 
 // When a class gets another scheme, new parts go to groups of that, and the others are old.
-// Parts in old groups are stored anew, each by the store with its first chunk. Narrow ones
-// do not wait for that: the healer's next pass takes them.
+// Parts in old groups are stored anew, each by the first writable store that has a chunk of it.
+// Narrow ones do not wait for that: the healer's next pass takes them.
 
 // ReencoderConfig says how to store parts anew. All fields are required.
 type ReencoderConfig struct {
@@ -43,7 +43,7 @@ type ReencoderState struct {
 	Parts  int64             `json:"parts"` // stored anew, in all passes
 }
 
-// Reencoder stores the parts of old groups anew that have their first chunk on one store.
+// Reencoder stores the parts of old groups anew that one store is responsible for.
 // What it does can end at any point: the next pass finds what is left in the records. It is
 // safe for concurrent use.
 type Reencoder struct {
@@ -164,14 +164,14 @@ func (r *Reencoder) oldGroups() (old []layout.GroupID) {
 	return old
 }
 
-// isOld reports whether a part is in an old group, with its first chunk on this store.
+// isOld reports whether a part is in an old group, and this store is the one to re-encode it.
 func (r *Reencoder) isOld(p metadata.OwnedPart) bool {
 	if len(p.Layout.Slots) == 0 {
 		return false
 	}
-	group, known := r.cfg.Healer.cfg.View().Group(p.Layout.Group)
-	return known && group.Old && int(p.Layout.Slots[0]) < len(group.Slots) &&
-		group.Slots[p.Layout.Slots[0]] == r.cfg.Healer.cfg.Self && !r.cfg.Paused(group.Class)
+	view := r.cfg.Healer.cfg.View()
+	group, known := view.Group(p.Layout.Group)
+	return known && group.Old && view.Rewriter(group, p.Layout) == r.cfg.Healer.cfg.Self && !r.cfg.Paused(group.Class)
 }
 
 // reach notes how far the pass has come.
