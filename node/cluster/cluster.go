@@ -183,8 +183,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 		return fmt.Errorf("start gossip: %w", err)
 	}
 	var joining sync.WaitGroup // apart, so that a hanging name server delays no known address
-	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds) })
-	joining.Go(func() { c.keepJoined(ctx, c.missingKnown) })
+	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds, c.rejoin) })
+	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) }) // a round is free while no member is missing
 	joining.Wait()
 	c.Leave()
 	return nil

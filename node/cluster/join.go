@@ -42,16 +42,20 @@ func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missi
 }
 
 func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]string, error) {
-	missing := slices.DeleteFunc(c.known(), func(addr string) bool { return skip[addr] || slices.Contains(c.seeds, addr) })
+	missing := slices.DeleteFunc(c.known(), func(addr string) bool { return skip[addr] })
 	rand.Shuffle(len(missing), func(i, j int) { missing[i], missing[j] = missing[j], missing[i] })
 	return missing[:min(len(missing), knownPerRound)], nil
 }
 
-// keepJoined joins what is missing, round after round, until ctx ends.
-func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc) {
+// keepJoined joins what is missing, round after round, until ctx ends. After the eager rounds,
+// one begins at each interval.
+func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval time.Duration) {
 	tick := time.NewTicker(c.rejoin)
 	defer tick.Stop()
 	for round := 0; ; round++ {
+		if round == eagerRounds {
+			tick.Reset(interval)
+		}
 		err := c.join(ctx, missing, round < eagerRounds)
 		if round >= eagerRounds && err != nil && len(c.Members()) == 1 {
 			c.log.Warn("no seed lets this node in; can they be reached, and is cluster_secret the same on all nodes?", "seeds", c.seeds, "err", err)
