@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -59,6 +60,20 @@ func repairStore(dir string, id Identity) (string, error) {
 	if store, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && id.owns(store) && chunkstore.LostSegments(vfs.OS{}, dir) {
 		return chunkstore.RestoreSegments(vfs.OS{}, dir)
 	}
+	return restoreIdentity(dir, id)
+}
+
+// RestoreStoreIdentities is the part of Repair that a starting node does automatically,
+// because the segments prove which store it is. If that fails, OpenStores reports the store.
+func RestoreStoreIdentities(dir string, storeDirs []string, id Identity, log *slog.Logger) {
+	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, storeDirs...) {
+		if file, err := restoreIdentity(storeDir, id); err == nil && file != "" {
+			log.Warn("restored the damaged or missing identity file of a store; check the drive", "file", file)
+		}
+	}
+}
+
+func restoreIdentity(dir string, id Identity) (string, error) {
 	store, err := chunkstore.LostIdentity(vfs.OS{}, dir)
 	if err != nil || !id.owns(store) {
 		return "", err

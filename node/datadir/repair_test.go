@@ -3,6 +3,7 @@ package datadir
 import (
 	"bytes"
 	"errors"
+	"log/slog"
 	"os"
 	"reflect"
 	"slices"
@@ -146,4 +147,12 @@ func TestOnlyALostStoreIsReplaced(t *testing.T) {
 		t.Fatalf("ReplaceStore = %v, %v", lost, err)
 	}
 	d.check([]string{"a", "b", "moved"}, "store: new", "a: a", "b: b", "moved: store")
+}
+
+func TestAStartingNodeRestoresStoreIdentities(t *testing.T) {
+	d := newCopied(t)
+	d.write("data/store/store", "damaged")
+	d.rename("b/store", "elsewhere")
+	RestoreStoreIdentities(d.path("data"), []string{d.path("a"), d.path("b")}, d.id, slog.New(slog.DiscardHandler))
+	d.check([]string{"a", "b"}, "store: store", "a: a", "b: b")
 }
