@@ -21,8 +21,8 @@ var ErrEarlierCopy = errors.New("registry is an earlier copy of itself")
 // A directory that was taken back to an earlier copy is sound in itself. Only others
 // can know, by their marks. So a server asks each other one how far it had been, once in
 // its life, before it says anything to it by Raft or listens to it. And it takes part in
-// nothing, by no vote, acknowledgement or term, before it has asked all voters that can
-// be reached: who knows better must be heard before two that do not are a majority.
+// nothing, by no vote, acknowledgement or term, before it has asked all servers that can
+// be reached, with or without a vote: who knows better must be heard before two that do not are a majority.
 //
 // Programs of before know no such question, and ask none.
 type admission struct {
@@ -35,21 +35,28 @@ type admission struct {
 func (a *admission) given() bool { return isClosed(a.open) }
 
 // rollTimeouts is for how many election time-outs a server that starts waits for
-// voters that do not answer. They may be starting, too.
+// others that do not answer. They may be starting, too.
 const rollTimeouts = 2
 
 // rollPause is how long it waits before it asks one of them again.
 const rollPause = 50 * time.Millisecond
 
-// callRoll asks all other voters, and then lets this server take part.
+// callRoll asks all other servers, and then lets this one take part. An only voter waits
+// longer: it would lead at once, and only those that it waits for can know better.
 func (r *Raft) callRoll() {
-	ctx, cancel := context.WithTimeout(r.ctx, rollTimeouts*r.cfg.HeartbeatTimeout)
+	wait := rollTimeouts * r.cfg.HeartbeatTimeout
+	if r.isOnlyVoter() {
+		wait = max(wait, callTimeout)
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, wait)
 	defer cancel()
-	voters, _ := r.otherVoters()
 	var asking sync.WaitGroup
-	for _, v := range voters {
+	for _, s := range r.allServers() {
+		if s == r.self {
+			continue
+		}
 		asking.Go(func() {
-			for r.meet(ctx, v) != nil && ctx.Err() == nil {
+			for !r.hearOut(ctx, s) && ctx.Err() == nil {
 				select {
 				case <-time.After(rollPause):
 				case <-ctx.Done():
@@ -58,10 +65,26 @@ func (r *Raft) callRoll() {
 		})
 	}
 	asking.Wait()
+	if err := r.checkOnlyVoter(); err != nil {
+		r.fail(err)
+	}
 	if r.ctx.Err() == nil {
 		close(r.admission.open)
 		r.standAlone()
 	}
+}
+
+// hearOut learns how far this server once was and how far the other one is, and reports
+// whether it did. One that is starting too does not answer for its term, but says how far it
+// is when it asks.
+func (r *Raft) hearOut(ctx context.Context, other codec.Server) bool {
+	if r.meet(ctx, other) != nil || r.askLogEnd(ctx, other) != nil {
+		return false
+	}
+	if a, err := r.call(ctx, other, request{kind: messageTerm}, r.cfg.Peers.Term); err == nil {
+		r.floor.noteApplied(other, a.index, a.term)
+	}
+	return r.floor.heardFrom(other)
 }
 
 // meetSoon is meet for whoever has no context.

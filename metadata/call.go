@@ -116,7 +116,7 @@ func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 // HandleTerm answers Peers.Term of another node with this node's current term,
 // which is stored before any vote in it is given. Errors wrap ErrInvalid.
 func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
-	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach)
+	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach, messageLogEnd)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,10 @@ func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 		return r.reply(q, r.answerDigest(q))
 	case q.kind == messageMark:
 		r.marks.note(q.from, q.mark.index, q.mark.term)
-		return r.reply(q, answer{mark: r.markOf(q.from.Node)})
+		r.floor.noteApplied(q.from, q.mark.index, q.mark.term)
+		return r.reply(q, answer{mark: r.expectedOf(q.from)})
+	case q.kind == messageLogEnd:
+		return r.reply(q, r.answerLogEnd())
 	case !r.admission.given():
 		return r.reply(q, answer{status: statusNotLeader}) // it may have forgotten a later term
 	case q.kind == messageReach:

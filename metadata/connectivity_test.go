@@ -2,35 +2,105 @@ package metadata
 
 import (
 	"context"
+	"net"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/layout"
 )
 
-// newUpgradedWorld is a quiet cluster of the newest version, and its processes, the leader first.
-func newUpgradedWorld(t *testing.T, nodes int) (*world, []*process) {
-	w := newWorld(t, 1, 1)
-	promisesOf(w)
-	pledge := w.tune
+// firewall drops the connections that nodes open in some directions, calls and streams
+// alike. Those opened the other way work.
+type firewall struct {
+	mu      sync.Mutex
+	rules   []way
+	streams map[net.Conn]way
+}
+
+// set replaces the rules, and breaks the streams that they forbid.
+func (f *firewall) set(rules ...way) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rules = rules
+	for conn, l := range f.streams {
+		if slices.Contains(rules, l) {
+			_ = conn.Close()
+		}
+	}
+}
+
+func (f *firewall) drops(l way) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Contains(f.rules, l)
+}
+
+// walledNode is one node's network behind a firewall.
+type walledNode struct {
+	StreamLayer
+	peers Peers
+	wall  *firewall
+	self  layout.NodeID
+}
+
+func (n walledNode) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, error) {
+	if n.wall.drops(way{n.self, to}) {
+		time.Sleep(timeout)
+		return nil, errVirtualLost
+	}
+	conn, err := n.StreamLayer.Dial(to, timeout)
+	if err == nil {
+		n.wall.mu.Lock()
+		defer n.wall.mu.Unlock()
+		n.wall.streams[conn] = way{n.self, to}
+	}
+	return conn, err
+}
+
+func (n walledNode) call(ctx context.Context, to layout.NodeID, b []byte, send func(context.Context, layout.NodeID, []byte) ([]byte, error)) ([]byte, error) {
+	if n.wall.drops(way{n.self, to}) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return send(ctx, to, b)
+}
+
+func (n walledNode) Propose(ctx context.Context, to layout.NodeID, b []byte) ([]byte, error) {
+	return n.call(ctx, to, b, n.peers.Propose)
+}
+
+func (n walledNode) ReadIndex(ctx context.Context, to layout.NodeID, b []byte) ([]byte, error) {
+	return n.call(ctx, to, b, n.peers.ReadIndex)
+}
+
+func (n walledNode) Term(ctx context.Context, to layout.NodeID, b []byte) ([]byte, error) {
+	return n.call(ctx, to, b, n.peers.Term)
+}
+
+// newWalledWorld is a quiet cluster of the newest version, and its processes, the leader first.
+func newWalledWorld(t *testing.T, nodes int) (*world, *firewall, []*process) {
+	w, wall := newWorld(t, 1, 1), &firewall{streams: map[net.Conn]way{}}
+	pledges := promisesOf(w)
 	w.tune = func(c *Config) {
-		pledge(c)
+		walled := walledNode{c.Raft, c.Peers, wall, c.Node}
+		c.Raft, c.Peers, c.Pledges = walled, walled, ownPromises{pledges, c.Node}
 		c.HeartbeatTimeout, c.MembersInterval = DefaultHeartbeatTimeout, time.Second
 	}
 	w.calm = weather{delay: time.Millisecond}
 	w.net.setWeather(w.calm)
 	w.form(nodes)
-	if err := w.theLeader().RaiseVersion(t.Context(), Known); err != nil {
-		t.Fatal(err)
-	}
+	w.within(time.Minute, "newest version", func() bool { return w.theLeader().RaiseVersion(t.Context(), Known) == nil })
 	w.allHave(Known)
 	time.Sleep(10 * time.Second)
 	lead := w.theLeader()
-	return w, append([]*process{lead}, slices.DeleteFunc(w.running(), func(p *process) bool { return p == lead })...)
+	return w, wall, append([]*process{lead}, slices.DeleteFunc(w.running(), func(p *process) bool { return p == lead })...)
 }
 
-// serves reports whether a process writes and reads at the first try.
-func serves(t *testing.T, p *process) bool {
+// servesAtOnce reports whether a process writes and reads at the first try.
+func servesAtOnce(t *testing.T, p *process) bool {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if _, err := p.Bucket(ctx, "b"); err != nil {
@@ -63,20 +133,20 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w, all := newUpgradedWorld(t, tc.nodes)
+				w, wall, all := newWalledWorld(t, tc.nodes)
 				var ways []way
 				for _, b := range tc.blocked {
 					ways = append(ways, way{all[b[0]].node.id, all[b[1]].node.id})
 				}
 				term := all[0].raft.CurrentTerm()
-				heal := w.net.firewall(ways...)
+				wall.set(ways...)
 				time.Sleep(9 * time.Second)
 				if !tc.stays {
 					term = w.theLeader().raft.CurrentTerm()
 				}
 				for range 2 {
 					for i, p := range all {
-						if !slices.Contains(tc.out, i) && (!serves(t, p) || p.Status().CutOff) {
+						if !slices.Contains(tc.out, i) && (!servesAtOnce(t, p) || p.Status().CutOff) {
 							t.Errorf("node %d does not serve, or says so\n%s", i, w.describe())
 						}
 					}
@@ -90,10 +160,10 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 				if now := w.theLeader().raft.CurrentTerm(); now != term {
 					t.Errorf("leadership moved on, from term %d to %d", term, now)
 				}
-				heal()
+				wall.set()
 				time.Sleep(4 * time.Second)
 				for i, p := range all {
-					if !serves(t, p) || p.Status().CutOff {
+					if !servesAtOnce(t, p) || p.Status().CutOff {
 						t.Errorf("5 s after the repair node %d does not serve, or says so\n%s", i, w.describe())
 					}
 				}
@@ -106,11 +176,11 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 // A slow leader does not hand over to a voter that would hand leadership back.
 func TestASlowLeaderKeepsLeadingIfNobodyIsAsWellConnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, all := newUpgradedWorld(t, 3)
+		w, wall, all := newWalledWorld(t, 3)
 		for range 2 * paceAppends {
 			newUpload(t, all[0], "b", "k") // so that the paces are known
 		}
-		w.net.firewall(way{all[1].node.id, all[2].node.id})
+		wall.set(way{all[1].node.id, all[2].node.id})
 		term, p := all[0].raft.CurrentTerm(), all[0].patience
 		p.mu.Lock()
 		for range slowStalls {

@@ -75,7 +75,7 @@ func (r *Raft) sendHeartbeats() {
 // standAlone has the only voter of a registry stand for election at once: it has nobody
 // to hear of, and would wait for a time-out.
 func (r *Raft) standAlone() {
-	if others, self := r.otherVoters(); self && len(others) == 0 && r.raft.State() == raft.Follower {
+	if r.isOnlyVoter() && r.raft.State() == raft.Follower {
 		r.transport.CallElection()
 	}
 }

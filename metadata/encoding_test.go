@@ -315,6 +315,7 @@ func requestSamples() []request {
 		{kind: messageDigest, index: 300, digest: [32]byte{2}},
 		{kind: messageMark, mark: mark{1, 2, 3000}},
 		{kind: messageReach, servers: []codec.Server{{Node: testNodeID(1), Generation: 2}}, bothWays: true},
+		{kind: messageLogEnd},
 		{kind: messageMembers, members: membersRequest{id: testRequest(1), verb: MembersReplace, node: testNodeID(3), by: testNodeID(4), version: 7, force: true, generation: 2}},
 	}
 }
@@ -328,6 +329,7 @@ func answerSamples() []answer {
 		{kind: messageDigest, index: 300, digest: [32]byte{1}},
 		{kind: messageMark, mark: mark{2, 1000, 300}},
 		{kind: messageReach, reached: 5},
+		{kind: messageLogEnd, index: 300, term: 7},
 		{kind: messageMembers, status: statusMembersUnsafe, reason: ": no"},
 	}
 }

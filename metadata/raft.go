@@ -35,6 +35,7 @@ type Raft struct {
 	started   chan struct{} // closed when raft is set
 	transport *link.Transport
 	journal   *journal.Journal
+	entries   raft.LogStore // the log as Raft reads it
 	state     *snapshot.State
 	space     *space
 	pace      pace // of the log
@@ -50,6 +51,7 @@ type Raft struct {
 	fetches    *rounds[uint64] // follower: read indexes, from the leader
 	contacts   contacts
 	marks      *marks
+	floor      floor
 	admission  admission
 	callNumber atomic.Uint64
 	futures    futures
@@ -145,8 +147,9 @@ func (r *Raft) start() error {
 	if err != nil {
 		return err
 	}
+	r.entries = entries
 	r.transport = link.New(r.ctx, r.link())
-	r.raft, err = raft.NewRaft(r.raftConfig(), r.fsm, entries, r.journal.Votes, r.snapshots, r.transport)
+	r.raft, err = raft.NewRaft(r.raftConfig(), r.fsm, entries, admittedVotes{r.journal.Votes, r}, r.snapshots, r.transport)
 	if err != nil {
 		return errors.Join(err, r.transport.Close())
 	}
@@ -171,6 +174,7 @@ func (r *Raft) link() link.Config {
 		Interval:    r.patience.interval(),
 		InTerm:      r.journal.Votes.InTerm,
 		Check:       r.checkTwins,
+		Electable:   r.checkCandidate,
 		Heard:       r.patience.hear,
 		Interrupted: r.resendSoon,
 		Stored: func(member raft.ServerID, index, term uint64) {

@@ -192,8 +192,9 @@ func repeatAll(t *testing.T, old *released.Reader) {
 	}
 	knows := func(kind messageKind) bool {
 		since := map[messageKind]Version{
-			messageMark:  Version2, // refused by the first release, which askMark expects
-			messageReach: Version7,
+			messageMark:   Version2, // refused by the first release, which askMark expects
+			messageReach:  Version7,
+			messageLogEnd: Version7,
 		}
 		return since[kind] <= Version(old.Version)
 	}

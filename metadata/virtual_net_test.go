@@ -23,7 +23,6 @@ type virtualNet struct {
 	hosts     map[layout.NodeID]*virtualHost
 	weather   weather
 	blocked   map[way]bool
-	walls     map[way]bool  // see firewall
 	callsPass bool          // where streams are blocked
 	changed   chan struct{} // closed and replaced when blocked changes
 	streams   map[*virtualConn]bool
@@ -145,32 +144,6 @@ func (n *virtualNet) block(links ...way) (heal func()) {
 	return func() { set(false) }
 }
 
-// firewall drops the connections that are opened in the given directions, calls and
-// streams alike, until the returned function is called. Those opened the other way work.
-func (n *virtualNet) firewall(links ...way) (heal func()) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.walls = map[way]bool{}
-	for _, l := range links {
-		n.walls[l] = true
-	}
-	for c := range n.streams {
-		if c.dialed && n.walls[c.out.way] {
-			delete(n.streams, c)
-			delete(n.streams, c.other)
-			c.reset()
-			c.other.reset()
-		}
-	}
-	return func() { n.firewall() }
-}
-
-func (n *virtualNet) walled(l way) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.walls[l]
-}
-
 // held returns a channel that is closed when the blocking changes, if the way
 // is blocked now.
 func (n *virtualNet) held(l way) <-chan struct{} {
@@ -240,7 +213,7 @@ func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h vi
 	p.net.mu.Lock()
 	on := p.net.hosts[there.from] == p.host
 	p.net.mu.Unlock()
-	if !on || p.net.walled(there) { // a crashed process speaks to nobody
+	if !on { // a crashed process speaks to nobody
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -318,7 +291,7 @@ func (s virtualStreams) Close() error {
 
 func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, error) {
 	there, back := way{s.host.node, to}, way{to, s.host.node}
-	if s.net.held(there) != nil || s.net.held(back) != nil || s.net.walled(there) {
+	if s.net.held(there) != nil || s.net.held(back) != nil {
 		s.net.hit("dials cut")
 		time.Sleep(timeout)
 		return nil, errVirtualLost
@@ -332,7 +305,7 @@ func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn,
 		return nil, errVirtualRefused
 	}
 	mine, theirs := n.join(s.host, h)
-	mine.record, mine.dialed = true, true
+	mine.record = true
 	select {
 	case h.accept <- theirs:
 		return mine, nil
@@ -403,7 +376,6 @@ type virtualConn struct {
 	host    *virtualHost
 	in, out *virtualPipe
 	other   *virtualConn
-	dialed  bool // this end opened the stream
 
 	record bool // keep what is written, to be spoken again; guarded by net.mu, as said is
 	said   []byte

@@ -32,6 +32,7 @@ const (
 	messageDigest    messageKind = 5 // of the rows at an index; travels as a question for the term
 	messageMark      messageKind = 6 // how far the sender is, and once was; travels as a question for the term
 	messageReach     messageKind = 7 // how many of some servers the receiver can call; travels as a question for the term; since Version7
+	messageLogEnd    messageKind = 8 // the last entry of the receiver's log; travels as a question for the term; since Version7
 )
 
 // maxServers bounds a list of servers in a message.
@@ -87,7 +88,7 @@ func (q *request) code(c *codec.Coder) {
 	case messageReach:
 		codec.List(c, &q.servers, maxServers, (*codec.Server).Code)
 		c.Bool(&q.bothWays)
-	case messageReadIndex, messageTerm:
+	case messageReadIndex, messageTerm, messageLogEnd:
 	default:
 		c.Fail("message kind %d", q.kind)
 	}
@@ -100,8 +101,8 @@ type answer struct {
 	status status
 
 	results []result      // messagePropose
-	index   uint64        // messageReadIndex: read index; messageTerm: applied index; messageDigest: of the digest, or 0
-	term    uint64        // messageTerm
+	index   uint64        // messageReadIndex: read index; messageTerm: applied index; messageDigest: of the digest, or 0; messageLogEnd
+	term    uint64        // messageTerm, messageLogEnd
 	room    room          // messageTerm
 	pace    time.Duration // messageTerm: of the log; 0: not known
 	reason  string        // messageMembers, if refused
@@ -133,6 +134,9 @@ func (a *answer) code(c *codec.Coder) {
 		c.Fixed(a.digest[:])
 	case messageMark:
 		a.mark.code(c)
+	case messageLogEnd:
+		c.Uint(&a.index)
+		c.Uint(&a.term)
 	case messageReach:
 		codec.Uint(c, &a.reached, maxServers)
 	default:

@@ -22,6 +22,25 @@ func (s raftStreams) Dial(node layout.NodeID, timeout time.Duration) (net.Conn, 
 	return s.client.DialRaft(ctx, node)
 }
 
+// registryPeers is the client with which the registry reaches other nodes.
+func (n *Node) registryPeers() *peer.Client { return n.peers.WithResolve(n.resolveMember) }
+
+// resolveMember finds the address of a node for the registry, which must not wait for gossip:
+// not at a start, when it asks whether it is a stale copy, and not after a partition.
+func (n *Node) resolveMember(id layout.NodeID) (string, bool) {
+	if addr, ok := n.resolvePeer(id); ok {
+		return addr, true
+	}
+	if known := n.knownPeers.Load(); known != nil {
+		for _, p := range *known {
+			if p.Node == id {
+				return p.Addr, true
+			}
+		}
+	}
+	return "", false
+}
+
 // withRegistry serves a call with the registry, once there is one.
 func (n *Node) withRegistry(handle func(*metadata.Raft, context.Context, []byte) ([]byte, error)) peer.Handler {
 	return func(ctx context.Context, _ layout.NodeID, request []byte) ([]byte, error) {

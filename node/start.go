@@ -32,7 +32,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 	}
 	cfg := metadata.Config{
 		Dir: filepath.Join(n.cfg.DataDir, datadir.RegistryDir), Node: n.id, Generation: id.CurrentGeneration(), Cluster: id.Cluster,
-		Peers: peer.Registry{Client: n.peers}, Existing: true, Archive: true, Pledges: pledges{n},
+		Peers: peer.Registry{Client: n.registryPeers()}, Existing: true, Archive: true, Pledges: pledges{n},
 		Mirrors: n.mirrors(), Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, Logger: n.log,
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
 		Observe: observer(n.metrics.latencies.registry), Displaced: n.displaced,
@@ -190,7 +190,7 @@ func (n *Node) answerFormation(ctx context.Context, req formRequest) (formReply,
 func (n *Node) serveClients() {
 	objects := object.New(object.Config{
 		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
-		Avoid: n.avoid.Add, Recheck: n.recheckStores, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
+		Avoid: n.avoid.Add, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
 		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Now: n.cfg.Now, Logger: n.log,
 	})
 	keys := accessKeys{n.cfg.AccessKeyID, n.cfg.SecretAccessKey, n.registry, n.ring}

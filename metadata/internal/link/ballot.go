@@ -28,3 +28,17 @@ func (t *Transport) hideCandidate(command any) {
 		}
 	}
 }
+
+// checkCandidate returns an error for a request for a vote, or a pre-vote, that must not pass.
+func (t *Transport) checkCandidate(command any) error {
+	if t.cfg.Electable == nil {
+		return nil
+	}
+	switch c := command.(type) {
+	case *raft.RequestVoteRequest:
+		return t.cfg.Electable(c.LastLogIndex, c.LastLogTerm)
+	case *raft.RequestPreVoteRequest:
+		return t.cfg.Electable(c.LastLogIndex, c.LastLogTerm)
+	}
+	return nil
+}

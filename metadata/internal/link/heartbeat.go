@@ -76,6 +76,10 @@ func (t *Transport) toMainLoop(rpc raft.RPC) {
 			return
 		}
 	}
+	if err := t.checkCandidate(rpc.Command); err != nil {
+		rpc.Respond(nil, err)
+		return
+	}
 	t.hideCandidate(rpc.Command)
 	select {
 	case t.toRaft <- rpc:

@@ -19,7 +19,7 @@ import (
 )
 
 // Config says who talks, over what, and what a transport asks of its server and tells
-// it. Every field is required. Raft begins to use its transport before it is ready itself,
+// it. Every field is required, unless it says otherwise. Raft begins to use its transport before it is ready itself,
 // so the functions must be ready for that.
 type Config struct {
 	Self   codec.Owner
@@ -56,6 +56,10 @@ type Config struct {
 
 	// Check returns an error for entries of a leader that must not be taken.
 	Check func([]*raft.Log) error
+
+	// Electable returns an error for a candidate, this server or another, that must get no
+	// vote with a log that ends so. Optional.
+	Electable func(lastIndex, lastTerm uint64) error
 
 	// Heard hears of each word of another server in a term.
 	Heard func(from raft.ServerID, term uint64)

@@ -148,12 +148,18 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	if err := t.awaitAdmission(); err != nil {
 		return err
 	}
+	if err := t.checkCandidate(args); err != nil {
+		return err
+	}
 	return t.networkTransport.RequestPreVote(id, target, args, resp)
 }
 
 // RequestVote implements raft.Transport.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := t.awaitAdmission(); err != nil {
+		return err
+	}
+	if err := t.checkCandidate(args); err != nil {
 		return err
 	}
 	return t.networkTransport.RequestVote(id, target, args, resp)

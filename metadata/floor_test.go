@@ -1,0 +1,133 @@
+package metadata
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// newForgetfulWorld is a cluster whose marks are never collected, and its nodes, the leader first.
+func newForgetfulWorld(t *testing.T, nodes int) (*world, []*virtualNode) {
+	w := newWorld(t, 1, 1)
+	w.solid, w.forked = true, true
+	pledges := promisesOf(w)
+	w.tune = func(c *Config) {
+		c.Pledges, c.HeartbeatTimeout, c.MarksInterval = ownPromises{pledges, c.Node}, DefaultHeartbeatTimeout, time.Hour
+	}
+	w.calm = weather{delay: time.Millisecond}
+	w.net.setWeather(w.calm)
+	w.form(nodes)
+	w.within(time.Minute, "newest version", func() bool { return w.theLeader().RaiseVersion(t.Context(), Known) == nil })
+	w.within(time.Minute, "equal copies", w.copiesAreEqual)
+	all := []*virtualNode{w.theLeader().node}
+	for _, n := range w.nodes {
+		if n != all[0] {
+			all = append(all, n)
+		}
+	}
+	return w, all
+}
+
+// Some nodes come back from copies that are a moment old, too new for any mark. As long as a
+// node with the newer history runs, or starts with them, nobody denies what was acknowledged.
+func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
+	for name, tc := range map[string]struct {
+		nodes    int
+		copied   []int // 0 leads
+		restarts []int // with all they had
+		gone     []int
+		serves   bool
+	}{
+		"the only voter":                 {nodes: 2, copied: []int{0}},
+		"the only voter, both restart":   {nodes: 2, copied: []int{0}, restarts: []int{1}},
+		"the non-voter":                  {nodes: 2, copied: []int{1}, serves: true},
+		"the leader of three":            {nodes: 3, copied: []int{0}, serves: true},
+		"two of three":                   {nodes: 3, copied: []int{0, 1}, serves: true},
+		"two of three, all restart":      {nodes: 3, copied: []int{0, 1}, restarts: []int{2}, serves: true},
+		"both followers, all restart":    {nodes: 3, copied: []int{1, 2}, restarts: []int{0}, serves: true},
+		"all but the non-voter of four":  {nodes: 4, copied: []int{0, 1, 2}},
+		"three of five, and one is gone": {nodes: 5, copied: []int{1, 2, 3}, gone: []int{0}, serves: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, all := newForgetfulWorld(t, tc.nodes)
+				old := map[int]*virtualDisk{}
+				for _, i := range tc.copied {
+					old[i] = all[i].disk.copy()
+				}
+				if err := all[0].up().CreateBucket(t.Context(), Bucket{Name: "acknowledged", Owner: "me"}); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(200 * time.Millisecond) // for every node to apply it
+				for _, group := range [][]int{tc.copied, tc.restarts, tc.gone} {
+					for _, i := range group {
+						w.crash(all[i].up(), 0, 0, 0)
+					}
+				}
+				for _, i := range tc.copied {
+					all[i].disk = old[i]
+					w.start(all[i])
+				}
+				time.Sleep(300 * time.Millisecond)
+				for _, i := range tc.restarts {
+					w.start(all[i])
+				}
+				served := false
+				for range 3 {
+					for _, p := range w.running() {
+						_, err := p.Bucket(t.Context(), "acknowledged")
+						if served = served || err == nil; errors.Is(err, ErrBucketNotFound) {
+							t.Errorf("node %s denies what was acknowledged", p.node.id)
+						}
+					}
+				}
+				if served != tc.serves || w.others.Load() > 0 {
+					t.Errorf("served: %t, want %t; %d nodes have another history\n%s", served, tc.serves, w.others.Load(), w.describe())
+				}
+				w.done.Store(true)
+				for _, n := range all { // wait for those that ask for a new generation
+					w.take(n)
+					n.busy.Unlock()
+				}
+				w.close()
+			})
+		})
+	}
+}
+
+// The leader is lost right after an acknowledgement, before anybody else knows of the commit,
+// and comes back as a copy of before. The one log that has the entry is enough.
+func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
+	for _, nodes := range []int{2, 3, 3, 3, 3} { // who stands for election first is chance
+		synctest.Test(t, func(t *testing.T) {
+			w, all := newForgetfulWorld(t, nodes)
+			lead, heal := all[0], func() {}
+			if nodes == 3 {
+				heal = w.net.block(way{lead.id, all[2].id})
+			}
+			old := lead.disk.copy()
+			if err := lead.up().CreateBucket(t.Context(), Bucket{Name: "acknowledged", Owner: "me"}); err != nil {
+				t.Fatal(err)
+			}
+			last := lead.up().journal.Log.Last()
+			w.within(time.Second, "entry on the other node", func() bool { return all[1].up().journal.Log.Last() >= last })
+			for _, n := range all {
+				w.crash(n.up(), 0, 0, 0)
+			}
+			heal()
+			lead.disk = old
+			for _, n := range all {
+				w.start(n)
+			}
+			p := lead.up()
+			_, err := p.Bucket(t.Context(), "acknowledged")
+			if nodes == 2 && !errors.Is(p.failure(), ErrEarlierCopy) || nodes == 3 && err != nil {
+				t.Errorf("of %d nodes, the leader's copy answers %v, and is out of service for %v", nodes, err, p.failure())
+			}
+			w.done.Store(true)
+			time.Sleep(time.Minute)
+			w.close()
+		})
+	}
+}
