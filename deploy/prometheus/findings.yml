@@ -2,6 +2,15 @@
 groups:
   - name: partstore-findings
     rules:
+      - alert: PartstoreRegistryDamaged
+        expr: max by (job) (partstore_finding{code="registry_damaged",severity="critical"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the only voter's registry is damaged or outdated, and it cannot be rebuilt automatically without risking acknowledged writes"
+          description: "At risk: all reads and writes are refused. Do: stop the node and recover the registry. Without --confirm, the command only shows what would be lost."
+          runbook: docs/operations/recover.md#registry_damaged
       - alert: PartstoreNoLeader
         expr: max by (job) (partstore_finding{code="no_leader",severity="critical"} unless on (job) partstore_registry_is_leader == 1) > 0
         for: 1m
@@ -92,6 +101,15 @@ groups:
           summary: "the node that answers hears from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter"
           description: "At risk: requests to this node fail with 503. Do: allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes; check with partctl doctor."
           runbook: docs/operations/recover.md#node_cut_off
+      - alert: PartstoreEncryptionKeyMissing
+        expr: max by (job) (max_over_time(partstore_finding{code="encryption_key_missing",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the named nodes lack a key-encryption key that SSE-S3 objects or access keys were encrypted with"
+          description: "At risk: these objects and access keys get 503 from those nodes. Do: add the key to sealing_keys, or restore secrets.json, and restart the node. If the key is lost, delete the objects and access keys that need it."
+          runbook: docs/operations/recover.md#encryption_key_missing
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
         for: 5m
@@ -117,7 +135,7 @@ groups:
           severity: warning
         annotations:
           summary: "nodes found their copy of the registry damaged, or an earlier one, and are being filled with another; it needs a majority of the other voters"
-          description: "At risk: one copy of the registry is missing until then. Do: look at their drives, and who put old directories back; the copy that was given up is in registry-quarantined-<n> in the data directory, until the next one. A node that was alone is not filled: make its registry of its mirror."
+          description: "At risk: one copy of the registry is missing until then. Do: look at their drives, and who put old directories back; the copy that was given up is in registry-quarantined-<n> in the data directory, until the next one. If most voters are damaged, recover without a quorum."
           runbook: docs/operations/recover.md#registry_damaged
       - alert: PartstoreNodeCutOff
         expr: max by (job) (max_over_time(partstore_finding{code="node_cut_off",severity="warning"}[2m])) > 0
@@ -134,7 +152,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "a registry file could not be written or synced. The node serves no registry, tries again every minute, and goes on by itself"
+          summary: "a registry file could not be written or synced. The node serves no registry, tries again every 2 s, and goes on by itself"
           description: "At risk: one copy of the registry is missing until then. Do: look at the drive and the kernel's log."
           runbook: docs/operations/recover.md#registry_disk
       - alert: PartstoreNodeOutdated
@@ -254,6 +272,15 @@ groups:
           summary: "some drives are full; new parts go to the others"
           description: "At risk: uploads, once too many drives are full. Do: delete, or add drives; see full drives."
           runbook: docs/operations/recover.md#drives_full
+      - alert: PartstoreRestoreHold
+        expr: max by (job) (max_over_time(partstore_finding{code="restore_hold",severity="warning"}[2m])) > 0
+        for: 720m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the registry was restored or recovered. The named nodes free no chunks, so a newer backup can still be restored"
+          description: "At risk: deleted and overwritten objects keep their space, and drives fill up. Do: check that the objects you expect are there, then release the hold."
+          runbook: docs/operations/recover.md#restore_hold
       - alert: PartstoreNodeSlow
         expr: max by (job) (max_over_time(partstore_finding{code="node_slow",severity="warning"}[2m])) > 0
         for: 15m

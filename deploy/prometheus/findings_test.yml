@@ -2,6 +2,24 @@
 rule_files: [findings.yml]
 evaluation_interval: 1m
 tests:
+  - name: registry_damaged, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="registry_damaged",severity="critical",job="partstore",instance="node1"}'
+        values: '1x2'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 2m
+        exp_samples: [{value: 1}]
+  - name: registry_damaged, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="registry_damaged",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x2'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 2m
+        exp_samples: [{value: 0}]
   - name: no_leader, critical, lasts
     interval: 1m
     input_series:
@@ -180,6 +198,24 @@ tests:
         values: '_ 1 stale _x4'
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
+  - name: encryption_key_missing, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="encryption_key_missing",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: encryption_key_missing, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="encryption_key_missing",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_differs, critical, lasts
@@ -505,6 +541,24 @@ tests:
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
+        exp_samples: [{value: 0}]
+  - name: restore_hold, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="restore_hold",severity="warning",job="partstore",instance="node1"}'
+        values: '1x721'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreRestoreHold",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 721m
+        exp_samples: [{value: 1}]
+  - name: restore_hold, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="restore_hold",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x721'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreRestoreHold",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 721m
         exp_samples: [{value: 0}]
   - name: node_slow, warning, lasts
     interval: 1m

@@ -151,3 +151,45 @@ func TestThereIsAWholeBackupAtEveryInstant(t *testing.T) {
 		})
 	}
 }
+
+// sized is a drive of a given size.
+type sized struct {
+	vfs.FS
+	space vfs.Space
+}
+
+func (s *sized) Space(string) (vfs.Space, error) { return s.space, nil }
+
+func TestBackupsOnASharedDriveAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = int64(len(rows))
+		drive := &sized{vfs.NewMem(), vfs.Space{Capacity: 2 * sharedPart * size, Free: sharedPart * size}}
+		cfg := daily(drive, 14)
+		cfg.Shared = true
+		runFor(t, cfg, 4*day)
+		wantFiles(t, drive, "0104T000000Z.backup", "0105T000000Z.backup")
+
+		drive.space.Capacity = size // the newest stays although it is too large
+		runFor(t, cfg, day)
+		wantFiles(t, drive, "0106T000000Z.backup")
+
+		drive.space = vfs.Space{Capacity: reservePart * size, Free: size}
+		if state := runFor(t, cfg, day); !errors.Is(state.Fault, errNoSpace) {
+			t.Errorf("on a full drive: %+v", state)
+		}
+		wantFiles(t, drive, "0106T000000Z.backup")
+	})
+}
+
+func TestBackupsAreMadeOnlyWhileNeeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg, from := daily(vfs.NewMem(), 3), time.Now().Add(2*day)
+		cfg.Needed = func() bool { return !time.Now().Before(from) }
+		if state := runFor(t, cfg, day); state.Old || state.File != "" {
+			t.Errorf("while none is needed: %+v", state)
+		}
+		if state := runFor(t, cfg, day+time.Minute); state.Made.Before(from) {
+			t.Errorf("once they are needed: %+v", state)
+		}
+	})
+}

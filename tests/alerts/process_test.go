@@ -20,6 +20,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // inProcess are the faults that need other nodes, drives or settings than the compose cluster
@@ -54,6 +55,9 @@ var inProcess = []scenario{
 	{"a clock is wrong", "ClockWrong", wrongClock},
 	{"a node was off for a month", "NotRead", lateScrub},
 	{"a registry is damaged and cannot be fetched", "RegistryDamaged", damagedRegistry},
+	{"the registry of a single node is damaged", "RegistryDamaged!", damagedLoneRegistry},
+	{"a recovered registry is not released", "RestoreHold", recoveredRegistry},
+	{"a node starts with another key-encryption key", "EncryptionKeyMissing!", otherSealingKey},
 	{"a node starts from yesterday's disk", "RegistrySplit!", yesterdaysDisk},
 	{"a certificate ends in ten days", "CertificateExpires", func(x *trial) func() {
 		return otherCertificate(x, testcert.New(x, 10*24*time.Hour))
@@ -214,6 +218,43 @@ func damagedRegistry(x *trial) func() {
 	firewall.Store(true)
 	x.must(c.Start(3))
 	return func() { firewall.Store(false) }
+}
+
+func damagedLoneRegistry(x *trial) func() {
+	c := x.nodes(1)
+	x.must(c.Stop(1), os.Truncate(filepath.Join(c.Dir(1), "registry", "raft.db"), 0), c.Start(1))
+	return func() { recoverAlone(c); x.partctl("registry", "release") }
+}
+
+func recoveredRegistry(x *trial) func() {
+	recoverAlone(x.nodes(1))
+	return func() { x.partctl("registry", "release") }
+}
+
+func recoverAlone(c nodes) {
+	s, err := c.x.admin().Status(c.x.Context())
+	c.x.must(err, c.Stop(1))
+	run(c.x.T, nil, c.x.program, "registry", "recover", "--data-dir", c.Dir(1), "--confirm", s.Cluster.String())
+	c.Must(c.Start(1))
+	c.WaitReady()
+}
+
+func otherSealingKey(x *trial) func() {
+	var wrong atomic.Bool
+	c := x.nodes(1, func(cfg *node.Config) {
+		if wrong.Load() {
+			cfg.SealingKeys = datadir.NewSecrets().SealingKeys
+		}
+	})
+	user, err := x.admin().CreateUser(x.Context(), "someone", "someone")
+	x.must(err)
+	x.partctl("key", "create", user.ID)
+	restart := func(with bool) {
+		wrong.Store(with)
+		x.must(c.Stop(1), c.Start(1))
+	}
+	restart(true)
+	return func() { restart(false) }
 }
 
 // Nodes 1 and 2 acknowledge a bucket. Node 2 forgets it, and goes on with node 3.

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+// One node has another key-encryption key. That matters only while an object needs the other one.
+func TestAMissingEncryptionKeyFailsHealthAndDoctor(t *testing.T) {
+	c := startNodes(t, 2, layout.Scheme{}, func(cfg *node.Config) {
+		cfg.S3Listen = "127.0.0.1:0"
+		if cfg.Name == "node2" {
+			cfg.SealingKeys = datadir.NewSecrets().SealingKeys
+		}
+	})
+	client, operator := c.Client(1), adminOf(c, 1)
+	c.Must(client.CreateBucket(t.Context(), bucket))
+	c.Eventually("an SSE-S3 object", func() bool {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/"+bucket+"/secret", strings.NewReader("text"))
+		c.Must(err)
+		r.Header.Set("X-Amz-Server-Side-Encryption", "AES256")
+		signature.Signer{AccessKeyID: client.AccessKeyID, Secret: client.SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
+		resp, err := client.HTTP.Do(r)
+		c.Must(err)
+		defer resp.Body.Close()
+		return resp.StatusCode == http.StatusOK
+	})
+	awaitCodes(c, operator, "encryption", admin.ReasonKeyMissing)
+	status, err := operator.Status(t.Context())
+	c.Must(err)
+	if missing := status.Upkeep.KeysMissing; status.Health == admin.HealthOK || len(missing) != 1 || missing[0].Name != "node2" {
+		t.Errorf("health %s, keys missing on %v", status.Health, missing)
+	}
+	checks, err := operator.Doctor(t.Context())
+	c.Must(err)
+	if !slices.ContainsFunc(checks.Checks, func(c admin.Check) bool { return c.Node == "node2" && c.Check == "encryption keys" && !c.OK }) {
+		t.Errorf("doctor found %+v", checks)
+	}
+	c.Must(client.DeleteObject(t.Context(), bucket, "secret"))
+	awaitCodes(c, operator, "encryption")
+}
