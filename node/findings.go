@@ -65,6 +65,10 @@ func (g findingGauge) Collect(ch chan<- prometheus.Metric) {
 	if g.node.isOpen() && g.node.registry.Status().Leader.IsZero() {
 		found = []admin.Reason{{Code: admin.ReasonNoLeader, Severity: admin.SeverityCritical}}
 	}
+	if s := g.node.unusableStatus(); s != nil {
+		s.Assess()
+		found = s.Reasons
+	}
 	for _, r := range found {
 		ch <- prometheus.MustNewConstMetric(findingDesc, prometheus.GaugeValue, 1, r.Code, string(r.Severity))
 	}

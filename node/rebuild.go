@@ -108,7 +108,7 @@ func (n *Node) awaitRecovery(ctx context.Context, why error) error {
 	n.unusable.Store(&text)
 	n.log.Error("the registry needs recovery; stop the node and run the command", "err", why, "command", n.recoverCommandLine())
 	if !n.joinAs(ctx, n.formation.identity().CurrentGeneration()+1, func(accepted bool) bool { return accepted }) {
-		return nil
+		return context.Cause(ctx)
 	}
 	return fmt.Errorf("%w: %s", metadata.ErrDamaged, text)
 }
