@@ -72,6 +72,7 @@ type salvage struct {
 	archive *archiveFile // nil: none
 	bases   []*base
 	claim   uint64 // the highest index of the copy's rows, snapshots and archive
+	flushed uint64 // the highest index of its rows and snapshots
 	damage  []string
 }
 
@@ -108,14 +109,14 @@ func (v *salvage) search(sources SalvageSources) (err error) {
 	}
 	var errs []error
 	snapshots, claim := snapshot.FindSnapshots(fs, v.cfg.snapshots().Dir)
-	v.claim = claim
-	errs = append(errs, v.note("", v.addArchive()))
 	for _, path := range append(snapshot.FindRows(fs, filepath.Join(dir, rowsName)), snapshots...) {
 		errs = append(errs, v.note(path, v.addRows(path)))
 	}
 	for _, b := range v.bases {
-		v.claim = max(v.claim, b.index)
+		v.flushed = max(v.flushed, b.index)
 	}
+	v.claim = max(claim, v.flushed)
+	errs = append(errs, v.note("", v.addArchive()))
 	for _, mirror := range sources.Mirrors {
 		errs = append(errs, v.addMirror(mirror))
 	}
@@ -166,7 +167,7 @@ func (v *salvage) addArchive() error {
 	if err != nil || info.Cluster != v.cfg.Cluster {
 		return errors.Join(err, file.Close())
 	}
-	v.archive = file
+	v.archive, v.claim = file, max(v.claim, info.Index)
 	v.bases = append(v.bases, &base{name: path, index: info.Index, write: func(w io.Writer) error {
 		_, err := io.Copy(w, file.backup())
 		return err
@@ -285,7 +286,9 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	v.log.Term = max(v.log.Term, r.LastTerm)
 	r.Source, r.Damage, r.Stored = b.name, v.damage, max(v.log.Last, v.claim, r.Last)
 	r.Complete = r.Last == r.Stored && v.endProven()
-	s.damaged = len(v.damage) > 0 || !r.Complete
+	// Rows behind the log mean that the node was not stopped. Those of a single node may be a file
+	// copy, which is not certain to start.
+	s.damaged = len(v.damage) > 0 || !r.Complete || len(s.servers) == 1 && v.flushed < r.Last
 	return nil
 }
 

@@ -159,7 +159,7 @@ func (s *Survivor) AskOthers(ctx context.Context) (silent map[layout.NodeID]erro
 			voters = append(voters, f.Node.String())
 		}
 		if f.Server == s.r.self {
-			if f.votes && !s.damaged && len(s.servers) > 1 { // a single node may be a file copy, and disturbs no other
+			if f.votes && !s.damaged {
 				answering = append(answering, f.Node.String())
 			}
 			continue

@@ -58,7 +58,7 @@ func TestTakeoverCommands(t *testing.T) {
 	}
 	current := made.Successor.String()
 
-	registry(2, "--cluster-secret-file", "recover", "--data-dir", dir)
+	registry(1, "has a quorum", "recover", "--data-dir", dir) // a single node needs no secret
 	registry(1, `"code":"has_quorum"`, "recover", "--data-dir", dir, "--cluster-secret-file", secret, "--confirm", current, "-o", "json")
 	if err := datadir.SaveSecrets(dir, datadir.NewSecrets()); err != nil { // as of a node without settings
 		t.Fatal(err)

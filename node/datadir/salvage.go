@@ -3,6 +3,7 @@ package datadir
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -17,6 +18,10 @@ func (d *Directory) Salvage(ctx context.Context, secret, backupDir string) (*met
 	if err := d.checkFormed(); err != nil {
 		return nil, err
 	}
+	copies := d.copies()
+	if len(copies) == 0 {
+		return nil, fmt.Errorf("%w: node %q has not received one yet; recover that of another node", ErrNoCopy, d.id.Name)
+	}
 	client, err := d.connect(secret)
 	if err != nil {
 		return nil, err
@@ -28,7 +33,7 @@ func (d *Directory) Salvage(ctx context.Context, secret, backupDir string) (*met
 	}
 	var best *metadata.Survivor
 	var errs []error
-	for _, cfg := range d.copies() {
+	for _, cfg := range copies {
 		cfg.Node, cfg.Cluster, cfg.Peers = d.id.Node, d.id.Cluster, peer.Registry{Client: client}
 		s, err := metadata.Salvage(ctx, cfg, SalvageSources(d.path, d.id, backupDir))
 		if err != nil {
@@ -66,7 +71,7 @@ func (d *Directory) copies() (all []metadata.Config) {
 		}
 		all = append(all, given)
 	}
-	if d.id.Made() || len(all) == 0 {
+	if d.id.Made() {
 		all = append(all, metadata.Config{Dir: registry, Generation: now})
 	}
 	return all

@@ -17,7 +17,6 @@ import (
 // One node has another key-encryption key. That matters only while an object needs the other one.
 func TestAMissingEncryptionKeyFailsHealthAndDoctor(t *testing.T) {
 	c := startNodes(t, 2, layout.Scheme{}, func(cfg *node.Config) {
-		cfg.S3Listen = "127.0.0.1:0"
 		if cfg.Name == "node2" {
 			cfg.SealingKeys = datadir.NewSecrets().SealingKeys
 		}
