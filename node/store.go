@@ -36,6 +36,7 @@ type localStore struct {
 // openStores opens the stores of this node. One that cannot be opened is lost to
 // it until the next start, and the node goes on with the others.
 func (n *Node) openStores(id datadir.Identity) error {
+	datadir.RestoreStoreIdentities(n.cfg.DataDir, n.cfg.StoreDirs, id, n.log)
 	stores, err := datadir.OpenStores(datadir.StoresConfig{
 		DataDir: n.cfg.DataDir, Dirs: n.cfg.StoreDirs, Identity: id, Change: n.formation.update,
 		OnFence: func(store layout.StoreID, reason error) {
