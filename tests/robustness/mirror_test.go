@@ -60,8 +60,10 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 	c.partctl(0, "store", "replace", lost, "--override", "no-margin", "--admin", c.AdminURL(1))
 	c.eventually("a second copy of everything", func() error {
 		s, err := c.status(1)
-		// The machine's drives may be nearly full, which is another matter.
-		other := func(r admin.Reason) bool { return r.Code != admin.ReasonDrivesFilling }
+		// The machine's drives may be nearly full, or differ in size, which is another matter.
+		other := func(r admin.Reason) bool {
+			return r.Code != admin.ReasonDrivesFilling && r.Code != admin.ReasonCapacityLimited
+		}
 		if err == nil && (slices.ContainsFunc(s.Reasons, other) || s.Survives != "drive" || s.Mirror == "") {
 			err = fmt.Errorf("status: %+v", s)
 		}

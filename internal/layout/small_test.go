@@ -1,0 +1,151 @@
+package layout
+
+import (
+	"errors"
+	"testing"
+)
+
+// drive is store i of a node, with a size in MiB.
+func drive(i, node byte, mib int64) Candidate {
+	return Candidate{Store: StoreID{i}, Node: NodeID{node}, Zone: string('a' + rune(node)), CapacityBytes: mib << 20, FreeBytes: mib << 20}
+}
+
+func fleetOfDrives(drives ...Candidate) *Fleet {
+	f := &Fleet{Takers: drives, Places: map[StoreID]Candidate{}}
+	for _, c := range drives {
+		f.Places[c.Store] = c
+	}
+	return f
+}
+
+func groupsOn(t *testing.T, s Scheme, drives ...Candidate) []Group {
+	t.Helper()
+	groups, err := NewGroups(s, drives, GroupCount(len(drives), s.Total()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Balanced(groups, drives)
+}
+
+func TestUsableCapacity(t *testing.T) {
+	for name, tc := range map[string]struct {
+		scheme            Scheme
+		drives            []Candidate
+		payload, stranded int64 // MiB
+	}{
+		"equal mirror":           {Scheme{1, 1}, []Candidate{drive(1, 1, 100), drive(2, 1, 100)}, 100, 0},
+		"small second drive":     {Scheme{1, 1}, []Candidate{drive(1, 1, 2048), drive(2, 1, 100)}, 100, 1948},
+		"1+0":                    {SingleCopy, []Candidate{drive(1, 1, 2048), drive(2, 1, 100)}, 2148, 0},
+		"two small match a big":  {Scheme{1, 1}, []Candidate{drive(1, 1, 200), drive(2, 1, 100), drive(3, 1, 100)}, 200, 0},
+		"copies on two nodes":    {Scheme{1, 1}, []Candidate{drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 50)}, 50, 150},
+		"2+1, and then 1+1":      {Scheme{2, 1}, []Candidate{drive(1, 1, 100), drive(2, 2, 100), drive(3, 3, 10)}, 20 + 90, 180},
+		"one drive of a mirror":  {Scheme{1, 1}, []Candidate{drive(1, 1, 100)}, 0, 100},
+		"the other one is full ": {Scheme{1, 1}, []Candidate{drive(1, 1, 100), drive(2, 1, 0)}, 0, 100},
+	} {
+		u := tc.scheme.Usable(tc.drives, func(c Candidate) int64 { return c.FreeBytes })
+		if u.Payload != tc.payload<<20 || u.Stranded != tc.stranded<<20 {
+			t.Errorf("%s: %d MiB usable and %d stranded, want %d and %d", name, u.Payload>>20, u.Stranded>>20, tc.payload, tc.stranded)
+		}
+	}
+}
+
+func TestSingleCopyStaysOnOneNodeInProportion(t *testing.T) {
+	big, small, joined := drive(1, 1, 2048), drive(2, 1, 100), drive(3, 2, 1<<20)
+	p := fleetOfDrives(big, small, joined).Plan(groupsOn(t, SingleCopy, big, small))
+	if p.Held(big.Store) != 61 || p.Held(small.Store) != 3 {
+		t.Errorf("2048 MiB have %d slots, and 100 MiB have %d", p.Held(big.Store), p.Held(small.Store))
+	}
+	for _, next := range []func() (Change, bool){p.Balance, p.Widen, p.Fill} {
+		if c, ok := next(); ok {
+			t.Errorf("a slot moves to %s", c.To)
+		}
+	}
+	for _, g := range p.Groups {
+		if to, ok := p.Successor(g.ID, 0); !ok || to == joined.Store || g.Survives != LevelNone {
+			t.Fatalf("group %d survives %s, and its successor is %s", g.ID, g.Survives, to)
+		}
+	}
+}
+
+func TestOnlyAGroupOfSingleCopyTakesOneCopy(t *testing.T) {
+	l := Layout{Scheme: SingleCopy, Size: 1, Slots: []uint8{0}, Durable: 1}
+	a, b := drive(1, 1, 100), drive(2, 1, 100)
+	if err := groupsOn(t, SingleCopy, a, b)[0].Check(l); err != nil {
+		t.Error(err)
+	}
+	if err := groupsOn(t, Scheme{1, 1}, a, b)[0].Check(l); !errors.Is(err, ErrBadLayout) {
+		t.Errorf("a mirror takes one copy: %v", err)
+	}
+}
+
+func TestASecondCopyIsNeededUnlessTheOtherStays(t *testing.T) {
+	a, b := StoreID{1}, StoreID{2}
+	current := Group{ID: 1, Slots: []StoreID{a}, Purpose: Purpose{Scheme: SingleCopy}}
+	for name, tc := range map[string]struct {
+		scheme   Scheme
+		moves    []Move
+		draining StoreID
+		needed   bool
+	}{
+		"the first copy stays":         {scheme: Scheme{1, 1}},
+		"the second is being made":     {scheme: Scheme{1, 1}, moves: []Move{{}, {Former: b}}},
+		"the first is being made":      {scheme: Scheme{1, 1}, moves: []Move{{Former: a}, {}}, needed: true},
+		"the first drive is draining":  {scheme: Scheme{1, 1}, draining: a, needed: true},
+		"the chunks are not all alike": {scheme: Scheme{2, 1}, needed: true},
+	} {
+		old := Group{Slots: []StoreID{a, b}, Moves: tc.moves, Purpose: Purpose{Scheme: tc.scheme}, Old: true}
+		got := WithoutSecondCopies([]Group{old, current}, func(s StoreID) bool { return s != tc.draining })[0]
+		if got.Slots[0] != a || (got.Slots[1] == b) != tc.needed || old.Slots[1] != b {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestRescue(t *testing.T) {
+	a1, a2, b, c := drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 100), drive(4, 3, 100)
+	for name, tc := range map[string]struct {
+		spare Candidate
+		use   StoreUse // of b
+		bytes int64    // in each slot
+		moves bool
+	}{
+		"down, and another node":           {c, UseDown, 1, true},
+		"down, and a drive of this node":   {a2, UseDown, 1, true},
+		"full, and another node":           {c, UseFull, 1, true},
+		"full, and a drive of this node":   {a2, UseFull, 1, false},
+		"down, and no space for the slots": {c, UseDown, 1 << 30, false},
+	} {
+		groups := groupsOn(t, Scheme{1, 1}, a1, b)
+		use := func(s StoreID) StoreUse { return map[StoreID]StoreUse{b.Store: tc.use}[s] }
+		f := fleetOfDrives(a1, tc.spare)
+		f.Places[b.Store], f.Bytes = b, NewSlotBytes(groups)
+		for id := range f.Bytes {
+			f.Bytes[id] = []int64{2 * tc.bytes, 2 * tc.bytes}
+		}
+		f.Bytes[7] = []int64{tc.bytes, tc.bytes}
+		p := f.Plan(groups)
+		change, ok := p.Rescue(use)
+		if !Blocked(groups, use) || ok != tc.moves {
+			t.Errorf("%s: moves: %t", name, ok)
+		}
+		if !ok {
+			continue
+		}
+		if p.Apply(change); Blocked(p.Groups, use) || change.Group.ID != 7 {
+			t.Errorf("%s: %+v does not unblock the group with the least data", name, change)
+		}
+	}
+}
+
+func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
+	for zones, want := range map[string]Level{"a": LevelNone, "ab": LevelNone, "abc": LevelZone, "aab": LevelNode, "ab-": LevelNone, "abcd-": LevelZone} {
+		v, voters := &View{Nodes: map[NodeID]NodeState{}}, []NodeID{}
+		for i, zone := range zones {
+			id := NodeID{byte(i + 1)}
+			v.Nodes[id], voters = NodeState{Zone: string(zone), Alive: zone != '-'}, append(voters, id)
+		}
+		if got := v.MajoritySurvives(voters); got != want {
+			t.Errorf("voters in %q (- is down) survive %s, want %s", zones, got, want)
+		}
+	}
+}

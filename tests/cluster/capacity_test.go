@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// unequalDrives reports 2 GiB for the data directory and 100 MiB for the second drive.
+type unequalDrives struct{ vfs.OS }
+
+func (unequalDrives) Space(dir string) (vfs.Space, error) {
+	if strings.Contains(dir, driveOf("")) {
+		return vfs.Space{Capacity: 100 << 20, Free: 100 << 20}, nil
+	}
+	return vfs.Space{Capacity: 2 << 30, Free: 2 << 30}, nil
+}
+
+// A small second drive limits a mirror, and status says so. Scheme 1+0 uses both drives.
+func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
+	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) {
+		cfg.StoreFS, cfg.StoreDirs = unequalDrives{}, []string{driveOf(cfg.DataDir)}
+		if err := os.MkdirAll(cfg.StoreDirs[0], 0o700); err != nil {
+			t.Error(err)
+		}
+	})
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
+	status := func() (s admin.Status, limited bool) {
+		s, err := adminOf(c, 1).Status(t.Context())
+		c.Must(err)
+		return s, slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool {
+			return r.Code == admin.ReasonCapacityLimited && strings.Contains(r.Message, driveOf(c.Dir(1))) &&
+				strings.Contains(r.Do, "mirror") && strings.Contains(r.Do, "1+0")
+		})
+	}
+	if s, limited := status(); !limited || s.Usable.CapacityBytes != 100<<20 || s.Usable.FreeBytes != 90<<20 {
+		t.Errorf("mirrored: %+v, %+v", s.Usable, s.Reasons)
+	}
+	_, err := adminOf(c, 1).ChangeScheme(t.Context(), admin.SchemeChange{To: layout.SingleCopy, NoMargin: true})
+	c.Must(err)
+	if s, limited := status(); limited || s.Usable.CapacityBytes != 2148<<20 || s.Usable.FreeBytes != s.Stores.FreeBytes {
+		t.Errorf("1+0: %+v, %+v", s.Usable, s.Reasons)
+	}
+	small, err := secondStore(c, 1)
+	c.Must(err)
+	const objects = 400
+	onSmall := 0
+	for i := range objects {
+		key := fmt.Sprint("object-", i)
+		c.Must(c.Client(1).PutObject(t.Context(), bucket, key, bytes.NewReader([]byte(key)), int64(len(key))), key)
+		o, err := adminOf(c, 1).InspectObject(t.Context(), bucket, key)
+		c.Must(err)
+		if o.Parts[0].Chunks[0].Store == small.ID {
+			onSmall++
+		}
+	}
+	if onSmall == 0 || onSmall > objects/8 { // its share is 19; either bound is missed once in 10^8 runs
+		t.Errorf("%d of %d objects are on the drive with 5%% of the space", onSmall, objects)
+	}
+}
