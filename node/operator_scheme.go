@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,8 +78,16 @@ func survived(groups []layout.Group, scheme layout.Scheme, places map[layout.Sto
 
 // ChangeScheme implements admin.Service. Whatever it does is in the registry, so that one
 // that ended half-way is finished by the same wish again.
-func (o operator) ChangeScheme(ctx context.Context, c admin.SchemeChange) (admin.SchemePlan, error) {
-	return o.changeScheme(ctx, c, false)
+func (o operator) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
+	// New groups count as old until the scheme is set, so the leader's clean-up of empty old
+	// groups can get in between.
+	const tries = 5
+	for range tries {
+		if plan, err = o.changeScheme(ctx, c, false); !errors.Is(err, metadata.ErrClassChanged) {
+			break
+		}
+	}
+	return plan, err
 }
 
 // changeScheme also says whether the scheme goes on following the stores there are.

@@ -46,7 +46,7 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 	for _, server := range reg.Servers {
 		if server.Voter {
 			s.Voters, voters = append(s.Voters, o.ref(server.Node)), append(voters, server.Node)
-		} else if server.Backs {
+		} else if server.Backs || server.Node == o.id && o.backsRegistry(topology) {
 			s.Copies = append(s.Copies, o.ref(server.Node))
 		}
 	}
@@ -130,6 +130,12 @@ func (o operator) status(nodes []admin.Node) admin.Status {
 	s.ClocksDiffer = o.clock.undecided()
 	s.Recovery = o.recovery(s, nodes)
 	return s
+}
+
+// backsRegistry reports whether the only voter waits for this node's copy of the registry. The
+// registry says that of other nodes only.
+func (n *Node) backsRegistry(t metadata.Topology) bool {
+	return t.Scheme() != layout.SingleCopy && slices.ContainsFunc(candidates(t), func(c layout.Candidate) bool { return c.Node == n.id })
 }
 
 // Nodes implements admin.Service. Each node is asked for what only it knows.

@@ -132,15 +132,12 @@ func viewWithout(t metadata.Topology, nodes []admin.Node, gone []layout.StoreID)
 	return v
 }
 
-// widest is how many slots the group with the most has. An old group with an empty slot has
-// one copy, and needs no more.
-func widest(groups []layout.Group) (slots int) {
+// widest is how many stores the group with the most has.
+func widest(groups []layout.Group) (stores int) {
 	for _, g := range groups {
-		if !g.Old || !g.HasEmpty() {
-			slots = max(slots, len(g.Slots))
-		}
+		stores = max(stores, len(slices.DeleteFunc(slices.Clone(g.Slots), layout.StoreID.IsZero)))
 	}
-	return slots
+	return stores
 }
 
 // planSlots gives the slots of the stores that are gone, the first of which the plan

@@ -9,6 +9,8 @@ type Fleet struct {
 	Places map[StoreID]Candidate // every store there is
 	// Bytes has a slot go only to a taker with room for it; nil: room does not matter.
 	Bytes SlotBytes
+	// Offline are the stores that cannot be read now.
+	Offline map[StoreID]bool
 }
 
 // Change gives a slot of a group to another store.

@@ -12,6 +12,7 @@ type Plan struct {
 	Groups []Group // as changed so far; ascending ID, dense from 0
 
 	takers    []Candidate
+	offline   map[StoreID]bool
 	places    []place // takers first, in their order, then the other stores
 	index     map[StoreID]int32
 	where     places
@@ -28,7 +29,7 @@ type Plan struct {
 // Plan begins a plan.
 func (f *Fleet) Plan(groups []Group) *Plan {
 	p := &Plan{
-		Groups: slices.Clone(groups), takers: f.Takers,
+		Groups: slices.Clone(groups), takers: f.Takers, offline: f.Offline,
 		held: make([]int, len(f.Takers)), bytes: f.Bytes,
 		where: newPlaces(), index: map[StoreID]int32{{}: nobody},
 	}
@@ -246,9 +247,13 @@ func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
 }
 
 // Fill returns one change that gives a store a slot that nobody has; ok is false if there is
-// none.
+// none. It skips groups whose only copy is offline: there is nothing to copy, and the store may
+// be needed to replace that holder.
 func (p *Plan) Fill() (c Change, ok bool) {
 	for _, g := range p.Groups {
+		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.offline[s] }) {
+			continue
+		}
 		for slot, s := range p.slots[g.ID] {
 			if s != nobody {
 				continue

@@ -33,7 +33,7 @@ const strandedShare = 5
 func (s *Status) EstimateUsable(nodes []Node) {
 	switch {
 	case s.Scheme.Data == 0: // the cluster is still forming
-	case s.Groups.Empty > 0 && s.Stores.Total == 1: // the second slot of each group has no drive yet
+	case s.Groups.Empty > 0 && s.Stores.Up == 1: // the second slot of each group has no drive yet
 		s.Usable = usable(layout.SingleCopy, nodes)
 	default:
 		s.Usable = usable(s.Scheme, nodes)

@@ -67,7 +67,7 @@ func restoreRedundancy(s *Status) [][]string {
 // what is left.
 func goOnWithoutData(s *Status) [][]string {
 	switch {
-	case s.Scheme == layout.SingleCopy && s.Stores.Up > 0:
+	case (s.Scheme == layout.SingleCopy || s.Groups.Empty > 0) && s.Stores.Up > 0:
 		return append(askDoctor(s), replaceLost(s)...)
 	case s.Groups.Refusing:
 		return append(askDoctor(s), resumeUploads(s)...)

@@ -13,12 +13,15 @@ import (
 // fleet is the stores of a topology, and those of them that may be given slots:
 // they are in, and their nodes answer.
 func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
-	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}}
+	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
 	for _, s := range t.Stores {
 		candidate := layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes}
 		f.Places[s.ID] = candidate
-		if node := c.seen[s.Node]; t.Duty(s.ID).State == metadata.DutyIn && node != nil && node.answers && !node.lacks(s.ID) {
-			candidate.FreeBytes, candidate.Refuses = node.report.Free[s.ID], c.use(s) != layout.UseWritable
+		node := c.seen[s.Node]
+		f.Offline[s.ID] = node != nil && (!node.answers || slices.Contains(node.report.Missing, s.ID))
+		if t.Duty(s.ID).State == metadata.DutyIn && node != nil && node.answers && !node.lacks(s.ID) {
+			candidate.FreeBytes = node.report.Free[s.ID]
+			_, candidate.Refuses = c.unwritable[s.ID] // at once: the node's last report may be seconds old
 			f.Takers = append(f.Takers, candidate)
 		}
 	}

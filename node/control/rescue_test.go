@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 )
 
 // One slot moves when the first of three nodes has a slot in every group and goes silent, and
@@ -26,6 +27,26 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 		f.run(t, 9*time.Minute)
 		if f.held(1) != 31 || len(f.t.Duties) > 0 {
 			t.Errorf("the silent node holds %d slots; duties %+v", f.held(1), f.t.Duties)
+		}
+	})
+}
+
+// A new drive takes the place of the only one, which is missing, and does not become its mirror.
+func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(t, 6)
+		f.t.Members, f.t.Stores = f.t.Members[:1], f.t.Stores[:1]
+		f.found(t, layout.Scheme{Data: 1, Parity: 1})
+		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(2), Node: node(1)})
+		f.missing[store(1)] = true
+		f.run(t, time.Minute)
+		if len(f.moves) != 1 || f.moves[0].Slot != 0 {
+			t.Fatalf("moves %+v", f.moves)
+		}
+		f.t.Duties = []metadata.Duty{{Store: store(1), State: metadata.DutyDead, Version: 1}}
+		f.run(t, time.Minute)
+		if f.held(1) != 0 || f.held(2) != 32 {
+			t.Errorf("the dead drive holds %d slots, and the new one %d", f.held(1), f.held(2))
 		}
 	})
 }

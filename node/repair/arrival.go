@@ -85,14 +85,19 @@ func (a *arrivals) needsFormers(ctx context.Context, s sick) bool {
 	})
 }
 
-// onlyCopyIsDead reports whether a part of scheme 1+0 was on drives that are offline and that an
+// onlyCopyIsDead reports whether a part with one copy was on drives that are offline and that an
 // operator has marked dead. Nothing is left to wait for. If such a drive returns after all, its
 // healer reports the chunks that it finds.
 func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	view := a.cfg.View()
 	g, known := view.Group(l.Group)
-	if !known || g.Scheme != layout.SingleCopy {
+	if !known || g.Scheme.Data != 1 || len(g.Formers(0)) == 0 {
 		return false
+	}
+	for slot := 1; slot < len(g.Slots); slot++ {
+		if !g.Slots[slot].IsZero() { // there is, or is to be, another copy
+			return false
+		}
 	}
 	t, err := a.cfg.Topology(ctx)
 	return err == nil && !slices.ContainsFunc(g.Formers(0), func(s layout.StoreID) bool {

@@ -202,8 +202,8 @@ func TestGoBackToOneNode(t *testing.T) {
 	steps := procedure(t, "operate.md", "Go back to one node", 3)
 	t.Run("the second node runs", func(t *testing.T) {
 		s := startGrown(t, nil)
-		for _, refused := range [][]string{{}, {"--force"}} {
-			if out := s.partctl(4, append(refused, "scheme", "set", "1+0", "--admin", s.AdminURL(1))...); !strings.Contains(out, "--override no-margin") {
+		for _, refused := range []string{"--force=false", "--force"} {
+			if out := s.partctl(4, "scheme", "set", "1+0", refused, "--admin", s.AdminURL(1)); !strings.Contains(out, "--override no-margin") {
 				t.Errorf("the refusal does not name the override: %s", out)
 			}
 		}
@@ -216,13 +216,13 @@ func TestGoBackToOneNode(t *testing.T) {
 		s.verify()
 	})
 	t.Run("the second node is off", func(t *testing.T) {
-		s := startGrown(t, nil, "PARTSTORE_GC_GRACE=1s", "PARTSTORE_GC_INTERVAL=200ms")
+		s := startGrown(t, nil, "PARTSTORE_GC_GRACE=1s", "PARTSTORE_GC_INTERVAL=1s")
 		s.must(s.Stop(2))
 		s.awaitAdvice(admin.ReasonAlone, singleCopy)
 		s.do(steps[0]...)
 		s.uploadsResume()
 		s.awaitAdvice(admin.ReasonNodeDown, "partctl node decommission NODE --yes")
-		s.partctl(4, "scheme", "set", "1+1", "--force", "--admin", s.AdminURL(1)) // it would refuse all uploads again
+		s.partctl(1, "scheme", "set", "1+1", "--force", "--admin", s.AdminURL(1)) // it would refuse all uploads again
 		client, err := s.Admin(1)
 		s.must(err)
 		s.eventually("the old groups end without the second node", func() error {
