@@ -30,7 +30,7 @@ func (n *Node) openRegistry(ctx context.Context, cfg metadata.Config) (*metadata
 			return nil, err
 		}
 	}
-	cfg.Raft = raftStreams{n.server.RaftListener(), n.peers}
+	cfg.Raft = raftStreams{n.server.RaftListener(), n.registryPeers()}
 	registry, err := metadata.Open(cfg)
 	switch lost := errors.Is(err, metadata.ErrLost); {
 	case lost && n.hasPeers():
