@@ -149,6 +149,7 @@ type Disk struct {
 	claimed     map[layout.ChunkID]bool // being committed, moved or deleted
 	unclaimed   *sync.Cond              // something was taken out of claimed
 	ghosts      map[layout.ChunkID][]tombstone
+	unpunched   []*segment // with dead records that wait for their holes, oldest first
 }
 
 // OpenDisk opens the store in cfg.Dir, or makes one if the directory is empty.

@@ -1,11 +1,9 @@
 package chunkstore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -19,7 +17,7 @@ func (d *Disk) Delete(ctx context.Context, id layout.ChunkID) error {
 }
 
 // DeleteAll deletes chunks together and returns what Delete would for each of them. They share
-// one sync, and those that lie side by side share one hole.
+// one sync. If they are many, the space of small ones comes back shortly after the call.
 func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
 	// Claims are taken in the order of the IDs, so that two calls cannot wait for each other.
 	sorted := slices.Compact(slices.SortedFunc(slices.Values(ids), layout.ChunkID.Compare))
@@ -129,12 +127,6 @@ func (d *Disk) forget(entries ...entry) {
 	d.giveBack(entries, pieces, emptied)
 }
 
-// extent is a run of units in a segment.
-type extent struct {
-	place
-	end uint32
-}
-
 // giveBack frees the room of records that are durably dead and not shown any
 // more, and of their pieces.
 func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
@@ -148,7 +140,7 @@ func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
 	for _, p := range pieces {
 		touched[p.segment] = true
 	}
-	d.punchExtents(records)
+	d.punchRecords(records)
 	d.punchAll(pieces, pieceUnits)
 	for _, number := range slices.Sorted(maps.Keys(touched)) {
 		d.compactIfSparse(number)
@@ -210,53 +202,6 @@ func (d *Disk) tidyGraves() error {
 		return nil
 	}
 	return d.graveError(err)
-}
-
-// punchAll punches holes for what begins at the places, each so many units long.
-func (d *Disk) punchAll(places []place, units uint32) {
-	extents := make([]extent, len(places))
-	for i, p := range places {
-		extents[i] = extent{p, p.unit + units}
-	}
-	d.punchExtents(extents)
-}
-
-// punchExtents punches one hole for each run of extents that lie side by side.
-// It is a favour to the drive: failures cost room until the segment goes.
-func (d *Disk) punchExtents(extents []extent) {
-	if !d.can.punch || d.Fenced() != nil {
-		return
-	}
-	slices.SortFunc(extents, func(a, b extent) int {
-		return cmp.Or(cmp.Compare(a.segment, b.segment), cmp.Compare(a.unit, b.unit))
-	})
-	for i := 0; i < len(extents); {
-		run := extents[i]
-		for i++; i < len(extents) && extents[i].place == (place{run.segment, run.end}); i++ {
-			run.end = extents[i].end
-		}
-		d.punch(run.place, run.end)
-	}
-}
-
-func (d *Disk) punch(start place, end uint32) {
-	d.mu.RLock()
-	s := d.segments[start.segment]
-	if s != nil {
-		s.acquire()
-	}
-	d.mu.RUnlock()
-	if s == nil {
-		return
-	}
-	defer s.release()
-	f, err := s.file()
-	if err == nil {
-		err = f.Punch(start.offset(), int64(end)*unitSize)
-	}
-	if err != nil && !errors.Is(err, fs.ErrClosed) {
-		d.log.Warn("room of a deleted chunk is not free", "segment", segmentName(s.number), "err", err)
-	}
 }
 
 // drop removes a segment without live chunks. A crash may bring it back; its

@@ -92,7 +92,8 @@ type segment struct {
 	live       int64            // units of committed chunks
 	records    []layout.ChunkID // committed here since the segment began to grow
 	sealed     bool
-	compacting bool // will be, or was
+	compacting bool     // will be, or was
+	unpunched  []extent // dead records that wait for their holes
 
 	mu      sync.Mutex
 	reader  vfs.File // through the page cache; nil until first used

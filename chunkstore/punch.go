@@ -1,0 +1,114 @@
+package chunkstore
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+)
+
+// Punching a hole costs more than writing a small chunk. So the records of a large batch of
+// deletes are punched in the background. The more of them wait, the more lie side by side and
+// share a hole, or go with their segment, so the backlog limits itself. What is left at Close or
+// at a crash is reclaimed when the store opens.
+
+const (
+	// maxPunchedNow is the largest number of records that a delete punches before it returns.
+	maxPunchedNow = 32
+	// punchesAtOnce is how many segments are punched at a time. A file takes one hole at a time.
+	punchesAtOnce = 4
+)
+
+// extent is a run of units in a segment.
+type extent struct {
+	place
+	end uint32
+}
+
+// punchRecords punches holes for dead records: at once if they are few, else in the background.
+func (d *Disk) punchRecords(records []extent) {
+	if len(records) <= maxPunchedNow || !d.can.punch {
+		d.punchExtents(records)
+		return
+	}
+	queued := 0
+	d.mu.Lock()
+	for _, x := range records {
+		if s := d.segments[x.segment]; s != nil {
+			if len(s.unpunched) == 0 {
+				d.unpunched = append(d.unpunched, s)
+				queued++
+			}
+			s.unpunched = append(s.unpunched, x)
+		}
+	}
+	d.mu.Unlock()
+	for ; queued > 0; queued -= punchesAtOnce {
+		d.keeper.add(d.punchQueued)
+	}
+}
+
+// punchQueued punches the holes of the segments that have waited longest.
+func (d *Disk) punchQueued() {
+	var punching sync.WaitGroup
+	defer punching.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	n := min(len(d.unpunched), punchesAtOnce)
+	for _, s := range d.unpunched[:n] {
+		extents := s.unpunched
+		s.unpunched = nil
+		if d.closing.Err() == nil {
+			punching.Go(func() { d.punchExtents(extents) })
+		}
+	}
+	d.unpunched = d.unpunched[n:]
+}
+
+// punchAll punches holes for what begins at the places, each so many units long.
+func (d *Disk) punchAll(places []place, units uint32) {
+	extents := make([]extent, len(places))
+	for i, p := range places {
+		extents[i] = extent{p, p.unit + units}
+	}
+	d.punchExtents(extents)
+}
+
+// punchExtents punches one hole for each run of extents that lie side by side.
+// It is a favour to the drive: failures cost room until the segment goes.
+func (d *Disk) punchExtents(extents []extent) {
+	if !d.can.punch || d.Fenced() != nil {
+		return
+	}
+	slices.SortFunc(extents, func(a, b extent) int {
+		return cmp.Or(cmp.Compare(a.segment, b.segment), cmp.Compare(a.unit, b.unit))
+	})
+	for i := 0; i < len(extents); {
+		run := extents[i]
+		for i++; i < len(extents) && extents[i].place == (place{run.segment, run.end}); i++ {
+			run.end = extents[i].end
+		}
+		d.punch(run.place, run.end)
+	}
+}
+
+func (d *Disk) punch(start place, end uint32) {
+	d.mu.RLock()
+	s := d.segments[start.segment]
+	if s != nil {
+		s.acquire()
+	}
+	d.mu.RUnlock()
+	if s == nil {
+		return
+	}
+	defer s.release()
+	f, err := s.file()
+	if err == nil {
+		err = f.Punch(start.offset(), int64(end)*unitSize)
+	}
+	if err != nil && !errors.Is(err, fs.ErrClosed) {
+		d.log.Warn("room of a deleted chunk is not free", "segment", segmentName(s.number), "err", err)
+	}
+}
