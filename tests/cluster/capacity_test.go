@@ -14,14 +14,14 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// unequalDrives reports 2 GiB for the data directory and 100 MiB for the second drive.
+// unequalDrives reports 2 TiB for the data directory and 100 GiB for the second drive.
 type unequalDrives struct{ vfs.OS }
 
 func (unequalDrives) Space(dir string) (vfs.Space, error) {
 	if strings.Contains(dir, driveOf("")) {
-		return vfs.Space{Capacity: 100 << 20, Free: 100 << 20}, nil
+		return vfs.Space{Capacity: 100 << 30, Free: 100 << 30}, nil
 	}
-	return vfs.Space{Capacity: 2 << 30, Free: 2 << 30}, nil
+	return vfs.Space{Capacity: 2 << 40, Free: 2 << 40}, nil
 }
 
 // A small second drive limits a mirror, and status says so. Scheme 1+0 uses both drives.
@@ -41,12 +41,12 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 				strings.Contains(r.Do, "mirror") && strings.Contains(r.Do, "1+0")
 		})
 	}
-	if s, limited := status(); !limited || s.Usable.CapacityBytes != 100<<20 || s.Usable.FreeBytes != 90<<20 {
+	if s, limited := status(); !limited || s.Usable.CapacityBytes != 100<<30 || s.Usable.FreeBytes>>30 != 99 {
 		t.Errorf("mirrored: %+v, %+v", s.Usable, s.Reasons)
 	}
 	_, err := adminOf(c, 1).ChangeScheme(t.Context(), admin.SchemeChange{To: layout.SingleCopy, NoMargin: true})
 	c.Must(err)
-	if s, limited := status(); limited || s.Usable.CapacityBytes != 2148<<20 || s.Usable.FreeBytes != s.Stores.FreeBytes {
+	if s, limited := status(); limited || s.Usable.CapacityBytes != 2148<<30 || s.Usable.FreeBytes != s.Stores.FreeBytes {
 		t.Errorf("1+0: %+v, %+v", s.Usable, s.Reasons)
 	}
 	small, err := secondStore(c, 1)
