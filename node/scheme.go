@@ -40,6 +40,7 @@ func (n *Node) endGroups(ctx context.Context) error {
 		}
 		if ended, err := n.registry.EndGroups(ctx); err != nil && ctx.Err() == nil {
 			n.log.Warn("end old groups", "err", err)
+			return nil // it may have waited for the registry, which is no work to rest from
 		} else if ended > 0 {
 			n.log.Info("old groups ended", "groups", ended)
 		}

@@ -55,12 +55,13 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 
 // chooseGroup walks the groups that new parts go to from a place the seed picks and
 // returns the first of which all stores are fit, else the first of those with the most, and
-// the slots of these stores.
+// the slots of these stores. A group with an empty slot is whole only if no other is: while
+// a new drive gets its slots, new parts already get their second copy.
 func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, bestSlots []uint8) {
 	seed = v.startAt(seed)
 	for i := range v.Groups {
 		g := v.Groups[(seed+uint64(i))%uint64(len(v.Groups))]
-		if g.Old {
+		if g.Old || best.Slots != nil && len(bestSlots) == len(best.Slots) && g.HasEmpty() {
 			continue
 		}
 		slots := make([]uint8, 0, len(g.Slots))
@@ -69,11 +70,11 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 				slots = append(slots, uint8(slot))
 			}
 		}
+		if len(slots) == len(g.Slots) && !g.HasEmpty() {
+			return g, slots
+		}
 		if best.Slots == nil || len(slots) > len(bestSlots) {
 			best, bestSlots = g, slots
-		}
-		if len(slots) == len(g.Slots) {
-			break
 		}
 	}
 	return best, bestSlots

@@ -149,3 +149,14 @@ func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
 		}
 	}
 }
+
+func TestNewPartsGetTwoCopiesAsSoonAsOneGroupHasTwoDrives(t *testing.T) {
+	a, b := drive(1, 1, 100), drive(2, 2, 100)
+	v := &View{Groups: groupsOn(t, Scheme{1, 1}, a), Stores: map[StoreID]StoreState{a.Store: {Writable: true}, b.Store: {Writable: true}}}
+	v.Groups[9].Slots[1] = b.Store
+	for i := range byte(50) {
+		if p, err := Place(v, AttemptID{i}, -1); err != nil || p.Group.ID != 9 {
+			t.Fatalf("placed in %+v: %v", p.Group, err)
+		}
+	}
+}

@@ -66,7 +66,7 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/members":          h.changes(h.changeMembers, logged, "change members", "verb", "node", "by", "force"),
 		"POST /v1/registry/release": h.changes(h.releaseRegistry, settings, "release the hold after a restore"),
 		"POST /v1/repair":           h.changes(h.changeRepair, settings, "change healing", "verb", "bytes_per_second", "chunks"),
-		"POST /v1/scheme":           h.changes(h.changeScheme, layout, "set scheme", "to", "force", dryRunParam),
+		"POST /v1/scheme":           h.changes(h.changeScheme, layout, "set scheme", "to", "force", "no_margin", dryRunParam),
 		"POST /v1/scheme/pause":     h.changes(h.pauseScheme, layout, "set change of scheme", "pause"),
 		"POST /v1/scrub/run":        h.changes(h.runScrub, logged, "scrub", "store"),
 		"POST /v1/store":            h.changes(h.decideStore, layout, "set store", "store", "duty", "no_room", dryRunParam),
