@@ -65,6 +65,9 @@ func (g findingGauge) Collect(ch chan<- prometheus.Metric) {
 	if g.node.isOpen() && g.node.registry.Status().Leader.IsZero() {
 		found = []admin.Reason{{Code: admin.ReasonNoLeader, Severity: admin.SeverityCritical}}
 	}
+	if g.node.registryStatus().CutOff { // it does not lead, so it has no other findings
+		found = []admin.Reason{{Code: admin.ReasonCutOff, Severity: admin.SeverityCritical}}
+	}
 	if s := g.node.unusableStatus(); s != nil {
 		s.Assess()
 		found = s.Reasons

@@ -49,6 +49,14 @@ var inProcess = []scenario{
 		x.must(os.Rename(drive, drive+"-away"))
 		return func() { x.must(os.Rename(drive+"-away", drive)) }
 	}},
+	{"one of two drives goes away", "UploadsRefused!", func(x *trial) func() {
+		c := x.nodes(1, x.twoDrives)
+		x.seed(c.Client(1))
+		drive := c.Dir(1) + secondDrive
+		x.must(os.Rename(drive, drive+"-away"))
+		return func() { x.must(os.Rename(drive+"-away", drive)) }
+	}},
+	{"a follower cannot connect to the others", "NodeCutOff NodeCutOff!", oneWayFirewall},
 	{"a drive fails", "StoreFenced", func(x *trial) func() { return failingDrives(x, 3) }},
 	{"two of three drives fail", "StoreFenced!", func(x *trial) func() { return failingDrives(x, 2, 3) }},
 	{"a drive is slow", "DriveSlow", slowDrive},
@@ -218,6 +226,38 @@ func damagedRegistry(x *trial) func() {
 	firewall.Store(true)
 	x.must(c.Start(3))
 	return func() { firewall.Store(false) }
+}
+
+// firewalled is an outgoing connection that breaks while a firewall is on.
+type firewalled struct {
+	net.Conn
+	on func() bool
+}
+
+func (c firewalled) Write(b []byte) (int, error) {
+	if c.on() {
+		return 0, syscall.EHOSTUNREACH
+	}
+	return c.Conn.Write(b)
+}
+
+func oneWayFirewall(x *trial) func() {
+	var victim atomic.Value
+	c := x.nodes(3, func(cfg *node.Config) {
+		dial, name := cfg.DialPeer, cfg.Name
+		cfg.DialPeer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := dial(ctx, network, addr)
+			return firewalled{conn, func() bool { return victim.Load() == name }}, err
+		}
+	})
+	follower := 1
+	if c.Node(1).Leading() {
+		follower = 2
+	}
+	x.seed(c.Client(follower))
+	x.load(c.Client(follower))
+	victim.Store(fmt.Sprint("node", follower))
+	return func() { victim.Store("") }
 }
 
 func damagedLoneRegistry(x *trial) func() {
