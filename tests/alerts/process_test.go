@@ -260,20 +260,27 @@ func oneWayFirewall(x *trial) func() {
 	return func() { victim.Store("") }
 }
 
-func damagedLoneRegistry(x *trial) func() {
+// withoutLog is a single node that has lost its log.
+func withoutLog(x *trial) nodes {
 	c := x.nodes(1)
 	x.must(c.Stop(1), os.Truncate(filepath.Join(c.Dir(1), "registry", "raft.db"), 0), c.Start(1))
+	return c
+}
+
+func damagedLoneRegistry(x *trial) func() {
+	c := withoutLog(x)
 	return func() { recoverAlone(c); x.partctl("registry", "release") }
 }
 
 func recoveredRegistry(x *trial) func() {
-	recoverAlone(x.nodes(1))
+	recoverAlone(withoutLog(x))
 	return func() { x.partctl("registry", "release") }
 }
 
 func recoverAlone(c nodes) {
-	s, err := c.x.admin().Status(c.x.Context())
-	c.x.must(err, c.Stop(1))
+	var s admin.Status
+	c.x.await("the status", func() (err error) { s, err = c.x.admin().Status(c.x.Context()); return err })
+	c.Must(c.Stop(1))
 	run(c.x.T, nil, c.x.program, "registry", "recover", "--data-dir", c.Dir(1), "--confirm", s.Cluster.String())
 	c.Must(c.Start(1))
 	c.WaitReady()
@@ -286,7 +293,7 @@ func otherSealingKey(x *trial) func() {
 			cfg.SealingKeys = datadir.NewSecrets().SealingKeys
 		}
 	})
-	user, err := x.admin().CreateUser(x.Context(), "someone", "someone")
+	user, err := x.admin().CreateUser(x.Context(), "usr-someone", "someone")
 	x.must(err)
 	x.partctl("key", "create", user.ID)
 	restart := func(with bool) {
