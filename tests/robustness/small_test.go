@@ -19,8 +19,8 @@ import (
 // These tests run the manual's procedures for clusters of one to three nodes. They take the
 // commands from the manual, and keep the default out_grace of ten minutes.
 
-// withinSeconds is how long "within seconds" in the manual may take on a busy machine.
-const withinSeconds = 30 * time.Second
+// resumeDeadline is how long "within seconds" in the manual may take on a busy machine.
+const resumeDeadline = 30 * time.Second
 
 // small is a cluster of few nodes, the objects that it acknowledged, and its operator.
 type small struct {
@@ -58,8 +58,8 @@ func (s *small) uploadsResume() {
 	s.t.Helper()
 	began := time.Now()
 	for err := s.put(); err != nil; err = s.put() {
-		if time.Since(began) > withinSeconds {
-			s.t.Fatalf("uploads still fail after %s: %v\n%s", withinSeconds, err, s.nodes().Describe())
+		if time.Since(began) > resumeDeadline {
+			s.t.Fatalf("uploads still fail after %s: %v\n%s", resumeDeadline, err, s.nodes().Describe())
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
