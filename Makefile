@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign proof lint clients fuzz bench bench-report mutants alerts vuln demo up down smoke generate ci help
+.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo up down smoke generate ci help
 
 ## build: build everything into bin/
 build:
@@ -20,6 +20,10 @@ lint:
 ## campaign: explore at random; CAMPAIGN="-for 8h" for long, "-seed N" once more
 campaign:
 	@scripts/campaign $(CAMPAIGN)
+
+## recovery: every case of the fault table for one to three nodes; RECOVERY="-seed N -run PATTERN" repeats some
+recovery:
+	@go test ./tests/recovery -count=1 -timeout 0 -parallel 8 -run TestFaults -all $(RECOVERY)
 
 ## proof: twenty faults under three loads on a compose cluster, half an hour; the report goes to bin/proof
 proof:

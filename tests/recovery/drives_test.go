@@ -1,0 +1,247 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// The tests in this file run the procedures for drives in docs/operations.
+
+// stores returns the stores of a machine's node as a member sees them.
+func (c *cluster) stores(m *machine) (stores []admin.Store) {
+	c.t.Helper()
+	c.await("the stores of "+m.name+" are listed", func() error {
+		var list admin.NodeList
+		err := c.members()[0].ask(&list, "node", "list")
+		for _, n := range list.Nodes {
+			if n.Name == m.name {
+				stores = n.Stores
+			}
+		}
+		if err == nil && len(stores) == 0 {
+			err = errors.New("there are none")
+		}
+		return err
+	})
+	return stores
+}
+
+// storeOn returns the store that is open on a drive.
+func (c *cluster) storeOn(m *machine, d *drive) (store admin.Store) {
+	c.t.Helper()
+	c.await("a store is open in "+d.dir(), func() error {
+		stores := c.stores(m)
+		i := slices.IndexFunc(stores, func(s admin.Store) bool { return s.State == admin.StoreUp && strings.HasPrefix(s.Dir, d.dir()) })
+		if i < 0 {
+			return fmt.Errorf("stores: %+v", stores)
+		}
+		store = stores[i]
+		return nil
+	})
+	return store
+}
+
+func (c *cluster) awaitSlots(m *machine, d *drive) {
+	c.t.Helper()
+	c.await("the drive holds slots", func() error {
+		if s := c.storeOn(m, d); s.Slots == 0 {
+			return fmt.Errorf("store: %+v", s)
+		}
+		return nil
+	})
+}
+
+// awaitReport waits until the output of health, or the node's exit message, contains a text.
+func (m *machine) awaitReport(text string) {
+	m.c.t.Helper()
+	m.c.await(fmt.Sprintf("%s reports %q", m.name, text), func() error {
+		if report := m.report(); !strings.Contains(report, text) {
+			return errors.New(report)
+		}
+		return nil
+	})
+}
+
+func (m *machine) restart() { m.c.t.Helper(); m.stop(); m.start() }
+
+// settle waits until nothing is left to rebuild or move, and checks all objects.
+func (c *cluster) settle() {
+	c.t.Helper()
+	c.awaitService()
+	c.members()[0].must("partctl wait --for clean --timeout %s", patience)
+	c.awaitHealthy()
+}
+
+// "Full drives": health warns first, uploads are refused while reads and deletes work, and
+// uploads resume automatically, but not before gc_grace has passed.
+func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
+	isolated(t, func() {
+		const grace = 3 * time.Second
+		c := startCluster(t, oneDrive, fmt.Sprint("PARTSTORE_GC_GRACE=", grace), "PARTSTORE_GC_INTERVAL=200ms")
+		m, large := c.node(1), object{Size: 2 << 20}
+		c.store(slices.Repeat([]object{large}, 46)...)
+		m.awaitReport(admin.ReasonDrivesFilling)
+		c.await("uploads are refused for lack of space", func() error {
+			if err := m.put(large); !hasStatus(err, http.StatusServiceUnavailable) || !strings.Contains(err.Error(), "SlowDown") {
+				return fmt.Errorf("the upload returned %w", err)
+			}
+			return nil
+		})
+		m.awaitReport(admin.ReasonDrivesFull)
+		_, err := m.read()
+		c.must(err)
+		deleted := time.Now()
+		for i := range 30 {
+			c.delete(i)
+		}
+		c.store(large)
+		if waited := time.Since(deleted); waited < grace-time.Second { // the registry's clock advances in steps
+			t.Errorf("space was free after %s, before gc_grace", waited)
+		}
+		c.settle()
+	})
+}
+
+// "Drives": add a drive, let two drives change places, remove a drive that works, and move
+// it to another node.
+func TestDrivesAreAddedMovedAndRemoved(t *testing.T) {
+	isolated(t, func() {
+		c := startCluster(t, twoNodes, "PARTSTORE_GC_GRACE=200ms")
+		c.store(smallObjects(20)...)
+		m, other := c.node(1), c.node(2)
+		second, third := m.addDrive(), m.addDrive()
+		m.restart()
+		c.awaitSlots(m, second)
+		c.awaitSlots(m, third)
+		c.settle()
+
+		moved := c.storeOn(m, second).ID
+		m.stop()
+		second.swapContents(third)
+		m.start()
+		if got := c.storeOn(m, third).ID; got != moved {
+			t.Fatalf("store %s is in the new directory of store %s", got, moved)
+		}
+		c.settle()
+
+		m.must("partctl store drain %s", moved)
+		c.await("the drive is drained", func() error {
+			if s := c.storeOn(m, third); s.Slots+s.Leaving > 0 {
+				return fmt.Errorf("store: %+v", s)
+			}
+			return nil
+		})
+		m.must("partctl store replace %s", moved)
+		m.drives = m.drives[:2]
+		m.restart()
+		c.settle()
+
+		third.replace()
+		other.drives = append(other.drives, third)
+		other.restart()
+		c.awaitSlots(other, third)
+		c.settle()
+		other.must("partd inspect %s --verify", third.dir())
+	})
+}
+
+func (d *drive) swapContents(other *drive) {
+	d.c.t.Helper()
+	aside := d.c.t.TempDir()
+	d.c.copyDir(d.dir(), aside)
+	d.replace()
+	d.c.copyDir(other.dir(), d.dir())
+	other.replace()
+	d.c.copyDir(aside, other.dir())
+}
+
+// "Replace a drive that is dead", on a node with two drives: the empty directory is left
+// alone until the old store is given up. Afterwards the new drive alone has everything.
+func TestADeadDriveIsReplaced(t *testing.T) {
+	isolated(t, func() {
+		c := startCluster(t, twoDrives)
+		c.store(smallObjects(20)...)
+		m := c.node(1)
+		dead := c.storeOn(m, m.drives[1]).ID
+		m.kill()
+		m.drives[1].replace()
+		m.start()
+		m.awaitReport(admin.ReasonStoreDown)
+		if out := m.must("partctl node list"); !strings.Contains(out, "no store is here, and none is made") {
+			t.Errorf("node list does not explain the empty directory:\n%s", out)
+		}
+		m.must("partctl store replace %s --override no-margin", dead)
+		c.await("the log says that the store is given up", func() error {
+			if !strings.Contains(m.log(), "store given up") {
+				return errors.New("it does not")
+			}
+			return nil
+		})
+		m.restart()
+		c.awaitSlots(m, m.drives[1])
+		c.settle()
+		m.awaitMirror()
+		c.loseDrive(m, 0)
+	})
+}
+
+func (m *machine) awaitMirror() {
+	m.c.t.Helper()
+	m.c.await("the data directory is mirrored", func() error {
+		s, err := m.status()
+		if err == nil && s.Mirror == "" {
+			err = fmt.Errorf("status: %+v", s)
+		}
+		return err
+	})
+}
+
+// "The drive of the data directory": a node that is started from an old copy of its data
+// directory says so, and the operator can keep either the mirror or the old copy.
+func TestADataDirectoryThatIsOlderThanItsMirror(t *testing.T) {
+	for name, choose := range map[string]func(m *machine){
+		"keep-the-mirror": func(m *machine) {
+			m.drives[0].replace()
+			m.must("partd recover %s", confirmation.FindString(m.must("partd recover")))
+		},
+		"keep-the-old-copy": func(m *machine) {
+			m.c.must(os.RemoveAll(m.drives[1].dir() + "/mirror"))
+			m.c.Objects = slices.DeleteFunc(m.c.Objects, func(o object) bool { return o.Recent })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			isolated(t, func() {
+				c := startCluster(t, twoDrives, frequentSnapshots)
+				m, old := c.node(1), t.TempDir()
+				c.store(smallObjects(5)...)
+				m.awaitMirror()
+				m.stop()
+				c.copyDir(m.dataDir(), old)
+				c.startAll()
+				for range 2 { // from a mirror whose log reaches back far enough, the old copy catches up automatically
+					snapshots := m.drives[1].dir() + "/mirror/snapshots/*/manifest"
+					before := c.newest(snapshots)
+					c.store(slices.Repeat([]object{{Size: 100, Recent: true}}, 60)...)
+					c.awaitNewer(snapshots, before)
+				}
+				m.stop()
+				m.drives[0].replace()
+				c.copyDir(old, m.dataDir())
+				m.start()
+				m.awaitReport("is older than its mirror")
+				m.stop()
+				choose(m)
+				m.start()
+				c.awaitService()
+			})
+		})
+	}
+}

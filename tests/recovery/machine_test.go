@@ -1,0 +1,180 @@
+package recovery
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/partstore/partstore/internal/lan"
+)
+
+const driveSize = 128 << 20
+
+// drive is a file system in memory. The node uses its directory "data".
+type drive struct {
+	c       *cluster
+	mount   string
+	unmount func() error
+}
+
+func (d *drive) dir() string { return filepath.Join(d.mount, "data") }
+
+// replace mounts an empty drive in the place of this one.
+func (d *drive) replace() {
+	d.c.t.Helper()
+	if d.unmount != nil {
+		d.c.must(d.unmount())
+	}
+	var err error
+	d.unmount, err = lan.Mount(d.mount, driveSize)
+	d.c.must(err)
+	d.c.must(os.Mkdir(d.dir(), 0o700))
+}
+
+func (d *drive) filler() string { return filepath.Join(d.mount, "filler") }
+
+// fill takes all free space, as the log of another program would.
+func (d *drive) fill() {
+	d.c.t.Helper()
+	f, err := os.OpenFile(d.filler(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	d.c.must(err)
+	defer f.Close()
+	for block := make([]byte, 1<<20); err == nil; {
+		_, err = f.Write(block)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		d.c.t.Fatal(err)
+	}
+}
+
+// machine runs one node. Its settings are in the environment of every command.
+type machine struct {
+	c        *cluster
+	host     int
+	name     string
+	drives   []*drive // the first has the data directory
+	settings []string
+	gone     bool // it takes no part in the cluster
+
+	partd *exec.Cmd
+	done  chan struct{} // closed when partd has ended
+}
+
+func (m *machine) dataDir() string { return m.drives[0].dir() }
+
+func (m *machine) addDrive() *drive {
+	d := &drive{c: m.c, mount: filepath.Join(machinesDir(), m.name, fmt.Sprint("drive", len(m.drives)+1))}
+	d.replace()
+	m.drives = append(m.drives, d)
+	return d
+}
+
+func (m *machine) command(words ...string) *exec.Cmd {
+	var stores []string
+	for _, d := range m.drives[1:] {
+		stores = append(stores, d.dir())
+	}
+	cmd := exec.Command(filepath.Join(root, "bin", words[0]), words[1:]...)
+	cmd.Dir = filepath.Join(machinesDir(), m.name)
+	cmd.Env = slices.Concat([]string{
+		"PARTSTORE_NAME=" + m.name, "PARTSTORE_DATA_DIR=" + m.dataDir(), "PARTSTORE_STORE_DIRS=" + strings.Join(stores, ","),
+	}, m.c.settings, m.settings)
+	return cmd
+}
+
+// run runs a command to its end, and returns its output and exit status.
+func (m *machine) run(words ...string) (output string, status int) {
+	m.c.t.Helper()
+	var out bytes.Buffer
+	cmd := m.command(words...)
+	cmd.Stdout, cmd.Stderr = &out, &out
+	m.c.must(m.c.lan.Start(m.host, cmd))
+	_ = cmd.Wait() // the status tells
+	return out.String(), cmd.ProcessState.ExitCode()
+}
+
+// must runs a command line that has to succeed, and returns its output.
+func (m *machine) must(format string, args ...any) string {
+	m.c.t.Helper()
+	line := fmt.Sprintf(format, args...)
+	out, status := m.run(strings.Fields(line)...)
+	if status != 0 {
+		m.c.t.Fatalf("%s: %s: exit status %d\n%s", m.name, line, status, out)
+	}
+	return out
+}
+
+func (m *machine) logFile() string { return filepath.Join(machinesDir(), m.name+".log") }
+
+func (m *machine) log() string {
+	b, _ := os.ReadFile(m.logFile()) // empty if the node never ran
+	return string(b)
+}
+
+func (m *machine) start() { m.c.t.Helper(); m.launch("partd", "serve") }
+
+// launch starts the node with a command.
+func (m *machine) launch(words ...string) {
+	m.c.t.Helper()
+	log, err := os.OpenFile(m.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	m.c.must(err)
+	defer log.Close()
+	cmd, done := m.command(words...), make(chan struct{})
+	cmd.Stdout, cmd.Stderr = log, log
+	m.c.must(m.c.lan.Start(m.host, cmd))
+	m.partd, m.done, m.gone = cmd, done, false
+	go func() {
+		defer close(done)
+		_ = cmd.Wait() // the log tells
+	}()
+}
+
+func (m *machine) running() bool {
+	select {
+	case <-m.done:
+		return false
+	default:
+		return m.partd != nil
+	}
+}
+
+// exitMessage is what partd printed when it ended with an error.
+func (m *machine) exitMessage() string {
+	log := "\n" + m.log()
+	return log[strings.LastIndex(log, "\npartd: ")+1:]
+}
+
+// report is the output of health, or the exit message of a node that has ended.
+func (m *machine) report() string {
+	if !m.running() {
+		return m.exitMessage()
+	}
+	out, _ := m.run("partctl", "health")
+	return out
+}
+
+func (m *machine) stop() { m.c.t.Helper(); m.end(syscall.SIGTERM) }
+func (m *machine) kill() { m.c.t.Helper(); m.end(syscall.SIGKILL) }
+
+// lose switches the machine off permanently.
+func (m *machine) lose() { m.c.t.Helper(); m.kill(); m.gone = true }
+
+func (m *machine) end(sig syscall.Signal) {
+	m.c.t.Helper()
+	if !m.running() {
+		return
+	}
+	_ = m.partd.Process.Signal(sig) // it may have ended just now
+	m.c.await(fmt.Sprintf("%s ends on signal %d", m.name, sig), func() error {
+		if m.running() {
+			return errors.New("it still runs")
+		}
+		return nil
+	})
+}

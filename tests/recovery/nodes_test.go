@@ -1,0 +1,125 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// The tests in this file run the procedures for nodes in docs/operations.
+
+// "Replace a dead node" under its name: the new node joins after out_grace, or at once
+// after the old node's drives are marked dead.
+func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
+	for name, grace := range map[string]time.Duration{"after-out-grace": 8 * time.Second, "after-store-replace": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			isolated(t, func() {
+				c := startCluster(t, threeNodes, fmt.Sprint("PARTSTORE_OUT_GRACE=", grace))
+				c.store(smallObjects(10)...)
+				first, m := c.node(1), c.node(3)
+				invitation, dead := first.must("partctl node invite"), c.storeOn(m, m.drives[0]).ID
+				lost := time.Now()
+				m.lose()
+				m.drives[0].replace()
+				m.join(invitation)
+				if grace > patience {
+					m.awaitReport("a node3 with data is known")
+					c.await("the drive is marked dead", func() error { // the dead node may have been the leader
+						return first.succeeds("partctl", "store", "replace", dead.String(), "--override", "no-margin")
+					})
+				}
+				c.await("the new node is ready", func() error { return m.succeeds("partd", "healthcheck") })
+				if waited := time.Since(lost); grace < patience && waited < grace {
+					t.Errorf("the node joined after %s, before out_grace", waited)
+				}
+				c.settle()
+				first.lose() // the new node has its share of the data, and a vote
+				c.awaitService()
+			})
+		})
+	}
+}
+
+// "Restore a backup" with --name: a new machine restores the backup, and the node that has
+// the chunks adopts the restored cluster.
+func TestABackupIsRestoredOnANewMachine(t *testing.T) {
+	isolated(t, func() {
+		c := startCluster(t, oneDrive)
+		c.store(smallObjects(10)...)
+		old, m, backup := c.node(1), c.spare(), filepath.Join(t.TempDir(), "registry.backup")
+		old.must("partctl registry backup %s", backup)
+		old.stop()
+		m.must("partctl registry verify %s", backup)
+		restore := fmt.Sprintf("partctl registry restore %s --name %s", backup, m.name)
+		secrets, err := datadir.LoadSecrets(old.dataDir())
+		c.must(err)
+		m.settings = []string{
+			"PARTSTORE_SEEDS=" + c.lan.Addr(old.host) + ":7072", "PARTSTORE_CLUSTER_SECRET=" + secrets.ClusterSecret, "PARTSTORE_SEALING_KEYS=" + secrets.SealingKeys,
+			"PARTSTORE_ACCESS_KEY_ID=" + secrets.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY=" + secrets.SecretAccessKey,
+		}
+		next := commandsIn(m.must("%s %s", restore, confirmation.FindString(m.must("%s", restore))))
+		c.must(old.succeeds(next[0]...)) // registry adopt
+		m.start()
+		old.start()
+		c.awaitService()
+	})
+}
+
+// "A directory that went back in time": the node with the newer history is lost
+// permanently, and "member remove" ends the state.
+func TestRemovingTheNodeWithAnotherHistoryEndsTheSplit(t *testing.T) {
+	isolated(t, func() {
+		c := startCluster(t, threeNodes)
+		c.store(smallObjects(3)...)
+		knows, stale, away := c.node(1), c.node(2), c.node(3)
+		away.stop()
+		away.gone = true
+		stale.stop()
+		old := t.TempDir()
+		c.copyDir(stale.dataDir(), old)
+		stale.start()
+		c.await("two nodes acknowledge a bucket", func() error {
+			_, err := knows.request(http.MethodPut, "/forgotten", nil, nil)
+			return err
+		})
+		stale.stop()
+		knows.stop()
+		knows.gone = true
+		stale.drives[0].replace()
+		c.copyDir(old, stale.dataDir())
+		stale.start()
+		away.start()
+		c.awaitService()
+
+		knows.start()
+		stale.awaitReport(admin.ReasonSplit)
+		c.awaitStatus(stale, "/forgotten", http.StatusServiceUnavailable)
+		knows.lose()
+		stale.must("partctl member remove %s --yes --force", knows.name)
+		c.awaitStatus(stale, "/forgotten", http.StatusNotFound)
+		c.await("the finding ends", func() error {
+			if report := stale.report(); strings.Contains(report, admin.ReasonSplit) {
+				return errors.New(report)
+			}
+			return nil
+		})
+		c.awaitService()
+	})
+}
+
+func (c *cluster) awaitStatus(m *machine, path string, status int) {
+	c.t.Helper()
+	c.await(fmt.Sprintf("GET %s returns %d", path, status), func() error {
+		if _, err := m.request(http.MethodGet, path, nil, nil); !hasStatus(err, status) {
+			return fmt.Errorf("it returned %w", err)
+		}
+		return nil
+	})
+}
