@@ -23,6 +23,8 @@ func (n *Node) Ready(ctx context.Context) error {
 		return n.tooOld()
 	case !n.isOpen():
 		return n.starting()
+	case !n.attempts.Begun() && n.registry.Status().Room == "none":
+		return errors.New(n.volumeIsFull())
 	case !n.attempts.Begun():
 		return errors.New("node is not registered yet")
 	}

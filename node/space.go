@@ -32,7 +32,7 @@ func (n *Node) awaitSpace(ctx context.Context, full error) error {
 		if !isFull(err) {
 			return full
 		}
-		text := fmt.Sprintf("the volume of %s is full; free at least %d MiB there, and the node continues automatically", n.cfg.DataDir, 4*startSpace>>20)
+		text := n.volumeIsFull()
 		n.formation.mu.Lock()
 		first := !n.formation.waits.space
 		n.formation.waits = wait{text: text, space: true}
@@ -46,6 +46,10 @@ func (n *Node) awaitSpace(ctx context.Context, full error) error {
 		case <-time.After(spaceInterval):
 		}
 	}
+}
+
+func (n *Node) volumeIsFull() string {
+	return fmt.Sprintf("the volume of %s is full; free some space there, and the node continues automatically", n.cfg.DataDir)
 }
 
 // reopenForFullStores has the node opened again once there is space for a store that could

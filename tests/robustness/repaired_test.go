@@ -1,0 +1,65 @@
+package robustness
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/faults"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// servesAfter is the promised time from the repair of a fault to the last failed request.
+const servesAfter = 5 * time.Second
+
+// putAndGet writes an object through a node and reads it back, with one try for each.
+func (c *cluster) putAndGet(ctx context.Context, through int) error {
+	key := fmt.Sprint("through-", through, "-", time.Now().UnixNano())
+	body := bytes.Repeat([]byte(key), 5000)
+	if err := c.client(through).PutObject(ctx, bucket, key, bytes.NewReader(body), int64(len(body))); err != nil {
+		return fmt.Errorf("PUT through node %d: %w", through, err)
+	}
+	r, err := c.client(through).GetObject(ctx, bucket, key, "")
+	if err != nil {
+		return fmt.Errorf("GET through node %d: %w", through, err)
+	}
+	defer r.Close()
+	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, body) {
+		return fmt.Errorf("GET through node %d: %d of %d bytes: %w", through, len(got), len(body), err)
+	}
+	return nil
+}
+
+// The leader is killed or frozen under load, for long enough that the others give up on it.
+// Soon after it is back, every node serves a client that does not retry.
+func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
+	t.Parallel()
+	for nodes, fault := range map[int]faults.Kind{2: faults.Kill, 3: faults.Freeze} {
+		t.Run(fmt.Sprint(fault, " one of ", nodes), func(t *testing.T) {
+			c := startNodes(t, nodes)
+			ctx, stop := context.WithCancel(t.Context())
+			var clients sync.WaitGroup
+			defer clients.Wait()
+			defer stop()
+			for _, i := range upTo(nodes) {
+				clients.Go(func() {
+					for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+						_ = c.putAndGet(ctx, i)
+					}
+				})
+			}
+			mend := c.hurt(fault, c.withRole(admin.RoleLeader))
+			time.Sleep(6 * time.Second)
+			repaired := time.Now()
+			mend()
+			time.Sleep(time.Until(repaired.Add(servesAfter)))
+			for _, i := range upTo(nodes) {
+				c.must(c.putAndGet(t.Context(), i))
+			}
+		})
+	}
+}
