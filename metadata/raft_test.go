@@ -260,7 +260,7 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) {
 		g := &gate{through: make(chan struct{})}
 		gates[cfg.Node] = g
-		cfg.TickInterval, cfg.MembersInterval = time.Hour, time.Hour // no other entries
+		cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // no other entries
 		cfg.openLog = func(path string, create bool) (journal.File, error) {
 			l, err := journal.OpenFile(path, create)
 			return gatedLog{l, g}, err
@@ -281,6 +281,9 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	c.eventually("the entry on its way into both logs", func() bool {
 		return gates[next.id].waiting.Load() == 1 && gates[voter.id].waiting.Load() == 1
 	})
+	// After the cut it would append an empty entry to resend, which only the voter would
+	// get, and next could never win. A leader without room appends none.
+	old.space.room.Store(int32(roomNone))
 	c.net.separate(old.id, next.id, cutRaft) // nobody tells it that the entry is committed
 	close(gates[voter.id].through)
 	if err := <-created; err != nil {
