@@ -65,8 +65,8 @@ type Identity struct {
 	// The node frees no chunk meanwhile, nor before GCPausedUntil.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
-	// Gossip is the address at which others reached the node last, if its settings name no
-	// seeds. Another of them may have it by now.
+	// Gossip is the address at which others reached the node last. Another of them may have it
+	// by now.
 	Gossip string `json:"gossip,omitempty"`
 	// Released are proposals of this node that it gave up and never formed.
 	Released []layout.ClusterID `json:"released,omitempty"`
