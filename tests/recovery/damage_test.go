@@ -98,8 +98,7 @@ func (c *cluster) damageFile(top topology, file string, hurt damage, rnd *rand.R
 	for _, m := range c.members() {
 		m.start()
 	}
-	// Nodes that have just started have no leader yet, and advice for that must not be followed.
-	c.recover(time.Duration(top.nodes) * 5 * time.Second)
+	c.recover(time.Duration(top.nodes) * 4 * time.Second)
 }
 
 // contents returns the bytes of a file, or of all files in a directory.

@@ -101,7 +101,7 @@ func (c *cluster) drives() (all []*drive) {
 	return all
 }
 
-// lossWait is how long the operator waits after a loss, and after each command.
+// lossWait is for how long health must name a command after a loss.
 const lossWait = 5 * time.Second
 
 // loseNode switches a machine off permanently. If it was the only one, nothing survives,

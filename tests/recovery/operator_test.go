@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,7 +16,9 @@ import (
 // with the nodes stopped, "registry adopt" on the other nodes, "partd join" on a new machine.
 type operator struct {
 	*cluster
-	wait  time.Duration // for the cluster to recover automatically, before each command
+	wait  time.Duration        // for which a command must be named before it is run
+	asked time.Time            // when health was last asked
+	named map[string]time.Time // since when each command is named
 	tried map[string]bool
 	next  []advice // named by the output of earlier commands
 	ran   []string // successfully
@@ -25,6 +28,9 @@ type operator struct {
 type advice struct {
 	on    *machine
 	words []string
+	// An exit message cannot know the state of the other nodes, and names a command for
+	// each. Those that do not apply are refused.
+	conditional bool
 }
 
 func (a advice) String() string { return a.on.name + ": " + strings.Join(a.words, " ") }
@@ -70,7 +76,7 @@ func (c *cluster) recover(wait time.Duration) {
 			c.t.Logf("recovered: %d of %d objects lost; commands: %q", lost, len(c.Objects), o.ran)
 			return
 		}
-		if a, ok := o.advice(time.Since(acted) > o.wait); ok {
+		if a, ok := o.advice(); ok {
 			o.follow(a)
 			acted = time.Now()
 		}
@@ -80,49 +86,66 @@ func (c *cluster) recover(wait time.Duration) {
 	}
 }
 
-// advice returns the next command that was not tried yet. A node that has exited comes
-// first. Running nodes are asked only once the wait is over.
-func (o *operator) advice(waited bool) (advice, bool) {
-	var all []advice
-	add := func(m *machine, commands [][]string) {
-		for _, words := range commands {
-			all = append(all, advice{m, words})
-		}
-	}
+// advice returns the next command that was not tried yet. That of a node that has exited is
+// followed at once. Health must keep naming a command for a while, because nodes that are
+// starting or recovering automatically report faults that pass.
+func (o *operator) advice() (advice, bool) {
+	untried := func(a advice) bool { return !o.tried[a.String()] }
+	all := slices.Clone(o.next)
 	for _, m := range o.members() {
-		if !m.running() {
-			add(m, commandsIn(m.exitMessage()))
+		if m.running() {
+			continue
 		}
-	}
-	if waited {
-		all = append(all, o.next...)
-		for _, m := range o.members() {
-			if m.running() {
-				add(m, m.healthCommands())
+		for _, words := range commandsIn(m.exitMessage()) {
+			if a := (advice{m, words, true}); untried(a) {
+				return a, true
 			}
 		}
 	}
-	i := slices.IndexFunc(all, func(a advice) bool { return !o.tried[a.String()] })
-	if i < 0 {
+	if time.Since(o.asked) < time.Second {
 		return advice{}, false
 	}
-	return all[i], true
+	o.asked = time.Now()
+	for _, m := range o.members() {
+		if !m.running() {
+			continue
+		}
+		commands, starting := m.healthCommands()
+		if starting {
+			clear(o.named)
+			return advice{}, false
+		}
+		for _, words := range commands {
+			all = append(all, advice{on: m, words: words})
+		}
+	}
+	named := map[string]time.Time{}
+	for _, a := range all {
+		named[a.String()] = cmp.Or(o.named[a.String()], o.asked)
+	}
+	o.named = named
+	for _, a := range all {
+		if untried(a) && time.Since(named[a.String()]) >= o.wait {
+			return a, true
+		}
+	}
+	return advice{}, false
 }
 
 // healthCommands returns the commands of the findings that need attention, or those in the
-// error of a node that has no cluster.
-func (m *machine) healthCommands() (commands [][]string) {
+// error of a node that has no cluster. A node whose error names none is still starting.
+func (m *machine) healthCommands() (commands [][]string, starting bool) {
 	var health struct{ Findings []admin.Reason }
 	if m.ask(&health, "health") != nil {
-		out, _ := m.run("partctl", "health")
-		return commandsIn(out)
+		commands = commandsIn(m.report())
+		return commands, len(commands) == 0
 	}
 	for _, f := range health.Findings {
-		if f.Severity != admin.SeverityInfo {
+		if f.Severity != admin.SeverityInfo && f.Code != admin.ReasonSlow { // that is about the test's machine
 			commands = append(commands, f.Commands...)
 		}
 	}
-	return commands
+	return commands, false
 }
 
 // follow runs a command, confirms it if it asks for that, and starts the nodes that are
@@ -130,9 +153,12 @@ func (m *machine) healthCommands() (commands [][]string) {
 func (o *operator) follow(a advice) {
 	o.t.Helper()
 	o.tried[a.String()] = true
+	if a.words[1] != "doctor" {
+		clear(o.named) // the command needs time to take effect
+	}
 	out := o.execute(a)
 	if flag := confirmation.FindString(out); flag != "" && !confirmation.MatchString(a.String()) {
-		out = o.execute(advice{a.on, slices.Concat(a.words, strings.Fields(flag))})
+		out = o.execute(advice{on: a.on, words: slices.Concat(a.words, strings.Fields(flag))})
 	}
 	for _, words := range commandsIn(quoted.ReplaceAllString(out, "")) {
 		switch {
@@ -144,11 +170,11 @@ func (o *operator) follow(a advice) {
 		case slices.Contains(words, "adopt"):
 			for _, m := range o.members() {
 				if m != a.on {
-					o.execute(advice{m, words})
+					o.execute(advice{on: m, words: words})
 				}
 			}
 		default:
-			o.next = append(o.next, advice{a.on, words})
+			o.next = append(o.next, advice{on: a.on, words: words})
 		}
 	}
 	if slices.Contains(a.words, "bootstrap") {
@@ -161,7 +187,7 @@ func (o *operator) follow(a advice) {
 	}
 }
 
-// execute runs a command, which must succeed, and returns its output. If the command
+// execute runs a command, which must succeed unless it is conditional, and returns its output. If the command
 // refuses to run beside the nodes, it stops them.
 func (o *operator) execute(a advice) string {
 	o.t.Helper()
@@ -177,6 +203,9 @@ func (o *operator) execute(a advice) string {
 	}
 	o.t.Logf("%s\n%s", a, out)
 	if status != 0 && status != exitDegraded {
+		if a.conditional {
+			return ""
+		}
 		o.t.Fatalf("%s: exit status %d", a, status)
 	}
 	o.ran = append(o.ran, a.String())
