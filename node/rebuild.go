@@ -34,8 +34,9 @@ func (n *Node) openRegistry(ctx context.Context, cfg metadata.Config) (*metadata
 	registry, err := metadata.Open(cfg)
 	switch lost := errors.Is(err, metadata.ErrLost); {
 	case lost && n.hasPeers():
-		err = fmt.Errorf("%w: if other nodes serve the registry, empty all of %s to bring node %s back as a new node; if not, run: %s",
-			err, n.cfg.DataDir, n.cfg.Name, n.recoverCommandLine())
+		err = fmt.Errorf("%w: if other nodes serve the registry, have them refill it: partctl registry discard --data-dir %s; "+
+			"if they do not, follow \"partctl health\" on another node, or recover from a backup: %s",
+			err, terminal.Word(n.cfg.DataDir), n.recoverCommandLine())
 	case lost:
 		err = fmt.Errorf("%w: if its drive is mounted, recover it from a backup: %s", err, n.recoverCommandLine())
 	case errors.Is(err, metadata.ErrDamaged):
