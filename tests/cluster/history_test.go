@@ -69,11 +69,21 @@ func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
 	yesterday := copyOf(c, 2)
 	c.Must(c.Start(2))
 	c.Await("two nodes acknowledge", func() error { return c.Client(1).CreateBucket(t.Context(), "acknowledged") })
-	c.Must(errors.Join(c.Stop(2), c.Stop(1)))
+	first, err := adminOf(c, 1).Status(t.Context())
+	c.Must(errors.Join(err, c.Kill(2), c.Kill(1))) // a handover would begin another term
 
 	putBack(c, 2, yesterday)
 	c.Must(errors.Join(c.Start(2), c.Start(3)))
 	c.Await("two nodes that cannot know", func() error { return c.Client(3).CreateBucket(t.Context(), "acknowledged-later") })
+	// With the later term node 1 would be elected, and the other two would be the ones to stand aside.
+	c.Await("a later term than that of node 1", func() error {
+		now, err := adminOf(c, 2).Status(t.Context())
+		if err != nil || now.Leader != nil && now.Term > first.Term+1 {
+			return errors.Join(err, absent(c, 2, http.StatusNotFound))
+		}
+		_, err = adminOf(c, 2).TransferLeadership(t.Context(), layout.NodeID{})
+		return errors.Join(fmt.Errorf("term %d, node 1 had %d", now.Term, first.Term), err)
+	})
 	c.Must(c.Start(1))
 	c.Await("node 2 names the node that knows", func() error { return splitFrom(c, 2, 1) })
 	for i := 2; i <= 3; i++ {

@@ -169,6 +169,9 @@ func TestBackupOlderThanWideningLosesNothing(t *testing.T) {
 	s.check(1 + rnd.IntN(6))
 	complete()
 	waitUntilWhole(c, 1, s.objects)
+	awaitCodes(c, adminOf(c, 1), "restore", admin.ReasonRestoreHold)
+	c.Await("a release on all nodes", func() error { return adminOf(c, 2).ReleaseRegistry(t.Context()) })
+	awaitCodes(c, adminOf(c, 1), "restore")
 	waitUntilFreed(c, 1)
 	s.check(1 + rnd.IntN(6))
 }
