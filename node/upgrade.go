@@ -105,6 +105,10 @@ func (n *Node) tellPledge(ctx context.Context, node layout.NodeID, req formReque
 
 // pledge answers formPledge and formHold.
 func (n *Node) pledge(ctx context.Context, req formRequest) error {
+	if n.unusable.Load() != nil && req.Kind == formPledge && !req.Raises {
+		// It asks to be refilled, which takes a pledge. Without a registry it cannot lead.
+		return n.formation.pledge(req, req.Version)
+	}
 	if !n.isOpen() {
 		return errStarting // it may lead any moment, and add members
 	}
