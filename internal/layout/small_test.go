@@ -138,7 +138,7 @@ func TestRescue(t *testing.T) {
 }
 
 func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
-	for zones, want := range map[string]Level{"a": LevelNone, "ab": LevelNone, "abc": LevelZone, "aab": LevelNode, "ab-": LevelNone, "abcd-": LevelZone} {
+	for zones, want := range map[string]Level{"a": LevelNone, "ab": LevelNone, "abc": LevelZone, "aab": LevelNode, "ab-": LevelZone, "abcd-": LevelZone} {
 		v, voters := &View{Nodes: map[NodeID]NodeState{}}, []NodeID{}
 		for i, zone := range zones {
 			id := NodeID{byte(i + 1)}

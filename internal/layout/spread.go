@@ -122,17 +122,16 @@ func (v *View) Survives() Level {
 	return least
 }
 
-// MajoritySurvives is the widest level at which one loss leaves a majority of the voters alive.
+// MajoritySurvives is the widest level at which one loss leaves a majority of the voters, and so
+// a copy of every acknowledged record. A voter that is offline counts: the others have the records.
 func (v *View) MajoritySurvives(voters []NodeID) Level {
-	all, up := newPlaces(), make([]place, 0, len(voters))
+	all, places := newPlaces(), make([]place, 0, len(voters))
 	for _, id := range voters {
-		if node := v.Nodes[id]; node.Alive {
-			up = append(up, all.of(Candidate{Node: id, Zone: node.Zone}))
-		}
+		places = append(places, all.of(Candidate{Node: id, Zone: v.Nodes[id].Zone}))
 	}
-	spare := len(up) - (len(voters)/2 + 1)
+	spare := len(voters) - (len(voters)/2 + 1)
 	if spare < 1 {
 		return LevelNone
 	}
-	return level(up, spare)
+	return level(places, spare)
 }
