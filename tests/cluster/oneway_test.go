@@ -107,9 +107,10 @@ func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
 				})
 			}
 
-			rule.Store(new(dropRule(func(from int, addr string) bool {
+			drops := dropRule(func(from int, addr string) bool {
 				return (addr == at.Peer || addr == at.Gossip) && from != cut && tc.inbound || from == cut && tc.outbound
-			})))
+			})
+			rule.Store(&drops)
 			time.Sleep(10 * time.Second)
 			for _, i := range others(3, cut) {
 				c.Must(putAndGet(t.Context(), c, i), "10 s after the fault")
