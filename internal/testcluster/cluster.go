@@ -35,6 +35,7 @@ type Cluster struct {
 	// and whoever still calls there must not be let in.
 	Secret string
 
+	count   atomic.Int64 // Nodes, for the nodes' own goroutines
 	network *network
 	http    *http.Client
 	token   string                           // of the operator API
@@ -55,6 +56,7 @@ const (
 func Start(t testing.TB, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{T: t, Nodes: n, Secret: rand.Text(), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	c.count.Store(int64(n))
 	c.network = newNetwork(c.owner)
 	logger := slog.New(slog.DiscardHandler)
 	if os.Getenv("PARTSTORE_TEST_LOG") != "" {
@@ -99,6 +101,7 @@ func (c *Cluster) Add() {
 	_, err := c.Cluster.Add(c.T.Context())
 	c.Must(err)
 	c.Nodes++
+	c.count.Add(1)
 	c.WaitReady()
 }
 
@@ -108,7 +111,7 @@ func (c *Cluster) owner(addr string) int {
 	if running == nil {
 		return 0 // nothing is cut yet
 	}
-	for i := 1; i <= c.Nodes; i++ {
+	for i := 1; i <= int(c.count.Load()); i++ {
 		if a := running.Addrs(i); addr == a.Peer || addr == a.Gossip {
 			return i
 		}
