@@ -19,13 +19,25 @@ func decide(t *testing.T, c *testcluster.Cluster, through int, verb metadata.Mem
 	t.Helper()
 	client, err := admin.NewClient("http://"+c.Addrs(through).Admin, "")
 	c.Must(err)
-	l, err := client.Members(t.Context())
-	c.Must(err, "list members")
-	change := metadata.MembersChange{Verb: verb, Version: l.Version, Node: member(t, l, name).ID}
-	if by != "" {
-		change.By = member(t, l, by).ID
-	}
-	c.Must(client.ChangeMembers(t.Context(), change), verb.String(), name)
+	var l admin.MemberList
+	var change metadata.MembersChange
+	// A node that has just joined may ask once more to be added, which is a new version.
+	c.Await("a decision on the current version", func() error {
+		l, err = client.Members(t.Context())
+		c.Must(err, "list members")
+		change = metadata.MembersChange{Verb: verb, Version: l.Version, Node: member(t, l, name).ID}
+		if by != "" {
+			change.By = member(t, l, by).ID
+		}
+		if err = client.ChangeMembers(t.Context(), change); errors.Is(err, admin.ErrConflict) {
+			now, errList := client.Members(t.Context())
+			if c.Must(errList, "list members"); now.Version != l.Version {
+				return err
+			}
+		}
+		c.Must(err, verb.String(), name)
+		return nil
+	})
 	c.Await(fmt.Sprintf("%s of %s", verb, name), func() error {
 		l, err = client.Members(t.Context())
 		if err != nil || !l.Settled || l.Version <= change.Version {
