@@ -15,6 +15,8 @@ type scheduler struct {
 	mu      sync.Mutex
 	looking bool
 	ended   bool
+	held    bool // no compaction may begin
+	waits   bool // one was refused for that
 }
 
 const schedulerLook = 100 * time.Millisecond
@@ -26,11 +28,37 @@ func newScheduler() *scheduler {
 
 // TrySchedule implements pebble.CompactionScheduler. A compaction that may not begin waits.
 func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+	if s.refuses() {
+		return false, nil
+	}
 	ok, handle := s.ConcurrencyLimitScheduler.TrySchedule()
 	if !ok {
 		s.lookSoon()
 	}
 	return ok, handle
+}
+
+// hold lets no compaction begin until release is called.
+func (s *scheduler) hold() (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = true
+	return func() {
+		s.mu.Lock()
+		waits := s.waits
+		s.held, s.waits = false, false
+		s.mu.Unlock()
+		if waits {
+			s.lookSoon()
+		}
+	}
+}
+
+func (s *scheduler) refuses() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waits = s.held
+	return s.held
 }
 
 // UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler: more may be allowed.

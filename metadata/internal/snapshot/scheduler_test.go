@@ -55,3 +55,23 @@ func TestCompactionsThatWaitBegin(t *testing.T) {
 		time.Sleep(time.Second) // nothing looks any more, or the test would not end
 	})
 }
+
+func TestHeldCompactionsBeginAfterTheRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, db := newScheduler(), &waiting{begun: make(chan pebble.CompactionGrantHandle, 1)}
+		release := s.hold()
+		s.Register(1, db)
+		db.allowed.Store(1)
+		db.left.Store(1)
+		s.UpdateGetAllowedWithoutPermission()
+		ok, _ := s.TrySchedule()
+		time.Sleep(time.Second)
+		if ok || len(db.begun) > 0 {
+			t.Fatal("a compaction began during the hold")
+		}
+		release()
+		<-db.begun
+		s.Unregister()
+		time.Sleep(time.Second)
+	})
+}
