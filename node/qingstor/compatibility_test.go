@@ -3,8 +3,6 @@ package qingstor
 import (
 	"flag"
 	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -80,17 +78,20 @@ func rowStarting(rows [][]string, cells ...string) []string {
 }
 
 func TestDocumentedOperations(t *testing.T) {
-	check(t, "| operation | request | state | status | proved by |", func(old [][]string) (rows [][]string) {
+	check(t, "| operation | request | support | status | difference from QingStor |", func(old [][]string) (rows [][]string) {
 		for _, r := range routes {
-			op, asked, proof := "`"+r.op+"`", "`"+r.method+" "+map[level]string{serviceLevel: "/", bucketLevel: "/<bucket>", objectLevel: "/<key>"}[r.level]+"`", "`TestEveryRouteIsReached`"
+			op, asked := "`"+r.op+"`", "`"+r.method+" "+map[level]string{serviceLevel: "/", bucketLevel: "/<bucket>", objectLevel: "/<key>"}[r.level]+"`"
+			support, difference := "supported", "–"
 			if row := rowStarting(old, op); len(row) == 5 {
-				asked, proof = row[1], row[4]
+				asked, support, difference = row[1], row[2], row[4]
 			}
-			state := "yes"
 			if r.serve == nil {
-				state = "no"
+				support, difference = "unsupported", "Returns 501."
 			}
-			rows = append(rows, []string{op, asked, state, strconv.Itoa(samples[r.op].want), proof})
+			if support != "supported" && (support != "partial" && support != "unsupported" || difference == "–") {
+				t.Errorf("%s: want supported, or partial or unsupported with the difference from QingStor", r.op)
+			}
+			rows = append(rows, []string{op, asked, support, strconv.Itoa(samples[r.op].want), difference})
 		}
 		return rows
 	})
@@ -112,40 +113,4 @@ func TestDocumentedErrors(t *testing.T) {
 		slices.SortFunc(rows, slices.Compare)
 		return rows
 	})
-}
-
-func TestDocumentedTestsExist(t *testing.T) {
-	files, err := filepath.Glob("*_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, dir := range []string{"../front", "../object", "../s3", "../../tests/cluster", "../../tests/clients"} {
-		more, err := filepath.Glob(dir + "/*_test.go")
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = append(files, more...)
-	}
-	files = append(files, "../lifecycle_test.go")
-	var source strings.Builder
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		source.Write(text)
-	}
-	text, err := os.ReadFile(compatibilityFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	names := regexp.MustCompile("`(Test[A-Za-z0-9]+)`").FindAllStringSubmatch(string(text), -1)
-	for _, name := range names {
-		if !strings.Contains(source.String(), "func "+name[1]+"(t *testing.T)") {
-			t.Errorf("docs/compatibility.md names %s, which does not exist", name[1])
-		}
-	}
-	if len(names) < len(routes) {
-		t.Errorf("only %d tests named for %d operations", len(names), len(routes))
-	}
 }

@@ -1,6 +1,7 @@
 package s3_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -12,12 +13,12 @@ import (
 
 var update = flag.Bool("update", false, "write the table of docs/compatibility.md anew")
 
-// TestDocumentedOperations holds the table of operations to what the server knows. Which
-// test proves a row stays with the row.
+// TestDocumentedOperations checks that the table lists every route. The support level and the
+// difference are edited in the document, but a route without a handler is always unsupported.
 func TestDocumentedOperations(t *testing.T) {
 	const (
 		file  = "../../docs/compatibility.md"
-		begin = "| S3 operation | request | state | status | proved by |\n|---|---|---|---|---|\n"
+		begin = "| S3 operation | request | support | difference from AWS |\n|---|---|---|---|\n"
 	)
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -30,7 +31,6 @@ func TestDocumentedOperations(t *testing.T) {
 	end := strings.Index(rest, "\n\n") + 1
 	var table strings.Builder
 	for _, r := range s3.Routes() {
-		_, status := sampleOf(t, r)
 		path := "/"
 		if r.Bucket {
 			path += "<bucket>"
@@ -41,20 +41,22 @@ func TestDocumentedOperations(t *testing.T) {
 		if r.Params != "" {
 			path += "?" + strings.ReplaceAll(r.Params, " ", "&")
 		}
-		method, state := r.Method, "yes"
-		if method == "" {
-			method = "any"
+		support, difference := "supported", "–"
+		if _, row, known := strings.Cut(rest[:end], "| `"+r.Op+"` |"); known {
+			row, _, _ = strings.Cut(row, " |\n")
+			cells := strings.Split(row, " | ")
+			support, difference = cells[1], cells[2]
 		}
 		if !r.Built {
-			state = "no"
+			support, difference = "unsupported", cmp.Or(strings.TrimPrefix(difference, "–"), "Returns 501.")
 		}
-		proof := "`TestEveryRoute`"
-		if _, row, known := strings.Cut(rest[:end], "| `"+r.Op+"` |"); known {
-			row, _, _ = strings.Cut(row, "\n")
-			proof = strings.Split(row, " | ")[3]
-			proof = strings.TrimSuffix(proof, " |")
+		switch {
+		case support != "supported" && (support != "partial" && support != "unsupported" || difference == "–"):
+			t.Errorf("%s: want supported, or partial or unsupported with the difference from AWS", r.Op)
+		case r.Fixed && support == "supported", r.Fixed && r.Method == "PUT" && support != "unsupported":
+			t.Errorf("%s is documented as %s, but its feature cannot be enabled", r.Op, support)
 		}
-		fmt.Fprintf(&table, "| `%s` | `%s %s` | %s | %d | %s |\n", r.Op, method, path, state, status, proof)
+		fmt.Fprintf(&table, "| `%s` | `%s %s` | %s | %s |\n", r.Op, cmp.Or(r.Method, "any"), path, support, difference)
 	}
 	if table.String() == rest[:end] {
 		return

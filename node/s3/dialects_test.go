@@ -128,7 +128,7 @@ func TestOperationsAreWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	var built []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|.* \\| yes \\| ").FindAllSubmatch(documents, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|.* \\| [23]\\d\\d \\| ").FindAllSubmatch(documents, -1) {
 		built = append(built, string(row[1]))
 	}
 	for _, r := range s3.Routes() {

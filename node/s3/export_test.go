@@ -8,12 +8,14 @@ type Route struct {
 	Bucket, Object     bool // that it is about
 	Built              bool
 	Signed             bool // nobody else may
+	Fixed              bool // it is about a setting that cannot be changed
 }
 
 // Routes returns the route table.
 func Routes() (all []Route) {
 	for _, r := range routes {
-		all = append(all, Route{r.op, r.method, r.params, r.level >= bucketLevel, r.level == objectLevel, r.serve != nil, r.action != object.Public})
+		_, isFixed := fixed[r.params]
+		all = append(all, Route{r.op, r.method, r.params, r.level >= bucketLevel, r.level == objectLevel, r.serve != nil, r.action != object.Public, isFixed})
 	}
 	return all
 }

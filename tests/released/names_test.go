@@ -76,10 +76,10 @@ func routesOf(t *testing.T, source string) (all []string) {
 	return slices.Compact(all)
 }
 
-var operation = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| `([^`]+)`.* \\| yes \\|")
+var operation = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| `([^`]+)`.* \\| (yes|supported|partial|unsupported) \\|(.*)")
 
-// operationsOf are those that the documents below a directory call supported; tests in the
-// packages of both dialects hold the documents to that.
+// operationsOf returns the operations that have a handler, according to the docs below a
+// directory. Tests in the packages of both APIs check those docs against the routes.
 func operationsOf(t *testing.T, source string) (all []string) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(source, "docs", "compatibility.md"))
@@ -87,7 +87,9 @@ func operationsOf(t *testing.T, source string) (all []string) {
 		t.Fatal(err)
 	}
 	for _, m := range operation.FindAllStringSubmatch(string(b), -1) {
-		all = append(all, m[1]+": "+m[2])
+		if !strings.Contains(m[4], "Returns 501.") {
+			all = append(all, m[1]+": "+m[2])
+		}
 	}
 	return all
 }
