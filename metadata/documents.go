@@ -153,6 +153,7 @@ type BucketRights struct {
 	ACL, Policy []byte
 	Public      []byte // what is closed to everybody; nil too if neither gives anything
 	CORS        []byte // and what browsers may show to whom
+	Lifecycle   []byte // so that a response can say when an object expires
 }
 
 // BucketRights finds a bucket and who may do what in it. A positive answer may be
@@ -166,7 +167,8 @@ func (r *Raft) BucketRights(ctx context.Context, name string) (b BucketRights, e
 		_, err := getRow(rows, settingKey(name, SettingACL), codeSetting(&b.ACL))
 		_, err2 := getRow(rows, settingKey(name, SettingPolicy), codeSetting(&b.Policy))
 		_, err3 := getRow(rows, settingKey(name, SettingCORS), codeSetting(&b.CORS))
-		if err = errors.Join(err, err2, err3); err == nil && (b.ACL != nil || b.Policy != nil) {
+		_, err4 := getRow(rows, settingKey(name, SettingLifecycle), codeSetting(&b.Lifecycle))
+		if err = errors.Join(err, err2, err3, err4); err == nil && (b.ACL != nil || b.Policy != nil) {
 			_, err = getRow(rows, settingKey(name, SettingPublicAccess), codeSetting(&b.Public))
 		}
 		return err

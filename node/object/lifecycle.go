@@ -33,6 +33,10 @@ type LifecycleRule struct {
 	AbortDays  int       // uploads initiated so long ago are aborted
 	MoveDays   int       // objects last modified so long ago are of another class, which is kept alike
 	MoveTo     string
+
+	NotEmpty bool             // the rule skips empty objects, which Larger cannot express
+	Tags     TagFilter        // the rule applies only to objects with these tags
+	Since    metadata.Version // the cluster version from which every node reads the rule correctly
 }
 
 // Ready reports whether a rule has an effect yet: its owner has a day to think again.
@@ -70,7 +74,8 @@ func (r LifecycleRule) lastModified(now time.Time) time.Time {
 
 // covers reports whether the rule is about an object with its prefix.
 func (r LifecycleRule) covers(o metadata.Object) bool {
-	return (r.Larger == 0 || o.Size > r.Larger) && (r.Smaller == 0 || o.Size < r.Smaller)
+	return (r.Larger == 0 || o.Size > r.Larger) && (r.Smaller == 0 || o.Size < r.Smaller) &&
+		(!r.NotEmpty || o.Size > 0) && r.Tags.matches(o.Tags)
 }
 
 // LifecycleRegistry is what a Lifecycle needs of the registry.

@@ -37,7 +37,7 @@ func ReadPublicAccess(document []byte) (p PublicAccess) {
 }
 
 // AdmitSetting refuses a policy or an ACL that gives everybody something where that is
-// forbidden.
+// forbidden, and a setting that some nodes of the cluster would misread.
 func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metadata.Setting, document []byte) error {
 	public := false
 	switch setting {
@@ -52,6 +52,16 @@ func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metad
 			}
 		}
 		public = p.Public()
+	case metadata.SettingLifecycle:
+		rules, err := s.cfg.Settings.Lifecycle(document)
+		if err != nil {
+			return err
+		}
+		for _, r := range rules {
+			if err := s.cfg.Registry.Require(r.Since); err != nil {
+				return Refuse(metadata.ErrNotYet, "Lifecycle rule %q needs cluster version %d. Upgrade every node, then try again.", r.ID, r.Since)
+			}
+		}
 	case metadata.SettingACL:
 		l, err := s.cfg.Settings.ACL(document)
 		if err != nil {

@@ -6,17 +6,20 @@ import "sync"
 // read of one may take 25 times as much.
 const maxReadPolicies = 512 << 10
 
-// readPolicies remembers what policies say: reading one takes up to milliseconds, and every
+// readPolicies is the cache of bucket policies.
+type readPolicies = policyCache[Policy]
+
+// policyCache remembers what bucket or lifecycle policies say: reading one takes up to milliseconds, and every
 // request to its bucket needs it. They are found by the whole document, so a changed one is
 // another. The zero value is ready.
-type readPolicies struct {
+type policyCache[T any] struct {
 	mu       sync.Mutex
-	policies map[string]Policy // nobody changes one
-	size     int               // of their documents
+	policies map[string]T // nobody changes one
+	size     int          // of their documents
 }
 
 // get reads a policy, unless it is known.
-func (known *readPolicies) get(document []byte, read func([]byte) (Policy, error)) (Policy, error) {
+func (known *policyCache[T]) get(document []byte, read func([]byte) (T, error)) (T, error) {
 	known.mu.Lock()
 	p, ok := known.policies[string(document)]
 	known.mu.Unlock()
@@ -30,11 +33,11 @@ func (known *readPolicies) get(document []byte, read func([]byte) (Policy, error
 	return p, err
 }
 
-func (known *readPolicies) add(document string, p Policy) {
+func (known *policyCache[T]) add(document string, p T) {
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if known.policies == nil {
-		known.policies = map[string]Policy{}
+		known.policies = map[string]T{}
 	}
 	if _, ok := known.policies[document]; ok {
 		return // two requests read it at a time

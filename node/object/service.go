@@ -14,9 +14,10 @@ import (
 
 // Service is what a node does for its own clients, however many dialects they speak.
 type Service struct {
-	cfg      Config
-	uploads  tallies // open ones
-	policies readPolicies
+	cfg        Config
+	uploads    tallies // open ones
+	policies   readPolicies
+	lifecycles policyCache[[]LifecycleRule]
 }
 
 // New returns a Service.

@@ -225,7 +225,7 @@ func lifecycleOf(rules []object.LifecycleRule) (l lifecycle, err error) {
 		if r.MoveDays > 0 {
 			rule.Transition = &lifecycleTransit{r.MoveDays, r.MoveTo}
 		}
-		if rule.wrong() != "" || r.Larger > 0 || r.Smaller > 0 || !r.ExpireFrom.IsZero() {
+		if rule.wrong() != "" || r.Larger > 0 || r.Smaller > 0 || !r.ExpireFrom.IsZero() || r.Since >= metadata.Version7 {
 			return l, errOfS3
 		}
 		l.Rules = append(l.Rules, rule)

@@ -86,6 +86,7 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 	if !wanted.partial && strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
 		tellChecksum(header, sumOfObject(info))
 	}
+	c.tellExpiration(info)
 	wanted.describe(header, info.Size)
 	return wanted, false, nil
 }

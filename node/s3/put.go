@@ -39,6 +39,7 @@ func (c *call) storeObject(ctx context.Context) error {
 	}
 	tellChecksum(c.w.Header(), sumOfObject(o))
 	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
+	c.tellExpiration(o)
 	c.w.Header().Set("ETag", quoted(o.ETag))
 	return nil
 }

@@ -123,6 +123,8 @@ func (m *memory) BucketRights(_ context.Context, name string) (metadata.BucketRi
 		Policy: m.state.Settings[SettingOf{name, metadata.SettingPolicy}],
 		Public: m.state.Settings[SettingOf{name, metadata.SettingPublicAccess}],
 		CORS:   m.state.Settings[SettingOf{name, metadata.SettingCORS}],
+
+		Lifecycle: m.state.Settings[SettingOf{name, metadata.SettingLifecycle}],
 	}, err
 }
 
