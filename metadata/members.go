@@ -391,8 +391,11 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes wishList) e
 	case s.Node.IsZero() || s.Generation == 0:
 		return fmt.Errorf("%w: no node named", ErrInvalid)
 	case at >= 0 && codec.ServerOf(servers[at].ID) == s:
-		// So says the log, but it may not be committed: once more, which changes
-		// nothing else.
+		// Another entry would raise the version of the membership, so add the
+		// member again only if the entry in the log may not be committed.
+		if committed, err := r.hasCommittedServer(s); committed || err != nil {
+			return err
+		}
 	case at >= 0:
 		if err := r.removeEarlier(ctx, s, servers[at]); err != nil {
 			return err
@@ -404,6 +407,16 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes wishList) e
 	}
 	r.log.Info("added member", "peer", s.Node, "generation", s.Generation)
 	return nil
+}
+
+// hasCommittedServer reports whether s is in the configuration that this node has applied.
+func (r *Raft) hasCommittedServer(s codec.Server) (found bool, err error) {
+	err = r.view(func(rows pebble.Reader) error {
+		c, err := readServers(rows)
+		found = slices.ContainsFunc(c.Servers, func(other raft.Server) bool { return other.ID == s.ID() })
+		return err
+	})
+	return found, err
 }
 
 // removeEarlier removes the generation of a node that comes before s. Its vote,

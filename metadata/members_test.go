@@ -72,6 +72,20 @@ func (c *cluster) join() *testNode {
 	return n
 }
 
+// A joining node repeats its request until the log reaches it.
+func TestARepeatedJoinKeepsTheVersion(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	n := c.join()
+	before := c.settled().Version
+	if err := c.leader().AddMember(t.Context(), n.id, 1); err != nil {
+		t.Fatal(err)
+	}
+	if after := c.settled().Version; after != before {
+		t.Errorf("the version went from %d to %d", before, after)
+	}
+}
+
 func TestOfOperatorsAtOnceOneWins(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
