@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strconv"
 	"time"
 
@@ -172,6 +173,40 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 	if err != nil {
 		return err
 	}
+	// The leader also changes the membership, for example after a node joins. That is
+	// no reason to fail, unless the operator named a version.
+	for range memberAttempts - 1 {
+		err := m.decide(ctx, c, l, node, by)
+		if m.version != 0 || !errors.Is(err, admin.ErrConflict) {
+			return err
+		}
+		now, errList := c.Members(ctx)
+		if errList != nil || now.Version == l.Version || !maps.Equal(decisions(now), decisions(l)) {
+			return err
+		}
+		l = now
+	}
+	return m.decide(ctx, c, l, node, by)
+}
+
+const memberAttempts = 5
+
+// decisions returns what operators have decided about each node.
+func decisions(l admin.MemberList) map[layout.NodeID]string {
+	decided := map[layout.NodeID]string{}
+	for _, m := range l.Members {
+		if m.Wish != metadata.WishNone.String() {
+			decided[m.ID] = m.Wish
+		}
+	}
+	for _, n := range l.Removed {
+		decided[n.ID] = metadata.WishGone.String()
+	}
+	return decided
+}
+
+// decide makes the change, based on the members in l.
+func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.MemberList, node, by string) (err error) {
 	change := metadata.MembersChange{Verb: m.verb, Version: l.Version, Force: m.force}
 	if m.version != 0 {
 		change.Version = m.version
