@@ -71,7 +71,7 @@ when the drive failed? Nothing was done; --confirm %s does it.
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(w, "\nDone. Start the node as before.")
+	fmt.Fprint(w, "\nDone. The node frees no chunks until you check your objects and run \"partctl registry release\".\nStart the node as before.")
 	if done.Lost.IsZero() {
 		fmt.Fprintln(w)
 		return nil

@@ -159,9 +159,11 @@ func (m Mirror) restore(ctx context.Context, part string) (metadata.SurvivorRepo
 	})
 }
 
-// owns returns the identity of a node whose registry is that of the mirror.
+// owns returns the identity of a node whose registry is that of the mirror. The mirror may be
+// stale, so the node frees no chunks until an operator releases the hold.
 func (m Mirror) owns(id Identity) Identity {
 	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
+	id.RestoreHold = true
 	return id
 }
 

@@ -58,6 +58,7 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 	c.ready()
 	writers.verify()
 	c.partctl(0, "store", "replace", lost, "--override", "no-margin", "--admin", c.AdminURL(1))
+	c.partctl(0, "registry", "release", "--admin", c.AdminURL(1))
 	c.eventually("a second copy of everything", func() error {
 		s, err := c.status(1)
 		// The machine's drives may be nearly full, or differ in size, which is another matter.
