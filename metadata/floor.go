@@ -139,10 +139,7 @@ func (r *Raft) checkOnlyVoter() error {
 	return fmt.Errorf("%w: it ends at entry %d; server %s has applied entry %d", ErrEarlierCopy, last, by, m.index)
 }
 
-func (r *Raft) isOnlyVoter() bool {
-	others, self := r.otherVoters()
-	return self && len(others) == 0
-}
+func (r *Raft) isOnlyVoter() bool { return onlyVoter(r.servers(), r.self) }
 
 // admittedVotes keeps Raft from beginning a term before the server is admitted. The transport
 // cannot do that for an only voter, which is elected without sending a message.

@@ -137,13 +137,7 @@ func (n *Node) recoverCommand() []string {
 	return words
 }
 
-func (n *Node) recoverCommandLine() string {
-	words := n.recoverCommand()
-	for i, word := range words {
-		words[i] = terminal.Word(word)
-	}
-	return strings.Join(words, " ")
-}
+func (n *Node) recoverCommandLine() string { return terminal.Command(n.recoverCommand()) }
 
 // unusableStatus is the status of a node that waits in awaitRecovery, and nil for any other.
 func (n *Node) unusableStatus() *admin.Status {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,18 +59,9 @@ func printHealth(w io.Writer, s admin.Status) {
 			fmt.Fprintf(w, "  do: %s\n", r.Do)
 		}
 		for _, command := range r.Commands {
-			fmt.Fprintf(w, "      %s\n", commandLine(command))
+			fmt.Fprintf(w, "      %s\n", terminal.Command(command))
 		}
 	}
-}
-
-// commandLine is a command as a shell takes it.
-func commandLine(words []string) string {
-	quoted := make([]string, len(words))
-	for i, word := range words {
-		quoted[i] = terminal.Word(word)
-	}
-	return strings.Join(quoted, " ")
 }
 
 // age writes a time for people who want to know how long, not when.

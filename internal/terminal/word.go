@@ -20,6 +20,15 @@ func Word(text string) string {
 	return text
 }
 
+// Command returns the command line from which a shell reads the given words.
+func Command(words []string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = Word(word)
+	}
+	return strings.Join(quoted, " ")
+}
+
 // special reports whether a shell may take more out of r than r, somewhere in a word.
 func special(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("@%+:,./_-", r)
