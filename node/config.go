@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/support"
 )
@@ -116,6 +117,10 @@ type Config struct {
 	// CustomDomains are the domains below which users may bind host names to
 	// their buckets. Default: none.
 	CustomDomains []string
+
+	// CORSOrigins are the web origins, such as "https://app.example.com", that may use
+	// buckets without CORS rules through the S3 API. Default: none.
+	CORSOrigins []string
 
 	// FetchHosts are the servers that clients may have objects fetched from:
 	// host, or host:port for other than the usual port. Addresses that are not
@@ -306,6 +311,9 @@ func (c Config) Validate() error {
 	}
 	if _, err := c.loadCertificate(); err != nil {
 		errs = append(errs, err)
+	}
+	if err := s3.CheckCORSOrigins(c.CORSOrigins); err != nil {
+		errs = append(errs, fmt.Errorf("cors_origins: %w", err))
 	}
 	for _, d := range c.CustomDomains {
 		if !front.ValidDomain(strings.ToLower(d)) {

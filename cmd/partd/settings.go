@@ -108,6 +108,8 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.QingStorZone })},
 	{key: "custom_domains", kind: "list of domains", help: "domains below which users may bind host names to their buckets (?cname); list none that has names by which clients reach the cluster, unless those are in base_domains; default: no name can be bound, and those that are stay",
 		field: list(func(c *serveConfig) *[]string { return &c.node.CustomDomains })},
+	{key: "cors_origins", kind: "list of origins", help: "web origins, such as https://app.example.com, that may use buckets without CORS rules through the S3 API; * is a wildcard; up to 100; default: none",
+		field: list(func(c *serveConfig) *[]string { return &c.node.CORSOrigins })},
 	{key: "fetch_hosts", kind: "list of hosts", help: "servers that clients may have objects fetched from: host, or host:port for other than the usual port; never an address that is not public; default: fetching is off",
 		field: list(func(c *serveConfig) *[]string { return &c.node.FetchHosts })},
 	{key: "trusted_proxies", kind: "list of networks", help: "proxies, such as 10.0.0.0/8, that are believed when they say by X-Forwarded-For or the PROXY protocol whose request they pass on, and by X-Forwarded-Proto whether it came by TLS; policies judge that address; default: none, the address of the connection counts",

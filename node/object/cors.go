@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -36,22 +37,33 @@ var CORSMethods = []string{"GET", "PUT", "POST", "DELETE", "HEAD"}
 // errors too, by the rules in a document. Without a rule it says nothing, and they see
 // nothing.
 func (j *Judge) AllowOrigin(document []byte, r *http.Request, out http.Header) error {
-	origin := r.Header.Get("Origin")
-	if origin == "" || len(document) == 0 {
+	if r.Header.Get("Origin") == "" || len(document) == 0 {
 		return nil
 	}
 	l, err := j.Settings.CORS(document)
 	if err != nil {
 		return err
 	}
-	method, headers := r.Method, []string(nil)
-	preflight := method == http.MethodOptions
+	return j.ApplyCORS(l, r, out)
+}
+
+// ApplyCORS is AllowOrigin for rules that are already parsed.
+func (j *Judge) ApplyCORS(l CORS, r *http.Request, out http.Header) error {
+	origin := r.Header.Get("Origin")
+	if origin == "" {
+		return nil
+	}
+	// As at Amazon, the requested method decides even outside a preflight.
+	method, headers := cmp.Or(r.Header.Get("Access-Control-Request-Method"), r.Method), []string(nil)
+	preflight := r.Method == http.MethodOptions
 	if preflight {
-		method = r.Header.Get("Access-Control-Request-Method")
 		headers = splitHeaderList(r.Header.Get("Access-Control-Request-Headers"))
 	}
 	if l.Vary {
 		out.Set("Vary", "Origin")
+	}
+	if method == http.MethodOptions { // a preflight that names no method
+		return nil
 	}
 	rule, ok := l.rule(&j.Effort, origin, method, headers)
 	if err := j.Err(); err != nil || !ok {
@@ -65,6 +77,11 @@ func (j *Judge) AllowOrigin(document []byte, r *http.Request, out http.Header) e
 	if len(rule.Expose) > 0 {
 		out.Set("Access-Control-Expose-Headers", strings.Join(rule.Expose, ", "))
 	}
+	methods := rule.Methods
+	if slices.Contains(methods, Everything) {
+		methods = CORSMethods
+	}
+	out.Set("Access-Control-Allow-Methods", strings.Join(methods, ", "))
 	if preflight {
 		rule.answerPreflight(out, headers)
 	}
@@ -94,11 +111,6 @@ func (r CORSRule) allows(e *Effort, headers []string) bool {
 }
 
 func (r CORSRule) answerPreflight(out http.Header, headers []string) {
-	methods := r.Methods
-	if slices.Contains(methods, Everything) {
-		methods = CORSMethods
-	}
-	out.Set("Access-Control-Allow-Methods", strings.Join(methods, ", "))
 	if len(headers) > 0 {
 		out.Set("Access-Control-Allow-Headers", strings.Join(headers, ", "))
 	}

@@ -25,6 +25,9 @@ type claim struct {
 
 // authenticate finds out who calls; nobody is an answer too.
 func (c *call) authenticate(ctx context.Context) error {
+	if c.preflight() {
+		return nil
+	}
 	cl, err := readClaim(c.r.Header, c.query, c.Now())
 	if err != nil || cl == nil {
 		return err

@@ -1,8 +1,8 @@
 package qingstor
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 
@@ -37,8 +37,12 @@ func (c *call) Run(ctx context.Context) error { return c.Objects.Doubt(c.run(ctx
 
 // run is the order of checks.
 func (c *call) run(ctx context.Context) error {
-	if err := dialect.InOrder(ctx, c.parse, c.authenticate, c.findBucket); err != nil {
+	err := dialect.InOrder(ctx, c.parse, c.authenticate, c.findBucket)
+	if err := cmp.Or(err, c.allowOrigin(ctx, err)); err != nil {
 		return err
+	}
+	if c.preflight() {
+		return c.route.serve(c, ctx)
 	}
 	if c.redirectProbe() {
 		return nil
@@ -59,9 +63,6 @@ func (c *call) share(ctx context.Context) context.Context {
 
 // parse reads the request line and finds the route.
 func (c *call) parse(ctx context.Context) (err error) {
-	if err := checkRepeats(c.r.Header); err != nil {
-		return err
-	}
 	path, rawQuery := front.SplitTarget(c.r.RequestURI)
 	host := front.NormalHost(c.r.Host)
 	bound, err := c.Objects.BoundBucket(ctx, host, c.bases)
@@ -70,6 +71,12 @@ func (c *call) parse(ctx context.Context) (err error) {
 	}
 	if c.addr, err = locate(host, path, c.bases, c.Zone, bound); err != nil {
 		return err
+	}
+	if err := checkRepeats(c.r.Header); err != nil {
+		return err
+	}
+	if c.preflight() {
+		rawQuery = "" // it belongs to the request that follows
 	}
 	if c.query, err = parseQuery(rawQuery); err != nil {
 		return err
@@ -82,7 +89,7 @@ func (c *call) parse(ctx context.Context) (err error) {
 
 // findBucket makes a missing bucket the first thing a known caller hears of.
 func (c *call) findBucket(ctx context.Context) (err error) {
-	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket {
+	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket || c.preflight() {
 		return nil
 	}
 	err = metadata.ErrBucketNotFound
@@ -91,13 +98,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 		// is about, and a bucket that is gone shows there.
 		c.bucket, err = c.Registry.BucketRights(ctx, c.addr.bucket)
 	}
-	if c.r.Method == http.MethodOptions && errors.Is(err, metadata.ErrBucketNotFound) {
-		return nil // a preflight is always answered 200; no rule matches it
-	}
-	if err != nil {
-		return err
-	}
-	return c.judge.AllowOrigin(c.bucket.CORS, c.r, c.w.Header())
+	return err
 }
 
 // validate refuses what is wrong for every operation alike.
@@ -134,7 +135,7 @@ func (c *call) Op() string {
 func checkRepeats(h http.Header) error {
 	for _, name := range []string{
 		"Authorization", "Date", "X-Qs-Date", "Content-Md5", "Content-Type", "Range",
-		copySource, moveSource, fetchSource,
+		copySource, copySource + "-If-Match", copySource + "-If-None-Match", moveSource, fetchSource,
 	} {
 		if len(h[name]) > 1 {
 			return object.Refuse(object.ErrInvalid, "The header %s is given more than once", strings.ToLower(name))

@@ -2,10 +2,12 @@ package qingstor
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -61,6 +63,24 @@ func showCORS(ctx context.Context, c *call, document []byte) (any, error) {
 		}
 	}
 	return l, err
+}
+
+// preflight reports whether a browser is asking for permission to send a request. It
+// repeats that request's URL, whose signature is for another method.
+func (c *call) preflight() bool { return c.r.Method == http.MethodOptions }
+
+// allowOrigin adds the CORS headers to the response. refused is the error of the checks so
+// far, if any: scripts need the headers to read it.
+func (c *call) allowOrigin(ctx context.Context, refused error) error {
+	bucket := c.bucket
+	unavailable := refused != nil && rowOf(refused).status >= http.StatusInternalServerError
+	if bucket.Name == "" && c.r.Header.Get("Origin") != "" && object.IsBucketName(c.addr.bucket) && !unavailable {
+		var err error
+		if bucket, err = c.Registry.BucketRights(ctx, c.addr.bucket); err != nil && !errors.Is(err, metadata.ErrBucketNotFound) {
+			return err
+		}
+	}
+	return c.judge.AllowOrigin(bucket.CORS, c.r, c.w.Header())
 }
 
 // answerOptions answers a preflight: always 200, with Allow headers only where

@@ -1,6 +1,7 @@
 package qingstor
 
 import (
+	"net/url"
 	"strings"
 	"testing"
 )
@@ -57,6 +58,8 @@ func TestCORS(t *testing.T) {
 			{request{method: "GET", target: "/mybucket/object", header: []string{"Origin: http://w.a.com"}}, 200, "http://w.a.com"},
 			{request{method: "GET", target: "/mybucket/missing", header: []string{"Origin: http://w.a.com"}}, 404, "http://w.a.com"},
 			{request{method: "GET", target: "/mybucket/object", unsigned: true, header: []string{"Origin: http://w.a.com"}}, 403, "http://w.a.com"},
+			{request{method: "GET", target: "/mybucket/object?access_key_id=" + testKey + "&expires=1&signature=" + url.QueryEscape(hmacBase64("a", "b")), unsigned: true, header: []string{"Origin: http://w.a.com"}}, 403, "http://w.a.com"},
+			{request{method: "GET", target: "/mybucket/object?a&a", unsigned: true, header: []string{"Origin: http://w.a.com"}}, 400, "http://w.a.com"},
 			{request{method: "GET", target: "/mybucket/object"}, 200, ""},
 		} {
 			h := s.must(t, tc.r, tc.status).header
@@ -66,13 +69,16 @@ func TestCORS(t *testing.T) {
 			if got := h.Get("Access-Control-Expose-Headers"); (got == "X-QS-Date, ETag") != (tc.origin != "") {
 				t.Errorf("%d: exposes %q", tc.status, got)
 			}
+			if got := h.Get("Access-Control-Allow-Methods"); (got == "GET, PUT") != (tc.origin != "") {
+				t.Errorf("%d: allows %q", tc.status, got)
+			}
 			if h.Get("Access-Control-Max-Age") != "" {
 				t.Errorf("%d: a preflight's header on an answer", tc.status)
 			}
 		}
 	})
 	t.Run("a browser asks about any request", func(t *testing.T) {
-		for _, target := range []string{"/mybucket/object?uploads", "/mybucket/object?upload_id=x&part_number=1", "/mybucket?delete", "/mybucket"} {
+		for _, target := range []string{"/mybucket/object?uploads", "/mybucket/object?upload_id=x&part_number=1", "/mybucket?delete", "/mybucket", "/mybucket/object?access_key_id=x&expires=1&signature=x", "/mybucket?a&a"} {
 			r := preflight("http://w.a.com", "GET", "")
 			r.target = target
 			if origin, _, _, _, _, _ := allow(r); origin != "http://w.a.com" {

@@ -164,7 +164,7 @@ func TestEveryRouteRefuses(t *testing.T) {
 			r.target = "/missing-bucket" + rest
 			return r
 		}, 404, "bucket_not_exists", func(r route) bool {
-			return r.level == serviceLevel || r.action == object.CreateBucket || r.method == "OPTIONS"
+			return r.level == serviceLevel || r.action == object.CreateBucket
 		}},
 		{"stranger", func(r request) request { r.accessKey = otherKey; return r },
 			403, "permission_denied", func(r route) bool { return r.is(asksNothing) || r.action == object.DeleteObjects }},
@@ -177,7 +177,7 @@ func TestEveryRouteRefuses(t *testing.T) {
 			s, good, want := sample(t, r)
 			for _, tc := range tests {
 				req := tc.spoil(good)
-				if tc.spared != nil && tc.spared(r) {
+				if tc.spared != nil && tc.spared(r) || r.method == "OPTIONS" { // preflights are not authenticated
 					continue
 				}
 				a := s.do(t, req)

@@ -1,12 +1,10 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
@@ -21,9 +19,12 @@ import (
 type call struct {
 	*handler
 	w    *front.Answer
-	r    *http.Request
-	id   string // request ID
+	r    *http.Request // with the headers that its URL carries as parameters
+	id   string        // request ID
 	body *body
+
+	sent   *http.Request // as it arrived
+	signed *http.Request // as the verifier reads it
 
 	addr   address
 	query  query
@@ -41,8 +42,12 @@ func (c *call) Run(ctx context.Context) error { return c.Objects.Doubt(c.run(ctx
 
 // run is the order of checks.
 func (c *call) run(ctx context.Context) error {
-	if err := dialect.InOrder(ctx, c.parse, c.authenticate, c.findBucket); err != nil {
+	err := dialect.InOrder(ctx, c.parse, c.authenticateReading, c.findBucket)
+	if err := cmp.Or(err, c.allowOrigin(ctx, err)); err != nil {
 		return err
+	}
+	if c.preflight() {
+		return c.route.serve(c, ctx)
 	}
 	ctx = c.share(ctx)
 	defer c.body.Release()
@@ -68,7 +73,7 @@ func (c *call) hideKey(err error) error {
 
 // parse reads the request line and finds the route.
 func (c *call) parse(ctx context.Context) error {
-	path, rawQuery := front.SplitTarget(c.r.RequestURI)
+	path, _ := front.SplitTarget(c.r.RequestURI)
 	bucket, err := c.hostBucket(ctx)
 	if err != nil {
 		return err
@@ -76,11 +81,7 @@ func (c *call) parse(ctx context.Context) error {
 	if c.addr, err = locate(bucket, path); err != nil {
 		return err
 	}
-	if c.query, err = parseQuery(rawQuery); err != nil {
-		return err
-	}
-	c.route, err = dispatch(c.r.Method, c.addr.level, c.query, c.r.Header)
-	return err
+	return c.readParameters(plusIsSpace)
 }
 
 // hostBucket is the bucket that the request's host names: one in front of a base
@@ -100,7 +101,7 @@ func (c *call) authenticate(ctx context.Context) error {
 		ofHost = c.addr.bucket
 	}
 	var credential object.Credential
-	who, err := c.verifier.Verify(c.r, ofHost, func(id string) (secret string, ok bool, err error) {
+	who, err := c.verifier.Verify(c.signed, ofHost, func(id string) (secret string, ok bool, err error) {
 		credential, ok, err = c.Keys.Credential(ctx, id)
 		return credential.Secret, ok, err
 	})
@@ -111,7 +112,7 @@ func (c *call) authenticate(ctx context.Context) error {
 		c.caller = &credential
 	}
 	c.body.form = who.Body
-	return c.takeParameters()
+	return nil
 }
 
 // doubtClock returns err, unless it is for the wrong clock of this node.
@@ -122,32 +123,9 @@ func (c *call) doubtClock(err error) error {
 	return err
 }
 
-// ofSignature are the parameters of a presigned URL that are no headers otherwise.
-var ofSignature = strings.Fields("X-Amz-Algorithm X-Amz-Credential X-Amz-Date X-Amz-Expires X-Amz-Signedheaders X-Amz-Signature")
-
-// takeParameters gives the headers that a presigned URL has as parameters to those who
-// look for headers. What the request has itself counts.
-func (c *call) takeParameters() error {
-	if c.r.Header["Authorization"] != nil {
-		return nil
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.query)) {
-		header, value := http.CanonicalHeaderKey(name), c.query[name]
-		switch {
-		case !strings.HasPrefix(header, "X-Amz-") && header != "Content-Type" && header != "Content-Md5":
-		case slices.Contains(ofSignature, header) || c.r.Header[header] != nil || ofNothing(header, value):
-		case !headerValue(value):
-			return object.Refuse(signature.InvalidArgument, "The value of %s is no header value", name)
-		default:
-			c.r.Header.Set(header, value)
-		}
-	}
-	return nil
-}
-
 // findBucket makes a missing bucket the first thing a known caller hears of.
 func (c *call) findBucket(ctx context.Context) (err error) {
-	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket {
+	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket || c.preflight() {
 		return nil
 	}
 	err = metadata.ErrBucketNotFound
@@ -163,7 +141,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 		return err
 	}
 	c.w.Header().Set("X-Amz-Bucket-Region", region)
-	return c.judge.AllowOrigin(c.bucket.CORS, c.r, c.w.Header())
+	return nil
 }
 
 // validate refuses what is wrong for every operation alike.

@@ -26,6 +26,10 @@ type Config struct {
 	// What stands before one names a bucket. Default: none.
 	BaseDomains []string
 
+	// CORSOrigins may use buckets that have no CORS rules from a browser. See
+	// CheckCORSOrigins. Default: none.
+	CORSOrigins []string
+
 	// TrustedProxies are believed about where a request comes from, and whether by TLS.
 	// Default: none.
 	TrustedProxies front.Proxies
@@ -99,6 +103,7 @@ func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
 		handler: h,
 		w:       front.NewAnswer(w, r),
 		r:       r,
+		sent:    r,
 		id:      newRequestID(),
 		body:    &body{Body: front.NewBody(r, math.MaxInt64)},
 		judge:   h.Objects.NewJudge(r.Context()),

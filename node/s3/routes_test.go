@@ -148,7 +148,7 @@ func TestEveryRoute(t *testing.T) {
 				s.must(request{method: "POST", target: "/empty/object?uploads"}, 200)
 			}
 			for _, tc := range tests {
-				if tc.name == "unsigned" && !r.Signed {
+				if tc.name == "unsigned" && !r.Signed || r.Method == "OPTIONS" { // preflights are not authenticated
 					continue
 				}
 				bad := good

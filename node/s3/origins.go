@@ -1,0 +1,74 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
+)
+
+// maxCORSOrigins limits Config.CORSOrigins.
+const maxCORSOrigins = 100
+
+// originPattern matches an origin as browsers send it, with wildcards in host and port.
+var originPattern = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://([a-z0-9_.*-]+|\[[0-9a-f:]+\])(:([0-9]{1,5}|\*))?$`)
+
+// CheckCORSOrigins validates Config.CORSOrigins. It refuses entries that no browser would
+// ever match.
+func CheckCORSOrigins(origins []string) error {
+	if len(origins) > maxCORSOrigins {
+		return fmt.Errorf("%d origins are listed; the limit is %d", len(origins), maxCORSOrigins)
+	}
+	for _, origin := range origins {
+		scheme, _, _ := strings.Cut(origin, ":")
+		switch {
+		case origin == "*":
+		case !originPattern.MatchString(origin):
+			return fmt.Errorf(`invalid origin %q: use "*", or scheme://host[:port] in lower case without a path or trailing slash, such as https://app.example.com`, origin)
+		case scheme == "http" && strings.HasSuffix(origin, ":80"), scheme == "https" && strings.HasSuffix(origin, ":443"):
+			return fmt.Errorf("invalid origin %q: remove the default port, because browsers do not send it", origin)
+		}
+	}
+	return nil
+}
+
+// defaultCORS is the rule for buckets that have none of their own.
+func defaultCORS(origins []string) object.CORS {
+	return object.CORS{Vary: true, Rules: []object.CORSRule{{
+		Origins: origins, Methods: object.CORSMethods, Headers: []string{"*"}, Expose: []string{"ETag", "*"}, MaxAge: 600,
+	}}}
+}
+
+// preflight reports whether a browser is asking for permission to send a request. It
+// repeats that request's URL, whose signature is for another method.
+func (c *call) preflight() bool { return c.r.Method == http.MethodOptions }
+
+// allowOrigin adds the CORS headers to the response. refused is the error of the checks so
+// far, if any: scripts need the headers to read it.
+func (c *call) allowOrigin(ctx context.Context, refused error) error {
+	if c.addr.level == serviceLevel {
+		return nil
+	}
+	bucket := c.bucket
+	unavailable := refused != nil && rowOf(refused).status >= http.StatusInternalServerError
+	if bucket.Name == "" && c.r.Header.Get("Origin") != "" && object.IsBucketName(c.addr.bucket) && !unavailable {
+		var err error
+		if bucket, err = c.Registry.BucketRights(ctx, c.addr.bucket); err != nil && !errors.Is(err, metadata.ErrBucketNotFound) {
+			return err
+		}
+	}
+	if len(bucket.CORS) == 0 && len(c.CORSOrigins) == 0 {
+		return nil
+	}
+	// Also without an Origin: a browser must not reuse that response for a script.
+	c.w.Header().Set("Vary", "Origin")
+	if len(bucket.CORS) == 0 {
+		return c.judge.ApplyCORS(defaultCORS(c.CORSOrigins), c.r, c.w.Header())
+	}
+	return c.judge.AllowOrigin(bucket.CORS, c.r, c.w.Header())
+}
