@@ -5,7 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
+
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 const caEnv = "PARTSTORE_ADMIN_CA_FILE"
@@ -16,12 +17,12 @@ func (e *env) authorities() (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("%w: --ca-file: %w", errUsage, err)
 	}
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
+	if !pool.AppendCertsFromPEM([]byte(text)) {
 		return nil, fmt.Errorf("%w: --ca-file: %s holds no certificate in PEM form", errUsage, file)
 	}
 	return pool, nil

@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/bits"
-	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -209,21 +207,12 @@ func (e *env) changeRepair(ctx context.Context, c *admin.Client, verb metadata.R
 
 // parseRate reads bytes a second.
 func parseRate(s string) (uint64, error) {
-	n, ok := parseBytes(strings.TrimSuffix(s, "/s"))
-	if !ok || n > metadata.MaxRepairBandwidth || n > 0 && n < metadata.MinRepairBandwidth {
-		return 0, fmt.Errorf("%w: %q is no number of bytes a second from 64KiB/s to %s, and not 0", errUsage, s, size(metadata.MaxRepairBandwidth))
+	n, err := units.ParseBandwidth(s)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", errUsage, err)
 	}
-	return n, nil
-}
-
-// parseBytes reads a number of bytes, perhaps with a unit.
-func parseBytes(s string) (n uint64, ok bool) {
-	shift := 0
-	for i, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if number, found := strings.CutSuffix(s, unit); found {
-			s, shift = number, 10*(i+1)
-		}
+	if n > metadata.MaxRepairBandwidth || n > 0 && n < metadata.MinRepairBandwidth {
+		return 0, fmt.Errorf("%w: %q is out of range: use 64KiB/s to %s/s, or 0 to remove the limit", errUsage, s, size(metadata.MaxRepairBandwidth))
 	}
-	n, err := strconv.ParseUint(s, 10, 64)
-	return n << shift, err == nil && bits.Len64(n)+shift <= 63
+	return uint64(n), nil
 }

@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -49,6 +51,7 @@ type env struct {
 func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(string) string) int {
 	e := &env{out: terminal.NewWriter(out), raw: out, err: stderr, getenv: getenv, output: formTable}
 	root := newRoot(e)
+	cliflag.Extend(root, getenv("HOME"))
 	root.SetArgs(args)
 	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
 	if err != nil && !errors.Is(err, errDegraded) {
@@ -64,6 +67,7 @@ func newRoot(e *env) *cobra.Command {
 		Long:          rootHelp,
 		Args:          command,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Version:       version.Line("partctl"),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
@@ -107,6 +111,7 @@ func newRoot(e *env) *cobra.Command {
 		newObject(e),
 		newVersion(e),
 	)
+	root.SetVersionTemplate("{{.Version}}\n")
 	return root
 }
 

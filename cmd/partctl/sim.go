@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/simulation"
+	"github.com/partstore/partstore/internal/units"
 )
 
 func newSim(e *env) *cobra.Command {
@@ -37,11 +37,9 @@ Nothing is asked of any node. The same --seed gives the same answer.`,
 				text string
 				to   *int64
 			}{{capacity, &in.StoreCapacity}, {stored, &in.StoreBytes}, {bandwidth, &in.NodeBandwidth}} {
-				n, ok := parseBytes(strings.TrimSuffix(f.text, "/s"))
-				if !ok {
-					return fmt.Errorf("%w: %q is no number of bytes", errUsage, f.text)
+				if *f.to, err = units.ParseBandwidth(f.text); err != nil {
+					return fmt.Errorf("%w: %w", errUsage, err)
 				}
-				*f.to = int64(n)
 			}
 			if in.Seed == 0 {
 				in.Seed = rand.Uint64()

@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -96,12 +95,7 @@ func eachUpload(ctx context.Context, c *admin.Client, bucket string, f func(admi
 
 // parseAge reads a time with days, such as 7d, or without, such as 12h.
 func parseAge(text string) (time.Duration, error) {
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
-			return time.Duration(n) * 24 * time.Hour, nil
-		}
-	}
-	age, err := time.ParseDuration(text)
+	age, err := units.ParseDuration(text)
 	if err != nil || age < 0 {
 		return 0, fmt.Errorf("%w: %q is no age such as 7d or 12h", errUsage, text)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // longest bounds every time in a plan.
@@ -104,7 +106,7 @@ func (known fields) read(n *yaml.Node, required ...string) error {
 
 func duration(d *time.Duration) func(*yaml.Node) error {
 	return func(n *yaml.Node) (err error) {
-		if *d, err = time.ParseDuration(n.Value); err != nil || *d < 0 || *d > longest {
+		if *d, err = units.ParseDuration(n.Value); err != nil || *d < 0 || *d > longest {
 			return fmt.Errorf("%q is no time such as 30s or 2m30s, of a week at most", n.Value)
 		}
 		return nil

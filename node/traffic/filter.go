@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Filter chooses requests: those that fit all that is set.
@@ -81,7 +83,7 @@ func (f *Filter) setStatus(text string) error {
 }
 
 func (f *Filter) setSlower(text string) (err error) {
-	if f.Slower, err = time.ParseDuration(text); err != nil || f.Slower < 0 {
+	if f.Slower, err = units.ParseDuration(text); err != nil || f.Slower < 0 {
 		return fmt.Errorf("%q is no duration such as 200ms", text)
 	}
 	return nil

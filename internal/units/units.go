@@ -1,0 +1,100 @@
+// Package units parses durations, sizes and booleans as people type them. All programs
+// accept the same spellings, and refuse an ambiguous one instead of guessing.
+package units
+
+import (
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// maxText limits the length of a value, in bytes.
+const maxText = 64
+
+var durationTerm = regexp.MustCompile(`^(\d+\.?\d*|\.\d+) *([a-zµμ]+) *`)
+
+// ParseDuration accepts what time.ParseDuration does, and also days (24 hours), weeks and
+// spaces: "7d", "1.5d", "2w", "1h 30m".
+func ParseDuration(text string) (time.Duration, error) {
+	rest := strings.TrimSpace(text)
+	if d, err := time.ParseDuration(rest); err == nil {
+		return d, nil
+	}
+	invalid := fmt.Errorf("%.64q is not a duration: use a number and a unit (ms, s, m, h, d or w), such as 30s, 1h30m or 7d", text)
+	if rest == "" || len(rest) > maxText {
+		return 0, invalid
+	}
+	var total time.Duration
+	for rest != "" {
+		term := durationTerm.FindStringSubmatch(rest)
+		if term == nil {
+			return 0, invalid
+		}
+		unit, times := term[2], time.Duration(1)
+		switch unit {
+		case "d":
+			unit, times = "h", 24
+		case "w":
+			unit, times = "h", 7*24
+		}
+		d, err := time.ParseDuration(term[1] + unit)
+		if err != nil || d > (1<<63-1-total)/times {
+			return 0, invalid
+		}
+		total, rest = total+d*times, rest[len(term[0]):]
+	}
+	return total, nil
+}
+
+var (
+	sizeForm = regexp.MustCompile(`^(\d+(?:\.\d+)?) *(?i:b|([kmgtp])(i?)b?)?$`)
+	// In much of the world 1.024 is a thousand and twenty-four.
+	thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d{3}$`)
+)
+
+// ParseBytes accepts a number of bytes with an optional binary unit in any letter case:
+// "4096", "64MiB", "1.5 GiB", "512Mi". It refuses "64MB" and "64M", which some tools read
+// as powers of 1000 and others as powers of 1024.
+func ParseBytes(text string) (int64, error) {
+	m := sizeForm.FindStringSubmatch(strings.TrimSpace(text))
+	if m == nil || len(text) > maxText {
+		return 0, fmt.Errorf("%.64q is not a size: use a number with B, KiB, MiB, GiB or TiB, such as 64MiB", text)
+	}
+	number, prefix, shift := m[1], strings.ToUpper(m[2]), 0
+	if prefix != "" {
+		if m[3] == "" {
+			return 0, fmt.Errorf("%q has an ambiguous unit: write %s%siB", text, number, prefix)
+		}
+		shift = 10 * (strings.Index("KMGTP", prefix) + 1)
+	}
+	if thousands.MatchString(number) {
+		return 0, fmt.Errorf("%q is ambiguous: write it without a thousands separator, or in a smaller unit", text)
+	}
+	n, _ := new(big.Rat).SetString(number) // sizeForm matched
+	if shift == 0 && !n.IsInt() {
+		return 0, fmt.Errorf("%q is not a whole number of bytes: add a unit, such as MiB", text)
+	}
+	bytes := new(big.Int).Lsh(n.Num(), uint(shift))
+	if bytes.Quo(bytes, n.Denom()); !bytes.IsInt64() {
+		return 0, fmt.Errorf("%q is too large", text)
+	}
+	return bytes.Int64(), nil
+}
+
+// ParseBandwidth is ParseBytes for bytes per second, with an optional "/s".
+func ParseBandwidth(text string) (int64, error) {
+	return ParseBytes(strings.TrimSuffix(strings.TrimSpace(text), "/s"))
+}
+
+// ParseBool accepts true, yes, on and 1, and false, no, off and 0, in any letter case.
+func ParseBool(text string) (bool, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "true", "yes", "on", "1":
+		return true, nil
+	case "false", "no", "off", "0":
+		return false, nil
+	}
+	return false, fmt.Errorf("%.64q is not a boolean: use true or false", text)
+}
