@@ -31,15 +31,23 @@ func newConfigCheck(environ []string) *cobra.Command {
 		Short: "Print the effective settings and where each came from",
 		Long: `Check prints what "partd serve" with the same flags, environment and file would
 use, with secrets hidden, and everything that is wrong with it. It exits 1 if
-anything is.`,
+anything is. Values that are accepted but look like mistakes get a warning.`,
 		Args: noArgs,
 	}
 	addSettingFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		values, err := resolve(cmd.Flags(), environ)
+		if errors.As(err, new(unreadableFile)) {
+			return err
+		}
 		printSettings(cmd.OutOrStdout(), withKept(values))
-		_, invalid := build(values)
-		if err := errors.Join(err, invalid); err != nil {
+		cfg, invalid := build(values)
+		suspicious, _ := cfg.review() // build reports the errors
+		warnings, unstartable := checkStartup(cfg.node)
+		for _, warning := range append(suspicious, warnings...) {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", terminal.Line(warning))
+		}
+		if err := errors.Join(err, invalid, unstartable); err != nil {
 			return fmt.Errorf("the configuration is invalid:\n%w", err)
 		}
 		return nil

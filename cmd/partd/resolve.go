@@ -3,13 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
 
+	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/textfile"
 )
 
@@ -28,6 +27,8 @@ var foreignEnv = []string{envPrefix + "ADMIN", envPrefix + "ADMIN_CA_FILE", toke
 type source struct {
 	name   string
 	values map[string]string
+
+	suspicions map[string][]suspicion // by setting
 }
 
 // value is a setting with the text that won and where it came from.
@@ -35,6 +36,9 @@ type value struct {
 	setting
 	text   string // "" for none
 	origin string
+
+	fromFile   bool // read from the file that key_file names
+	suspicions []suspicion
 }
 
 // resolve finds the value of every setting: flags beat the environment, which
@@ -47,26 +51,49 @@ func resolve(flags *pflag.FlagSet, environ []string) ([]value, error) {
 	if f := flags.Lookup(configFlag); f.Changed {
 		path = f.Value.String()
 	}
+	home := homeOf(environ)
+	path, _, err := cliflag.ExpandHome(path, home)
+	if err != nil {
+		return nil, unreadableFile{err}
+	}
 	file, errFile := fromFile(path)
+	if errors.As(errFile, new(unreadableFile)) {
+		return nil, errFile
+	}
 	sources := []source{fromFlags(flags), env, file}
 
 	errs := []error{errEnv, errFile}
 	var values []value
 	for _, s := range settings {
-		v, err := s.resolve(sources)
+		v, err := s.resolve(sources, home)
+		errs = append(errs, err, v.interpret(home))
 		values = append(values, v)
-		errs = append(errs, err)
 	}
+	values[0].suspicions = append(values[0].suspicions, file.suspicions[wholeFile]...)
 	return values, errors.Join(errs...)
 }
 
+func homeOf(environ []string) (home string) {
+	for _, pair := range environ {
+		if dir, ok := strings.CutPrefix(pair, "HOME="); ok {
+			home = dir
+		}
+	}
+	return home
+}
+
 // resolve takes the setting from the first source that has it.
-func (s setting) resolve(sources []source) (value, error) {
+func (s setting) resolve(sources []source, home string) (value, error) {
 	for _, src := range sources {
 		text, given := src.values[s.key]
 		path, inFile := src.values[s.key+fileSuffix]
 		switch {
 		case inFile && s.secret:
+			v := value{setting: s, fromFile: true, suspicions: src.suspicions[s.key]}
+			path, err := v.expandHome(path, home)
+			if err != nil {
+				return v, err
+			}
 			secret, err := textfile.Read(path)
 			if err != nil {
 				return value{setting: s}, fmt.Errorf("%s%s: %w", s.key, fileSuffix, err)
@@ -75,12 +102,15 @@ func (s setting) resolve(sources []source) (value, error) {
 			if given && text != secret {
 				return value{setting: s}, fmt.Errorf("%s: both %s and %s%s are set, and differ", src.name, s.key, s.key, fileSuffix)
 			}
-			return value{s, secret, src.name + ", from " + path}, nil
+			if v.text, v.origin = secret, src.name+", from "+path; secret == "" {
+				v.suspect(refuseNever, "%s is empty, so the setting counts as unset", path)
+			}
+			return v, nil
 		case given:
-			return value{s, text, src.name}, nil
+			return value{setting: s, text: text, origin: src.name, suspicions: src.suspicions[s.key]}, nil
 		}
 	}
-	return value{s, s.show(&defaults), "default"}, nil
+	return value{setting: s, text: s.show(&defaults), origin: "default"}, nil
 }
 
 // addSettingFlags gives a command a flag for every setting.
@@ -100,7 +130,7 @@ func addSettingFlags(flags *pflag.FlagSet) {
 }
 
 func fromFlags(flags *pflag.FlagSet) source {
-	src := source{"flag", map[string]string{}}
+	src := source{name: "flag", values: map[string]string{}}
 	flags.Visit(func(f *pflag.Flag) {
 		if f.Name != configFlag {
 			src.values[strings.ReplaceAll(f.Name, "-", "_")] = f.Value.String()
@@ -112,7 +142,7 @@ func fromFlags(flags *pflag.FlagSet) source {
 // fromEnviron takes what begins with our prefix. An empty variable counts as
 // unset: compose files cannot say it otherwise.
 func fromEnviron(environ []string) (source, error) {
-	src := source{"environment", map[string]string{}}
+	src := source{name: "environment", values: map[string]string{}}
 	known := map[string]string{configEnv: configEnv}
 	for _, s := range settings {
 		for _, name := range s.names() {
@@ -132,79 +162,6 @@ func fromEnviron(environ []string) (source, error) {
 		}
 	}
 	return src, errors.Join(errs...)
-}
-
-func fromFile(path string) (source, error) {
-	src := source{"file", map[string]string{}}
-	if path == "" {
-		return src, nil
-	}
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return src, err
-	}
-	src.values, err = parseFile(b)
-	if err != nil {
-		return src, fmt.Errorf("%s: %w", path, err)
-	}
-	return src, nil
-}
-
-// parseFile reads a YAML mapping of settings to scalars or lists of scalars.
-func parseFile(b []byte) (map[string]string, error) {
-	doc, err := parseMapping(b)
-	if err != nil {
-		return map[string]string{}, err
-	}
-	var known []string
-	for _, s := range settings {
-		known = append(known, s.names()...)
-	}
-	values := map[string]string{}
-	var errs []error
-	for key, n := range doc {
-		text, err := scalars(&n)
-		switch {
-		case !slices.Contains(known, key):
-			err = fmt.Errorf("line %d: unknown setting %q", n.Line, key)
-		case err != nil:
-			err = fmt.Errorf("line %d: %s %w", n.Line, key, err)
-		default:
-			values[key] = text
-		}
-		errs = append(errs, err)
-	}
-	slices.SortFunc(errs, func(a, b error) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
-	return values, errors.Join(errs...)
-}
-
-// parseMapping quotes nothing of a file that is no mapping: it may be that of a secret.
-func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
-	var file yaml.Node
-	if err := yaml.Unmarshal(b, &file); err != nil || len(file.Content) == 0 {
-		return nil, err
-	}
-	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
-		return nil, fmt.Errorf(`line %d: want settings, a line "name: value" each`, top.Line)
-	}
-	err = file.Decode(&doc)
-	return doc, err
-}
-
-// scalars returns the text of a scalar, or of a list joined by commas.
-func scalars(n *yaml.Node) (string, error) {
-	items := []*yaml.Node{n}
-	if n.Kind == yaml.SequenceNode {
-		items = n.Content
-	}
-	var texts []string
-	for _, item := range items {
-		if item.Kind != yaml.ScalarNode || item.Tag == "!!null" {
-			return "", errors.New("needs a value or a list of values")
-		}
-		texts = append(texts, item.Value)
-	}
-	return strings.Join(texts, ","), nil
 }
 
 // configure is resolve and build.
@@ -228,6 +185,7 @@ func assemble(values []value) (serveConfig, error) {
 	var errs []error
 	c.node.ShownSettings = map[string]string{}
 	for _, v := range values {
+		c.suspicions = append(c.suspicions, v.suspicions...)
 		if v.text == "" {
 			continue
 		}
@@ -239,4 +197,7 @@ func assemble(values []value) (serveConfig, error) {
 	return c, errors.Join(errs...)
 }
 
-func (c serveConfig) validate() error { return errors.Join(c.node.Validate(), checkSecrets(c.node)) }
+func (c serveConfig) validate() error {
+	_, refused := c.review()
+	return errors.Join(refused, c.node.Validate(), checkSecrets(c.node))
+}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/version"
 )
 
 // Exit statuses.
@@ -37,6 +39,7 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	defer context.AfterFunc(ctx, stop)() // back to the default action
 
 	root := newRoot(std, environ)
+	cliflag.Extend(root, homeOf(environ))
 	root.SetArgs(args)
 	switch err := root.ExecuteContext(ctx); {
 	case err == nil:
@@ -59,6 +62,7 @@ func newRoot(std stdio, environ []string) *cobra.Command {
 Exit status: 0 done, 1 error, 2 usage.`,
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Version:       version.Line("partd"),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
@@ -78,6 +82,7 @@ Exit status: 0 done, 1 error, 2 usage.`,
 		newInspect(),
 		newVersion(),
 	)
+	root.SetVersionTemplate("{{.Version}}\n")
 	return root
 }
 

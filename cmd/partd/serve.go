@@ -46,6 +46,10 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	ctx, cfg := cmd.Context(), c.node
 	cfg.RecentLog = new(support.Log)
 	cfg.Logger = newLogger(cmd.ErrOrStderr(), c.logFormat, c.logLevel, cfg.RecentLog.Handler())
+	warnings, _ := c.review() // validate has reported the errors
+	for _, warning := range warnings {
+		cfg.Logger.Warn("check this setting: " + warning)
+	}
 	cfg.Greet = newGreeter(cmd.OutOrStdout(), environ).greet
 	var current atomic.Pointer[node.Node]
 	open := func(ctx context.Context) (*node.Node, error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node"
 )
 
@@ -16,6 +17,8 @@ type serveConfig struct {
 	node      node.Config
 	logLevel  slog.Level
 	logFormat string
+
+	suspicions []suspicion
 }
 
 // setting is one thing an operator can set. The same name serves everywhere:
@@ -77,7 +80,7 @@ var settings = []setting{
 		field: field{
 			set: func(c *serveConfig, s string) (err error) {
 				if c.node.Scheme = (layout.Scheme{}); s != "auto" {
-					c.node.Scheme, err = layout.ParseScheme(s)
+					c.node.Scheme, err = layout.ParseScheme(strings.TrimSpace(s))
 				}
 				return err
 			},
@@ -138,12 +141,12 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GCInterval })},
 	{key: "orphan_interval", kind: "duration", help: "pause between two passes over a store that look for chunks no record names",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OrphanInterval })},
-	{key: "payload_memory", kind: "MiB", help: "memory for what clients of this node send and are sent; no client can take all of it, and a request that finds no room is answered 503",
-		field: count(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
+	{key: "payload_memory", kind: "MiB", help: "memory for what clients of this node send and are sent, such as 1GiB; a number without a unit is MiB; no client can take all of it, and a request that finds no room is answered 503",
+		field: mebibytes(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
 	{key: "heal_interval", kind: "duration", help: "pause between two passes over the records that look for chunks missing on a store",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.HealInterval })},
-	{key: "heal_bandwidth", kind: "count", help: "how many bytes a second the node moves to rebuild chunks, what it reads for that included",
-		field: count(func(c *serveConfig) *int { return &c.node.HealBandwidth })},
+	{key: "heal_bandwidth", kind: "count", help: "maximum data per second that the node reads and writes to rebuild chunks, such as 64MiB; a number without a unit is bytes",
+		field: bandwidth(func(c *serveConfig) *int { return &c.node.HealBandwidth })},
 	{key: "out_grace", kind: "duration", help: "how long a node does not answer the leader before its stores are out and others take their slots",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OutGrace })},
 	{key: "rebalance", kind: "on or off", help: "whether stores with fewer slots than others are filled up",
@@ -201,11 +204,7 @@ func text[T ~string](of func(*serveConfig) *T) field {
 func list(of func(*serveConfig) *[]string) field {
 	return field{
 		set: func(c *serveConfig, s string) error {
-			for item := range strings.SplitSeq(s, ",") {
-				if item = strings.TrimSpace(item); item != "" {
-					*of(c) = append(*of(c), item)
-				}
-			}
+			*of(c) = append(*of(c), items(s)...)
 			return nil
 		},
 		show: func(c *serveConfig) string { return strings.Join(*of(c), ",") },
@@ -215,7 +214,7 @@ func list(of func(*serveConfig) *[]string) field {
 func count(of func(*serveConfig) *int) field {
 	return field{
 		set: func(c *serveConfig, s string) error {
-			n, err := strconv.Atoi(s)
+			n, err := strconv.Atoi(strings.TrimSpace(s))
 			if err != nil || n < 1 {
 				return fmt.Errorf("%q is not a count of at least 1", s)
 			}
@@ -229,9 +228,12 @@ func count(of func(*serveConfig) *int) field {
 func duration(of func(*serveConfig) *time.Duration) field {
 	return field{
 		set: func(c *serveConfig, s string) error {
-			d, err := time.ParseDuration(s)
-			if err != nil || d <= 0 {
-				return fmt.Errorf("%q is not a duration such as 5s", s)
+			d, err := units.ParseDuration(s)
+			if err != nil {
+				return err
+			}
+			if d <= 0 {
+				return fmt.Errorf("%q is not a duration above zero; leave the setting out to use its default", s)
 			}
 			*of(c) = d
 			return nil

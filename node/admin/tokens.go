@@ -48,6 +48,7 @@ func ReadTokens(path string) (tokens []Token, err error) {
 		return nil, err
 	}
 	var errs []error
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) // or a comment would hide the lines after a lone CR
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
 		if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment >= 0 {

@@ -5,10 +5,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 // Certificate is what a node shows to TLS clients. It follows two PEM files, and keeps the
@@ -94,12 +95,12 @@ func (c *Certificate) successor(files pemPair, now time.Time) (*tls.Certificate,
 }
 
 func (c *Certificate) read() (pemPair, error) {
-	cert, err := os.ReadFile(c.certFile)
+	cert, err := textfile.Read(c.certFile)
 	if err != nil {
 		return pemPair{}, err
 	}
-	key, err := os.ReadFile(c.keyFile)
-	return pemPair{string(cert), string(key)}, err
+	key, err := textfile.Read(c.keyFile)
+	return pemPair{cert, key}, err
 }
 
 func (c *Certificate) parse(files pemPair) (*tls.Certificate, error) {

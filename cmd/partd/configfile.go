@@ -1,0 +1,153 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// unreadableFile is a configuration file that gives no settings at all. It is reported alone,
+// because every other complaint would follow from it.
+type unreadableFile struct{ error }
+
+func (e unreadableFile) Unwrap() error { return e.error }
+
+// wholeFile is the key of the suspicions that concern no single setting.
+const wholeFile = ""
+
+func fromFile(path string) (source, error) {
+	src := source{name: "file", values: map[string]string{}}
+	if path == "" {
+		return src, nil
+	}
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return src, unreadableFile{err}
+	}
+	src.values, err = parseFile(b)
+	src.suspicions = suspectYAML(b, path)
+	if err != nil {
+		return src, fmt.Errorf("%s: %w", path, err)
+	}
+	return src, nil
+}
+
+// parseFile reads a YAML mapping of settings to scalars or lists of scalars.
+func parseFile(b []byte) (map[string]string, error) {
+	doc, err := parseMapping(b)
+	if err != nil {
+		return map[string]string{}, unreadableFile{err}
+	}
+	var known []string
+	for _, s := range settings {
+		known = append(known, s.names()...)
+	}
+	values := map[string]string{}
+	var errs []error
+	for key, n := range doc {
+		text, err := scalars(&n)
+		meant := strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(key, "-", "_")), strings.ToLower(envPrefix))
+		switch {
+		case key != meant && slices.Contains(known, meant):
+			err = fmt.Errorf("line %d: unknown setting %q; write %s", n.Line, key, meant)
+		case !slices.Contains(known, key):
+			err = fmt.Errorf("line %d: unknown setting %q", n.Line, key)
+		case err != nil:
+			err = fmt.Errorf("line %d: %s %w", n.Line, key, err)
+		default:
+			values[key] = text
+		}
+		errs = append(errs, err)
+	}
+	slices.SortFunc(errs, func(a, b error) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+	return values, errors.Join(errs...)
+}
+
+// parseMapping quotes nothing of a file that is no mapping: it may be that of a secret.
+func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
+	var file yaml.Node
+	if err := yaml.Unmarshal(b, &file); err != nil {
+		return nil, syntaxError(err)
+	}
+	if len(file.Content) == 0 {
+		return nil, nil
+	}
+	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
+		return nil, fmt.Errorf(`line %d: want settings, a line "name: value" each`, top.Line)
+	}
+	err = file.Decode(&doc)
+	if list := new(yaml.TypeError); errors.As(err, &list) {
+		err = errors.New(list.Errors[0])
+	}
+	return doc, err
+}
+
+func syntaxError(err error) error {
+	reason := strings.TrimPrefix(err.Error(), "yaml: ")
+	switch {
+	case strings.Contains(reason, "UTF-") || strings.Contains(reason, "control characters"):
+		return fmt.Errorf("invalid YAML: %s (save the file as UTF-8 text)", reason)
+	case strings.HasPrefix(reason, "unknown anchor"): // the library quotes it, and it may be a secret
+		reason = "a value begins with *"
+	}
+	return fmt.Errorf("invalid YAML: %s (indent with spaces, and quote values that begin with a special character such as * or [)", reason)
+}
+
+// scalars returns the text of a scalar, or of a list joined by commas.
+func scalars(n *yaml.Node) (string, error) {
+	var texts []string
+	for _, item := range elements(n) {
+		if item.Kind != yaml.ScalarNode || item.Tag == "!!null" {
+			return "", errors.New("needs a value or a list of values")
+		}
+		texts = append(texts, item.Value)
+	}
+	return strings.Join(texts, ","), nil
+}
+
+func elements(n *yaml.Node) []*yaml.Node {
+	if n.Kind == yaml.SequenceNode {
+		return n.Content
+	}
+	return []*yaml.Node{n}
+}
+
+// suspectYAML finds the YAML that parseFile accepts but does not apply, by setting.
+func suspectYAML(b []byte, path string) map[string][]suspicion {
+	found := map[string][]suspicion{}
+	add := func(key, format string, args ...any) {
+		found[key] = append(found[key], suspicion{path + ": " + fmt.Sprintf(format, args...), refuseNewNode})
+	}
+	doc, _ := parseMapping(b) // parseFile reports the error
+	tagged := func(n *yaml.Node) bool { return !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary" }
+	for _, s := range settings {
+		for _, name := range s.names() {
+			n, given := doc[name]
+			switch {
+			case !given || n.Kind == yaml.AliasNode:
+			case slices.ContainsFunc(elements(&n), tagged):
+				add(s.key, "line %d: %s begins with a YAML tag (!), which is ignored; quote the value or remove the tag", n.Line, name)
+			case len(elements(&n)) > 1 && !strings.HasPrefix(s.kind, "list") && name != "sealing_keys":
+				add(s.key, "line %d: %s takes one value, not a list", n.Line, name)
+			}
+		}
+	}
+	decoder := yaml.NewDecoder(bytes.NewReader(b))
+	for first := true; ; first = false {
+		var content any
+		err := decoder.Decode(&content)
+		if errors.Is(err, io.EOF) || err != nil && first {
+			return found
+		}
+		if !first && (err != nil || content != nil) {
+			add(wholeFile, "only the first YAML document is read; remove the --- or ... line between the settings")
+			return found
+		}
+	}
+}
