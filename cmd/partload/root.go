@@ -9,10 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/agent"
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/version"
 )
 
 const rootHelp = `Put load on a Partstore cluster, or on any store that speaks S3, through one or
@@ -54,6 +56,7 @@ var (
 // run executes one command line and returns its exit status.
 func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(string) string) int {
 	cmd := newRoot(env{terminal.NewWriter(out), stderr, getenv})
+	cliflag.Extend(cmd, getenv("HOME"))
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
 	if err != nil {
@@ -99,6 +102,7 @@ func newRoot(e env) *cobra.Command {
 		Use:           "partload --endpoint URL [flags]",
 		Short:         "Load and verify an object store",
 		Long:          rootHelp,
+		Version:       version.Line("partload"),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          arguments(0),
@@ -114,6 +118,7 @@ func newRoot(e env) *cobra.Command {
 	cmd.SetErr(e.stderr)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
 	cmd.AddCommand(newVerify(e), newClean(e), newCmp(e), newReport(e), newMix(e), newAgent(e), newVersion())
+	cmd.SetVersionTemplate("{{.Version}}\n")
 	return cmd
 }
 

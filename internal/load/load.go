@@ -24,6 +24,7 @@ import (
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/internal/qsclient"
 )
 
 // Bounds of tidying up.
@@ -82,6 +83,12 @@ func New(cfg Config, book ledger.Recorder) (*Load, error) {
 func (l *Load) Prepare(ctx context.Context) error {
 	c := l.newClient(-1, report.NewMeter())
 	err := c.createBucket(ctx)
+	if answer := new(qsclient.Error); errors.As(err, &answer) && answer.OtherAPI {
+		if l.cfg.Dialect == "s3" {
+			return fmt.Errorf("prepare: the endpoint serves the QingStor API; use --dialect qingstor, or the S3 port: %w", err)
+		}
+		return fmt.Errorf("prepare: the endpoint serves the S3 API; add --dialect s3: %w", err)
+	}
 	if err == nil && l.workload.prepare != nil {
 		err = l.workload.prepare(ctx, c)
 	}

@@ -37,6 +37,7 @@ type Error struct {
 	Code      string // QingStor's error code, "" if the answer had none
 	Message   string
 	RequestID string
+	OtherAPI  bool // an S3 server answered a QingStor request, or the reverse
 }
 
 func (e *Error) Error() string {
@@ -159,6 +160,7 @@ func (c *Client) call(ctx context.Context, want int, r Request, out any) (http.H
 
 func newError(resp *http.Response, body []byte) error {
 	e := &Error{Status: resp.StatusCode, RequestID: resp.Header.Get("X-Qs-Request-Id")}
+	e.OtherAPI = e.RequestID == "" && (resp.Header.Get("X-Amz-Request-Id") != "" || bytes.Contains(body, []byte("<Error>")))
 	var answer struct{ Code, Message string }
 	if json.Unmarshal(body, &answer) == nil {
 		e.Code, e.Message = answer.Code, answer.Message

@@ -57,11 +57,12 @@ func (k Keys) Pick(rng *rand.Rand, n int) int {
 // Step is one thing that a user does.
 type Step struct {
 	Do       string
-	Weight   int   // default 1
-	Size     Sizes // of put, upload, abort and range
-	Part     Sizes // of upload and abort; default 8MiB
-	Parallel int   // parts at a time; default 1
-	Page     int   // keys in a page of list; default 40
+	Weight   int      `yaml:"-"`               // Share as a whole number; 0: the step never runs
+	Share    *float64 `yaml:"weight" json:"-"` // as written; default 1
+	Size     Sizes    // of put, upload, abort and range
+	Part     Sizes    // of upload and abort; default 8MiB
+	Parallel int      // parts at a time; default 1
+	Page     int      // keys in a page of list; default 40
 }
 
 // Stores reports whether the step makes an object.
@@ -104,10 +105,13 @@ func Parse(file []byte) (Mix, error) {
 	if err := d.Decode(&m); err != nil && err != io.EOF {
 		return m, err
 	}
+	if err := checkMisreads(file); err != nil {
+		return m, err
+	}
 	if len(m.Steps) == 0 {
 		return m, errors.New("mix: want at least one step, such as {do: put, size: 1MiB}")
 	}
-	errs := []error{m.Keys.complete(slices.ContainsFunc(m.Steps, Step.Stores))}
+	errs := []error{m.weigh(), m.Keys.complete(slices.ContainsFunc(m.Steps, Step.Stores))}
 	for i := range m.Steps {
 		if err := m.Steps[i].complete(); err != nil {
 			errs = append(errs, fmt.Errorf("step %d: %w", i+1, err))
@@ -154,10 +158,10 @@ func (s *Step) complete() error {
 		return fmt.Errorf("%s needs a size", s.Do)
 	case s.Do == "put" && !s.Size.Within(0, MaxPart), s.Do == "range" && !s.Size.Within(1, MaxPart):
 		return fmt.Errorf("%s: want sizes up to 5GiB, and no empty range", s.Do)
-	case s.Weight < 0 || s.Weight > maxWeight || s.Parallel < 0 || s.Parallel > 64 || s.Page < 0 || s.Page > 1000:
-		return fmt.Errorf("want a weight from 1 to %d, parallel from 1 to 64, a page from 1 to 1000", maxWeight)
+	case s.Parallel < 0 || s.Parallel > 64 || s.Page < 0 || s.Page > 1000:
+		return errors.New("want parallel from 1 to 64, and a page from 1 to 1000")
 	}
-	s.Weight, s.Parallel, s.Page = cmp.Or(s.Weight, 1), cmp.Or(s.Parallel, 1), cmp.Or(s.Page, 40)
+	s.Parallel, s.Page = cmp.Or(s.Parallel, 1), cmp.Or(s.Page, 40)
 	if inParts && s.Part == nil {
 		s.Part = Sizes{{8 << 20, 8 << 20, 1}}
 	}

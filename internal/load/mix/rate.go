@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Rate is arrivals a second. It goes evenly from From to To and stays there. The zero Rate
@@ -27,7 +29,7 @@ func ParseRate(s string) (Rate, error) {
 	}
 	r := Rate{From: perSecond(from), To: perSecond(to)}
 	var err error
-	r.Over, err = time.ParseDuration(over)
+	r.Over, err = units.ParseDuration(over)
 	if ok := err == nil && r.Over >= 0 && r.From >= 0 && r.To >= 1e-4 && max(r.From, r.To) <= 1e7; !ok {
 		return Rate{}, fmt.Errorf("rate %q: want one such as 200/s or 30/m, or a ramp such as 50/s-400/s:5m", s)
 	}
@@ -37,8 +39,8 @@ func ParseRate(s string) (Rate, error) {
 // perSecond returns NaN for what is no rate.
 func perSecond(s string) float64 {
 	number, unit, _ := strings.Cut(s, "/")
-	seconds := map[string]float64{"": 1, "s": 1, "m": 60, "h": 3600}[unit]
-	n, err := strconv.ParseFloat(number, 64)
+	seconds := map[string]float64{"": 1, "s": 1, "sec": 1, "m": 60, "min": 60, "h": 3600}[strings.TrimSpace(unit)]
+	n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	if err != nil || seconds == 0 {
 		return math.NaN()
 	}

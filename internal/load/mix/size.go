@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // MaxPart is the most that one request may put.
@@ -16,15 +19,15 @@ const MaxPart = 5 << 30
 
 // ParseSize reads a size such as "64KiB".
 func ParseSize(s string) (int64, error) {
-	s = strings.TrimSpace(s)
-	digits := strings.TrimRight(s, "KMGTPiB")
-	shift, known := map[string]int{"": 0, "B": 0, "KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40, "PiB": 50}[s[len(digits):]]
-	n, err := strconv.ParseUint(digits, 10, 60-shift)
-	if !known || err != nil {
-		return 0, fmt.Errorf("size %q: want a whole number with B, KiB, MiB, GiB or TiB", s)
+	n, err := units.ParseBytes(s)
+	if err == nil && n >= 1<<60 { // sums of sizes must not overflow
+		return 0, fmt.Errorf("size %q is too large", s)
 	}
-	return int64(n) << shift, nil
+	return n, err
 }
+
+// groupedDigits matches a number with a comma as thousands separator, such as 1,024.
+var groupedDigits = regexp.MustCompile(`(^|[-,\s])\d{1,3},0\d\d(\D|$)`)
 
 // Sizes is a distribution of sizes, written SIZE[-SIZE][:WEIGHT],...
 type Sizes []Span
@@ -37,6 +40,9 @@ type Span struct {
 
 // ParseSizes reads a distribution such as "1KiB-64KiB:8,5MiB".
 func ParseSizes(s string) (sizes Sizes, err error) {
+	if groupedDigits.MatchString(s) {
+		return nil, fmt.Errorf("sizes %q: a comma separates sizes; write numbers without thousands separators", s)
+	}
 	for item := range strings.SplitSeq(s, ",") {
 		var span Span
 		if item, span.Weight, err = cutWeight(item); err != nil {
@@ -82,12 +88,12 @@ const maxWeight = 1_000_000
 
 // cutWeight takes ITEM[:WEIGHT] apart.
 func cutWeight(s string) (item string, weight int, err error) {
-	item, digits, weighted := strings.Cut(s, ":")
+	item, digits, weighted := strings.Cut(strings.TrimSpace(s), ":")
 	if !weighted {
 		return item, 1, nil
 	}
-	if weight, err = strconv.Atoi(digits); err != nil || weight < 1 || weight > maxWeight {
-		return "", 0, fmt.Errorf("weight %q: want 1 to %d", digits, maxWeight)
+	if weight, err = strconv.Atoi(strings.TrimSpace(digits)); err != nil || weight < 1 || weight > maxWeight {
+		return "", 0, fmt.Errorf("weight %q: want a whole number from 1 to %d", digits, maxWeight)
 	}
 	return item, weight, nil
 }

@@ -9,10 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 // Report is the outcome of a run.
@@ -89,12 +90,12 @@ type Objective struct {
 
 // Read reads a report in JSON.
 func Read(path string) (*Report, error) {
-	b, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}
 	var r Report
-	if err := json.Unmarshal(b, &r); err != nil {
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		return nil, fmt.Errorf("%s is no report in JSON: %w", path, err)
 	}
 	if len(r.Operations) == 0 {
