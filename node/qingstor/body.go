@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 )
@@ -43,7 +44,7 @@ func parseJSON(text []byte, v any) error {
 		return object.Refuse(errInvalidRequest, "The member %q has the wrong type", wrongType.Field)
 	}
 	if err != nil {
-		return errInvalidJSON
+		return object.Refuse(errInvalidJSON, "The request body is not valid JSON: %s", dialect.JSONSyntax(text))
 	}
 	return nil
 }

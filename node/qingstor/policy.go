@@ -1,11 +1,14 @@
 package qingstor
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 )
@@ -159,6 +162,9 @@ func checkPolicy(c *call, text []byte) (any, error) {
 	if len(p.Statements) == 0 || len(p.Statements) > maxStatements {
 		return nil, object.Refuse(errInvalidRequest, "A policy has 1 to %d statements", maxStatements)
 	}
+	if err := checkPolicyFields(text); err != nil {
+		return nil, err
+	}
 	ids := map[string]bool{}
 	for i, s := range p.Statements {
 		if why := s.wrong(c.bucket.Name); why != "" {
@@ -172,9 +178,32 @@ func checkPolicy(c *call, text []byte) (any, error) {
 	return p, nil
 }
 
+// checkPolicyFields refuses repeated fields, and unknown ones in a statement. Other documents
+// ignore them, but a misspelled condition would grant access that it was meant to restrict.
+func checkPolicyFields(text []byte) error {
+	const conditionDepth = 4
+	if field := dialect.RepeatedJSONField(text, conditionDepth); field != "" {
+		return object.Refuse(errInvalidRequest, "The field %.100q appears twice in one object", field)
+	}
+	var p struct{ Statement []json.RawMessage }
+	if err := parseJSON(text, &p); err != nil {
+		return err
+	}
+	for i, raw := range p.Statement {
+		d := json.NewDecoder(bytes.NewReader(raw))
+		d.DisallowUnknownFields()
+		if err := d.Decode(new(statement)); err != nil {
+			return object.Refuse(errInvalidRequest, "Statement %d: %s", i+1, dialect.JSONField(err))
+		}
+	}
+	return nil
+}
+
 // wrong says what is wrong with a statement, "" for nothing.
 func (s statement) wrong(bucket string) string {
 	b, err := json.Marshal(s)
+	unknown := slices.IndexFunc(s.Action, func(a string) bool { return !isAction(a) })
+	foreign := slices.IndexFunc(s.Resource, func(r string) bool { return !validResource(r, bucket) })
 	switch {
 	case err != nil || len(b) > maxStatementSize:
 		return "it is too long"
@@ -190,10 +219,10 @@ func (s statement) wrong(bucket string) string {
 		return "a user is the ID of one, usr-..., or *"
 	case len(s.Action) == 0 || s.Action.size() > maxPolicyActions:
 		return "actions of 1 to 500 characters in all are required"
-	case s.Action.has(func(a string) bool { return !isAction(a) }):
-		return "an action is unknown"
-	case s.Resource.has(func(r string) bool { return !validResource(r, bucket) }):
-		return "a resource is neither the bucket nor the bucket, a slash and a pattern"
+	case unknown >= 0:
+		return fmt.Sprintf("unknown action %.100q", s.Action[unknown])
+	case foreign >= 0:
+		return fmt.Sprintf("invalid resource %.100q: use %s or %[2]s/<pattern>", s.Resource[foreign], bucket)
 	case len(s.Resource) == 0 && s.Action.has(func(a string) bool { return !isBucketAction(a) }):
 		return "an action on objects needs a resource"
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -20,8 +21,8 @@ const maxPolicy = 20 << 10
 
 type policy struct {
 	Version    string
-	ID         string          `json:"Id"`
-	Statements list[statement] `json:"Statement"`
+	ID         string                `json:"Id"`
+	Statements list[json.RawMessage] `json:"Statement"`
 }
 
 type statement struct {
@@ -174,7 +175,7 @@ func readActions(e *object.Effort, names list[text]) (all object.Actions, err er
 			}
 		}
 		if !known {
-			return 0, malformedPolicy("Policy has invalid action: a policy here cannot speak of %.100q", string(name))
+			return 0, malformedPolicy("Policy has invalid action: %.100q is not supported", string(name))
 		}
 		all |= neutral
 	}
@@ -187,22 +188,26 @@ func readPolicy(document []byte) (object.Policy, error) {
 	e := object.NewEffort()
 	var p policy
 	if err := strictly(document, &p); err != nil {
-		if own := new(object.Refusal); errors.As(err, &own) {
-			return nil, err
-		}
-		return nil, malformedPolicy("This policy is not valid JSON, or has members that are not known")
+		return nil, malformedPolicy("Invalid policy: %s", dialect.JSONField(err))
 	}
-	if len(p.Statements) == 0 || !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, p.Version) {
-		return nil, malformedPolicy("A policy needs a Statement, and the Version 2012-10-17")
+	if len(p.Statements) == 0 {
+		return nil, malformedPolicy("Missing required field Statement")
+	}
+	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, p.Version) {
+		return nil, malformedPolicy("Invalid policy Version %.100q: use 2012-10-17", p.Version)
 	}
 	var deny, allow object.Policy
-	for i, s := range p.Statements {
+	for i, raw := range p.Statements {
+		var s statement
+		if err := strictly(raw, &s); err != nil {
+			return nil, inStatement(i, err)
+		}
 		read, err := s.read(e)
+		if errors.Is(err, errMalformedPolicy) {
+			return nil, inStatement(i, err)
+		}
 		if err != nil {
 			return nil, err
-		}
-		if read == nil {
-			return nil, malformedPolicy("Statement %d needs an Effect, and one each of Principal or NotPrincipal, Action or NotAction, Resource or NotResource; NotPrincipal is for Deny", i+1)
 		}
 		if read[0].Allow {
 			allow = append(allow, read...)
@@ -213,12 +218,36 @@ func readPolicy(document []byte) (object.Policy, error) {
 	return append(deny, allow...), nil
 }
 
-// read returns nothing if the statement lacks something.
+// inStatement adds the number of a statement to an error in it.
+func inStatement(index int, err error) error {
+	if own := new(object.Refusal); errors.As(err, &own) {
+		return malformedPolicy("%s (statement %d)", own.Message, index+1)
+	}
+	return malformedPolicy("Invalid policy: %s (statement %d)", dialect.JSONField(err), index+1)
+}
+
+// checkFields reports a field that is missing or conflicts with another.
+func (s statement) checkFields() error {
+	if s.Effect != "Allow" && s.Effect != "Deny" {
+		return malformedPolicy("Invalid Effect %.100q: use Allow or Deny", s.Effect)
+	}
+	for _, f := range []struct {
+		name           string
+		plain, negated int
+	}{{"Principal", len(s.Principal), len(s.NotPrincipal)}, {"Action", len(s.Action), len(s.NotAction)}, {"Resource", len(s.Resource), len(s.NotResource)}} {
+		if (f.plain == 0) == (f.negated == 0) {
+			return malformedPolicy("Exactly one of %s and Not%[1]s is required", f.name)
+		}
+	}
+	if s.Effect == "Allow" && s.NotPrincipal != nil {
+		return malformedPolicy("NotPrincipal requires the Effect Deny")
+	}
+	return nil
+}
+
 func (s statement) read(e *object.Effort) (object.Policy, error) {
-	one := func(a, b int) bool { return (a == 0) != (b == 0) }
-	if !one(len(s.Principal), len(s.NotPrincipal)) || !one(len(s.Action), len(s.NotAction)) || !one(len(s.Resource), len(s.NotResource)) ||
-		s.Effect != "Deny" && (s.Effect != "Allow" || s.NotPrincipal != nil) {
-		return nil, nil
+	if err := s.checkFields(); err != nil {
+		return nil, err
 	}
 	actions, err := readActions(e, slices.Concat(s.Action, s.NotAction))
 	if err != nil {
@@ -257,6 +286,13 @@ func (s statement) read(e *object.Effort) (object.Policy, error) {
 
 // checkPolicy judges the policy of a bucket, which speaks of no other.
 func checkPolicy(document []byte, bucket string) error {
+	// Only new policies get these two checks: stored ones must stay readable.
+	if why := dialect.JSONSyntax(document); why != "" {
+		return malformedPolicy("This policy is not valid JSON: %s", why)
+	}
+	if field := dialect.RepeatedJSONField(document, 2); field != "" { // deeper ones all apply
+		return malformedPolicy("Invalid policy: the field %.100q appears twice in one object", field)
+	}
 	e := object.NewEffort()
 	p, err := readPolicy(document)
 	for _, s := range p {

@@ -1,0 +1,74 @@
+package dialect
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// JSONSyntax says where and why a document is not valid JSON, or returns "" if it is.
+func JSONSyntax(document []byte) string {
+	if json.Valid(document) {
+		return ""
+	}
+	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
+		if bytes.HasPrefix(document, []byte(mark)) {
+			return "it begins with a byte-order mark; save it as UTF-8 without one"
+		}
+	}
+	syntax := new(json.SyntaxError)
+	errors.As(json.Unmarshal(document, new(struct{})), &syntax)
+	before := document[:max(syntax.Offset-1, 0)]
+	line, column := bytes.Count(before, []byte("\n"))+1, len(before)-bytes.LastIndexByte(before, '\n')
+	return fmt.Sprintf("line %d, column %d: %v", line, column, syntax)
+}
+
+// JSONField says which field an error of encoding/json is about, without the names of Go types.
+func JSONField(err error) string {
+	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
+		if wrong.Field == "" {
+			return "expected an object, not a JSON " + wrong.Value
+		}
+		return fmt.Sprintf("the field %q has the wrong type (%s)", wrong.Field, wrong.Value)
+	}
+	return fmt.Sprintf("%.200s", strings.TrimPrefix(err.Error(), "json: "))
+}
+
+// RepeatedJSONField returns the first field that one object of a valid document has twice, in
+// any letter case, or "". encoding/json would keep only the last. Objects are searched down to
+// the given depth, where the outermost has depth 1 and arrays do not count.
+func RepeatedJSONField(document []byte, depth int) string {
+	var open []map[string]bool
+	start, end := 0, 0 // of the last string
+	for i := 0; i < len(document); i++ {
+		switch document[i] {
+		case '"':
+			for start, i = i, i+1; i < len(document) && document[i] != '"'; i++ {
+				if document[i] == '\\' {
+					i++
+				}
+			}
+			end = i + 1
+		case '{':
+			open = append(open, nil)
+		case '}':
+			open = open[:len(open)-1]
+		case ':':
+			var name string
+			if len(open) > depth || json.Unmarshal(document[start:end], &name) != nil {
+				continue
+			}
+			seen := &open[len(open)-1]
+			if (*seen)[strings.ToLower(name)] {
+				return name
+			}
+			if *seen == nil {
+				*seen = map[string]bool{}
+			}
+			(*seen)[strings.ToLower(name)] = true
+		}
+	}
+	return ""
+}

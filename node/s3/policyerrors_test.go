@@ -1,0 +1,36 @@
+package s3
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestPolicyErrorsNameThePositionOrField(t *testing.T) {
+	const good = `{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::b/*"}`
+	const whole = `{"Statement":[` + good + `]}`
+	second := func(old, changed string) string {
+		return `{"Statement":[` + good + "," + strings.Replace(good, old, changed, 1) + `]}`
+	}
+	for document, want := range map[string]string{
+		"{\n  \"Statement\": [,]}":             "line 2, column 17",
+		"":                                     "line 1, column 1",
+		"\ufeff" + whole:                       "byte-order mark",
+		whole + "\n" + whole:                   "line 2, column 1",
+		`{"Statements":[]}`:                    `unknown field "Statements"`,
+		`{"Version":2012}`:                     `"Version" has the wrong type`,
+		`{"Statement":[],` + whole[1:]:         `"Statement" appears twice`,
+		second(`{`, `{"effect":"Deny",`):       `"Effect" appears twice`,
+		second(`"Action"`, `"Actions"`):        `unknown field "Actions" (statement 2)`,
+		second(`"Allow"`, `"allow"`):           `Effect "allow": use Allow or Deny (statement 2)`,
+		second(`"Principal":"*",`, ``):         "Principal and NotPrincipal is required (statement 2)",
+		second(`s3:GetObject`, `s3:GetObjekt`): `"s3:GetObjekt" is not supported (statement 2)`,
+	} {
+		if err := checkPolicy([]byte(document), "b"); !errors.Is(err, errMalformedPolicy) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", document, err, want)
+		}
+	}
+	if _, err := readPolicy([]byte(`{"Statement":[],` + whole[1:] + "x")); err != nil {
+		t.Errorf("a policy that an earlier release stored: %v", err)
+	}
+}
