@@ -51,18 +51,20 @@ func (x *createBucket) code(c *codec.Coder) {
 }
 
 func (x *createBucket) apply(m *machine) (result, error) {
-	return m.once(x.Request, func() (result, error) {
-		name := x.Bucket.Name
-		if name == "" || strings.IndexByte(name, 0) >= 0 {
-			return refuse(ErrInvalid), nil
-		}
-		if found, err := m.has(bucketKey(name)); err != nil {
-			return result{}, err
-		} else if found {
-			return refuse(ErrBucketExists), nil
-		}
-		return result{}, m.put(bucketKey(name), x.Bucket.code)
-	})
+	return m.once(x.Request, func() (result, error) { return x.create(m) })
+}
+
+func (x *createBucket) create(m *machine) (result, error) {
+	name := x.Bucket.Name
+	if name == "" || strings.IndexByte(name, 0) >= 0 {
+		return refuse(ErrInvalid), nil
+	}
+	if found, err := m.has(bucketKey(name)); err != nil {
+		return result{}, err
+	} else if found {
+		return refuse(ErrBucketExists), nil
+	}
+	return result{}, m.put(bucketKey(name), x.Bucket.code)
 }
 
 type deleteBucket struct {

@@ -79,6 +79,8 @@ const (
 	kindEndGroups    commandKind = 93
 
 	kindCloseClass commandKind = 94
+
+	kindCreateBucketWithPolicy commandKind = 95
 )
 
 // kinds is what there is to know of each kind of command.
@@ -139,6 +141,8 @@ var kinds = [256]struct {
 	kindEndGroups:       {empty: func() command { return &endGroups{} }, since: Version3, mends: true},
 	kindCloseClass:      {empty: func() command { return &closeClass{} }, since: Version4, mends: true},
 	kindRaiseVersion:    {empty: func() command { return &raiseVersion{} }},
+
+	kindCreateBucketWithPolicy: {empty: func() command { return &createBucketWithPolicy{} }, since: Version7, grows: true},
 }
 
 // since is never for a kind that nobody gave a version.

@@ -92,6 +92,7 @@ func samples() []command {
 		}},
 		&endGroups{Request: testRequest(17), Class: layout.StandardClass, Version: 300, Groups: []layout.GroupID{0, 300}},
 		&closeClass{Request: testRequest(17), Class: layout.StandardClass, Version: 300},
+		&createBucketWithPolicy{createBucket{testRequest(17), Bucket{Name: "photos", Owner: "usr-1", Created: time.Unix(1700000000, 0).UTC()}}, []byte{LaterForm, '{', '}'}},
 		&reencodePart{WidenedPart{
 			PartRef: PartRef{Upload: testUpload(1), Number: 7, Attempt: layout.NewAttemptID(3, 1000, 9)},
 			Layout:  testPart(7, 5<<20, layout.NewAttemptID(4, 2000, 1)).Layout,

@@ -1,0 +1,47 @@
+package metadata
+
+import (
+	"context"
+	"errors"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// createBucketWithPolicy creates a bucket and its policy in one step, so that no reader and no
+// crash finds the bucket without the policy. It leaves an existing bucket unchanged.
+type createBucketWithPolicy struct {
+	createBucket
+	Policy []byte
+}
+
+func (*createBucketWithPolicy) kind() commandKind { return kindCreateBucketWithPolicy }
+func (x *createBucketWithPolicy) code(c *codec.Coder) {
+	x.createBucket.code(c)
+	c.Bytes(&x.Policy, MaxSettingSize)
+}
+
+func (x *createBucketWithPolicy) apply(m *machine) (result, error) {
+	return m.once(x.Request, func() (result, error) {
+		if len(x.Policy) == 0 {
+			return refuse(ErrInvalid), nil
+		}
+		if res, err := x.create(m); err != nil || res.err() != nil {
+			return res, err
+		}
+		return result{}, m.put(settingKey(x.Bucket.Name, SettingPolicy), codeSetting(&x.Policy))
+	})
+}
+
+// CreateBucketWithPolicy creates a bucket that has a policy from the start. Below Version7 this
+// takes two commands, and an error may leave the bucket without the policy.
+func (r *Raft) CreateBucketWithPolicy(ctx context.Context, b Bucket, policy []byte) error {
+	_, err := r.propose(ctx, &createBucketWithPolicy{createBucket{Request: layout.NewRequestID(), Bucket: b}, policy})
+	if !errors.Is(err, ErrNotYet) || !r.Knows(Version2) {
+		return err
+	}
+	if err := r.CreateBucket(ctx, b); err != nil {
+		return err
+	}
+	return r.ChangeSetting(ctx, b.Name, SettingPolicy, policy)
+}
