@@ -62,16 +62,21 @@ func (n *Node) openAPIs() {
 	n.s3.speak(http.HandlerFunc(s3.ServeStarting))
 	n.qingstor.unencrypted, n.s3.unencrypted = qingstor.ServeUnencrypted, s3.ServeUnencrypted
 	n.requests.ctx, n.requests.cancel = context.WithCancel(context.Background()) // until Close
+	minio := n.minioPaths()
 	n.client = &http.Server{
 		BaseContext: func(ln net.Listener) context.Context { return context.WithValue(n.requests.ctx, dialectKey{}, ln) },
 		ConnContext: front.ConnContext,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			listener := r.Context().Value(dialectKey{}).(*clientListener)
+			if listener == &n.s3 && !front.Unencrypted(r) && minio.Serve(w, r) {
+				return // a health check is no client load
+			}
 			if !n.requests.begin(r.Context()) {
 				panic(http.ErrAbortHandler) // Close was called while this one was on its way in
 			}
 			defer n.requests.end(r.Context())
 			defer n.served.own.track(r.Context())()
-			r.Context().Value(dialectKey{}).(*clientListener).ServeHTTP(w, r)
+			listener.ServeHTTP(w, r)
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
@@ -84,7 +89,7 @@ func (n *Node) openAPIs() {
 		Handler: admin.NewHandler(admin.Config{
 			Service: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
 			Access: admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
-			Record: n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: operator{n}, Logger: n.log,
+			Record: n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: operator{n}, Buckets: operator{n}, Logger: n.log,
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,

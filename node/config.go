@@ -131,6 +131,10 @@ type Config struct {
 	// believed about whose request they pass on. Default: none.
 	TrustedProxies []string
 
+	// Buckets are created for the root user at each start if they are missing, before clients
+	// are served: NAME, or NAME:download for one whose objects anyone may download.
+	Buckets []string
+
 	// MaxBuckets bounds the buckets of a user, and MaxOpenUploads the unfinished uploads
 	// of a bucket. What is there stays.
 	MaxBuckets, MaxOpenUploads int
@@ -274,8 +278,9 @@ func (c Config) WithDefaults() Config {
 // Validate reports everything wrong with c at once, what its data directory keeps
 // included.
 func (c Config) Validate() error {
+	errDirs := c.checkDirectories() // by the settings alone
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkBackups(), c.checkLocalAccess(), datadir.CheckNesting(c.DataDir)}
+	errs := []error{err, c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), errDirs}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -44,9 +45,39 @@ func (n *Node) whoWasHere() string {
 	return ""
 }
 
+// namesNoOthers reports whether the settings are those of a single node.
+func (c Config) namesNoOthers() bool {
+	return len(c.Seeds) == 0 && c.BootstrapExpect <= 1 && c.Invitation == nil
+}
+
+// checkDirectories reports why no new node should be created in the configured directories.
+func (c Config) checkDirectories() error {
+	err := errors.Join(datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
+	if err == nil && c.namesNoOthers() {
+		err = datadir.CheckLeftovers(c.DataDir, c.StoreDirs, c.ClusterSecret != "")
+	}
+	return err
+}
+
+// forgetDeleted lets a single node start over after its data directory was deleted.
+func (n *Node) forgetDeleted() error {
+	if !n.cfg.namesNoOthers() {
+		return nil
+	}
+	deleted, err := datadir.ForgetDeleted(n.cfg.DataDir)
+	if deleted {
+		n.log.Warn("the data directory was deleted; starting a new, empty cluster", "dir", n.cfg.DataDir)
+	}
+	return err
+}
+
 func (n *Node) leaveTrace() {
 	id := n.formation.identity()
-	err := datadir.LeaveTrace(n.cfg.DataDir, datadir.Trace{Node: id.Node, Name: id.Name, Cluster: id.Cluster, Since: time.Now().UTC().Truncate(time.Second)})
+	peers := n.knownPeers.Load()
+	err := datadir.LeaveTrace(n.cfg.DataDir, datadir.Trace{
+		Node: id.Node, Name: id.Name, Cluster: id.Cluster, Since: time.Now().UTC().Truncate(time.Second),
+		Standalone: n.cfg.namesNoOthers() && (peers == nil || len(*peers) == 0),
+	})
 	if err != nil {
 		n.log.Info("no trace can be left outside the data directory: should the drives of all nodes be missing at a start, they would look new", "err", err)
 	}

@@ -245,7 +245,7 @@ func (f *formation) mayPropose(members []cluster.Member) bool {
 func (f *formation) unwilling() string {
 	switch {
 	case f.before != "":
-		return f.before + ": is its drive mounted? If a new cluster is wanted: partctl cluster bootstrap"
+		return f.before + ": is its drive mounted? To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.expect == 0:
 		return fmt.Sprintf("waits for a cluster at %s; it founds none, for it has no bootstrap_expect. If a new cluster is wanted: partctl cluster bootstrap", strings.Join(f.seeds, ", "))
 	}

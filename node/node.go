@@ -78,6 +78,8 @@ type Node struct {
 	token     ownToken // of the admin API
 	mirror    mirror   // of the data directory
 
+	servesClients atomic.Bool // the client ports no longer answer that the node is starting
+
 	view      atomic.Pointer[layout.View]
 	viewStale chan struct{}
 
@@ -216,7 +218,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 // openDir locks the data directory, reads whose it is, and completes the configuration
 // with what is kept there.
 func (n *Node) openDir() (datadir.Identity, error) {
-	if err := os.MkdirAll(n.cfg.DataDir, 0o700); err != nil {
+	if err := datadir.Make(n.cfg.DataDir); err != nil {
 		return datadir.Identity{}, err
 	}
 	lock, err := datadir.Lock(n.cfg.DataDir)
@@ -225,6 +227,9 @@ func (n *Node) openDir() (datadir.Identity, error) {
 	}
 	n.onClose(closeDir, lock.Close)
 	n.lock = lock
+	if err := n.forgetDeleted(); err != nil {
+		return datadir.Identity{}, err
+	}
 	id, err := datadir.Load(n.cfg.DataDir, n.cfg.Name)
 	if err != nil {
 		return id, err
@@ -415,6 +420,10 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("events", n.recordEvents)
 	serve("findings", n.watchFindings)
 	serve("greeting", n.greet)
-	n.serveClients()
+	if len(n.cfg.Buckets) > 0 {
+		serve("buckets", n.provideBuckets)
+	} else {
+		n.serveClients()
+	}
 	return n.takeIncarnation(ctx)
 }

@@ -1,8 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"math"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -28,4 +32,33 @@ func (o operator) Buckets(ctx context.Context) ([]admin.Bucket, error) {
 		buckets[i] = admin.Bucket{Name: b.Name, Owner: b.Owner, Created: b.Created, Objects: u.Objects, Bytes: u.Bytes, Uploads: uploads}
 	}
 	return buckets, nil
+}
+
+// CreateBucket implements admin.BucketEditor.
+func (o operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
+	if err := checkBucketName(b.Name); err != nil {
+		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	}
+	if b.Owner = cmp.Or(b.Owner, rootOwner); b.Owner != rootOwner {
+		users, err := o.registry.Users(ctx)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(users, func(u metadata.User) bool { return u.ID == b.Owner }) {
+			return fmt.Errorf("%w: %.100q; \"partctl user list\" shows the IDs", metadata.ErrUserNotFound, b.Owner)
+		}
+	}
+	return o.createBucket(ctx, b)
+}
+
+// DeleteBucket implements admin.BucketEditor.
+func (o operator) DeleteBucket(ctx context.Context, name string) error {
+	if err := checkBucketName(name); err != nil {
+		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	}
+	err := o.registry.DeleteBucket(ctx, name)
+	if errors.Is(err, metadata.ErrBucketNotEmpty) {
+		err = fmt.Errorf("%w: %s has objects or unfinished uploads. Delete it with its contents through an S3 client: aws s3 rb --force s3://%[2]s", err, name)
+	}
+	return err
 }

@@ -30,6 +30,9 @@ func (n *Node) keepPeers(ctx context.Context) error {
 				n.log.Warn("write down peers", "err", err)
 			}
 			n.mirrorFiles()
+			if len(now) == 0 || len(known) == 0 {
+				n.leaveTrace() // it says whether the node is alone
+			}
 			known = now
 		}
 		n.rememberAddress()

@@ -41,6 +41,9 @@ func (n *Node) Ready(ctx context.Context) error {
 	if len(n.currentView().Groups) == 0 {
 		return errors.New("placement groups have not reached this node yet")
 	}
+	if !n.servesClients.Load() {
+		return errors.New("the configured buckets are not created yet")
+	}
 	if err := n.checkClock(ctx); err != nil {
 		return err
 	}

@@ -207,4 +207,5 @@ func (n *Node) serveClients() {
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
+	n.servesClients.Store(true)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func newBucket(e *env) *cobra.Command {
-	return group("bucket", "What is in the buckets, and whose they are", newBucketList(e))
+	return group("bucket", "List, create and delete buckets", newBucketList(e), newBucketCreate(e), newBucketDelete(e))
 }
 
 // bucketOrders are by what buckets can be listed; what there is most of comes first.

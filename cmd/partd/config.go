@@ -21,7 +21,7 @@ func newConfig(environ []string) *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newConfigCheck(environ))
+	cmd.AddCommand(newConfigCheck(environ), newConfigKeys(environ))
 	return cmd
 }
 

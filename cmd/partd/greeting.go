@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // greeter tells whoever started a node for the first time how to go on.
@@ -78,7 +79,7 @@ func (g greeter) founded(about node.Greeting) string {
 		b.WriteString(": one drive, one copy of everything")
 	}
 	b.WriteString(".\n")
-	if g.container != "" && sameDrive(about.DataDir, "/") {
+	if g.container != "" && (sameDrive(about.DataDir, "/") || datadir.OnAnonymousVolume(about.DataDir)) {
 		b.WriteString("It goes with this container: to keep it, start one with a volume, -v data:/data.\n")
 	}
 	if about.Waits != nil {

@@ -126,6 +126,9 @@ func addSettingFlags(flags *pflag.FlagSet) {
 			help += fmt.Sprintf(" (default %s)", def)
 		}
 		flags.String(flagName(s.key), "", help)
+		if s.kind == booleanKind {
+			flags.Lookup(flagName(s.key)).NoOptDefVal = "true"
+		}
 	}
 }
 
@@ -199,5 +202,5 @@ func assemble(values []value) (serveConfig, error) {
 
 func (c serveConfig) validate() error {
 	_, refused := c.review()
-	return errors.Join(refused, c.node.Validate(), checkSecrets(c.node))
+	return errors.Join(refused, c.node.Validate(), checkSecrets(c.node, c.allowShortSecrets))
 }

@@ -17,17 +17,20 @@ const leastSecret = 16
 // checkSecrets reports the secrets that are too short for a new cluster, if the node
 // is to found one. A cluster that has such secrets goes on, new nodes included, and
 // each of its nodes warns of them. The cluster secret is never shorter.
-func checkSecrets(c node.Config) error {
+func checkSecrets(c node.Config, allowShort bool) error {
 	founds := len(c.Seeds) == 0 || c.BootstrapExpect > 0
 	if _, err := os.Stat(filepath.Join(c.DataDir, datadir.IdentityFile)); !founds || !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	var errs []error
-	for _, s := range []struct{ key, secret string }{{"secret_access_key", c.SecretAccessKey}, {"admin_token", c.AdminToken}} {
-		if s.secret != "" && len(s.secret) < leastSecret {
-			errs = append(errs, fmt.Errorf("%s has %d bytes; a new cluster wants at least %d (a node that joins one has seeds, and no bootstrap_expect)",
-				s.key, len(s.secret), leastSecret))
+	check := func(key, secret, fix string) {
+		if secret != "" && len(secret) < leastSecret {
+			errs = append(errs, fmt.Errorf("%s has %d bytes; a new cluster needs at least %d. %s", key, len(secret), leastSecret, fix))
 		}
 	}
+	if !allowShort {
+		check("secret_access_key", c.SecretAccessKey, "Use a longer one, or for development set allow_short_secrets (PARTSTORE_ALLOW_SHORT_SECRETS=true)")
+	}
+	check("admin_token", c.AdminToken, "Use a longer one")
 	return errors.Join(errs...)
 }

@@ -23,6 +23,9 @@ func TestANewClusterTakesNoShortSecrets(t *testing.T) {
 	}{
 		{"a node on its own", short, short, nil, []string{"secret_access_key has 15 bytes", "admin_token has 15 bytes"}},
 		{"one of several that found a cluster", short, long, []string{"--seeds", "b:1", "--bootstrap-expect", "3"}, []string{"secret_access_key has 15 bytes"}},
+		{"the error names the way out", short, long, nil, []string{"PARTSTORE_ALLOW_SHORT_SECRETS=true"}},
+		{"short secrets allowed", short, long, []string{"--allow-short-secrets"}, nil},
+		{"a short token is never allowed", short, short, []string{"--allow-short-secrets"}, []string{"admin_token has 15 bytes"}},
 		{"secrets that are long enough", long, long, nil, nil},
 		{"no token", long, "", nil, nil},
 		{"a node that joins a cluster", short, short, []string{"--seeds", "b:1"}, nil},

@@ -18,6 +18,8 @@ type serveConfig struct {
 	logLevel  slog.Level
 	logFormat string
 
+	allowShortSecrets bool
+
 	suspicions []suspicion
 }
 
@@ -95,6 +97,8 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.AccessKeyID })},
 	{key: "secret_access_key", kind: "secret", secret: true, help: "secret of the root access key, at least 16 bytes in a new cluster; default: as for access_key_id",
 		field: text(func(c *serveConfig) *string { return &c.node.SecretAccessKey })},
+	{key: "allow_short_secrets", kind: booleanKind, help: "accept a secret_access_key shorter than 16 bytes in a new cluster; for development only, and each start still logs a warning",
+		field: boolean(func(c *serveConfig) *bool { return &c.allowShortSecrets })},
 	{key: "sealing_keys", kind: "secret", secret: true, help: "seal the secrets of the other access keys, and the keys of objects that the service encrypts: base64 of 32 bytes each, comma-separated, the same on every node; the first seals, all open; default: as for access_key_id; without one there is neither",
 		field: text(func(c *serveConfig) *string { return &c.node.SealingKeys })},
 	{key: "cluster_secret", kind: "secret", secret: true, help: "shared by all nodes, at least 16 bytes; default: as for access_key_id",
@@ -117,6 +121,8 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.FetchHosts })},
 	{key: "trusted_proxies", kind: "list of networks", help: "proxies, such as 10.0.0.0/8, that are believed when they say by X-Forwarded-For or the PROXY protocol whose request they pass on, and by X-Forwarded-Proto whether it came by TLS; policies judge that address; default: none, the address of the connection counts",
 		field: list(func(c *serveConfig) *[]string { return &c.node.TrustedProxies })},
+	{key: "buckets", kind: "list of names", help: "buckets to create for the root user at each start if they are missing, before clients are served; NAME:download also lets anyone download its objects, and applies only when the bucket is created",
+		field: list(func(c *serveConfig) *[]string { return &c.node.Buckets })},
 	{key: "max_buckets", kind: "count", help: "how many buckets a user may have; more that are there stay",
 		field: count(func(c *serveConfig) *int { return &c.node.MaxBuckets })},
 	{key: "max_open_uploads", kind: "count", help: "how many unfinished uploads a bucket may have; more that are there stay",
@@ -208,6 +214,19 @@ func list(of func(*serveConfig) *[]string) field {
 			return nil
 		},
 		show: func(c *serveConfig) string { return strings.Join(*of(c), ",") },
+	}
+}
+
+// booleanKind is the kind of a setting whose flag needs no value.
+const booleanKind = "true or false"
+
+func boolean(of func(*serveConfig) *bool) field {
+	return field{
+		set: func(c *serveConfig, s string) (err error) {
+			*of(c), err = units.ParseBool(s)
+			return err
+		},
+		show: func(c *serveConfig) string { return strconv.FormatBool(*of(c)) },
 	}
 }
 

@@ -57,6 +57,8 @@ var errorTable = []struct {
 	{metadata.ErrObjectNotFound, http.StatusNotFound, "object_not_found", ErrNotFound},
 	{metadata.ErrUserNotFound, http.StatusNotFound, "user_not_found", ErrNotFound},
 	{metadata.ErrKeyNotFound, http.StatusNotFound, "key_not_found", ErrNotFound},
+	{metadata.ErrBucketExists, http.StatusConflict, CodeBucketExists, ErrRefused},
+	{metadata.ErrBucketNotEmpty, http.StatusConflict, "bucket_not_empty", ErrRefused},
 	{metadata.ErrUserExists, http.StatusConflict, "user_exists", ErrRefused},
 	{metadata.ErrUserInUse, http.StatusConflict, "user_in_use", ErrRefused},
 	{ErrMargin, http.StatusConflict, "no_margin", ErrMargin},

@@ -61,6 +61,9 @@ type Config struct {
 	// Holds serves the routes that hold and release chunks. Default: there are no such routes.
 	Holds HoldService
 
+	// Buckets serves the routes that create and delete buckets. Default: there are no such routes.
+	Buckets BucketEditor
+
 	// Record makes an event of what an operator changed. Default: it is only logged.
 	Record func(ctx context.Context, kind, reason string)
 
@@ -72,7 +75,7 @@ type Config struct {
 func NewHandler(cfg Config) http.Handler {
 	h := &handler{
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
-		unusable: cfg.Unusable, holds: cfg.Holds,
+		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets,
 		log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -100,6 +103,8 @@ type handler struct {
 	warned   sync.Once
 	last     lastOverview
 	log      *slog.Logger
+
+	bucketEditor BucketEditor
 }
 
 // started has an error answered while the node is starting.

@@ -53,6 +53,8 @@ func (h *handler) routes() map[string]route {
 		"GET /debug/pprof/profile": {RightAdmin, http.HandlerFunc(pprof.Profile)},
 		"GET /debug/pprof/trace":   {RightAdmin, http.HandlerFunc(pprof.Trace)},
 
+		"DELETE /v1/bucket":         h.changes(h.deleteBucket, settings, "delete bucket", "id"),
+		"POST /v1/buckets":          h.changes(h.createBucket, settings, "create bucket", "name", "user", "download"),
 		"POST /v1/datakeys/reseal":  h.changes(h.resealDataKeys, logged, "reseal data keys"),
 		"DELETE /v1/domain":         h.changes(h.unbindDomain, settings, "unbind domain", "id"),
 		"POST /v1/gc/pause":         h.changes(h.pauseGarbage, settings, "pause garbage collection", "for"),

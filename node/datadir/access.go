@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"github.com/partstore/partstore/internal/terminal"
 )
 
 // explain says whose the directory is if that is why this process may not use it: in a
@@ -25,5 +27,16 @@ func explain(dir string, err error) error {
 	if int(owner.Uid) == os.Geteuid() {
 		return fmt.Errorf("%w: if partd or partctl ran as root in this directory, give its files back with \"chown -R %d %s\"", err, owner.Uid, dir)
 	}
-	return fmt.Errorf("%w: directory %s belongs to user %d, and this is user %d", err, dir, owner.Uid, os.Geteuid())
+	return fmt.Errorf("%w: directory %s belongs to user %d, and this is user %d. Run as its owner, or change the owner with \"chown -R %[4]d:%d %s\". "+
+		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner.Uid, os.Geteuid(), os.Getegid(), terminal.Word(dir))
+}
+
+// Make creates a data directory if it is missing.
+func Make(dir string) error {
+	err := os.MkdirAll(dir, 0o700)
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w: create it for this user with \"sudo install -d -o %d -g %d %s\". For a container's bind mount, do that on the host",
+			err, os.Geteuid(), os.Getegid(), terminal.Word(dir))
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package datadir
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,13 +34,24 @@ func resolvedAsFarAsItExists(path string) string {
 	return path
 }
 
-func unmounted(dir, fstab, mountinfo string) string {
-	var mounted []string
+// isMountPoint reports whether something is mounted on dir, a bind mount included. It is
+// false on systems that have no list of mounts, where the device number has to tell.
+func isMountPoint(dir string) bool {
+	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
+	return err == nil && slices.Contains(mountPoints(string(mountinfo)), dir)
+}
+
+func mountPoints(mountinfo string) (mounted []string) {
 	for l := range strings.Lines(mountinfo) {
 		if fields := strings.Fields(l); len(fields) > 4 {
 			mounted = append(mounted, unescaped(fields[4]))
 		}
 	}
+	return mounted
+}
+
+func unmounted(dir, fstab, mountinfo string) string {
+	mounted := mountPoints(mountinfo)
 	for l := range strings.Lines(fstab) {
 		at := mountPointAtBoot(l)
 		if at == "" || slices.Contains(mounted, at) {
@@ -82,4 +94,22 @@ func unescaped(path string) string {
 		path = path[1:]
 	}
 	return b.String()
+}
+
+// OnAnonymousVolume reports whether dir is a container volume without a name, which a new
+// container does not get again.
+func OnAnonymousVolume(dir string) bool {
+	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
+	return err == nil && onAnonymousVolume(dir, string(mountinfo))
+}
+
+var anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}/_data$`)
+
+func onAnonymousVolume(dir, mountinfo string) bool {
+	for l := range strings.Lines(mountinfo) {
+		if fields := strings.Fields(l); len(fields) > 4 && unescaped(fields[4]) == dir && anonymousVolume.MatchString(fields[3]) {
+			return true
+		}
+	}
+	return false
 }

@@ -156,6 +156,9 @@ func (o *opener) identify(s *Store) {
 		return
 	case !o.Identity.owns(id) && !(s.Dir == o.own && o.Identity.Store.IsZero()):
 		s.Err = fmt.Errorf("store %s is here: %w", id, errForeign)
+		if cluster != o.Identity.Cluster && !slices.Contains(o.Identity.Predecessors, cluster) {
+			s.Err = fmt.Errorf("%w; it belongs to cluster %s. To delete its data permanently and use the drive here, stop the node and run: %s", s.Err, cluster, emptyCommand(s.Dir))
+		}
 		return
 	}
 	o.found[id], s.ID, s.Err = s.Dir, id, nil

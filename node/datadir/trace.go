@@ -20,6 +20,10 @@ type Trace struct {
 	Name    string           `json:"name"`
 	Cluster layout.ClusterID `json:"cluster"`
 	Since   time.Time        `json:"since"`
+
+	// Standalone says that the node was the only one of its cluster, and that its directory was
+	// on the same mount as this trace. If the directory is empty, no drive or node has its data.
+	Standalone bool `json:"standalone,omitempty"`
 }
 
 const traceSuffix = ".partstore"
@@ -37,10 +41,12 @@ func LeaveTrace(dir string, t Trace) error {
 	if err != nil {
 		return err
 	}
+	t.Standalone = t.Standalone && mount != dir && !isMountPoint(dir)
 	err = writeTrace(traceOf(dir, dir), t)
 	if mount == dir || mount == string(filepath.Separator) {
 		return err
 	}
+	t.Standalone = false // this one is read when the drive is missing
 	return writeTrace(traceOf(mount, dir), t)
 }
 
@@ -76,14 +82,14 @@ func resolved(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return filepath.EvalSymlinks(dir)
+	return resolvedAsFarAsItExists(dir), nil
 }
 
 // writeTrace writes in place: the directory may not be the node's.
 func writeTrace(path string, t Trace) error {
 	var old Trace
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
-		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster {
+		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone {
 		return nil
 	}
 	b, err := json.MarshalIndent(t, "", "  ")

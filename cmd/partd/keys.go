@@ -1,0 +1,58 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+func newConfigKeys(environ []string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "keys",
+		Short: "Print the root access key and its secret",
+		Long: `Print the root access key that "partd serve" uses with the same flags, environment
+and file, as shell variables for S3 clients. The node may be running or stopped.`,
+		Example: `  export $(partd config keys --data-dir data)
+  docker exec partstore partd config keys`,
+		Args: noArgs,
+	}
+	addSettingFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		values, err := resolve(cmd.Flags(), environ)
+		if err != nil {
+			return err
+		}
+		c, err := assemble(values)
+		if err != nil {
+			return err
+		}
+		keys, err := c.rootKey()
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", terminal.Word(keys.AccessKeyID), terminal.Word(keys.SecretAccessKey))
+		return nil
+	}
+	return cmd
+}
+
+// rootKey returns the root access key from the settings, or else from the data directory.
+func (c serveConfig) rootKey() (datadir.Secrets, error) {
+	keys := datadir.Secrets{AccessKeyID: c.node.AccessKeyID, SecretAccessKey: c.node.SecretAccessKey}
+	complete := func() bool { return keys.AccessKeyID != "" && keys.SecretAccessKey != "" }
+	if complete() {
+		return keys, nil
+	}
+	if c.node.DataDir == "" {
+		return keys, errors.New("data directory is required: add --data-dir")
+	}
+	kept, err := datadir.LoadSecrets(c.node.DataDir)
+	if keys = keys.Or(kept); err == nil && !complete() {
+		err = fmt.Errorf("no root access key is set or stored in %s: start the node first, or use the same settings as for \"partd serve\"", c.node.DataDir)
+	}
+	return keys, err
+}

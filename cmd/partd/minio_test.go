@@ -1,0 +1,56 @@
+package main
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/node"
+)
+
+func TestMinIOKeysAreNotIgnoredSilently(t *testing.T) {
+	for _, tc := range []struct {
+		variable, ours string
+		warns          bool
+	}{
+		{"MINIO_ROOT_USER=minioadmin", "", true},
+		{"MINIO_ACCESS_KEY=minioadmin", "", true},
+		{"MINIO_ROOT_USER=minioadmin", "minioadmin", false},
+		{"MINIO_ROOT_USER=", "", false},
+	} {
+		var log strings.Builder
+		serveConfig{node: node.Config{AccessKeyID: tc.ours}}.warnOfMinIOKeys(slog.New(slog.NewTextHandler(&log, nil)), []string{tc.variable})
+		if strings.Contains(log.String(), "PARTSTORE_ACCESS_KEY_ID") != tc.warns {
+			t.Errorf("%+v: log %q", tc, log.String())
+		}
+	}
+}
+
+func TestAMinIODirectoryIsRefused(t *testing.T) {
+	old := t.TempDir()
+	if err := os.Mkdir(filepath.Join(old, ".minio.sys"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"--data-dir", old}, {"--data-dir", t.TempDir(), "--store-dirs", old}} {
+		if status, _, stderr := partd(t, nil, append([]string{"config", "check"}, args...)...); status != exitError || !strings.Contains(stderr, old+" holds MinIO data") {
+			t.Errorf("%q: %d, %q", args, status, stderr)
+		}
+	}
+}
+
+func TestBucketsAreValidated(t *testing.T) {
+	for list, want := range map[string]string{
+		"one, two:download": "",
+		"Photos":            `invalid bucket name "Photos"`,
+		"one:public":        `unknown option "public"`,
+		"one:":              `unknown option ""`,
+		"one,one:download":  `"one" is listed twice`,
+	} {
+		status, _, stderr := partd(t, []string{"PARTSTORE_BUCKETS=" + list}, "config", "check", "--data-dir", t.TempDir())
+		if (status == exitDone) != (want == "") || !strings.Contains(stderr, want) {
+			t.Errorf("%q: %d, %q; want %q", list, status, stderr, want)
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/s3"
+)
+
+// parseBuckets reads Config.Buckets.
+func parseBuckets(list []string) (buckets []admin.NewBucket, err error) {
+	for _, item := range list {
+		name, option, hasOption := strings.Cut(item, ":")
+		if err := checkBucketName(name); err != nil {
+			return nil, fmt.Errorf("buckets: %w", err)
+		}
+		if hasOption && option != "download" {
+			return nil, fmt.Errorf("buckets: unknown option %q of %q: write %[2]s, or %[2]s:download for public downloads", option, name)
+		}
+		if slices.ContainsFunc(buckets, func(b admin.NewBucket) bool { return b.Name == name }) {
+			return nil, fmt.Errorf("buckets: %q is listed twice", name)
+		}
+		buckets = append(buckets, admin.NewBucket{Name: name, Owner: rootOwner, Download: hasOption})
+	}
+	return buckets, nil
+}
+
+func (c Config) checkBuckets() error {
+	if len(c.Buckets) > c.MaxBuckets {
+		return fmt.Errorf("buckets: %d are listed, but max_buckets is %d", len(c.Buckets), c.MaxBuckets)
+	}
+	_, err := parseBuckets(c.Buckets)
+	return err
+}
+
+func checkBucketName(name string) error {
+	if !object.IsBucketName(name) {
+		return fmt.Errorf("invalid bucket name %.100q: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", name)
+	}
+	return nil
+}
+
+// createBucket creates a bucket for the settings or an operator. max_buckets limits only clients.
+func (n *Node) createBucket(ctx context.Context, b admin.NewBucket) error {
+	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: n.cfg.Now()}
+	if b.Download {
+		return n.registry.CreateBucketWithPolicy(ctx, row, s3.DownloadPolicy(b.Name))
+	}
+	return n.registry.CreateBucket(ctx, row)
+}
+
+// provideBuckets creates the configured buckets that are missing, and then lets clients in.
+// A bucket that the registry refuses is logged, and does not keep the others from being served.
+func (n *Node) provideBuckets(ctx context.Context) error {
+	buckets, err := parseBuckets(n.cfg.Buckets)
+	if err != nil {
+		return err
+	}
+	for _, b := range buckets {
+		err := n.provideBucket(ctx, b)
+		for errors.Is(err, metadata.ErrUnavailable) && n.registry.Status().Room != "none" && ctx.Err() == nil {
+			select {
+			case <-ctx.Done():
+			case <-time.After(startRetry):
+				err = n.provideBucket(ctx, b)
+			}
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			n.log.Error("cannot create a configured bucket; the next start tries again", "bucket", b.Name, "err", err)
+		}
+	}
+	n.serveClients()
+	return nil
+}
+
+func (n *Node) provideBucket(ctx context.Context, b admin.NewBucket) error {
+	existing, err := n.registry.Bucket(ctx, b.Name)
+	if err == nil && existing.Owner != b.Owner {
+		n.log.Warn("a configured bucket belongs to another user, and is left unchanged", "bucket", b.Name, "owner", existing.Owner)
+	}
+	if !errors.Is(err, metadata.ErrBucketNotFound) {
+		return err
+	}
+	// A new cluster gets its version just before its groups.
+	if t, _ := n.registry.LocalTopology(); b.Download && len(t.Groups) == 0 && !n.registry.Knows(metadata.Version7) {
+		return errStarting
+	}
+	switch err := n.createBucket(ctx, b); {
+	case err == nil:
+		n.log.Info("created bucket", "bucket", b.Name, "public_download", b.Download)
+	case !errors.Is(err, metadata.ErrBucketExists): // else another node was first
+		return err
+	}
+	return nil
+}

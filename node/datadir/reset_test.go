@@ -1,0 +1,36 @@
+package datadir
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestOnlyADeletedSingleNodeIsForgotten(t *testing.T) {
+	for _, tc := range []struct {
+		name       string
+		standalone bool
+		change     func(dir string) error
+		want       bool
+	}{
+		{"deleted", true, os.RemoveAll, true},
+		{"emptied", true, func(dir string) error { return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)) }, true},
+		{"member of a larger cluster", false, os.RemoveAll, false},
+		{"renamed", true, func(dir string) error { return os.Rename(dir, dir+".old") }, false},
+		{"untouched", true, func(string) error { return nil }, false},
+	} {
+		dir, trace, id := filepath.Join(t.TempDir(), "data"), aTrace(), newIdentity("node1")
+		trace.Node, trace.Standalone = id.Node, true
+		err := errors.Join(os.Mkdir(dir, 0o700), Save(dir, id), LeaveTrace(dir, trace))
+		trace.Standalone = tc.standalone // the cluster may have grown since
+		if err := errors.Join(err, LeaveTrace(dir, trace), tc.change(dir)); err != nil {
+			t.Fatal(err)
+		}
+		forgot, err := ForgetDeleted(dir)
+		_, found, errFind := FindTrace(dir)
+		if forgot != tc.want || found == tc.want || errors.Join(err, errFind) != nil {
+			t.Errorf("%s: forgotten %t, %v; trace found %t, %v", tc.name, forgot, err, found, errFind)
+		}
+	}
+}

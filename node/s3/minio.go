@@ -1,0 +1,86 @@
+package s3
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+// MinIOPaths answers the URLs below /minio/ that set-ups written for MinIO call on the S3 port:
+// the health checks, and the admin API, which is refused with a pointer to partctl.
+type MinIOPaths struct {
+	// Domains are those below which a host name may address a bucket. Such a request is for
+	// an object, whatever its path.
+	Domains front.Domains
+
+	// Ready returns nil if the node can serve clients.
+	Ready func(context.Context) error
+
+	// LacksBucket reports whether a bucket is known not to exist.
+	LacksBucket func(ctx context.Context, name string) bool
+
+	mu      sync.Mutex
+	checked time.Time
+	ready   bool
+}
+
+const (
+	// readyAge is how long a result of Ready is reused. Anyone may ask, and it writes to a drive.
+	readyAge = time.Second
+	// readyTimeout bounds one call of Ready.
+	readyTimeout = 1500 * time.Millisecond
+)
+
+// Serve answers the request if it is one of these, and reports whether it did. "minio" is a
+// valid bucket name, so everything else is left to the S3 API.
+func (m *MinIOPaths) Serve(w http.ResponseWriter, r *http.Request) bool {
+	path, query := front.SplitTarget(r.RequestURI)
+	rest, ok := strings.CutPrefix(path, "/minio/")
+	if !ok || hostBucket(front.NormalHost(r.Host), m.Domains) != "" {
+		return false
+	}
+	switch rest {
+	case "health/live", "health/ready", "health/cluster", "health/cluster/read":
+		if r.Method != http.MethodGet && r.Method != http.MethodHead || r.Header["Authorization"] != nil || strings.Contains(query, "Signature=") {
+			return false
+		}
+		m.serveHealth(w, r, rest == "health/live")
+		return true
+	}
+	if (strings.HasPrefix(rest, "admin/v3/") || strings.HasPrefix(rest, "admin/v4/")) && m.LacksBucket(r.Context(), "minio") {
+		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The MinIO admin API is not supported. Use partctl to manage users, keys and the cluster.")
+		return true
+	}
+	return false
+}
+
+func (m *MinIOPaths) serveHealth(w http.ResponseWriter, r *http.Request, live bool) {
+	introduce(w.Header(), newRequestID())
+	w.Header().Set("Cache-Control", "no-store")
+	switch {
+	case r.URL.Query().Get("maintenance") == "true": // asks whether the node may be stopped, so 200 could be a lie
+		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The maintenance check is not supported. Use partctl node ok-to-stop.")
+	case live || m.isReady(r.Context()):
+		w.WriteHeader(http.StatusOK)
+	default:
+		w.Header().Set("Retry-After", "1")
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+}
+
+func (m *MinIOPaths) isReady(ctx context.Context) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Since(m.checked) >= readyAge {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readyTimeout) // other requests share the result
+		defer cancel()
+		m.ready = m.Ready(ctx) == nil
+		m.checked = time.Now()
+	}
+	return m.ready
+}
