@@ -8,6 +8,11 @@ COPY --chown=65532:65532 bin/image/empty /data
 COPY --chown=65532:65532 bin/image/empty /tmp
 USER 65532:65532
 ENV PATH=/ PARTSTORE_DATA_DIR=/data
+VOLUME /data
+WORKDIR /data
+# S3 and QingStor.
+EXPOSE 9000 7070
+HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=5 CMD ["/partprobe"]
 ENTRYPOINT ["/partd"]
 CMD ["serve"]
 ARG VERSION=devel

@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo up down smoke generate ci help
+.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo prepare up down smoke generate ci help
 
 ## build: build everything into bin/
 build:
@@ -60,6 +60,11 @@ vuln:
 ## demo: upload a file, stop two of six nodes, read it back
 demo:
 	@scripts/demo
+
+## prepare: build the image and write .env and the secrets, so that "docker compose up" works
+prepare:
+	@scripts/image
+	@scripts/make-env
 
 ## up: compose cluster of six nodes; returns when it is healthy. PROFILES=three, six, six,monitoring ...
 up:

@@ -1,6 +1,7 @@
 # Six nodes on one host, scheme 4+2, for trying things out and for tests: losing
-# the host loses everything. Start it with "make up". No version key: Compose v2
-# wants none, and docker-compose 1.29 needs none.
+# the host loses everything. Start it with "make up", or with "make prepare" and then
+# "docker compose up". No version key: Compose v2 wants none, and docker-compose 1.29
+# needs none.
 
 x-node: &node
   image: partstore:local
@@ -27,7 +28,7 @@ x-environment: &environment
   PARTSTORE_BOOTSTRAP_EXPECT: "6"
   PARTSTORE_SCHEME: 4+2
   PARTSTORE_DRAIN_TIMEOUT: 20s
-  PARTSTORE_ACCESS_KEY_ID: ${PARTSTORE_ACCESS_KEY_ID:?run scripts/make-env first}
+  PARTSTORE_ACCESS_KEY_ID: ${PARTSTORE_ACCESS_KEY_ID:?run make prepare first}
   PARTSTORE_SECRET_ACCESS_KEY_FILE: ${PARTSTORE_SECRET_ACCESS_KEY_FILE:-}
   PARTSTORE_CLUSTER_SECRET_FILE: ${PARTSTORE_CLUSTER_SECRET_FILE:-}
   PARTSTORE_SEALING_KEYS_FILE: ${PARTSTORE_SEALING_KEYS_FILE:-}

@@ -12,7 +12,7 @@ func TestDevRunsInTheImage(t *testing.T) {
 		t.Skip("needs the image: scripts/smoke")
 	}
 	container := docker(t, "run", "--detach", "--network", "none", "partstore:local", "dev", "-o", "json")
-	t.Cleanup(func() { docker(t, "rm", "--force", container) })
+	t.Cleanup(func() { docker(t, "rm", "--force", "--volumes", container) })
 	for end := time.Now().Add(healthTimeout); ; time.Sleep(200 * time.Millisecond) {
 		logs := docker(t, "logs", container)
 		if strings.Contains(logs, `"ready"`) {

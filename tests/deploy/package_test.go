@@ -51,8 +51,8 @@ func TestTheImageIsThatOfTheDockerfile(t *testing.T) {
 
 	describe := func(image string) string {
 		container := run(t, "docker", "create", image)
-		defer run(t, "docker", "rm", container)
-		return run(t, "docker", "inspect", "--format", "{{with .Config}}{{.User}} {{.Env}} {{.Entrypoint}} {{.Cmd}} {{.Labels}}{{end}}", image) +
+		defer run(t, "docker", "rm", "--volumes", container)
+		return run(t, "docker", "inspect", "--format", "{{with .Config}}{{.User}} {{.Env}} {{.Entrypoint}} {{.Cmd}} {{.Labels}} {{.Volumes}} {{.WorkingDir}} {{.ExposedPorts}} {{json .Healthcheck}}{{end}}", image) +
 			run(t, "bash", "-o", "pipefail", "-c", `docker export "$0" | tar -tv --numeric-owner | awk '{ print $2, $3, $6 }' | sort`, container)
 	}
 	if got, want := describe(image), describe(image+"-built"); got != want {

@@ -101,7 +101,7 @@ func (k *kubelet) deleteAll() {
 		if k.t.Failed() {
 			k.t.Log(try("sh", "-c", `docker logs --tail 20 "$0" 2>&1`, container))
 		}
-		run(k.t, "docker", "rm", "--force", container)
+		run(k.t, "docker", "rm", "--force", "--volumes", container)
 	}
 	k.running = nil
 }
