@@ -46,11 +46,15 @@ func (Settings) ACL(document []byte) (read object.ACL, err error) {
 	return read, err
 }
 
-func checkACL(_ *call, text []byte) (any, error) {
-	l, err := readBody[acl](text)
+func checkACL(c *call, text []byte) (any, error) {
+	sent, err := readSetting[aclAnswer](text) // clients send back what GET returned
 	if err != nil {
 		return nil, err
 	}
+	if sent.Owner.ID != "" && sent.Owner.ID != c.bucket.Owner {
+		return nil, object.Refuse(errInvalidRequest, "An ACL cannot change the owner of a bucket")
+	}
+	l := acl{Grants: sent.Grants}
 	if len(l.Grants) > maxGrants {
 		return nil, object.Refuse(errInvalidRequest, "An ACL has at most %d entries", maxGrants)
 	}

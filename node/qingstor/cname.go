@@ -89,7 +89,7 @@ func (c *call) readCNAME() (req cnameRequest, err error) {
 }
 
 func parseCNAME(text []byte) (req cnameRequest, err error) {
-	if req, err = readBody[cnameRequest](text); err != nil {
+	if req, err = readSetting[cnameRequest](text); err != nil {
 		return req, err
 	}
 	req.Domain = strings.ToLower(strings.TrimSuffix(req.Domain, "."))

@@ -88,7 +88,7 @@ func (c *call) allowOrigin(ctx context.Context, refused error) error {
 func (c *call) answerOptions(context.Context) error { return c.empty(http.StatusOK) }
 
 func checkCORS(_ *call, text []byte) (any, error) {
-	l, err := readBody[cors](text)
+	l, err := readSetting[cors](text)
 	if err != nil {
 		return nil, err
 	}

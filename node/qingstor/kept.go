@@ -25,7 +25,7 @@ type notifications struct {
 }
 
 func checkNotification(_ *call, text []byte) (any, error) {
-	l, err := readBody[notifications](text)
+	l, err := readSetting[notifications](text)
 	if err == nil && len(l.List) == 0 {
 		err = object.Refuse(errInvalidRequest, "There are no notifications")
 	}
@@ -37,7 +37,7 @@ type mirror struct {
 }
 
 func checkMirror(_ *call, text []byte) (any, error) {
-	m, err := readBody[mirror](text)
+	m, err := readSetting[mirror](text)
 	if err == nil && m.Site == "" {
 		err = object.Refuse(errInvalidRequest, "A source_site is required")
 	}
@@ -50,7 +50,7 @@ type logging struct {
 }
 
 func checkLogging(_ *call, text []byte) (any, error) {
-	l, err := readBody[logging](text)
+	l, err := readSetting[logging](text)
 	if err == nil && (l.Bucket == nil || l.Prefix == nil) {
 		err = object.Refuse(errInvalidRequest, "A target_bucket and a target_prefix are required")
 	}
@@ -69,12 +69,13 @@ type replication struct {
 		Destination  struct {
 			Bucket       string `json:"bucket"`
 			StorageClass string `json:"storage_class,omitempty"`
+			Zone         string `json:"zone,omitempty"`
 		} `json:"destination"`
 	} `json:"rules"`
 }
 
 func checkReplication(_ *call, text []byte) (any, error) {
-	l, err := readBody[replication](text)
+	l, err := readSetting[replication](text)
 	if err == nil && len(l.Rules) == 0 {
 		err = object.Refuse(errInvalidRequest, "There are no rules")
 	}
@@ -91,7 +92,7 @@ type versioning struct {
 // checkVersioning keeps SUSPENDED, which is how things are, and refuses what
 // would be a promise to keep old versions.
 func checkVersioning(_ *call, text []byte) (any, error) {
-	v, err := readBody[versioning](text)
+	v, err := readSetting[versioning](text)
 	switch {
 	case err != nil:
 		return nil, err

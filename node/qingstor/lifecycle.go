@@ -51,7 +51,8 @@ type lifecycleTransit struct {
 	StorageClass string `json:"storage_class"`
 }
 
-type noncurrentVersions struct{}
+// noncurrentVersions is refused whatever it contains.
+type noncurrentVersions map[string]any
 
 // action names what a rule does, and after how many days.
 func (r lifecycleRule) action() (name string, days int) {
@@ -69,7 +70,7 @@ func (r lifecycleRule) action() (name string, days int) {
 // checkLifecycle judges a document. Rules that were there before keep their
 // birth, so that a client that sends the same rules every day has them applied.
 func checkLifecycle(c *call, text []byte) (any, error) {
-	l, err := readBody[lifecycle](text)
+	l, err := readSetting[lifecycle](text)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func TestSettings(t *testing.T) {
 		{"cors", `{"cors_rules":[]}`,
 			[]string{
 				`{"cors_rules":[{"allowed_origin":"http://*.a.com","allowed_methods":["GET"],"allowed_headers":["*"],"expose_headers":["X-QS-Date"],"max_age_seconds":200}],"resp_vary":"enable"}`,
-				`{"cors_rules":[{"allowed_origin":"*","allowed_methods":["*"]}],"future":1}`,
+				`{"cors_rules":[{"allowed_origin":"*","allowed_methods":["*"]}],"future":null}`,
 			},
 			[]string{"", `{"cors_rules":[{"allowed_origin":"*","allowed_methods":["*"]}]}`},
 			[]string{

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"bytes"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
@@ -70,14 +69,17 @@ func (c *call) text(limit int64) ([]byte, error) {
 	case c.body.form.SHA256 != nil && sha256.Sum256(text) != *c.body.form.SHA256:
 		return nil, object.ErrBadSHA256
 	}
-	return text, nil
+	if cost := xmlCost(text); cost > 0 {
+		err = c.body.Hold(cost)
+	}
+	return text, err
 }
 
 // parseXML reads a document, in any namespace or none, with at most so many elements:
 // small ones become large values. What is not known in it is left alone.
 func parseXML(text []byte, elements int, v any) error {
-	if bytes.Count(text, []byte("<")) > 2*elements+2 {
-		return object.Refuse(errMalformedXML, "The document has too many elements")
+	if err := checkXMLBounds(text, elements); err != nil {
+		return err
 	}
 	if err := xml.Unmarshal(text, v); err != nil {
 		return errMalformedXML

@@ -134,9 +134,10 @@ func (c *call) readConfiguration() ([]tag, error) {
 	}
 	var wanted struct {
 		XMLName xml.Name `xml:"CreateBucketConfiguration"`
+		Region  string   `xml:"LocationConstraint"` // any region is accepted
 		Tags    []tag    `xml:"Tags>Tag"`
 	}
-	if err := parseXML(text, maxSettingElements, &wanted); err != nil {
+	if err := parseStrictXML(text, maxSettingElements, &wanted); err != nil {
 		return nil, err
 	}
 	return wanted.Tags, checkTags(wanted.Tags, maxBucketTags)

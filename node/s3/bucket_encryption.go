@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // bucketEncryption is what a bucket does to what is written without a word about
@@ -22,6 +23,9 @@ type encryptionRule struct {
 		KeyID     string `xml:"KMSMasterKeyID,omitempty"`
 	} `xml:"ApplyServerSideEncryptionByDefault"`
 	BucketKey bool `xml:"BucketKeyEnabled"` // of no meaning here, but tools compare what they get with what they set
+	Blocked   *struct {
+		Types []string `xml:"EncryptionType"`
+	} `xml:"BlockedEncryptionTypes,omitempty"`
 }
 
 func (c *call) getEncryption(ctx context.Context) error {
@@ -50,6 +54,11 @@ func (c *call) putEncryption(ctx context.Context) error {
 		return checkAlgorithm(rule.Algorithm)
 	case rule.Algorithm == "" || rule.KeyID != "":
 		return object.Refuse(errMalformedXML, "The rule must name the algorithm %s, and no key", object.KeyAlgorithm)
+	}
+	for _, blocked := range orZero(d.Rules[0].Blocked).Types {
+		if blocked != "NONE" {
+			return object.Refuse(signature.NotImplemented, "Encryption types cannot be blocked: BlockedEncryptionTypes must be NONE")
+		}
 	}
 	if err := c.Objects.CanEncrypt(); err != nil {
 		return err

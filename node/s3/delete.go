@@ -57,7 +57,7 @@ func (c *call) deleteObjects(ctx context.Context) error {
 		return object.Refuse(signature.InvalidRequest, "Missing required header for this request: Content-MD5 OR x-amz-checksum-*")
 	}
 	var req deleteRequest
-	if err := parseXML(text, 7*maxDeletes, &req); err != nil {
+	if err := parseStrictXML(text, 7*maxDeletes, &req); err != nil {
 		return err
 	}
 	if len(req.Objects) == 0 || len(req.Objects) > maxDeletes {

@@ -2,7 +2,9 @@ package s3
 
 import (
 	"encoding/json"
+	"encoding/xml"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,26 +27,27 @@ func FuzzSettings(f *testing.F) {
 		var tags tagging
 		frugal.Check(t, 3*len(document), frugalXML, func() {
 			cors, rules, tags = corsDocument{}, lifecycle{}, tagging{}
-			if parseXML(document, maxSettingElements, &cors) == nil {
+			if parseStrictXML(document, maxSettingElements, &cors) == nil {
 				for _, r := range cors.Rules {
 					_ = r.wrong()
 				}
 			}
-			if parseXML(document, maxSettingElements, &rules) == nil && rules.check() == nil {
+			if parseStrictXML(document, maxSettingElements, &rules) == nil && rules.check() == nil {
 				_ = rules.read()
 			}
-			if parseXML(document, maxSettingElements, &tags) == nil {
+			if parseStrictXML(document, maxSettingElements, &tags) == nil {
 				_ = checkTags(tags.Tags, maxBucketTags)
 			}
 		})
 		if rules.check() != nil {
 			return
 		}
-		for _, r := range rules.read() {
-			shown := lifecycle{Rules: []lifecycleRule{lifecycleRuleOf(r)}}
-			if err := shown.check(); err != nil || shown.read()[0].Prefix != r.Prefix {
-				t.Fatalf("%q is shown as %+v: %v", document, shown, err)
-			}
+		kept, err := xml.Marshal(rules)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if again, err := (Settings{}).Lifecycle(marked(kept)); err != nil || !slices.Equal(again, rules.read()) {
+			t.Fatalf("%q is stored as %s: %v", document, kept, err)
 		}
 	})
 }

@@ -1,11 +1,10 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
-	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -13,17 +12,22 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// Bounds of a lifecycle document.
+// minimumSizeHeader says from which size on objects are transitioned. Transitions have no
+// effect, but Terraform waits until it reads the value that it wrote.
 const (
-	maxLifecycleRules = 1000
-	maxLifecycleID    = 255
-	maxLifecycleDays  = 100_000
+	minimumSizeHeader  = "X-Amz-Transition-Default-Minimum-Object-Size"
+	defaultMinimumSize = "all_storage_classes_128K"
+	varyingMinimumSize = "varies_by_storage_class"
 )
 
+// lifecycle is the document in requests, in responses and in the registry. Optional
+// elements are pointers, so that it is read back as it was written.
 type lifecycle struct {
 	XMLName xml.Name        `xml:"LifecycleConfiguration"`
 	Space   string          `xml:"xmlns,attr,omitempty"`
 	Rules   []lifecycleRule `xml:"Rule"`
+
+	MinimumSize string `xml:",omitempty" request:"-"` // the value of minimumSizeHeader
 }
 
 type lifecycleRule struct {
@@ -35,10 +39,11 @@ type lifecycleRule struct {
 	Transition []transition `xml:",omitempty"`
 	Abort      *abortion    `xml:"AbortIncompleteMultipartUpload,omitempty"`
 
-	Noncurrent []struct{} `xml:"NoncurrentVersionExpiration,omitempty"`
-	OldMoves   []struct{} `xml:"NoncurrentVersionTransition,omitempty"`
+	Noncurrent *noncurrent            `xml:"NoncurrentVersionExpiration,omitempty"`
+	OldMoves   []noncurrentTransition `xml:"NoncurrentVersionTransition,omitempty"`
+	Markers    *struct{ Days int }    `xml:"DelMarkerExpiration,omitempty"` // a MinIO extension
 
-	Given int64 `xml:",omitempty"` // Unix time; ours
+	Given int64 `xml:",omitempty" request:"-"` // Unix time; ours
 }
 
 type lifecycleFilter struct {
@@ -46,16 +51,22 @@ type lifecycleFilter struct {
 	And *criteria `xml:",omitempty"`
 }
 
+// empty reports whether a filter has nothing but an empty prefix.
+func (f lifecycleFilter) empty() bool {
+	return f.And == nil && orZero(f.Prefix) == "" && len(f.Tags) == 0 && f.Larger == nil && f.Smaller == nil
+}
+
 type criteria struct {
-	Prefix  *string    `xml:",omitempty"`
-	Tags    []struct{} `xml:"Tag,omitempty"`
-	Larger  *int64     `xml:"ObjectSizeGreaterThan,omitempty"`
-	Smaller *int64     `xml:"ObjectSizeLessThan,omitempty"`
+	Prefix  *string `xml:",omitempty"`
+	Tags    []tag   `xml:"Tag,omitempty"`
+	Larger  *int64  `xml:"ObjectSizeGreaterThan,omitempty"`
+	Smaller *int64  `xml:"ObjectSizeLessThan,omitempty"`
 }
 
 // given is the number of criteria.
-func (f criteria) given() (n int) {
-	for _, is := range []bool{f.Prefix != nil, len(f.Tags) > 0, f.Larger != nil, f.Smaller != nil} {
+func (f criteria) given() int {
+	n := len(f.Tags)
+	for _, is := range []bool{f.Prefix != nil, f.Larger != nil, f.Smaller != nil} {
 		if is {
 			n++
 		}
@@ -66,12 +77,24 @@ func (f criteria) given() (n int) {
 type expiration struct {
 	Days   int    `xml:",omitempty"`
 	Date   string `xml:",omitempty"`
-	Marker string `xml:"ExpiredObjectDeleteMarker,omitempty"`
+	Marker *bool  `xml:"ExpiredObjectDeleteMarker,omitempty"`
+	// AllVersions is a MinIO extension. An object has one version, so it changes nothing.
+	AllVersions *bool `xml:"ExpiredObjectAllVersions,omitempty"`
 }
 
 type transition struct {
-	Days  int    `xml:",omitempty"`
+	Days  *int   `xml:",omitempty"`
 	Date  string `xml:",omitempty"`
+	Class string `xml:"StorageClass"`
+}
+
+type noncurrent struct {
+	Days  *int `xml:"NoncurrentDays,omitempty"`
+	Newer *int `xml:"NewerNoncurrentVersions,omitempty"`
+}
+
+type noncurrentTransition struct {
+	noncurrent
 	Class string `xml:"StorageClass"`
 }
 
@@ -79,20 +102,32 @@ type abortion struct {
 	Days int `xml:"DaysAfterInitiation"`
 }
 
+// orZero returns an optional value, or zero if it is absent.
+func orZero[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}
+
+// aboutVersions reports whether a rule mentions old versions or delete markers.
+func (r lifecycleRule) aboutVersions() bool {
+	e := orZero(r.Expiration)
+	return r.Noncurrent != nil || len(r.OldMoves) > 0 || r.Markers != nil || e.Marker != nil || e.AllVersions != nil
+}
+
 // read reads what was judged when it was set.
 func (d lifecycle) read() (rules []object.LifecycleRule) {
 	for _, r := range d.Rules {
 		read := object.LifecycleRule{ID: r.ID, Off: r.Status != "Enabled", Midnights: true, Given: time.Unix(r.Given, 0)}
 		f := r.criteria()
-		if f.Prefix != nil {
-			read.Prefix = *f.Prefix
+		read.Prefix, read.Larger, read.Smaller = orZero(f.Prefix), orZero(f.Larger), orZero(f.Smaller)
+		read.NotEmpty = f.Larger != nil && *f.Larger == 0
+		tags := metadata.Tags{}
+		for _, t := range f.Tags {
+			tags[t.Key] = t.Value
 		}
-		if f.Larger != nil {
-			read.Larger = *f.Larger
-		}
-		if f.Smaller != nil {
-			read.Smaller = *f.Smaller
-		}
+		read.Tags = object.NewTagFilter(tags)
 		if r.Expiration != nil {
 			read.ExpireDays = r.Expiration.Days
 			read.ExpireFrom, _ = midnight(r.Expiration.Date)
@@ -101,7 +136,11 @@ func (d lifecycle) read() (rules []object.LifecycleRule) {
 			read.AbortDays = r.Abort.Days
 		}
 		for _, move := range r.Transition {
-			read.MoveDays, read.MoveTo = move.Days, move.Class
+			read.MoveDays, read.MoveTo = orZero(move.Days), move.Class
+		}
+		// Earlier releases read such a rule without these parts, and would delete too much.
+		if read.NotEmpty || len(tags) > 0 || r.aboutVersions() || len(r.Transition) > 1 || len(r.Transition) == 1 && read.MoveDays == 0 {
+			read.Since = metadata.Version7
 		}
 		rules = append(rules, read)
 	}
@@ -135,48 +174,57 @@ func (c *call) getLifecycle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rules, err := c.judge.Settings.Lifecycle(document)
+	var d lifecycle
+	if Wrote(document) {
+		err = readKept(document, &d)
+	} else {
+		var rules []object.LifecycleRule
+		rules, err = c.judge.Settings.Lifecycle(document)
+		for _, r := range rules {
+			d.Rules = append(d.Rules, lifecycleRuleOf(r))
+		}
+	}
 	if err != nil {
 		return err
 	}
-	answer := lifecycle{Space: namespace}
-	for _, r := range rules {
-		answer.Rules = append(answer.Rules, lifecycleRuleOf(r))
+	c.w.Header().Set(minimumSizeHeader, cmp.Or(d.MinimumSize, defaultMinimumSize))
+	for i := range d.Rules {
+		d.Rules[i].prepareResponse()
 	}
-	return c.xml(answer)
+	return c.xml(lifecycle{Space: namespace, Rules: d.Rules})
 }
 
+// prepareResponse removes what only the server uses, and completes dates that SDKs could not parse.
+func (r *lifecycleRule) prepareResponse() {
+	complete := func(date *string) {
+		if _, err := time.Parse(time.RFC3339, *date); err != nil && *date != "" {
+			t, _ := midnight(*date)
+			*date = xmlTime(t)
+		}
+	}
+	r.Given = 0
+	if r.Expiration != nil {
+		complete(&r.Expiration.Date)
+	}
+	for i := range r.Transition {
+		complete(&r.Transition[i].Date)
+	}
+}
+
+// lifecycleRuleOf converts a rule that was set with the QingStor API.
 func lifecycleRuleOf(r object.LifecycleRule) lifecycleRule {
-	rule := lifecycleRule{ID: r.ID, Status: "Enabled", Filter: &lifecycleFilter{}}
+	rule := lifecycleRule{ID: r.ID, Status: "Enabled", Filter: &lifecycleFilter{criteria: criteria{Prefix: &r.Prefix}}}
 	if r.Off {
 		rule.Status = "Disabled"
 	}
-	f := criteria{Prefix: &r.Prefix}
-	if r.Larger > 0 {
-		f.Larger = &r.Larger
-	}
-	if r.Smaller > 0 {
-		f.Smaller = &r.Smaller
-	}
-	if r.Prefix == "" && f.given() > 1 {
-		f.Prefix = nil
-	}
-	if f.given() > 1 {
-		rule.Filter.And = &f
-	} else {
-		rule.Filter.criteria = f
-	}
 	if r.ExpireDays > 0 {
 		rule.Expiration = &expiration{Days: r.ExpireDays}
-	}
-	if !r.ExpireFrom.IsZero() {
-		rule.Expiration = &expiration{Date: xmlTime(r.ExpireFrom)}
 	}
 	if r.AbortDays > 0 {
 		rule.Abort = &abortion{r.AbortDays}
 	}
 	if r.MoveDays > 0 {
-		rule.Transition = []transition{{Days: r.MoveDays, Class: r.MoveTo}}
+		rule.Transition = []transition{{Days: &r.MoveDays, Class: r.MoveTo}}
 	}
 	return rule
 }
@@ -188,6 +236,11 @@ func (c *call) putLifecycle(ctx context.Context) error {
 	}
 	if err := d.check(); err != nil {
 		return err
+	}
+	switch d.MinimumSize = c.r.Header.Get(minimumSizeHeader); d.MinimumSize {
+	case "", defaultMinimumSize, varyingMinimumSize:
+	default:
+		return object.Refuse(signature.InvalidArgument, "x-amz-transition-default-minimum-object-size must be %s or %s", defaultMinimumSize, varyingMinimumSize)
 	}
 	document, err := c.Registry.Setting(ctx, c.bucket.Name, metadata.SettingLifecycle)
 	if err != nil {
@@ -207,87 +260,6 @@ func (c *call) putLifecycle(ctx context.Context) error {
 	for i := range d.Rules {
 		d.Rules[i].Given = rules[i].Given.Unix()
 	}
+	c.w.Header().Set(minimumSizeHeader, cmp.Or(d.MinimumSize, defaultMinimumSize))
 	return c.keepXML(ctx, d, http.StatusOK)
 }
-
-// check refuses what is wrong, or cannot be done, and gives rules an ID that have none.
-func (d lifecycle) check() error {
-	if len(d.Rules) == 0 || len(d.Rules) > maxLifecycleRules {
-		return object.Refuse(errMalformedXML, "There are 1 to %d lifecycle rules", maxLifecycleRules)
-	}
-	ids := map[string]bool{}
-	for _, r := range d.Rules {
-		if len(r.ID) > maxLifecycleID || r.ID != "" && ids[r.ID] {
-			return object.Refuse(signature.InvalidArgument, "Rule ID must be unique, and not longer than %d characters", maxLifecycleID)
-		}
-		ids[r.ID] = true
-		if err := r.check(); err != nil {
-			return err
-		}
-	}
-	d.nameRules(ids)
-	return nil
-}
-
-// nameRules gives the same rules the same IDs each time: those that change are new.
-func (d lifecycle) nameRules(taken map[string]bool) {
-	n := 0
-	for i := range d.Rules {
-		for d.Rules[i].ID == "" {
-			n++
-			if id := fmt.Sprint("rule-", n); !taken[id] {
-				d.Rules[i].ID = id
-			}
-		}
-	}
-}
-
-func (r lifecycleRule) check() error {
-	f := r.criteria()
-	switch {
-	case r.Status != "Enabled" && r.Status != "Disabled",
-		(r.Prefix != nil) == (r.Filter != nil),
-		r.Filter != nil && r.Filter.And == nil && r.Filter.given() > 1,
-		r.Filter != nil && r.Filter.And != nil && (r.Filter.given() > 0 || r.Filter.And.given() < 2 && len(r.Filter.And.Tags) < 2),
-		r.Expiration == nil && r.Abort == nil && len(r.Transition)+len(r.Noncurrent)+len(r.OldMoves) == 0:
-		return errMalformedXML
-	case len(r.Noncurrent)+len(r.OldMoves) > 0 || r.Expiration != nil && r.Expiration.Marker != "":
-		return object.Refuse(signature.NotImplemented, "Buckets keep no versions, so lifecycle rule %q cannot be about them", r.ID)
-	case len(f.Tags) > 0:
-		return object.Refuse(signature.NotImplemented, "Lifecycle rule %q cannot choose objects by their tags", r.ID)
-	case f.Larger != nil && *f.Larger < 0 || f.Smaller != nil && *f.Smaller < 1 || f.Larger != nil && f.Smaller != nil && *f.Larger >= *f.Smaller:
-		return object.Refuse(signature.InvalidArgument, "The sizes of lifecycle rule %q leave no object", r.ID)
-	case r.Abort != nil && (f.Larger != nil || f.Smaller != nil):
-		return object.Refuse(signature.InvalidRequest, "AbortIncompleteMultipartUpload cannot be specified with object sizes")
-	case r.Abort != nil && !lifecycleDays(r.Abort.Days):
-		return object.Refuse(signature.InvalidArgument, "'DaysAfterInitiation' for AbortIncompleteMultipartUpload action must be a positive integer")
-	}
-	if e := r.Expiration; e != nil {
-		switch _, isMidnight := midnight(e.Date); {
-		case e.Days != 0 && e.Date != "":
-			return errMalformedXML
-		case e.Date != "" && !isMidnight:
-			return object.Refuse(signature.InvalidArgument, "'Date' must be at midnight GMT")
-		case e.Date == "" && !lifecycleDays(e.Days):
-			return object.Refuse(signature.InvalidArgument, "'Days' for Expiration action must be a positive integer")
-		}
-	}
-	return r.checkTransitions()
-}
-
-// checkTransitions takes one to a class that is kept like any other, and so has no effect.
-func (r lifecycleRule) checkTransitions() error {
-	for _, move := range r.Transition {
-		switch {
-		case move.Class == "" || !slices.Contains(storageClasses, move.Class):
-			return errInvalidStorageClass
-		case move.Date != "" || len(r.Transition) > 1:
-			return object.Refuse(signature.NotImplemented, "Lifecycle rule %q can have one Transition, after some days", r.ID)
-		case !lifecycleDays(move.Days):
-			return object.Refuse(signature.InvalidArgument, "'Days' for Transition action must be a positive integer")
-		}
-	}
-	return nil
-}
-
-func lifecycleDays(n int) bool { return n > 0 && n <= maxLifecycleDays }

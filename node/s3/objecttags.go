@@ -46,7 +46,7 @@ func readTags(h http.Header) (metadata.Tags, error) {
 
 func readTagSet(text []byte) (metadata.Tags, error) {
 	var wanted tagging
-	if err := parseXML(text, maxSettingElements, &wanted); err != nil {
+	if err := parseStrictXML(text, maxSettingElements, &wanted); err != nil {
 		return nil, err
 	}
 	return keptTags(wanted.Tags)

@@ -24,7 +24,6 @@ var fixed = map[string]struct{ root, element, text string }{
 	"notification":      {"NotificationConfiguration", "", ""},
 	"ownershipControls": {"OwnershipControls", "Rule>ObjectOwnership", ownerEnforced},
 	"requestPayment":    {"RequestPaymentConfiguration", "Payer", "BucketOwner"},
-	"versioning":        {"VersioningConfiguration", "", ""},
 }
 
 // element is one of any name.
@@ -79,12 +78,28 @@ func (c *call) putFixed(ctx context.Context) error {
 	if said != fixed[c.route.params].text {
 		return object.Refuse(signature.NotImplemented, "The setting %s cannot be changed", c.route.params)
 	}
+	if err := checkFixed(text, c.route.params); err != nil {
+		return err
+	}
 	if setting, kept := documents[c.route.params]; kept {
 		if err := c.Registry.ChangeSetting(ctx, c.bucket.Name, setting, nil); err != nil {
 			return err
 		}
 	}
 	return c.empty(http.StatusOK)
+}
+
+// checkFixed refuses elements that a fixed setting does not have, even empty ones.
+func checkFixed(document []byte, name string) error {
+	setting, schema := fixed[name], &xmlSchema{}
+	if setting.element != "" {
+		schema.child(setting.element).hasText = true
+	}
+	var root struct{ XMLName xml.Name }
+	if err := parseXML(document, maxSettingElements, &root); err != nil || root.XMLName.Local != setting.root {
+		return object.Refuse(errMalformedXML, "The root element must be %s", setting.root)
+	}
+	return schema.checkDocument(document)
 }
 
 // words is all text of a document, without the elements around it.
@@ -179,7 +194,7 @@ func (c *call) readXML(v any) error {
 	if err != nil {
 		return err
 	}
-	return parseXML(text, maxSettingElements, v)
+	return parseStrictXML(text, maxSettingElements, v)
 }
 
 // Settings reads the documents that this dialect has written.

@@ -203,16 +203,24 @@ func TestLifecycleSetting(t *testing.T) {
 		{logs + "<Expiration><Date>2030-01-01T01:00:00Z</Date></Expiration>", 400, "InvalidArgument"},
 		{logs + "<Transition><Days>3</Days><StorageClass>GLACIER</StorageClass></Transition>", 400, "InvalidStorageClass"},
 		{sizes + abort, 400, "InvalidRequest"},
-		{tagged + days, 501, "NotImplemented"},
-		{logs + "<NoncurrentVersionExpiration><NoncurrentDays>3</NoncurrentDays></NoncurrentVersionExpiration>", 501, "NotImplemented"},
-		{logs + "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>", 501, "NotImplemented"},
+		{tagged + abort, 400, "InvalidRequest"},
+		{"<Filter><ObjectSizeLessThan>0</ObjectSizeLessThan></Filter>" + on + days, 400, "InvalidArgument"},
+		{"<Filter><And/></Filter>" + on + days, 400, "MalformedXML"},
+		{"<Filter><Tag><Key>a</Key></Tag><Tag><Key>b</Key></Tag></Filter>" + on + days, 400, "MalformedXML"},
+		{"<Filter><And><Tag><Key>a</Key></Tag><Tag><Key>a</Key></Tag></And></Filter>" + on + days, 400, "InvalidTag"},
+		{"<Filter><Tag/></Filter>" + on + days, 400, "InvalidTag"},
+		{logs + "<Transition><Days>-1</Days><StorageClass>STANDARD_IA</StorageClass></Transition>", 400, "InvalidArgument"},
+		{logs + "<NoncurrentVersionExpiration/>", 400, "InvalidArgument"},
+		{logs + "<Expiration><Days>3</Days><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>", 400, "MalformedXML"},
 		{logs + days + "</Rule><Rule><ID>one</ID>" + logs + days, 400, "InvalidArgument"},
 	} {
 		s.refuses(rule(tc.rule), tc.status, tc.code)
 	}
 	for _, tc := range []struct{ rule, shown, qingstor string }{
 		{logs + days, logs + days, `"expiration":{"days":3},"state":"unchecked"`},
-		{"<Prefix>logs/</Prefix>" + on + abort, logs + abort, `"abort_incomplete_multipart_upload":{"days_after_initiation":7}`},
+		{"<Prefix>logs/</Prefix>" + on + abort, "<Prefix>logs/</Prefix>" + on + abort, `"abort_incomplete_multipart_upload":{"days_after_initiation":7}`},
+		{"<Filter><Prefix/></Filter><Prefix>logs/</Prefix>" + on + days, "<Prefix>logs/</Prefix>" + on + days, `"prefix":"logs/"`}, // minio-go
+		{tagged + days, tagged + days, "not_implemented"},
 		{logs + days + abort, logs + days + abort, "not_implemented"},
 		{sizes + days, sizes + days, "not_implemented"},
 		{logs + "<Expiration><Date>2030-01-01</Date></Expiration>", logs + "<Expiration><Date>2030-01-01T00:00:00.000Z</Date></Expiration>", "not_implemented"},
