@@ -117,6 +117,9 @@ func (s *Checksum) code(c *codec.Coder) {
 		c.Fail("checksum %#x is unknown", kind)
 		return
 	}
+	if s.Algorithm == checksum.SHA512 {
+		needs(c, Version7)
+	}
 	if c.Bytes(&s.Sum, s.Algorithm.Size()); len(s.Sum) != 0 && len(s.Sum) != s.Algorithm.Size() {
 		c.Fail("checksum %v of %d bytes", s.Algorithm, len(s.Sum))
 	}

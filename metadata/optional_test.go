@@ -135,6 +135,25 @@ func TestOptionalFieldsWaitForTheirVersion(t *testing.T) {
 	}
 }
 
+// Earlier releases cannot decode a SHA-512 checksum, so no command may carry one before Version7.
+func TestSHA512NeedsVersion7(t *testing.T) {
+	for algorithm, want := range map[checksum.Algorithm]Version{checksum.SHA256: Version2, checksum.SHA512: Version7} {
+		sum := Checksum{Algorithm: algorithm, Sum: algorithm.New().Sum(nil)}
+		part := testPart(1, 5, layout.AttemptID{})
+		part.Checksum = sum
+		for _, code := range []func(*codec.Coder){
+			(&commitPart{Part: part}).code,
+			(&putObject{PutObject{Part: part, Optional: Optional{Checksum: sum}}}).code,
+			(&createUpload{Upload{Optional: Optional{Checksum: Checksum{Algorithm: algorithm, Composite: true}}}}).code,
+		} {
+			var c codec.Coder
+			if code(&c); Version(c.Needs) != want {
+				t.Errorf("a command with %v needs version %d, want %d", algorithm, c.Needs, want)
+			}
+		}
+	}
+}
+
 // Each value has one form: a flag that says nothing here is refused.
 func TestNoFlagIsForNothing(t *testing.T) {
 	owner := Optional{Owner: "o"} // coded as the flags, a length and a letter

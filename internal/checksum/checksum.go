@@ -6,6 +6,7 @@ import (
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
+	"crypto/sha512"
 	"encoding/base64"
 	"hash"
 	"hash/crc32"
@@ -26,6 +27,7 @@ const (
 	SHA1
 	SHA256
 	MD5
+	SHA512
 )
 
 var algorithms = [...]struct {
@@ -39,6 +41,7 @@ var algorithms = [...]struct {
 	SHA1:      {"SHA1", sha1.New, sha1.Size},
 	SHA256:    {"SHA256", sha256.New, sha256.Size},
 	MD5:       {"MD5", md5.New, md5.Size},
+	SHA512:    {"SHA512", sha512.New, sha512.Size},
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -93,5 +96,5 @@ func (a Algorithm) Composite(parts []Part) []byte {
 
 // HasComposite reports whether S3 has composite checksums of the algorithm.
 func (a Algorithm) HasComposite() bool {
-	return slices.Contains([]Algorithm{CRC32, CRC32C, SHA1, SHA256}, a)
+	return slices.Contains([]Algorithm{CRC32, CRC32C, SHA1, SHA256, SHA512, MD5}, a)
 }

@@ -17,11 +17,14 @@ func TestSums(t *testing.T) {
 		want  map[Algorithm]string
 	}{
 		{"", map[Algorithm]string{CRC32: "AAAAAA==", CRC32C: "AAAAAA==", CRC64NVME: "AAAAAAAAAAA=", SHA1: "2jmj7l5rSw0yVb/vlWAYkK/YBwk=",
-			MD5: "1B2M2Y8AsgTpgAmY7PhCfg==", SHA256: "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU="}},
+			MD5: "1B2M2Y8AsgTpgAmY7PhCfg==", SHA256: "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+			SHA512: "z4PhNX7vuL3xVChQ1m2AB9Yg5AULVxXcg/SpIdNs6c5H0NE8XYXysP+DGNKHfuwvY7kxvUdBeoGlODJ6+SfaPg=="}},
 		{"hello", map[Algorithm]string{CRC32: "NhCmhg==", CRC32C: "mnG7TA==", CRC64NVME: "M3eFcAZSQlc=", SHA1: "qvTGHdzF6KLavt4PO0gs2a6pQ00=",
-			MD5: "XUFAKrxLKna5cZ2REBfFkg==", SHA256: "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ="}},
+			MD5: "XUFAKrxLKna5cZ2REBfFkg==", SHA256: "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=",
+			SHA512: "m3HSJL1i83hdltRq0+o9czGb+8KJDKra4t/3JRlnPKcjI8PZm6XBHXx6zG4UuMXaDEZjR1wuXDre9G9zvN7AQw=="}},
 		{"123456789", map[Algorithm]string{CRC32: "y/Q5Jg==", CRC32C: "4waSgw==", CRC64NVME: "rosUhgp5mIg=", SHA1: "98O8HYCOBHMq32eZZczDTKeuNEE=",
-			MD5: "JfnnlDI7RTiF9RgfG2JNCw==", SHA256: "FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="}},
+			MD5: "JfnnlDI7RTiF9RgfG2JNCw==", SHA256: "FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU=",
+			SHA512: "2eZ2LdHI6vbWGzxhkvxAjU1tXxF20MKRabwk5xw/J0rSf81YEbMT1oH35V7ALXPUmclUVba1u1A6z1dPuo/+hQ=="}},
 	}
 	for _, tc := range tests {
 		for a := CRC32; a.Known(); a++ {

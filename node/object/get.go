@@ -21,6 +21,12 @@ func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error)
 	if err != nil {
 		return nil, err
 	}
+	return s.OpenParts(info, parts)
+}
+
+// OpenParts opens the object that consists of the given parts. They may belong to an upload
+// that is not complete yet.
+func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reader, error) {
 	dataKey, err := s.openDataKey(info.ID, info.DataKey)
 	if err != nil {
 		return nil, err
@@ -61,6 +67,21 @@ func (o *Reader) Part(n int) (s Span, ok bool) {
 		s = Span{o.starts[n-1], o.parts[n-1].Size}
 	}
 	return s, true
+}
+
+// PartChecksum returns the stored checksum of a part that Part has found, with the type of the
+// object's checksum. It is the zero value if the object has no checksum.
+func (o *Reader) PartChecksum(n int) metadata.Checksum {
+	whole := o.info.Checksum
+	if len(o.parts) <= 1 && !whole.Composite {
+		return whole
+	}
+	sum := o.parts[n-1].Checksum
+	if sum.Algorithm != whole.Algorithm {
+		return metadata.Checksum{}
+	}
+	sum.Composite = whole.Composite
+	return sum
 }
 
 // Unlock gives the customer's key of an object, nil for none, before Range.

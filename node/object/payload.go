@@ -62,8 +62,15 @@ func (p *Payload) sum(by checksum.Algorithm) error {
 		return nil
 	case p.Checksum != nil && p.Checksum.Algorithm != by:
 		return ErrOtherChecksum
-	case p.Checksum != nil:
-		return nil
+	}
+	p.DefaultChecksum(by)
+	return nil
+}
+
+// DefaultChecksum computes and stores a checksum of the payload, unless the client sent one.
+func (p *Payload) DefaultChecksum(by checksum.Algorithm) {
+	if p.Checksum != nil {
+		return
 	}
 	kept := &metadata.Checksum{Algorithm: by, Sum: by.New().Sum(nil)} // nobody reads an empty body to its end
 	p.Checksum = kept
@@ -71,5 +78,4 @@ func (p *Payload) sum(by checksum.Algorithm) error {
 		kept.Sum = sum
 		return nil
 	})
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -116,6 +117,12 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 // storePayload makes a payload durable on the stores of a group and returns the
 // record that would make it exist. Nothing else has happened when it fails.
 func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part stored, err error) {
+	if p.Checksum != nil && p.Checksum.Algorithm == checksum.SHA512 {
+		// The registry would refuse it too, but only after the body was stored.
+		if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
+			return part, err
+		}
+	}
 	if p.Key != nil {
 		part, err = s.storeSealed(ctx, p, l)
 	} else {

@@ -27,11 +27,18 @@ func (c *call) payload() (object.Payload, error) {
 	return object.Payload{Body: c.body, Size: c.body.Announced(), MD5: digest}, nil
 }
 
-// document reads a body of at most limit bytes whole.
+// document reads a body of at most limit bytes whole, and verifies its Content-MD5.
 func (c *call) document(limit int64) ([]byte, error) {
+	promised, err := parseContentMD5(c.r.Header)
+	if err != nil {
+		return nil, err
+	}
 	text, err := c.body.All(limit)
 	if errors.Is(err, front.ErrLongDocument) {
 		err = object.Refuse(errInvalidRequest, "The body is larger than %d bytes", limit)
+	}
+	if err == nil && promised != nil && md5.Sum(text) != *promised {
+		err = object.ErrBadDigest
 	}
 	return text, err
 }

@@ -83,6 +83,16 @@ func TestExpectContinue(t *testing.T) {
 	}
 }
 
+func TestContentMD5OfSettings(t *testing.T) {
+	s := newServer(t)
+	put := request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"SUSPENDED"}`, header: []string{"Content-MD5: " + emptyMD5}}
+	if a := s.do(t, put); a.status != 400 || a.code() != "bad_digest" {
+		t.Errorf("%v, want 400 bad_digest", a)
+	}
+	put.header = []string{"Content-MD5: " + md5Hex(put.body)}
+	s.must(t, put, 200)
+}
+
 func TestContentMD5(t *testing.T) {
 	s := newServer(t)
 	id := s.initiate(t, "key")

@@ -3,7 +3,6 @@ package qingstor
 import (
 	"cmp"
 	"context"
-	"crypto/md5"
 	"net/http"
 	"slices"
 	"sync"
@@ -52,9 +51,6 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	text, err := c.document(maxDeleteBody)
 	if err != nil {
 		return err
-	}
-	if md5.Sum(text) != *promised {
-		return object.ErrBadDigest
 	}
 	keys, quiet, err := parseDelete(text)
 	if err != nil {

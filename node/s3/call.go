@@ -51,7 +51,7 @@ func (c *call) run(ctx context.Context) error {
 	}
 	ctx = c.share(ctx)
 	defer c.body.Release()
-	if err := dialect.InOrder(ctx, c.authorise, c.validate); err != nil {
+	if err := dialect.InOrder(ctx, c.authorise, c.validate, c.checkUnusedChecksums); err != nil {
 		return err
 	}
 	return c.hideKey(c.route.serve(c, ctx))

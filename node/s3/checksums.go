@@ -1,8 +1,11 @@
 package s3
 
 import (
+	"context"
 	"encoding/xml"
+	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,19 +23,51 @@ const (
 	fullObject = "FULL_OBJECT"
 )
 
+var errTrailerForm = object.Refuse(signature.InvalidRequest,
+	"A trailing checksum needs an aws-chunked body and an x-amz-content-sha256 that ends in -TRAILER. Otherwise, send the checksum as a header.")
+
+// isChecksum reports whether a header carries a checksum value, of any algorithm.
+func isChecksum(header string) bool {
+	name, ok := strings.CutPrefix(header, checksumPrefix)
+	return ok && name != "Type" && name != "Algorithm" && name != "Mode"
+}
+
+// checkUnusedChecksums prevents a checksum of a write from being ignored. An HTTP trailer is
+// refused. On a write without a payload, a checksum is compared with the request body.
+func (c *call) checkUnusedChecksums(context.Context) error {
+	for name := range c.r.Trailer {
+		if name == "Content-Md5" || isChecksum(name) && !c.body.form.Trailer {
+			return errTrailerForm
+		}
+	}
+	if c.route.header != copySource && c.route.action != object.CreateUpload {
+		return nil
+	}
+	for name := range c.r.Header {
+		if !isChecksum(name) && name != "Content-Md5" && name != "X-Amz-Trailer" {
+			continue
+		}
+		_, err := c.text(maxSettingBody)
+		if errors.Is(err, object.ErrBadDigest) {
+			return object.Refuse(err, "The checksum does not match the request body. %s cannot verify a checksum of the object.", c.route.op)
+		}
+		return err
+	}
+	return nil
+}
+
 // readChecksum finds the one checksum that a request has, or announces as its trailer.
 func readChecksum(h http.Header, form signature.Body) (name string, sum checksum.Algorithm, err error) {
 	var names []string
-	for name := range h {
-		switch name {
-		case checksumPrefix + "Type", checksumPrefix + "Algorithm", checksumPrefix + "Mode":
-			continue
-		}
-		if strings.HasPrefix(name, checksumPrefix) {
-			names = append(names, name)
+	for name, values := range h {
+		if isChecksum(name) {
+			names = append(names, slices.Repeat([]string{name}, len(values))...)
 		}
 	}
-	if trailer := h.Get("X-Amz-Trailer"); trailer != "" && form.Trailer {
+	if trailer := strings.Join(h["X-Amz-Trailer"], ","); trailer != "" {
+		if !form.Trailer {
+			return "", 0, errTrailerForm
+		}
 		names = append(names, http.CanonicalHeaderKey(trailer))
 	}
 	switch len(names) {
@@ -126,6 +161,14 @@ func sumOfObject(o metadata.Object) []element {
 		said[0].Text += "-" + strconv.Itoa(o.Parts)
 	}
 	return append(said, typeElement(o.Checksum))
+}
+
+// sumOfPart returns the checksum and type of a part that is read by its number.
+func sumOfPart(sum metadata.Checksum) []element {
+	if !hasSum(sum) {
+		return nil
+	}
+	return append(sumOf(sum), typeElement(sum))
 }
 
 // kindOf is what is said of a checksum where it is not shown itself.

@@ -8,6 +8,8 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 )
 
+const checksumMode = "X-Amz-Checksum-Mode: ENABLED"
+
 func sumOf(a checksum.Algorithm, payload string) string {
 	h := a.New()
 	h.Write([]byte(payload))
@@ -29,12 +31,11 @@ func (a answer) sums() string {
 func TestChecksumsAreKept(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
-	const mode = "X-Amz-Checksum-Mode: ENABLED"
 	for sum := checksum.CRC32; sum.Known(); sum++ {
 		for _, payload := range []string{"", "payload"} {
 			said := sum.String() + " " + sumOf(sum, payload) + " FULL_OBJECT"
 			put := s.must(request{method: "PUT", target: "/bucket/object", body: payload, header: []string{"X-Amz-Checksum-" + sum.String() + ": " + sumOf(sum, payload)}}, 200)
-			get := s.must(request{target: "/bucket/object", header: []string{mode}}, 200)
+			get := s.must(request{target: "/bucket/object", header: []string{checksumMode}}, 200)
 			if put.sums() != said || get.sums() != said {
 				t.Errorf("%v of %q: PUT says %q and GET %q; want %q", sum, payload, put.sums(), get.sums(), said)
 			}
@@ -55,12 +56,12 @@ func TestChecksumsAreKept(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"object", mode, 200, "CRC32 NhCmhg== FULL_OBJECT"},
+		{"object", checksumMode, 200, "CRC32 NhCmhg== FULL_OBJECT"},
 		{"object", "X-Amz-Checksum-Mode: ", 200, ""},
-		{"object?partNumber=1", mode, 206, ""},
-		{"plain", mode, 200, ""},
-		{"copy", mode, 200, "CRC32 NhCmhg== FULL_OBJECT"},
-		{"other", mode, 200, "SHA1 qvTGHdzF6KLavt4PO0gs2a6pQ00= FULL_OBJECT"},
+		{"object?partNumber=1", checksumMode, 206, "CRC32 NhCmhg== FULL_OBJECT"},
+		{"plain", checksumMode, 200, "CRC64NVME M3eFcAZSQlc= FULL_OBJECT"},
+		{"copy", checksumMode, 200, "CRC32 NhCmhg== FULL_OBJECT"},
+		{"other", checksumMode, 200, "SHA1 qvTGHdzF6KLavt4PO0gs2a6pQ00= FULL_OBJECT"},
 	} {
 		for _, method := range []string{"GET", "HEAD"} {
 			if got := s.must(request{method: method, target: "/bucket/" + tc.key, header: []string{tc.header}}, tc.status).sums(); got != tc.want {
@@ -68,7 +69,7 @@ func TestChecksumsAreKept(t *testing.T) {
 			}
 		}
 	}
-	if got := s.must(request{target: "/bucket/object", header: []string{mode, "Range: bytes=0-"}}, 206).sums(); got != "" {
+	if got := s.must(request{target: "/bucket/object", header: []string{checksumMode, "Range: bytes=0-"}}, 206).sums(); got != "" {
 		t.Errorf("a range has the checksum %q", got)
 	}
 	if list := s.must(request{target: "/bucket"}, 200).body; strings.Count(list, "<ChecksumAlgorithm>CRC32</ChecksumAlgorithm><ChecksumType>FULL_OBJECT</ChecksumType>") != 2 {
@@ -91,6 +92,7 @@ func TestChecksumsOfUploads(t *testing.T) {
 	}{
 		{checksum.CRC32, "", true},
 		{checksum.CRC32C, "FULL_OBJECT", false},
+		{checksum.SHA512, "", true},
 	} {
 		t.Run(fmt.Sprint(tc.sum, tc.kind), func(t *testing.T) {
 			s.T = t
@@ -159,6 +161,16 @@ func TestChecksumsOfUploads(t *testing.T) {
 				t.Errorf("HEAD says %q", got)
 			}
 
+			s.refuses(complete(pieces[0], name+": "+sumOf(tc.sum, "another")), 400, "BadDigest") // also on a retry
+			for i, piece := range pieces {
+				for _, method := range []string{"GET", "HEAD"} {
+					got := s.must(request{method: method, target: fmt.Sprint("/bucket/object?partNumber=", i+1), header: []string{checksumMode}}, 206).sums()
+					if want := tc.sum.String() + " " + sumOf(tc.sum, piece) + " " + kind; got != want {
+						t.Errorf("%s of part %d: %q, want %q", method, i+1, got, want)
+					}
+				}
+			}
+
 			attributes := func(wanted string, header ...string) string {
 				return s.must(request{target: "/bucket/object?attributes", header: append(header, "X-Amz-Object-Attributes: "+wanted)}, 200).body
 			}
@@ -193,7 +205,7 @@ func TestPartsMayHaveChecksumsAlone(t *testing.T) {
 	if a := s.must(complete, 200); strings.Contains(a.body, "Checksum") {
 		t.Error(a.body)
 	}
-	for _, wish := range []string{"Algorithm: XXHASH", "Type: COMPOSITE", "Algorithm: MD5"} {
+	for _, wish := range []string{"Algorithm: XXHASH", "Type: COMPOSITE", "Algorithm: XXHASH128"} {
 		s.refuses(request{method: "POST", target: "/bucket/object?uploads", header: []string{"X-Amz-Checksum-" + wish}}, 400, "InvalidRequest")
 	}
 	for algorithm, kind := range map[string]string{"SHA1": "FULL_OBJECT", "CRC64NVME": "COMPOSITE", "CRC32": "HALF"} {

@@ -5,10 +5,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
@@ -17,9 +19,14 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
+// maxReadBack limits the size of an upload that is read to verify a checksum at completion,
+// because the client waits for the response.
+const maxReadBack = 5 << 30
+
 // claims are what a client that completes an upload says of the object that it makes.
 type claims struct {
 	sum   metadata.Checksum   // of the object
+	count string              // suffix of a composite checksum, such as "-3"
 	kind  string              // of that checksum
 	size  string              // of the object
 	parts []metadata.Checksum // one of each part
@@ -29,13 +36,19 @@ type claims struct {
 func takeClaims(h http.Header) (said claims, err error) {
 	own := http.Header{}
 	for name, values := range h {
-		if strings.HasPrefix(name, checksumPrefix) {
-			sum, _, _ := strings.Cut(values[0], "-") // the number of parts
-			own[name] = []string{sum}
-			delete(h, name)
+		if !isChecksum(name) {
+			continue
 		}
+		own[name] = slices.Clone(values)
+		if at := strings.IndexByte(values[0], '-'); at >= 0 {
+			own[name][0], said.count = values[0][:at], values[0][at:]
+		}
+		delete(h, name)
 	}
-	said.kind, said.size = own.Get(checksumPrefix+"Type"), h.Get("X-Amz-Mp-Object-Size")
+	said.kind, said.size = h.Get(checksumPrefix+"Type"), h.Get("X-Amz-Mp-Object-Size")
+	if said.kind != "" && said.kind != composite && said.kind != fullObject {
+		return said, object.Refuse(signature.InvalidRequest, "Value for x-amz-checksum-type header is invalid.")
+	}
 	name, algorithm, err := readChecksum(own, signature.Body{})
 	if err == nil && name != "" {
 		said.sum.Algorithm = algorithm
@@ -47,13 +60,20 @@ func takeClaims(h http.Header) (said claims, err error) {
 // claimOf reads the checksum that a document has beside the ETag of a part.
 func claimOf(others []detail) (said metadata.Checksum, err error) {
 	for _, e := range others {
-		name, _ := strings.CutPrefix(e.XMLName.Local, "Checksum")
-		algorithm, ok := checksum.Parse(name)
-		if !ok {
+		name, isSum := strings.CutPrefix(e.XMLName.Local, "Checksum")
+		value := strings.TrimSpace(e.Value)
+		if !isSum || value == "" || name == "Type" || name == "Algorithm" {
 			continue
 		}
+		algorithm, ok := checksum.Parse(name)
+		switch {
+		case !ok:
+			return said, object.Refuse(signature.InvalidRequest, "The checksum algorithm %.40s is not supported", name)
+		case hasSum(said):
+			return said, object.Refuse(signature.InvalidRequest, "A part can have only one checksum")
+		}
 		said.Algorithm = algorithm
-		if said.Sum, ok = algorithm.Decode(strings.TrimSpace(e.Value)); !ok {
+		if said.Sum, ok = algorithm.Decode(value); !ok {
 			return said, metadata.ErrPartMismatch
 		}
 	}
@@ -61,56 +81,126 @@ func claimOf(others []detail) (said metadata.Checksum, err error) {
 }
 
 // compare refuses claims that are not true of the parts an object is to be made of. Each
-// is named by its ETag, so the registry will take the same bytes or none. A part has no
-// checksum if neither its client nor its upload wanted one; then there is nothing to
-// compare.
-func (c *call) compare(ctx context.Context, ref metadata.UploadRef, parts []metadata.CompletePart, said claims) error {
-	if said.sum.Algorithm == 0 && said.kind == "" && said.size == "" && !slices.ContainsFunc(said.parts, hasSum) {
+// is named by its ETag, so the registry will take the same bytes or none.
+func (c *call) compare(ctx context.Context, ref metadata.UploadRef, wanted []metadata.CompletePart, said claims) error {
+	if !hasSum(said.sum) && said.kind == "" && said.size == "" && !slices.ContainsFunc(said.parts, hasSum) {
 		return nil
 	}
-	u, err := c.Registry.UploadOpen(ctx, ref)
+	o, parts, err := c.claimed(ctx, ref, wanted)
 	if err != nil {
 		return unlessEnded(err)
 	}
-	if hasSum(u.Checksum) && (said.kind != "" && said.kind != typeOf(u.Checksum) || hasSum(said.sum) && said.sum.Algorithm != u.Checksum.Algorithm) {
-		return object.Refuse(signature.InvalidRequest, "The upload was created with a %s checksum of the type %s", u.Checksum.Algorithm, typeOf(u.Checksum))
+	if want := o.Checksum; hasSum(want) && (said.kind != "" && said.kind != typeOf(want) || hasSum(said.sum) && said.sum.Algorithm != want.Algorithm) {
+		return object.Refuse(signature.InvalidRequest, "The upload was created with a %s checksum of the type %s", want.Algorithm, typeOf(want))
 	}
-	page, err := c.Registry.Parts(ctx, ref, int(layout.MinPartNumber)-1, int(layout.MaxPartNumber)+1)
-	if err != nil {
-		return unlessEnded(err)
+	if said.size != "" && said.size != strconv.FormatInt(o.Size, 10) {
+		return object.Refuse(signature.InvalidRequest, "The parts have %d bytes, and x-amz-mp-object-size is %s", o.Size, said.size)
 	}
-	var size int64
+	open := sync.OnceValues(func() (*object.Reader, error) { return c.readBack(o, parts) })
 	var sums []checksum.Part
-	for i, want := range parts {
-		at, found := slices.BinarySearchFunc(page.Parts, want.Number, func(p metadata.Part, n layout.PartNumber) int { return cmp.Compare(p.Number, n) })
-		if !found {
-			return metadata.ErrPartNotFound
+	for i, p := range parts {
+		if claim := said.parts[i]; hasSum(claim) {
+			if p.Checksum, err = partChecksum(ctx, open, i+1, p.Checksum, claim.Algorithm); err != nil {
+				return err
+			}
+			if !bytes.Equal(claim.Sum, p.Checksum.Sum) {
+				return object.Refuse(metadata.ErrPartMismatch, "The checksum of part %d does not match the uploaded part.", p.Number)
+			}
 		}
-		p := &page.Parts[at]
-		if claim := said.parts[i]; hasSum(claim) && hasSum(p.Checksum) && !(claim.Algorithm == p.Checksum.Algorithm && bytes.Equal(claim.Sum, p.Checksum.Sum)) {
-			return object.Refuse(metadata.ErrPartMismatch, "The checksum of part %d is another.", want.Number)
-		}
-		if size += p.Size; p.Checksum.Algorithm == said.sum.Algorithm {
+		if hasSum(said.sum) {
+			if p.Checksum, err = partChecksum(ctx, open, i+1, p.Checksum, said.sum.Algorithm); err != nil {
+				return err
+			}
 			sums = append(sums, checksum.Part{Sum: p.Checksum.Sum, Size: p.Size})
 		}
 	}
-	if said.size != "" && said.size != strconv.FormatInt(size, 10) {
-		return object.Refuse(signature.InvalidRequest, "The parts have %d bytes, and x-amz-mp-object-size is %s", size, said.size)
-	}
-	if hasSum(said.sum) && len(sums) == len(parts) && !said.sumIs(u.Checksum, sums) {
+	if hasSum(said.sum) && !said.sumIs(o.Checksum, sums) {
 		return object.ErrBadDigest
 	}
 	return nil
 }
 
+// claimed returns the object that a completion would create, and its parts. If the request
+// is a retry, the object exists already.
+func (c *call) claimed(ctx context.Context, ref metadata.UploadRef, wanted []metadata.CompletePart) (metadata.Object, []metadata.Part, error) {
+	var page metadata.PartPage
+	u, err := c.Registry.UploadOpen(ctx, ref)
+	if err == nil {
+		page, err = c.Registry.Parts(ctx, ref, int(layout.MinPartNumber)-1, int(layout.MaxPartNumber)+1)
+	}
+	o := metadata.Object{ID: ref.ID, Headers: u.Headers, Optional: u.Optional}
+	if errors.Is(err, metadata.ErrUploadNotFound) {
+		o, page.Parts, err = c.Registry.ObjectParts(ctx, ref.Bucket, ref.Key)
+		if errors.Is(err, metadata.ErrObjectNotFound) || err == nil && o.ID != ref.ID {
+			err = metadata.ErrUploadNotFound
+		}
+	}
+	if err != nil {
+		return o, nil, err
+	}
+	o.Size = 0
+	parts := make([]metadata.Part, len(wanted))
+	for i, want := range wanted {
+		at, found := slices.BinarySearchFunc(page.Parts, want.Number, func(p metadata.Part, n layout.PartNumber) int { return cmp.Compare(p.Number, n) })
+		if !found {
+			return o, nil, metadata.ErrPartNotFound
+		}
+		if parts[i] = page.Parts[at]; parts[i].ETag != *want.ETag {
+			return o, nil, metadata.ErrPartMismatch
+		}
+		o.Size += parts[i].Size
+	}
+	return o, parts, nil
+}
+
+// readBack opens the parts of an upload to compute checksums that are not stored.
+func (c *call) readBack(o metadata.Object, parts []metadata.Part) (*object.Reader, error) {
+	if o.Size > maxReadBack {
+		return nil, object.Refuse(signature.InvalidRequest,
+			"The checksum cannot be verified: the upload is larger than 5 GiB and its parts have no checksum of that algorithm. Set x-amz-checksum-algorithm when you create the upload, or complete it without the checksum.")
+	}
+	reader, err := c.Objects.OpenParts(o, parts)
+	if err != nil {
+		return nil, err
+	}
+	return reader, c.unlock(reader, ownKey)
+}
+
+// partChecksum returns the checksum of the nth part: the stored one if it has the algorithm,
+// otherwise one computed from the data.
+func partChecksum(ctx context.Context, open func() (*object.Reader, error), n int, stored metadata.Checksum, by checksum.Algorithm) (metadata.Checksum, error) {
+	if stored.Algorithm == by {
+		return stored, nil
+	}
+	reader, err := open()
+	if err != nil {
+		return stored, err
+	}
+	span, _ := reader.Part(n)
+	body, err := reader.Range(ctx, span.Offset, span.Length)
+	if err != nil {
+		return stored, err
+	}
+	defer body.Close()
+	h := by.New()
+	_, err = io.Copy(h, body)
+	return metadata.Checksum{Algorithm: by, Sum: h.Sum(nil)}, err
+}
+
 // sumIs reports whether the checksum of the object is what the parts make, of the type that
-// the upload wants, or of either if it wants none.
+// the upload wants. If it wants none, the request may choose the type.
 func (said claims) sumIs(want metadata.Checksum, parts []checksum.Part) bool {
 	types := []metadata.Checksum{want}
 	if !hasSum(want) {
 		types = []metadata.Checksum{{Algorithm: said.sum.Algorithm}, {Algorithm: said.sum.Algorithm, Composite: true}}
 	}
-	return slices.ContainsFunc(types, func(t metadata.Checksum) bool { return bytes.Equal(t.OfParts(parts).Sum, said.sum.Sum) })
+	if said.count != "" && said.count != "-"+strconv.Itoa(len(parts)) {
+		return false
+	}
+	return slices.ContainsFunc(types, func(t metadata.Checksum) bool {
+		made := t.OfParts(parts)
+		return hasSum(made) && (said.kind == "" || said.kind == typeOf(t)) && bytes.Equal(made.Sum, said.sum.Sum)
+	})
 }
 
 func hasSum(sum metadata.Checksum) bool { return sum.Algorithm != 0 }

@@ -74,7 +74,7 @@ type server struct {
 }
 
 // newServer returns the server with nothing in it.
-func newServer(t *testing.T) *server {
+func newServer(t testing.TB) *server {
 	t.Helper()
 	cluster.Do(startCluster)
 	if cluster.err != nil {
@@ -97,6 +97,7 @@ func newServer(t *testing.T) *server {
 	cluster.raised.Do(func() {
 		s.must(request{method: "PUT", target: "/first"}, 200)
 		s.answers("the cluster has its version", request{method: "PUT", target: "/first?tagging", body: emptyTags}, 200)
+		s.answers("the cluster has version 7", request{method: "POST", target: "/first/a?uploads", header: []string{"X-Amz-Checksum-Algorithm: SHA512"}}, 200)
 		s.must(request{method: "DELETE", target: "/first"}, 204)
 	})
 	return s

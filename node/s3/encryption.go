@@ -33,16 +33,19 @@ func checkAlgorithm(name string) error {
 	return errInvalidEncryption
 }
 
-// checkPart refuses a part that is to be encrypted, if its upload is not.
+// checkPart refuses a part that is to be encrypted, if its upload is not. For an SSE-S3 upload
+// it sets the encryption header of the response.
 func (c *call) checkPart(ctx context.Context, ref metadata.UploadRef) error {
-	if !c.encrypts() {
-		return nil
+	u, err := c.Registry.UploadOpen(ctx, ref)
+	switch {
+	case err != nil:
+		return err
+	case len(u.DataKey) > 0:
+		c.w.Header().Set(encryption, object.KeyAlgorithm)
+	case c.encrypts():
+		return object.Refuse(signature.InvalidRequest, "The upload was begun without server side encryption")
 	}
-	u, err := c.Registry.Upload(ctx, ref)
-	if err == nil && len(u.DataKey) == 0 {
-		err = object.Refuse(signature.InvalidRequest, "The upload was begun without server side encryption")
-	}
-	return err
+	return nil
 }
 
 // tellEncryption says in an answer how something is encrypted.

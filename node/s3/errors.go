@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -123,13 +124,13 @@ var errorTable = []errorRow{
 	{errInvalidPartNumber, 416, "", "The requested partnumber is not satisfiable"},
 	{object.ErrNoSealingKey, 501, signature.NotImplemented, "Server side encryption needs the setting sealing_keys, which this node does not have"},
 	{signature.NotImplemented, 501, "", "A header or operation you provided implies functionality that is not implemented"},
-	// Nothing is known or nothing can be done now; the client may try again. It knows
-	// no 507.
+	// A retry does not free any space, so this is not SlowDown.
+	{metadata.ErrFull, 507, insufficientStorage, "The disks that hold the metadata are full. Free space on them; reads and deletes still work."},
+	{layout.ErrNoRoom, 507, insufficientStorage, "The drives are full. Delete objects or add drives; reads and deletes still work."},
+	// Nothing is known or nothing can be done now; the client may try again.
 	{object.ErrMayExist, 503, unavailable, "This is not found, but a node that others disagree with may know it"},
 	{errOwnClock, 503, unavailable, "The clock of this node is wrong; others may answer"},
 	{object.ErrTooManyUploads, 503, slowDown, "The bucket has too many unfinished uploads; complete or abort some"},
-	{metadata.ErrFull, 503, slowDown, "There is no room for more; deletes and aborts go on"},
-	{layout.ErrNoRoom, 503, slowDown, "There is no room for more; deletes and aborts go on"},
 	{metadata.ErrOneCopy, 503, unavailable, "One of two nodes is away; nothing can be written until it is back or replaced"},
 	{metadata.ErrUnavailable, 503, unavailable, "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, unavailable, "Some nodes do not know this yet; it works once all are upgraded"},
@@ -145,8 +146,9 @@ var errorTable = []errorRow{
 }
 
 const (
-	slowDown    signature.Code = "SlowDown"
-	unavailable signature.Code = "ServiceUnavailable"
+	insufficientStorage signature.Code = "InsufficientStorage"
+	slowDown            signature.Code = "SlowDown"
+	unavailable         signature.Code = "ServiceUnavailable"
 )
 
 var internalError = errorRow{nil, http.StatusInternalServerError, "InternalError", "We encountered an internal error. Please try again."}
@@ -164,6 +166,33 @@ func rowOf(err error) errorRow {
 	return internalError
 }
 
+// detailedError adds elements to the error response of the error it wraps.
+type detailedError struct {
+	error
+	details []signature.Detail
+}
+
+func (e *detailedError) Unwrap() error { return e.error }
+
+// conditionFailed returns a 412 that names the header of the condition.
+func conditionFailed(header string) error {
+	return &detailedError{object.ErrPrecondition, []signature.Detail{{Name: "Condition", Value: header}}}
+}
+
+// rangeFailed returns a 416 with the object size, which clients use to detect the end of a file.
+func rangeFailed(requested string, size int64) error {
+	return &detailedError{object.ErrRange, []signature.Detail{
+		{Name: "RangeRequested", Value: requested}, {Name: "ActualObjectSize", Value: strconv.FormatInt(size, 10)},
+	}}
+}
+
+// partNumberFailed returns a 416 with the number of parts.
+func partNumberFailed(requested string, count int) error {
+	return &detailedError{errInvalidPartNumber, []signature.Detail{
+		{Name: "PartNumberRequested", Value: requested}, {Name: "ActualPartCount", Value: strconv.Itoa(count)},
+	}}
+}
+
 // wordsOf is what the client is told. Only refusals speak for themselves: other
 // errors name things inside that are none of the client's business.
 func wordsOf(err error, row errorRow) (message string, details []signature.Detail) {
@@ -172,6 +201,9 @@ func wordsOf(err error, row errorRow) (message string, details []signature.Detai
 	}
 	if own := new(signature.Error); errors.As(err, &own) && own.Code == row.code {
 		return own.Message, own.Details
+	}
+	if own := new(detailedError); errors.As(err, &own) {
+		return row.message, own.details
 	}
 	return row.message, nil
 }

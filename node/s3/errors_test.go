@@ -3,6 +3,8 @@ package s3
 import (
 	"testing"
 
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -30,6 +32,15 @@ func TestEveryCodeHasARow(t *testing.T) {
 	} {
 		if row := rowOf(&signature.Error{Code: code}); row.code != code || row.status == internalError.status {
 			t.Errorf("%s is answered %d %s", string(code), row.status, string(row.code))
+		}
+	}
+}
+
+// The manual and the health findings promise 507 for full drives and a full registry.
+func TestFullStorageIs507(t *testing.T) {
+	for _, err := range []error{layout.ErrNoRoom, metadata.ErrFull} {
+		if row := rowOf(err); row.status != 507 || row.code != "InsufficientStorage" {
+			t.Errorf("%v: %d %s", err, row.status, string(row.code))
 		}
 	}
 }

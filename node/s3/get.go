@@ -69,9 +69,10 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 		return wanted, false, err
 	}
 	header := c.w.Header()
-	switch object.ReadConditions(c.r.Header, "").Judge(info) {
+	conditions := object.ReadConditions(c.r.Header, "")
+	switch conditions.Judge(info) {
 	case object.Fail:
-		return wanted, false, object.ErrPrecondition
+		return wanted, false, conditionFailed(decidingHeader(conditions, object.Fail))
 	case object.Fresh:
 		writeAttributes(header, info)
 		return wanted, true, c.empty(http.StatusNotModified)
@@ -83,8 +84,8 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 	for name := range overrides {
 		header.Set(name, overrides.Get(name))
 	}
-	if !wanted.partial && strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
-		tellChecksum(header, sumOfObject(info))
+	if strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
+		tellChecksum(header, wanted.sum)
 	}
 	c.tellExpiration(info)
 	wanted.describe(header, info.Size)
@@ -95,7 +96,8 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 type piece struct {
 	object.Span
 	partial bool
-	parts   int // of the object, if one of them is wanted
+	parts   int       // of the object, if one of them is wanted
+	sum     []element // checksum of exactly these bytes, if one is stored
 }
 
 func (p piece) status() int {
@@ -124,7 +126,7 @@ func contentRange(s object.Span, size int64) string {
 // is there if a part is wanted.
 func (c *call) wantedPiece(info metadata.Object, o *object.Reader) (piece, error) {
 	text := c.r.Header.Get("Range")
-	whole := piece{Span: object.Span{Length: info.Size}}
+	whole := piece{Span: object.Span{Length: info.Size}, sum: sumOfObject(info)}
 	if number := c.query["partNumber"]; number != "" {
 		if text != "" {
 			return whole, object.Refuse(signature.InvalidRequest, "Cannot specify both Range header and partNumber query parameter")
@@ -138,7 +140,7 @@ func (c *call) wantedPiece(info metadata.Object, o *object.Reader) (piece, error
 	span, ok := object.ParseRange(text, info.Size)
 	if !ok {
 		c.w.Header().Set("Content-Range", fmt.Sprintf("bytes */%d", info.Size))
-		return whole, object.ErrRange
+		return whole, rangeFailed(text, info.Size)
 	}
 	return piece{Span: span, partial: true}, nil
 }
@@ -149,11 +151,12 @@ func (c *call) wantedPart(o *object.Reader, number string) (piece, error) {
 	if err != nil || n == 0 {
 		return piece{}, object.Refuse(signature.InvalidArgument, "Part number must be an integer between 1 and 10000, inclusive")
 	}
+	count := max(1, o.Info().Parts)
 	span, ok := o.Part(int(n))
 	if !ok {
-		return piece{}, errInvalidPartNumber
+		return piece{}, partNumberFailed(number, count)
 	}
-	return piece{Span: span, partial: span.Length > 0, parts: max(1, o.Info().Parts)}, nil
+	return piece{Span: span, partial: span.Length > 0, parts: count, sum: sumOfPart(o.PartChecksum(int(n)))}, nil
 }
 
 // overrideParams let a reader choose headers of its answer.

@@ -122,6 +122,7 @@ type completeRequest struct {
 		ETag   string
 		Others []detail `xml:",any"`
 	} `xml:"Part"`
+	Others []detail `xml:",any"`
 }
 
 type completeResult struct {
@@ -179,6 +180,9 @@ func parseComplete(text []byte) (parts []metadata.CompletePart, sums []metadata.
 	}
 	if len(req.Parts) == 0 || len(req.Parts) > most {
 		return nil, nil, object.Refuse(errMalformedXML, "The request names %d parts; there may be 1 to %d", len(req.Parts), most)
+	}
+	if sum, err := claimOf(req.Others); err != nil || hasSum(sum) {
+		return nil, nil, object.Refuse(errMalformedXML, "Send the checksum of the object in an x-amz-checksum-* header, not in the body")
 	}
 	parts, sums = make([]metadata.CompletePart, 0, len(req.Parts)), make([]metadata.Checksum, 0, len(req.Parts))
 	before := int(layout.MinPartNumber) - 1

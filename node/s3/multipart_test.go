@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/checksum"
+
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -72,7 +74,7 @@ func TestUpload(t *testing.T) {
 	done := complete("1 "+first, "3 "+last)
 	done.host, done.header = "behind.a.proxy:444", []string{
 		"X-Forwarded-Proto: https",
-		"X-Amz-Checksum-Crc32: AAAAAA==", "X-Amz-Checksum-Type: FULL_OBJECT", // of the object, not of this body
+		"X-Amz-Checksum-Crc32: " + sumOf(checksum.CRC32, large+"xxtail"), "X-Amz-Checksum-Type: FULL_OBJECT", // of the object, not of this body
 	}
 	for range 2 { // an answer may be lost
 		if a := s.must(done, 200); !strings.Contains(a.body, "-2&#34;</ETag>") || !strings.Contains(a.body, "<Location>https://behind.a.proxy:444/bucket/a%20b<") {

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -42,6 +43,30 @@ func (c *call) replaces() (metadata.Condition, error) {
 	return metadata.Condition{}, nil
 }
 
+// nameCondition adds the header to a 412 from the registry. A write has only one condition.
+func (c *call) nameCondition(err error) error {
+	if named := new(detailedError); !errors.Is(err, object.ErrPrecondition) || errors.As(err, &named) {
+		return err
+	}
+	if c.r.Header[ifNoneMatch] != nil {
+		return conditionFailed(ifNoneMatch)
+	}
+	return conditionFailed(ifMatch)
+}
+
+// decidingHeader returns the header that made the conditions of a read fail or, for
+// object.Fresh, report an unchanged object. ETags take precedence over dates.
+func decidingHeader(conditions object.Conditions, result object.Judgement) string {
+	tags, byTag, byDate := conditions.Match, ifMatch, "If-Unmodified-Since"
+	if result == object.Fresh {
+		tags, byTag, byDate = conditions.NoneMatch, ifNoneMatch, "If-Modified-Since"
+	}
+	if len(tags) > 0 && tags[0] != "" {
+		return byTag
+	}
+	return byDate
+}
+
 // condition is of one kind for a star, and of another for an entity tag.
 func condition(values []string, star, tag metadata.ConditionKind) (metadata.Condition, error) {
 	if len(values) == 1 && values[0] == "*" {
@@ -64,7 +89,7 @@ func meantBy(h http.Header) meant {
 // judge returns nil if o is the object that is meant.
 func (m meant) judge(o metadata.Object) error {
 	if m.etag != "" && m.etag != "*" && object.Unquote(m.etag) != o.ETag {
-		return object.ErrPrecondition
+		return conditionFailed(ifMatch)
 	}
 	if m.size != "" {
 		size, err := strconv.ParseInt(m.size, 10, 64)
@@ -72,7 +97,7 @@ func (m meant) judge(o metadata.Object) error {
 			return object.Refuse(signature.InvalidArgument, "The size in a condition is not a number")
 		}
 		if size != o.Size {
-			return object.ErrPrecondition
+			return conditionFailed(strings.ToLower(ifMatchSize))
 		}
 	}
 	if m.modified != "" {
@@ -84,7 +109,7 @@ func (m meant) judge(o metadata.Object) error {
 			return object.Refuse(signature.InvalidArgument, "The time in a condition is not a date")
 		}
 		if !at.Truncate(time.Second).Equal(o.Modified.Truncate(time.Second)) {
-			return object.ErrPrecondition
+			return conditionFailed(strings.ToLower(ifMatchModified))
 		}
 	}
 	return nil

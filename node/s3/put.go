@@ -1,9 +1,11 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
+	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -30,13 +32,16 @@ func (c *call) storeObject(ctx context.Context) error {
 	if draft.If, err = c.replaces(); err != nil {
 		return err
 	}
+	algorithm, err := readAlgorithm(c.r.Header)
+	if err != nil {
+		return err
+	}
+	payload.DefaultChecksum(cmp.Or(algorithm, checksum.CRC64NVME))
 	o, err := c.Objects.Put(ctx, draft, payload)
 	if err != nil {
 		return err
 	}
-	if payload.Checksum != nil { // it was found true, kept or not
-		o.Checksum = *payload.Checksum
-	}
+	o.Checksum = *payload.Checksum // it is true, kept or not
 	tellChecksum(c.w.Header(), sumOfObject(o))
 	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
 	c.tellExpiration(o)

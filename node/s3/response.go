@@ -77,7 +77,7 @@ func (c *call) answerError(err error, row errorRow) {
 		_ = c.empty(row.status)
 		return
 	}
-	message, more := wordsOf(err, row)
+	message, more := wordsOf(c.nameCondition(err), row)
 	answer := errorAnswer{
 		Code: row.code, Message: message, Key: c.addr.key, Bucket: c.addr.bucket,
 		Resource: c.addr.path, RequestID: c.id, HostID: c.id,

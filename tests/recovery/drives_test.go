@@ -90,7 +90,7 @@ func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
 		c.store(slices.Repeat([]object{large}, 46)...)
 		m.awaitReport(admin.ReasonDrivesFilling)
 		c.await("uploads are refused for lack of space", func() error {
-			if err := m.put(large); !hasStatus(err, http.StatusServiceUnavailable) || !strings.Contains(err.Error(), "SlowDown") {
+			if err := m.put(large); !hasStatus(err, http.StatusInsufficientStorage) || !strings.Contains(err.Error(), "InsufficientStorage") {
 				return fmt.Errorf("the upload returned %w", err)
 			}
 			return nil
