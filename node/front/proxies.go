@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pires/go-proxyproto"
+	"github.com/pires/go-proxyproto/tlvparse"
 )
 
 // Proxies are the networks of proxies that are believed when they say whose
@@ -78,7 +79,28 @@ func (p Proxies) Secure(r *http.Request) bool {
 	if said := r.Header.Get("X-Forwarded-Proto"); said != "" && p.trusts(hostAddr(r.RemoteAddr)) {
 		return strings.EqualFold(said, "https")
 	}
-	return r.TLS != nil && r.TLS.HandshakeComplete
+	return r.TLS != nil && r.TLS.HandshakeComplete || proxyEndedTLS(r)
+}
+
+// proxyEndedTLS reports whether the PROXY header of a request's connection says that the
+// client used TLS. Listener reads that header only from trusted proxies.
+func proxyEndedTLS(r *http.Request) bool {
+	c, ok := r.Context().Value(connKey{}).(*conn)
+	if !ok {
+		return false
+	}
+	proxied, ok := c.Conn.(*proxyproto.Conn)
+	if !ok {
+		return false
+	}
+	header := proxied.ProxyHeader()
+	if header == nil || !header.Command.IsProxy() {
+		return false
+	}
+	fields, err := header.TLVs()
+	return err == nil && slices.ContainsFunc(fields, func(f proxyproto.TLV) bool {
+		return tlvparse.IsSSL(f) && f.Value[0]&tlvparse.PP2_BITFIELD_CLIENT_SSL != 0
+	})
 }
 
 // Scheme is that of URLs by which a client reaches us as it did.
