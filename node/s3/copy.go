@@ -91,6 +91,7 @@ func (c *call) copyObject(ctx context.Context) error {
 		return err
 	}
 	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
+	c.tellExpiration(o)
 	return c.copied("CopyObjectResult", o.ETag, o.Modified, sumOfObject(o))
 }
 
@@ -141,46 +142,36 @@ func checkCopyRange(text string, size int64) error {
 	return nil
 }
 
-// sourceName is one reading of the header.
+// sourceName is the object that the header names.
 type sourceName struct{ bucket, key string }
 
-// sourceNames reads the name of a source. It should be percent-encoded, but clients
-// send it raw too, or as a form would; so there are several readings, the likeliest
-// first.
-func sourceNames(header string) (names []sourceName, err error) {
+// parseSource decodes the name of a source once, like a path. A name that is not valid
+// percent-encoding was sent raw. No second reading is tried: it could name another object.
+func parseSource(header string) (sourceName, error) {
 	text, version, _ := strings.Cut(header, "?versionId=")
 	if version != "" && version != "null" {
-		return nil, errNoSuchVersion
+		return sourceName{}, errNoSuchVersion
 	}
-	decoded, err1 := url.PathUnescape(text)
-	form, err2 := url.QueryUnescape(text)
-	for _, reading := range []struct {
-		text string
-		err  error
-	}{{decoded, err1}, {text, nil}, {form, err2}} {
-		bucket, key, _ := strings.Cut(strings.TrimPrefix(reading.text, "/"), "/")
-		if reading.err == nil && object.IsBucketName(bucket) && checkKey(key) == nil {
-			names = append(names, sourceName{bucket, key})
-		}
+	if decoded, err := url.PathUnescape(text); err == nil {
+		text = decoded
 	}
-	if len(names) == 0 {
-		return nil, object.Refuse(signature.InvalidArgument, "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(text, "/"), "/")
+	if !object.IsBucketName(bucket) || checkKey(key) != nil {
+		return sourceName{}, object.Refuse(signature.InvalidArgument, "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
 	}
-	return names, nil
+	return sourceName{bucket, key}, nil
 }
 
 // findSource opens the object that is to be copied, if the caller may read it.
 func findSource[T any](ctx context.Context, c *call, open func(ctx context.Context, bucket, key string) (T, error)) (found T, err error) {
-	names, err := sourceNames(c.r.Header.Get(copySource))
+	name, err := parseSource(c.r.Header.Get(copySource))
 	if err != nil {
 		return found, err
 	}
-	return object.FirstSource(names, func(name sourceName) (found T, err error) {
-		if err := c.authoriseSource(ctx, name); err != nil {
-			return found, err
-		}
-		return open(ctx, name.bucket, name.key)
-	})
+	if err := c.authoriseSource(ctx, name); err != nil {
+		return found, err
+	}
+	return open(ctx, name.bucket, name.key)
 }
 
 // authoriseSource lets those in who may read the source.
