@@ -122,6 +122,10 @@ type Config struct {
 	// buckets without CORS rules through the S3 API. Default: none.
 	CORSOrigins []string
 
+	// S3SignatureV2 is whether the S3 API accepts Signature Version 2: "on" or "off".
+	// Default: "on".
+	S3SignatureV2 string
+
 	// FetchHosts are the servers that clients may have objects fetched from:
 	// host, or host:port for other than the usual port. Addresses that are not
 	// public are never asked. Default: none.
@@ -263,6 +267,7 @@ func (c Config) WithDefaults() Config {
 	c.HealBandwidth = cmp.Or(c.HealBandwidth, 64<<20)
 	c.OutGrace = cmp.Or(c.OutGrace, 10*time.Minute)
 	c.Rebalance = cmp.Or(c.Rebalance, "on")
+	c.S3SignatureV2 = cmp.Or(c.S3SignatureV2, "on")
 	c.ScrubPeriod = cmp.Or(c.ScrubPeriod, 7*24*time.Hour)
 	c.AccessLog = cmp.Or(c.AccessLog, "off")
 	c.AccessLogPath = cmp.Or(c.AccessLogPath, "-")
@@ -333,6 +338,9 @@ func (c Config) Validate() error {
 	}
 	if !slices.Contains([]string{"auto", "on", "off"}, c.PeerTLS) {
 		errs = append(errs, fmt.Errorf("peer-tls %q is none of auto, on and off", c.PeerTLS))
+	}
+	if c.S3SignatureV2 != "on" && c.S3SignatureV2 != "off" {
+		errs = append(errs, fmt.Errorf("s3_signature_v2 must be on or off, not %q", c.S3SignatureV2))
 	}
 	if c.Rebalance != "on" && c.Rebalance != "off" {
 		errs = append(errs, fmt.Errorf("rebalance %q is neither on nor off", c.Rebalance))

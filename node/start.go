@@ -204,7 +204,7 @@ func (n *Node) serveClients() {
 	}))
 	n.s3.speak(s3.NewHandler(s3.Config{
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: keys,
-		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, Now: n.cfg.Now,
+		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
 	n.servesClients.Store(true)

@@ -60,10 +60,10 @@ func ValidDomain(s string) bool {
 // Domains are the names by which clients reach the service, as NormalHost has them.
 type Domains []string
 
-// NewDomains normalizes names.
+// NewDomains normalizes names. The wildcard *.example.com means example.com.
 func NewDomains(names []string) (d Domains) {
 	for _, name := range names {
-		d = append(d, NormalHost(name))
+		d = append(d, NormalHost(strings.TrimPrefix(name, "*.")))
 	}
 	return d
 }
@@ -71,4 +71,13 @@ func NewDomains(names []string) (d Domains) {
 // Cover reports whether a host is one of the domains, or below one.
 func (d Domains) Cover(host string) bool {
 	return slices.ContainsFunc(d, func(base string) bool { return host == base || strings.HasSuffix(host, "."+base) })
+}
+
+// For returns the base domains that apply to a host. Names below localhost resolve to the
+// loopback address without DNS, so localhost is a base domain for them unless d has one.
+func (d Domains) For(host string) Domains {
+	if strings.HasSuffix(host, ".localhost") && !d.Cover(host) {
+		return Domains{"localhost"}
+	}
+	return d
 }

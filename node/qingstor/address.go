@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -41,9 +42,8 @@ func locate(host, path string, bases []string, zone, bound string) (address, err
 		return a, object.Refuse(object.ErrInvalid, "The request target is not a path")
 	}
 	rest := path[1:]
-	a.bucket, a.base = hostBucket(host, bases, zone)
-	if bound != "" {
-		a.bucket = bound
+	if a.bucket = bound; bound == "" {
+		a.bucket, a.base = hostBucket(host, front.Domains(bases).For(host), zone)
 	}
 	if a.virtualHost = a.bucket != ""; !a.virtualHost {
 		if rest == "" {

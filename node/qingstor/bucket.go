@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"strings"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
@@ -94,7 +95,7 @@ func (c *call) bucketURL(name string) string {
 	if len(c.BaseDomains) == 0 {
 		return c.TrustedProxies.Scheme(c.r) + "://" + c.r.Host + "/" + name
 	}
-	return c.TrustedProxies.Scheme(c.r) + "://" + name + "." + c.Zone + "." + c.BaseDomains[0]
+	return c.TrustedProxies.Scheme(c.r) + "://" + name + "." + c.Zone + "." + strings.TrimPrefix(c.BaseDomains[0], "*.")
 }
 
 func (c *call) putBucket(ctx context.Context) error {

@@ -26,6 +26,9 @@ type body struct {
 	file io.Reader          // that the body has in it, if that alone is the payload
 	sums func() digest.Sums // of the payload, if reading it computes them; or nil
 
+	pending *pendingBody // set if the signature is verified when the body ends
+	source  io.Reader    // read instead of Body in that case
+
 	size     int64              // of the payload, -1 if the client does not say
 	md5      *metadata.ETag     // of the payload, if the client says
 	checksum *metadata.Checksum // of the payload, if the client says; without Sum until it was found true
@@ -60,10 +63,8 @@ func (c *call) text(limit int64) ([]byte, error) {
 	}
 	text, err := c.body.Unwrapped(reader, limit)
 	switch {
-	case errors.Is(err, front.ErrLongDocument):
-		return nil, object.Refuse(errMalformedXML, "The body is larger than %d bytes", limit)
 	case err != nil:
-		return nil, err
+		return nil, documentError(err, limit)
 	case c.body.md5 != nil && md5.Sum(text) != *c.body.md5:
 		return nil, object.ErrBadDigest
 	case c.body.form.SHA256 != nil && sha256.Sum256(text) != *c.body.form.SHA256:
@@ -73,6 +74,14 @@ func (c *call) text(limit int64) ([]byte, error) {
 		err = c.body.Hold(cost)
 	}
 	return text, err
+}
+
+// documentError returns the S3 error for a failure to read a document of at most limit bytes.
+func documentError(err error, limit int64) error {
+	if errors.Is(err, front.ErrLongDocument) {
+		return object.Refuse(errMalformedXML, "The body is larger than %d bytes", limit)
+	}
+	return err
 }
 
 // parseXML reads a document, in any namespace or none, with at most so many elements:
@@ -101,6 +110,9 @@ func (c *call) openBody() (io.Reader, error) {
 	}
 	b.size = b.Announced()
 	var reader io.Reader = b.Body
+	if b.source != nil {
+		reader = b.source
+	}
 	if b.file != nil {
 		reader, b.size = b.file, -1
 	}

@@ -33,12 +33,16 @@ type call struct {
 	bucket metadata.BucketRights // zero for service operations and bucket creation
 	judge  *object.Judge
 
+	signing signing // how the caller signed
+
 	tags    metadata.Tags // that the body has, once they are read
 	badTags error         // what is wrong with them
 }
 
 // Run implements dialect.Call.
-func (c *call) Run(ctx context.Context) error { return c.Objects.Doubt(c.run(ctx)) }
+func (c *call) Run(ctx context.Context) error {
+	return c.explainHost(ctx, c.Objects.Doubt(c.verifyBeforeError(c.run(ctx))))
+}
 
 // run is the order of checks.
 func (c *call) run(ctx context.Context) error {
@@ -51,7 +55,7 @@ func (c *call) run(ctx context.Context) error {
 	}
 	ctx = c.share(ctx)
 	defer c.body.Release()
-	if err := dialect.InOrder(ctx, c.authorise, c.validate, c.checkUnusedChecksums); err != nil {
+	if err := dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums); err != nil {
 		return err
 	}
 	return c.hideKey(c.route.serve(c, ctx))
@@ -60,6 +64,9 @@ func (c *call) run(ctx context.Context) error {
 // share says to what clients share whose request this is.
 func (c *call) share(ctx context.Context) context.Context {
 	who := c.subject()
+	if c.body.pending != nil {
+		who.User = "" // not proven yet
+	}
 	return c.body.Share(ctx, shares.Client{User: who.User, Address: who.From}, c.Memory, c.Logger)
 }
 
@@ -84,16 +91,6 @@ func (c *call) parse(ctx context.Context) error {
 	return c.readParameters(plusIsSpace)
 }
 
-// hostBucket is the bucket that the request's host names: one in front of a base
-// domain, or one that the host is bound to. Any other host is the service.
-func (c *call) hostBucket(ctx context.Context) (string, error) {
-	host := front.NormalHost(c.r.Host)
-	if bucket := hostBucket(host, c.bases); bucket != "" {
-		return bucket, nil
-	}
-	return c.Objects.BoundBucket(ctx, host, c.bases)
-}
-
 // authenticate finds out who calls, and how the body comes; nobody is an answer too.
 func (c *call) authenticate(ctx context.Context) error {
 	ofHost := ""
@@ -108,8 +105,13 @@ func (c *call) authenticate(ctx context.Context) error {
 	if err != nil {
 		return c.doubtClock(err)
 	}
-	if who.AccessKeyID != "" {
-		c.caller = &credential
+	if who.Pending != nil {
+		if err := c.deferSignature(who.Pending); err != nil {
+			return err
+		}
+	}
+	if who.AccessKeyID != "" || who.Pending != nil {
+		c.caller, c.signing = &credential, c.requestSigning()
 	}
 	c.body.form = who.Body
 	return nil

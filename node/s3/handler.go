@@ -30,6 +30,9 @@ type Config struct {
 	// CheckCORSOrigins. Default: none.
 	CORSOrigins []string
 
+	// RefuseSignatureV2 turns off Signature Version 2 in headers, presigned URLs and forms.
+	RefuseSignatureV2 bool
+
 	// TrustedProxies are believed about where a request comes from, and whether by TLS.
 	// Default: none.
 	TrustedProxies front.Proxies
@@ -75,7 +78,7 @@ func NewHandler(cfg Config) http.Handler {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), verifier: signature.Verifier{Now: cfg.Now}}
+	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), verifier: signature.Verifier{Now: cfg.Now, RefuseVersion2: cfg.RefuseSignatureV2}}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

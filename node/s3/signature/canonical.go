@@ -15,6 +15,17 @@ type signable struct {
 	signed  []string // names of headers, sorted
 	hash    string   // of the body, or a word in its place
 	content string   // x-amz-content-sha256; differs from hash if it is not signed
+
+	rawQuery string            // as sent; set only if a client may have signed it so
+	assumed  map[string]string // values of signed headers before a proxy changed them
+	buffer   []byte            // reused for each canonical request
+}
+
+// spelling is one way in which a client may have written the target that it signed.
+type spelling struct {
+	path     string
+	plus     string // what a plus in the query stands for
+	rawQuery bool   // the query is signed as sent
 }
 
 // target is the path and the query of a request as sent, or as they will be.
@@ -29,15 +40,23 @@ func target(r *http.Request) (path, rawQuery string) {
 	return path, r.URL.RawQuery
 }
 
-// canonical appends the canonical request, with this path and what a plus in the
-// query stands for.
-func (s *signable) canonical(text []byte, path, plus string) []byte {
+// canonical appends the canonical request.
+func (s *signable) canonical(text []byte, as spelling) []byte {
 	text = append(append(text, s.r.Method...), '\n')
-	text = append(append(text, path...), '\n')
-	text = append(s.query.canonical(text, plus), '\n')
+	text = append(append(text, as.path...), '\n')
+	if as.rawQuery {
+		text = append(text, s.rawQuery...)
+	} else {
+		text = s.query.canonical(text, as.plus)
+	}
+	text = append(text, '\n')
 	for _, name := range s.signed {
 		text = append(append(text, name...), ':')
-		for i, value := range headerValues(s.r, name) {
+		values := headerValues(s.r, name)
+		if value, ok := s.assumed[name]; ok {
+			values = []string{value}
+		}
+		for i, value := range values {
 			if i > 0 {
 				text = append(text, ',')
 			}
@@ -104,15 +123,20 @@ func (s *signable) checkToken() error {
 // unsigned names a header that must be signed and is not. Whoever is given a
 // presigned URL makes the body, and may say what it is.
 func (s *signable) unsigned(presigned bool) string {
-	signs := func(name string) bool { _, ok := slices.BinarySearch(s.signed, name); return ok }
-	if !signs("host") {
+	if !s.signs("host") {
 		return "host"
 	}
 	for name := range s.r.Header {
 		ofBody := name == contentHeader || name == "Content-Md5"
-		if (ofBody && !presigned || !ofBody && strings.HasPrefix(name, "X-Amz-")) && !signs(strings.ToLower(name)) {
+		if (ofBody && !presigned || !ofBody && strings.HasPrefix(name, "X-Amz-")) && !s.signs(strings.ToLower(name)) {
 			return strings.ToLower(name)
 		}
 	}
 	return ""
+}
+
+// signs reports whether the header with this lower-case name is signed.
+func (s *signable) signs(name string) bool {
+	_, ok := slices.BinarySearch(s.signed, name)
+	return ok
 }

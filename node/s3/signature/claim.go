@@ -45,8 +45,6 @@ func (c *claim) stringToSign(canonical []byte) []byte {
 func parseAuthorization(s string) (claim, error) {
 	method, rest, _ := strings.Cut(s, " ")
 	switch {
-	case method == "AWS":
-		return claim{}, refuse(InvalidRequest, "The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256.")
 	case method == asymmetric:
 		return claim{}, errAsymmetric
 	case method != algorithm:
@@ -131,12 +129,17 @@ func headerTime(h http.Header) (time.Time, error) {
 	if text == "" {
 		text = h.Get("Date")
 	}
-	t, err := time.Parse(timeForm, text)
-	if err != nil {
-		t, err = http.ParseTime(text)
+	for _, form := range headerTimeForms {
+		if t, err := time.Parse(form, text); err == nil && t.Unix() >= 0 {
+			return t.UTC(), nil
+		}
 	}
-	if err != nil {
-		return time.Time{}, refuse(AccessDenied, "AWS authentication requires a valid Date or x-amz-date header")
-	}
-	return t.UTC(), nil
+	return time.Time{}, errNoDate
 }
+
+// headerTimeForms are ISO 8601, the forms of HTTP, and those of RFC 5322 that clients send.
+var headerTimeForms = []string{
+	timeForm, "Mon, 2 Jan 2006 15:04:05 GMT", "Mon, 2 Jan 2006 15:04:05 -0700", "Mon, 2 Jan 2006 15:04:05 UTC", time.RFC850, time.ANSIC,
+}
+
+var errNoDate = refuse(AccessDenied, "AWS authentication requires a valid Date or x-amz-date header")

@@ -19,6 +19,8 @@ func (v *Verifier) VerifyForm(field func(name string) string, secret Secret) (ac
 		return "", refuse(InvalidArgument, "Only one auth mechanism allowed")
 	case !version4 && !version2:
 		return "", nil
+	case version2 && v.RefuseVersion2:
+		return "", errVersion2
 	case policy == "":
 		return "", refuse(InvalidArgument, "Bucket POST must contain a field named 'policy'.")
 	case field("x-amz-security-token") != "":

@@ -80,7 +80,7 @@ func (s Signer) complete(c *claim, r *http.Request, hash string) *Chain {
 	if err != nil {
 		panic(err) // a query of our own
 	}
-	text := (&signable{r: r, query: q, signed: c.signed, hash: hash}).canonical(nil, path, "%2B")
+	text := (&signable{r: r, query: q, signed: c.signed, hash: hash}).canonical(nil, spelling{path: path, plus: "%2B"})
 	key := newKey(s.Secret, c.date, c.region)
 	sum := key.sign(c.stringToSign(text))
 	c.signature = hex.EncodeToString(sum[:])

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"encoding/hex"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,6 +22,9 @@ type Verifier struct {
 	// Now is the clock. Default: time.Now.
 	Now func() time.Time
 
+	// RefuseVersion2 refuses Signature Version 2 in headers, presigned URLs and forms.
+	RefuseVersion2 bool
+
 	keys keyCache
 }
 
@@ -32,6 +36,10 @@ type Secret func(accessKeyID string) (secret string, ok bool, err error)
 type Signed struct {
 	AccessKeyID string // of who signed it; empty if nobody did
 	Body        Body
+
+	// Pending is set, and AccessKeyID is empty, if the signature cannot be checked
+	// until the body has been read.
+	Pending *Pending
 }
 
 // Verify checks the signature of a request as the server got it. The bucket is the
@@ -50,7 +58,10 @@ func (v *Verifier) Verify(r *http.Request, bucket string, secret Secret) (Signed
 	switch {
 	case len(authorization) > 1, len(authorization) == 1 && (presigned4 || presigned2), presigned4 && presigned2:
 		return Signed{}, refuse(InvalidArgument, "Only one auth mechanism allowed")
+	case len(authorization) == 1 && strings.HasPrefix(authorization[0], prefix2):
+		return v.header2(authorization[0], s, bucket, secret)
 	case len(authorization) == 1:
+		s.rawQuery = rawQuery
 		return v.header(authorization[0], s, secret)
 	case presigned4:
 		return v.presigned(s, secret)
@@ -73,13 +84,21 @@ func (v *Verifier) header(authorization string, s signable, secret Secret) (Sign
 	if c.date != c.time.Format(dateForm) {
 		return Signed{}, refuse(AuthorizationHeaderMalformed, "The date of the credential is not that of the request")
 	}
-	if now := v.now(); now.Sub(c.time).Abs() > maxSkew {
-		return Signed{}, untimely(RequestTimeTooSkewed, "The difference between the request time and the server's time is too large", now,
-			Detail{"RequestTime", c.time.Format(timeForm)}, Detail{"MaxAllowedSkewMilliseconds", "900000"})
+	if err := v.checkSkew(c.time); err != nil {
+		return Signed{}, err
 	}
 	s.content = s.r.Header.Get(contentHeader)
 	s.hash = s.content
 	return v.version4(c, s, secret)
+}
+
+// checkSkew refuses a request that was signed too long before or after now.
+func (v *Verifier) checkSkew(signed time.Time) error {
+	if now := v.now(); now.Sub(signed).Abs() > maxSkew {
+		return untimely(RequestTimeTooSkewed, "The difference between the request time and the server's time is too large", now,
+			Detail{"RequestTime", signed.Format(timeForm)}, Detail{"MaxAllowedSkewMilliseconds", "900000"})
+	}
+	return nil
 }
 
 // version4 verifies what a claim says of a request, once its time is right.
@@ -88,17 +107,17 @@ func (v *Verifier) version4(c claim, s signable, secret Secret) (Signed, error) 
 	if err != nil {
 		return Signed{}, err
 	}
-	if s.hash == "" {
-		return Signed{}, refuse(InvalidRequest, "Missing required header for this request: x-amz-content-sha256")
-	}
 	key := v.keys.get(word, c.date, c.region)
 	s.signed = c.signed
-	if text := s.signedBy(key, c); text != nil {
-		return Signed{}, mismatch(string(c.stringToSign(text)), Detail{"CanonicalRequest", string(text[:min(len(text), maxShown)])})
+	switch {
+	case s.hash != "":
+	case c.presigned:
+		return Signed{}, refuse(InvalidRequest, "Missing required header for this request: x-amz-content-sha256")
+	default:
+		return withoutContentHash(s, key, c)
 	}
-	if name := s.unsigned(c.presigned); name != "" {
-		return Signed{}, &Error{Code: AccessDenied, Message: "There were headers present in the request which were not signed",
-			Details: []Detail{{"HeadersNotSigned", name}}}
+	if err := s.verify(key, c); err != nil {
+		return Signed{}, err
 	}
 	body, err := readBody(s.content, func() *Chain { return newChain(key, c) })
 	if err != nil {
@@ -107,21 +126,49 @@ func (v *Verifier) version4(c claim, s signable, secret Secret) (Signed, error) 
 	return Signed{AccessKeyID: c.accessKeyID, Body: body}, s.checkToken()
 }
 
-// signedBy returns nil if the claim's signature is that of the request, with its path
-// as sent, or as clients encode it in case something on the way did it otherwise, and
-// with either meaning of a plus in its query. Else it returns the canonical request.
-func (s *signable) signedBy(key signingKey, c claim) []byte {
-	anew := encode(s.path, "/")
-	text := make([]byte, 0, 1024+len(anew)+s.query.size())
-	for _, plus := range []string{"%2B", "%20"} {
-		for _, path := range []string{s.path, anew} {
-			text = s.canonical(text[:0], path, plus)
-			if want := key.sign(c.stringToSign(text)); hmac.Equal([]byte(hex.EncodeToString(want[:])), []byte(c.signature)) {
-				return nil
-			}
+// verify checks the claim's signature, and that it covers every header that it must.
+func (s *signable) verify(key signingKey, c claim) error {
+	if !s.signedBy(key, c) {
+		text := s.canonical(s.buffer[:0], spelling{path: s.path, plus: "%2B"})
+		err := mismatch(string(c.stringToSign(text)), Detail{"CanonicalRequest", string(text[:min(len(text), maxShown)])})
+		err.Message += s.proxyHint()
+		return err
+	}
+	if name := s.unsigned(c.presigned); name != "" {
+		return &Error{Code: AccessDenied, Message: "There were headers present in the request which were not signed",
+			Details: []Detail{{"HeadersNotSigned", name}}}
+	}
+	return nil
+}
+
+// signedBy reports whether the claim's signature is that of the request, as it arrived
+// or as it was before a proxy changed its transport headers.
+func (s *signable) signedBy(key signingKey, c claim) bool {
+	encoded := encode(s.path, "/")
+	s.buffer = slices.Grow(s.buffer[:0], 1024+len(encoded)+s.query.size())
+	matches := func(as spelling) bool {
+		s.buffer = s.canonical(s.buffer[:0], as)
+		want := key.sign(c.stringToSign(s.buffer))
+		return hmac.Equal([]byte(hex.EncodeToString(want[:])), []byte(c.signature))
+	}
+	// The path is as sent, or as clients encode it in case a proxy did it otherwise. A plus
+	// in the query has two meanings, and older curl signs the query as it was typed.
+	spellings := slices.Compact([]spelling{
+		{path: s.path, plus: "%2B"}, {path: encoded, plus: "%2B"}, {path: s.path, plus: "%20"}, {path: encoded, plus: "%20"},
+	})
+	if s.rawQuery != "" {
+		spellings = append(spellings, spelling{path: s.path, rawQuery: true})
+	}
+	if slices.ContainsFunc(spellings, matches) {
+		return true
+	}
+	defer func() { s.assumed = nil }()
+	for _, s.assumed = range s.beforeProxy() {
+		if slices.ContainsFunc(spellings, matches) {
+			return true
 		}
 	}
-	return s.canonical(text[:0], s.path, "%2B")
+	return false
 }
 
 // mismatch says what was signed here, but for keys, and never what its signature is.

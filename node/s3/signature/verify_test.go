@@ -88,7 +88,7 @@ func TestHeaderRefusals(t *testing.T) {
 		{"signed by both versions", uri("/test.txt", "/test.txt?AWSAccessKeyId=a"), 0, InvalidArgument, ""},
 		{"two headers", func(r *http.Request) { r.Header.Add("Authorization", "x") }, 0, InvalidArgument, ""},
 		{"another scheme", set("Authorization", "Basic eDp5"), 0, AuthorizationHeaderMalformed, ""},
-		{"version 2", set("Authorization", "AWS "+testKey+":bWq2s1WEIj+Ydj0vQ697zp+IXMU="), 0, InvalidRequest, ""},
+		{"version 2", set("Authorization", "AWS "+testKey+":bWq2s1WEIj+Ydj0vQ697zp+IXMU="), 0, SignatureDoesNotMatch, "StringToSign"},
 		{"version 4A", authorization("AWS4-HMAC-SHA256", "AWS4-ECDSA-P256-SHA256"), 0, NotImplemented, ""},
 		{"no signature", authorization("Signature=", "Sign="), 0, AuthorizationHeaderMalformed, ""},
 		{"an empty signature", set("Authorization", "AWS4-HMAC-SHA256 Credential=a/20130524/r/s3/aws4_request, SignedHeaders=host, Signature="), 0, AuthorizationHeaderMalformed, ""},
@@ -108,7 +108,7 @@ func TestHeaderRefusals(t *testing.T) {
 		{"another region", authorization("us-east-1", "us-east-2"), 0, SignatureDoesNotMatch, differs},
 		{"another signature", authorization("Signature=f0", "Signature=f1"), 0, SignatureDoesNotMatch, differs},
 		{"a signature in upper case", authorization("Signature=f0", "Signature=F0"), 0, SignatureDoesNotMatch, differs},
-		{"no content hash", del("X-Amz-Content-Sha256"), 0, InvalidRequest, ""},
+		{"no content hash", del("X-Amz-Content-Sha256"), 0, SignatureDoesNotMatch, differs},
 		{"an unsigned header", set("X-Amz-Meta-K", "v"), 0, AccessDenied, "HeadersNotSigned"},
 		{"an unsigned Content-MD5", set("Content-Md5", "1B2M2Y8AsgTpgAmY7PhCfg=="), 0, AccessDenied, "HeadersNotSigned"},
 		{"an unsigned header that may be", set("Content-Type", "text/plain"), 0, "", ""},
@@ -223,7 +223,8 @@ func TestSessionTokensAreRefused(t *testing.T) {
 }
 
 func TestDates(t *testing.T) {
-	for _, text := range []string{"20130524T000000Z", "Fri, 24 May 2013 00:00:00 GMT", "Friday, 24-May-13 00:00:00 GMT"} {
+	for _, text := range []string{"20130524T000000Z", "Fri, 24 May 2013 00:00:00 GMT", "Friday, 24-May-13 00:00:00 GMT",
+		"Fri, 24 May 2013 00:00:00 -0000", "Fri, 24 May 2013 02:00:00 +0200", "Fri, 24 May 2013 00:00:00 UTC"} {
 		got, err := headerTime(http.Header{"Date": {text}})
 		if err != nil || !got.Equal(testTime) {
 			t.Errorf("Date: %s is %v, %v", text, got, err)

@@ -23,8 +23,57 @@ var subResources = map[string]bool{
 	"response-content-type": true, "response-expires": true,
 }
 
+// newerSubResources are signed by some clients of version 2, and not by others.
+var newerSubResources = map[string]bool{
+	"accelerate": true, "analytics": true, "attributes": true, "encryption": true, "intelligent-tiering": true,
+	"inventory": true, "legal-hold": true, "metrics": true, "ownershipControls": true, "policyStatus": true,
+	"publicAccessBlock": true, "retention": true,
+}
+
+// prefix2 begins an Authorization header of version 2.
+const prefix2 = "AWS "
+
+var errVersion2 = refuse(InvalidRequest, "Signature Version 2 is turned off on this server. Please use AWS4-HMAC-SHA256.")
+
+// header2 verifies an Authorization header of version 2: "AWS AccessKeyID:Signature".
+func (v *Verifier) header2(authorization string, s signable, bucket string, secret Secret) (Signed, error) {
+	if v.RefuseVersion2 {
+		return Signed{}, errVersion2
+	}
+	text := strings.TrimSpace(strings.TrimPrefix(authorization, prefix2))
+	colon := strings.LastIndexByte(text, ':')
+	if colon <= 0 || colon == len(text)-1 {
+		return Signed{}, refuse(InvalidArgument, "AWS authorization header is invalid. Expected AwsAccessKeyId:signature")
+	}
+	dates := []string{s.r.Header.Get("Date")}
+	if amzDate := s.r.Header["X-Amz-Date"]; amzDate != nil {
+		if amzDate[0] == "" {
+			return Signed{}, errNoDate
+		}
+		// x-amz-date is signed among the x-amz- headers. The line for Date should then be
+		// empty, but some clients fill it in.
+		dates = slices.Compact([]string{"", dates[0]})
+	}
+	at, err := headerTime(s.r.Header)
+	if err == nil {
+		err = v.checkSkew(at)
+	}
+	if err == nil {
+		err = s.checkToken()
+	}
+	if err != nil {
+		return Signed{}, err
+	}
+	// Only in a presigned URL do parameters stand for headers.
+	s.query = slices.DeleteFunc(s.query, func(p param) bool { return !subResources[p.name] && !newerSubResources[p.name] })
+	return s.verify2(text[:colon], text[colon+1:], dates, bucket, secret)
+}
+
 // presigned2 verifies a URL of version 2, as boto3 still makes them.
 func (v *Verifier) presigned2(s signable, bucket string, secret Secret) (Signed, error) {
+	if v.RefuseVersion2 {
+		return Signed{}, errVersion2
+	}
 	id, expires, signature := s.query.get("AWSAccessKeyId"), s.query.get("Expires"), s.query.get("Signature")
 	if id == "" || expires == "" || signature == "" {
 		return Signed{}, refuse(AccessDenied, "Query-string authentication requires the Signature, Expires and AWSAccessKeyId parameters")
@@ -36,6 +85,12 @@ func (v *Verifier) presigned2(s signable, bucket string, secret Secret) (Signed,
 	if now := v.now(); now.Unix() > seconds {
 		return Signed{}, expired(now, time.Unix(seconds, 0))
 	}
+	return s.verify2(id, signature, []string{expires}, bucket, secret)
+}
+
+// verify2 checks a signature of version 2 whose time is valid. The string to sign may
+// have any of the dates.
+func (s *signable) verify2(id, signature string, dates []string, bucket string, secret Secret) (Signed, error) {
 	word, err := lookUp(secret, id)
 	if err != nil {
 		return Signed{}, err
@@ -43,12 +98,26 @@ func (v *Verifier) presigned2(s signable, bucket string, secret Secret) (Signed,
 	if bucket != "" {
 		bucket = "/" + bucket
 	}
-	head, resources, ok := s.version2(expires)
 	other := s.path + "/" // boto3 signs the path of a bucket so, and sends it without
 	if bucket != "" || strings.Count(s.path, "/") > 1 {
 		other = encode(s.path, "/")
 	}
-	if !ok || !signedBy2(word, signature, head, bucket, s.path, resources) && !signedBy2(word, signature, head, bucket, other, resources) {
+	resources, ok := s.resources2(nil)
+	lists := []string{resources}
+	if slices.ContainsFunc(s.query, func(p param) bool { return newerSubResources[p.name] }) {
+		all, safe := s.resources2(newerSubResources)
+		lists, ok = append(lists, all), ok && safe
+	}
+	var head string
+	signed := false
+	for _, date := range slices.Backward(dates) { // the first is left in head, for the error
+		var safe bool
+		head, safe = s.head2(date)
+		signed = signed || safe && slices.ContainsFunc(lists, func(list string) bool {
+			return signedBy2(word, signature, head, bucket, s.path, list) || signedBy2(word, signature, head, bucket, other, list)
+		})
+	}
+	if !ok || !signed {
 		return Signed{}, mismatch(head + bucket + s.path + resources)
 	}
 	body, err := readBody(s.r.Header.Get(contentHeader), nil)
@@ -71,9 +140,9 @@ func sign2(secret string, text ...string) string {
 	return base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
-// version2 is the string to sign before the path and behind it. Its values are not
-// encoded, so it is not ok if one of them could pass for something else.
-func (s *signable) version2(expires string) (head, resources string, ok bool) {
+// head2 is the string to sign before the path. Its values are not encoded, so it is not
+// ok if one of them could pass for something else.
+func (s *signable) head2(date string) (head string, ok bool) {
 	ok = true
 	value := func(name string) string {
 		if value := s.r.Header.Get(name); value != "" {
@@ -81,14 +150,21 @@ func (s *signable) version2(expires string) (head, resources string, ok bool) {
 		}
 		return s.query.get(strings.ToLower(name))
 	}
-	head = s.r.Method + "\n" + value("Content-Md5") + "\n" + value("Content-Type") + "\n" + expires + "\n"
+	head = s.r.Method + "\n" + value("Content-Md5") + "\n" + value("Content-Type") + "\n" + date + "\n"
 	lines := s.amzLines()
 	for _, line := range lines {
 		ok = ok && strings.Count(line, "\n") == 1
 	}
+	return head + strings.Join(lines, ""), ok
+}
+
+// resources2 is the string to sign after the path: the sub-resources, including the extra
+// ones. It is not ok if a value could pass for something else.
+func (s *signable) resources2(extra map[string]bool) (resources string, ok bool) {
+	ok = true
 	var list strings.Builder
 	for _, p := range s.query {
-		if !subResources[p.name] {
+		if !subResources[p.name] && !extra[p.name] {
 			continue
 		}
 		value := decode(p.value)
@@ -100,7 +176,7 @@ func (s *signable) version2(expires string) (head, resources string, ok bool) {
 			list.WriteString(value)
 		}
 	}
-	return head + strings.Join(lines, ""), list.String(), ok
+	return list.String(), ok
 }
 
 // swallows reports whether another sub-resource seems to follow inside a value:
