@@ -108,4 +108,9 @@ func TestDefaultChecksum(t *testing.T) {
 			}
 		}
 	}
+	s.must(request{method: "PUT", target: "/bucket/object", body: "hello"}, 200)
+	inPlace := s.must(request{method: "PUT", target: "/bucket/object", header: []string{"X-Amz-Copy-Source: bucket/object", "X-Amz-Checksum-Algorithm: SHA512"}}, 200)
+	if !strings.Contains(inPlace.body, sumOf(checksum.SHA512, "hello")) {
+		t.Errorf("a copy in place did not change the algorithm: %s", inPlace.body)
+	}
 }

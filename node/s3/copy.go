@@ -81,7 +81,7 @@ func (c *call) copyObject(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return o, err
-		case o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" && sameKey && !wanted.Encrypt:
+		case o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" && sameKey && !wanted.Encrypt && wanted.Checksum == 0:
 			return o, object.Refuse(signature.InvalidRequest, "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
 		}
 		return o, sourceHolds(c.r.Header, o)
@@ -137,7 +137,7 @@ func checkCopyRange(text string, size int64) error {
 	case !ok || strings.HasPrefix(text, "bytes=-") || strings.HasSuffix(text, "-"):
 		return object.Refuse(signature.InvalidArgument, "The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy")
 	case span.Offset+span.Length > size:
-		return object.ErrRange
+		return rangeFailed(text, size)
 	}
 	return nil
 }
@@ -189,8 +189,9 @@ func (c *call) authoriseSource(ctx context.Context, name sourceName) error {
 // sourceHolds judges the conditions on a source. All that fail are 412, also
 // those that would make a GET answer 304.
 func sourceHolds(h http.Header, o metadata.Object) error {
-	if object.ReadConditions(h, copySource+"-").Judge(o) != object.Hold {
-		return object.ErrPrecondition
+	conditions := object.ReadConditions(h, copySource+"-")
+	if result := conditions.Judge(o); result != object.Hold {
+		return conditionFailed("x-amz-copy-source-" + decidingHeader(conditions, result))
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ func TestErrorDetails(t *testing.T) {
 	upload := "/bucket/a?uploadId=" + decode[createdUpload](t, s.must(request{method: "POST", target: "/bucket/a?uploads"}, 200)).ID
 	part := upload + "&partNumber=1"
 	s.must(request{method: "PUT", target: part, body: "hello"}, 200)
-	const past = "Sat, 01 Jan 2000 00:00:00 GMT"
+	const source, past, future = "X-Amz-Copy-Source: bucket/a", "Sat, 01 Jan 2000 00:00:00 GMT", "Fri, 01 Jan 2100 00:00:00 GMT"
 	check := func(r request, status int, want string) {
 		t.Helper()
 		if body := s.must(r, status).body; !strings.Contains(body, want) {
@@ -20,6 +20,7 @@ func TestErrorDetails(t *testing.T) {
 		}
 	}
 	check(request{target: "/bucket/a", header: []string{"Range: bytes=5-"}}, 416, "<RangeRequested>bytes=5-</RangeRequested><ActualObjectSize>5</ActualObjectSize>")
+	check(request{method: "PUT", target: part, header: []string{source, "X-Amz-Copy-Source-Range: bytes=0-5"}}, 416, "<RangeRequested>bytes=0-5</RangeRequested><ActualObjectSize>5</ActualObjectSize>")
 	check(request{target: "/bucket/a?partNumber=2"}, 416, "<PartNumberRequested>2</PartNumberRequested><ActualPartCount>1</ActualPartCount>")
 
 	complete := "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></CompleteMultipartUpload>"
@@ -32,6 +33,10 @@ func TestErrorDetails(t *testing.T) {
 		{method: "DELETE", target: "/bucket/a", header: []string{"If-Match: other"}},
 		{method: "DELETE", target: "/bucket/a", header: []string{"x-amz-if-match-size: 4", "If-Match: " + etag}},
 		{method: "DELETE", target: "/bucket/a", header: []string{"x-amz-if-match-last-modified-time: " + past}},
+		{method: "PUT", target: "/bucket/b", header: []string{"x-amz-copy-source-If-Match: other", source, "If-None-Match: *"}},
+		{method: "PUT", target: "/bucket/b", header: []string{"x-amz-copy-source-If-None-Match: " + etag, source}},
+		{method: "PUT", target: "/bucket/b", header: []string{"x-amz-copy-source-If-Modified-Since: " + future, source}},
+		{method: "PUT", target: part, header: []string{"x-amz-copy-source-If-Unmodified-Since: " + past, source}},
 	} {
 		name, _, _ := strings.Cut(r.header[0], ":")
 		check(r, 412, "<Condition>"+name+"</Condition>")
