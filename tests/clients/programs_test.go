@@ -55,7 +55,23 @@ s3.delete_bucket(Bucket=bucket)`},
 		mkdir back
 		$s3 sync s3://$NAME/copy/ back/
 		diff -r $TREE back
+		s3="$s3 --signature-v2"
+		$s3 sync $TREE/small/ s3://$NAME/v2/
+		mkdir v2
+		$s3 sync s3://$NAME/v2/ v2/
+		diff -r $TREE/small v2
 		$s3 rb --recursive --force s3://$NAME`},
+	{name: "curl", needs: []string{"sh", "-c", "curl --help all | grep -q aws-sigv4"}, work: `
+		cmp file back
+		s3 -X PUT --data-binary @$TREE/large $URL/large
+		s3 $URL/large | cmp - $TREE/large
+		s3 $URL/second | cmp - file
+		s3 -X PUT --data-binary '<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>' "$URL/file?tagging"
+		s3 "$URL/file?tagging" | grep '<Key>k</Key>'
+		s3 "$URL?prefix=l&list-type=2" | grep '<Key>large</Key>'
+		s3 --user "$AWS_ACCESS_KEY_ID:wrong" -X PUT --data-binary other $URL/file 2>&1 | grep SignatureDoesNotMatch
+		s3 $URL/file | cmp - file
+		s3 -X DELETE $URL/file $URL/second $URL/large $URL`},
 	{name: "rclone", build: buildRclone, work: `
 		export http_proxy=http://$QINGSTOR # in the place of DNS
 		rclone copy $TREE s3:$NAME/tree

@@ -6,17 +6,20 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/tags"
 
 	"github.com/partstore/partstore/tests/clients/devcluster"
 )
@@ -71,6 +74,25 @@ func TestS3SDKs(t *testing.T) {
 			}
 			minioSDK(t, client, fmt.Sprint("minio", i), payload)
 		})
+	}
+	for name, keys := range map[string]*credentials.Credentials{
+		"v2": credentials.NewStaticV2(c.AccessKeyID, c.SecretAccessKey, ""),
+		"v4": credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, ""),
+	} {
+		for style, lookup := range map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "host": minio.BucketLookupDNS} {
+			t.Run("minio-go "+name+" "+style, func(t *testing.T) {
+				nodes := spread(t, c.S3Endpoints())
+				transport := &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+					return new(net.Dialer).DialContext(ctx, network, nodes)
+				}}
+				defer transport.CloseIdleConnections()
+				client, err := minio.New("localhost:9000", &minio.Options{Creds: keys, BucketLookup: lookup, Transport: transport})
+				if err != nil {
+					t.Fatal(err)
+				}
+				minioCalls(t, client, &http.Client{Transport: transport}, "minio-"+name+"-"+style, payload[:6<<20])
+			})
+		}
 	}
 }
 
@@ -167,6 +189,50 @@ func minioSDK(t *testing.T, client *minio.Client, bucket string, payload []byte)
 	ok(info, err)
 	if info.Size != 2*int64(len(payload)) {
 		t.Errorf("composed %+v", info)
+	}
+	for failed := range client.RemoveObjects(ctx, bucket, client.ListObjects(ctx, bucket, minio.ListObjectsOptions{Recursive: true}), minio.RemoveObjectsOptions{}) {
+		t.Error(failed)
+	}
+	ok(nil, client.RemoveBucket(ctx, bucket))
+}
+
+// minioCalls makes the common calls of minio-go, whose signatures cover different sub-resources.
+func minioCalls(t *testing.T, client *minio.Client, web *http.Client, bucket string, payload []byte) {
+	ctx := t.Context()
+	ok := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const key = "dir/a b+c%25é"
+	ok(nil, client.MakeBucket(ctx, bucket, minio.MakeBucketOptions{}))
+	ok(client.ListBuckets(ctx))
+	ok(client.GetBucketLocation(ctx, bucket))
+	ok(client.GetBucketVersioning(ctx, bucket))
+	ok(client.GetBucketPolicy(ctx, bucket))
+	if _, err := client.GetBucketEncryption(ctx, bucket); minio.ToErrorResponse(err).StatusCode != http.StatusNotFound {
+		t.Errorf("GetBucketEncryption: %v", err)
+	}
+	ok(client.PutObject(ctx, bucket, key, bytes.NewReader(payload), int64(len(payload)),
+		minio.PutObjectOptions{PartSize: 5 << 20, ContentType: "a/b", UserMetadata: map[string]string{"k": "v"}}))
+	ok(client.CopyObject(ctx, minio.CopyDestOptions{Bucket: bucket, Object: "copy"}, minio.CopySrcOptions{Bucket: bucket, Object: key}))
+	if info, err := client.StatObject(ctx, bucket, "copy", minio.StatObjectOptions{}); err != nil || info.ContentType != "a/b" || info.UserMetadata["K"] != "v" {
+		t.Errorf("StatObject: %+v, %v", info, err)
+	}
+	set, err := tags.MapToObjectTags(map[string]string{"team": "a"})
+	ok(set, err)
+	ok(nil, client.PutObjectTagging(ctx, bucket, key, set, minio.PutObjectTaggingOptions{}))
+	if got, err := client.GetObjectTagging(ctx, bucket, key, minio.GetObjectTaggingOptions{}); err != nil || got.String() != "team=a" {
+		t.Errorf("GetObjectTagging: %v, %v", got, err)
+	}
+	link, err := client.PresignedGetObject(ctx, bucket, key, time.Hour, nil)
+	ok(link, err)
+	resp, err := web.Get(link.String())
+	ok(resp, err)
+	defer resp.Body.Close()
+	if got, err := io.ReadAll(resp.Body); err != nil || !bytes.Equal(got, payload) {
+		t.Errorf("presigned GET: %s, %d bytes, %v", resp.Status, len(got), err)
 	}
 	for failed := range client.RemoveObjects(ctx, bucket, client.ListObjects(ctx, bucket, minio.ListObjectsOptions{Recursive: true}), minio.RemoveObjectsOptions{}) {
 		t.Error(failed)
