@@ -3,7 +3,9 @@ package s3
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"net/http"
+	"strings"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -63,7 +65,7 @@ func (c *call) getACL(ctx context.Context) error {
 	return c.xml(answer)
 }
 
-// putACL takes an ACL that gives the owner everything and others nothing. For a bucket
+// putACL takes an ACL that gives the owner everything and others nothing new. For a bucket
 // that ends whatever the other dialect gave.
 func (c *call) putACL(ctx context.Context) error {
 	if err := c.findObject(ctx); err != nil {
@@ -78,6 +80,7 @@ func (c *call) putACL(ctx context.Context) error {
 			XMLName xml.Name `xml:"AccessControlPolicy"`
 			Grants  []struct {
 				ID         string `xml:"Grantee>ID"`
+				URI        string `xml:"Grantee>URI"`
 				Permission string
 			} `xml:"AccessControlList>Grant"`
 		}
@@ -85,7 +88,12 @@ func (c *call) putACL(ctx context.Context) error {
 			return err
 		}
 		for _, g := range wanted.Grants {
-			if g.ID != c.bucket.Owner || g.Permission != "FULL_CONTROL" {
+			switch {
+			case g.URI == allUsers && g.Permission == "READ":
+				if err := c.checkPublicRead(); err != nil {
+					return err
+				}
+			case g.ID != c.bucket.Owner || g.Permission != "FULL_CONTROL":
 				return errACLNotSupported
 			}
 		}
@@ -96,4 +104,38 @@ func (c *call) putACL(ctx context.Context) error {
 		}
 	}
 	return c.empty(http.StatusOK)
+}
+
+// checkACL accepts the ACL headers that many clients send with each write, as long as they
+// grant nothing new. ACLs are not stored, so any other would be silently lost.
+func (c *call) checkACL() error {
+	for name := range c.r.Header {
+		if strings.HasPrefix(name, "X-Amz-Grant-") {
+			return errACLNotSupported
+		}
+	}
+	switch c.r.Header.Get("X-Amz-Acl") {
+	case "", "private", "bucket-owner-full-control", "bucket-owner-read":
+		return nil
+	case "public-read":
+		return c.checkPublicRead()
+	}
+	return errACLNotSupported
+}
+
+// checkPublicRead accepts public-read for a key that anonymous clients can already read.
+func (c *call) checkPublicRead() error {
+	if c.addr.level != objectLevel {
+		return errACLNotSupported
+	}
+	// No address or referer: access that is limited to some is not public. Requiring TLS is fine.
+	err := c.judge.May(object.Subject{At: c.Now(), Secure: true}, object.GetObject, c.bucket, c.addr.key)
+	switch {
+	case errors.Is(err, object.ErrDenied):
+		return object.Refuse(errACLNotSupported, "The bucket does not allow ACLs. public-read is accepted only for keys that are already public: "+
+			"add a bucket policy that allows anonymous s3:GetObject on this key, or upload without the ACL.")
+	case err == nil && object.ReadPublicAccess(c.bucket.Public).BlockACLs:
+		return object.Refuse(object.ErrDenied, "BlockPublicAcls is enabled on this bucket, so the ACL public-read is not allowed.")
+	}
+	return err
 }

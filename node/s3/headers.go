@@ -145,18 +145,3 @@ func (c *call) checkHeaders() error {
 	}
 	return c.checkACL()
 }
-
-// checkACL takes an ACL that gives nobody anything, as many clients send with each
-// write. One that would is refused: nothing would become public by it.
-func (c *call) checkACL() error {
-	for name := range c.r.Header {
-		if strings.HasPrefix(name, "X-Amz-Grant-") {
-			return errACLNotSupported
-		}
-	}
-	switch c.r.Header.Get("X-Amz-Acl") {
-	case "", "private", "bucket-owner-full-control", "bucket-owner-read":
-		return nil
-	}
-	return errACLNotSupported
-}
