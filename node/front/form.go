@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ type Form struct {
 	Fields   map[string]string // names in lower case
 	FileName string            // as the client sent it, in its charset
 	FileType string
+	FileMD5  string // the Content-MD5 header of the file part, if any
 	File     io.Reader
 }
 
@@ -51,7 +53,7 @@ func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form
 		if name == "file" {
 			limited.left, limited.hold = math.MaxInt64, nil // the file has limits of its own
 			f.FileName, f.FileType = formParam(disposition, "filename"), part.Header.Get("Content-Type")
-			f.File = filePart{part}
+			f.FileMD5, f.File = part.Header.Get("Content-Md5"), filePart{part}
 			return f, nil
 		}
 		if _, twice := f.Fields[name]; twice || name == "" || len(f.Fields) == MaxFormFields {
@@ -63,6 +65,16 @@ func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form
 		}
 		f.Fields[name] = string(value)
 	}
+}
+
+// ContentMD5 is the digest that the form gives for its file, in a field or in a header of
+// the file part, or "". If the two differ, the result is not a valid digest.
+func (f *Form) ContentMD5() string {
+	field := f.Fields["content-md5"]
+	if field != "" && f.FileMD5 != "" && field != f.FileMD5 {
+		return field + "," + f.FileMD5
+	}
+	return cmp.Or(field, f.FileMD5)
 }
 
 // formError keeps errors of the body and of bounds, and says what else is wrong.

@@ -73,8 +73,12 @@ func (f form) header() (http.Header, error) {
 		if strings.HasPrefix(name, "x-qs-encryption-") {
 			return nil, errNotImplemented
 		}
+		if strings.HasPrefix(name, "x-qs-checksum-") || strings.HasPrefix(name, "x-amz-checksum-") {
+			return nil, object.Refuse(object.ErrInvalid, "The checksum %.100q is not supported in a form; use Content-MD5", name)
+		}
 		h.Set(name, value)
 	}
+	h.Set("Content-Md5", f.ContentMD5())
 	switch given := h.Get("Content-Type"); {
 	case given == "" && f.FileType != "":
 		h.Set("Content-Type", f.FileType)

@@ -46,12 +46,16 @@ func (c *call) postObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	digest, err := parseContentMD5(header)
+	if err != nil {
+		return err
+	}
 	redirect, err := redirectTarget(f.Fields["redirect"])
 	if err != nil {
 		return err
 	}
 	ctx = c.share(ctx) // with who sent it; the fields are done with
-	o, err := c.Objects.Put(ctx, c.draft(key, attributes), object.Payload{Body: f.File, Size: -1})
+	o, err := c.Objects.Put(ctx, c.draft(key, attributes), object.Payload{Body: f.File, Size: -1, MD5: digest})
 	if err != nil {
 		return err
 	}

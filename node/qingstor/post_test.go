@@ -253,3 +253,12 @@ func FuzzForm(f *testing.F) {
 		_ = form.obeys([]byte(body))
 	})
 }
+
+func TestFormChecksums(t *testing.T) {
+	s := newServer(t)
+	for _, checksum := range [][2]string{{"Content-MD5", md5Hex("other")}, {"Content-MD5", "x"}, {"x-amz-checksum-crc32", "AAAAAA=="}} {
+		s.must(t, signedForm("key", "k", checksum[0], checksum[1]), 400)
+	}
+	s.must(t, request{method: "HEAD", target: "/mybucket/k"}, 404)
+	s.must(t, signedForm("key", "k", "Content-MD5", md5Hex("payload")), 201)
+}

@@ -2,6 +2,8 @@ package s3
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/xml"
 	"errors"
 	"maps"
@@ -29,6 +31,9 @@ func (c *call) postObject(ctx context.Context) error {
 	if c.caller != nil {
 		return object.Refuse(signature.InvalidRequest, "A form is signed by its fields, not by a header or the URL")
 	}
+	if name, _, err := readChecksum(c.r.Header, c.body.form); err != nil || name != "" || c.r.Header["Content-Md5"] != nil {
+		return object.Refuse(signature.InvalidRequest, "A form upload cannot have a checksum header. Send the checksum of the file as a form field.")
+	}
 	f, err := front.ReadForm(c.r.Header.Get("Content-Type"), c.body.Body, c.body.Hold)
 	if why := front.ErrForm(""); errors.As(err, &why) {
 		return object.Refuse(errMalformedPOST, "%s", string(why))
@@ -45,6 +50,9 @@ func (c *call) postObject(ctx context.Context) error {
 		return err
 	}
 	c.r = c.r.WithContext(ctx)
+	if err := checkFormHeaders(f); err != nil {
+		return err
+	}
 	c.r.Header = formHeader(c.r.Header, f)
 	if err := c.may(object.CreateObject, c.bucket, key); err != nil {
 		return err
@@ -53,6 +61,9 @@ func (c *call) postObject(ctx context.Context) error {
 	target := c.TrustedProxies.Scheme(c.r) + "://" + c.r.Host + strings.TrimSuffix(c.addr.path, "/") + "/" + encodedKey.Replace(url.QueryEscape(key))
 	c.addr.level, c.addr.key = objectLevel, key
 	c.body.form, c.body.file = signature.Body{}, f.File
+	if c.body.form.SHA256, err = formSHA256(f); err != nil {
+		return err
+	}
 	if err := c.checkHeaders(); err != nil {
 		return err
 	}
@@ -80,6 +91,11 @@ func formKey(f *front.Form) (string, error) {
 // authenticateForm finds out who sends a form: whoever signed its policy. A form without
 // one is sent by nobody known.
 func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
+	for _, pair := range [][2]string{{"x-amz-credential", "x-amz-signature"}, {"awsaccesskeyid", "signature"}} {
+		if (f.Fields[pair[0]] == "") != (f.Fields[pair[1]] == "") {
+			return object.Refuse(signature.InvalidArgument, "A signed form needs both fields '%s' and '%s', before the file.", pair[0], pair[1])
+		}
+	}
 	var credential object.Credential
 	id, err := c.verifier.VerifyForm(func(name string) string { return f.Fields[name] }, func(id string) (secret string, ok bool, err error) {
 		credential, ok, err = c.Keys.Credential(ctx, id)
@@ -116,14 +132,53 @@ func formHeader(of http.Header, f *front.Form) http.Header {
 		return strings.HasPrefix(name, "X-Amz-") || name == "Content-Md5" || slices.Contains(keptHeaders, strings.ToLower(name))
 	})
 	for name, value := range f.Fields {
-		switch header := http.CanonicalHeaderKey(name); {
-		case name == "acl", name == "tagging":
-			h.Set("X-Amz-"+name, value)
-		case strings.HasPrefix(header, "X-Amz-") && !slices.Contains(ofSignature, header), slices.Contains(keptHeaders, name):
-			h.Set(name, value)
+		if header := headerOfField(name); header != "" {
+			h.Set(header, value)
 		}
 	}
+	if digest := f.ContentMD5(); digest != "" {
+		h.Set("Content-Md5", digest)
+	}
 	return h
+}
+
+// headerOfField is the lower-case header that a form field stands for, "" for none.
+func headerOfField(name string) string {
+	switch {
+	case name == "acl", name == "tagging":
+		return "x-amz-" + name
+	case strings.HasPrefix(name, "x-amz-") && !slices.Contains(ofSignature, http.CanonicalHeaderKey(name)), slices.Contains(keptHeaders, name):
+		return name
+	}
+	return ""
+}
+
+// checkFormHeaders refuses fields that a PUT could not have sent as headers.
+func checkFormHeaders(f *front.Form) error {
+	for name, value := range f.Fields {
+		header := headerOfField(name)
+		switch other, given := f.Fields[header]; {
+		case header == "":
+		case given && other != value:
+			return object.Refuse(signature.InvalidArgument, "The form gives two different values for %s", header)
+		case !headerName(name), !headerValue(value) && name != "tagging": // an XML document, which may have several lines
+			return object.Refuse(signature.InvalidArgument, "The form field %.100q is not a valid HTTP header", name)
+		}
+	}
+	return nil
+}
+
+// formSHA256 is the hash that a form gives for its file, nil if it gives none.
+func formSHA256(f *front.Form) (*[sha256.Size]byte, error) {
+	text := f.Fields["x-amz-content-sha256"]
+	if text == "" || text == signature.UnsignedPayload {
+		return nil, nil
+	}
+	hash, err := hex.DecodeString(text)
+	if err != nil || len(hash) != sha256.Size {
+		return nil, object.Refuse(signature.InvalidArgument, "The form field x-amz-content-sha256 must be the SHA-256 of the file in hexadecimal")
+	}
+	return (*[sha256.Size]byte)(hash), nil
 }
 
 // answerForm sends the browser where the form says, or tells it what was made.

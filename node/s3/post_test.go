@@ -2,7 +2,9 @@ package s3_test
 
 import (
 	"crypto/hmac"
+	"crypto/md5"
 	"crypto/sha1"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -114,4 +116,60 @@ func TestPostFormOfVersion2(t *testing.T) {
 	}
 	fields["signature"] = "AAAA"
 	s.refuses(form(fields), 403, "SignatureDoesNotMatch")
+}
+
+func TestFormFieldsAreChecked(t *testing.T) {
+	s := newBucket(t)
+	soon := time.Now().Add(time.Hour)
+	sum := md5.Sum([]byte("payload"))
+	const wrongMD5 = "1B2M2Y8AsgTpgAmY7PhCfg=="
+	for _, tc := range []struct {
+		field, prefix, value string
+		status               int
+		code                 string
+	}{
+		{"Content-Type", "image/", "image/png,text/html", 403, "AccessDenied"},
+		{"Content-Type", "image/", "image/png\x01", 400, "InvalidArgument"},
+		{"Content-Disposition", "", "a\r\nb", 400, "InvalidArgument"},
+		{"x-amz-meta-a", "", "\x00", 400, "InvalidArgument"},
+		{"x-amz-meta-a b", "", "c", 400, "InvalidArgument"},
+		{"Content-MD5", "", wrongMD5, 400, "BadDigest"},
+		{"Content-MD5", "", "x", 400, "InvalidDigest"},
+		{"x-amz-content-sha256", "", strings.Repeat("0", 64), 400, "XAmzContentSHA256Mismatch"},
+		{"x-amz-content-sha256", "", "x", 400, "InvalidArgument"},
+		{"x-amz-checksum-other", "", "x", 400, "InvalidRequest"},
+		{"Content-Type", "image/", "image/png, image/gif", 204, ""},
+		{"Content-MD5", "", base64.StdEncoding.EncodeToString(sum[:]), 204, ""},
+		{"x-amz-content-sha256", "", fmt.Sprintf("%x", sha256.Sum256([]byte("payload"))), 204, ""},
+		{"tagging", "", "<Tagging>\n" + tagSet("k=v") + "\n</Tagging>", 204, ""},
+	} {
+		a := s.do(signedForm(fmt.Sprintf(`,["starts-with","$%s",%q]`, tc.field, tc.prefix), soon, map[string]string{tc.field: tc.value}))
+		stored := s.do(request{method: "HEAD", target: "/mybucket/user/a%20b.txt"}).status == 200
+		if a.status != tc.status || a.code() != tc.code || stored != (tc.status == 204) {
+			t.Errorf("%s: %q: %d %s, stored: %t", tc.field, tc.value, a.status, a.body, stored)
+		}
+	}
+	inPart := signedForm("", soon, nil)
+	inPart.body = strings.Replace(inPart.body, "Content-Type: text/x", "Content-MD5: "+wrongMD5, 1)
+	s.refuses(inPart, 400, "BadDigest")
+	inHeader := signedForm("", soon, nil)
+	inHeader.header = append(inHeader.header, "Content-MD5: "+wrongMD5)
+	s.refuses(inHeader, 400, "InvalidRequest")
+	s.refuses(signedForm(`,{"acl":"private"},{"x-amz-acl":"public-read"}`, soon, map[string]string{"acl": "private", "x-amz-acl": "public-read"}), 400, "InvalidArgument")
+}
+
+func TestIncompleteForms(t *testing.T) {
+	s := newBucket(t)
+	s.refuses(signedForm("", time.Now().Add(time.Hour), map[string]string{"x-amz-signature": ""}), 400, "InvalidArgument")
+	for _, missing := range []string{"signature", "AWSAccessKeyId", "policy"} {
+		fields := formOfVersion2("k")
+		delete(fields, missing)
+		s.refuses(form(fields), 400, "InvalidArgument")
+	}
+	signer := signature.Signer{AccessKeyID: testKey, Secret: testSecret, Region: "r"}
+	for _, conditions := range []string{"[]", "[{}]"} {
+		fields := signer.SignPolicy(base64.StdEncoding.EncodeToString([]byte(`{"expiration":"2099-01-01T00:00:00Z","conditions":`+conditions+"}")), time.Now())
+		fields["key"] = "k"
+		s.refuses(form(fields), 400, "InvalidPolicyDocument")
+	}
 }

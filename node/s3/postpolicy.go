@@ -30,6 +30,20 @@ type formCondition struct {
 	begins       bool // the field begins with the value; else it is the value
 }
 
+// holds reports whether the value of the field meets the condition.
+func (c formCondition) holds(value string) bool {
+	rest, ok := strings.CutPrefix(value, c.value)
+	switch {
+	case !c.begins:
+		return ok && rest == ""
+	case c.field == "content-type": // browsers use the last type of a list, so each must match
+		return ok && !slices.ContainsFunc(strings.Split(rest, ",")[1:], func(other string) bool {
+			return !strings.HasPrefix(strings.TrimSpace(other), c.value)
+		})
+	}
+	return ok
+}
+
 // readFormPolicy reads a policy as a form has it, in base64.
 func readFormPolicy(encoded string) (formPolicy, error) {
 	p := formPolicy{max: math.MaxInt64}
@@ -50,7 +64,7 @@ func readFormPolicy(encoded string) (formPolicy, error) {
 	for _, condition := range conditions {
 		err = errors.Join(err, p.add(condition))
 	}
-	if err != nil || p.expiration.IsZero() || conditions == nil {
+	if err != nil || p.expiration.IsZero() || len(p.conditions) == 0 {
 		return p, object.Refuse(errInvalidPolicyDocument, "Invalid Policy: it needs an expiration, as 2006-01-02T15:04:05Z, and conditions that are known")
 	}
 	return p, nil
@@ -95,8 +109,7 @@ func (p formPolicy) judge(fields map[string]string) error {
 	covered := map[string]bool{}
 	for _, c := range p.conditions {
 		covered[c.field] = true
-		value := fields[c.field]
-		if c.begins && !strings.HasPrefix(value, c.value) || !c.begins && value != c.value {
+		if !c.holds(fields[c.field]) {
 			return object.Refuse(signature.AccessDenied, "Invalid according to Policy: Policy Condition failed: the field %.100q is not as the policy has it", c.field)
 		}
 	}
