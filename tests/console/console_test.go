@@ -27,6 +27,7 @@ func TestTheConsole(t *testing.T) {
 		"asks for a token":                    asksForAToken,
 		"is not green without an answer":      isNotGreenWithoutAnAnswer,
 		"takes no markup":                     takesNoMarkup,
+		"uploads from another origin":         uploadsFromAnotherOrigin,
 	} {
 		t.Run(name, func(t *testing.T) {
 			b.t, b.requests, b.complaints = t, nil, nil
