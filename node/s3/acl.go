@@ -78,22 +78,22 @@ func (c *call) putACL(ctx context.Context) error {
 	if len(text) > 0 {
 		var wanted struct {
 			XMLName xml.Name `xml:"AccessControlPolicy"`
+			Owner   struct{ ID, DisplayName string }
 			Grants  []struct {
-				ID         string `xml:"Grantee>ID"`
-				URI        string `xml:"Grantee>URI"`
+				Grantee    struct{ ID, DisplayName, URI, EmailAddress string }
 				Permission string
 			} `xml:"AccessControlList>Grant"`
 		}
-		if err := parseXML(text, maxSettingElements, &wanted); err != nil {
+		if err := parseStrictXML(text, maxSettingElements, &wanted); err != nil {
 			return err
 		}
 		for _, g := range wanted.Grants {
 			switch {
-			case g.URI == allUsers && g.Permission == "READ":
+			case g.Grantee.URI == allUsers && g.Permission == "READ":
 				if err := c.checkPublicRead(); err != nil {
 					return err
 				}
-			case g.ID != c.bucket.Owner || g.Permission != "FULL_CONTROL":
+			case g.Grantee.ID != c.bucket.Owner || g.Permission != "FULL_CONTROL":
 				return errACLNotSupported
 			}
 		}

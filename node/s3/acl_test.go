@@ -35,6 +35,8 @@ func TestPublicReadOnlyWhereAlreadyPublic(t *testing.T) {
 	}
 	s.refuses(request{method: "PUT", target: "/mybucket?acl", header: []string{acl}}, 400, "AccessControlListNotSupported")
 	s.refuses(request{method: "PUT", target: put.target, header: []string{acl + "-write"}}, 400, "AccessControlListNotSupported")
+	s.must(request{method: "PUT", target: put.target + "?acl", body: s.must(request{target: put.target + "?acl"}, 200).body}, 200)
+	s.refuses(request{method: "PUT", target: put.target + "?acl", body: "<AccessControlPolicy><Grants/></AccessControlPolicy>"}, 400, "MalformedXML")
 	s.must(setting("publicAccessBlock", "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>"), 200)
 	s.answers("public ACLs are blocked", put, 403)
 }
