@@ -16,7 +16,7 @@ func (c *policyCondition) asks(key string) func(object.Subject) (values []string
 	kind = strings.ToLower(kind)
 	if says := conditionKeys[kind]; says != nil && !ofTag {
 		if kind == arnKey {
-			c.since = metadata.Version4
+			c.since = max(c.since, metadata.Version4)
 		}
 		return func(who object.Subject) []string {
 			if value, said := says(who); said {
@@ -25,8 +25,11 @@ func (c *policyCondition) asks(key string) func(object.Subject) (values []string
 			return nil
 		}
 	}
-	c.since = metadata.Version4
+	c.since = max(c.since, metadata.Version4)
 	switch {
+	case signingKeys[kind] != nil && !ofTag:
+		c.since = max(c.since, metadata.Version7)
+		return asksSigning(signingKeys[kind])
 	case kind == "s3:existingobjecttag" && tag != "":
 		c.wantsTags = true
 		return func(who object.Subject) []string { return valueOf(who.Tags, tag) }

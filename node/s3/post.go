@@ -121,7 +121,7 @@ func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
 		return err
 	}
 	f.File = p.bound(f.File)
-	c.caller = &credential
+	c.caller, c.signing = &credential, newSigning(f.Fields["awsaccesskeyid"] != "", "POST")
 	return nil
 }
 
