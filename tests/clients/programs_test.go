@@ -23,6 +23,7 @@ type program struct {
 	build  func(*testing.T) string // in the place of needs
 	shell  []string                // sh if there is none
 	mounts bool                    // the bucket, which must be there, at mountpoint
+	noTLS  bool                    // it rejects the test's certificate, which is for an IP address
 	work   string
 }
 
@@ -92,6 +93,17 @@ s3.delete_bucket(Bucket=bucket)`},
 		restic check --read-data
 		restic restore latest --target back
 		diff -r $TREE back$TREE`},
+	{name: "git-annex", needs: []string{"git", "annex", "version"}, noTLS: true, work: `
+		git annex initremote v4 $store bucket=$NAME-v4 signature=v4 partsize=8MiB
+		cp -r $TREE tree
+		git annex add tree
+		for remote in store v4; do
+			git annex move --to $remote tree
+			git annex fsck --from $remote tree
+			git annex move --from $remote tree
+			diff -r $TREE tree
+		done
+		chmod -R u+w .git`},
 	{name: "s3fs", needs: []string{"sh", "-c", "s3fs --version && test -w /dev/fuse"}, mounts: true, work: `
 		cp -r $TREE mountpoint/tree
 		mv mountpoint/tree/small mountpoint/moved
@@ -111,6 +123,7 @@ func TestS3Programs(t *testing.T) {
 	}
 	for name, value := range map[string]string{
 		"TREE": plantTree(t), "QINGSTOR": spread(t, c.Endpoints()),
+		"GIT_AUTHOR_NAME": "test", "GIT_COMMITTER_NAME": "test", "EMAIL": "test@example.com",
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_CA_BUNDLE": ca, "SSL_CERT_FILE": ca, "CURL_CA_BUNDLE": ca,
 	} {
 		t.Setenv(name, value)
@@ -124,7 +137,7 @@ func TestS3Programs(t *testing.T) {
 				t.Skipf("SKIPPED: %s is not here: %v %s", p.name, err, out)
 			}
 			for i, url := range []string{plain, proxy.URL} {
-				if i == 0 || !testing.Short() {
+				if i == 0 || !testing.Short() && !p.noTLS {
 					p.run(t, c, url, fmt.Sprint(p.name, "-", i))
 				}
 			}
@@ -155,6 +168,7 @@ func (p program) run(t *testing.T, c *devcluster.Cluster, server, bucket string)
 	script := follow(t, home, manual(t, p.name, map[string]string{
 		"http://node1:9000": server, "node1:9000": u.Host, "False": map[string]string{"http": "False", "https": "True"}[u.Scheme],
 		"KEY": c.AccessKeyID, "SECRET": c.SecretAccessKey, "demo": bucket,
+		"ADDRESS": u.Hostname(), "HOST": u.Hostname(), "PORT": u.Port(),
 	}))
 	shell := p.shell
 	if shell == nil {
