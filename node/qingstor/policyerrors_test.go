@@ -14,7 +14,7 @@ func TestPolicyErrorsNameThePositionOrField(t *testing.T) {
 	}
 	for change, want := range map[[2]string]string{
 		{`"user"`, "\n user"}:                             "line 2, column 2",
-		{`"user"`, `"condition":{"ip_adress":{}},"user"`}: `Statement 1: unknown field "ip_adress"`,
+		{`"user"`, `"condition":{"ip_range":{}},"user"`}: `Statement 1: unknown field "ip_range"`,
 		{`"user"`, `"effect":"deny","user"`}:              `"effect" appears twice`,
 		{`"allow"`, `true`}:                               "statement.effect",
 		{`get_object`, `get_objekt`}:                      `Statement 1: unknown action "get_objekt"`,
