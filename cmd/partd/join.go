@@ -35,11 +35,7 @@ is started on a terminal. Nothing has to be changed on the other nodes.`,
 	addSettingFlags(cmd.Flags())
 	token := cmd.Flags().String(tokenFlag, "", "`token` that lets the node in; also "+tokenEnv)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		values, err := resolve(cmd.Flags(), environ)
-		if err != nil {
-			return err
-		}
-		cfg, err := assemble(values)
+		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}

@@ -22,11 +22,7 @@ and file, as shell variables for S3 clients. The node may be running or stopped.
 	}
 	addSettingFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		values, err := resolve(cmd.Flags(), environ)
-		if err != nil {
-			return err
-		}
-		c, err := assemble(values)
+		c, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}

@@ -30,11 +30,7 @@ only shows what it would do. Stopped half-way, the same command begins anew.`,
 	addSettingFlags(cmd.Flags())
 	confirmed := cmd.Flags().String("confirm", "", "do it; the `ID` of the cluster, as the command shows it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		values, err := resolve(cmd.Flags(), environ)
-		if err != nil {
-			return err
-		}
-		cfg, err := assemble(values)
+		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}

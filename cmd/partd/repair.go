@@ -29,11 +29,7 @@ Stop the node first. Run the command as the node's user, with the settings of
 	addSettingFlags(cmd.Flags())
 	newStore := cmd.Flags().Bool("new-store", false, "create an empty store in the place of the lost store of the data directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		values, err := resolve(cmd.Flags(), environ)
-		if err != nil {
-			return err
-		}
-		cfg, err := assemble(values)
+		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}

@@ -176,6 +176,16 @@ func configure(flags *pflag.FlagSet, environ []string) (serveConfig, error) {
 	return build(values)
 }
 
+// readSettings is configure without validation, for commands that must work on a data
+// directory in which a node could not start.
+func readSettings(flags *pflag.FlagSet, environ []string) (serveConfig, error) {
+	values, err := resolve(flags, environ)
+	if err != nil {
+		return serveConfig{}, err
+	}
+	return assemble(values)
+}
+
 // build turns values into a configuration and reports everything wrong at once.
 func build(values []value) (serveConfig, error) {
 	c, err := assemble(values)
