@@ -61,23 +61,30 @@ func TestErrorsHaveCORSHeaders(t *testing.T) {
 	}
 }
 
-func TestCORSOrigins(t *testing.T) {
-	const origin = "https://app.site.test"
+// newSingleNode starts a node with its own settings, and creates mybucket.
+func newSingleNode(t *testing.T, configure func(*node.Config)) *server {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	one, err := embedded.Start(ctx, embedded.Config{
 		Nodes: 1, Dir: t.TempDir(), AccessKeyID: testKey, SecretAccessKey: testSecret, ClusterSecret: "secret of the tests",
 		Configure: func(_ int, cfg *node.Config) {
-			cfg.CORSOrigins, cfg.RegistryTimeout = []string{"https://*.site.test"}, time.Minute
+			cfg.RegistryTimeout = time.Minute
+			configure(cfg)
 		},
 	})
 	s := &server{T: t}
 	s.Must(err)
-	defer one.Close()
+	t.Cleanup(func() { s.Must(one.Close()) })
 	s.Must(one.WaitReady(ctx))
 	s.endpoint = "http://" + one.Addrs(1).S3
 	s.must(request{method: "PUT", target: "/mybucket"}, 200)
+	return s
+}
 
+func TestCORSOrigins(t *testing.T) {
+	const origin = "https://app.site.test"
+	s := newSingleNode(t, func(cfg *node.Config) { cfg.CORSOrigins = []string{"https://*.site.test"} })
 	s.must(askToPut("/mybucket/k", origin), 200)
 	s.refuses(askToPut("/mybucket/k", "https://other.test"), 403, "AccessForbidden")
 	from := []string{"Origin: " + origin}
