@@ -125,7 +125,7 @@ func (o *operator) advice() (advice, bool) {
 	}
 	o.named = named
 	for _, a := range all {
-		if untried(a) && time.Since(named[a.String()]) >= o.wait {
+		if untried(a) && o.asked.Sub(named[a.String()]) >= o.wait { // one slow round is not enough
 			return a, true
 		}
 	}
@@ -137,7 +137,9 @@ func (o *operator) advice() (advice, bool) {
 func (m *machine) healthCommands() (commands [][]string, starting bool) {
 	var health struct{ Findings []admin.Reason }
 	if m.ask(&health, "health") != nil {
-		commands = commandsIn(m.report())
+		if out, status := m.run("partctl", "health"); status != 0 && status != exitDegraded { // else it has just started
+			commands = commandsIn(out)
+		}
 		return commands, len(commands) == 0
 	}
 	for _, f := range health.Findings {
