@@ -107,7 +107,7 @@ func (r *Raft) standWhenDeposed() {
 // until it has stored the new one. Raft's library answers no question meanwhile.
 func (r *Raft) standAgain(term uint64) bool {
 	vacant := func() bool {
-		if err := r.await(r.ctx, r.raft.VerifyLeader()); !errors.Is(err, raft.ErrNotLeader) {
+		if err := r.await(r.ctx, r.raft.VerifyLeader); !errors.Is(err, raft.ErrNotLeader) {
 			return false
 		}
 		_, leader := r.raft.LeaderWithID()

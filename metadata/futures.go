@@ -46,11 +46,16 @@ func (f *futures) drain(patience time.Duration) {
 	}
 }
 
-// await returns what the future says, or why the caller or the registry ended
-// before.
-func (r *Raft) await(ctx context.Context, f raft.Future) error {
-	answer := make(chan error, 1)
-	r.futures.add(1)
+// await makes a request to Raft and returns what its future says, or why the caller or the
+// registry ended before. An ended registry makes no request: Raft may already be shut down,
+// and would queue some requests without ever answering them.
+func (r *Raft) await(ctx context.Context, request func() raft.Future) error {
+	r.futures.add(1) // before the check, so that drain cannot miss the request
+	if r.ctx.Err() != nil {
+		r.futures.add(-1)
+		return context.Cause(r.ctx)
+	}
+	f, answer := request(), make(chan error, 1)
 	go func() { // ends with the future; drain waits for it
 		answer <- f.Error()
 		r.futures.add(-1)

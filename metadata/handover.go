@@ -164,7 +164,7 @@ func (r *Raft) transfer(ctx context.Context, s seat) error {
 	r.lead.transfers.Store(true)
 	defer r.lead.transfers.Store(false)
 	r.followUp()
-	err := r.await(ctx, r.raft.LeadershipTransferToServer(s.server.ID, s.server.Address))
+	err := r.await(ctx, func() raft.Future { return r.raft.LeadershipTransferToServer(s.server.ID, s.server.Address) })
 	if err == nil {
 		return nil
 	}

@@ -158,7 +158,7 @@ func (r *Raft) Bootstrap(voters []layout.NodeID) error {
 		first := codec.Server{Node: v, Generation: 1}
 		c.Servers = append(c.Servers, raft.Server{ID: first.ID(), Address: first.Address(), Suffrage: raft.Voter})
 	}
-	err := r.await(r.ctx, r.raft.BootstrapCluster(c))
+	err := r.await(r.ctx, func() raft.Future { return r.raft.BootstrapCluster(c) })
 	if errors.Is(err, raft.ErrCantBootstrap) && r.hasServers(voters) {
 		return nil
 	}
@@ -401,8 +401,8 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes wishList) e
 			return err
 		}
 	}
-	future := r.raft.AddNonvoter(s.ID(), s.Address(), 0, callTimeout)
-	if err := r.await(ctx, future); err != nil {
+	add := func() raft.Future { return r.raft.AddNonvoter(s.ID(), s.Address(), 0, callTimeout) }
+	if err := r.await(ctx, add); err != nil {
 		return fmt.Errorf("add member %s: %w", s, err)
 	}
 	r.log.Info("added member", "peer", s.Node, "generation", s.Generation)
@@ -432,7 +432,7 @@ func (r *Raft) removeEarlier(ctx context.Context, s codec.Server, earlier raft.S
 	if _, err := r.asker(codec.ServerOf(earlier.ID)).join(ctx); err == nil {
 		return fmt.Errorf("%w: generation %d of node %s still answers", ErrInvalid, codec.ServerOf(earlier.ID).Generation, s.Node)
 	}
-	if err := r.await(ctx, r.raft.RemoveServer(earlier.ID, 0, callTimeout)); err != nil {
+	if err := r.await(ctx, func() raft.Future { return r.raft.RemoveServer(earlier.ID, 0, callTimeout) }); err != nil {
 		return fmt.Errorf("remove member %s: %w", earlier.ID, err)
 	}
 	r.log.Info("removed member that gave up its copy", "peer", s.Node, "server", earlier.ID)

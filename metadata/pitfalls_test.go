@@ -164,7 +164,7 @@ func TestPitfallNonVotersConfirmNothing(t *testing.T) {
 		old := w.nodes[1].up()
 		if lead := w.leaders()[0]; lead != old {
 			transfer := lead.raft.LeadershipTransferToServer(old.self.ID(), old.self.Address())
-			if err := lead.await(t.Context(), transfer); err != nil {
+			if err := lead.await(t.Context(), func() raft.Future { return transfer }); err != nil {
 				t.Fatalf("transfer leadership: %v", err)
 			}
 			w.within(time.Minute, "leader that is slow to notice", func() bool { _, ok := old.leads(); return ok })

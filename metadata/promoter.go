@@ -117,18 +117,15 @@ func (r *Raft) takeStep(change memberChange, s seat) error {
 		r.cfg.onStep(change, s.node)
 	}
 	id, address := s.server.ID, s.server.Address
-	var future raft.Future
 	switch change {
 	case changePromote:
-		future = r.raft.AddVoter(id, address, 0, callTimeout)
+		return r.await(r.ctx, func() raft.Future { return r.raft.AddVoter(id, address, 0, callTimeout) })
 	case changeDemote:
-		future = r.raft.DemoteVoter(id, 0, callTimeout)
+		return r.await(r.ctx, func() raft.Future { return r.raft.DemoteVoter(id, 0, callTimeout) })
 	case changeRemove:
-		future = r.raft.RemoveServer(id, 0, callTimeout)
-	case changeHandOver:
-		return r.transfer(r.ctx, s)
+		return r.await(r.ctx, func() raft.Future { return r.raft.RemoveServer(id, 0, callTimeout) })
 	}
-	return r.await(r.ctx, future)
+	return r.transfer(r.ctx, s)
 }
 
 // seats are the servers with what the leader knows of them now. Everybody is

@@ -105,8 +105,12 @@ func (r *Raft) flushToLog(commands []*waiting) {
 // proposePack makes a log entry of p and returns what became of its commands. It asks
 // nothing: commands go by flushToLog.
 func (r *Raft) proposePack(p pack) ([]result, error) {
-	future := r.raft.Apply(encodePack(p), callTimeout)
-	if err := r.await(r.ctx, future); err != nil {
+	var future raft.ApplyFuture
+	apply := func() raft.Future {
+		future = r.raft.Apply(encodePack(p), callTimeout)
+		return future
+	}
+	if err := r.await(r.ctx, apply); err != nil {
 		return nil, err
 	}
 	results, ok := future.Response().([]result)

@@ -209,7 +209,7 @@ func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 	stock(t, c.nodes[1])
 	if lead := c.leader(); lead != old {
 		transfer := lead.raft.LeadershipTransferToServer(old.self.ID(), old.self.Address())
-		if err := lead.await(t.Context(), transfer); err != nil {
+		if err := lead.await(t.Context(), func() raft.Future { return transfer }); err != nil {
 			t.Fatalf("transfer leadership: %v", err)
 		}
 		c.eventually("the slow leader", func() bool { _, ok := old.leads(); return ok })

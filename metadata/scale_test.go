@@ -205,7 +205,7 @@ func TestScaleProbe(t *testing.T) {
 		}
 	})
 	f.SnapshotMs = median(1, func() {
-		if err := n.await(t.Context(), n.raft.Snapshot()); err != nil {
+		if err := n.await(t.Context(), func() raft.Future { return n.raft.Snapshot() }); err != nil {
 			t.Fatal(err)
 		}
 	})

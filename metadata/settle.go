@@ -112,7 +112,7 @@ func (r *Raft) replaceDamagedSnapshots() {
 			return
 		case <-r.snapshots.Damaged():
 		}
-		for r.await(r.ctx, r.raft.Snapshot()) != nil { // nothing may have been applied yet
+		for r.await(r.ctx, func() raft.Future { return r.raft.Snapshot() }) != nil { // nothing may have been applied yet
 			select {
 			case <-r.ctx.Done():
 				return

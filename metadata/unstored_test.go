@@ -169,7 +169,8 @@ func (w *world) giveBack(from layout.NodeID, to *virtualNode, empty func(*proces
 		}
 		if p := to.up(); p != nil {
 			empty(p)
-			_ = all[i].await(w.t.Context(), all[i].raft.LeadershipTransferToServer(p.self.ID(), p.self.Address())) // or again
+			transfer := func() raft.Future { return all[i].raft.LeadershipTransferToServer(p.self.ID(), p.self.Address()) }
+			_ = all[i].await(w.t.Context(), transfer) // or again
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
