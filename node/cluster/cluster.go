@@ -5,6 +5,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -84,6 +85,9 @@ type Cluster struct {
 	gone    map[layout.NodeID]goneMember
 	addrs   map[layout.NodeID]string // their gossip addresses
 	hostIPs map[string]string        // the IP address in those, by Member.Host; of gone members too
+
+	spread  []byte // the announcement that memberlist has
+	stopped bool   // memberlist takes no further announcement
 }
 
 // A node that crashed and came back at another address is accepted by the
@@ -246,6 +250,7 @@ func (c *Cluster) Leave() {
 		return
 	}
 	c.left = true
+	c.stopAnnouncing()
 	list := c.list.Load()
 	if list == nil {
 		return
@@ -261,6 +266,7 @@ func (c *Cluster) Close() error {
 	c.ending.Lock()
 	defer c.ending.Unlock()
 	c.closed = true
+	c.stopAnnouncing()
 	if list := c.list.Load(); list != nil {
 		return list.Shutdown()
 	}
@@ -355,11 +361,29 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	if list == nil {
 		return nil // announce will see to it
 	}
-	if err := list.UpdateNode(time.Second); err != nil {
-		// It has taken effect here and spreads with the next exchange.
-		c.log.Info("announcement is late", "err", err)
+	// memberlist silently keeps the old announcement if UpdateNode races with another call,
+	// or with the refutation of a rumour, as is common after a restart.
+	for again := true; again; again = c.spreadsOld() {
+		if err := list.UpdateNode(time.Second); err != nil {
+			// It has taken effect here and spreads with the next exchange.
+			c.log.Info("announcement is late", "err", err)
+		}
 	}
 	return nil
+}
+
+// spreadsOld reports whether memberlist is running with an outdated announcement.
+func (c *Cluster) spreadsOld() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	current, err := c.self.encode()
+	return err == nil && !c.stopped && !bytes.Equal(current, c.spread)
+}
+
+func (c *Cluster) stopAnnouncing() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stopped = true
 }
 
 func (c *Cluster) signal() {
@@ -395,7 +419,13 @@ func (l listener) NotifyUpdate(n *memberlist.Node) { l.note(n) }
 
 func (l listener) note(n *memberlist.Node) {
 	id, err := layout.ParseNodeID(n.Name)
-	if err != nil || id == l.c.id {
+	if err != nil {
+		return
+	}
+	if id == l.c.id {
+		l.c.mu.Lock()
+		l.c.spread = n.Meta
+		l.c.mu.Unlock()
 		return
 	}
 	m, err := decodeMember(id, n.Meta)

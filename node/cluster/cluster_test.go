@@ -177,3 +177,24 @@ func TestACrashedNodeReturnsAtAnotherAddress(t *testing.T) {
 		return ok && m.PeerPort == 4711
 	})
 }
+
+// At start, several goroutines update the announcement while memberlist refutes old rumours.
+func TestConcurrentUpdatesAllReachMemberlist(t *testing.T) {
+	c := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
+	eventually(t, "gossip starts", func() bool { return c.list.Load() != nil })
+	for round := range 3000 {
+		var updates sync.WaitGroup
+		for range 8 {
+			updates.Go(func() {
+				if err := c.Update(func(self *Member) { self.Cluster = layout.NewClusterID() }); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		updates.Wait()
+		want, _ := c.Member(c.id)
+		if got, err := decodeMember(c.id, c.list.Load().LocalNode().Meta); err != nil || got.Cluster != want.Cluster {
+			t.Fatalf("round %d: memberlist spreads cluster %s (%v), want %s", round, got.Cluster, err, want.Cluster)
+		}
+	}
+}
