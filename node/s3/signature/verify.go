@@ -145,7 +145,9 @@ func (s *signable) verify(key signingKey, c claim) error {
 // or as it was before a proxy changed its transport headers.
 func (s *signable) signedBy(key signingKey, c claim) bool {
 	encoded := encode(s.path, "/")
-	s.buffer = slices.Grow(s.buffer[:0], 1024+len(encoded)+s.query.size())
+	if size := 1024 + len(encoded) + s.query.size(); cap(s.buffer) < size {
+		s.buffer = make([]byte, 0, size)
+	}
 	matches := func(as spelling) bool {
 		s.buffer = s.canonical(s.buffer[:0], as)
 		want := key.sign(c.stringToSign(s.buffer))
