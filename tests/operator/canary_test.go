@@ -43,7 +43,7 @@ func (s *site) useAndMisuseSecrets(t *testing.T) {
 		{check, "PARTSTORE_CLUSTER_SECRETS=" + wrong, "unknown variable"},
 		{check + " --admin-tokens-file " + bad, "", "line 1"},
 		{check + " --client-tls-key " + bad, "", "invalid"},
-		{check + " --config " + bad, "", "invalid"},
+		{check + " --config " + bad, "", "line 1"},
 		{load + secure(s.Endpoint(2)), "", "p99"},
 		{load + secure(s.S3(2)) + " --dialect s3 --secret-access-key " + wrong, "", "403"},
 	} {
