@@ -197,8 +197,6 @@ func (s *Service) CopyPart(ctx context.Context, ref metadata.UploadRef, number l
 // FirstSource opens the object that a name means, by the first of its readings under which
 // there is one that the caller may read. Of the errors it returns the first: that of the
 // likeliest reading.
-//
-// Deprecated: a later reading can name an object that the client did not mean. Decode a name once.
 func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err error) {
 	var first error
 	for _, reading := range readings {

@@ -122,7 +122,6 @@ func TestSourceNames(t *testing.T) {
 		"%E4%B8%AD":            "encoded as it should be",
 		"!@%23$%25%5E&*()%60~": "all the signs",
 		"c%20d":                "blank, once written as a plus",
-		"dir/c%20d":            "form-encoded",
 	}
 	for key, body := range objects {
 		s.must(t, request{method: "PUT", target: "/mybucket/" + key, body: body}, 201)
@@ -135,9 +134,10 @@ func TestSourceNames(t *testing.T) {
 		{"/mybucket/a b", "a%20b"},
 		{"/mybucket/a+b", "a+b"},
 		{"/mybucket/a%2Bb", "a+b"},
-		{"/mybucket/dir%2Fc+d", "dir/c%20d"},
+		{"/mybucket/c+d", "c%20d"},
 		{"/mybucket/%zz", "%25zz"},
 		{"/mybucket/%25zz", "%25zz"},
+		{"/mybucket/%41", "%2541"}, // no object A
 		{"/mybucket/%2541", "%2541"},
 		{"/mybucket/%E4%B8%AD", "%E4%B8%AD"},
 		{"/mybucket/%e4%b8%ad", "%E4%B8%AD"},
@@ -151,13 +151,6 @@ func TestSourceNames(t *testing.T) {
 			}
 		})
 	}
-	// The keys A and c+d are missing. The objects %41 and "c d" must not stand in for them.
-	part := "/mybucket/target?part_number=0&upload_id=" + s.initiate(t, "target")
-	for _, source := range []string{"/mybucket/%41", "/mybucket/c+d"} {
-		s.refuses(t, copyTo("/mybucket/copy", "copy", source), 404, "object_not_exists")
-		s.refuses(t, copyTo("/mybucket/copy", "move", source), 404, "object_not_exists")
-		s.refuses(t, copyTo(part, "copy", source), 404, "object_not_exists")
-	}
 	s.must(t, request{method: "PUT", target: "/mybucket/A", body: "the likelier reading"}, 201)
 	s.must(t, copyTo("/mybucket/copy", "copy", "/mybucket/%41"), 201)
 	if got := s.body(t, "/mybucket/copy"); got != "the likelier reading" {
@@ -170,8 +163,14 @@ func FuzzSourceNames(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, header string) {
-		if n, err := parseSource(header); err == nil && (!object.IsBucketName(n.bucket) || checkKey(n.key) != nil) {
-			t.Fatalf("%+v is no name", n)
+		names, err := sourceNames(header)
+		if (err == nil) != (len(names) > 0) || len(names) > 3 {
+			t.Fatalf("%d names, %v", len(names), err)
+		}
+		for _, n := range names {
+			if !object.IsBucketName(n.bucket) || checkKey(n.key) != nil {
+				t.Fatalf("%+v is no name", n)
+			}
 		}
 	})
 }

@@ -3,6 +3,7 @@ package qingstor
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
@@ -28,21 +29,29 @@ func (c *call) checkSources() error {
 	return nil
 }
 
-// sourceName is the object that such a header names.
+// sourceName is one reading of such a header.
 type sourceName struct{ bucket, key string }
 
-// parseSource decodes the name of a source once. No second reading is tried: it could
-// name another object.
-func parseSource(header string) (sourceName, error) {
-	if strings.Contains(header, "%2F") {
-		// A client that encodes slashes encodes a plus too, so this one is a form's space.
-		header = strings.ReplaceAll(header, "+", " ")
+// sourceNames reads the name of a source. It should be percent-encoded, but
+// clients send it raw too, or as a form would; so there are several readings,
+// the likeliest first.
+func sourceNames(header string) ([]sourceName, error) {
+	var names []sourceName
+	for _, text := range []string{
+		decodeLeniently(header),
+		header,
+		decodeLeniently(strings.ReplaceAll(header, "+", " ")),
+	} {
+		bucket, key, _ := strings.Cut(strings.TrimPrefix(text, "/"), "/")
+		name := sourceName{bucket, key}
+		if object.IsBucketName(bucket) && checkKey(key) == nil && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
 	}
-	bucket, key, _ := strings.Cut(strings.TrimPrefix(decodeLeniently(header), "/"), "/")
-	if !object.IsBucketName(bucket) || checkKey(key) != nil {
-		return sourceName{}, object.Refuse(object.ErrInvalid, "The source is not of the form /bucket/key")
+	if len(names) == 0 {
+		return nil, object.Refuse(object.ErrInvalid, "The source is not of the form /bucket/key")
 	}
-	return sourceName{bucket, key}, nil
+	return names, nil
 }
 
 // decodeLeniently decodes percent-encoding where it is well-formed and leaves
@@ -78,14 +87,16 @@ func hexDigit(b byte) (byte, bool) {
 
 // findSource opens the object that a header names, if the caller may read it.
 func findSource[T any](ctx context.Context, c *call, header string, open func(ctx context.Context, bucket, key string) (T, error)) (found T, err error) {
-	name, err := parseSource(c.r.Header.Get(header))
+	names, err := sourceNames(c.r.Header.Get(header))
 	if err != nil {
 		return found, err
 	}
-	if err := c.authoriseSource(ctx, name); err != nil {
-		return found, err
-	}
-	return open(ctx, name.bucket, name.key)
+	return object.FirstSource(names, func(name sourceName) (found T, err error) {
+		if err := c.authoriseSource(ctx, name); err != nil {
+			return found, err
+		}
+		return open(ctx, name.bucket, name.key)
+	})
 }
 
 // authoriseSource lets those in who may read the source, and delete it if it
