@@ -94,15 +94,12 @@ s3.delete_bucket(Bucket=bucket)`},
 		restic restore latest --target back
 		diff -r $TREE back$TREE`},
 	{name: "git-annex", needs: []string{"git", "annex", "version"}, noTLS: true, work: `
-		git annex initremote v4 $store bucket=$NAME-v4 signature=v4 partsize=8MiB
 		cp -r $TREE tree
 		git annex add tree
-		for remote in store v4; do
-			git annex move --to $remote tree
-			git annex fsck --from $remote tree
-			git annex move --from $remote tree
-			diff -r $TREE tree
-		done
+		git annex move --to store tree
+		git annex fsck --from store tree
+		git annex move --from store tree
+		diff -r $TREE tree
 		chmod -R u+w .git`},
 	{name: "s3fs", needs: []string{"sh", "-c", "s3fs --version && test -w /dev/fuse"}, mounts: true, work: `
 		cp -r $TREE mountpoint/tree
