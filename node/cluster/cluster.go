@@ -79,6 +79,8 @@ type Cluster struct {
 	left   bool
 	closed bool
 
+	updating sync.Mutex // concurrent calls of UpdateNode race, and the older announcement can win
+
 	mu      sync.Mutex
 	self    Member
 	members map[layout.NodeID]Member // alive, self included
@@ -361,8 +363,10 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	if list == nil {
 		return nil // announce will see to it
 	}
-	// memberlist silently keeps the old announcement if UpdateNode races with another call,
-	// or with the refutation of a rumour, as is common after a restart.
+	c.updating.Lock()
+	defer c.updating.Unlock()
+	// memberlist silently keeps the old announcement if UpdateNode races with the refutation
+	// of a rumour, and a node refutes several after a restart.
 	for again := true; again; again = c.spreadsOld() {
 		if err := list.UpdateNode(time.Second); err != nil {
 			// It has taken effect here and spreads with the next exchange.
