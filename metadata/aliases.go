@@ -17,6 +17,7 @@ type (
 	BackupInfo         = catalog.BackupInfo
 	BackupReport       = catalog.BackupReport
 	Bucket             = catalog.Bucket
+	BucketChange       = catalog.BucketChange
 	BucketQuery        = catalog.BucketQuery
 	BucketRights       = catalog.BucketRights
 	BucketSettings     = catalog.BucketSettings
@@ -26,6 +27,10 @@ type (
 	Condition          = catalog.Condition
 	ConditionKind      = catalog.ConditionKind
 	CopyObject         = catalog.CopyObject
+	DefaultRetention   = catalog.DefaultRetention
+	DeleteOutcome      = catalog.DeleteOutcome
+	DeleteWhen         = catalog.DeleteWhen
+	Deleted            = catalog.Deleted
 	Displaced          = catalog.Displaced
 	Domain             = catalog.Domain
 	DurableChunk       = catalog.DurableChunk
@@ -43,7 +48,11 @@ type (
 	HeldKey            = catalog.HeldKey
 	InvalidAccessError = catalog.InvalidAccessError
 	KeyExpiry          = catalog.KeyExpiry
+	LegalHold          = catalog.LegalHold
 	ListQuery          = catalog.ListQuery
+	Lock               = catalog.Lock
+	LockMode           = catalog.LockMode
+	LockedError        = catalog.LockedError
 	Member             = catalog.Member
 	MoveSlot           = catalog.MoveSlot
 	NamedPolicy        = catalog.NamedPolicy
@@ -65,10 +74,12 @@ type (
 	ProvisionKind      = catalog.ProvisionKind
 	Provisioned        = catalog.Provisioned
 	PutObject          = catalog.PutObject
+	Quota              = catalog.Quota
 	RepairChange       = catalog.RepairChange
 	RepairPolicy       = catalog.RepairPolicy
 	RepairVerb         = catalog.RepairVerb
 	ResealedKey        = catalog.ResealedKey
+	Retention          = catalog.Retention
 	RowCounts          = catalog.RowCounts
 	Salt               = catalog.Salt
 	Setting            = catalog.Setting
@@ -88,6 +99,10 @@ type (
 	User               = catalog.User
 	UserGroup          = catalog.UserGroup
 	Version            = catalog.Version
+	VersionChange      = catalog.VersionChange
+	VersionDelete      = catalog.VersionDelete
+	VersionID          = catalog.VersionID
+	VersioningState    = catalog.VersioningState
 	WidenedPart        = catalog.WidenedPart
 	Wish               = catalog.Wish
 )
@@ -96,10 +111,16 @@ type (
 const (
 	ACLForm              = catalog.ACLForm
 	AttemptLifetime      = catalog.AttemptLifetime
+	Compliance           = catalog.Compliance
+	DeleteAlways         = catalog.DeleteAlways
+	DeleteCurrentIfSeen  = catalog.DeleteCurrentIfSeen
+	DeleteIfLoneMarker   = catalog.DeleteIfLoneMarker
+	DeleteIfNoncurrent   = catalog.DeleteIfNoncurrent
 	DutyDead             = catalog.DutyDead
 	DutyDraining         = catalog.DutyDraining
 	DutyIn               = catalog.DutyIn
 	DutyOut              = catalog.DutyOut
+	EventBucketClock     = catalog.EventBucketClock
 	EventDuty            = catalog.EventDuty
 	EventFindingBegins   = catalog.EventFindingBegins
 	EventFindingEnds     = catalog.EventFindingEnds
@@ -121,6 +142,9 @@ const (
 	EventStoreMissing    = catalog.EventStoreMissing
 	EventUser            = catalog.EventUser
 	EventWidened         = catalog.EventWidened
+	Governance           = catalog.Governance
+	HoldOff              = catalog.HoldOff
+	HoldOn               = catalog.HoldOn
 	IfAbsent             = catalog.IfAbsent
 	IfETag               = catalog.IfETag
 	IfOtherETag          = catalog.IfOtherETag
@@ -142,15 +166,19 @@ const (
 	MaxProviderKeys      = catalog.MaxProviderKeys
 	MaxProviderText      = catalog.MaxProviderText
 	MaxProviderValues    = catalog.MaxProviderValues
+	MaxQuota             = catalog.MaxQuota
 	MaxRepairAtOnce      = catalog.MaxRepairAtOnce
 	MaxRepairBandwidth   = catalog.MaxRepairBandwidth
 	MaxResealedKeys      = catalog.MaxResealedKeys
+	MaxRetentionDays     = catalog.MaxRetentionDays
+	MaxRetentionYears    = catalog.MaxRetentionYears
 	MaxSettingSize       = catalog.MaxSettingSize
 	MaxTrustClaims       = catalog.MaxTrustClaims
 	MaxTrustRuleSize     = catalog.MaxTrustRuleSize
 	MaxTrustRules        = catalog.MaxTrustRules
 	MinPartSize          = catalog.MinPartSize
 	MinRepairBandwidth   = catalog.MinRepairBandwidth
+	NullVersion          = catalog.NullVersion
 	ObjectWriter         = catalog.ObjectWriter
 	OwnerEnforced        = catalog.OwnerEnforced
 	OwnerPreferred       = catalog.OwnerPreferred
@@ -185,6 +213,7 @@ const (
 	SettingReplication   = catalog.SettingReplication
 	SettingTags          = catalog.SettingTags
 	SettingVersioning    = catalog.SettingVersioning
+	Unversioned          = catalog.Unversioned
 	Version1             = catalog.Version1
 	Version2             = catalog.Version2
 	Version3             = catalog.Version3
@@ -192,6 +221,8 @@ const (
 	Version5             = catalog.Version5
 	Version6             = catalog.Version6
 	Version7             = catalog.Version7
+	VersioningEnabled    = catalog.VersioningEnabled
+	VersioningSuspended  = catalog.VersioningSuspended
 	WishGone             = catalog.WishGone
 	WishNoVote           = catalog.WishNoVote
 	WishNone             = catalog.WishNone
@@ -205,6 +236,8 @@ var (
 	ErrBucketExists      = catalog.ErrBucketExists
 	ErrBucketNotEmpty    = catalog.ErrBucketNotEmpty
 	ErrBucketNotFound    = catalog.ErrBucketNotFound
+	ErrBucketRestoring   = catalog.ErrBucketRestoring
+	ErrBucketState       = catalog.ErrBucketState
 	ErrClassChanged      = catalog.ErrClassChanged
 	ErrDomainTaken       = catalog.ErrDomainTaken
 	ErrDutyChanged       = catalog.ErrDutyChanged
@@ -212,16 +245,19 @@ var (
 	ErrGroupsExist       = catalog.ErrGroupsExist
 	ErrIncarnationStale  = catalog.ErrIncarnationStale
 	ErrInvalid           = catalog.ErrInvalid
+	ErrInvalidVersionID  = catalog.ErrInvalidVersionID
 	ErrIssuerTaken       = catalog.ErrIssuerTaken
 	ErrKeyChanged        = catalog.ErrKeyChanged
 	ErrKeyExists         = catalog.ErrKeyExists
 	ErrKeyNotFound       = catalog.ErrKeyNotFound
+	ErrLockNotEnabled    = catalog.ErrLockNotEnabled
 	ErrMembersChanged    = catalog.ErrMembersChanged
 	ErrMembersUnsafe     = catalog.ErrMembersUnsafe
 	ErrNewer             = catalog.ErrNewer
 	ErrNotAppendable     = catalog.ErrNotAppendable
 	ErrNotYet            = catalog.ErrNotYet
 	ErrObjectChanged     = catalog.ErrObjectChanged
+	ErrObjectLocked      = catalog.ErrObjectLocked
 	ErrObjectNotFound    = catalog.ErrObjectNotFound
 	ErrObjectTooLarge    = catalog.ErrObjectTooLarge
 	ErrOneCopy           = catalog.ErrOneCopy
@@ -237,8 +273,11 @@ var (
 	ErrProviderExists    = catalog.ErrProviderExists
 	ErrProviderInUse     = catalog.ErrProviderInUse
 	ErrProviderNotFound  = catalog.ErrProviderNotFound
+	ErrQuotaExceeded     = catalog.ErrQuotaExceeded
+	ErrRegistryHold      = catalog.ErrRegistryHold
 	ErrRemoved           = catalog.ErrRemoved
 	ErrRestrictedFixed   = catalog.ErrRestrictedFixed
+	ErrRetentionPast     = catalog.ErrRetentionPast
 	ErrRoleWithKeys      = catalog.ErrRoleWithKeys
 	ErrSlotChanged       = catalog.ErrSlotChanged
 	ErrSlotsMoved        = catalog.ErrSlotsMoved
@@ -251,6 +290,8 @@ var (
 	ErrUserGroupNotFound = catalog.ErrUserGroupNotFound
 	ErrUserInUse         = catalog.ErrUserInUse
 	ErrUserNotFound      = catalog.ErrUserNotFound
+	ErrVersionNotFound   = catalog.ErrVersionNotFound
+	ErrVersioned         = catalog.ErrVersioned
 )
 
 // ReadOwnership decodes a document of SettingOwnership.

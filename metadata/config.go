@@ -146,6 +146,9 @@ type Config struct {
 	// not block.
 	Displaced func(Displaced)
 
+	// Now is the wall clock that dates versions and ends retention periods. Default: time.Now.
+	Now func() time.Time
+
 	// Logger receives all logs of the registry and of Raft. Default: discard.
 	Logger *slog.Logger
 
@@ -232,6 +235,9 @@ func (c Config) withDefaults() Config {
 	count(&c.TrailingEntries, 10240)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Now == nil {
+		c.Now = time.Now
 	}
 	if c.Pledges == nil {
 		c.Pledges = noPledges{}

@@ -18,6 +18,9 @@ import (
 type replica struct{ *Raft }
 
 func (r replica) Propose(ctx context.Context, cmd catalog.Command) ([]byte, error) {
+	if r.Knows(Version7) {
+		cmd = catalog.Clocked(cmd, r.cfg.Now())
+	}
 	return r.propose(ctx, cmd)
 }
 func (r replica) Freeable(ctx context.Context) error { return r.freeable(ctx) }

@@ -143,6 +143,12 @@ func (c *clock) watch(ctx context.Context) error {
 	}
 }
 
+// clusterTime returns this node's clock, corrected by its distance from most others if that is known.
+func (n *Node) clusterTime() time.Time {
+	shown := n.cfg.Now()
+	return shown.Round(0).Add(-n.clock.ahead(shown))
+}
+
 // checkClock returns nil if clients can be served by this node's clock. The first
 // comparison is waited for.
 func (n *Node) checkClock(ctx context.Context) error {

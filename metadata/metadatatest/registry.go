@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -25,6 +26,7 @@ type Registry struct {
 	db      *pebble.DB
 	machine *catalog.Machine
 	hook    func(write bool) error
+	clock   func() time.Time
 	closed  bool
 	readers sync.WaitGroup
 
@@ -38,7 +40,7 @@ func New(t testing.TB, v metadata.Version) *Registry {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Registry{db: db}
+	r := &Registry{db: db, clock: time.Now}
 	r.Catalog = catalog.New(replica{r})
 	t.Cleanup(func() {
 		r.mu.Lock()
@@ -64,6 +66,13 @@ func (r *Registry) SetHook(hook func(write bool) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.hook = hook
+}
+
+// SetClock replaces the wall clock that commands carry from Version7 on. The default is time.Now.
+func (r *Registry) SetClock(now func() time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.clock = now
 }
 
 // SetTime moves registry time forward. It starts at zero and does not advance otherwise.
@@ -162,8 +171,15 @@ func (r replica) Acquire() (catalog.Database, error) {
 }
 
 func (r replica) Propose(_ context.Context, cmd catalog.Command) ([]byte, error) {
+	_, raises := cmd.(*catalog.RaiseVersion)
+	if r.Knows(metadata.Version7) {
+		r.mu.Lock()
+		clock := r.clock
+		r.mu.Unlock()
+		cmd = catalog.Clocked(cmd, clock())
+	}
 	p, err := catalog.EncodeCommand(cmd)
-	if _, raises := cmd.(*catalog.RaiseVersion); err == nil && !raises {
+	if err == nil && !raises {
 		err = r.Require(p.Needs)
 	}
 	if err == nil {

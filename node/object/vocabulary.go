@@ -54,6 +54,8 @@ var passedOn = []error{
 	metadata.ErrObjectNotFound, metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrNotAppendable, metadata.ErrPosition,
 	metadata.ErrUploadNotFound, metadata.ErrPartNotFound, metadata.ErrPartMismatch, metadata.ErrPartTooSmall,
 	metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull, metadata.ErrNotYet, metadata.ErrSlotsMoved, metadata.ErrAttemptFenced,
+	metadata.ErrVersionNotFound, metadata.ErrInvalidVersionID, metadata.ErrObjectLocked, metadata.ErrLockNotEnabled, metadata.ErrBucketState,
+	metadata.ErrVersioned, metadata.ErrRetentionPast, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, shares.ErrBusy,
 	context.DeadlineExceeded, context.Canceled,
 }

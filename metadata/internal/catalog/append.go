@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/md5" // the protocol's ETag; nothing rests on it being hard to collide
 	"encoding/hex"
-	"errors"
 	"fmt"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -50,8 +49,14 @@ func (x *appendObject) append(m *Machine) (Result, error) {
 	if x.Key == "" || !m.partIsValid(&x.Part) {
 		return refuse(ErrInvalid), nil
 	}
-	if found, err := m.has(bucketKey(x.Bucket)); err != nil || !found {
-		return refuse(ErrBucketNotFound), err
+	b, r, err := m.writableBucket(x.Bucket)
+	switch {
+	case refused(r, err):
+		return r, err
+	case b.Versioning != Unversioned:
+		return refuse(ErrVersioned), nil
+	case x.Lock != Lock{}:
+		return refuse(ErrLockNotEnabled), nil
 	}
 	if !m.attemptMayCommit(x.Part.Layout.Attempt) { // first: what is older than the memory of commands is never done again
 		return refuse(ErrAttemptFenced), nil
@@ -66,13 +71,20 @@ func (x *appendObject) append(m *Machine) (Result, error) {
 	if refusal != nil {
 		return refuse(refusal), nil
 	}
-	if x.Part.Size > 0 || o.ETag == "" {
+	delta := Usage{Bytes: x.Part.Size}
+	if o.ETag == "" {
+		delta.Objects = 1
+	}
+	if r, err := m.admit(usageChange{b, delta}); refused(r, err) {
+		return r, err
+	}
+	if delta != (Usage{}) {
 		if err := x.extend(m, &o); err != nil {
 			return Result{}, err
 		}
 	}
-	payload, err := codec.Encode(o.code)
-	return Result{Payload: payload}, errors.Join(err, m.batch.Set(objectKey(o.Bucket, o.Key), payload, nil))
+	b.use(delta)
+	return objectResult(&o, m.put(objectKey(o.Bucket, o.Key), o.code), b.save())
 }
 
 // target is the object as it is, without an ETag if it is yet to be created; or
@@ -117,10 +129,6 @@ func (m *Machine) used(id layout.UploadID) (bool, error) {
 // extend puts the part's row, if it has chunks, and makes the object longer.
 // The ETag is one over all appends, each mixed into the one before.
 func (x *appendObject) extend(m *Machine, o *Object) error {
-	created := int64(0)
-	if o.ETag == "" {
-		created = 1
-	}
 	sum := md5.Sum(append([]byte(o.ETag), x.Part.ETag[:]...))
 	if x.Part.Size > 0 {
 		if err := m.putNewPart(o.ID, &x.Part); err != nil {
@@ -132,7 +140,7 @@ func (x *appendObject) extend(m *Machine, o *Object) error {
 	o.Modified, o.Checksum = x.Part.Modified, Checksum{}
 	o.PublicRead = false // the ACL was given to the earlier content
 	o.ETag = fmt.Sprintf("%s-%d", hex.EncodeToString(sum[:]), o.Parts)
-	return m.use(o.Bucket, created, x.Part.Size)
+	return nil
 }
 
 // AppendObject adds a part to an object and returns it as it is afterwards.

@@ -17,27 +17,54 @@ type Bucket struct {
 	Name    string
 	Owner   string // user ID of the creator
 	Created time.Time
-}
 
-// Usage is how much there is in a bucket. Unfinished uploads do not count.
-type Usage struct {
-	Objects int64
-	Bytes   int64
+	// The rest needs Version7.
+	Versioning       VersioningState
+	ObjectLock       bool // implies VersioningEnabled
+	DefaultRetention DefaultRetention
+	Quota            Quota
+	Restoring        bool // a point-in-time restore is running: objects can be neither read nor written
 }
 
 func (b *Bucket) code(c *codec.Coder) {
+	b.codeBare(c)
+	b.codeTail(c)
+}
+
+// codeBare codes what every bucket has.
+func (b *Bucket) codeBare(c *codec.Coder) {
 	c.String(&b.Name, maxNameSize)
 	c.String(&b.Owner, maxNameSize)
 	c.Time(&b.Created)
 }
 
-func (u *Usage) code(c *codec.Coder) {
-	c.Size(&u.Objects)
-	c.Size(&u.Bytes)
+func (b *Bucket) bare() Bucket { return Bucket{Name: b.Name, Owner: b.Owner, Created: b.Created} }
+
+// codeTail codes the other fields at the end of a command or row. If all are zero there is no byte.
+func (b *Bucket) codeTail(c *codec.Coder) {
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *b == b.bare() {
+		return
+	}
+	needs(c, Version7)
+	codec.Uint(c, &b.Versioning, VersioningSuspended)
+	c.Bool(&b.ObjectLock)
+	b.DefaultRetention.code(c)
+	b.Quota.code(c)
+	c.Bool(&b.Restoring)
+	if *b == b.bare() {
+		c.Fail("the bucket has an empty tail")
+	}
 }
 
-func bucketKey(name string) []byte  { return rowKey(rowBucket, []byte(name)) }
-func usageKey(bucket string) []byte { return rowKey(rowUsage, []byte(bucket)) }
+func bucketKey(name string) []byte { return rowKey(rowBucket, []byte(name)) }
+
+// readableBucket returns a bucket whose objects may be read.
+func readableBucket(rows pebble.Reader, name string) (b Bucket, err error) {
+	if err = find(rows, bucketKey(name), b.code, ErrBucketNotFound); err == nil && b.Restoring {
+		err = ErrBucketRestoring
+	}
+	return b, err
+}
 
 type createBucket struct {
 	Request layout.RequestID
@@ -55,11 +82,21 @@ func (x *createBucket) apply(m *Machine) (Result, error) {
 }
 
 func (x *createBucket) create(m *Machine) (Result, error) {
-	name := x.Bucket.Name
-	if name == "" || strings.IndexByte(name, 0) >= 0 {
+	want := &x.Bucket
+	if want.Name == "" || strings.IndexByte(want.Name, 0) >= 0 || want.Restoring {
 		return refuse(ErrInvalid), nil
 	}
-	return m.create(bucketKey(name), x.Bucket.code, ErrBucketExists)
+	if found, err := m.has(bucketKey(want.Name)); err != nil || found {
+		return refuse(ErrBucketExists), err
+	}
+	change := BucketChange{Versioning: want.Versioning, EnableLock: want.ObjectLock, Quota: &want.Quota}
+	if want.ObjectLock && want.Versioning == Unversioned {
+		change.Versioning = VersioningEnabled
+	}
+	if want.DefaultRetention.Mode != 0 {
+		change.DefaultRetention = &want.DefaultRetention
+	}
+	return (&bucketState{m: m, Bucket: want.bare()}).configure(change)
 }
 
 type deleteBucket struct {
@@ -75,10 +112,11 @@ func (x *deleteBucket) code(c *codec.Coder) {
 
 func (x *deleteBucket) apply(m *Machine) (Result, error) {
 	return m.once(x.Request, func() (Result, error) {
-		if found, err := m.has(bucketKey(x.Name)); err != nil || !found {
-			return refuse(ErrBucketNotFound), err
+		if _, r, err := m.writableBucket(x.Name); refused(r, err) {
+			return r, err
 		}
-		for _, prefix := range [][]byte{objectsPrefix(x.Name), listingsPrefix(x.Name)} {
+		// A key with noncurrent versions also has a current object or marker.
+		for _, prefix := range [][]byte{objectsPrefix(x.Name), markersPrefix(x.Name), listingsPrefix(x.Name)} {
 			if none, err := empty(m.batch, prefix); err != nil || !none {
 				return refuse(ErrBucketNotEmpty), err
 			}
@@ -87,15 +125,7 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 	})
 }
 
-// use counts what is in a bucket.
-func (m *Machine) use(bucket string, objects, bytes int64) error {
-	var u Usage
-	_, err := m.get(usageKey(bucket), u.code)
-	u.Objects, u.Bytes = u.Objects+objects, u.Bytes+bytes
-	return errors.Join(err, m.put(usageKey(bucket), u.code))
-}
-
-// CreateBucket makes a bucket.
+// CreateBucket makes a bucket with all its settings in one step. ObjectLock also enables versioning.
 func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
 	return r.do(ctx, &createBucket{Request: layout.NewRequestID(), Bucket: b})
 }
@@ -111,32 +141,6 @@ func (r *Catalog) Bucket(ctx context.Context, name string) (b Bucket, err error)
 		return find(rows, bucketKey(name), b.code, ErrBucketNotFound)
 	})
 	return b, err
-}
-
-// Usage returns how much a bucket holds.
-func (r *Catalog) Usage(ctx context.Context, bucket string) (u Usage, err error) {
-	err = r.read(ctx, func(rows pebble.Reader) error {
-		if err := find(rows, bucketKey(bucket), nil, ErrBucketNotFound); err != nil {
-			return err
-		}
-		_, err := getRow(rows, usageKey(bucket), u.code) // no row: nothing was ever in it
-		return err
-	})
-	return u, err
-}
-
-// Usages returns how much each bucket holds that ever held something.
-func (r *Catalog) Usages(ctx context.Context) (all map[string]Usage, err error) {
-	err = r.read(ctx, func(rows pebble.Reader) error {
-		all = map[string]Usage{}
-		return scan(rows, []byte{rowUsage}, func(key, v []byte) error {
-			var u Usage
-			err := codec.Decode(v, u.code)
-			all[string(key[1:])] = u
-			return err
-		})
-	})
-	return all, err
 }
 
 // BucketQuery asks for a page of buckets.

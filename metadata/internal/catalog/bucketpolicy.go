@@ -17,8 +17,10 @@ type createBucketWithPolicy struct {
 
 func (*createBucketWithPolicy) kind() commandKind { return kindCreateBucketWithPolicy }
 func (x *createBucketWithPolicy) code(c *codec.Coder) {
-	x.createBucket.code(c)
+	c.Fixed(x.Request[:])
+	x.Bucket.codeBare(c)
 	c.Bytes(&x.Policy, MaxSettingSize)
+	x.Bucket.codeTail(c)
 }
 
 func (x *createBucketWithPolicy) apply(m *Machine) (Result, error) {

@@ -9,9 +9,10 @@ import (
 // A Command is one change to the registry. On the log and between nodes it is
 //
 //	offset  size  field
-//	0       1     command version, 1
+//	0       1     command version: 1, or 2 since Version7
 //	1       1     kind
-//	2       ...   fields of the kind, in the order its code method visits them
+//	2       8     only in version 2: the proposer's wall clock, microseconds since 1970
+//	        ...   fields of the kind, in the order its code method visits them
 //
 // A node that meets a version or a kind it does not know must not guess: it
 // would drift from its peers. It stops (see metadata/fsm.go).
@@ -25,7 +26,8 @@ type commandKind uint8
 
 // Kinds and version are part of the log format and must not change.
 const (
-	commandVersion = 1
+	commandVersion        = 1
+	clockedCommandVersion = 2
 
 	kindCreateBucket   commandKind = 1
 	kindDeleteBucket   commandKind = 2
@@ -89,6 +91,11 @@ const (
 	kindDisableRootKey commandKind = 100
 
 	kindProvision commandKind = 101
+
+	kindConfigureBucket commandKind = 102
+	kindDeleteVersions  commandKind = 103
+	kindChangeVersion   commandKind = 104
+	kindCopyVersion     commandKind = 105
 )
 
 // kinds is what there is to know of each kind of command.
@@ -160,6 +167,12 @@ var kinds = [256]struct {
 	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
 
 	kindProvision: {empty: func() Command { return &provision{} }, since: Version7, grows: true, mends: true},
+
+	// A full registry must still let versions be deleted and locks be extended.
+	kindConfigureBucket: {empty: func() Command { return &configureBucket{} }, since: Version7},
+	kindDeleteVersions:  {empty: func() Command { return &deleteVersions{} }, since: Version7},
+	kindChangeVersion:   {empty: func() Command { return &changeVersion{} }, since: Version7},
+	kindCopyVersion:     {empty: func() Command { return &copyObject{SourceID: NullVersion} }, since: Version7, grows: true},
 }
 
 // since is never for a kind that nobody gave a version.
@@ -186,6 +199,9 @@ type Proposal struct {
 // are refused here, with ErrInvalid.
 func EncodeCommand(cmd Command) (Proposal, error) {
 	c := &codec.Coder{Buf: []byte{commandVersion, byte(cmd.kind())}, Needs: uint8(cmd.kind().since())}
+	if _, ok := cmd.(*clocked); ok {
+		c.Buf[0] = clockedCommandVersion
+	}
 	cmd.code(c)
 	if c.Err == nil && len(c.Buf) > MaxCommandSize {
 		c.Fail("command of %d bytes", len(c.Buf))
@@ -201,14 +217,17 @@ func DecodeCommand(b []byte) (Command, Version, error) {
 	if len(b) < 2 || len(b) > MaxCommandSize {
 		return nil, never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))
 	}
-	if b[0] != commandVersion {
-		return nil, never, fmt.Errorf("%w: command version %d; this binary reads %d", codec.ErrMalformed, b[0], commandVersion)
+	if b[0] != commandVersion && b[0] != clockedCommandVersion {
+		return nil, never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], clockedCommandVersion)
 	}
 	empty := kinds[b[1]].empty
 	if empty == nil {
 		return nil, never, fmt.Errorf("%w: command kind %d is unknown", codec.ErrMalformed, b[1])
 	}
 	cmd := empty()
+	if b[0] == clockedCommandVersion {
+		cmd = &clocked{Command: cmd}
+	}
 	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(cmd.kind().since())}
 	if err := c.DecodeAll(cmd.code); err != nil {
 		return nil, never, fmt.Errorf("command kind %d: %w", b[1], err)

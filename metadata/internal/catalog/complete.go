@@ -93,8 +93,9 @@ func (x *completeUpload) complete(m *Machine) (Result, error) {
 	if r, ended, err := m.repeated(x.ID, wish, ErrUploadNotFound); ended || err != nil {
 		return r, err
 	}
-	if found, err := m.has(bucketKey(x.Bucket)); err != nil || !found {
-		return refuse(ErrBucketNotFound), err
+	b, r, err := m.writableBucket(x.Bucket)
+	if refused(r, err) {
+		return r, err
 	}
 	var u uploadRow
 	if open, err := m.get(uploadKey(x.ID), u.code); err != nil || !open || u.UploadRef != x.UploadRef {
@@ -114,13 +115,16 @@ func (x *completeUpload) complete(m *Machine) (Result, error) {
 	if _, err := codec.Encode(o.code); err != nil {
 		return refuse(ErrInvalid), nil // the headers of both commands together are too many
 	}
-	if err := m.leaveParts(x, chosen.numbers); err != nil {
-		return Result{}, err
+	plan, r, err := b.planWrite(&o)
+	if refused(r, err) {
+		return r, err
 	}
-	if err := m.endUpload(&u, doneRow{seq: u.seq, wish: wish, object: &o}); err != nil {
-		return Result{}, err
-	}
-	return m.createObject(&o)
+	return objectResult(&o,
+		m.leaveParts(x, chosen.numbers),
+		b.push(plan, &o, x.Request),
+		b.save(),
+		m.endUpload(&u, doneRow{seq: u.seq, wish: wish, object: &o}), // after push, so that a repeat gets the version ID
+	)
 }
 
 func (x *completeUpload) object(u *uploadRow, chosen chosenParts) Object {

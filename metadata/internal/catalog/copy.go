@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -18,9 +19,12 @@ type CopyObject struct {
 	Key      string
 	Headers  Headers // of the copy
 	Modified time.Time
-	Move     bool // the source ends in the same instant
+	Move     bool // the source is deleted in the same instant; refused if it is locked
 
-	// Optional has the tags and the owner of the copy. Checksum and data key are the
+	// SourceByID lets Source be a noncurrent version. It needs Version7 and excludes Move.
+	SourceByID bool
+
+	// Optional has the tags, owner and lock of the copy. Checksum and data key are the
 	// source's if they are not given: the payload is.
 	Optional
 	If Condition // on what the copy replaces
@@ -32,6 +36,7 @@ type CopyObject struct {
 type copyObject struct {
 	Request  layout.RequestID
 	From     objectVersion
+	SourceID VersionID // "": the current version
 	Bucket   string
 	Key      string
 	Headers  Headers
@@ -41,10 +46,21 @@ type copyObject struct {
 	If Condition
 }
 
-func (*copyObject) kind() commandKind { return kindCopyObject }
+func (x *copyObject) kind() commandKind {
+	if x.SourceID != "" {
+		return kindCopyVersion
+	}
+	return kindCopyObject
+}
+
 func (x *copyObject) code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	x.From.code(c)
+	if x.SourceID != "" {
+		if x.SourceID.code(c); x.SourceID == "" {
+			c.Fail("the source has no version ID")
+		}
+	}
 	c.String(&x.Bucket, maxNameSize)
 	c.String(&x.Key, maxKeySize)
 	codeHeaders(c, &x.Headers)
@@ -58,35 +74,76 @@ func (x *copyObject) apply(m *Machine) (Result, error) {
 }
 
 func (x *copyObject) copy(m *Machine) (Result, error) {
-	if x.Key == "" {
+	if x.Key == "" || x.Move && x.SourceID != "" {
 		return refuse(ErrInvalid), nil
 	}
-	if found, err := m.has(bucketKey(x.Bucket)); err != nil || !found {
-		return refuse(ErrBucketNotFound), err
-	}
-	if r, err := m.judge(x.If, x.Bucket, x.Key); r.Code != codeOK || err != nil {
+	to, r, err := m.writableBucket(x.Bucket)
+	if refused(r, err) {
 		return r, err
 	}
-	o, found, err := m.seen(x.From)
-	if err != nil {
-		return Result{}, err
+	if r, err := m.judge(x.If, x.Bucket, x.Key); refused(r, err) {
+		return r, err
 	}
-	if !found {
-		return refuse(ErrObjectChanged), nil
+	source, err := m.seen(x.From, x.SourceID)
+	if err != nil || source == nil {
+		return refuse(ErrObjectChanged), err
 	}
-	if o.Appendable && !x.Move {
+	if source.Appendable && !x.Move {
 		return refuse(ErrInvalid), nil // its parts would be more than the copy's by the next append
 	}
-	o.Bucket, o.Key, o.Headers, o.Modified = x.Bucket, x.Key, x.Headers, x.Modified
-	o.Optional = x.Optional.over(o.Optional)
-	if err := m.addName(o.ID); err != nil { // before the target goes, which may have been the only one
-		return Result{}, err
+	from := to
+	if source.Bucket != x.Bucket {
+		if from, r, err = m.writableBucket(source.Bucket); refused(r, err) {
+			return r, err
+		}
 	}
-	r, err := m.createObject(&o)
-	if err != nil || !x.Move || x.From.Bucket == x.Bucket && x.From.Key == x.Key {
+	sameKey := from == to && source.Key == x.Key
+	if x.Move && sameKey && to.Versioning != Unversioned && x.Modified.Equal(source.Modified) && maps.Equal(x.Headers, source.Headers) {
+		// This is how tags and ACLs are changed without changeVersion. It must not add a version.
+		source.Tags, source.PublicRead = x.Tags, x.PublicRead
+		return objectResult(&source.Object, m.putVersion(source))
+	}
+	o := source.Object
+	o.Bucket, o.Key, o.Headers, o.Modified = x.Bucket, x.Key, x.Headers, x.Modified
+	o.Optional = x.over(o.Optional)
+	if x.Move && !sameKey {
+		return x.move(from, to, source, &o)
+	}
+	if r := to.acceptLock(&o.Lock); r.Code != codeOK {
+		return r, nil
+	}
+	plan, r, err := to.planWrite(&o)
+	if refused(r, err) {
 		return r, err
 	}
-	return r, m.removeObject(x.From.Bucket, x.From.Key)
+	// addName comes first: the version that push destroys may be the only one with these parts.
+	return objectResult(&o, m.addName(o.ID), to.push(plan, &o, x.Request), to.save())
+}
+
+// move writes o and deletes its source, which has another key. from and to may be the same state.
+func (x *copyObject) move(from, to *bucketState, source *versionRow, o *Object) (Result, error) {
+	if r, err := from.checkLock(source.Lock, false); refused(r, err) {
+		return r, err
+	}
+	if r := to.acceptLock(&o.Lock); r.Code != codeOK {
+		return r, nil
+	}
+	if from.Versioning != Unversioned {
+		o.Appendable = false // the source may stay as a version, with the same parts
+	}
+	write, r, err := to.planPush(o)
+	if refused(r, err) {
+		return r, err
+	}
+	marker := from.marker(source.Key)
+	hide, r, err := from.planPush(marker)
+	if refused(r, err) {
+		return r, err
+	}
+	if r, err := to.m.admit(usageChange{to, write.delta}, usageChange{from, hide.delta}); refused(r, err) {
+		return r, err
+	}
+	return objectResult(o, to.m.addName(o.ID), to.push(write, o, x.Request), from.push(hide, marker, x.Request), to.save(), from.save())
 }
 
 // over is what a copy of an object has that is said to have o.
@@ -138,8 +195,12 @@ func (r *Catalog) CopyObject(ctx context.Context, c CopyObject) (Object, error) 
 	if err != nil {
 		return Object{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
+	var id VersionID
+	if c.SourceByID {
+		id = c.Source.Version()
+	}
 	return r.proposeObject(ctx, &copyObject{
-		Request: layout.NewRequestID(), From: from,
+		Request: layout.NewRequestID(), From: from, SourceID: id,
 		Bucket: c.Bucket, Key: c.Key, Headers: c.Headers, Modified: c.Modified, Move: c.Move, Optional: r.known(c.Optional), If: c.If,
 	})
 }

@@ -64,6 +64,20 @@ var (
 	ErrRestrictedFixed   = errors.New("whether a user is restricted cannot change after creation")
 )
 
+// Errors about versions, object lock and quotas.
+var (
+	ErrVersionNotFound  = errors.New("version not found")
+	ErrInvalidVersionID = errors.New("invalid version ID")       // ill-formed, or the bucket was never versioned
+	ErrObjectLocked     = errors.New("object version is locked") // see LockedError
+	ErrLockNotEnabled   = errors.New("object lock is not enabled on the bucket")
+	ErrBucketState      = errors.New("object lock requires versioning to be enabled")
+	ErrVersioned        = errors.New("cannot append to an object in a versioned bucket")
+	ErrRetentionPast    = errors.New("the retain-until date must be in the future")
+	ErrQuotaExceeded    = errors.New("quota exceeded")
+	ErrBucketRestoring  = fmt.Errorf("%w: the bucket is being restored", ErrUnavailable)
+	ErrRegistryHold     = errors.New("versions in buckets with object lock cannot be deleted until the restored registry is released")
+)
+
 // Limits of the multipart family (QingStor, Multipart, limits).
 const (
 	MinPartSize   = 4 << 20  // bytes; every part of a completed upload but the last

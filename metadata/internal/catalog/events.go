@@ -48,7 +48,8 @@ const (
 	EventFindingBegins = "finding-begins" // something is wrong for a while; the reason begins with its code and a colon
 	EventFindingEnds   = "finding-ends"   // it is no more; the reason is its code
 
-	EventRegistryRebuilt = "registry-rebuilt" // the only voter rebuilt its damaged registry without loss
+	EventRegistryRebuilt = "registry-rebuilt"   // the only voter rebuilt its damaged registry without loss
+	EventBucketClock     = "bucket-clock-reset" // the clock moved back, and a versioned bucket follows it
 
 	// Of these, and of EventMember, the reason ends with who did it.
 	EventUser     = "user-changed"     // an operator made or deleted a user

@@ -106,7 +106,7 @@ func (r *Catalog) Objects(ctx context.Context, bucket string, q ListQuery) (Obje
 }
 
 func listObjects(rows pebble.Reader, bucket string, q ListQuery) (page ObjectPage, err error) {
-	if err := find(rows, bucketKey(bucket), nil, ErrBucketNotFound); err != nil || q.Limit <= 0 {
+	if _, err := readableBucket(rows, bucket); err != nil || q.Limit <= 0 {
 		return page, err
 	}
 	l := listing{

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -34,6 +35,7 @@ type Machine struct {
 	db    *pebble.DB
 	batch *pebble.Batch // what is being applied; also shows its own writes
 	meta  meta
+	now   time.Time // the proposer's wall clock, from the command being applied; zero if it has none
 
 	// Copies of rows, rebuilt by load.
 	members map[layout.NodeID]Member

@@ -727,13 +727,13 @@ func (m *model) compareUsage(t *testing.T, b *bench) {
 	t.Helper()
 	want, got := map[string]Usage{}, map[string]Usage{}
 	for key, u := range m.objects {
-		want[key[0]] = Usage{want[key[0]].Objects + 1, want[key[0]].Bytes + u.size}
+		want[key[0]] = want[key[0]].plus(Usage{Objects: 1, Bytes: u.size})
 	}
 	err := scan(b.db, []byte{rowUsage}, func(k, value []byte) error {
-		var u Usage
+		var u usageRow
 		err := codec.Decode(value, u.code)
-		if u != (Usage{}) {
-			got[string(k[1:])] = u
+		if u.Usage != (Usage{}) {
+			got[string(k[1:])] = u.Usage
 		} else if !m.buckets[string(k[1:])] {
 			t.Fatalf("usage of bucket %q, which is none", k[1:])
 		}

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -30,6 +29,10 @@ type Object struct {
 	// no other object names them.
 	Appendable bool
 	Optional
+
+	VersionID    VersionID // "" for the null version; see Version
+	Seq          uint64    // the bucket's change number; 0 if written before the bucket was versioned
+	DeleteMarker bool      // it has no payload, and hides the older versions of its key
 }
 
 // Headers are what a client gave to be kept with an object, as it gave them.
@@ -45,7 +48,10 @@ func (o *Object) code(c *codec.Coder) {
 	codec.Uint(c, &o.Parts, maxParts)
 	c.Time(&o.Modified)
 	codeHeaders(c, &o.Headers)
-	o.Optional.code(c, &o.Appendable)
+	versioned := o.hasVersion()
+	if o.Optional.code(c, &o.Appendable, &versioned); versioned {
+		o.codeVersion(c)
+	}
 }
 
 func codeHeaders(c *codec.Coder, v *Headers) {
@@ -105,15 +111,17 @@ func (v *objectVersion) code(c *codec.Coder) {
 	c.Fixed(v.Version[:])
 }
 
-// seen finds an object that is as somebody has seen it: the same payload and
-// the same headers, and nothing was appended.
-func (m *Machine) seen(v objectVersion) (o Object, found bool, err error) {
-	found, err = m.get(objectKey(v.Bucket, v.Key), o.code)
-	if !found || err != nil {
-		return o, false, err
+// seen returns the version with an ID, or the current one for "", if it is as somebody has seen it:
+// the same payload and headers, and nothing was appended. It returns nil for a delete marker.
+func (m *Machine) seen(from objectVersion, id VersionID) (*versionRow, error) {
+	v, err := findVersion(m.batch, from.Bucket, from.Key, id)
+	if v == nil || v.DeleteMarker {
+		return nil, err
 	}
-	now, err := versionOf(o)
-	return o, now == v, err
+	if now, err := versionOf(v.Object); err != nil || now != from {
+		return nil, err
+	}
+	return v, nil
 }
 
 // PutObject creates or replaces an object from one committed payload. ID is
@@ -160,8 +168,9 @@ func (x *putObject) put(m *Machine) (Result, error) {
 	if taken, err := m.has(uploadKey(x.ID)); err != nil || taken {
 		return refuse(ErrInvalid), err
 	}
-	if found, err := m.has(bucketKey(x.Bucket)); err != nil || !found {
-		return refuse(ErrBucketNotFound), err
+	b, r, err := m.writableBucket(x.Bucket)
+	if refused(r, err) {
+		return r, err
 	}
 	if r, err := m.judge(x.If, x.Bucket, x.Key); r.Code != codeOK || err != nil {
 		return r, err
@@ -176,15 +185,20 @@ func (x *putObject) put(m *Machine) (Result, error) {
 		Bucket: x.Bucket, Key: x.Key, ID: x.ID, Size: part.Size, ETag: hex.EncodeToString(part.ETag[:]),
 		Parts: 1, Modified: part.Modified, Headers: x.Headers, Optional: x.Optional,
 	}
-	done := doneRow{wish: wish, object: &o}
-	err = errors.Join(
-		m.putNewPart(x.ID, &part),
-		m.putFor(AttemptLifetime, doneKey(x.ID), done.code),
-	)
-	if err != nil {
-		return Result{}, err
+	if r := b.acceptLock(&o.Lock); r.Code != codeOK {
+		return r, nil
 	}
-	return m.createObject(&o)
+	plan, r, err := b.planWrite(&o)
+	if refused(r, err) {
+		return r, err
+	}
+	done := doneRow{wish: wish, object: &o}
+	return objectResult(&o,
+		m.putNewPart(x.ID, &part),
+		b.push(plan, &o, x.ID),
+		b.save(),
+		m.putFor(AttemptLifetime, doneKey(x.ID), done.code), // after push, so that a repeat gets the version ID
+	)
 }
 
 // repeated answers a command whose upload has already ended: with the object,
@@ -202,72 +216,10 @@ func (m *Machine) repeated(id layout.UploadID, wish [16]byte, refusal error) (r 
 	return r, true, err
 }
 
-// createObject puts the object's row in place of what is under its key.
-func (m *Machine) createObject(o *Object) (Result, error) {
+// objectResult returns the result of a command that wrote o, and the errors of its writes.
+func objectResult(o *Object, errs ...error) (Result, error) {
 	payload, err := codec.Encode(o.code)
-	if err != nil {
-		return Result{}, err
-	}
-	if err := errors.Join(m.discardObject(o.Bucket, o.Key), m.use(o.Bucket, 1, o.Size)); err != nil {
-		return Result{}, err
-	}
-	return Result{Payload: payload}, m.batch.Set(objectKey(o.Bucket, o.Key), payload, nil)
-}
-
-type deleteObject struct {
-	Request layout.RequestID
-	Bucket  string
-	Key     string
-}
-
-func (*deleteObject) kind() commandKind { return kindDeleteObject }
-func (x *deleteObject) code(c *codec.Coder) {
-	c.Fixed(x.Request[:])
-	c.String(&x.Bucket, maxNameSize)
-	c.String(&x.Key, maxKeySize)
-}
-
-func (x *deleteObject) apply(m *Machine) (Result, error) {
-	return m.once(x.Request, func() (Result, error) {
-		if found, err := m.has(bucketKey(x.Bucket)); err != nil || !found {
-			return refuse(ErrBucketNotFound), err
-		}
-		return Result{}, m.removeObject(x.Bucket, x.Key)
-	})
-}
-
-// expireObject deletes an object if it is still the one that was seen.
-type expireObject struct {
-	Request layout.RequestID
-	From    objectVersion
-}
-
-func (*expireObject) kind() commandKind { return kindExpireObject }
-func (x *expireObject) code(c *codec.Coder) {
-	c.Fixed(x.Request[:])
-	x.From.code(c)
-}
-
-func (x *expireObject) apply(m *Machine) (Result, error) {
-	return m.once(x.Request, func() (Result, error) {
-		if _, found, err := m.seen(x.From); err != nil || !found {
-			return refuse(ErrObjectNotFound), err
-		}
-		return Result{}, m.removeObject(x.From.Bucket, x.From.Key)
-	})
-}
-
-func (m *Machine) removeObject(bucket, key string) error {
-	return errors.Join(m.discardObject(bucket, key), m.delete(objectKey(bucket, key)))
-}
-
-// discardObject makes the object under a key, if there is one, name no parts.
-func (m *Machine) discardObject(bucket, key string) error {
-	var old Object
-	if found, err := m.get(objectKey(bucket, key), old.code); !found || err != nil {
-		return err
-	}
-	return errors.Join(m.dropName(old.ID), m.use(bucket, -1, -old.Size))
+	return Result{Payload: payload}, errors.Join(err, errors.Join(errs...))
 }
 
 // PutObject creates or replaces an object from one payload.
@@ -276,60 +228,26 @@ func (r *Catalog) PutObject(ctx context.Context, p PutObject) (Object, error) {
 	return r.proposeObject(ctx, &putObject{p})
 }
 
-// DeleteObject removes an object; it succeeds if there is none.
-func (r *Catalog) DeleteObject(ctx context.Context, bucket, key string) error {
-	return r.do(ctx, &deleteObject{Request: layout.NewRequestID(), Bucket: bucket, Key: key})
-}
-
-// ExpireObject removes the object if it is still the one given, else it returns
-// ErrObjectNotFound.
-func (r *Catalog) ExpireObject(ctx context.Context, o Object) error {
-	seen, err := versionOf(o)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	return r.do(ctx, &expireObject{Request: layout.NewRequestID(), From: seen})
-}
-
 func (r *Catalog) proposeObject(ctx context.Context, cmd Command) (o Object, err error) {
 	err = r.proposeFor(ctx, cmd, o.code)
 	return o, err
 }
 
-// Object finds an object.
-func (r *Catalog) Object(ctx context.Context, bucket, key string) (o Object, err error) {
-	if err := r.replica.Sync(ctx); err != nil {
-		return o, err
+// Object returns the current version of an object. A delete marker is ErrObjectNotFound.
+func (r *Catalog) Object(ctx context.Context, bucket, key string) (Object, error) {
+	o, err := r.ObjectVersion(ctx, bucket, key, "")
+	if err == nil && o.DeleteMarker {
+		return Object{}, ErrObjectNotFound
 	}
-	if found, err := localRow(r.replica, objectKey(bucket, key), o.code); err != nil || found && o.Bucket == bucket {
-		return o, err
-	}
-	err = View(r.replica, func(rows pebble.Reader) error { // which of the two is missing, at one instant
-		o, err = findObject(rows, bucket, key)
-		return err
-	})
 	return o, err
 }
 
-// findObject reads the bucket only if the object is missing, because only an empty bucket can be
-// deleted. It compares the bucket's name, since a name with a zero byte could select another's row.
-func findObject(rows pebble.Reader, bucket, key string) (o Object, err error) {
-	if found, err := getRow(rows, objectKey(bucket, key), o.code); err != nil || found && o.Bucket == bucket {
-		return o, err
+// ObjectParts is Object with the part records in order, all of one instant. It is what a reader needs.
+func (r *Catalog) ObjectParts(ctx context.Context, bucket, key string) (Object, []Part, error) {
+	o, parts, err := r.VersionParts(ctx, bucket, key, "")
+	if err == nil && o.DeleteMarker {
+		return Object{}, nil, ErrObjectNotFound
 	}
-	return Object{}, cmp.Or(find(rows, bucketKey(bucket), nil, ErrBucketNotFound), ErrObjectNotFound)
-}
-
-// ObjectParts returns an object together with its part records in order, both of one
-// instant. It is what a reader needs.
-func (r *Catalog) ObjectParts(ctx context.Context, bucket, key string) (o Object, parts []Part, err error) {
-	err = r.read(ctx, func(rows pebble.Reader) error {
-		if o, err = findObject(rows, bucket, key); err != nil {
-			return err
-		}
-		parts, err = objectParts(rows, &o)
-		return err
-	})
 	return o, parts, err
 }
 

@@ -26,6 +26,9 @@ type Optional struct {
 	// UploadACL is the canned ACL that CreateMultipartUpload named. It grants nothing: policy
 	// conditions see it in the parts and in Complete. Left out below Version7.
 	UploadACL string
+	// Lock protects a version. In a command or an upload it is the requested lock; a copy never
+	// takes its source's. Refused below Version7.
+	Lock Lock
 }
 
 // Checksum is what clients verify a payload by, besides its ETag. The zero value is none.
@@ -38,21 +41,20 @@ type Checksum struct {
 // Tags are names and values that a client can change without touching the object.
 type Tags map[string]string
 
-// What an optional field is announced by. The bits are part of formats: 0x20 and 0x40 are
-// kept for versions and for locks, 0x80 for a second byte.
+// What an optional field is announced by. The bits are part of formats.
 const (
 	flagOwn uint16 = 1 << iota // a property of whoever has the byte
 	flagChecksum
 	flagTags
 	flagOwner
 	flagDataKey
-	_
-	_
+	flagVersion // of an Object, which codes it after the other fields
+	flagLock
 	flagSecondByte
 	flagPublicRead // 0x01 of the second byte
 	flagUploadACL
 
-	flagsKnown = (1<<iota - 1) &^ 0x60
+	flagsKnown = 1<<iota - 1
 )
 
 // codeFlags codes one byte of flags, and a second if the first announces it.
@@ -65,13 +67,16 @@ func codeFlags(c *codec.Coder, flags *uint16) {
 	*flags = uint16(first) | uint16(second)<<8
 }
 
-// code codes a byte of flags, and the fields it announces. own is the flag of the caller.
-func (o *Optional) code(c *codec.Coder, own *bool) {
+// code codes a byte of flags, and the fields it announces. own and versioned are flags of the caller.
+func (o *Optional) code(c *codec.Coder, own, versioned *bool) {
 	var flags uint16
 	if !c.Decoding {
-		flags = o.flags(*own)
+		if flags = o.flags(*own); *versioned {
+			flags |= flagVersion
+		}
 	}
 	codeFlags(c, &flags)
+	*versioned, flags = flags&flagVersion != 0, flags&^flagVersion
 	if flags&^flagsKnown != 0 {
 		c.Fail("optional fields %#x; this release reads %#x", flags, flagsKnown)
 		return
@@ -95,6 +100,9 @@ func (o *Optional) code(c *codec.Coder, own *bool) {
 	if flags&flagDataKey != 0 {
 		c.Bytes(&o.DataKey, maxDataKeySize)
 	}
+	if flags&flagLock != 0 {
+		o.Lock.code(c)
+	}
 	if flags&flagUploadACL != 0 {
 		c.String(&o.UploadACL, maxNameSize)
 	}
@@ -110,6 +118,9 @@ func (o *Optional) flags(own bool) (flags uint16) {
 			flags |= 1 << i
 		}
 	}
+	if o.Lock != (Lock{}) {
+		flags |= flagLock
+	}
 	if o.PublicRead {
 		flags |= flagSecondByte | flagPublicRead
 	}
@@ -124,7 +135,10 @@ func (o *Optional) codeEnd(c *codec.Coder, own *bool) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && o.flags(*own) == 0 {
 		return
 	}
-	if o.code(c, own); o.flags(*own) == 0 {
+	versioned := false
+	if o.code(c, own, &versioned); versioned {
+		c.Fail("only an object has a version")
+	} else if o.flags(*own) == 0 {
 		c.Fail("nothing is announced")
 	}
 }

@@ -81,10 +81,11 @@ func (b *BucketSettings) settings() []namedSetting {
 }
 
 func (b *BucketSettings) code(c *codec.Coder) {
-	b.Bucket.code(c)
+	b.codeBare(c)
 	for _, s := range b.settings() {
 		codeSetting(s.document)(c)
 	}
+	b.codeTail(c)
 }
 
 // Provisioned is an item with its provisioning record. The record outlives the item, so that a

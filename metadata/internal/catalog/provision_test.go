@@ -32,7 +32,7 @@ func TestProvisioningFollowsTheModel(t *testing.T) {
 		absent := ErrPolicyNotFound
 		switch id.Kind {
 		case ProvisionBucket:
-			it = &BucketSettings{Bucket: Bucket{id.Name, owner, created}, Policy: document, CORS: [][]byte{nil, document}[random.IntN(2)]}
+			it = &BucketSettings{Bucket: Bucket{Name: id.Name, Owner: owner, Created: created}, Policy: document, CORS: [][]byte{nil, document}[random.IntN(2)]}
 			remove, absent = func() error { return c.DeleteBucket(ctx, id.Name) }, ErrBucketNotFound
 		case ProvisionKey:
 			it = &AccessKey{ID: id.Name, User: owner, Created: created, Sealed: document}

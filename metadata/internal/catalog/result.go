@@ -18,6 +18,7 @@ type resultCode uint8
 // Codes are part of the peer protocol and of rows, and must not change.
 const (
 	codeOK      resultCode = 0
+	codeLocked  resultCode = 82  // its payload is a LockedError
 	CodeUnknown resultCode = 255 // the outcome is not known here: propose again
 )
 
@@ -75,6 +76,17 @@ var resultErrors = []struct {
 	{75, ErrIssuerTaken},
 	{76, ErrRoleWithKeys},
 	{77, ErrRestrictedFixed},
+
+	{80, ErrVersionNotFound},
+	{81, ErrInvalidVersionID},
+	{codeLocked, ErrObjectLocked},
+	{83, ErrLockNotEnabled},
+	{84, ErrBucketState},
+	{85, ErrVersioned},
+	{86, ErrRetentionPast},
+	{87, ErrQuotaExceeded},
+	{88, ErrBucketRestoring},
+	{89, ErrRegistryHold},
 }
 
 // refuse is the result of a command that changed nothing because of err, one
@@ -95,6 +107,11 @@ func FullResult() Result { return refuse(ErrFull) }
 func (r Result) Err() error {
 	if r.Code == codeOK {
 		return nil
+	}
+	if r.Code == codeLocked {
+		if e := new(LockedError); codec.Decode(r.Payload, e.code) == nil {
+			return e
+		}
 	}
 	for _, row := range resultErrors {
 		if row.code == r.Code {

@@ -396,7 +396,7 @@ func (k *rowCheck) object(key, value []byte) error {
 	}
 	u.objects++
 	held := k.held[o.Bucket]
-	k.held[o.Bucket] = Usage{held.Objects + 1, held.Bytes + o.Size}
+	k.held[o.Bucket] = held.plus(Usage{Objects: 1, Bytes: o.Size})
 	o.Headers = nil // not looked at again
 	u.object = &o
 	return err
@@ -468,9 +468,9 @@ func (k *rowCheck) openUpload(_, value []byte) error {
 }
 
 func (k *rowCheck) usage(key, value []byte) error {
-	var u Usage
+	var u usageRow
 	err := codec.Decode(value, u.code)
-	k.said[string(key)] = u
+	k.said[string(key)] = u.Usage
 	return err
 }
 

@@ -45,6 +45,10 @@ const (
 
 	rowProvision = 'V' // kind, name: the provisioning revision of an item
 
+	rowMarker    = 'O' // bucket, key: the current version, if it is a delete marker
+	rowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
+	rowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null version
+
 	// Formats of the rows. Format 1 had no rowCount; format 2 no appendable
 	// objects and no rowUsage. Those of format 3 are a state of format 4 that has
 	// never had a rowRest, and are called 3 until there is one. Both are of Version1,

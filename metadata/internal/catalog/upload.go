@@ -107,10 +107,15 @@ func (x *createUpload) create(m *Machine) (Result, error) {
 	if ended, err := m.has(doneKey(id)); ended || err != nil {
 		return Result{}, err // a repeat that comes after the end
 	}
-	if found, err := m.has(bucketKey(x.Upload.Bucket)); err != nil || !found {
-		return refuse(ErrBucketNotFound), err
+	b, r, err := m.openBucket(x.Upload.Bucket)
+	if refused(r, err) {
+		return r, err
 	}
-	row := uploadRow{Upload: x.Upload, seq: m.nextSequence()}
+	row := uploadRow{Upload: x.Upload}
+	if r := b.acceptLock(&row.Lock); r.Code != codeOK { // Complete keeps it, even if its date has passed by then
+		return r, nil
+	}
+	row.seq = m.nextSequence()
 	return Result{}, errors.Join(
 		m.put(uploadKey(id), row.code),
 		m.put(row.listingKey(), func(c *codec.Coder) { c.Fixed(row.ID[:]) }),
