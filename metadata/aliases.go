@@ -19,6 +19,7 @@ type (
 	Bucket             = catalog.Bucket
 	BucketChange       = catalog.BucketChange
 	BucketQuery        = catalog.BucketQuery
+	BucketRestore      = catalog.BucketRestore
 	BucketRights       = catalog.BucketRights
 	BucketSettings     = catalog.BucketSettings
 	Checksum           = catalog.Checksum
@@ -79,6 +80,10 @@ type (
 	RepairPolicy       = catalog.RepairPolicy
 	RepairVerb         = catalog.RepairVerb
 	ResealedKey        = catalog.ResealedKey
+	RestoreChange      = catalog.RestoreChange
+	RestorePlan        = catalog.RestorePlan
+	RestoreRequest     = catalog.RestoreRequest
+	RestoreState       = catalog.RestoreState
 	Retention          = catalog.Retention
 	RowCounts          = catalog.RowCounts
 	Salt               = catalog.Salt
@@ -121,6 +126,7 @@ const (
 	DutyIn               = catalog.DutyIn
 	DutyOut              = catalog.DutyOut
 	EventBucketClock     = catalog.EventBucketClock
+	EventBucketRestore   = catalog.EventBucketRestore
 	EventDuty            = catalog.EventDuty
 	EventFindingBegins   = catalog.EventFindingBegins
 	EventFindingEnds     = catalog.EventFindingEnds
@@ -199,6 +205,9 @@ const (
 	RepairThrottle       = catalog.RepairThrottle
 	RepairThrottleTotal  = catalog.RepairThrottleTotal
 	RepairYield          = catalog.RepairYield
+	RestoreAborted       = catalog.RestoreAborted
+	RestoreDone          = catalog.RestoreDone
+	RestoreRunning       = catalog.RestoreRunning
 	RootUser             = catalog.RootUser
 	SettingACL           = catalog.SettingACL
 	SettingCORS          = catalog.SettingCORS
@@ -233,6 +242,7 @@ const (
 var (
 	ErrAccessChanged     = catalog.ErrAccessChanged
 	ErrAttemptFenced     = catalog.ErrAttemptFenced
+	ErrBeforeHorizon     = catalog.ErrBeforeHorizon
 	ErrBucketExists      = catalog.ErrBucketExists
 	ErrBucketNotEmpty    = catalog.ErrBucketNotEmpty
 	ErrBucketNotFound    = catalog.ErrBucketNotFound
@@ -242,6 +252,7 @@ var (
 	ErrDomainTaken       = catalog.ErrDomainTaken
 	ErrDutyChanged       = catalog.ErrDutyChanged
 	ErrFull              = catalog.ErrFull
+	ErrFutureRestore     = catalog.ErrFutureRestore
 	ErrGroupsExist       = catalog.ErrGroupsExist
 	ErrIncarnationStale  = catalog.ErrIncarnationStale
 	ErrInvalid           = catalog.ErrInvalid
@@ -254,6 +265,7 @@ var (
 	ErrMembersChanged    = catalog.ErrMembersChanged
 	ErrMembersUnsafe     = catalog.ErrMembersUnsafe
 	ErrNewer             = catalog.ErrNewer
+	ErrNoRestore         = catalog.ErrNoRestore
 	ErrNotAppendable     = catalog.ErrNotAppendable
 	ErrNotYet            = catalog.ErrNotYet
 	ErrObjectChanged     = catalog.ErrObjectChanged
@@ -276,6 +288,7 @@ var (
 	ErrQuotaExceeded     = catalog.ErrQuotaExceeded
 	ErrRegistryHold      = catalog.ErrRegistryHold
 	ErrRemoved           = catalog.ErrRemoved
+	ErrRestoreChanged    = catalog.ErrRestoreChanged
 	ErrRestrictedFixed   = catalog.ErrRestrictedFixed
 	ErrRetentionPast     = catalog.ErrRetentionPast
 	ErrRoleWithKeys      = catalog.ErrRoleWithKeys

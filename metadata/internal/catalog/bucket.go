@@ -121,7 +121,7 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 				return refuse(ErrBucketNotEmpty), err
 			}
 		}
-		return Result{}, errors.Join(m.forgetSettings(x.Name), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
+		return Result{}, errors.Join(m.forgetSettings(x.Name), m.delete(restoreKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
 	})
 }
 

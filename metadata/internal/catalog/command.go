@@ -96,6 +96,10 @@ const (
 	kindDeleteVersions  commandKind = 103
 	kindChangeVersion   commandKind = 104
 	kindCopyVersion     commandKind = 105
+
+	kindBeginRestore commandKind = 109
+	kindStepRestore  commandKind = 110
+	kindHaltRestore  commandKind = 111
 )
 
 // kinds is what there is to know of each kind of command.
@@ -173,6 +177,11 @@ var kinds = [256]struct {
 	kindDeleteVersions:  {empty: func() Command { return &deleteVersions{} }, since: Version7},
 	kindChangeVersion:   {empty: func() Command { return &changeVersion{} }, since: Version7},
 	kindCopyVersion:     {empty: func() Command { return &copyObject{SourceID: NullVersion} }, since: Version7, grows: true},
+
+	// A restore closes its bucket, so it must be possible to abort it whenever there is a leader.
+	kindBeginRestore: {empty: func() Command { return &beginRestore{} }, since: Version7, grows: true},
+	kindStepRestore:  {empty: func() Command { return &stepRestore{} }, since: Version7, grows: true},
+	kindHaltRestore:  {empty: func() Command { return &haltRestore{} }, since: Version7, mends: true},
 }
 
 // since is never for a kind that nobody gave a version.

@@ -208,6 +208,8 @@ func (m *Machine) putBucketSettings(old, b *BucketSettings) (Result, error) {
 		}
 	} else if old.Owner != b.Owner {
 		return refuse(ErrInvalid), nil
+	} else if r, err := m.provisionVersioning(&b.Bucket); refused(r, err) {
+		return r, err
 	}
 	var err error
 	for _, s := range b.settings() {
@@ -218,6 +220,19 @@ func (m *Machine) putBucketSettings(old, b *BucketSettings) (Result, error) {
 		}
 	}
 	return Result{}, err
+}
+
+// provisionVersioning gives an existing bucket the settings that are stored in its own row.
+func (m *Machine) provisionVersioning(want *Bucket) (Result, error) {
+	b, r, err := m.openBucket(want.Name)
+	if refused(r, err) {
+		return r, err
+	}
+	change := BucketChange{Versioning: want.Versioning, EnableLock: want.ObjectLock, Quota: &want.Quota}
+	if want.DefaultRetention != b.DefaultRetention {
+		change.DefaultRetention = &want.DefaultRetention
+	}
+	return b.configure(change)
 }
 
 // provisionRecord checks a row of kind rowProvision. Its item may have been deleted.

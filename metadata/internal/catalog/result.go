@@ -87,6 +87,10 @@ var resultErrors = []struct {
 	{87, ErrQuotaExceeded},
 	{88, ErrBucketRestoring},
 	{89, ErrRegistryHold},
+
+	{96, ErrBeforeHorizon},
+	{97, ErrFutureRestore},
+	{98, ErrRestoreChanged},
 }
 
 // refuse is the result of a command that changed nothing because of err, one

@@ -129,6 +129,7 @@ type rowCheck struct {
 	stores    map[layout.StoreID]bool
 	groups    []layout.Group
 	uploads   map[layout.UploadID]*uploadCheck
+	restores  []BucketRestore // whose bucket has not come yet
 }
 
 // uploadCheck is what names the part rows of an upload, and what they are.
@@ -194,7 +195,9 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowBucket: func(k *rowCheck, key, value []byte) error {
 		var b Bucket
 		k.buckets[string(key)] = true
-		return codec.Decode(value, b.code)
+		err := codec.Decode(value, b.code)
+		k.restoreOf(&b)
+		return err
 	},
 	rowCount:   (*rowCheck).count,
 	rowSetting: (*rowCheck).setting,
@@ -274,6 +277,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowServers: func(*rowCheck, []byte, []byte) error { return nil }, // Raft's own
 
 	rowProvision: (*rowCheck).provisionRecord,
+	rowRestore:   (*rowCheck).restore,
 }
 
 func (k *rowCheck) nothing(_, value []byte) error {
@@ -502,6 +506,9 @@ func (k *rowCheck) finish(index uint64) {
 	}
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())
+	}
+	for _, r := range k.restores {
+		k.problem("bucket %q has a restore but does not exist", r.Bucket)
 	}
 	for _, d := range k.domains {
 		if !k.buckets[d.Bucket] {

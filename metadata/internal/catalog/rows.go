@@ -44,6 +44,7 @@ const (
 	rowServers = 'z' // one row: Raft's configuration as last applied
 
 	rowProvision = 'V' // kind, name: the provisioning revision of an item
+	rowRestore   = 'T' // bucket: its running or most recent point-in-time restore
 
 	rowMarker    = 'O' // bucket, key: the current version, if it is a delete marker
 	rowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker

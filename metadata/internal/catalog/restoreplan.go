@@ -1,0 +1,184 @@
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Limits of one step of a restore.
+const (
+	maxRestoreChanges = 256       // keys that change or are skipped
+	maxRestoreChecks  = 4096      // keys that are compared
+	maxRestoreBytes   = 256 << 10 // of the rows that it rewrites, which also keeps it below MaxCommandSize
+)
+
+// RestoreChange gives a key a new current version.
+type RestoreChange struct {
+	Key     string
+	Delete  bool   // a delete marker; the other fields are empty
+	Seq     uint64 // of the noncurrent version to copy
+	DataKey []byte // for the copy; the caller of StepRestore may encrypt it again
+
+	// These describe the version to copy. They are not part of the command.
+	Version VersionID
+	Upload  layout.UploadID
+}
+
+func (x *RestoreChange) code(c *codec.Coder) {
+	c.String(&x.Key, maxKeySize)
+	if c.Bool(&x.Delete); !x.Delete {
+		c.Uint(&x.Seq)
+		c.Bytes(&x.DataKey, maxDataKeySize)
+	}
+}
+
+// RestorePlan is one step of a restore.
+type RestorePlan struct {
+	Changes []RestoreChange
+	Skipped []string // keys whose version of that time is known to be permanently deleted
+	Checked int64    // keys, including those that stay as they are
+	Next    string   // the last key that was checked; "" if no other follows
+}
+
+// PlanRestore compares the next keys after the given one with their state at req.To. It does not
+// check whether a restore is allowed.
+func (r *Catalog) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
+	return query(ctx, r, func(rows pebble.Reader) (RestorePlan, error) { return planRestore(rows, req, after) })
+}
+
+func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan RestorePlan, err error) {
+	var u usageRow
+	if _, err := getRow(rows, usageKey(req.Bucket), u.code); err != nil {
+		return plan, err
+	}
+	past := pastState{to: req.To, base: u.Base}
+	if past.versions, err = rows.NewIter(nil); err != nil {
+		return plan, err
+	}
+	defer func() { err = errors.Join(err, past.versions.Close()) }()
+	size, last := 0, ""
+	err = scanCurrent(rows, req.Bucket, req.Prefix, after, func(value []byte) error {
+		if plan.Checked == maxRestoreChecks || len(plan.Changes)+len(plan.Skipped) == maxRestoreChanges || size >= maxRestoreBytes {
+			plan.Next = last
+			return errStop
+		}
+		var current Object
+		if err := codec.Decode(value, current.code); err != nil {
+			return err
+		}
+		if plan.Checked, last = plan.Checked+1, current.Key; past.includes(&current) {
+			return nil
+		}
+		then, thenSize, err := past.noncurrent(&current)
+		if plan.add(&current, then, req.To) {
+			size += len(value) + thenSize
+		}
+		return err
+	})
+	return plan, err
+}
+
+// add compares a key's current version with the one at time to, which is nil if there was none.
+// It reports whether the key changes.
+func (p *RestorePlan) add(current *Object, then *versionRow, to time.Time) bool {
+	switch absent := then == nil || then.DeleteMarker; {
+	case then != nil && !then.Superseded.After(to): // its successor was current then, and is gone
+		p.Skipped = append(p.Skipped, current.Key)
+		return false
+	case absent && current.DeleteMarker, !absent && sameContent(current, &then.Object):
+		return false
+	case absent:
+		p.Changes = append(p.Changes, RestoreChange{Key: current.Key, Delete: true})
+	default:
+		p.Changes = append(p.Changes, RestoreChange{Key: current.Key, Seq: then.Seq, DataKey: then.DataKey, Version: then.Version(), Upload: then.ID})
+	}
+	return true
+}
+
+// sameContent reports whether restoring b over a would change only the version ID and the time.
+// A restore that is repeated, or completed after an abort, then adds no versions twice.
+func sameContent(a, b *Object) bool {
+	return !a.DeleteMarker && a.ID == b.ID && a.ETag == b.ETag && maps.Equal(a.Headers, b.Headers) && maps.Equal(a.Tags, b.Tags) &&
+		a.Owner == b.Owner && a.PublicRead == b.PublicRead && a.Checksum.Algorithm == b.Checksum.Algorithm && bytes.Equal(a.Checksum.Sum, b.Checksum.Sum)
+}
+
+// scanCurrent visits the rows o and O of the keys that have the prefix and follow after, in key order.
+func scanCurrent(rows pebble.Reader, bucket, prefix, after string, visit func(value []byte) error) (err error) {
+	var its [2]*pebble.Iterator
+	for i, key := range []func(bucket, key string) []byte{objectKey, markerKey} {
+		first := key(bucket, prefix)
+		it, openErr := rows.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: successor(first)})
+		if openErr != nil {
+			return openErr
+		}
+		defer func() { err = errors.Join(err, it.Close()) }()
+		it.SeekGE(key(bucket, after+"\x00"))
+		its[i] = it
+	}
+	for objects, markers := its[0], its[1]; objects.Valid() || markers.Valid(); {
+		next := objects
+		if !objects.Valid() || markers.Valid() && bytes.Compare(markers.Key()[1:], objects.Key()[1:]) < 0 {
+			next = markers
+		}
+		if err := visit(next.Value()); errors.Is(err, errStop) {
+			break
+		} else if err != nil {
+			return err
+		}
+		next.Next()
+	}
+	return nil
+}
+
+// pastState finds the versions that were current at a time.
+type pastState struct {
+	to       time.Time
+	base     uint64
+	versions *pebble.Iterator
+}
+
+// includes reports whether a version existed at the time. If so, all older versions of its key did.
+func (s *pastState) includes(o *Object) bool { return o.Seq <= s.base || !o.Modified.After(s.to) }
+
+// linearProbes is how many of the newest versions are tried before bisecting.
+const linearProbes = 8
+
+// noncurrent returns the newest noncurrent version of a key that existed at the time, or nil, and
+// the size of its row. It bisects the sequence numbers, so it needs at most 72 seeks however many
+// versions the key has.
+func (s *pastState) noncurrent(current *Object) (newest *versionRow, size int, err error) {
+	prefix := keyVersionsPrefix(current.Bucket, current.Key)
+	s.versions.SetBounds(prefix, successor(prefix))
+	// No version from end upwards existed then, and newest is the answer among those below begin.
+	for begin, end, probes := uint64(0), current.Seq, 0; begin < end; probes++ {
+		probe := end - 1
+		if probes >= linearProbes {
+			probe = begin + (end-begin)/2
+		}
+		if !s.versions.SeekGE(versionKey(current.Bucket, current.Key, probe)) { // the newest up to probe
+			if begin = probe + 1; s.versions.Error() != nil {
+				break
+			}
+			continue
+		}
+		v := new(versionRow)
+		if err = codec.Decode(s.versions.Value(), v.code); err != nil {
+			break
+		}
+		if s.includes(&v.Object) {
+			newest, size, begin = v, len(s.versions.Value()), probe+1
+		} else {
+			end = v.Seq
+		}
+	}
+	return newest, size, cmp.Or(err, s.versions.Error())
+}
