@@ -51,6 +51,7 @@ type (
 	KeyExpiry          = catalog.KeyExpiry
 	LegalHold          = catalog.LegalHold
 	ListQuery          = catalog.ListQuery
+	ListedVersion      = catalog.ListedVersion
 	Lock               = catalog.Lock
 	LockMode           = catalog.LockMode
 	LockedError        = catalog.LockedError
@@ -58,6 +59,7 @@ type (
 	MoveSlot           = catalog.MoveSlot
 	NamedPolicy        = catalog.NamedPolicy
 	Names              = catalog.Names
+	NoncurrentBucket   = catalog.NoncurrentBucket
 	Object             = catalog.Object
 	ObjectPage         = catalog.ObjectPage
 	Optional           = catalog.Optional
@@ -107,6 +109,8 @@ type (
 	VersionChange      = catalog.VersionChange
 	VersionDelete      = catalog.VersionDelete
 	VersionID          = catalog.VersionID
+	VersionPage        = catalog.VersionPage
+	VersionQuery       = catalog.VersionQuery
 	VersioningState    = catalog.VersioningState
 	WidenedPart        = catalog.WidenedPart
 	Wish               = catalog.Wish
