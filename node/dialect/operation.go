@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -83,6 +84,21 @@ func (o *Operation) SetDirective(directive string) {
 	o.Set(policy.KeyMetadataDirective, cmp.Or(directive, "COPY"))
 }
 
+// SetLock sets the retention and legal hold that a request asks for. A started day counts as a
+// whole one.
+func (o *Operation) SetLock(l metadata.Lock, now time.Time) {
+	o.Set(policy.KeyLockLegalHold, holdNames[l.Hold])
+	if l.Mode == 0 {
+		return
+	}
+	const day = 24 * 60 * 60
+	o.Set(policy.KeyLockMode, l.Mode.String())
+	o.Set(policy.KeyLockRetainUntil, l.Until.UTC().Format(time.RFC3339))
+	o.Set(policy.KeyLockRemainingDays, strconv.FormatInt(max(0, l.Until.Unix()-now.Unix()+day-1)/day, 10))
+}
+
+var holdNames = map[metadata.LegalHold]string{metadata.HoldOn: "ON", metadata.HoldOff: "OFF"}
+
 // Inherit sets the storage class, encryption and tags of a stored object or upload.
 func (o *Operation) Inherit(headers metadata.Headers, optional metadata.Optional) {
 	attributes := object.Attributes(headers)
@@ -106,5 +122,6 @@ func (o *Operation) InheritUpload(ctx context.Context, objects *object.Service, 
 	headers, optional, err := objects.UploadProperties(ctx, ref)
 	o.Inherit(headers, optional)
 	o.Set(policy.KeyACL, optional.UploadACL)
+	o.SetLock(optional.Lock, objects.Now())
 	return err
 }

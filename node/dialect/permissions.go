@@ -23,6 +23,22 @@ func (check Checker) HeadBucket(values policy.Values, b metadata.BucketRights) e
 	return err
 }
 
+// Lock checks that the caller may give a new object the retention and legal hold that it asks for.
+// A permission to write is not enough, because a lock binds the bucket's owner too.
+func (check Checker) Lock(values policy.Values, l metadata.Lock, b metadata.BucketRights, key string) error {
+	need := policy.Needs(object.ManageBucket)
+	if l.Mode != 0 {
+		need.All = need.All.With(policy.S3PutObjectRetention)
+	}
+	if l.Hold != 0 {
+		need.All = need.All.With(policy.S3PutObjectLegalHold)
+	}
+	if !need.Named() {
+		return nil
+	}
+	return check(values, need, b, key)
+}
+
 // CreateBucket checks a need on a bucket that has only a name so far.
 func (check Checker) CreateBucket(values policy.Values, need policy.Need, name string) error {
 	return check(values, need, metadata.BucketRights{Bucket: metadata.Bucket{Name: name}}, "")

@@ -11,7 +11,8 @@ import (
 // Access is what a key may do in its bucket.
 type Access uint8
 
-// The kinds of access. None includes changing settings, deleting versions or bypassing retention.
+// The kinds of access. None includes changing settings, such as versioning and lifecycle rules,
+// deleting versions, or setting, lifting or bypassing locks.
 const (
 	ReadWrite Access = iota
 	ReadOnly
@@ -30,13 +31,13 @@ var (
 	listBuckets = []policy.S3Action{policy.S3ListAllMyBuckets}
 
 	reading = grant{
-		bucket:  []policy.S3Action{policy.S3GetBucketLocation, policy.S3GetBucketVersioning},
+		bucket:  []policy.S3Action{policy.S3GetBucketLocation, policy.S3GetBucketVersioning, policy.S3GetBucketObjectLockConfiguration},
 		totals:  []policy.S3Action{policy.S3GetBucketStats},
 		listing: []policy.S3Action{policy.S3ListBucket, policy.S3ListBucketVersions, policy.S3ListBucketMultipartUploads},
 		objects: []policy.S3Action{
 			policy.S3GetObject, policy.S3GetObjectVersion, policy.S3GetObjectAttributes, policy.S3GetObjectVersionAttributes,
 			policy.S3GetObjectTagging, policy.S3GetObjectVersionTagging, policy.S3GetObjectAcl, policy.S3GetObjectVersionAcl,
-			policy.S3ListMultipartUploadParts,
+			policy.S3GetObjectRetention, policy.S3GetObjectLegalHold, policy.S3ListMultipartUploadParts,
 		},
 	}
 	// Writing leaves out the tags and ACLs of existing objects, which could make them readable.

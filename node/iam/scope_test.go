@@ -53,7 +53,8 @@ func addKey(t *testing.T, s *iam.Service, spec iam.KeySpec) string {
 func TestGeneratedScopes(t *testing.T) {
 	const (
 		reads = "GetBucketLocation GetBucketStats GetBucketVersioning GetObject GetObjectAcl GetObjectAttributes GetObjectTagging GetObjectVersion " +
-			"GetObjectVersionAcl GetObjectVersionAttributes GetObjectVersionTagging ListBucket ListBucketMultipartUploads ListBucketVersions ListMultipartUploadParts "
+			"GetObjectVersionAcl GetObjectVersionAttributes GetObjectVersionTagging ListBucket ListBucketMultipartUploads ListBucketVersions ListMultipartUploadParts " +
+			"GetBucketObjectLockConfiguration GetObjectLegalHold GetObjectRetention "
 		writes = "AbortMultipartUpload CreateBucket GetBucketLocation ListMultipartUploadParts PutObject "
 	)
 	s := newService(t)

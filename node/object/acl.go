@@ -1,10 +1,10 @@
 package object
 
 import (
-	"context"
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // ACL is whom a bucket's owner gives something in general.
@@ -38,15 +38,10 @@ var (
 
 // listsPublicly reports whether the bucket ACL public-read allows an action. An ACL that cannot
 // be read allows nothing.
-func (j *Judge) listsPublicly(who Subject, do Action, b metadata.BucketRights) bool {
-	if !listings.Has(do) || who.Alone || !HonorsPublicRead(b) {
+func (j *Judge) listsPublicly(who Subject, need policy.Need, b metadata.BucketRights) bool {
+	if !listings.Has(need.Action) || need.ReachesHistory(b.Bucket) || who.Alone || !HonorsPublicRead(b) {
 		return false
 	}
 	list, err := j.ACL(b.ACL)
 	return err == nil && slices.Contains(list, Grant{User: Everybody, List: true})
-}
-
-// PutACL sets or clears the ACL public-read of an object, and changes nothing else of it.
-func (s *Service) PutACL(ctx context.Context, t Target, publicRead bool) error {
-	return s.changeInPlace(ctx, t, func(o *metadata.Optional) { o.PublicRead = publicRead })
 }

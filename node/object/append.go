@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -11,8 +12,12 @@ import (
 // Append stores a payload as one more part of an appendable object. Which
 // number it will be and which upload it belongs to is part of its chunks' label,
 // so both are found out first; the registry decides whether they still hold. What the
-// draft has besides the key is for an object that there is not yet.
+// draft has besides the key is for an object that there is not yet. Versions never
+// change, so a versioned bucket refuses appends.
 func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload) (metadata.Object, error) {
+	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
+		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)
+	}
 	a := metadata.AppendObject{Bucket: d.Bucket, Key: d.Key, Position: position}
 	o, err := s.cfg.Registry.Object(ctx, d.Bucket, d.Key)
 	switch {

@@ -51,14 +51,26 @@ func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, f
 // CreateBucket makes a bucket, unless its owner has too many. One that exists is for the
 // registry to refuse.
 func (s *Service) CreateBucket(ctx context.Context, name, owner string) error {
-	b := metadata.Bucket{Name: name, Owner: owner, Created: s.cfg.Now()}
+	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner})
+}
+
+// CreateLockedBucket is CreateBucket with versioning and object lock enabled from the start.
+func (s *Service) CreateLockedBucket(ctx context.Context, name, owner string) error {
+	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
+		return err
+	}
+	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner, Versioning: metadata.VersioningEnabled, ObjectLock: true})
+}
+
+func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
+	b.Created = s.cfg.Now()
 	if err := s.admitBucket(ctx, b); err != nil {
 		return err
 	}
 	return s.cfg.Registry.CreateBucket(ctx, b)
 }
 
-// DeleteBucket is a request to delete a bucket that has no objects.
+// DeleteBucket is a request to delete a bucket that has no objects, versions or delete markers.
 type DeleteBucket struct {
 	Name         string
 	AbortUploads bool // instead of refusing if it has open uploads
@@ -71,8 +83,8 @@ func (s *Service) DeleteBucket(ctx context.Context, d DeleteBucket) error {
 		if !d.AbortUploads || !errors.Is(refusal, metadata.ErrBucketNotEmpty) {
 			return refusal
 		}
-		objects, err := s.editor().Objects(ctx, d.Name, metadata.ListQuery{Limit: 1})
-		if err != nil || len(objects.Objects) > 0 {
+		contents, err := s.ListVersions(ctx, d.Name, metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: 1}})
+		if err != nil || len(contents.Versions) > 0 {
 			return cmp.Or(err, refusal)
 		}
 		page, err := s.editor().Uploads(ctx, d.Name, metadata.ListQuery{Limit: 1000}, "")

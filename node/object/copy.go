@@ -22,6 +22,8 @@ type Copy struct {
 	// Source finds the object to be copied and lets in who may have it copied as it is
 	// now. It is asked again if that changes before the copy is there.
 	Source func(context.Context) (metadata.Object, error)
+	// SourceByID says that the request names a version of the source, which may be noncurrent.
+	SourceByID bool
 	// SourceKey is the customer's key of the source, nil if it has none.
 	SourceKey *CustomerKey
 
@@ -44,10 +46,15 @@ type Copy struct {
 	Encrypt bool
 	// PublicRead is the ACL of the copy, which never inherits that of its source.
 	PublicRead bool
+	// Lock is the retention and legal hold of the copy, which never inherits them either.
+	Lock metadata.Lock
 }
 
 // Copy makes an object of another one, or gives one other attributes.
 func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
+	if err := s.admitLock(ctx, c.Bucket, c.Lock); err != nil {
+		return metadata.Object{}, err
+	}
 	return s.copyFrom(ctx, c.Source, func(source metadata.Object) (metadata.Object, error) {
 		if source.Size > metadata.MaxPartSize {
 			return source, Refuse(front.ErrBodyTooLarge, "The source is larger than 5 GiB: copy it in parts")
@@ -61,24 +68,27 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 		if tags == nil {
 			tags = source.Tags
 		}
-		optional := metadata.Optional{Tags: tags, Owner: c.Owner, PublicRead: c.PublicRead}
+		optional := metadata.Optional{Tags: tags, Owner: c.Owner, PublicRead: c.PublicRead, Lock: c.Lock}
 		encrypt, err := s.encrypts(ctx, c.Bucket, c.Encrypt, c.Encryption)
 		if err != nil {
 			return source, err
 		}
 		encrypt = encrypt && len(source.DataKey) == 0
 		summed := c.Checksum == 0 || c.Checksum == source.Checksum.Algorithm
-		switch {
-		case itself && !encrypt && summed && maps.Equal(a, Attributes(source.Headers)) && maps.Equal(tags, source.Tags) && c.PublicRead == source.PublicRead:
-			return source, c.If.Judge(&source) // nothing would change
-		case source.Appendable, encrypt, c.Encryption != nil, c.SourceKey != nil, !summed:
+		if itself && !encrypt && summed && maps.Equal(a, Attributes(source.Headers)) && maps.Equal(tags, source.Tags) && c.PublicRead == source.PublicRead {
+			if versioned, err := s.isVersioned(ctx, c.Bucket); !versioned {
+				return source, cmp.Or(err, c.If.Judge(&source)) // nothing would change
+			}
+		}
+		if source.Appendable || encrypt || c.Encryption != nil || c.SourceKey != nil || !summed {
 			return s.copyBytes(ctx, source, Draft{Bucket: c.Bucket, Key: c.Key, Attributes: a, Optional: optional, If: c.If, Encrypt: encrypt || len(source.DataKey) > 0}, c)
 		}
 		if optional.DataKey, err = s.renewSeal(source); err != nil {
 			return source, err
 		}
 		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
-			Source: source, Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
+			Source: source, SourceByID: c.SourceByID && s.hasVersions(), // before, only "null" exists
+			Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
 		})
 	})
 }
@@ -98,18 +108,21 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 	return a
 }
 
-// Move gives an object another key, with everything it has but its ACL. It is modified by that:
-// whoever has seen another object under the key must notice.
+// Move gives an object another key, with everything it has but its ACL and its lock. It is modified
+// by that: whoever has seen another object under the key must notice. In a versioned bucket the
+// source stays behind a delete marker.
 func (s *Service) Move(ctx context.Context, bucket, key string, source func(context.Context) (metadata.Object, error)) (metadata.Object, error) {
 	return s.copyFrom(ctx, source, func(source metadata.Object) (metadata.Object, error) {
 		if source.Bucket == bucket && source.Key == key {
-			return source, nil
+			if versioned, err := s.isVersioned(ctx, bucket); !versioned {
+				return source, err
+			}
 		}
 		if err := s.admitPlain(ctx, bucket, source.Headers, source.DataKey, plainSource); err != nil {
 			return source, err
 		}
 		optional, err := source.Optional, error(nil)
-		optional.PublicRead, optional.UploadACL = false, ""
+		optional.PublicRead, optional.UploadACL, optional.Lock = false, "", metadata.Lock{}
 		if optional.DataKey, err = s.renewSeal(source); err != nil {
 			return source, err
 		}
@@ -117,29 +130,6 @@ func (s *Service) Move(ctx context.Context, bucket, key string, source func(cont
 			Source: source, Bucket: bucket, Key: key, Headers: source.Headers, Modified: s.cfg.Now(), Move: true, Optional: optional,
 		})
 	})
-}
-
-// SetTags is PutTags without authorization.
-func (s *Service) SetTags(ctx context.Context, bucket, key string, tags metadata.Tags) error {
-	return s.PutTags(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)}, tags)
-}
-
-// PutTags gives an object other tags, and changes nothing else of it, not even its time.
-func (s *Service) PutTags(ctx context.Context, t Target, tags metadata.Tags) error {
-	return s.changeInPlace(ctx, t, func(o *metadata.Optional) { o.Tags = tags })
-}
-
-// changeInPlace changes the tags or the ACL of an object, by moving it onto itself.
-func (s *Service) changeInPlace(ctx context.Context, t Target, change func(*metadata.Optional)) error {
-	find := func(ctx context.Context) (metadata.Object, error) { return s.Stat(ctx, t) }
-	_, err := s.copyFrom(ctx, find, func(o metadata.Object) (metadata.Object, error) {
-		same := metadata.CopyObject{Source: o, Bucket: t.Bucket, Key: t.Key, Headers: o.Headers, Modified: o.Modified, Move: true, Optional: o.Optional}
-		if change(&same.Optional); maps.Equal(same.Tags, o.Tags) && same.PublicRead == o.PublicRead {
-			return o, nil
-		}
-		return s.cfg.Registry.CopyObject(ctx, same)
-	})
-	return err
 }
 
 // copyFrom finds the source and has it copied: all of it again, if it was changed in
@@ -160,11 +150,18 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 // copyBytes copies an object whose parts cannot be shared, because they will be
 // more by the next append, or because a copy has another key.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
-	opened, err := s.Open(ctx, source.Bucket, source.Key)
+	from := Target{Bucket: source.Bucket, Key: source.Key, Judge: s.NewJudge(ctx)}
+	if c.SourceByID {
+		from.VersionID = source.Version()
+	}
+	opened, err := s.Read(ctx, from)
+	if IsAbsent(err) {
+		err = metadata.ErrObjectChanged // Source decides what the caller may learn
+	}
 	if err != nil {
 		return metadata.Object{}, err
 	}
-	if now := opened.Info(); now.ID != source.ID || now.ETag != source.ETag || !maps.Equal(now.Tags, source.Tags) {
+	if now := opened.Info(); now.ID != source.ID || now.VersionID != source.VersionID || now.ETag != source.ETag || !maps.Equal(now.Tags, source.Tags) {
 		return metadata.Object{}, metadata.ErrObjectChanged
 	}
 	if err := opened.Unlock(c.SourceKey); err != nil {
@@ -230,7 +227,7 @@ func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err 
 		if first == nil {
 			first = err
 		}
-		if !errors.Is(err, metadata.ErrObjectNotFound) && !errors.Is(err, metadata.ErrBucketNotFound) && !errors.Is(err, ErrDenied) {
+		if !IsAbsent(err) && !errors.Is(err, metadata.ErrBucketNotFound) && !errors.Is(err, ErrDenied) {
 			return found, err // it is not known whether there is one
 		}
 	}

@@ -9,56 +9,127 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
+// Delete is a request to delete an object. With a VersionID it removes that version or marker
+// permanently. Without one it adds a delete marker if the bucket is versioned.
+type Delete struct {
+	Target
+	If     func(metadata.Object) error // optional: see DeleteIf
+	Bypass bool                        // governance retention; the caller has checked BypassNeed
+}
+
+// Delete deletes an object or a version. An absent version is no error, and neither is an absent
+// object unless there is a condition.
+func (s *Service) Delete(ctx context.Context, d Delete) (deleted metadata.Deleted, err error) {
+	if err := d.checkVersion(); err != nil {
+		return deleted, err
+	}
+	if d.If == nil {
+		return s.remove(ctx, d, nil)
+	}
+	find := func(ctx context.Context) (metadata.Object, error) {
+		o, err := s.versions().ObjectVersion(ctx, d.Bucket, d.Key, d.VersionID)
+		if d.VersionID == "" {
+			err = d.markerError(o, err)
+		}
+		return o, err
+	}
+	_, err = s.copyFrom(ctx, find, func(o metadata.Object) (_ metadata.Object, err error) {
+		if err := d.If(o); err != nil {
+			return o, err
+		}
+		if deleted, err = s.remove(ctx, d, &o); errors.Is(err, metadata.ErrObjectNotFound) {
+			err = metadata.ErrObjectChanged
+		}
+		return o, err
+	})
+	if d.VersionID != "" && IsAbsent(err) {
+		return metadata.Deleted{VersionID: d.VersionID}, nil
+	}
+	return deleted, err
+}
+
+// remove proposes one delete. With seen, the version must be unchanged.
+func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (metadata.Deleted, error) {
+	if d.VersionID == "" {
+		return s.versions().DeleteCurrent(ctx, d.Bucket, d.Key, seen)
+	}
+	outcomes, err := s.versionWriter().DeleteVersions(ctx, d.Bucket, []metadata.VersionDelete{{Key: d.Key, ID: d.VersionID, Seen: seen}}, d.Bypass)
+	switch {
+	case err != nil:
+		return metadata.Deleted{}, err
+	case seen != nil && !outcomes[0].Found && outcomes[0].Err == nil:
+		return metadata.Deleted{}, metadata.ErrObjectChanged
+	}
+	return outcomes[0].Deleted, outcomes[0].Err
+}
+
+// DeleteIf deletes the current version if judge accepts it. If the object changes in between,
+// judge is asked again.
+func (s *Service) DeleteIf(ctx context.Context, bucket, key string, judge func(metadata.Object) error) error {
+	_, err := s.Delete(ctx, Delete{Target: Target{Bucket: bucket, Key: key}, If: judge})
+	return err
+}
+
+// batchKey is what the deletes in one call of DeleteVersions share.
+type batchKey struct {
+	bucket string
+	bypass bool
+}
+
+// deleteBatch is unconditional deletes of versions, and their positions in the request.
+type deleteBatch struct {
+	list      []metadata.VersionDelete
+	positions []int
+}
+
+// DeleteMany runs n deletes, and returns the result and error of each. It calls next in order,
+// on the caller's goroutine, to validate and authorize each.
+func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delete, error)) ([]metadata.Deleted, []error) {
+	deleted, errs := make([]metadata.Deleted, n), make([]error, n)
+	deletes, batches := newDeleters(), map[batchKey]deleteBatch{}
+	for i := range n {
+		d, err := next(i)
+		switch errs[i] = cmp.Or(ctx.Err(), err, d.checkVersion()); {
+		case errs[i] != nil:
+		case d.VersionID != "" && d.If == nil:
+			key := batchKey{d.Bucket, d.Bypass}
+			b := batches[key]
+			batches[key] = deleteBatch{append(b.list, metadata.VersionDelete{Key: d.Key, ID: d.VersionID}), append(b.positions, i)}
+		default:
+			deletes.start(func() {
+				result, err := s.Delete(ctx, d)
+				deleted[i], errs[i] = result, s.Doubt(err)
+			})
+		}
+	}
+	for key, b := range batches {
+		outcomes, err := s.versionWriter().DeleteVersions(ctx, key.bucket, b.list, key.bypass)
+		for j, i := range b.positions {
+			if errs[i] = s.Doubt(err); j < len(outcomes) {
+				deleted[i], errs[i] = outcomes[j].Deleted, s.Doubt(outcomes[j].Err)
+			}
+		}
+	}
+	deletes.Wait()
+	return deleted, errs
+}
+
 // deletesAtOnce is how many deletes of one request run concurrently and share log entries.
 const deletesAtOnce = 64
 
-// Delete is a request to delete an object.
-type Delete struct {
-	Target
-	If func(metadata.Object) error // optional: see DeleteIf
+// deleters runs the deletes of one request.
+type deleters struct {
+	sync.WaitGroup
+	slots chan struct{}
 }
 
-// Delete deletes an object. Without a condition, it succeeds if there is none.
-func (s *Service) Delete(ctx context.Context, d Delete) error {
-	if d.If != nil {
-		return s.DeleteIf(ctx, d.Bucket, d.Key, d.If)
-	}
-	return s.editor().DeleteObject(ctx, d.Bucket, d.Key)
-}
+func newDeleters() *deleters { return &deleters{slots: make(chan struct{}, deletesAtOnce)} }
 
-// DeleteMany runs n deletes, and returns the outcome of each. It calls next in order, on the
-// caller's goroutine, to validate and authorize each.
-func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delete, error)) []error {
-	outcomes := make([]error, n)
-	var deletes sync.WaitGroup
-	slots := make(chan struct{}, deletesAtOnce)
-	for i := range n {
-		d, err := next(i)
-		if outcomes[i] = cmp.Or(ctx.Err(), err); outcomes[i] != nil {
-			continue
-		}
-		slots <- struct{}{}
-		deletes.Go(func() {
-			defer func() { <-slots }()
-			outcomes[i] = s.Doubt(s.Delete(ctx, d))
-		})
-	}
-	deletes.Wait()
-	return outcomes
-}
-
-// DeleteIf deletes an object that a client still finds to be the one it means. Whatever
-// he judges it by, it is that object that goes: if it changes in between he is asked again.
-func (s *Service) DeleteIf(ctx context.Context, bucket, key string, judge func(metadata.Object) error) error {
-	find := func(ctx context.Context) (metadata.Object, error) { return s.cfg.Registry.Object(ctx, bucket, key) }
-	_, err := s.copyFrom(ctx, find, func(o metadata.Object) (metadata.Object, error) {
-		if err := judge(o); err != nil {
-			return o, err
-		}
-		if err := s.cfg.Registry.ExpireObject(ctx, o); !errors.Is(err, metadata.ErrObjectNotFound) {
-			return o, err
-		}
-		return o, metadata.ErrObjectChanged
+// start runs a delete in the background, as soon as a slot is free.
+func (d *deleters) start(run func()) {
+	d.slots <- struct{}{}
+	d.Go(func() {
+		defer func() { <-d.slots }()
+		run()
 	})
-	return err
 }

@@ -22,6 +22,8 @@ var (
 	ErrMayExist = errors.New("not found, but a node with diverged metadata may have it")
 	// ErrPrecondition reports an object that is not the one that was meant.
 	ErrPrecondition = metadata.ErrPrecondition
+	// ErrDeleteMarker reports a version ID that names a delete marker where an object is needed.
+	ErrDeleteMarker = errors.New("the version is a delete marker")
 	// ErrRange reports a range that has no byte of the object.
 	ErrRange = errors.New("invalid range")
 	// ErrBadDigest reports a payload that differs from its Content-MD5.
@@ -44,7 +46,8 @@ var (
 // Doubt returns err, unless it says that something is absent while that is not known. Each
 // dialect asks before it answers.
 func (s *Service) Doubt(err error) error {
-	absent := errors.Is(err, metadata.ErrObjectNotFound) || errors.Is(err, metadata.ErrUploadNotFound) || errors.Is(err, metadata.ErrBucketNotFound)
+	absent := errors.Is(err, metadata.ErrObjectNotFound) || errors.Is(err, metadata.ErrVersionNotFound) ||
+		errors.Is(err, metadata.ErrUploadNotFound) || errors.Is(err, metadata.ErrBucketNotFound)
 	if !absent || s.cfg.Split == nil {
 		return err
 	}

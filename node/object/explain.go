@@ -62,9 +62,9 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 	j := s.NewJudge(ctx)
 	j.explanation = &x
 	if sim.Who.Tags != nil {
-		row := rowFacts{bucket: b.Name, key: sim.Key}
+		row := rowFacts{bucket: b.Name, key: sim.Key, version: sim.Need.Version}
 		if HonorsPublicRead(b) {
-			if row, err = j.facts(b.Name, sim.Key); err != nil {
+			if row, err = j.facts(Target{Bucket: b.Name, Key: sim.Key, VersionID: sim.Need.Version}); err != nil {
 				return x, err
 			}
 		}

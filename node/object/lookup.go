@@ -16,12 +16,30 @@ import (
 // Target names the object that a request is about.
 type Target struct {
 	Bucket, Key string
-	Judge       *Judge // that authorized the request; required for lookups
+	VersionID   metadata.VersionID // "" for the current version
+	Judge       *Judge             // that authorized the request; required for lookups
 }
 
-// Stat looks up an object. It returns ErrDenied if the request is not allowed for that row.
+// checkVersion refuses a malformed version ID.
+func (t Target) checkVersion() error {
+	if t.VersionID != "" && !t.VersionID.Valid() {
+		return metadata.ErrInvalidVersionID
+	}
+	return nil
+}
+
+// markerError turns a lookup that found a delete marker into a *MarkerError.
+func (t Target) markerError(o metadata.Object, lookup error) error {
+	if lookup == nil && o.DeleteMarker {
+		return &MarkerError{VersionID: o.Version(), Modified: o.Modified, ByID: t.VersionID != ""}
+	}
+	return lookup
+}
+
+// Stat looks up an object. It returns ErrDenied if the request is not allowed for that row, and
+// otherwise a *MarkerError if the row is a delete marker.
 func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
-	o, err := s.cfg.Registry.Object(ctx, t.Bucket, t.Key)
+	o, err := s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID)
 	if err := t.authorize(o, err); err != nil {
 		return metadata.Object{}, err
 	}
@@ -30,7 +48,7 @@ func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
 
 // StatParts is Stat for an object and its parts, as of one instant.
 func (s *Service) StatParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
-	o, parts, err := s.cfg.Registry.ObjectParts(ctx, t.Bucket, t.Key)
+	o, parts, err := s.versions().VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
 	if err := t.authorize(o, err); err != nil {
 		return metadata.Object{}, nil, err
 	}
@@ -40,17 +58,21 @@ func (s *Service) StatParts(ctx context.Context, t Target) (metadata.Object, []m
 // rowFacts is what permissions can depend on in an object's row. A missing object has no tags and no ACL.
 type rowFacts struct {
 	bucket, key string
+	version     metadata.VersionID // as the request named it
 	tags        metadata.Tags
 	publicRead  bool
 	absent      bool
 }
 
-// factsOf turns the result of a lookup into facts. That the object is missing is no error here.
-func factsOf(bucket, key string, o metadata.Object, lookup error) (rowFacts, error) {
-	if errors.Is(lookup, metadata.ErrObjectNotFound) {
-		return rowFacts{bucket: bucket, key: key, absent: true}, nil
+// facts turns the result of a lookup into facts. A missing version, an invalid ID and a delete
+// marker all count as absent, so that a denied caller cannot tell them apart.
+func (t Target) facts(o metadata.Object, lookup error) (rowFacts, error) {
+	f := rowFacts{bucket: t.Bucket, key: t.Key, version: t.VersionID}
+	if f.absent = o.DeleteMarker || IsAbsent(lookup) || errors.Is(lookup, metadata.ErrInvalidVersionID); f.absent {
+		return f, nil
 	}
-	return rowFacts{bucket: bucket, key: key, tags: o.Tags, publicRead: o.PublicRead}, lookup
+	f.tags, f.publicRead = o.Tags, o.PublicRead
+	return f, lookup
 }
 
 func (f rowFacts) isOf(bucket, key string) bool { return f.bucket == bucket && f.key == key }
@@ -63,7 +85,7 @@ type rowGrant struct {
 
 // authorize checks the result of a lookup against the permissions that the request relies on.
 func (t Target) authorize(o metadata.Object, lookup error) error {
-	row, err := factsOf(t.Bucket, t.Key, o, lookup)
+	row, err := t.facts(o, lookup)
 	if err != nil {
 		return err
 	}
@@ -75,7 +97,7 @@ func (t Target) authorize(o metadata.Object, lookup error) error {
 		}
 	}
 	t.Judge.served = row
-	return lookup
+	return t.markerError(o, lookup)
 }
 
 // To decides about a key. If the decision depends on the object, lookups with this Judge
@@ -84,7 +106,7 @@ func (r Rights) To(key string) error {
 	var used rowFacts
 	err := r.decide(key, func() (_ rowFacts, err error) {
 		if used.bucket == "" { // all layers see the same row
-			used, err = r.judge.facts(r.bucket, key)
+			used, err = r.judge.facts(Target{Bucket: r.bucket, Key: key, VersionID: r.need.Version})
 		}
 		return used, err
 	})
@@ -94,11 +116,10 @@ func (r Rights) To(key string) error {
 	return err
 }
 
-// facts are those of the row that the request already holds, or else of the current one.
-func (j *Judge) facts(bucket, key string) (rowFacts, error) {
-	if j.served.isOf(bucket, key) {
+// facts are those of the row that the request already holds, or else of the stored one.
+func (j *Judge) facts(t Target) (rowFacts, error) {
+	if j.served.isOf(t.Bucket, t.Key) && j.served.version == t.VersionID {
 		return j.served, nil
 	}
-	o, err := j.registry.Object(j.ctx, bucket, key)
-	return factsOf(bucket, key, o, err)
+	return t.facts(versionsOf(j.registry).ObjectVersion(j.ctx, t.Bucket, t.Key, t.VersionID))
 }

@@ -92,6 +92,8 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	if !slices.ContainsFunc([]error{
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved,
+		// Only PutObject and AppendObject are refused for these, and the registry remembers their refusals.
+		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring,
 	}, final) {
 		return
 	}

@@ -2,6 +2,7 @@ package object
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -72,5 +73,29 @@ func TestAPartWhoseChunksAreGoneIsRefused(t *testing.T) {
 	err = b.record(t.Context(), first, func(metadata.Part) error { proposals++; return metadata.ErrSlotsMoved }, sameOwner)
 	if !errors.Is(err, metadata.ErrSlotsMoved) || proposals != 1 {
 		t.Errorf("after %d proposals: %v", proposals, err)
+	}
+}
+
+// Chunks may go only after a refusal that no delayed copy of the command can overturn.
+func TestOnlyFinalRefusalsFreeChunks(t *testing.T) {
+	b := newDriveBench(t)
+	for refusal, final := range map[error]bool{
+		metadata.ErrLockNotEnabled: true, metadata.ErrRetentionPast: true, metadata.ErrVersioned: true, metadata.ErrBucketRestoring: true,
+		metadata.ErrUnavailable: false, metadata.ErrNotYet: false, context.DeadlineExceeded: false,
+	} {
+		part, err := b.storePayload(t.Context(), Payload{Body: bytes.NewReader(make([]byte, 1000)), Size: 1000}, label{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := b.record(t.Context(), part, func(metadata.Part) error { return refusal }, sameOwner); !errors.Is(err, refusal) {
+			t.Errorf("got %v, want %v", err, refusal)
+		}
+		r, err := b.openPiece(t.Context(), piece{part: part.Part, length: part.Size})
+		if err == nil {
+			_, err = readPayload(r)
+		}
+		if freed := err != nil; freed != final {
+			t.Errorf("reading the chunks after %q: %v", refusal, err)
+		}
 	}
 }

@@ -43,4 +43,38 @@ type Editor interface {
 	DeleteObject(ctx context.Context, bucket, key string) error
 }
 
+// Versions is what a Service needs for versioning and object lock. With a Registry that lacks
+// these methods, no bucket can be versioned.
+type Versions interface {
+	ConfigureBucket(ctx context.Context, c metadata.BucketChange) error
+	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
+	VersionParts(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, []metadata.Part, error)
+	ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error)
+	DeleteCurrent(ctx context.Context, bucket, key string, seen *metadata.Object) (metadata.Deleted, error)
+	DeleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error)
+	ChangeVersion(ctx context.Context, c metadata.VersionChange) error
+}
+
+var _ Versions = (*metadata.Raft)(nil)
+
 func (s *Service) editor() Editor { return s.cfg.Registry.(Editor) }
+
+func (s *Service) versions() Versions { return versionsOf(s.cfg.Registry) }
+
+func versionsOf(r Registry) Versions {
+	if v, ok := r.(Versions); ok {
+		return v
+	}
+	return unversioned{r}
+}
+
+// hasVersions reports whether every node knows the commands on versions.
+func (s *Service) hasVersions() bool { return s.cfg.Registry.Require(metadata.Version7) == nil }
+
+// versionWriter is for DeleteVersions and ChangeVersion, which must also work during an upgrade.
+func (s *Service) versionWriter() Versions {
+	if !s.hasVersions() {
+		return unversioned{s.cfg.Registry}
+	}
+	return s.versions()
+}

@@ -139,10 +139,11 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 			return r, err
 		}
 	}
-	if anonymous && rule.anonymous == byS3Policy && !p.Current() && !j.listsPublicly(who, need.Action, b) {
+	if anonymous && rule.anonymous == byS3Policy && !p.Current() && !j.listsPublicly(who, need, b) {
 		return r, j.conclude(ground{layer: LayerDefault})
 	}
-	r = Rights{bucket: b.Name, need: need, judge: j, objectACL: objectReads.Has(need.Action) && !who.Alone && HonorsPublicRead(b)}
+	r = Rights{bucket: b.Name, need: need, judge: j}
+	r.objectACL = objectReads.Has(need.Action) && !who.Alone && HonorsPublicRead(b) && !need.ReachesHistory(b.Bucket)
 	if p != nil {
 		if r.policy, err = p.Ruling(&j.Effort, who, need, b.Bucket, ReadPublicAccess(b.Public).RestrictPolicies); err != nil {
 			return r, err
@@ -153,7 +154,7 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 			return r, err
 		}
 	}
-	r.otherwise, err = j.withoutPolicies(who, need.Action, b)
+	r.otherwise, err = j.withoutPolicies(who, need, b)
 	return r, err
 }
 
@@ -224,10 +225,10 @@ func (j *Judge) ACL(document []byte) (ACL, error) {
 }
 
 // withoutPolicies returns the layer that allows an action if no policy matches, or "".
-func (j *Judge) withoutPolicies(who Subject, do Action, b metadata.BucketRights) (Layer, error) {
-	rule := rules[do]
+func (j *Judge) withoutPolicies(who Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
+	rule := rules[need.Action]
 	if rule.needs == known {
-		if do == CreateBucket && who.Identity != nil && who.Identity.Restricted {
+		if need.Action == CreateBucket && who.Identity != nil && who.Identity.Restricted {
 			return "", nil
 		}
 		return LayerDefault, nil
@@ -237,10 +238,10 @@ func (j *Judge) withoutPolicies(who Subject, do Action, b metadata.BucketRights)
 	switch {
 	case owns:
 		return LayerOwnership, nil
-	case j.listsPublicly(who, do, b):
+	case j.listsPublicly(who, need, b):
 		j.explanation.note(LayerACL, "", true)
 		return LayerACL, nil
-	case rule.needs == owner, len(b.ACL) == 0, who.User == "" && rule.anonymous != byEither:
+	case rule.needs == owner, len(b.ACL) == 0, who.User == "" && rule.anonymous != byEither, need.ReachesHistory(b.Bucket):
 		return "", nil
 	}
 	who.Alone = who.Alone || ReadPublicAccess(b.Public).IgnoreACLs

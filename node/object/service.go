@@ -24,6 +24,9 @@ type Service struct {
 // New returns a Service.
 func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
+// Now returns the time on the service's clock.
+func (s *Service) Now() time.Time { return s.cfg.Now() }
+
 // Config says what a Service works with. All but Split and Limits is required.
 type Config struct {
 	Registry Registry // must be an Editor too

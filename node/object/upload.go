@@ -20,6 +20,9 @@ func ParseUploadRef(bucket, key, id string) (metadata.UploadRef, error) {
 // CreateUpload opens an upload, unless its bucket has too many. Its parts will be encrypted
 // with the key, if there is one.
 func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *CustomerKey) (metadata.Upload, error) {
+	if err := s.admitLock(ctx, d.Bucket, d.Lock); err != nil {
+		return metadata.Upload{}, err
+	}
 	if err := s.admitUpload(ctx, d.Bucket); err != nil {
 		return metadata.Upload{}, err
 	}

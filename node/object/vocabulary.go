@@ -42,7 +42,7 @@ func (v Vocabulary) Missing() (missing []string) {
 
 // refusals are the errors of this package.
 var refusals = []error{
-	ErrInvalid, ErrDenied, ErrTooCostly, ErrMayExist, ErrPrecondition, ErrRange, ErrBadDigest, ErrBadSHA256, ErrOtherChecksum,
+	ErrInvalid, ErrDenied, ErrTooCostly, ErrMayExist, ErrPrecondition, ErrDeleteMarker, ErrRange, ErrBadDigest, ErrBadSHA256, ErrOtherChecksum,
 	ErrTooManyParts, ErrTooManyBuckets, ErrTooManyUploads, ErrNoSealingKey,
 }
 

@@ -49,6 +49,7 @@ type Ruling struct {
 	bucket  string
 	who     caller
 	isOwner bool
+	history bool     // see Need.ReachesHistory
 	request *request // nil until a condition needs it
 }
 
@@ -66,7 +67,7 @@ var ofTagged = Of(GetObject, HeadObject, ReadAttributes, ReadTags, WriteTags)
 // Ruling evaluates everything but the key. With restrict, which is RestrictPublicBuckets, the
 // public statements grant nothing, and a policy that has any grants nothing to anonymous callers.
 func (p Policy) Ruling(e *Effort, who Subject, need Need, bucket metadata.Bucket, restrict bool) (Ruling, error) {
-	r := Ruling{source: p, need: need, bucket: bucket.Name, who: who.caller(), isOwner: who.User == bucket.Owner}
+	r := Ruling{source: p, need: need, bucket: bucket.Name, who: who.caller(), isOwner: who.User == bucket.Owner, history: need.ReachesHistory(bucket)}
 	restrict = restrict && p.Public()
 	for i := range p {
 		s := &p[i]
@@ -173,6 +174,10 @@ func (r *Ruling) Decide(e *Effort, key string, tags func() (metadata.Tags, error
 		}
 		if !c.Allow {
 			return Decision{Verdict: Deny, Statement: c.Statement}, r.err(e)
+		}
+		if c.format == qingstorFormat && r.history {
+			r.who.trace.skip(c.Statement, onlyCurrent)
+			break // as the first match, it still overrides a later deny
 		}
 		allowed = allowed.union(c.grants)
 		covered = covered || c.format == currentFormat || c.Actions.Has(r.need.Action)

@@ -34,6 +34,10 @@ const (
 	KeyRequestedRegion
 	KeyGrantRead
 	KeyGrantFullControl
+	KeyLockMode
+	KeyLockRetainUntil // in RFC 3339
+	KeyLockRemainingDays
+	KeyLockLegalHold
 
 	// These come from the Subject.
 	keyCurrentTime
@@ -105,6 +109,11 @@ var newKeys = map[string]Key{
 	"s3:x-amz-website-redirect-location": KeyWebsiteRedirect,
 
 	"s3:x-amz-server-side-encryption-customer-algorithm": KeySSECustomerAlgorithm,
+
+	"s3:object-lock-legal-hold":               KeyLockLegalHold,
+	"s3:object-lock-mode":                     KeyLockMode,
+	"s3:object-lock-remaining-retention-days": KeyLockRemainingDays,
+	"s3:object-lock-retain-until-date":        KeyLockRetainUntil,
 }
 
 // These keys belong to AWS features that do not exist here.
@@ -118,8 +127,7 @@ var (
 		aws:sourceidentity aws:tagkeys aws:tokenissuetime aws:vpcsourceip
 		s3:accessgrantsinstancearn s3:accesspointnetworkorigin s3:accesspointtag/ s3:buckettag/ s3:destinationregion
 		s3:existingjoboperation s3:existingjobpriority s3:inventoryaccessibleoptionalfields s3:isreplicationpauserequest
-		s3:jobsuspendedcause s3:object-lock-legal-hold s3:object-lock-mode s3:object-lock-remaining-retention-days
-		s3:object-lock-retain-until-date s3:requestjoboperation s3:requestjobpriority s3:resourceaccount
+		s3:jobsuspendedcause s3:requestjoboperation s3:requestjobpriority s3:resourceaccount
 		s3:x-amz-bucket-namespace s3:x-amz-grant-read-acp
 		s3:x-amz-grant-write s3:x-amz-grant-write-acp s3:x-amz-server-side-encryption-aws-kms-key-id`)
 )

@@ -1,5 +1,7 @@
 package policy
 
+import "github.com/partstore/partstore/metadata"
+
 // S3Actions is a set of S3 actions. The zero value is empty.
 type S3Actions struct {
 	low, high uint64 // two fields stay in registers; an array would not
@@ -59,6 +61,7 @@ func (s S3Actions) overlaps(t S3Actions) bool     { return s.low&t.low|s.high&t.
 type Need struct {
 	Action              Action // for QingStor policies, ACLs, ownership and S3 policies in the old format
 	All, Any, NotDenied S3Actions
+	Version             metadata.VersionID // that the request names, if any; see ForVersion
 }
 
 // Needs returns the Need of a request for which all the given actions must be allowed.

@@ -50,6 +50,9 @@ func Simulate(who Subject, action, key string, context map[string]string) (Simul
 		}
 	}
 	s := Simulation{Who: who, Need: Needs(do, name), Key: key, OnObject: objectActions.Has(name)}
+	if s.OnObject {
+		s.Need = s.Need.ForVersion(metadata.VersionID(given.values[KeyVersionID]))
+	}
 	prefix, hasPrefix := given.values[KeyPrefix]
 	switch lists := Of(ListObjects, ListVersions, ListUploads).Has(do); {
 	case lists && key == "":

@@ -21,6 +21,7 @@ const (
 	otherResources  mismatch = "other resources"
 	conditionNotMet mismatch = "condition not met"
 	publicBlocked   mismatch = "blocked by RestrictPublicBuckets"
+	onlyCurrent     mismatch = "a QingStor policy cannot allow access to versions"
 )
 
 func (t *Trace) skip(s *Statement, why mismatch) {

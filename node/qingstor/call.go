@@ -99,7 +99,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 
 // target is the object that the request's address names.
 func (c *call) target() object.Target {
-	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, Judge: c.judge}
+	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.judge}
 }
 
 // validate refuses what is wrong for every operation alike.
@@ -109,10 +109,7 @@ func (c *call) validate(context.Context) error {
 			return err
 		}
 	}
-	if c.route.serve == nil {
-		return errNotImplemented
-	}
-	return c.checkKeyUse()
+	return cmp.Or(c.checkVersion(), c.checkKeyUse())
 }
 
 // Describe implements dialect.Call.

@@ -85,9 +85,6 @@ func TestDocumentedOperations(t *testing.T) {
 			if row := rowStarting(old, op); len(row) >= 5 {
 				asked, support, difference = row[1], row[2], row[4]
 			}
-			if r.serve == nil {
-				support, difference = "unsupported", "Returns 501."
-			}
 			if support != "supported" && (support != "partial" && support != "unsupported" || difference == "–") {
 				t.Errorf("%s: want supported, or partial or unsupported with the difference from QingStor", r.op)
 			}

@@ -11,6 +11,7 @@ import (
 
 func (c *call) copyObject(ctx context.Context) (err error) {
 	copy := object.Copy{Bucket: c.bucket.Name, Key: c.addr.key, Source: c.source(copySource), Owner: c.caller.WriterTo(c.bucket)}
+	copy.SourceByID = c.sourceVersion() != ""
 	// All attributes are replaced, or none but the storage class.
 	switch strings.ToUpper(c.r.Header.Get("X-Qs-Metadata-Directive")) {
 	case "REPLACE":
@@ -38,6 +39,9 @@ func (c *call) copyObject(ctx context.Context) (err error) {
 func (c *call) moveObject(ctx context.Context) error {
 	if err := c.noBody(); err != nil {
 		return err
+	}
+	if c.sourceVersion() != "" {
+		return object.Refuse(errInvalidRequest, "A version cannot be moved. Copy it, then delete it.")
 	}
 	return c.created(c.Objects.Move(ctx, c.bucket.Name, c.addr.key, c.source(moveSource)))
 }

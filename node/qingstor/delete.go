@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -16,7 +17,8 @@ const (
 type deleteRequest struct {
 	Quiet   bool `json:"quiet"`
 	Objects []struct {
-		Key *string `json:"key"`
+		Key       *string            `json:"key"`
+		VersionID metadata.VersionID `json:"version_id"`
 	} `json:"objects"`
 }
 
@@ -26,13 +28,16 @@ type deleteList struct {
 }
 
 type deletedItem struct {
-	Key string `json:"key"`
+	Key          string             `json:"key"`
+	VersionID    metadata.VersionID `json:"version_id,omitempty"` // that was removed, or of the new marker
+	DeleteMarker bool               `json:"delete_marker,omitempty"`
 }
 
 type deleteError struct {
-	Key     string `json:"key"`
-	Code    string `json:"code"`
-	Message string `json:"message"`
+	Key       string             `json:"key"`
+	VersionID metadata.VersionID `json:"version_id,omitempty"`
+	Code      string             `json:"code"`
+	Message   string             `json:"message"`
 }
 
 // deleteObjects deletes objects one by one, each with its own outcome. A key
@@ -53,12 +58,9 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	list, err := c.deleteKeys(ctx, keys)
-	if err != nil {
-		return err
-	}
+	list := c.deleteKeys(ctx, keys)
 	if !slices.ContainsFunc(list.Errors, func(e deleteError) bool { return e.Code != "permission_denied" }) && len(list.Errors) == len(keys) {
-		return object.ErrDenied
+		return object.Refuse(object.ErrDenied, "%s", list.Errors[0].Message)
 	}
 	if quiet {
 		list.Deleted = nil
@@ -68,7 +70,7 @@ func (c *call) deleteObjects(ctx context.Context) error {
 
 // parseDelete reads the keys to be deleted, and whether only failures are to be
 // told.
-func parseDelete(text []byte) (keys []string, quiet bool, err error) {
+func parseDelete(text []byte) (keys []object.Target, quiet bool, err error) {
 	if n := longestList(text); n > maxDeletes {
 		return nil, false, object.Refuse(errTooManyObjects, "The request lists %d objects; the limit is %d", n, maxDeletes)
 	}
@@ -83,34 +85,33 @@ func parseDelete(text []byte) (keys []string, quiet bool, err error) {
 		if o.Key == nil {
 			return nil, false, object.Refuse(errInvalidRequest, "An object has no key")
 		}
-		keys = append(keys, *o.Key)
+		keys = append(keys, object.Target{Key: *o.Key, VersionID: o.VersionID})
 	}
 	return keys, req.Quiet, nil
 }
 
 // deleteKeys deletes a few at a time and reports in the order of keys. Policies
 // speak of keys, so each is judged.
-func (c *call) deleteKeys(ctx context.Context, keys []string) (list deleteList, err error) {
+func (c *call) deleteKeys(ctx context.Context, keys []object.Target) deleteList {
 	c.judge.ForKeys(len(keys))
-	rights, err := c.judge.Rights(c.subject(), object.DeleteObject, c.bucket)
-	if err != nil {
-		return list, err
-	}
-	outcomes := c.Objects.DeleteMany(ctx, len(keys), func(i int) (object.Delete, error) {
-		if err := checkKey(keys[i]); err != nil {
+	check := c.deleteRights()
+	deleted, errs := c.Objects.DeleteMany(ctx, len(keys), func(i int) (object.Delete, error) {
+		t := keys[i]
+		if err := checkKey(t.Key); err != nil {
 			return object.Delete{}, err
 		}
-		return object.Delete{Target: object.Target{Bucket: c.bucket.Name, Key: keys[i]}}, rights.To(keys[i])
+		t.Bucket = c.bucket.Name
+		return object.Delete{Target: t}, check(t)
 	})
-	c.exchange().LogFirstFailure(c, outcomes)
-	list = deleteList{Deleted: []deletedItem{}, Errors: []deleteError{}}
-	for i, key := range keys {
-		if err := outcomes[i]; err != nil {
+	c.exchange().LogFirstFailure(c, errs)
+	list := deleteList{Deleted: []deletedItem{}, Errors: []deleteError{}}
+	for i, t := range keys {
+		if err := errs[i]; err != nil {
 			row := rowOf(err)
-			list.Errors = append(list.Errors, deleteError{Key: key, Code: row.code, Message: messageOf(err, row)})
+			list.Errors = append(list.Errors, deleteError{Key: t.Key, VersionID: t.VersionID, Code: row.code, Message: messageOf(err, row)})
 			continue
 		}
-		list.Deleted = append(list.Deleted, deletedItem{Key: key})
+		list.Deleted = append(list.Deleted, deletedItem{Key: t.Key, VersionID: deleted[i].VersionID, DeleteMarker: deleted[i].DeleteMarker})
 	}
-	return list, nil
+	return list
 }

@@ -59,6 +59,10 @@ var errorTable = []errorRow{
 	{front.ErrBodyTooLarge, 400, "entity_too_large", "The body is larger than 5 GiB"},
 	{metadata.ErrObjectTooLarge, 400, "entity_too_large", "The object would be larger than 50 TiB"},
 	{metadata.ErrNotAppendable, 400, "invalid_object_state", "The object is not appendable"},
+	{metadata.ErrVersioned, 400, "invalid_object_state", "Objects in a versioned bucket cannot be appended to"},
+	{metadata.ErrInvalidVersionID, 400, "invalid_argument", "The version ID is not valid"},
+	{metadata.ErrLockNotEnabled, 400, "invalid_request", "Object lock is not enabled in this bucket"},
+	{metadata.ErrRetentionPast, 400, "invalid_argument", "The retention date is in the past"},
 	{metadata.ErrPosition, 400, "invalid_argument", "The position is not the end of the object"},
 	{object.ErrBadSHA256, 400, "bad_digest", "The body does not match its SHA-256 checksum"},
 	{object.ErrOtherChecksum, 400, "bad_digest", "The upload uses a different checksum algorithm"},
@@ -70,14 +74,20 @@ var errorTable = []errorRow{
 	{errSignatureNotMatched, 401, "signature_not_matched", "The signature does not match the request"},
 	{errRequestExpired, 403, "request_expired", "The request is expired, or the clock of the client differs by more than 15 minutes"},
 	{object.ErrDenied, 403, "permission_denied", "You do not have permission for this request"},
+	{metadata.ErrRegistryHold, 403, "permission_denied", "Versions in this bucket cannot be deleted until the operator runs partctl registry release"},
+	{metadata.ErrObjectLocked, 403, "permission_denied", "The version is protected by object lock"},
+	{metadata.ErrQuotaExceeded, 403, "quota_exceeded", "The quota of the bucket or its owner would be exceeded"},
 	{object.ErrTooManyBuckets, 403, "too_many_buckets", "You have too many buckets"},
 	{object.ErrTooManyUploads, 403, "too_many_uploads", "The bucket has too many unfinished uploads; complete or abort some"},
 	{metadata.ErrBucketNotFound, 404, "bucket_not_exists", "The bucket does not exist"},
 	{metadata.ErrUploadNotFound, 404, "upload_not_exists", "The upload does not exist"},
 	{metadata.ErrObjectNotFound, 404, "object_not_exists", "The object does not exist"},
+	{metadata.ErrVersionNotFound, 404, "object_not_exists", "The version does not exist"},
+	{object.ErrDeleteMarker, 405, "method_not_allowed", "The version is a delete marker"},
 	{errMethodNotAllowed, 405, "method_not_allowed", "The method is not allowed on this resource"},
 	{metadata.ErrBucketExists, 409, "bucket_already_exists", "The bucket already exists"},
-	{metadata.ErrBucketNotEmpty, 409, "bucket_not_empty", "The bucket contains objects or unfinished uploads"},
+	{metadata.ErrBucketNotEmpty, 409, "bucket_not_empty", "The bucket contains objects, versions, delete markers or unfinished uploads"},
+	{metadata.ErrBucketState, 409, "invalid_bucket_state", "Versioning cannot be suspended while object lock is enabled"},
 	{errFetchInProcess, 409, "fetch_in_process", "The source is already being fetched"},
 	{object.ErrPrecondition, 412, "precondition_failed", "A precondition of the request failed"},
 	{object.ErrRange, 416, "invalid_range", "The range is not valid for this object"},
@@ -90,6 +100,7 @@ var errorTable = []errorRow{
 	// Nothing is known or nothing can be done now; the client may try again.
 	{metadata.ErrFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{metadata.ErrOneCopy, 503, "service_unavailable", "One of two nodes is offline. Writes are refused until it is back or replaced."},
+	{metadata.ErrBucketRestoring, 503, "service_unavailable", "The bucket is being restored to an earlier time. Please try again later."},
 	{metadata.ErrUnavailable, 503, "service_unavailable", "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, "service_unavailable", "This feature is not available until every node is upgraded"},
 	{metadata.ErrObjectChanged, 503, "service_unavailable", "The source kept changing during the copy. Please try again."},
@@ -121,6 +132,9 @@ func rowOf(err error) errorRow {
 func messageOf(err error, row errorRow) string {
 	if own := new(object.Refusal); errors.As(err, &own) && errors.Is(own.Kind, row.err) {
 		return own.Message
+	}
+	if locked := new(metadata.LockedError); errors.As(err, &locked) {
+		return locked.Error()
 	}
 	return row.message
 }

@@ -42,6 +42,7 @@ func (c *call) getObject(ctx context.Context) error {
 	// error can only cut the connection.
 	header, status := c.w.Header(), http.StatusOK
 	writeAttributes(header, info)
+	c.tellVersion(info)
 	maps.Copy(header, overrides)
 	header.Set("Content-Length", strconv.FormatInt(span.Length, 10))
 	if partial {
@@ -72,6 +73,7 @@ func (c *call) headObject(ctx context.Context) error {
 	}
 	writeAttributes(c.w.Header(), info)
 	writeAppendable(c.w.Header(), info)
+	c.tellVersion(info)
 	c.w.Header().Set("Content-Length", strconv.FormatInt(info.Size, 10))
 	c.w.WriteHeader(http.StatusOK)
 	return nil
@@ -100,6 +102,7 @@ func (c *call) checkConditions(o metadata.Object) (done bool, err error) {
 		return false, object.ErrPrecondition
 	case object.Fresh:
 		writeAttributes(c.w.Header(), o)
+		c.tellVersion(o)
 		return true, c.empty(http.StatusNotModified)
 	}
 	return false, nil

@@ -151,5 +151,5 @@ func (c *call) readOverrides() (http.Header, error) {
 	}
 	own := *c
 	own.alone = true
-	return overrides, own.check(c, c.route.need(), c.bucket, c.addr.key)
+	return overrides, own.check(c, c.need(), c.bucket, c.addr.key)
 }

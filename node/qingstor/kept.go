@@ -84,22 +84,3 @@ func checkReplication(_ *call, text []byte) (any, error) {
 	}
 	return l, err
 }
-
-type versioning struct {
-	Status string `json:"status"`
-}
-
-// checkVersioning keeps SUSPENDED, which is how things are, and refuses what
-// would be a promise to keep old versions.
-func checkVersioning(_ *call, text []byte) (any, error) {
-	v, err := readSetting[versioning](text)
-	switch {
-	case err != nil:
-		return nil, err
-	case v.Status == "ENABLED":
-		return nil, object.Refuse(errNotImplemented, "Versioning is not supported")
-	case v.Status != "SUSPENDED":
-		return nil, object.Refuse(errInvalidRequest, "The status must be ENABLED or SUSPENDED")
-	}
-	return v, nil
-}

@@ -59,9 +59,15 @@ func (c *call) newWrite(h http.Header) *dialect.Operation {
 func (c *call) parseOperation() (*dialect.Operation, error) {
 	op, h := c.newOperation(), c.r.Header
 	switch c.route.op {
-	case "list_objects", "list_multipart_uploads":
+	case "get_object_version", "head_object_version", "delete_object_version":
+		op.Set(policy.KeyVersionID, string(c.version()))
+	case "list_objects", "list_multipart_uploads", "list_object_versions":
 		op.SetListing(c.query.lookup)
-		if limit, err := c.query.limit(defaultKeys, maxKeys); err == nil && c.query.has("limit") {
+		pageSize := defaultKeys
+		if c.route.action == object.ListVersions {
+			pageSize = defaultVersions
+		}
+		if limit, err := c.query.limit(pageSize, maxKeys); err == nil && c.query.has("limit") {
 			op.Set(policy.KeyMaxKeys, strconv.Itoa(limit))
 		}
 	case "put_object", "copy_object", "initiate_multipart_upload":

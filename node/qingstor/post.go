@@ -59,6 +59,7 @@ func (c *call) postObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.tellVersion(o)
 	c.w.Header().Set("ETag", quoted(o.ETag))
 	if redirect == "" {
 		return c.empty(http.StatusCreated)

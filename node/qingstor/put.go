@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -29,16 +28,22 @@ func (c *call) draft(key string, attributes object.Attributes) object.Draft {
 	return object.Draft{Bucket: c.bucket.Name, Key: key, Attributes: attributes, Optional: metadata.Optional{Owner: c.caller.WriterTo(c.bucket)}}
 }
 
-// created answers with the ETag of an object, and the key it is encrypted with, unless the write failed.
+// created answers with the ETag and version of an object, and the key it is encrypted with, unless the write failed.
 func (c *call) created(o metadata.Object, err error) error {
 	if err != nil {
 		return err
 	}
 	tellKey(c.w.Header(), object.Attributes(o.Headers).KeyMD5())
+	c.tellVersion(o)
 	c.w.Header().Set("ETag", quoted(o.ETag))
 	return c.empty(http.StatusCreated)
 }
 
 func (c *call) deleteObject(ctx context.Context) error {
-	return dialect.Empty(c.w, http.StatusNoContent, c.Objects.Delete(ctx, object.Delete{Target: c.target()}))
+	deleted, err := c.Objects.Delete(ctx, object.Delete{Target: c.target()})
+	if err != nil {
+		return err
+	}
+	tellDeleted(c.w.Header(), deleted)
+	return c.empty(http.StatusNoContent)
 }

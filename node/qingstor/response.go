@@ -37,13 +37,14 @@ func (c *call) json(status int, v any) error {
 // Refuse implements dialect.Call.
 func (c *call) Refuse(err error) dialect.Refusal {
 	row := rowOf(err)
-	return dialect.Refusal{Status: row.status, Code: row.code, Answer: func() { c.answerError(row, messageOf(err, row)) }}
+	return dialect.Refusal{Status: row.status, Code: row.code, Answer: func() { c.answerError(row, err) }}
 }
 
-func (c *call) answerError(row errorRow, message string) {
+func (c *call) answerError(row errorRow, err error) {
 	if row.status == http.StatusMethodNotAllowed {
 		c.w.Header().Set("Allow", allowedMethods(c.addr.level))
 	}
+	tellMarker(c.w.Header(), err)
 	if c.r.Method == http.MethodHead {
 		// A type beside no body makes SDKs try to parse it.
 		_ = c.empty(row.status)
@@ -51,7 +52,7 @@ func (c *call) answerError(row errorRow, message string) {
 	}
 	_ = c.json(row.status, map[string]string{
 		"code":       row.code,
-		"message":    message,
+		"message":    messageOf(err, row),
 		"request_id": c.id,
 		"url":        errorHelp,
 	})

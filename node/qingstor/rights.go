@@ -17,14 +17,17 @@ func (c *call) authorise(context.Context) error {
 	case object.HeadBucket:
 		return dialect.Checker(c.check).HeadBucket(c, c.bucket)
 	case object.CreateBucket:
-		return dialect.Checker(c.check).CreateBucket(c, c.route.need(), c.addr.bucket)
-	case object.ListObjects:
+		return dialect.Checker(c.check).CreateBucket(c, c.need(), c.addr.bucket)
+	case object.ListObjects, object.ListVersions:
 		key = c.query.get("prefix")
 	}
-	return c.check(c, c.route.need(), c.bucket, key)
+	return c.check(c, c.need(), c.bucket, key)
 }
 
-func (r *route) need() policy.Need { return policy.Need{Action: r.action, All: r.names} }
+// need returns the permissions that the request needs on its own bucket or key.
+func (c *call) need() policy.Need {
+	return policy.Need{Action: c.route.action, All: c.route.names}.ForVersion(c.version())
+}
 
 // check implements dialect.Checker.
 func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
@@ -47,11 +50,31 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 		return err
 	}
 	op := c.newOperation()
-	err = c.check(op, policy.Needs(object.GetObject, policy.S3GetObject).UnlessDenied(notDenied...), bucket, name.Key)
+	op.Set(policy.KeyVersionID, string(name.VersionID))
+	err = c.check(op, policy.Needs(object.GetObject, policy.S3GetObject).UnlessDenied(notDenied...).ForVersion(name.VersionID), bucket, name.Key)
 	if err != nil || c.route.action != object.MoveObject {
 		return err
 	}
 	return c.check(op, policy.Needs(object.DeleteObject, policy.S3DeleteObject), bucket, name.Key)
+}
+
+// deleteRights returns a check for the keys of a batch delete. Keys with the same version ID share
+// one evaluation of the policy's conditions.
+func (c *call) deleteRights() func(object.Target) error {
+	evaluated := map[metadata.VersionID]object.Rights{}
+	return func(t object.Target) (err error) {
+		rights, ok := evaluated[t.VersionID]
+		if !ok {
+			who, op := c.subject(), c.newOperation()
+			op.Set(policy.KeyVersionID, string(t.VersionID))
+			who.Values = op
+			if rights, err = c.judge.RightsFor(who, object.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
+				return err
+			}
+			evaluated[t.VersionID] = rights
+		}
+		return rights.To(t.Key)
+	}
 }
 
 // authoriseCopyOf checks the destination again once the source is found. It may be another
@@ -61,12 +84,12 @@ func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) erro
 	if err != nil {
 		return err
 	}
-	name, need := object.Target{Bucket: source.Bucket, Key: source.Key}, c.route.need()
+	name, need := object.Target{Bucket: source.Bucket, Key: source.Key, VersionID: c.sourceVersion()}, c.need()
 	op.SetSource(name)
 	switch {
 	case c.route.action == object.UploadPart:
 		return c.check(op, need, c.bucket, c.addr.key)
-	case source.Bucket == c.bucket.Name && source.Key == c.addr.key: // it has all that already
+	case source.Bucket == c.bucket.Name && source.Key == c.addr.key && name.VersionID == "": // it has all that already
 		return c.check(op, need, c.bucket, c.addr.key)
 	case c.route.action == object.MoveObject:
 		op.Inherit(source.Headers, source.Optional)

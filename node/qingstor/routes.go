@@ -16,11 +16,11 @@ type route struct {
 	op     string // in metrics, logs and docs/reference/qingstor.md
 	level  level
 	method string
-	params string                             // sub-resources of the operation, blank-separated; one must be present
-	header string                             // a header that must be present; "Name: prefix" asks for the value too
-	action object.Action                      // for ownership, ACLs and QingStor policies
-	names  policy.S3Actions                   // that S3 policies must allow; rights.go adds those that depend on the request
-	serve  func(*call, context.Context) error // nil: not built
+	params string           // sub-resources of the operation, blank-separated; one must be present
+	header string           // a header that must be present; "Name: prefix" asks for the value too
+	action object.Action    // for ownership, ACLs and QingStor policies
+	names  policy.S3Actions // that S3 policies must allow; rights.go adds those that depend on the request
+	serve  func(*call, context.Context) error
 }
 
 // sets reports whether the operation changes a setting of a bucket.
@@ -61,11 +61,11 @@ var routes = []route{
 	{"get_bucket_cname", bucketLevel, "GET", "cname", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).getCNAME},
 	{"put_bucket_cname", bucketLevel, "PUT", "cname", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).putCNAME},
 	{"delete_bucket_cname", bucketLevel, "DELETE", "cname", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).deleteCNAME},
-	{"get_bucket_versioning", bucketLevel, "GET", "versioning", "", object.ManageBucket, policy.S3(policy.S3GetBucketVersioning), (*call).getSetting},
-	{"put_bucket_versioning", bucketLevel, "PUT", "versioning", "", object.ManageBucket, policy.S3(policy.S3PutBucketVersioning), (*call).putSetting},
+	{"get_bucket_versioning", bucketLevel, "GET", "versioning", "", object.ManageBucket, policy.S3(policy.S3GetBucketVersioning), (*call).getVersioning},
+	{"put_bucket_versioning", bucketLevel, "PUT", "versioning", "", object.ManageBucket, policy.S3(policy.S3PutBucketVersioning), (*call).putVersioning},
 	{"get_bucket_stats", bucketLevel, "GET", "stats", "", object.ReadStats, policy.S3(policy.S3GetBucketStats), (*call).getBucketStats},
 	{"list_multipart_uploads", bucketLevel, "GET", "uploads", "", object.ListUploads, policy.S3(policy.S3ListBucketMultipartUploads), (*call).listUploads},
-	{"list_object_versions", bucketLevel, "GET", "versions", "", object.ListVersions, policy.S3(policy.S3ListBucketVersions), nil},
+	{"list_object_versions", bucketLevel, "GET", "versions", "", object.ListVersions, policy.S3(policy.S3ListBucketVersions), (*call).listVersions},
 	{"delete_multiple_objects", bucketLevel, "POST", "delete", "", object.DeleteObjects, policy.S3(), (*call).deleteObjects},
 	// The signature of a form is one of its fields, so nobody is known yet.
 	{"post_object", bucketLevel, "POST", "", "Content-Type: multipart/form-data", object.Public, policy.S3(), (*call).postObject},
@@ -83,9 +83,9 @@ var routes = []route{
 	{"list_parts", objectLevel, "GET", "upload_id", "", object.ListParts, policy.S3(policy.S3ListMultipartUploadParts), (*call).listParts},
 	{"abort_multipart_upload", objectLevel, "DELETE", "upload_id", "", object.AbortUpload, policy.S3(policy.S3AbortMultipartUpload), (*call).abortUpload},
 	{"process_image", objectLevel, "GET", "image", "", object.GetObject, policy.S3(policy.S3GetObject), (*call).processImage},
-	{"get_object_version", objectLevel, "GET", "version_id", "", object.GetObject, policy.S3(policy.S3GetObjectVersion), nil},
-	{"head_object_version", objectLevel, "HEAD", "version_id", "", object.HeadObject, policy.S3(policy.S3GetObjectVersion), nil},
-	{"delete_object_version", objectLevel, "DELETE", "version_id", "", object.DeleteObject, policy.S3(policy.S3DeleteObjectVersion), nil},
+	{"get_object_version", objectLevel, "GET", "version_id", "", object.GetObject, policy.S3(policy.S3GetObjectVersion), (*call).getObject},
+	{"head_object_version", objectLevel, "HEAD", "version_id", "", object.HeadObject, policy.S3(policy.S3GetObjectVersion), (*call).headObject},
+	{"delete_object_version", objectLevel, "DELETE", "version_id", "", object.DeleteObject, policy.S3(policy.S3DeleteObjectVersion), (*call).deleteObject},
 	{"copy_object", objectLevel, "PUT", "", copySource, object.CreateObject, policy.S3(policy.S3PutObject), (*call).copyObject},
 	{"move_object", objectLevel, "PUT", "", moveSource, object.MoveObject, policy.S3(policy.S3PutObject), (*call).moveObject},
 	{"fetch_object", objectLevel, "PUT", "", fetchSource, object.FetchObject, policy.S3(policy.S3PutObject), (*call).fetchObject},

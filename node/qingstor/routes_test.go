@@ -49,7 +49,7 @@ var samples = map[string]struct {
 	"put_bucket_versioning":      {request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"SUSPENDED"}`}, 200},
 	"get_bucket_stats":           {request{method: "GET", target: "/mybucket?stats"}, 200},
 	"list_multipart_uploads":     {request{method: "GET", target: "/mybucket?uploads"}, 200},
-	"list_object_versions":       {request{method: "GET", target: "/mybucket?versions"}, 501},
+	"list_object_versions":       {request{method: "GET", target: "/mybucket?versions"}, 200},
 	"delete_multiple_objects":    {deleteMany(`{"objects":[{"key":"object"}]}`), 200},
 	"post_object":                {formRequest("key", "object").with(func(r *request) { r.unsigned = false }), 201},
 	"put_bucket":                 {request{method: "PUT", target: "/another-bucket"}, 201},
@@ -65,9 +65,9 @@ var samples = map[string]struct {
 	"list_parts":                {request{method: "GET", target: "/mybucket/object?upload_id=UPLOAD"}, 200},
 	"abort_multipart_upload":    {request{method: "DELETE", target: "/mybucket/object?upload_id=UPLOAD"}, 204},
 	"process_image":             {request{method: "GET", target: "/mybucket/picture?image&action=info"}, 200},
-	"get_object_version":        {request{method: "GET", target: "/mybucket/object?version_id=1"}, 501},
-	"head_object_version":       {request{method: "HEAD", target: "/mybucket/object?version_id=1"}, 501},
-	"delete_object_version":     {request{method: "DELETE", target: "/mybucket/object?version_id=1"}, 501},
+	"get_object_version":        {request{method: "GET", target: "/mybucket/object?version_id=null"}, 200},
+	"head_object_version":       {request{method: "HEAD", target: "/mybucket/object?version_id=null"}, 200},
+	"delete_object_version":     {request{method: "DELETE", target: "/mybucket/object?version_id=null"}, 204},
 	"copy_object":               {request{method: "PUT", target: "/mybucket/object", header: []string{"X-QS-Copy-Source: /mybucket/object"}}, 201},
 	"move_object":               {request{method: "PUT", target: "/mybucket/object", header: []string{"X-QS-Move-Source: /mybucket/object"}}, 201},
 	"fetch_object":              {request{method: "PUT", target: "/mybucket/object", header: []string{"X-QS-Fetch-Source: http://example.com/"}}, 201},
@@ -100,9 +100,6 @@ func TestEveryRouteIsReached(t *testing.T) {
 	for _, r := range routes {
 		t.Run(r.op, func(t *testing.T) {
 			s, req, want := sample(t, r)
-			if (r.serve == nil) != (want == 501) {
-				t.Fatalf("serve is nil: %v, sample wants %d", r.serve == nil, want)
-			}
 			s.must(t, req, want)
 			if got, want := s.lastObserved(t), fmt.Sprint(r.op, " ", want); got != want {
 				t.Errorf("served as %q, want %q", got, want)
@@ -118,7 +115,7 @@ func TestEveryRouteIsReached(t *testing.T) {
 var takesKey = map[string]bool{
 	"put_object": true, "get_object": true, "head_object": true, "copy_object": true, "append_object": true, "fetch_object": true,
 	"post_object": true, "initiate_multipart_upload": true, "upload_part": true, "copy_part": true,
-	"process_image": true,
+	"process_image": true, "get_object_version": true, "head_object_version": true,
 }
 
 // TestEveryRouteRefuses sends each route's good request, spoilt in one way.
@@ -169,7 +166,7 @@ func TestEveryRouteRefuses(t *testing.T) {
 			403, "permission_denied", func(r route) bool { return r.is(asksNothing) || r.action == object.DeleteObjects }},
 		{"half a customer key", func(r request) request {
 			return r.with(func(r *request) { r.header = append(r.header, "X-QS-Encryption-Customer-Algorithm: AES256") })
-		}, 400, "invalid_argument", func(r route) bool { return r.serve == nil || !takesKey[r.op] }},
+		}, 400, "invalid_argument", func(r route) bool { return !takesKey[r.op] }},
 	}
 	for _, r := range routes {
 		t.Run(r.op, func(t *testing.T) {

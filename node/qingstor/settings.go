@@ -31,7 +31,6 @@ var settings = map[string]setting{
 	"mirror":       {checkMirror, showOr(`{"source_site":""}`)},
 	"logging":      {checkLogging, showOr(`{"target_bucket":"","target_prefix":""}`)},
 	"replication":  {checkReplication, showOr(`{"rules":[]}`)},
-	"versioning":   {checkVersioning, showOr(`{"status":"DISABLED"}`)},
 }
 
 // showOr shows what was set, or instead of nothing the given answer: a setting

@@ -84,21 +84,6 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestVersioningIsOff(t *testing.T) {
-	s := newServer(t)
-	shows := func(want string) {
-		t.Helper()
-		if got := strings.TrimSpace(s.must(t, request{method: "GET", target: "/mybucket?versioning"}, 200).body); got != want {
-			t.Errorf("shown %s, want %s", got, want)
-		}
-	}
-	shows(`{"status":"DISABLED"}`)
-	s.refuses(t, request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"ENABLED"}`}, 501, "not_implemented")
-	s.refuses(t, request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"x"}`}, 400, "invalid_request")
-	s.must(t, request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"SUSPENDED"}`}, 200)
-	shows(`{"status":"SUSPENDED"}`)
-}
-
 func TestLifecycleDocuments(t *testing.T) {
 	s := newServer(t)
 	put := func(rules string) request {
@@ -186,14 +171,14 @@ func TestUnknownLifecycleRulesDoNothing(t *testing.T) {
 // Whatever a client sends as a setting is refused with a status of 400 or 501,
 // or kept in a form that is judged the same and shown.
 func FuzzSettings(f *testing.F) {
-	names := []string{"acl", "cors", "policy", "notification", "mirror", "logging", "replication", "versioning", "lifecycle"}
+	names := []string{"acl", "cors", "policy", "notification", "mirror", "logging", "replication", "lifecycle"}
 	for i, text := range []string{
 		`{"acl":[{"grantee":{"type":"user","id":"usr-1"},"permission":"READ"}]}`,
 		`{"cors_rules":[{"allowed_origin":"*","allowed_methods":["GET"]}]}`,
 		`{"statement":[` + statementOf() + `]}`,
 		`{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"image"}]}`,
 		`{"source_site":"http://a.com"}`, `{"target_bucket":"logs-bucket","target_prefix":""}`,
-		`{"rules":[{"id":"1","status":"enabled","destination":{"bucket":"copy-bucket"}}]}`, `{"status":"SUSPENDED"}`,
+		`{"rules":[{"id":"1","status":"enabled","destination":{"bucket":"copy-bucket"}}]}`,
 		`{"rule":[{"id":"e","status":"enabled","filter":{"prefix":"a"},"expiration":{"days":3}}]}`,
 	} {
 		f.Add(uint8(i), []byte(text))

@@ -2,6 +2,7 @@ package qingstor
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -30,18 +31,37 @@ func (c *call) checkSources() error {
 	return nil
 }
 
+// cutVersion splits a source into its name and version ID. Clients send keys without encoding
+// them, so anything but a well-formed ID is part of the key.
+func cutVersion(header string) (name string, id metadata.VersionID) {
+	const separator = "?version_id="
+	if i := strings.LastIndex(header, separator); i >= 0 {
+		if id := metadata.VersionID(header[i+len(separator):]); id != "" && id.Valid() {
+			return header[:i], id
+		}
+	}
+	return header, ""
+}
+
+// sourceVersion is the ID that the source of a copy or move names, or "".
+func (c *call) sourceVersion() metadata.VersionID {
+	_, id := cutVersion(c.r.Header.Get(c.route.header))
+	return id
+}
+
 // sourceNames reads the name of a source. It should be percent-encoded, but
 // clients send it raw too, or as a form would; so there are several readings,
 // the likeliest first.
 func sourceNames(header string) ([]object.Target, error) {
 	var names []object.Target
+	header, version := cutVersion(header)
 	for _, text := range []string{
 		decodeLeniently(header),
 		header,
 		decodeLeniently(strings.ReplaceAll(header, "+", " ")),
 	} {
 		bucket, key, _ := strings.Cut(strings.TrimPrefix(text, "/"), "/")
-		name := object.Target{Bucket: bucket, Key: key}
+		name := object.Target{Bucket: bucket, Key: key, VersionID: version}
 		if object.IsBucketName(bucket) && checkKey(key) == nil && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -75,13 +95,17 @@ func findSource[T any](ctx context.Context, c *call, header string, open func(co
 	if err != nil {
 		return found, err
 	}
-	return object.FirstSource(names, func(name object.Target) (found T, err error) {
+	found, err = object.FirstSource(names, func(name object.Target) (found T, err error) {
 		if err := c.authoriseSource(ctx, name); err != nil {
 			return found, err
 		}
 		name.Judge = c.judge
 		return open(ctx, name)
 	})
+	if errors.Is(err, object.ErrDeleteMarker) {
+		err = object.Refuse(errInvalidRequest, "The source is a delete marker")
+	}
+	return found, err
 }
 
 // sourceHolds judges the conditions on a source. All that fail are 412, also

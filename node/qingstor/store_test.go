@@ -28,7 +28,7 @@ type testStore struct {
 	readable    atomic.Pointer[int]    // blocks of each chunk that can be read; nil: all
 	copies      atomic.Int64           // successful calls of CopyObject
 	beforeCopy  atomic.Pointer[func()] // called by CopyObject
-	afterLookup func(key string)       // called by Object and ObjectParts
+	afterLookup func(key string)       // called by ObjectVersion and VersionParts
 }
 
 func newTestStore(t testing.TB) *testStore {
@@ -81,14 +81,14 @@ func (s *testStore) service(settings object.Settings, now func() time.Time, limi
 	})
 }
 
-func (s *testStore) Object(ctx context.Context, bucket, key string) (metadata.Object, error) {
+func (s *testStore) ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error) {
 	defer s.afterLookup(key)
-	return s.Registry.Object(ctx, bucket, key)
+	return s.Registry.ObjectVersion(ctx, bucket, key, id)
 }
 
-func (s *testStore) ObjectParts(ctx context.Context, bucket, key string) (metadata.Object, []metadata.Part, error) {
+func (s *testStore) VersionParts(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, []metadata.Part, error) {
 	defer s.afterLookup(key)
-	return s.Registry.ObjectParts(ctx, bucket, key)
+	return s.Registry.VersionParts(ctx, bucket, key, id)
 }
 
 func (s *testStore) CopyObject(ctx context.Context, c metadata.CopyObject) (metadata.Object, error) {

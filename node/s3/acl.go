@@ -138,7 +138,7 @@ func (c *call) putObjectACL(ctx context.Context) error {
 	switch {
 	case err != nil:
 	case store:
-		err = c.Objects.PutACL(ctx, c.target(), canned == publicRead)
+		_, err = c.Objects.PutACL(ctx, c.target(), canned == publicRead)
 	default:
 		_, err = c.Objects.Stat(ctx, c.target())
 	}

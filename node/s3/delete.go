@@ -78,7 +78,7 @@ func (c *call) deleteObjects(ctx context.Context) error {
 func (c *call) deleteAll(ctx context.Context, objects []deleteItem) []error {
 	c.judge.ForKeys(len(objects))
 	check := c.deleteRights()
-	outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {
+	_, outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {
 		o := objects[i]
 		if err := cmp.Or(checkKey(o.Key), o.unsupported()); err != nil {
 			return object.Delete{}, err

@@ -78,5 +78,6 @@ func (c *call) deleteObjectTags(ctx context.Context) error {
 }
 
 func (c *call) setTags(ctx context.Context, tags metadata.Tags, status int) error {
-	return dialect.Empty(c.w, status, c.Objects.PutTags(ctx, c.target(), tags))
+	_, err := c.Objects.PutTags(ctx, c.target(), tags)
+	return dialect.Empty(c.w, status, err)
 }

@@ -62,7 +62,8 @@ func (c *call) draft() (d object.Draft, err error) {
 func (c *call) restore(context.Context) error { return errInvalidObjectState }
 
 func (c *call) deleteObject(ctx context.Context) error {
-	return dialect.Empty(c.w, http.StatusNoContent, c.Objects.Delete(ctx, meantBy(c.r.Header).deletion(c.target())))
+	_, err := c.Objects.Delete(ctx, meantBy(c.r.Header).deletion(c.target()))
+	return dialect.Empty(c.w, http.StatusNoContent, err)
 }
 
 // deletion is the request to delete an object, with a condition if a certain one is meant.

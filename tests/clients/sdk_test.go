@@ -55,6 +55,7 @@ func TestOfficialSDK(t *testing.T) {
 		{"presigned", (*officialSDK).presigned},
 		{"settings", (*officialSDK).settings},
 		{"pictures", (*officialSDK).pictures},
+		{"versions", (*officialSDK).versions},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(&officialSDK{T: t, cluster: s.cluster}) })
 	}

@@ -1,0 +1,49 @@
+package object
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
+)
+
+// The permissions for object lock that are not those of a route. Only ownership or an S3 policy
+// grants them.
+var (
+	BypassNeed        = policy.Needs(ManageBucket, policy.S3BypassGovernanceRetention)
+	ReadRetentionNeed = policy.Needs(ManageBucket, policy.S3GetObjectRetention)
+	ReadLegalHoldNeed = policy.Needs(ManageBucket, policy.S3GetObjectLegalHold)
+)
+
+// SetObjectLock enables object lock in a bucket and replaces its default retention. The zero
+// value removes the default.
+func (s *Service) SetObjectLock(ctx context.Context, bucket string, d metadata.DefaultRetention) error {
+	return s.versions().ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, EnableLock: true, DefaultRetention: &d})
+}
+
+// PutRetention replaces the retention of a version, and returns the version as it was before. The
+// zero value removes it. With bypass, governance retention may be shortened, changed or removed.
+func (s *Service) PutRetention(ctx context.Context, t Target, r metadata.Retention, bypass bool) (metadata.Object, error) {
+	return s.changeVersion(ctx, t, metadata.VersionChange{Retention: &r, Bypass: bypass})
+}
+
+// PutLegalHold sets or lifts the legal hold of a version, and returns the version as it was before.
+func (s *Service) PutLegalHold(ctx context.Context, t Target, hold metadata.LegalHold) (metadata.Object, error) {
+	return s.changeVersion(ctx, t, metadata.VersionChange{Hold: hold})
+}
+
+// admitLock refuses a lock that the registry would refuse, before a payload is stored for it.
+func (s *Service) admitLock(ctx context.Context, bucket string, l metadata.Lock) error {
+	if l == (metadata.Lock{}) {
+		return nil
+	}
+	switch b, err := s.cfg.Registry.Bucket(ctx, bucket); {
+	case err != nil:
+		return err
+	case !b.ObjectLock:
+		return metadata.ErrLockNotEnabled
+	case l.Mode != 0 && !l.Until.After(s.cfg.Now()):
+		return metadata.ErrRetentionPast
+	}
+	return nil
+}
