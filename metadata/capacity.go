@@ -22,7 +22,7 @@ type Capacity struct {
 	AppliedIndex   uint64
 	SnapshotsKept  int
 	LogEntries     uint64
-	PercentOfParts float64 // Rows.Parts of MaxParts
+	PercentOfParts float64 // of MaxParts: Rows.Parts, or the objects and their versions if those are more
 }
 
 // Capacity counts this node's rows, which takes seconds for millions of them.
@@ -51,7 +51,7 @@ func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 		c.LogEntries = log.Last() - log.First() + 1
 	}
 	c.AppliedIndex = r.fsm.applied.load()
-	c.PercentOfParts = 100 * float64(c.Rows.Parts) / MaxParts
+	c.PercentOfParts = 100 * float64(max(c.Rows.Parts, c.Rows.Objects+c.Rows.Versions)) / MaxParts
 	return c, nil
 }
 

@@ -25,7 +25,7 @@ type RegistryCapacity struct {
 	Rows metadata.RowCounts `json:"rows"`
 
 	MaxParts      int     `json:"max_parts"`      // what one registry was measured to hold
-	PercentFull   float64 `json:"percent_full"`   // parts of max_parts
+	PercentFull   float64 `json:"percent_full"`   // of max_parts: parts, or objects and versions if those are more
 	RowsBytes     int64   `json:"rows_bytes"`     // on disk
 	LogBytes      int64   `json:"log_bytes"`      // on disk; this file never shrinks
 	LogEntries    uint64  `json:"log_entries"`    // in it

@@ -97,6 +97,8 @@ const (
 	kindChangeVersion   commandKind = 104
 	kindCopyVersion     commandKind = 105
 
+	kindSetHold commandKind = 112
+
 	kindBeginRestore commandKind = 109
 	kindStepRestore  commandKind = 110
 	kindHaltRestore  commandKind = 111
@@ -171,6 +173,7 @@ var kinds = [256]struct {
 	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
 
 	kindProvision: {empty: func() Command { return &provision{} }, since: Version7, grows: true, mends: true},
+	kindSetHold:   {empty: func() Command { return &setHold{} }, since: Version7, mends: true},
 
 	// A full registry must still let versions be deleted and locks be extended.
 	kindConfigureBucket: {empty: func() Command { return &configureBucket{} }, since: Version7},

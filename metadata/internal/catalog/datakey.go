@@ -3,6 +3,7 @@ package catalog
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -10,22 +11,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// HeldKey is the data key of an object, or of an open upload, as its row has it.
+// HeldKey is the data key of a version of an object, or of an open upload, as its row has it.
 type HeldKey struct {
 	UploadRef // of an object: the one it came from
 	Object    bool
 	DataKey   []byte
+	Seq       uint64 // of an object: which version of its key it is
 }
 
-// DataKeys looks at up to limit rows of open uploads and objects that come after a position,
-// nil for the start, and returns the data keys there, how many rows it saw, and the position
-// to go on from, nil at the end. Uploads come first: what becomes an object meanwhile is met
-// as one or the other.
+// DataKeys looks at up to limit rows of open uploads and object versions that come after a
+// position, nil for the start, and returns the data keys there, how many rows it saw, and the
+// position to go on from, nil at the end. Uploads come first: what becomes an object meanwhile is
+// met as one or the other.
 func (r *Catalog) DataKeys(ctx context.Context, after []byte, limit int) (keys []HeldKey, seen int, next []byte, err error) {
 	if len(after) == 0 {
 		after = []byte{rowUpload}
 	}
-	if after[0] != rowUpload && after[0] != rowObject {
+	if _, valid := firstCurrentRow(after); !valid && after[0] != rowUpload {
 		return nil, 0, nil, fmt.Errorf("%w: no position among data keys", ErrInvalid)
 	}
 	err = r.read(ctx, func(rows pebble.Reader) error {
@@ -36,35 +38,95 @@ func (r *Catalog) DataKeys(ctx context.Context, after []byte, limit int) (keys [
 }
 
 func dataKeys(rows pebble.Reader, after []byte, limit int) (keys []HeldKey, seen int, next []byte, err error) {
-	kind := after[0]
-	if kind == rowUpload {
-		next = []byte{rowObject}
+	walk := walkVersionKeys
+	if after[0] == rowUpload {
+		walk, next = walkUploadKeys, []byte{rowVersion}
 	}
 	var last []byte
-	err = scanRange(rows, append(bytes.Clone(after), 0), []byte{kind + 1}, func(k, v []byte) error {
+	err = walk(rows, after, func(position []byte, held HeldKey) error {
 		if seen == limit {
 			next = last
 			return errStop
 		}
-		held, err := heldKey(kind, v)
 		if len(held.DataKey) > 0 {
 			keys = append(keys, held)
 		}
-		seen, last = seen+1, bytes.Clone(k)
-		return err
+		seen, last = seen+1, bytes.Clone(position)
+		return nil
 	})
 	return keys, seen, next, err
 }
 
-func heldKey(kind byte, value []byte) (HeldKey, error) {
-	if kind == rowUpload {
+func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) error {
+	return scanRange(rows, append(bytes.Clone(after), 0), []byte{rowUpload + 1}, func(key, value []byte) error {
 		var u uploadRow
-		err := codec.Decode(value, u.code)
-		return HeldKey{UploadRef: u.UploadRef, DataKey: u.DataKey}, err
+		if err := codec.Decode(value, u.code); err != nil {
+			return err
+		}
+		return visit(key, HeldKey{UploadRef: u.UploadRef, DataKey: u.DataKey})
+	})
+}
+
+// walkVersionKeys visits current and noncurrent versions in one order. The position of a version
+// is the key of the row v that it has or would have, so it does not change when the version is
+// promoted or demoted. Two separate passes would miss a version that moves between their pages.
+func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) (err error) {
+	old, err := rows.NewIter(&pebble.IterOptions{LowerBound: append(bytes.Clone(after), 0), UpperBound: []byte{rowVersion + 1}})
+	if err != nil {
+		return err
 	}
-	var o Object
-	err := codec.Decode(value, o.code)
-	return HeldKey{UploadRef: UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, Object: true, DataKey: o.DataKey}, err
+	defer func() { err = errors.Join(err, old.Close()) }()
+	stopped := false
+	version := func(position []byte, o *Object) error {
+		err := visit(position, HeldKey{UploadRef: UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, Object: true, DataKey: o.DataKey, Seq: o.Seq})
+		stopped = errors.Is(err, errStop)
+		return err
+	}
+	more := old.First()
+	noncurrentBefore := func(end []byte) error {
+		for ; more && bytes.Compare(old.Key(), end) < 0; more = old.Next() {
+			var v versionRow
+			if err := codec.Decode(old.Value(), v.code); err != nil {
+				return fmt.Errorf("row %q: %w", old.Key(), err)
+			}
+			if err := version(old.Key(), &v.Object); err != nil {
+				return err
+			}
+		}
+		return old.Error()
+	}
+	first, _ := firstCurrentRow(after)
+	err = scanRange(rows, first, []byte{rowObject + 1}, func(_, value []byte) error {
+		var o Object
+		if err := codec.Decode(value, o.code); err != nil {
+			return err
+		}
+		position := versionKey(o.Bucket, o.Key, o.Seq)
+		if bytes.Compare(position, after) <= 0 {
+			return nil
+		}
+		if err := noncurrentBefore(position); err != nil {
+			return err
+		}
+		return version(position, &o)
+	})
+	if err == nil && !stopped {
+		err = noncurrentBefore([]byte{rowVersion + 1})
+	}
+	if stopped {
+		return nil
+	}
+	return err
+}
+
+// firstCurrentRow returns the key of the first row o that can come after a position among versions.
+func firstCurrentRow(position []byte) (key []byte, valid bool) {
+	if len(position) == 1 {
+		return []byte{rowObject}, position[0] == rowVersion
+	}
+	bucket, rest, _ := bytes.Cut(position[1:], []byte{0})
+	name, valid := unescape(rest)
+	return objectKey(string(bucket), name), valid && position[0] == rowVersion
 }
 
 // ResealedKey is a data key and its new seal.
@@ -90,10 +152,37 @@ func (*resealKeys) kind() commandKind { return kindResealKeys }
 func (x *resealKeys) code(c *codec.Coder) {
 	codec.List(c, &x.Keys, MaxResealedKeys, func(k *ResealedKey, c *codec.Coder) {
 		k.UploadRef.code(c)
-		c.Bool(&k.Object)
+		k.codeHolder(c)
 		c.Bytes(&k.DataKey, maxDataKeySize)
 		c.Bytes(&k.Sealed, maxDataKeySize)
 	})
+}
+
+// What holds a data key. The first two were a boolean before Version7.
+const (
+	heldByUpload  = 0
+	heldByObject  = 1 // with Seq 0
+	heldByVersion = 2 // Seq follows
+)
+
+func (k *HeldKey) codeHolder(c *codec.Coder) {
+	holder := uint8(heldByUpload)
+	if k.Object && k.Seq == 0 {
+		holder = heldByObject
+	} else if k.Object {
+		holder = heldByVersion
+	}
+	c.Byte(&holder)
+	if holder == heldByVersion {
+		needs(c, Version7)
+		c.Uint(&k.Seq)
+	}
+	if holder > heldByVersion || holder == heldByVersion && k.Seq == 0 {
+		c.Fail("data key holder %d with change number %d", holder, k.Seq)
+	}
+	if c.Decoding {
+		k.Object = holder != heldByUpload
+	}
 }
 
 func (x *resealKeys) apply(m *Machine) (Result, error) {
@@ -110,16 +199,26 @@ func (x *resealKeys) apply(m *Machine) (Result, error) {
 	return Result{}, nil
 }
 
+// reseal replaces the key in the row that holds it now. A version may have been promoted or
+// demoted since it was read, so both of its possible rows are tried.
 func (k *ResealedKey) reseal(m *Machine) error {
-	var o Object
-	var u uploadRow
-	key, code, held := uploadKey(k.ID), u.code, &u.DataKey
-	if k.Object {
-		key, code, held = objectKey(k.Bucket, k.Key), o.code, &o.DataKey
+	if !k.Object {
+		var u uploadRow
+		return k.replace(m, uploadKey(k.ID), u.code, &u.DataKey)
 	}
-	if found, err := m.get(key, code); err != nil || !found || !bytes.Equal(*held, k.DataKey) {
+	var current Object
+	var old versionRow
+	return errors.Join(
+		k.replace(m, objectKey(k.Bucket, k.Key), current.code, &current.DataKey),
+		k.replace(m, versionKey(k.Bucket, k.Key, k.Seq), old.code, &old.DataKey),
+	)
+}
+
+// replace rewrites a row if it still has the old key. code decodes the row's key into held.
+func (k *ResealedKey) replace(m *Machine, row []byte, code func(*codec.Coder), held *[]byte) error {
+	if found, err := m.get(row, code); err != nil || !found || !bytes.Equal(*held, k.DataKey) {
 		return err
 	}
 	*held = k.Sealed
-	return m.put(key, code)
+	return m.put(row, code)
 }

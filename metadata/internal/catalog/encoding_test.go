@@ -123,6 +123,8 @@ func samples() []Command {
 			{HeldKey{UploadRef: ref, Object: true, DataKey: []byte{1, 2}}, []byte{3, 4}},
 			{HeldKey{UploadRef: ref, DataKey: []byte{1, 2}}, []byte{5}},
 		}},
+		&resealKeys{[]ResealedKey{{HeldKey{UploadRef: ref, Object: true, DataKey: []byte{1, 2}, Seq: 1 << 32}, []byte{3, 4}}}},
+		&setHold{Request: testRequest(16), Held: true},
 		&changeRepair{Request: testRequest(16), Change: RepairChange{Verb: RepairThrottle, Limit: 64 << 20, Node: testNodeID(1)}},
 		&recordDurable{[]DurableChunk{{
 			PartRef: PartRef{Upload: testUpload(1), Number: 7, Attempt: layout.NewAttemptID(3, 1000, 9)}, Epoch: 300, Index: 5,

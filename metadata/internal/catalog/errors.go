@@ -75,7 +75,7 @@ var (
 	ErrRetentionPast    = errors.New("the retain-until date must be in the future")
 	ErrQuotaExceeded    = errors.New("quota exceeded")
 	ErrBucketRestoring  = fmt.Errorf("%w: the bucket is being restored", ErrUnavailable)
-	ErrRegistryHold     = errors.New("versions in buckets with object lock cannot be deleted until the restored registry is released")
+	ErrRegistryHold     = errors.New("versions in buckets with object lock cannot be deleted after a registry restore, until an operator runs partctl registry release")
 )
 
 // Limits of the multipart family (QingStor, Multipart, limits).

@@ -36,8 +36,8 @@ func (r *Catalog) NamedHere(refs []PartRef) (named []bool, err error) {
 
 // StillNamed reports for each entry of the garbage queue whether, against all
 // rules, something names its chunks. It does not ask what queued them: for a
-// whole upload it looks through all objects and at the open uploads, for one
-// part at the rows of its upload, and for what an object does not name at how
+// whole upload it looks through all versions of all objects and at the open uploads,
+// for one part at the rows of its upload, and for what an object does not name at how
 // much that object has.
 func (r *Catalog) StillNamed(ctx context.Context, entries []Garbage) (named []bool, err error) {
 	err = r.read(ctx, func(rows pebble.Reader) error {
@@ -82,16 +82,31 @@ func stillNamed(rows pebble.Reader, entries []Garbage) (named []bool, err error)
 	if len(uploads) == 0 {
 		return named, nil
 	}
-	var o Object // one for all rows: there may be millions
-	code := o.code
-	return named, scan(rows, []byte{rowObject}, func(_, v []byte) error {
-		o = Object{}
-		err := codec.Decode(v, code)
+	return named, eachStoredVersion(rows, func(o *Object) {
 		if k, found := uploads[o.ID]; found && (k.parts == 0 || k.parts != o.Parts || k.bytes != o.Size) {
 			named[k.entry] = true
 		}
-		return err
 	})
+}
+
+// eachStoredVersion visits every version that references parts, current or not. The rows must be
+// a snapshot, or a version that moves between the two kinds of row could be missed.
+func eachStoredVersion(rows pebble.Reader, visit func(*Object)) error {
+	var v versionRow // one for all rows: there may be millions
+	decodeWith := func(code func(*codec.Coder)) func(_, value []byte) error {
+		return func(_, value []byte) error {
+			v = versionRow{}
+			err := codec.Decode(value, code)
+			if !v.DeleteMarker {
+				visit(&v.Object)
+			}
+			return err
+		}
+	}
+	if err := scan(rows, []byte{rowObject}, decodeWith(v.Object.code)); err != nil {
+		return err
+	}
+	return scan(rows, []byte{rowVersion}, decodeWith(v.code))
 }
 
 // keptOf is what an entry for every part of an upload leaves to its object.

@@ -68,7 +68,7 @@ const incarnationGap = 1 << 20
 const firstTerm = 1
 
 // BeginHistory changes the rows that are of the old history alone: who the
-// servers are, what was wished of them, and how far incarnations went.
+// servers are, what was wished of them, and how far incarnations and versions went.
 func BeginHistory(db *pebble.DB, servers []byte) (Position, error) {
 	m, err := OpenMachine(db)
 	if err != nil {
@@ -76,7 +76,7 @@ func BeginHistory(db *pebble.DB, servers []byte) (Position, error) {
 	}
 	m.Begin()
 	m.meta.incarnation += layout.Incarnation(incarnationGap)
-	err = errors.Join(m.batch.DeleteRange([]byte{rowWish}, []byte{rowWish + 1}, nil), m.SetServers(servers))
+	err = errors.Join(m.batch.DeleteRange([]byte{rowWish}, []byte{rowWish + 1}, nil), m.SetServers(servers), m.skipLostVersions())
 	if err != nil {
 		return Position{}, errors.Join(err, m.Abandon())
 	}

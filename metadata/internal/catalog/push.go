@@ -138,6 +138,11 @@ func (b *bucketState) push(p pushPlan, o *Object, command [16]byte) error {
 
 // mayDestroy decides whether a version may be removed permanently.
 func (b *bucketState) mayDestroy(v *versionRow, bypass bool) (Result, error) {
+	if b.ObjectLock && !v.DeleteMarker { // see hold.go
+		if held, err := b.m.has(holdKey()); held || err != nil {
+			return refuse(ErrRegistryHold), err
+		}
+	}
 	return b.checkLock(v.Lock, bypass)
 }
 

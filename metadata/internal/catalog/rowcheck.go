@@ -23,12 +23,13 @@ type RowCounts struct {
 	Uploads  int `json:"uploads"`                // open ones
 	Parts    int `json:"parts"`                  // of open uploads and of objects
 	Objects  int `json:"objects"`
-	Garbage  int `json:"garbage"`  // entries of the garbage queue
-	Members  int `json:"members"`  // nodes that registered
-	Stores   int `json:"stores"`   // of those
-	Groups   int `json:"groups"`   // placement groups
-	Memory   int `json:"memory"`   // what is remembered of commands, until it expires
-	Internal int `json:"internal"` // orders, queues and counters beside those
+	Versions int `json:"versions,omitempty"` // noncurrent versions and delete markers
+	Garbage  int `json:"garbage"`            // entries of the garbage queue
+	Members  int `json:"members"`            // nodes that registered
+	Stores   int `json:"stores"`             // of those
+	Groups   int `json:"groups"`             // placement groups
+	Memory   int `json:"memory"`             // what is remembered of commands, until it expires
+	Internal int `json:"internal"`           // orders, queues and counters beside those
 }
 
 // add counts a row by its key.
@@ -51,6 +52,8 @@ func (n *RowCounts) add(key []byte) {
 		at = &n.Parts
 	case rowObject:
 		at = &n.Objects
+	case rowMarker, rowVersion:
+		at = &n.Versions
 	case rowGarbage:
 		at = &n.Garbage
 	case rowMember:
@@ -71,6 +74,8 @@ type BackupReport struct {
 	Time     layout.RegistryTime
 	Rows     RowCounts
 	Problems []string // rows that contradict each other; at most maxProblems
+
+	LockBuckets []string // the buckets with object lock, sorted
 }
 
 const maxProblems = 100
@@ -108,7 +113,7 @@ func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into
 		return at, nil, err
 	}
 	check.finish(report.Index)
-	report.Time, report.Problems = check.meta.time, check.problems
+	report.Time, report.Problems, report.LockBuckets = check.meta.time, check.problems, check.versions.lockBuckets()
 	return check.meta.position(), servers, nil
 }
 
@@ -123,6 +128,7 @@ type rowCheck struct {
 	lastEvent uint64
 	users     map[string]bool
 	access    accessCheck
+	versions  versionCheck
 	said      map[string]Usage // what is said to be in buckets
 	held      map[string]Usage // by the objects there are
 	members   map[layout.NodeID]bool
@@ -152,7 +158,7 @@ type uploadCheck struct {
 func newRowCheck(counts *RowCounts) *rowCheck {
 	return &rowCheck{
 		counts: counts, buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]Usage{}, held: map[string]Usage{}, members: map[layout.NodeID]bool{},
-		stores: map[layout.StoreID]bool{}, uploads: map[layout.UploadID]*uploadCheck{},
+		stores: map[layout.StoreID]bool{}, uploads: map[layout.UploadID]*uploadCheck{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, issuers: map[string]bool{}, roles: map[string]bool{}},
 	}
 }
@@ -192,13 +198,7 @@ func (k *rowCheck) row(key, value []byte) error {
 var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowGroup:   (*rowCheck).group,
 	rowAttempt: (*rowCheck).nothing,
-	rowBucket: func(k *rowCheck, key, value []byte) error {
-		var b Bucket
-		k.buckets[string(key)] = true
-		err := codec.Decode(value, b.code)
-		k.restoreOf(&b)
-		return err
-	},
+	rowBucket:  (*rowCheck).bucket,
 	rowCount:   (*rowCheck).count,
 	rowSetting: (*rowCheck).setting,
 	rowDomain: func(k *rowCheck, key, value []byte) error {
@@ -247,7 +247,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		return err
 	},
 	rowNames:   (*rowCheck).named,
-	rowObject:  (*rowCheck).object,
+	rowObject:  (*rowCheck).currentObject,
 	rowPart:    (*rowCheck).part,
 	rowRest:    (*rowCheck).rest,
 	rowRequest: func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(Result).Encode) },
@@ -277,6 +277,11 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowServers: func(*rowCheck, []byte, []byte) error { return nil }, // Raft's own
 
 	rowProvision: (*rowCheck).provisionRecord,
+
+	rowHold:      (*rowCheck).nothing,
+	rowMarker:    (*rowCheck).currentMarker,
+	rowVersionID: (*rowCheck).versionID,
+	rowVersion:   (*rowCheck).noncurrent,
 	rowRestore:   (*rowCheck).restore,
 }
 
@@ -385,25 +390,15 @@ func (k *rowCheck) listing(key, value []byte) error {
 	return err
 }
 
-func (k *rowCheck) object(key, value []byte) error {
-	var o Object
-	err := codec.Decode(value, o.code)
-	if string(key) != string(objectKey(o.Bucket, o.Key)[1:]) {
-		k.problem("object %q of bucket %q is stored under a different key", o.Key, o.Bucket)
-	}
-	if !k.buckets[o.Bucket] {
-		k.problem("object %q is in bucket %q, which does not exist", o.Key, o.Bucket)
-	}
+// object notes that a version, current or not, references the parts of an upload.
+func (k *rowCheck) object(o *Object) {
 	u := k.upload(o.ID)
 	if u.object != nil && (u.object.Parts != o.Parts || u.object.Size != o.Size) {
 		k.problem("objects %q and %q share an upload but differ", u.object.Key, o.Key)
 	}
 	u.objects++
-	held := k.held[o.Bucket]
-	k.held[o.Bucket] = held.plus(Usage{Objects: 1, Bytes: o.Size})
 	o.Headers = nil // not looked at again
-	u.object = &o
-	return err
+	u.object = o
 }
 
 func (k *rowCheck) named(key, value []byte) error {
@@ -474,7 +469,7 @@ func (k *rowCheck) openUpload(_, value []byte) error {
 func (k *rowCheck) usage(key, value []byte) error {
 	var u usageRow
 	err := codec.Decode(value, u.code)
-	k.said[string(key)] = u.Usage
+	k.said[string(key)], k.versions.seqs[string(key)] = u.Usage, u.Seq
 	return err
 }
 
@@ -504,6 +499,7 @@ func (k *rowCheck) finish(index uint64) {
 	if k.meta.index != index {
 		k.problem("the rows are at log entry %d, but the backup header says %d", k.meta.index, index)
 	}
+	k.finishVersions()
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())
 	}
@@ -516,7 +512,7 @@ func (k *rowCheck) finish(index uint64) {
 		}
 	}
 	for bucket := range k.buckets {
-		if said, held := k.said[bucket], k.held[bucket]; said != held {
+		if said, held := k.said[bucket], k.held[bucket]; said.Objects != held.Objects || said.Bytes != held.Bytes {
 			k.problem("bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", bucket, held.Objects, held.Bytes, said.Objects, said.Bytes)
 		}
 	}

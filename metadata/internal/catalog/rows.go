@@ -46,6 +46,7 @@ const (
 	rowProvision = 'V' // kind, name: the provisioning revision of an item
 	rowRestore   = 'T' // bucket: its running or most recent point-in-time restore
 
+	rowHold      = 'H' // one row, after a registry restore: no version in a lock bucket may be destroyed
 	rowMarker    = 'O' // bucket, key: the current version, if it is a delete marker
 	rowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
 	rowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null version
