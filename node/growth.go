@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// usage is how many bytes all objects of the cluster had, now and then; oldest first. It is
-// taken from the registry, so chunks that move between drives are no growth.
+// usage is how many bytes all object versions of the cluster had, now and then; oldest first. It
+// is taken from the registry, so chunks that move between drives are no growth.
 type usage []usageAt
 
 type usageAt struct {
@@ -39,7 +39,7 @@ func (n *Node) watchGrowth(ctx context.Context) error {
 			return nil // it stays due
 		}
 		for _, bucket := range buckets {
-			now.Bytes += bucket.Bytes
+			now.Bytes += bucket.Bytes + bucket.NoncurrentBytes
 		}
 		after := before.with(now)
 		n.usage.Store(&after)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -15,6 +17,7 @@ import (
 // A node frees no chunk after a restore, because a newer backup may reference it, and during a
 // pause, because a backup is copying it. Both are recorded in node.json and not in the registry:
 // each node protects its own drives, whatever the registry's version is and whichever node leads.
+// The registry has a hold of its own after a restore, which keeps the versions in lock buckets.
 
 var (
 	errRestoreHold = errors.New(`no chunk is freed after a restore until you run "partctl registry release"`)
@@ -70,7 +73,44 @@ func (n *Node) handleHold(_ context.Context, _ layout.NodeID, change holdChange)
 
 // ReleaseRegistry implements admin.HoldService.
 func (o operator) ReleaseRegistry(ctx context.Context) error {
-	return o.changeHold(ctx, holdChange{Release: true})
+	err := o.changeHold(ctx, holdChange{Release: true})
+	if failed := o.registry.ReleaseVersions(ctx); failed != nil {
+		err = errors.Join(err, fmt.Errorf("versions in buckets with object lock may still be held; repeat the command: %w", failed))
+	}
+	return err
+}
+
+// holdVersions starts the registry's hold after a recovery from the mirror, which unlike a restore
+// cannot change the rows offline. Only a sole voter has a mirror. Other nodes must not start the
+// hold: one that missed the release would bring it back.
+func (n *Node) holdVersions(ctx context.Context) error {
+	otherVoter := func(s metadata.Server) bool { return s.Voter && s.Node != n.id }
+	soleVoter := func() bool {
+		servers := n.registry.Status().Servers
+		return len(servers) > 0 && !slices.ContainsFunc(servers, otherVoter)
+	}
+	for n.formation.identity().RestoreHold && soleVoter() {
+		err := n.registry.HoldVersions(ctx)
+		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(startRetry):
+		}
+	}
+	return nil
+}
+
+// versionsHeld reports whether the registry's hold is in effect. It outlasts the holds of the
+// nodes if a release failed halfway, or if those nodes were replaced.
+func (n *Node) versionsHeld() bool {
+	if !n.isOpen() {
+		return false
+	}
+	held, err := n.registry.VersionsHeld()
+	return err == nil && held
 }
 
 // PauseGarbage implements admin.HoldService.

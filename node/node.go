@@ -409,7 +409,6 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
 	n.lifecycle.Registry = n.registry
-	serve("lifecycle", n.lifecycle.Run)
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)
 	for _, s := range n.stores {
@@ -426,6 +425,10 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("events", n.recordEvents)
 	serve("findings", n.watchFindings)
 	serve("greeting", n.greet)
+	if err := n.holdVersions(ctx); err != nil { // before anything that deletes versions
+		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
+	}
+	serve("lifecycle", n.lifecycle.Run)
 	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
 		serve("buckets", n.provideBuckets)
 	} else {

@@ -1,25 +1,36 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/repair"
 )
 
 // InspectObject implements admin.Service.
 func (o operator) InspectObject(ctx context.Context, bucket, key string) (admin.ObjectReport, error) {
-	info, parts, err := o.registry.ObjectParts(ctx, bucket, key)
+	return o.InspectVersion(ctx, bucket, key, "")
+}
+
+// InspectVersion implements admin.VersionInspector.
+func (o operator) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (admin.ObjectReport, error) {
+	info, parts, err := o.registry.VersionParts(ctx, bucket, key, id)
 	if err != nil {
 		return admin.ObjectReport{}, err
 	}
+	if info.DeleteMarker {
+		return admin.ObjectReport{}, fmt.Errorf("%w: version %s is a delete marker, which has no chunks; give the ID of an older version", metadata.ErrObjectNotFound, info.Version())
+	}
 	report := admin.ObjectReport{
 		Bucket: bucket, Key: key, ID: info.ID, Size: info.Size, ETag: info.ETag, Modified: info.Modified,
-		Parts: make([]admin.PartReport, len(parts)),
+		VersionID: cmp.Or(id, info.VersionID), Parts: make([]admin.PartReport, len(parts)),
 	}
 	slots := make(chan struct{}, inspections)
 	var wg sync.WaitGroup

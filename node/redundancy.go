@@ -154,7 +154,7 @@ func (r clientRegistry) reinforceObject(ctx context.Context, o metadata.Object, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, reinforceTime)
 	defer cancel()
-	o, parts, err := r.ObjectParts(ctx, o.Bucket, o.Key)
+	o, parts, err := r.VersionParts(ctx, o.Bucket, o.Key, o.VersionID)
 	if err != nil {
 		return // deleted since, or the registry is unavailable
 	}

@@ -136,7 +136,7 @@ func (n *Node) ownStatus() nodeStatus {
 	s.Knows, s.Pledged, s.Holds = metadata.Known, pledges{n}.Own(), n.formation.identity().Held
 	s.Seals, s.MissingKeys = n.ring.First(), n.missingKeys()
 	id := n.formation.identity()
-	if s.RestoreHold = id.RestoreHold; s.Clock.Before(id.GCPausedUntil) {
+	if s.RestoreHold = id.RestoreHold || n.versionsHeld(); s.Clock.Before(id.GCPausedUntil) {
 		s.GCPausedUntil = id.GCPausedUntil
 	}
 	if why := n.unusable.Load(); why != nil {

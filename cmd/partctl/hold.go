@@ -16,9 +16,11 @@ func newRegistryRelease(e *env) *cobra.Command {
 		Short: "Allow chunks to be freed again after a restore or recovery",
 		Long: `Allow every node to free chunks again. After "registry restore" or "registry
 recover", nodes free no chunks, so that you can still restore a newer backup.
+Versions in buckets with object lock cannot be deleted during this hold either.
 
-Check first that the objects you expect are there. This command permanently
-deletes the data of every object that is not in the restored registry.`,
+Check first that the objects you expect are there, and apply lost retention and
+legal holds again. This command permanently deletes the data of every object
+that is not in the restored registry.`,
 		Example: "  partctl registry release",
 		Args:    exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -17,7 +18,8 @@ func newObject(e *env) *cobra.Command {
 }
 
 func newObjectInspect(e *env) *cobra.Command {
-	return &cobra.Command{
+	var version string
+	cmd := &cobra.Command{
 		Use:   "inspect BUCKET KEY",
 		Short: "Verify every chunk of an object and show where it is stored",
 		Long: `Read and verify every data and parity chunk of an object. With scheme 4+2 this
@@ -29,14 +31,19 @@ Chunk states:
   corrupt      a checksum does not match
   unavailable  the node is unreachable
   not-written  the chunk was skipped during the write and is not healed yet`,
-		Example: "  partctl object inspect photos 2024/cat.jpg",
-		Args:    exactly("BUCKET", "KEY"),
-		RunE:    e.runs(e.objectInspect),
+		Example: `  partctl object inspect photos 2024/cat.jpg
+  partctl object inspect photos 2024/cat.jpg --version-id null`,
+		Args: exactly("BUCKET", "KEY"),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+			return e.objectInspect(ctx, c, args[0], args[1], metadata.VersionID(version))
+		}),
 	}
+	cmd.Flags().StringVar(&version, "version-id", "", "inspect the version with this `ID` instead of the current one")
+	return cmd
 }
 
-func (e *env) objectInspect(ctx context.Context, c *admin.Client, args []string) error {
-	r, err := c.InspectObject(ctx, args[0], args[1])
+func (e *env) objectInspect(ctx context.Context, c *admin.Client, bucket, key string, id metadata.VersionID) error {
+	r, err := c.InspectVersion(ctx, bucket, key, id)
 	if err != nil {
 		return err
 	}
@@ -53,6 +60,9 @@ func printObject(w io.Writer, r admin.ObjectReport) {
 	t := newTable(w)
 	t.AppendRow(row("bucket", r.Bucket))
 	t.AppendRow(row("key", terminal.Word(r.Key)))
+	if r.VersionID != "" {
+		t.AppendRow(row("version", terminal.Word(string(r.VersionID))))
+	}
 	t.AppendRow(row("id", r.ID))
 	t.AppendRow(row("size", sizeInParts(r.Size, len(r.Parts))))
 	t.AppendRow(row("etag", r.ETag))

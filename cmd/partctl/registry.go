@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,9 +36,13 @@ tested capacity. This takes a few seconds with millions of rows.`,
 }
 
 func printCapacity(w io.Writer, r admin.RegistryCapacity) {
+	used, unit := r.Rows.Parts, "parts"
+	if versions := r.Rows.Objects + r.Rows.Versions; versions > used { // copies and delete markers have no parts of their own
+		used, unit = versions, "objects and versions"
+	}
 	t := newTable(w)
 	t.AppendRow(row("node", r.Node.Name))
-	t.AppendRow(row("used", fmt.Sprintf("%.1f%%: %d parts of %d", r.PercentFull, r.Rows.Parts, r.MaxParts)))
+	t.AppendRow(row("used", fmt.Sprintf("%.1f%%: %d %s of %d", r.PercentFull, used, unit, r.MaxParts)))
 	t.AppendRow(row("rows on disk", size(r.RowsBytes)))
 	t.AppendRow(row("log on disk", fmt.Sprintf("%s for %d entries", size(r.LogBytes), r.LogEntries)))
 	t.AppendRow(row("snapshots", fmt.Sprintf("%d (%s, mostly shared with the rows on disk)", r.Snapshots, size(r.SnapshotBytes))))
@@ -57,6 +62,7 @@ func printRows(w io.Writer, n metadata.RowCounts) {
 		{"buckets", n.Buckets}, {"settings", n.Settings}, {"users", n.Users}, {"access keys", n.Keys},
 		{"policies, user groups, providers", n.Access},
 		{"incomplete uploads", n.Uploads}, {"parts", n.Parts}, {"objects", n.Objects},
+		{"noncurrent versions, delete markers", n.Versions},
 		{"garbage", n.Garbage}, {"members", n.Members}, {"drives", n.Stores}, {"groups", n.Groups},
 		{"recent commands", n.Memory}, {"internal", n.Internal},
 	} {
@@ -196,6 +202,7 @@ type backupReport struct {
 	RegistryTime layout.RegistryTime `json:"registry_time_ms"`
 	Rows         metadata.RowCounts  `json:"rows"`
 	Problems     []string            `json:"problems"`
+	LockBuckets  []string            `json:"lock_buckets,omitempty"`
 }
 
 func (e *env) printBackupFile(path string, r metadata.BackupReport) error {
@@ -207,7 +214,7 @@ func (e *env) printBackupFile(path string, r metadata.BackupReport) error {
 }
 
 func (e *env) printBackup(name string, bytes int64, r metadata.BackupReport) error {
-	b := backupReport{name, bytes, r.Cluster, r.Created, r.Index, r.Time, r.Rows, append([]string{}, r.Problems...)}
+	b := backupReport{name, bytes, r.Cluster, r.Created, r.Index, r.Time, r.Rows, append([]string{}, r.Problems...), r.LockBuckets}
 	err := e.print(b, func(w io.Writer) {
 		t := newTable(w)
 		t.AppendRow(row("file", b.File))
@@ -215,6 +222,9 @@ func (e *env) printBackup(name string, bytes int64, r metadata.BackupReport) err
 		t.AppendRow(row("cluster", b.Cluster))
 		t.AppendRow(row("created", timestamp(b.Created)))
 		t.AppendRow(row("includes", fmt.Sprintf("log entry %d, registry time %s", b.Index, time.Duration(b.RegistryTime)*time.Millisecond)))
+		if len(b.LockBuckets) > 0 {
+			t.AppendRow(row("lock buckets", strings.Join(b.LockBuckets, " ")))
+		}
 		t.Render()
 		fmt.Fprintln(w)
 		printRows(w, b.Rows)

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -26,7 +28,8 @@ are readable again once enough of their drives are back.
 Stop all nodes first. The command is refused if a known node responds. It
 verifies the whole backup before changing anything, and rejects one that is
 damaged, inconsistent or from another cluster. The old registry is kept next to
-the new one. No chunk is freed until you run "registry release".
+the new one. Until you run "registry release", no chunk is freed, and no version
+in a bucket with object lock can be deleted.
 
 Without --confirm, the command only shows what it would do. If it is interrupted,
 run it again. To restore into an empty or missing directory, add --name.`,
@@ -70,14 +73,37 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	if done != nil {
 		r.did(done)
 	}
-	return t.env.print(r, func(w io.Writer) {
+	return t.env.print(restoreResult{r, report.Created, report.LockBuckets}, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
+		writeLockBuckets(w, report)
 		if r.Done {
 			r.writeNext(w)
 			return
 		}
 		fmt.Fprintf(w, "\nWould restore cluster %s. All changes made after the backup would be lost.\nNothing was done. To proceed, add --confirm %s\n", report.Cluster, report.Cluster)
 	})
+}
+
+// restoreResult is a takeoverResult with what an operator must know about the backup.
+type restoreResult struct {
+	takeoverResult
+	Created     time.Time `json:"backup_created"`
+	LockBuckets []string  `json:"lock_buckets,omitempty"`
+}
+
+// writeLockBuckets warns that a restore undoes what object lock has promised since the backup.
+func writeLockBuckets(w io.Writer, report metadata.BackupReport) {
+	if len(report.LockBuckets) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\nThese buckets have object lock:")
+	for _, name := range report.LockBuckets {
+		fmt.Fprintln(w, "  "+terminal.Word(name))
+	}
+	fmt.Fprintf(w, `The backup lacks their versions, retention changes and legal holds from after
+%s. Apply retention and legal holds again before you run
+"partctl registry release". Until then, no version in them can be deleted.
+`, timestamp(report.Created))
 }
 
 // restoreNow restores a verified backup, if nobody runs and the operator

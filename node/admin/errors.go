@@ -55,6 +55,8 @@ var errorTable = []struct {
 	{metadata.ErrBucketNotFound, http.StatusNotFound, "bucket_not_found", ErrNotFound},
 	{metadata.ErrUploadNotFound, http.StatusNotFound, "upload_not_found", ErrNotFound},
 	{metadata.ErrObjectNotFound, http.StatusNotFound, "object_not_found", ErrNotFound},
+	{metadata.ErrVersionNotFound, http.StatusNotFound, "version_not_found", ErrNotFound},
+	{metadata.ErrInvalidVersionID, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{metadata.ErrUserNotFound, http.StatusNotFound, "user_not_found", ErrNotFound},
 	{metadata.ErrKeyNotFound, http.StatusNotFound, "key_not_found", ErrNotFound},
 	{metadata.ErrPolicyNotFound, http.StatusNotFound, "policy_not_found", ErrNotFound},

@@ -2,10 +2,12 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 )
 
 // ObjectService inspects objects.
@@ -15,6 +17,14 @@ type ObjectService interface {
 	// implementations leave them empty.
 	InspectObject(ctx context.Context, bucket, key string) (ObjectReport, error)
 }
+
+// VersionInspector is implemented by a Service that can also inspect noncurrent versions.
+type VersionInspector interface {
+	// InspectVersion is InspectObject for one version of an object.
+	InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error)
+}
+
+var errNoVersions = fmt.Errorf("%w: this node cannot inspect versions; upgrade it first", ErrRefused)
 
 // PartState is how readable a part, or an object as the worst of its parts, is.
 type PartState string
@@ -36,6 +46,9 @@ type ObjectReport struct {
 	Modified time.Time       `json:"modified"`
 	State    PartState       `json:"state"`
 	Parts    []PartReport    `json:"parts"`
+
+	// VersionID is empty for the null version, unless that was asked for by its ID.
+	VersionID metadata.VersionID `json:"version_id,omitempty"`
 }
 
 // PartReport is an inspected part.
@@ -72,12 +85,37 @@ func (c *Client) InspectObject(ctx context.Context, bucket, key string) (ObjectR
 	return ask[ObjectReport](ctx, c, "GET /v1/object", keyParams(bucket, key))
 }
 
+// InspectVersion is InspectObject for one version of an object; "" is the current one.
+func (c *Client) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
+	if id == "" {
+		return c.InspectObject(ctx, bucket, key)
+	}
+	params := keyParams(bucket, key)
+	params.Set("version_id", string(id))
+	report, err := ask[ObjectReport](ctx, c, "GET /v1/object", params)
+	if err == nil && report.VersionID != id { // earlier releases ignore the parameter
+		return ObjectReport{}, errNoVersions
+	}
+	return report, err
+}
+
+func (h *handler) inspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
+	if id == "" {
+		return h.service.InspectObject(ctx, bucket, key)
+	}
+	versions, ok := h.service.(VersionInspector)
+	if !ok {
+		return ObjectReport{}, errNoVersions
+	}
+	return versions.InspectVersion(ctx, bucket, key, id)
+}
+
 func (h *handler) inspectObject(r *http.Request) (any, error) {
 	bucket, key, err := parseKey(r)
 	if err != nil {
 		return nil, err
 	}
-	report, err := h.service.InspectObject(r.Context(), bucket, key)
+	report, err := h.inspectVersion(r.Context(), bucket, key, metadata.VersionID(r.URL.Query().Get("version_id")))
 	if err != nil {
 		return nil, err
 	}
