@@ -78,6 +78,10 @@ type (
 	Provisioned        = catalog.Provisioned
 	PutObject          = catalog.PutObject
 	Quota              = catalog.Quota
+	UserLimit          = catalog.UserLimit
+	QuotaError         = catalog.QuotaError
+	UserQuota          = catalog.UserQuota
+	PlannedWrite       = catalog.PlannedWrite
 	RepairChange       = catalog.RepairChange
 	RepairPolicy       = catalog.RepairPolicy
 	RepairVerb         = catalog.RepairVerb
@@ -145,6 +149,7 @@ const (
 	EventRepairChanged   = catalog.EventRepairChanged
 	EventScheme          = catalog.EventScheme
 	EventScrubDamage     = catalog.EventScrubDamage
+	EventQuota           = catalog.EventQuota
 	EventSettings        = catalog.EventSettings
 	EventSlotsMove       = catalog.EventSlotsMove
 	EventSlotsWait       = catalog.EventSlotsWait
@@ -199,6 +204,7 @@ const (
 	ProvisionKey         = catalog.ProvisionKey
 	ProvisionPolicy      = catalog.ProvisionPolicy
 	ProvisionProvider    = catalog.ProvisionProvider
+	ProvisionQuota       = catalog.ProvisionQuota
 	ProvisionUser        = catalog.ProvisionUser
 	ReadCurrent          = catalog.ReadCurrent
 	ReadRecent           = catalog.ReadRecent

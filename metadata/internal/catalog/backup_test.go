@@ -137,7 +137,7 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 		}, "has a part count of"},
 		{"a count of an upload that ended", func(_ *bench, w *pebble.Batch) error {
 			one := 1
-			enc, err := codec.Encode(codePartCount(&one))
+			enc, err := codec.Encode((&partCount{Parts: one}).code)
 			return errors.Join(err, w.Set(countKey(testUpload(1)), enc, nil))
 		}, "has a part count of"},
 		{"a part under another number", func(_ *bench, w *pebble.Batch) error {

@@ -20,7 +20,7 @@ type Catalog struct {
 	expiries              cache[[]KeyExpiry]
 	providers             cache[*ProviderRoles]
 	rights                cache[*BucketRights]
-	encrypts              cache[bool]
+	encrypts, limited     cache[bool]
 }
 
 // New returns the Catalog of a replica.

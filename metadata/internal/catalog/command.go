@@ -97,6 +97,8 @@ const (
 	kindChangeVersion   commandKind = 104
 	kindCopyVersion     commandKind = 105
 
+	kindSetUserQuota commandKind = 107
+
 	kindSetHold commandKind = 112
 
 	kindBeginRestore commandKind = 109
@@ -171,6 +173,8 @@ var kinds = [256]struct {
 	kindChangeItem:     {empty: func() Command { return &changeItem{} }, since: Version7, mends: true},
 	kindDeleteItem:     {empty: func() Command { return &deleteItem{} }, since: Version7, mends: true},
 	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
+
+	kindSetUserQuota: {empty: func() Command { return &setUserQuota{} }, since: Version7, mends: true},
 
 	kindProvision: {empty: func() Command { return &provision{} }, since: Version7, grows: true, mends: true},
 	kindSetHold:   {empty: func() Command { return &setHold{} }, since: Version7, mends: true},

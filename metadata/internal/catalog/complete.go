@@ -115,15 +115,30 @@ func (x *completeUpload) complete(m *Machine) (Result, error) {
 	if _, err := codec.Encode(o.code); err != nil {
 		return refuse(ErrInvalid), nil // the headers of both commands together are too many
 	}
-	plan, r, err := b.planWrite(&o)
+	return x.commit(b, &u, &o, chosen.numbers, wish)
+}
+
+// commit replaces the upload by its object. All parts stop counting as those of an open upload.
+func (x *completeUpload) commit(b *bucketState, u *uploadRow, o *Object, named PartSet, wish [16]byte) (Result, error) {
+	m := b.m
+	count, err := m.uploadCount(x.ID)
+	if err != nil {
+		return Result{}, err
+	}
+	plan, r, err := b.planPush(o)
 	if refused(r, err) {
 		return r, err
 	}
-	return objectResult(&o,
-		m.leaveParts(x, chosen.numbers),
-		b.push(plan, &o, x.Request),
+	released := Usage{UploadBytes: -count.Bytes}
+	if r, err := m.admit(usageChange{b, plan.delta.plus(released)}); refused(r, err) {
+		return r, err
+	}
+	b.use(released)
+	return objectResult(o,
+		m.leaveParts(x, named, count.Parts-len(x.Parts)),
+		b.push(plan, o, x.Request),
 		b.save(),
-		m.endUpload(&u, doneRow{seq: u.seq, wish: wish, object: &o}), // after push, so that a repeat gets the version ID
+		m.endUpload(u, doneRow{seq: u.seq, wish: wish, object: o}), // after push, so that a repeat gets the version ID
 	)
 }
 
@@ -145,13 +160,8 @@ func (x *completeUpload) object(u *uploadRow, chosen chosenParts) Object {
 	}
 }
 
-// leaveParts makes garbage of the parts that a Complete does not name.
-func (m *Machine) leaveParts(x *completeUpload, named PartSet) error {
-	count := 0
-	if _, err := m.get(countKey(x.ID), codePartCount(&count)); err != nil {
-		return err
-	}
-	left := count - len(x.Parts)
+// leaveParts makes garbage of the parts that a Complete does not name. left says how many they are.
+func (m *Machine) leaveParts(x *completeUpload, named PartSet, left int) error {
 	switch {
 	case left == 0:
 		return nil

@@ -45,6 +45,8 @@ type Machine struct {
 	duties  map[layout.StoreID]Duty
 	live    map[layout.Incarnation]bool
 
+	limitedUsers map[string]bool // those with a rowQuota, so that writes of the others need not look for one
+
 	touched [tables]bool // cached tables that were written since the last Publish
 
 	nextExpiry     layout.RegistryTime // no expiry row is earlier
@@ -83,6 +85,7 @@ func (m *Machine) load() error {
 			return err
 		}),
 		m.loadMoves(),
+		m.loadLimitedUsers(),
 		m.loadPurposes(),
 	)
 }

@@ -83,9 +83,29 @@ func partKey(id layout.UploadID, n layout.PartNumber) []byte {
 func countKey(id layout.UploadID) []byte    { return rowKey(rowCount, id[:]) }
 func attemptKey(id layout.AttemptID) []byte { return rowKey(rowAttempt, id[:]) }
 
-// codePartCount codes the value of a rowCount.
-func codePartCount(n *int) func(*codec.Coder) {
-	return func(c *codec.Coder) { codec.Uint(c, n, maxParts) }
+// partCount is the value of a rowCount. It exists from the first part of an open upload.
+type partCount struct {
+	Parts int
+
+	// Counted says that the parts are in the usage of the bucket, with Bytes in all. An upload that
+	// got a part before Version7 is never counted: its object is charged when it is completed.
+	Counted bool
+	Bytes   int64
+}
+
+func (n *partCount) code(c *codec.Coder) {
+	codec.Uint(c, &n.Parts, maxParts)
+	if c.Decoding {
+		n.Counted = len(c.Buf) > 0
+	}
+	if n.Counted {
+		c.Size(&n.Bytes)
+	}
+}
+
+func (m *Machine) uploadCount(id layout.UploadID) (n partCount, err error) {
+	_, err = m.get(countKey(id), n.code)
+	return n, err
 }
 
 // commitPart names bucket and key by digest, so that the most frequent command
@@ -139,28 +159,67 @@ func (x *commitPart) apply(m *Machine) (Result, error) {
 	if !m.attemptMayCommit(x.Part.Layout.Attempt) {
 		return refuse(ErrAttemptFenced), nil
 	}
-	if moved, err := m.wasMoved(x.Part.Layout.Attempt); moved || err != nil {
-		return refuse(ErrSlotsMoved), err
+	if r, err := m.earlierRefusal(x.Part.Layout.Attempt); refused(r, err) {
+		return r, err
 	}
 	if !m.forgetMoved(&x.Part.Layout) {
-		return m.refuseMoved(x.Part.Layout.Attempt)
+		return m.refuseAttempt(x.Part.Layout.Attempt, refuse(ErrSlotsMoved))
+	}
+	if r, err := m.countPart(u.UploadRef, x.Part.Size-old.Size, replaces); err != nil {
+		return r, err
+	} else if r.Code != codeOK {
+		return m.refuseAttempt(x.Part.Layout.Attempt, r)
 	}
 	if replaces {
 		err = m.discardPart(x.Upload, old)
-	} else {
-		err = m.countPart(x.Upload)
 	}
 	return Result{}, errors.Join(err, m.putNewPart(x.Upload, &x.Part))
 }
 
-// countPart counts one part more, so that no listing has to count them all.
-func (m *Machine) countPart(id layout.UploadID) error {
-	count := 0
-	if _, err := m.get(countKey(id), codePartCount(&count)); err != nil {
-		return err
+// countPart counts a new or replaced part that adds so many bytes, unless a quota refuses them.
+func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (Result, error) {
+	count, err := m.uploadCount(ref.ID)
+	if err != nil {
+		return Result{}, err
 	}
-	count++
-	return m.put(countKey(id), codePartCount(&count))
+	if count.Parts == 0 {
+		count.Counted = m.meta.version() >= Version7
+	}
+	if !replaces {
+		count.Parts++
+	}
+	if !count.Counted {
+		return Result{}, m.put(countKey(ref.ID), count.code)
+	}
+	b, r, err := m.openBucket(ref.Bucket)
+	if refused(r, err) {
+		return r, err
+	}
+	delta := Usage{UploadBytes: bytes}
+	if r, err := m.admit(usageChange{b, delta}); refused(r, err) {
+		return r, err
+	}
+	b.use(delta)
+	count.Bytes += bytes
+	return Result{}, errors.Join(b.save(), m.put(countKey(ref.ID), count.code))
+}
+
+// refuseAttempt makes the refusal of an attempt permanent, so that its caller may delete the chunks.
+// Otherwise a delayed copy of the command could succeed once a quota has room, or once an old group
+// is current again.
+func (m *Machine) refuseAttempt(id layout.AttemptID, r Result) (Result, error) {
+	if m.meta.version() < Version4 {
+		return r, nil
+	}
+	return r, m.putFor(AttemptLifetime, attemptRefusalKey(id), r.Encode)
+}
+
+// earlierRefusal returns what refuseAttempt has stored, or success.
+func (m *Machine) earlierRefusal(id layout.AttemptID) (r Result, err error) {
+	if m.meta.version() >= Version4 {
+		_, err = m.get(attemptRefusalKey(id), r.Encode)
+	}
+	return r, err
 }
 
 // partIsValid checks what must hold for every part record, whoever proposes it.
@@ -212,9 +271,11 @@ func listParts(rows pebble.Reader, ref UploadRef, after, limit int) (page PartPa
 	if _, err := findUpload(rows, ref); err != nil {
 		return page, err
 	}
-	if _, err := getRow(rows, countKey(ref.ID), codePartCount(&page.Total)); err != nil {
+	var count partCount
+	if _, err := getRow(rows, countKey(ref.ID), count.code); err != nil {
 		return page, err
 	}
+	page.Total = count.Parts
 	page.Parts, err = appendParts(make([]Part, 0, max(0, min(limit, page.Total))), rows, ref.ID, after+1, nil, false, limit)
 	return page, err
 }

@@ -18,6 +18,7 @@ const (
 	ProvisionBucket   ProvisionKind = 'b'
 	ProvisionKey      ProvisionKind = 'k'
 	ProvisionUser     ProvisionKind = 'u' // also a role
+	ProvisionQuota    ProvisionKind = 'q' // of a user
 	ProvisionPolicy                 = ProvisionKind(itemPolicy)
 	ProvisionGroup                  = ProvisionKind(itemGroup)
 	ProvisionProvider               = ProvisionKind(itemProvider)
@@ -33,7 +34,7 @@ func (id ProvisionID) recordKey() []byte {
 	return append([]byte{rowProvision, byte(id.Kind)}, id.Name...)
 }
 
-// ProvisionItem is a *BucketSettings, *AccessKey, *User, *NamedPolicy, *UserGroup or *Provider.
+// ProvisionItem is a *BucketSettings, *AccessKey, *User, *UserLimit, *NamedPolicy, *UserGroup or *Provider.
 type ProvisionItem interface {
 	code(*codec.Coder)
 	provisionID() ProvisionID
@@ -55,6 +56,8 @@ func (id ProvisionID) empty() (ProvisionItem, []byte) {
 		return &AccessKey{}, accessKeyKey(id.Name)
 	case ProvisionUser:
 		return &User{}, userKey(id.Name)
+	case ProvisionQuota:
+		return &UserLimit{User: id.Name}, quotaKey(id.Name)
 	case ProvisionPolicy:
 		return &NamedPolicy{}, itemKey(itemPolicy, id.Name)
 	case ProvisionGroup:
@@ -125,8 +128,12 @@ func getProvisioned(rows pebble.Reader, id ProvisionID) (p Provisioned, err erro
 			}
 		}
 	}
+	limit, isLimit := it.(*UserLimit)
+	if isLimit {
+		code = limit.decodeRow
+	}
 	found, err := getRow(rows, key, code)
-	if found {
+	if found || isLimit { // no row means no limit
 		p.Item = it
 	}
 	_, err2 := getRow(rows, id.recordKey(), codeRevision(&p.Revision))
@@ -186,6 +193,8 @@ func (x *provision) put(m *Machine, old ProvisionItem) (Result, error) {
 		return m.putBucketSettings(was, it)
 	case *User:
 		return m.putUser(*it, x.Request)
+	case *UserLimit:
+		return m.putUserQuota(it.User, it.Quota)
 	case *AccessKey:
 		if it.User == RootUser && it.ID != "" && old == nil {
 			if err := m.registerRoot(it.Created); err != nil {

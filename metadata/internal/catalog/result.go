@@ -19,6 +19,7 @@ type resultCode uint8
 const (
 	codeOK      resultCode = 0
 	codeLocked  resultCode = 82  // its payload is a LockedError
+	codeQuota   resultCode = 87  // its payload is a QuotaError
 	CodeUnknown resultCode = 255 // the outcome is not known here: propose again
 )
 
@@ -84,7 +85,7 @@ var resultErrors = []struct {
 	{84, ErrBucketState},
 	{85, ErrVersioned},
 	{86, ErrRetentionPast},
-	{87, ErrQuotaExceeded},
+	{codeQuota, ErrQuotaExceeded},
 	{88, ErrBucketRestoring},
 	{89, ErrRegistryHold},
 
@@ -111,6 +112,11 @@ func FullResult() Result { return refuse(ErrFull) }
 func (r Result) Err() error {
 	if r.Code == codeOK {
 		return nil
+	}
+	if r.Code == codeQuota {
+		if e := new(QuotaError); codec.Decode(r.Payload, e.code) == nil {
+			return e
+		}
 	}
 	if r.Code == codeLocked {
 		if e := new(LockedError); codec.Decode(r.Payload, e.code) == nil {

@@ -131,6 +131,7 @@ type rowCheck struct {
 	versions  versionCheck
 	said      map[string]Usage // what is said to be in buckets
 	held      map[string]Usage // by the objects there are
+	quotas    map[string]UserQuota
 	members   map[layout.NodeID]bool
 	stores    map[layout.StoreID]bool
 	groups    []layout.Group
@@ -141,7 +142,7 @@ type rowCheck struct {
 // uploadCheck is what names the part rows of an upload, and what they are.
 type uploadCheck struct {
 	listed  *UploadRef // its row in the order of open uploads, by bucket and key
-	counted int        // parts by its row that counts them
+	count   partCount  // its rowCount
 	open    bool
 	object  *Object // one that names them
 	objects uint64  // that do
@@ -158,7 +159,7 @@ type uploadCheck struct {
 func newRowCheck(counts *RowCounts) *rowCheck {
 	return &rowCheck{
 		counts: counts, buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]Usage{}, held: map[string]Usage{}, members: map[layout.NodeID]bool{},
-		stores: map[layout.StoreID]bool{}, uploads: map[layout.UploadID]*uploadCheck{}, versions: newVersionCheck(),
+		stores: map[layout.StoreID]bool{}, uploads: map[layout.UploadID]*uploadCheck{}, quotas: map[string]UserQuota{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, issuers: map[string]bool{}, roles: map[string]bool{}},
 	}
 }
@@ -199,6 +200,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowGroup:   (*rowCheck).group,
 	rowAttempt: (*rowCheck).nothing,
 	rowBucket:  (*rowCheck).bucket,
+	rowQuota:   (*rowCheck).userQuota,
 	rowCount:   (*rowCheck).count,
 	rowSetting: (*rowCheck).setting,
 	rowDomain: func(k *rowCheck, key, value []byte) error {
@@ -335,7 +337,7 @@ func (k *rowCheck) count(key, value []byte) error {
 		return codec.ErrMalformed
 	}
 	copy(id[:], key)
-	return codec.Decode(value, codePartCount(&k.upload(id).counted))
+	return codec.Decode(value, k.upload(id).count.code)
 }
 
 func (k *rowCheck) setting(key, value []byte) error {
@@ -500,6 +502,7 @@ func (k *rowCheck) finish(index uint64) {
 		k.problem("the rows are at log entry %d, but the backup header says %d", k.meta.index, index)
 	}
 	k.finishVersions()
+	k.finishQuotas()
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())
 	}
@@ -532,8 +535,8 @@ func (k *rowCheck) finish(index uint64) {
 		switch {
 		case u.listed != nil && !u.open:
 			k.problem("upload %s is listed and not open", id)
-		case u.open && u.counted != u.parts, !u.open && u.counted != 0:
-			k.problem("upload %s has a part count of %d but %d parts (open: %t)", id, u.counted, u.parts, u.open)
+		case u.open && u.count.Parts != u.parts, !u.open && u.count.Parts != 0:
+			k.problem("upload %s has a part count of %d but %d parts (open: %t)", id, u.count.Parts, u.parts, u.open)
 		case u.objects != u.names && (u.objects != 1 || u.names != 0):
 			k.problem("upload %s is referenced by %d objects, but its reference count is %d", id, u.objects, u.names)
 		case u.rest != nil && (u.left == nil || u.object == nil), u.left != nil && u.left.left != u.more:

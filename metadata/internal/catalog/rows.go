@@ -14,7 +14,7 @@ const (
 	rowAttempt = 'a' // attempt: it was committed once, though no part row names it now
 	rowUsage   = 'B' // bucket name: objects and bytes in it
 	rowBucket  = 'b' // bucket name
-	rowCount   = 'c' // upload ID: how many parts an open upload has
+	rowCount   = 'c' // upload ID: how many parts and bytes an open upload has
 	rowClass   = 'C' // class name: where new parts go
 	rowPurpose = 'P' // group ID: what the group is for
 	rowDuty    = 'S' // store ID: what the store is for, once that was decided
@@ -33,6 +33,7 @@ const (
 	rowNames   = 'N' // upload ID: how many objects name its parts, if several do
 	rowObject  = 'o' // bucket, key
 	rowPart    = 'p' // upload ID, part number
+	rowQuota   = 'Q' // user ID: the quota and usage of a user who has one
 	rowRequest = 'r' // request ID: its result
 	rowRest    = 'R' // upload ID: where the garbage queue has the parts that its object does not name
 	rowStore   = 's' // store ID
@@ -65,8 +66,8 @@ func requestKey(id layout.RequestID) []byte { return rowKey(rowRequest, id[:]) }
 // refusalKey is the request row of a command that is named by a fresh upload ID.
 func refusalKey(id layout.UploadID) []byte { return append(rowKey(rowRequest, id[:]), 'u') }
 
-// movedKey is the request row of a command that is named by an attempt.
-func movedKey(id layout.AttemptID) []byte { return append(rowKey(rowRequest, id[:]), 'a') }
+// attemptRefusalKey is the request row of a command that is named by an attempt.
+func attemptRefusalKey(id layout.AttemptID) []byte { return append(rowKey(rowRequest, id[:]), 'a') }
 
 func be64(b []byte, v uint64) []byte { return binary.BigEndian.AppendUint64(b, v) }
 func metaKey() []byte                { return []byte{rowMeta} }

@@ -317,25 +317,6 @@ func (m *Machine) forgetMoved(l *layout.Layout) bool {
 	return l.DurableCount() >= g.WriteQuorum(l.Scheme, l.Attempt)
 }
 
-// refuseMoved refuses an attempt too few of whose chunks are where they belong, for good. Its
-// group may be an old one that is current again later, and a copy of the command that was
-// held up on its way must not be done after its caller has heard that it was not.
-func (m *Machine) refuseMoved(id layout.AttemptID) (Result, error) {
-	r := refuse(ErrSlotsMoved)
-	if m.meta.version() < Version4 {
-		return r, nil
-	}
-	return r, m.putFor(AttemptLifetime, movedKey(id), r.Encode)
-}
-
-// wasMoved reports whether an attempt was refused so.
-func (m *Machine) wasMoved(id layout.AttemptID) (bool, error) {
-	if m.meta.version() < Version4 {
-		return false, nil
-	}
-	return m.has(movedKey(id))
-}
-
 func movesKey(id layout.GroupID) []byte {
 	return binary.BigEndian.AppendUint32([]byte{rowMoves}, uint32(id))
 }

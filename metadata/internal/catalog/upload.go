@@ -134,7 +134,17 @@ func (x *abortUpload) apply(m *Machine) (Result, error) {
 	} else if !open || u.UploadRef != x.Ref {
 		return m.abortNothing(x.Ref)
 	}
+	count, err := m.uploadCount(u.ID)
+	if err != nil {
+		return Result{}, err
+	}
+	b, r, err := m.openBucket(u.Bucket)
+	if refused(r, err) {
+		return r, err
+	}
+	b.use(Usage{UploadBytes: -count.Bytes})
 	return Result{}, errors.Join(
+		b.save(),
 		m.endUpload(&u, doneRow{seq: u.seq}),
 		m.discardUpload(u.ID),
 	)

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -107,18 +108,10 @@ func (b *bucketState) save() error {
 	if b.usageRow == b.saved {
 		return nil
 	}
+	net := b.minus(b.saved.Usage).charge()
 	b.saved = b.usageRow
-	return b.m.put(usageKey(b.Name), b.usageRow.code)
+	return errors.Join(b.m.put(usageKey(b.Name), b.usageRow.code), b.m.chargeOwner(b.Owner, net))
 }
-
-// usageChange is what a command is about to add to the counters of a bucket.
-type usageChange struct {
-	bucket *bucketState
-	delta  Usage
-}
-
-// admit decides whether a command may make these changes. Call it before the first write.
-func (m *Machine) admit(...usageChange) (Result, error) { return Result{}, nil }
 
 // Usage returns how much a bucket holds.
 func (r *Catalog) Usage(ctx context.Context, bucket string) (Usage, error) {

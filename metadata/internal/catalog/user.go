@@ -224,7 +224,10 @@ func (x *deleteUser) apply(m *Machine) (Result, error) {
 		if err != nil || used {
 			return refuse(ErrUserInUse), err
 		}
-		return Result{}, m.delete(userKey(x.ID))
+		if x.ID != RootUser { // root exists without a row, and keeps its quota
+			err = m.deleteUserQuota(x.ID)
+		}
+		return Result{}, errors.Join(err, m.delete(userKey(x.ID)))
 	})
 }
 

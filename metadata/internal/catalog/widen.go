@@ -64,12 +64,12 @@ func (m *Machine) storedAnew(x WidenedPart, may func(old Part) bool) (Result, er
 	if !m.attemptMayCommit(x.Layout.Attempt) {
 		return refuse(ErrAttemptFenced), nil
 	}
-	if moved, err := m.wasMoved(x.Layout.Attempt); moved || err != nil {
-		return refuse(ErrSlotsMoved), err
+	if r, err := m.earlierRefusal(x.Layout.Attempt); refused(r, err) {
+		return r, err
 	}
 	wide := x.Layout
 	if m.forgetMoved(&wide); wide.Durable != x.Layout.Durable {
-		return m.refuseMoved(x.Layout.Attempt)
+		return m.refuseAttempt(x.Layout.Attempt, refuse(ErrSlotsMoved))
 	}
 	err = m.discardPart(x.Upload, p)
 	p.Layout = wide
