@@ -161,6 +161,6 @@ func (g *gathering) addNode(s admin.NodeSupport) {
 	g.bundle.AddLines(dir+"log.jsonl", log.Bytes())
 	g.bundle.AddJSON(dir+"settings.json", s.Settings)
 	g.bundle.AddText(dir+"machine.txt", s.Machine)
-	g.bundle.AddText(dir+"metrics.txt", s.Metrics)
+	g.bundle.AddMetrics(dir+"metrics.txt", s.Metrics)
 	g.bundle.AddText(dir+"goroutines.txt", s.Goroutines)
 }

@@ -42,6 +42,9 @@ func (b *Bundle) AddLines(name string, documents []byte) {
 	b.AddText(name, string(b.disguise.JSON(documents)))
 }
 
+// AddMetrics adds a file in the text format of Prometheus.
+func (b *Bundle) AddMetrics(name, metrics string) { b.AddText(name, b.disguise.metrics(metrics)) }
+
 // AddText adds a file that has no names of users in it.
 func (b *Bundle) AddText(name, text string) {
 	err := b.tar.WriteHeader(&tar.Header{Name: "partstore-support/" + name, Size: int64(len(text)), Mode: 0o644, ModTime: time.Now().Truncate(time.Second)})

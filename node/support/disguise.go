@@ -19,12 +19,14 @@ type disguise struct{ salt string }
 func newDisguise() *disguise { return &disguise{salt: rand.Text()} }
 
 var (
-	nameFields = []string{"bucket", "key", "user", "owner", "domain", "access_key_id", "provider", "session", "subject"}
+	nameFields = []string{"bucket", "key", "prefix", "user", "owner", "domain", "access_key_id", "provider", "session", "subject"}
 
 	// A string of JSON, with the name of its field if it has one.
 	jsonString = regexp.MustCompile(`("(\w+)": ?)?("(?:[^"\\]|\\.)*")`)
 	// The end of a text may be cut off.
 	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*(?:"|\\?$)`)
+	// The label with the bucket or user of a quota.
+	quotaLabel = regexp.MustCompile(`(?m)^(partstore_quota_\w+\{(?:\w+="\w*",)*name=)("(?:[^"\\]|\\.)*")`)
 )
 
 // JSON returns documents without names, and else as they were. A nil disguise keeps the names.
@@ -42,6 +44,17 @@ func (d *disguise) JSON(documents []byte) []byte {
 		}
 		value, _ := json.Marshal(text) // every string can be
 		return slices.Concat(m[1], value)
+	})
+}
+
+// metrics returns metrics without the names in their labels. A nil disguise keeps the names.
+func (d *disguise) metrics(text string) string {
+	if d == nil {
+		return text
+	}
+	return quotaLabel.ReplaceAllStringFunc(text, func(match string) string {
+		m := quotaLabel.FindStringSubmatch(match)
+		return m[1] + strconv.Quote(d.hashQuoted(m[2]))
 	})
 }
 

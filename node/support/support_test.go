@@ -51,6 +51,17 @@ func TestIdentitiesAreDisguised(t *testing.T) {
 	}
 }
 
+func TestQuotaMetricsAreDisguised(t *testing.T) {
+	const others = "} 5\npartstore_usage_bytes{of=\"current\"} 7\n"
+	metrics, d := `partstore_quota_used_bytes{kind="bucket",name="PRIVATE\"x"`+others, newDisguise()
+	if got, want := d.metrics(metrics), `partstore_quota_used_bytes{kind="bucket",name="`+d.hash(`PRIVATE"x`)+`"`+others; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	if got := (*disguise)(nil).metrics(metrics); got != metrics {
+		t.Errorf("with names: %q", got)
+	}
+}
+
 func TestMountsHaveNoPassword(t *testing.T) {
 	got := mounts("36 35 0:52 / /mnt/b rw,noatime shared:1 - cifs //me:SECRET@host/b rw,password=SECRET\n")
 	if want := "0:52 /mnt/b rw,noatime cifs\n"; got != want {

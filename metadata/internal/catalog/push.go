@@ -46,7 +46,7 @@ func (b *bucketState) tick() error {
 	}
 	b.Stamp, b.Base, b.Horizon = now, b.Seq, now
 	return b.m.note(Event{Kind: EventBucketClock, At: now, Reason: fmt.Sprintf(
-		"bucket %s: the clock moved back from %s to %s; earlier states of the bucket can no longer be restored exactly",
+		"bucket %q: the clock moved back from %s to %s; earlier states of the bucket can no longer be restored exactly",
 		b.Name, last.Format(time.RFC3339), now.Format(time.RFC3339))})
 }
 
