@@ -1,11 +1,29 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/node/admin"
 )
+
+// A node that cannot inspect versions must not report the current one in place of another.
+func TestOlderNodeInspectsNoOtherVersion(t *testing.T) {
+	ignoring := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"bucket":"photos","key":"k","state":"whole"}`)
+	}))
+	defer ignoring.Close()
+	for _, address := range [][]string{nil, {"--admin", ignoring.URL}} {
+		args := append(strings.Fields("object inspect photos k --version-id null"), address...)
+		if status, stdout, stderr := partctl(t, newFakeCluster(), args...); status == 0 || !strings.Contains(stderr, "upgrade it first") {
+			t.Errorf("partctl %v = %d: %s%s", args, status, stdout, stderr)
+		}
+	}
+}
 
 // A node without the newer routes must not create a key or user with fewer limits than requested.
 func TestOlderNodeCreatesNothingUnrestricted(t *testing.T) {
