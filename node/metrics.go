@@ -155,9 +155,12 @@ func newMetrics(n *Node) *metrics {
 	m.counter("partstore_heal_widened_parts_total", "Parts that this node re-encoded from a narrower scheme to the cluster's scheme.", func() int64 { return int64(n.healed().AllWidened) })
 	m.counter("partstore_scheme_parts_total", "Parts that this node re-encoded after a scheme change. Persists across restarts.", func() int64 { return n.reencoded().Parts })
 	m.counter("partstore_scheme_moved_bytes_total", "Bytes that this node read and wrote to re-encode parts after a scheme change. Persists across restarts.", func() int64 { return n.reencoded().Moved })
-	m.counter("partstore_lifecycle_expired_total", "Objects that this node deleted by lifecycle rules while it was the leader.", func() int64 { return n.lifecycle.Status().Expired })
+	m.counter("partstore_lifecycle_expired_total", "Current objects that this node expired by lifecycle rules while it was the leader.", func() int64 { return n.lifecycle.Status().Expired })
+	m.counter("partstore_lifecycle_expired_versions_total", "Noncurrent versions that this node deleted by lifecycle rules while it was the leader.", func() int64 { return n.lifecycle.Status().ExpiredVersions })
+	m.counter("partstore_lifecycle_expired_markers_total", "Delete markers that this node removed by lifecycle rules while it was the leader.", func() int64 { return n.lifecycle.Status().ExpiredMarkers })
+	m.gauge("partstore_lifecycle_locked_versions", "Expired versions that this node's last lifecycle scan kept because of object lock.", func() float64 { return float64(n.lifecycle.Status().Locked) })
 	m.counter("partstore_lifecycle_aborted_total", "Multipart uploads that this node aborted by lifecycle rules while it was the leader.", func() int64 { return n.lifecycle.Status().Aborted })
-	m.gauge("partstore_lifecycle_last_pass_seconds", "Unix time at which this node last applied all lifecycle rules; 0 if it never has. The leader does so hourly.", func() float64 {
+	m.gauge("partstore_lifecycle_last_pass_seconds", "Unix time at which this node last applied all lifecycle rules; 0 if it never has. The leader does so hourly, or at least daily in a large cluster.", func() float64 {
 		if passed := n.lifecycle.Status().Passed; !passed.IsZero() {
 			return float64(passed.Unix())
 		}

@@ -18,11 +18,13 @@ func newLifecycleStatus(e *env) *cobra.Command {
 		Use:   "status",
 		Short: "Show when lifecycle rules last ran and what they deleted",
 		Long: `Show each node's lifecycle scans. The leader applies the lifecycle rules of all
-buckets once an hour, so a node that has never been the leader shows no scan.
+buckets, so a node that has never been the leader shows no scan. Scans run once an
+hour, or less often if they take long, but at least once a day.
 
 FAILED BUCKETS counts the buckets that the last scan could not finish; the next
-scan retries them. EXPIRED objects and ABORTED uploads are totals since the node
-started.`,
+scan retries them. LOCKED counts the expired versions that the last scan kept
+because of object lock. EXPIRED objects, deleted noncurrent VERSIONS, deleted
+MARKERS and ABORTED uploads are totals since the node started.`,
 		Example: "  partctl lifecycle status",
 		Args:    exactly(),
 		RunE:    e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.lifecycleStatus(ctx, c) }),
@@ -46,13 +48,18 @@ func (e *env) lifecycleStatus(ctx context.Context, c *admin.Client) error {
 		nodes[i] = nodeLifecycle{n.Ref(), n.Role == admin.RoleLeader, n.Lifecycle}
 	}
 	return e.print(nodes, func(w io.Writer) {
-		t := newTable(w, "NODE", "LEADER", "SCAN STARTED", "CURRENT BUCKET", "LAST FULL SCAN", "FAILED BUCKETS", "EXPIRED", "ABORTED")
+		t := newTable(w, "NODE", "LEADER", "SCAN STARTED", "CURRENT BUCKET", "LAST FULL SCAN", "NEXT SCAN", "FAILED BUCKETS", "LOCKED", "EXPIRED", "VERSIONS", "MARKERS", "ABORTED")
 		for _, n := range nodes {
 			leads := yesNo(n.Leads)
 			if l := n.Lifecycle; l != nil {
-				t.AppendRow(row(n.Node.Name, leads, orNever(l.Began), l.Bucket, orNever(l.Passed), l.Failed, l.Expired, l.Aborted))
+				next := "-"
+				if n.Leads && !l.Next.IsZero() {
+					next = orNever(l.Next)
+				}
+				t.AppendRow(row(n.Node.Name, leads, orNever(l.Began), l.Bucket, orNever(l.Passed), next,
+					l.Failed, l.Locked, l.Expired, l.ExpiredVersions, l.ExpiredMarkers, l.Aborted))
 			} else {
-				t.AppendRow(row(n.Node.Name, leads, "?", "?", "?", "?", "?", "?"))
+				t.AppendRow(row(n.Node.Name, leads, "?", "?", "?", "?", "?", "?", "?", "?", "?", "?"))
 			}
 		}
 		t.Render()

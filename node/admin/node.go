@@ -132,6 +132,11 @@ type Lifecycle struct {
 	Failed  int       `json:"failed"` // buckets left out by the last pass
 	Expired int64     `json:"expired"`
 	Aborted int64     `json:"aborted"`
+
+	ExpiredVersions int64     `json:"expired_versions"` // noncurrent versions
+	ExpiredMarkers  int64     `json:"expired_markers"`  // delete markers
+	Locked          int64     `json:"locked"`           // expired versions that the last pass kept because they are locked
+	Next            time.Time `json:"next,omitzero"`    // when the next pass begins if the node leads then
 }
 
 // Addresses are a node's listeners as others reach them, host:port; "" if unknown.

@@ -86,6 +86,8 @@ type Status struct {
 
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`
 
+	UnexpiredVersions UnexpiredVersions `json:"unexpired_versions,omitzero"`
+
 	// Unhealed are the nodes whose last pass left chunks that it could not heal.
 	Unhealed []NodeRef `json:"unhealed,omitempty"`
 

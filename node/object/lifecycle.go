@@ -3,9 +3,11 @@ package object
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -14,69 +16,10 @@ import (
 )
 
 const (
-	lifecycleInterval = time.Hour // between two passes; rules count in days
+	lifecycleInterval = time.Hour // the shortest time between the starts of two passes
+	lifecycleSpacing  = 100       // a pass starts at most every so many times its working time
 	lifecyclePage     = 1000
-	day               = 24 * time.Hour
 )
-
-// LifecycleRule is a rule of a bucket. What is zero it does not do.
-type LifecycleRule struct {
-	ID         string
-	Off        bool
-	Prefix     string
-	Larger     int64     // it is about objects with more bytes
-	Smaller    int64     // and with fewer; 0: any
-	Given      time.Time // by the bucket's owner
-	ExpireDays int       // objects last modified so long ago are deleted
-	ExpireFrom time.Time // all objects are deleted from then on
-	Midnights  bool      // days end at midnight, UTC
-	AbortDays  int       // uploads initiated so long ago are aborted
-	MoveDays   int       // objects last modified so long ago are of another class, which is kept alike
-	MoveTo     string
-
-	NotEmpty bool             // the rule skips empty objects, which Larger cannot express
-	Tags     TagFilter        // the rule applies only to objects with these tags
-	Since    metadata.Version // the cluster version from which every node reads the rule correctly
-}
-
-// Ready reports whether a rule has an effect yet: its owner has a day to think again.
-func (r LifecycleRule) Ready(now time.Time) bool { return !r.Off && now.Sub(r.Given) >= day }
-
-// KeepGiven leaves rules that were there before the time they were given then.
-func KeepGiven(rules, before []LifecycleRule) {
-	given := map[LifecycleRule]time.Time{}
-	for _, r := range before {
-		at := r.Given
-		r.Given = time.Time{}
-		given[r] = at
-	}
-	for i, r := range rules {
-		r.Given = time.Time{}
-		if at, ok := given[r]; ok {
-			rules[i].Given = at
-		}
-	}
-}
-
-// lastModified is the time of the youngest object that the rule deletes now, zero if it
-// deletes none.
-func (r LifecycleRule) lastModified(now time.Time) time.Time {
-	switch {
-	case !r.ExpireFrom.IsZero() && !now.Before(r.ExpireFrom):
-		return now
-	case r.ExpireDays == 0:
-		return time.Time{}
-	case r.Midnights:
-		now = now.Truncate(day)
-	}
-	return now.Add(-time.Duration(r.ExpireDays) * day)
-}
-
-// covers reports whether the rule is about an object with its prefix.
-func (r LifecycleRule) covers(o metadata.Object) bool {
-	return (r.Larger == 0 || o.Size > r.Larger) && (r.Smaller == 0 || o.Size < r.Smaller) &&
-		(!r.NotEmpty || o.Size > 0) && r.Tags.matches(o.Tags)
-}
 
 // LifecycleRegistry is what a Lifecycle needs of the registry.
 type LifecycleRegistry interface {
@@ -87,6 +30,18 @@ type LifecycleRegistry interface {
 	Uploads(ctx context.Context, bucket string, q metadata.ListQuery, afterID string) (metadata.UploadPage, error)
 	AbortUpload(ctx context.Context, ref metadata.UploadRef) error
 }
+
+// VersionedLifecycleRegistry is a LifecycleRegistry that has versions and deletes in batches.
+// With any other, and below cluster version 7, a Lifecycle expires objects one at a time.
+type VersionedLifecycleRegistry interface {
+	LifecycleRegistry
+	Knows(metadata.Version) bool
+	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
+	ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error)
+	DeleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error)
+}
+
+var _ VersionedLifecycleRegistry = (*metadata.Raft)(nil)
 
 // Lifecycle applies the lifecycle rules of all buckets while this node leads, and
 // aborts uploads that nobody finishes.
@@ -100,7 +55,7 @@ type Lifecycle struct {
 	Leads    func() bool
 	Agree    func(context.Context) (time.Time, error) // what time it is, for the rules
 	Now      func() time.Time                         // for status only
-	Pace     time.Duration                            // between two commands
+	Pace     time.Duration                            // the shortest pause between two commands
 	MaxAge   time.Duration                            // that an upload may be open; 0: for ever
 	Logger   *slog.Logger
 
@@ -116,6 +71,11 @@ type LifecycleStatus struct {
 	Failed  int       // buckets the last pass left out, or this one so far
 	Expired int64     // since the node started
 	Aborted int64
+
+	ExpiredVersions int64     // noncurrent versions deleted since the node started
+	ExpiredMarkers  int64     // delete markers, likewise
+	Locked          int64     // expired versions that the last pass kept because they are locked
+	Next            time.Time // when the next pass begins if this node leads then; zero during a pass
 }
 
 // Status says how far the worker has come.
@@ -137,23 +97,47 @@ func (w *Lifecycle) at(bucket string, failed int) {
 	w.note(func(s *LifecycleStatus) { s.Bucket, s.Failed = bucket, failed })
 }
 
-// Run makes a pass now and then, until ctx ends.
+// LacksVersionRule reports whether no enabled rule removes what a bucket mostly consists of.
+func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, err error) {
+	var g ruleGroup
+	if len(b.Lifecycle) > 0 {
+		if g.rules, err = w.Settings.Lifecycle(b.Lifecycle); err != nil {
+			return false, err
+		}
+	}
+	versions := g.any(func(r *LifecycleRule) bool { return !r.Off && r.removesNoncurrent() })
+	markers := g.any(func(r *LifecycleRule) bool { return !r.Off && r.removesMarkers() })
+	return b.Usage.MostlyNoncurrent() && !versions || b.Usage.MostlyMarkers() && !markers, nil
+}
+
+// Run makes passes while this node leads, until ctx ends. Each begins at a random bucket, so
+// frequent changes of the leader do not starve the buckets with late names.
 func (w *Lifecycle) Run(ctx context.Context) error {
-	tick := time.NewTicker(lifecycleInterval)
-	defer tick.Stop()
-	for {
+	for pause := lifecycleInterval; ; {
+		w.note(func(s *LifecycleStatus) { s.Next = w.Now().Add(pause).Truncate(time.Second) })
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-time.After(pause):
 		}
-		if !w.Leads() {
+		if pause = lifecycleInterval; !w.Leads() {
 			continue
 		}
-		if err := w.Pass(ctx); err != nil && ctx.Err() == nil {
+		p, began := &lifecyclePass{Lifecycle: w, first: rand.Int()}, time.Now()
+		err := p.run(ctx)
+		if err != nil && ctx.Err() == nil {
 			w.Logger.WarnContext(ctx, "cannot apply lifecycle rules; will retry", "err", err)
 		}
+		if took := time.Since(began); !errors.Is(err, errNotLeading) {
+			pause = max(0, passPeriod(took-p.paused)-took)
+		}
 	}
+}
+
+// passPeriod is the time from the start of a pass to the start of the next. It limits scanning to
+// 1% of a core, unless that would leave more than a day between passes.
+func passPeriod(worked time.Duration) time.Duration {
+	return min(max(lifecycleInterval, lifecycleSpacing*worked), day)
 }
 
 // errNotLeading ends a pass: another node makes the next one.
@@ -161,105 +145,95 @@ var errNotLeading = errors.New("this node is no longer the leader")
 
 // Pass applies every rule once. A bucket that fails does not keep the others
 // waiting.
-func (w *Lifecycle) Pass(ctx context.Context) error {
-	var failed []error
-	w.note(func(s *LifecycleStatus) { s.Began, s.Failed = w.Now(), 0 })
+func (w *Lifecycle) Pass(ctx context.Context) error { return (&lifecyclePass{Lifecycle: w}).run(ctx) }
+
+// lifecyclePass is one pass over all buckets.
+type lifecyclePass struct {
+	*Lifecycle
+	first int // index of the bucket to begin with, modulo their number
+
+	now    time.Time     // that the nodes agreed on at the start
+	paused time.Duration // spent waiting between commands
+	busy   time.Duration // that the last batch took
+	locked int64
+	failed []error
+}
+
+func (p *lifecyclePass) run(ctx context.Context) (err error) {
+	p.note(func(s *LifecycleStatus) { s.Began, s.Next, s.Failed = p.Now(), time.Time{}, 0 })
 	defer func() {
-		w.note(func(s *LifecycleStatus) { s.Began, s.Bucket, s.Failed = time.Time{}, "", len(failed) })
+		p.note(func(s *LifecycleStatus) { s.Began, s.Bucket, s.Failed = time.Time{}, "", len(p.failed) })
 	}()
-	now, err := w.Agree(ctx)
-	if err != nil {
+	if p.now, err = p.Agree(ctx); err != nil {
 		return err
 	}
-	documents, err := w.Registry.BucketsWith(ctx, metadata.SettingLifecycle)
-	if err != nil {
+	if err := p.applyRules(ctx); err != nil {
 		return err
 	}
-	for _, bucket := range slices.Sorted(maps.Keys(documents)) {
-		w.at(bucket, len(failed))
-		rules, err := w.Settings.Lifecycle(documents[bucket])
-		for _, r := range rules {
-			if r.Ready(now) {
-				err = errors.Join(err, w.apply(ctx, bucket, r, now))
-			}
-		}
-		if ctx.Err() != nil || errors.Is(err, errNotLeading) {
-			return err
-		}
-		if err != nil {
-			failed = append(failed, err)
-		}
+	p.note(func(s *LifecycleStatus) { s.Locked = p.locked })
+	if err := p.abortForgotten(ctx); err != nil {
+		p.failed = append(p.failed, err)
 	}
-	if err := w.abortForgotten(ctx, now); err != nil {
-		failed = append(failed, err)
-	}
-	if err := errors.Join(failed...); err != nil {
+	if err := errors.Join(p.failed...); err != nil {
 		return err
 	}
-	w.note(func(s *LifecycleStatus) { s.Passed = time.Unix(w.Now().Unix(), 0) })
+	p.note(func(s *LifecycleStatus) { s.Passed = time.Unix(p.Now().Unix(), 0) })
 	return nil
 }
 
-func (w *Lifecycle) apply(ctx context.Context, bucket string, r LifecycleRule, now time.Time) (err error) {
-	if since := r.lastModified(now); !since.IsZero() {
-		err = w.expire(ctx, bucket, r, since)
+// applyRules lets the buckets take turns, so a large one does not delay the others. It returns an
+// error only if the whole pass must end.
+func (p *lifecyclePass) applyRules(ctx context.Context) error {
+	documents, err := p.Registry.BucketsWith(ctx, metadata.SettingLifecycle)
+	if err != nil {
+		return err
 	}
-	if r.AbortDays > 0 && err == nil {
-		err = w.abort(ctx, bucket, r.Prefix, now.Add(-time.Duration(r.AbortDays)*day))
+	names := slices.Sorted(maps.Keys(documents))
+	queue := make([]*bucketScan, len(names))
+	for i := range queue {
+		name := names[(p.first%len(names)+i)%len(names)]
+		queue[i] = &bucketScan{lifecyclePass: p, bucket: name, document: documents[name]}
 	}
-	if errors.Is(err, metadata.ErrBucketNotFound) {
-		return nil // deleted meanwhile, its rules too
+	for len(queue) > 0 {
+		scan := queue[0]
+		queue[0], queue = nil, queue[1:]
+		p.at(scan.bucket, len(p.failed))
+		switch more, err := scan.turn(ctx); {
+		case ctx.Err() != nil, errors.Is(err, errNotLeading):
+			return errors.Join(err, ctx.Err())
+		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, errRulesChanged):
+			// The next pass looks at the bucket again.
+		case err != nil:
+			p.failed = append(p.failed, fmt.Errorf("bucket %q: %w", scan.bucket, err))
+		case more:
+			queue = append(queue, scan)
+		}
 	}
-	return err
+	return nil
 }
 
-// expire deletes the objects of a rule last modified at that time or before.
-func (w *Lifecycle) expire(ctx context.Context, bucket string, r LifecycleRule, since time.Time) error {
-	q := metadata.ListQuery{Prefix: r.Prefix, Limit: lifecyclePage}
-	for {
-		page, err := w.Registry.Objects(ctx, bucket, q)
-		if err != nil {
-			return err
-		}
-		for _, o := range page.Objects {
-			if o.Modified.After(since) || !r.covers(o) {
-				continue
-			}
-			if err := w.wait(ctx); err != nil {
-				return err
-			}
-			switch err := w.Registry.ExpireObject(ctx, o); {
-			case err == nil:
-				w.note(func(s *LifecycleStatus) { s.Expired++ })
-			case !errors.Is(err, metadata.ErrObjectNotFound): // else it is another one by now
-				return err
-			}
-		}
-		if q.Marker = page.Next; q.Marker == "" {
-			return nil
-		}
-	}
-}
-
-// abort aborts the uploads initiated at that time or before.
-func (w *Lifecycle) abort(ctx context.Context, bucket, prefix string, since time.Time) error {
+// abort aborts the uploads below a prefix that are due. check runs before each page.
+func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check func(context.Context) error, due func(*metadata.Upload) bool) error {
 	q, afterID := metadata.ListQuery{Prefix: prefix, Limit: lifecyclePage}, ""
 	for {
-		page, err := w.Registry.Uploads(ctx, bucket, q, afterID)
+		if err := check(ctx); err != nil {
+			return err
+		}
+		page, err := p.Registry.Uploads(ctx, bucket, q, afterID)
 		if err != nil {
 			return err
 		}
 		for _, u := range page.Uploads {
-			if u.Created.After(since) {
+			if !due(&u) {
 				continue
 			}
-			if err := w.wait(ctx); err != nil {
+			if err := p.wait(ctx); err != nil {
 				return err
 			}
-			if err := w.Registry.AbortUpload(ctx, u.UploadRef); err != nil {
+			if err := p.Registry.AbortUpload(ctx, u.UploadRef); err != nil {
 				return err
 			}
-			w.note(func(s *LifecycleStatus) { s.Aborted++ })
+			p.note(func(s *LifecycleStatus) { s.Aborted++ })
 		}
 		if q.Marker, afterID = page.NextKey, page.NextID; q.Marker == "" {
 			return nil
@@ -268,32 +242,39 @@ func (w *Lifecycle) abort(ctx context.Context, bucket, prefix string, since time
 }
 
 // abortForgotten aborts uploads of any bucket that have been open for too long.
-func (w *Lifecycle) abortForgotten(ctx context.Context, now time.Time) error {
-	if w.MaxAge == 0 {
+func (p *lifecyclePass) abortForgotten(ctx context.Context) error {
+	if p.MaxAge == 0 {
 		return nil
 	}
-	buckets, _, err := w.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
+	buckets, _, err := p.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 	for _, b := range buckets {
-		failed := w.abort(ctx, b.Name, "", now.Add(-w.MaxAge))
+		failed := p.abort(ctx, b.Name, "", p.checkLeader, func(u *metadata.Upload) bool { return reached(u.Created.Add(p.MaxAge), p.now) })
 		if ctx.Err() != nil || errors.Is(failed, errNotLeading) {
 			return failed
 		}
-		if !errors.Is(failed, metadata.ErrBucketNotFound) {
+		if !errors.Is(failed, metadata.ErrBucketNotFound) && !errors.Is(failed, metadata.ErrBucketRestoring) {
 			err = errors.Join(err, failed)
 		}
 	}
 	return err
 }
 
-// wait bounds the rate of commands, and ends a pass that is no longer ours.
-func (w *Lifecycle) wait(ctx context.Context) error {
-	if !w.Leads() {
+// checkLeader ends a pass that is no longer ours.
+func (p *lifecyclePass) checkLeader(ctx context.Context) error {
+	if !p.Leads() {
 		return errNotLeading
 	}
+	return context.Cause(ctx)
+}
+
+// wait pauses before a command. After a batch it pauses for as long as the batch took, which
+// leaves at least half of the registry's time to clients.
+func (p *lifecyclePass) wait(ctx context.Context) error {
+	began := time.Now()
 	select {
-	case <-time.After(w.Pace):
-		return nil
+	case <-time.After(max(p.Pace, p.busy)):
 	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
+	p.paused, p.busy = p.paused+time.Since(began), 0
+	return p.checkLeader(ctx)
 }

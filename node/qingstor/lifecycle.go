@@ -22,16 +22,16 @@ type lifecycle struct {
 }
 
 type lifecycleRule struct {
-	ID         string              `json:"id"`
-	Status     string              `json:"status"`
-	Filter     lifecycleFilter     `json:"filter"`
-	Expiration *lifecycleExpire    `json:"expiration,omitempty"`
-	Abort      *lifecycleAbort     `json:"abort_incomplete_multipart_upload,omitempty"`
-	Transition *lifecycleTransit   `json:"transition,omitempty"`
-	OldExpire  *noncurrentVersions `json:"noncurrent_version_expiration,omitempty"`
-	OldTransit *noncurrentVersions `json:"noncurrent_version_transition,omitempty"`
-	State      string              `json:"state,omitempty"`
-	Created    int64               `json:"created,omitempty"` // Unix time; ours
+	ID         string                `json:"id"`
+	Status     string                `json:"status"`
+	Filter     lifecycleFilter       `json:"filter"`
+	Expiration *lifecycleExpire      `json:"expiration,omitempty"`
+	Abort      *lifecycleAbort       `json:"abort_incomplete_multipart_upload,omitempty"`
+	Transition *lifecycleTransit     `json:"transition,omitempty"`
+	OldExpire  *lifecycleExpire      `json:"noncurrent_version_expiration,omitempty"`
+	OldTransit *noncurrentTransition `json:"noncurrent_version_transition,omitempty"`
+	State      string                `json:"state,omitempty"`
+	Created    int64                 `json:"created,omitempty"` // Unix time; ours
 }
 
 type lifecycleFilter struct {
@@ -51,8 +51,8 @@ type lifecycleTransit struct {
 	StorageClass string `json:"storage_class"`
 }
 
-// noncurrentVersions is refused whatever it contains.
-type noncurrentVersions map[string]any
+// noncurrentTransition is refused whatever it contains.
+type noncurrentTransition map[string]any
 
 // action names what a rule does, and after how many days.
 func (r lifecycleRule) action() (name string, days int) {
@@ -63,6 +63,8 @@ func (r lifecycleRule) action() (name string, days int) {
 		return "abort", r.Abort.Days
 	case r.Transition != nil:
 		return "transition", r.Transition.Days
+	case r.OldExpire != nil:
+		return "noncurrent_version_expiration", r.OldExpire.Days
 	}
 	return "", 0
 }
@@ -104,8 +106,8 @@ func (l lifecycle) check() error {
 	}
 	ids, actions := map[string]bool{}, map[[2]string]bool{}
 	for _, r := range l.Rules {
-		if r.OldExpire != nil || r.OldTransit != nil {
-			return object.Refuse(errNotImplemented, "Versioning is not supported")
+		if r.OldTransit != nil {
+			return object.Refuse(errNotImplemented, "Lifecycle rule %q: noncurrent_version_transition is not supported", r.ID)
 		}
 		if why := r.wrong(); why != "" {
 			return object.Refuse(errInvalidRequest, "Lifecycle rule %q: %s", r.ID, why)
@@ -131,7 +133,7 @@ func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPr
 // wrong says what is wrong with a rule, "" for nothing.
 func (r lifecycleRule) wrong() string {
 	given := 0
-	for _, is := range []bool{r.Expiration != nil, r.Abort != nil, r.Transition != nil} {
+	for _, is := range []bool{r.Expiration != nil, r.Abort != nil, r.Transition != nil, r.OldExpire != nil} {
 		if is {
 			given++
 		}
@@ -145,7 +147,7 @@ func (r lifecycleRule) wrong() string {
 	case !isKeyPrefix(r.Filter.Prefix):
 		return "the prefix is not a valid key prefix"
 	case given != 1:
-		return "exactly one of expiration, transition and abort_incomplete_multipart_upload is required"
+		return "exactly one of expiration, noncurrent_version_expiration, transition and abort_incomplete_multipart_upload is required"
 	case days < 1 || days > maxLifecycleDays:
 		return "days must be between 1 and 100000"
 	case r.Transition != nil && days < minTransitionDays:
@@ -206,6 +208,8 @@ func (r lifecycleRule) read() object.LifecycleRule {
 		read.AbortDays = r.Abort.Days
 	case r.Transition != nil:
 		read.MoveDays, read.MoveTo = r.Transition.Days, r.Transition.StorageClass
+	case r.OldExpire != nil:
+		read.NoncurrentDays, read.Since = r.OldExpire.Days, metadata.Version7
 	}
 	return read
 }
@@ -226,7 +230,11 @@ func lifecycleOf(rules []object.LifecycleRule) (l lifecycle, err error) {
 		if r.MoveDays > 0 {
 			rule.Transition = &lifecycleTransit{r.MoveDays, r.MoveTo}
 		}
-		if rule.wrong() != "" || r.Larger > 0 || r.Smaller > 0 || !r.ExpireFrom.IsZero() || r.Since >= metadata.Version7 {
+		if r.NoncurrentDays > 0 {
+			rule.OldExpire = &lifecycleExpire{r.NoncurrentDays}
+		}
+		// A rule is shown only if nothing is lost, apart from the rounding of days.
+		if r.Midnights = false; rule.wrong() != "" || rule.read() != r {
 			return l, errOfS3
 		}
 		l.Rules = append(l.Rules, rule)

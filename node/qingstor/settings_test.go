@@ -116,7 +116,14 @@ func TestLifecycleDocuments(t *testing.T) {
 			t.Errorf("%s: %v", name, a)
 		}
 	}
-	s.refuses(t, put(`{"id":"1","status":"enabled","noncurrent_version_expiration":{"days":3}}`), 501, "not_implemented")
+	s.refuses(t, put(`{"id":"1","status":"enabled","noncurrent_version_transition":{"days":30}}`), 501, "not_implemented")
+	s.refuses(t, put(`{"id":"1","status":"enabled","noncurrent_version_expiration":{"days":0}}`), 400, "invalid_request")
+	s.refuses(t, put(`{"id":"1","status":"enabled","noncurrent_version_expiration":{"days":3,"newer":1}}`), 400, "invalid_request")
+	s.must(t, put(`{"id":"1","status":"enabled","noncurrent_version_expiration":{"days":3}}`), 200)
+	document, err := s.Setting(t.Context(), testBucket, metadata.SettingLifecycle)
+	if rules, _ := (Settings{}).Lifecycle(document); err != nil || len(rules) != 1 || rules[0].NoncurrentDays != 3 || rules[0].Since != metadata.Version7 {
+		t.Errorf("a rule for noncurrent versions is read as %+v, %v", rules, err)
+	}
 }
 
 // A rule has an effect a day after it was first given, however often it is

@@ -78,7 +78,7 @@ type expiration struct {
 	Days   int    `xml:",omitempty"`
 	Date   string `xml:",omitempty"`
 	Marker *bool  `xml:"ExpiredObjectDeleteMarker,omitempty"`
-	// AllVersions is a MinIO extension. An object has one version, so it changes nothing.
+	// AllVersions is a MinIO extension: an object that expires is deleted with all its versions.
 	AllVersions *bool `xml:"ExpiredObjectAllVersions,omitempty"`
 }
 
@@ -131,9 +131,17 @@ func (d lifecycle) read() (rules []object.LifecycleRule) {
 		if r.Expiration != nil {
 			read.ExpireDays = r.Expiration.Days
 			read.ExpireFrom, _ = midnight(r.Expiration.Date)
+			read.ExpireMarkers, read.AllVersions = orZero(r.Expiration.Marker), orZero(r.Expiration.AllVersions)
 		}
+		if r.Noncurrent != nil {
+			read.NoncurrentDays, read.KeepNoncurrent = orZero(r.Noncurrent.Days), orZero(r.Noncurrent.Newer)
+		}
+		read.MarkerDays = orZero(r.Markers).Days
 		if r.Abort != nil {
 			read.AbortDays = r.Abort.Days
+		}
+		for _, move := range r.OldMoves {
+			read.MoveTo = move.Class
 		}
 		for _, move := range r.Transition {
 			read.MoveDays, read.MoveTo = orZero(move.Days), move.Class
@@ -219,6 +227,9 @@ func lifecycleRuleOf(r object.LifecycleRule) lifecycleRule {
 	}
 	if r.ExpireDays > 0 {
 		rule.Expiration = &expiration{Days: r.ExpireDays}
+	}
+	if r.NoncurrentDays > 0 {
+		rule.Noncurrent = &noncurrent{Days: &r.NoncurrentDays}
 	}
 	if r.AbortDays > 0 {
 		rule.Abort = &abortion{r.AbortDays}

@@ -98,6 +98,8 @@ func (r lifecycleRule) checkExpiration() error {
 		return r.refuse(errMalformedXML, "Expiration can have only one of Days, Date and ExpiredObjectDeleteMarker")
 	case markers && len(r.criteria().Tags) > 0:
 		return r.refuse(signature.InvalidRequest, "ExpiredObjectDeleteMarker cannot be specified with tags")
+	case !timed && orZero(e.AllVersions):
+		return r.refuse(signature.InvalidArgument, "ExpiredObjectAllVersions requires Days or Date")
 	case !timed && e.Marker != nil:
 	case e.Date != "" && !isMidnight:
 		return r.refuse(signature.InvalidArgument, "'Date' must be at midnight GMT")
@@ -125,14 +127,18 @@ func (r lifecycleRule) checkTransitions() error {
 	return nil
 }
 
-// checkVersions validates the actions on old versions and delete markers, of which a bucket has none.
+// checkVersions validates the actions on noncurrent versions and delete markers.
 func (r lifecycleRule) checkVersions() error {
 	if r.Markers != nil && !lifecycleDays(r.Markers.Days) {
 		return r.refuse(signature.InvalidArgument, "'Days' for DelMarkerExpiration action must be a positive integer")
 	}
+	if f := r.criteria(); r.Markers != nil && (len(f.Tags) > 0 || f.Larger != nil || f.Smaller != nil) {
+		return r.refuse(signature.InvalidRequest, "DelMarkerExpiration cannot be specified with object sizes or tags")
+	}
 	var all []noncurrent
 	if e := r.Noncurrent; e != nil {
-		if orZero(e.Days) == 0 && orZero(e.Newer) == 0 {
+		// minio-go sends the count without days.
+		if orZero(e.Days) == 0 && (e.Days != nil || orZero(e.Newer) == 0) {
 			return r.refuse(signature.InvalidArgument, "'NoncurrentDays' for NoncurrentVersionExpiration action must be a positive integer")
 		}
 		all = append(all, *e)

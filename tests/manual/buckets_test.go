@@ -37,6 +37,7 @@ func TestLifecycle(t *testing.T) {
 	need(t, "aws")
 	m := withRootKey(t)
 	m.follow("guides/lifecycle.md#add-lifecycle-rules")
+	m.follow("guides/lifecycle.md#expire-old-versions")
 	m.follow("guides/lifecycle.md#check-that-rules-are-applied")
 	m.follow("guides/lifecycle.md#remove-the-rules")
 	m.wantStatus(200, "POST /archive/recent?uploads=", signedAsRoot)

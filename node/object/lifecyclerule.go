@@ -1,0 +1,181 @@
+package object
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+const day = 24 * time.Hour
+
+// LifecycleRule is a rule of a bucket. What is zero it does not do.
+type LifecycleRule struct {
+	ID         string
+	Off        bool
+	Prefix     string
+	Larger     int64     // it is about objects with more bytes
+	Smaller    int64     // and with fewer; 0: any
+	Given      time.Time // by the bucket's owner
+	ExpireDays int       // objects last modified so long ago are deleted
+	ExpireFrom time.Time // all objects are deleted from then on
+	Midnights  bool      // days end at midnight, UTC
+	AbortDays  int       // uploads initiated so long ago are aborted
+	MoveDays   int       // objects last modified so long ago are of another class, which is kept alike
+	MoveTo     string
+
+	NotEmpty bool             // the rule skips empty objects, which Larger cannot express
+	Tags     TagFilter        // the rule applies only to objects with these tags
+	Since    metadata.Version // the cluster version from which every node reads the rule correctly
+
+	NoncurrentDays int  // versions that were superseded so long ago are deleted
+	KeepNoncurrent int  // except for this many newest noncurrent versions of each key
+	ExpireMarkers  bool // a delete marker that is the only version of its key is deleted
+	AllVersions    bool // an object that expires is deleted with all its versions
+	MarkerDays     int  // a key that has been deleted for so long loses all its versions
+}
+
+// Ready reports whether a rule has an effect yet: its owner has a day to think again.
+func (r LifecycleRule) Ready(now time.Time) bool { return !r.Off && now.Sub(r.Given) >= day }
+
+// KeepGiven leaves rules that were there before the time they were given then.
+func KeepGiven(rules, before []LifecycleRule) {
+	given := map[LifecycleRule]time.Time{}
+	for _, r := range before {
+		at := r.Given
+		r.Given = time.Time{}
+		given[r] = at
+	}
+	for i, r := range rules {
+		r.Given = time.Time{}
+		if at, ok := given[r]; ok {
+			rules[i].Given = at
+		}
+	}
+}
+
+// selects reports whether the rule is enabled and its filter matches a version.
+func (r *LifecycleRule) selects(o *metadata.Object) bool {
+	return !r.Off && strings.HasPrefix(o.Key, r.Prefix) &&
+		(r.Larger == 0 || o.Size > r.Larger) && (r.Smaller == 0 || o.Size < r.Smaller) &&
+		(!r.NotEmpty || o.Size > 0) && r.Tags.matches(o.Tags)
+}
+
+// daysAfter returns the end of a number of days that begin at t.
+func (r *LifecycleRule) daysAfter(t time.Time, days int) time.Time {
+	if t = t.Add(time.Duration(days) * day); r.Midnights && days > 0 {
+		return t.Add(day - 1).Truncate(day)
+	}
+	return t
+}
+
+// expires returns when the rule expires a current version, or zero if it never does.
+func (r *LifecycleRule) expires(o *metadata.Object) time.Time {
+	if !r.selects(o) {
+		return time.Time{}
+	}
+	if r.ExpireDays > 0 {
+		if at := r.daysAfter(o.Modified, r.ExpireDays); !reached(r.ExpireFrom, at) {
+			return at
+		}
+	}
+	return r.ExpireFrom
+}
+
+// reached reports whether a deadline is set and is not after now.
+func reached(deadline, now time.Time) bool { return !deadline.IsZero() && !deadline.After(now) }
+
+// currentDue reports whether a current version has expired. A delete marker that has is removed
+// only if it is the last version of its key.
+func (r *LifecycleRule) currentDue(o *metadata.Object, now time.Time) bool {
+	return reached(r.expires(o), now) || o.DeleteMarker && r.ExpireMarkers && r.selects(o)
+}
+
+// keyDue reports whether all versions of a key have expired, given the current one.
+func (r *LifecycleRule) keyDue(current *metadata.Object, now time.Time) bool {
+	if current.DeleteMarker {
+		return r.MarkerDays > 0 && r.selects(current) && reached(r.daysAfter(current.Modified, r.MarkerDays), now)
+	}
+	return r.AllVersions && reached(r.expires(current), now)
+}
+
+// noncurrentDue reports whether a noncurrent version has expired, given the number of newer
+// noncurrent versions of its key.
+func (r *LifecycleRule) noncurrentDue(v *metadata.ListedVersion, newer int, now time.Time) bool {
+	return (r.NoncurrentDays > 0 || r.KeepNoncurrent > 0) && newer >= r.KeepNoncurrent &&
+		r.selects(&v.Object) && reached(r.daysAfter(v.Superseded, r.NoncurrentDays), now)
+}
+
+// removesNoncurrent reports whether the rule has an action that deletes noncurrent versions.
+func (r *LifecycleRule) removesNoncurrent() bool {
+	return r.NoncurrentDays > 0 || r.KeepNoncurrent > 0 || r.AllVersions || r.MarkerDays > 0
+}
+
+// removesMarkers reports whether the rule has an action that deletes expired delete markers.
+func (r *LifecycleRule) removesMarkers() bool {
+	return r.ExpireMarkers || r.MarkerDays > 0 || r.ExpireDays > 0 || !r.ExpireFrom.IsZero()
+}
+
+// needsScan reports whether the rule can delete an object or a version now.
+func (r *LifecycleRule) needsScan(versioned bool, now time.Time) bool {
+	return r.ExpireDays > 0 || reached(r.ExpireFrom, now) || versioned && (r.ExpireMarkers || r.removesNoncurrent())
+}
+
+// ruleGroup is a prefix and the rules that select keys only below it.
+type ruleGroup struct {
+	prefix string
+	rules  []LifecycleRule
+}
+
+// groupRules sorts the wanted rules into groups with disjoint prefixes, so that no key is listed twice.
+func groupRules(rules []LifecycleRule, wanted func(*LifecycleRule) bool) (groups []ruleGroup) {
+	rules = slices.DeleteFunc(slices.Clone(rules), func(r LifecycleRule) bool { return !wanted(&r) })
+	slices.SortFunc(rules, func(a, b LifecycleRule) int { return strings.Compare(a.Prefix, b.Prefix) })
+	for _, r := range rules {
+		if len(groups) == 0 || !strings.HasPrefix(r.Prefix, groups[len(groups)-1].prefix) {
+			groups = append(groups, ruleGroup{prefix: r.Prefix})
+		}
+		last := &groups[len(groups)-1]
+		last.rules = append(last.rules, r)
+	}
+	return groups
+}
+
+// any reports whether a rule of the group satisfies a condition.
+func (g ruleGroup) any(is func(*LifecycleRule) bool) bool {
+	for i := range g.rules {
+		if is(&g.rules[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// TagFilter is the set of tags that an object must have for a lifecycle rule to apply.
+// The zero value matches every object. Unlike a map, it keeps LifecycleRule comparable.
+type TagFilter struct {
+	pairs string // sorted by key; each key and value ends with NUL, which tags cannot contain
+}
+
+// NewTagFilter returns a filter that requires all of the given tags.
+func NewTagFilter(tags metadata.Tags) TagFilter {
+	var pairs strings.Builder
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		pairs.WriteString(key + "\x00" + tags[key] + "\x00")
+	}
+	return TagFilter{pairs.String()}
+}
+
+func (f TagFilter) matches(tags metadata.Tags) bool {
+	for rest := f.pairs; rest != ""; {
+		var key, want string
+		key, rest, _ = strings.Cut(rest, "\x00")
+		want, rest, _ = strings.Cut(rest, "\x00")
+		if value, ok := tags[key]; !ok || value != want {
+			return false
+		}
+	}
+	return true
+}

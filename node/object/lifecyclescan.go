@@ -1,0 +1,271 @@
+package object
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+const (
+	lifecycleBatch = 256 // deletes in one command
+	lifecycleTurn  = 10  // pages after which a bucket lets the next one have a turn
+)
+
+// errRulesChanged ends the scan of a bucket whose rules were changed or removed during the pass.
+var errRulesChanged = errors.New("the lifecycle rules have changed")
+
+// bucketScan applies all rules of one bucket in one listing.
+type bucketScan struct {
+	*lifecyclePass
+	bucket   string
+	document []byte
+
+	started   bool
+	versioned bool
+	batches   VersionedLifecycleRegistry // nil: objects expire one at a time
+	objects   []ruleGroup                // that are left to scan, the first from after
+	uploads   []ruleGroup
+	after     string // the last key that is done
+
+	key     keyScan
+	pending []metadata.VersionDelete
+}
+
+// keyScan is what is known about the key whose versions are being listed, newest first.
+type keyScan struct {
+	current *metadata.Object // nil: no key
+	expired bool             // the current version is due
+	purged  bool             // all versions are due
+	older   int              // noncurrent versions so far
+	kept    int              // those of them that stay
+}
+
+// turn does a bounded part of the work, and reports whether more is left.
+func (s *bucketScan) turn(ctx context.Context) (more bool, err error) {
+	if !s.started {
+		if err := s.start(ctx); err != nil {
+			return false, err
+		}
+	}
+	for pages := lifecycleTurn; len(s.objects) > 0 && err == nil; {
+		if pages <= 0 {
+			return true, nil
+		}
+		pages, err = s.scanGroup(ctx, pages)
+	}
+	return false, errors.Join(err, s.abortUploads(ctx))
+}
+
+func (s *bucketScan) start(ctx context.Context) error {
+	s.started = true
+	rules, err := s.Settings.Lifecycle(s.document)
+	if err != nil {
+		return err
+	}
+	if r, ok := s.Registry.(VersionedLifecycleRegistry); ok && r.Knows(metadata.Version7) {
+		b, err := r.BucketRights(ctx, s.bucket)
+		if err != nil {
+			return err
+		}
+		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned
+	}
+	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })
+	s.uploads = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.AbortDays > 0 })
+	return nil
+}
+
+// check returns an error if the scan must not continue. A pass can take hours, and an owner who
+// removes a rule expects the deletes to stop.
+func (s *bucketScan) check(ctx context.Context) error {
+	if err := s.checkLeader(ctx); err != nil || s.batches == nil {
+		return err
+	}
+	switch b, err := s.batches.BucketRights(ctx, s.bucket); {
+	case err != nil:
+		return err
+	case b.Restoring:
+		return metadata.ErrBucketRestoring
+	case !bytes.Equal(b.Lifecycle, s.document):
+		return errRulesChanged
+	}
+	return nil
+}
+
+// scanGroup continues with the first group of rules until it is done or has used up its pages. It
+// stops only between keys, so it never acts on what it saw of a key in an earlier turn.
+func (s *bucketScan) scanGroup(ctx context.Context, pages int) (left int, err error) {
+	g := s.objects[0]
+	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: g.prefix, Marker: s.after, Limit: lifecyclePage}}
+	for ; ; pages-- {
+		page, err := s.list(ctx, q)
+		if err != nil {
+			return 0, err
+		}
+		for i := range page.Versions {
+			switch v := &page.Versions[i]; {
+			case !v.Latest:
+				s.visitNoncurrent(g, v)
+			case s.key.current != nil && s.key.current.Key == v.Key: // the listing has returned to the newest version
+				s.visitCurrent(g, &v.Object)
+			default:
+				if s.finishKey(); pages <= 0 {
+					return 0, s.flush(ctx)
+				}
+				s.visitCurrent(g, &v.Object)
+			}
+		}
+		if page.NextKey == "" {
+			s.finishKey()
+			s.objects, s.after = s.objects[1:], ""
+			return pages - 1, s.flush(ctx)
+		}
+		if err := s.flush(ctx); err != nil {
+			return 0, err
+		}
+		q.Marker, q.VersionMarker = page.NextKey, page.NextVersion
+	}
+}
+
+func (s *bucketScan) list(ctx context.Context, q metadata.VersionQuery) (metadata.VersionPage, error) {
+	if err := s.check(ctx); err != nil {
+		return metadata.VersionPage{}, err
+	}
+	if s.batches != nil {
+		return s.batches.ObjectVersions(ctx, s.bucket, q)
+	}
+	objects, err := s.Registry.Objects(ctx, s.bucket, q.ListQuery)
+	page := metadata.VersionPage{NextKey: objects.Next}
+	for _, o := range objects.Objects {
+		page.Versions = append(page.Versions, metadata.ListedVersion{Object: o, Latest: true})
+	}
+	return page, err
+}
+
+func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
+	s.key = keyScan{current: o}
+	if o.Modified.After(s.now) { // written during the pass
+		return
+	}
+	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })
+	s.key.purged = s.versioned && g.any(func(r *LifecycleRule) bool { return r.keyDue(o, s.now) })
+}
+
+// visitNoncurrent counts only the versions that stay as newer ones, so the result does not depend
+// on how far an earlier pass came.
+func (s *bucketScan) visitNoncurrent(g ruleGroup, v *metadata.ListedVersion) {
+	k := &s.key
+	k.older++
+	switch {
+	case !k.purged && !g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(v, k.kept, s.now) }):
+		k.kept++
+	case s.isLocked(&v.Object):
+		k.kept++
+		s.locked++
+	default:
+		s.queue(&v.Object, metadata.DeleteIfNoncurrent)
+	}
+}
+
+// finishKey decides on the current version, once all others of its key have been seen.
+func (s *bucketScan) finishKey() {
+	k := s.key
+	if s.key = (keyScan{}); k.current == nil {
+		return
+	}
+	s.after = k.current.Key
+	switch {
+	case !k.expired && !k.purged:
+	case k.current.DeleteMarker:
+		if k.kept == 0 {
+			s.queue(k.current, metadata.DeleteIfLoneMarker)
+		}
+	case !k.purged || k.kept > 0 || s.isLocked(k.current):
+		s.queue(k.current, metadata.DeleteCurrentIfSeen)
+	case k.older == 0:
+		// Otherwise it waits for the next pass: an older version that refuses to be deleted
+		// would become current.
+		s.queue(k.current, metadata.DeleteAlways)
+	}
+}
+
+// isLocked saves commands that would be refused. The registry makes the decision that counts.
+func (s *bucketScan) isLocked(o *metadata.Object) bool {
+	return o.Lock.Hold == metadata.HoldOn || o.Lock.Until.After(s.now)
+}
+
+func (s *bucketScan) queue(o *metadata.Object, when metadata.DeleteWhen) {
+	s.pending = append(s.pending, metadata.VersionDelete{Key: o.Key, ID: o.Version(), Seen: o, When: when})
+}
+
+// flush proposes the pending deletes in order. Each names the row that was seen, so a version that
+// has changed since then stays.
+func (s *bucketScan) flush(ctx context.Context) error {
+	pending, size, propose := s.pending, lifecycleBatch, s.deleteBatch
+	if s.pending = nil; s.batches == nil {
+		size, propose = 1, s.expireOne
+	}
+	for batch := range slices.Chunk(pending, size) {
+		if err := s.wait(ctx); err != nil {
+			return err
+		}
+		if err := propose(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *bucketScan) expireOne(ctx context.Context, batch []metadata.VersionDelete) error {
+	err := s.Registry.ExpireObject(ctx, *batch[0].Seen)
+	if err == nil {
+		s.note(func(status *LifecycleStatus) { status.Expired++ })
+	}
+	if errors.Is(err, metadata.ErrObjectNotFound) { // it is another one by now
+		return nil
+	}
+	return err
+}
+
+func (s *bucketScan) deleteBatch(ctx context.Context, batch []metadata.VersionDelete) error {
+	began := time.Now()
+	outcomes, err := s.batches.DeleteVersions(ctx, s.bucket, batch, false)
+	s.busy = time.Since(began)
+	s.note(func(status *LifecycleStatus) {
+		for i, outcome := range outcomes {
+			switch {
+			case errors.Is(outcome.Err, metadata.ErrObjectLocked), errors.Is(outcome.Err, metadata.ErrRegistryHold):
+				s.locked++
+			case errors.Is(outcome.Err, metadata.ErrObjectChanged): // the next pass evaluates it again
+			case outcome.Err != nil:
+				err = outcome.Err
+			case !outcome.Found:
+			case batch[i].Seen.DeleteMarker:
+				status.ExpiredMarkers++
+			case batch[i].When == metadata.DeleteIfNoncurrent:
+				status.ExpiredVersions++
+			default:
+				status.Expired++
+			}
+		}
+	})
+	return err
+}
+
+func (s *bucketScan) abortUploads(ctx context.Context) error {
+	for _, g := range s.uploads {
+		err := s.abort(ctx, s.bucket, g.prefix, s.check, func(u *metadata.Upload) bool {
+			return g.any(func(r *LifecycleRule) bool {
+				return strings.HasPrefix(u.Key, r.Prefix) && reached(u.Created.Add(time.Duration(r.AbortDays)*day), s.now)
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
