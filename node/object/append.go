@@ -45,6 +45,9 @@ func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload
 	if position != o.Size {
 		return metadata.Object{}, metadata.ErrPosition
 	}
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key, Size: p.Size, Append: true}); err != nil {
+		return metadata.Object{}, err
+	}
 	number := layout.PartNumber(o.Parts)
 	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: a.ID}, number: number})
 	if err != nil {

@@ -57,6 +57,9 @@ func (s *Service) storePart(ctx context.Context, u metadata.Upload, number layou
 	if err := p.sum(u.Checksum.Algorithm); err != nil {
 		return metadata.Part{}, err
 	}
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: u.Bucket, Upload: u.ID, Part: number, Size: p.Size}); err != nil {
+		return metadata.Part{}, err
+	}
 	stored, err := s.storePayload(ctx, p, label{ref: u.UploadRef, number: number})
 	if err != nil {
 		return stored.Part, err
@@ -89,6 +92,9 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 		return metadata.Object{}, err
 	}
 	if err := s.foresee(ctx, d.Bucket, d.Key, d.If); err != nil {
+		return metadata.Object{}, err
+	}
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key, Size: p.Size}); err != nil {
 		return metadata.Object{}, err
 	}
 	d.Attributes.setKey(p.Key)

@@ -26,6 +26,9 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 	if err := s.admitUpload(ctx, d.Bucket); err != nil {
 		return metadata.Upload{}, err
 	}
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key}); err != nil {
+		return metadata.Upload{}, err
+	}
 	d.Attributes.setKey(encryption)
 	u := metadata.Upload{
 		UploadRef: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: layout.NewUploadID()},

@@ -136,5 +136,8 @@ func messageOf(err error, row errorRow) string {
 	if locked := new(metadata.LockedError); errors.As(err, &locked) {
 		return locked.Error()
 	}
+	if quota := new(metadata.QuotaError); errors.As(err, &quota) {
+		return quota.Error()
+	}
 	return row.message
 }
