@@ -1,6 +1,7 @@
 package object_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -77,13 +78,22 @@ func TestLookupRepeatsTheACLCheck(t *testing.T) {
 	}
 }
 
+// countedLookups is a registry that counts its object lookups.
+type countedLookups struct {
+	*metadatatest.Registry
+	n *int
+}
+
+func (r countedLookups) ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error) {
+	*r.n++
+	return r.Registry.ObjectVersion(ctx, bucket, key, id)
+}
+
 func TestOnlyACLsCostALookup(t *testing.T) {
 	b := newACLBench(t, metadata.Known)
 	lookups := func(user string) (n int) {
-		rights := b.rights()
-		b.registry.SetHook(func(bool) error { n++; return nil })
-		defer b.registry.SetHook(nil)
-		_ = b.service.NewJudge(t.Context()).May(object.Subject{User: user}, object.GetObject, rights, "key")
+		counting := object.New(object.Config{Registry: countedLookups{b.registry, &n}})
+		_ = counting.NewJudge(t.Context()).May(object.Subject{User: user}, object.GetObject, b.rights(), "key")
 		return n
 	}
 	if n := lookups(""); n != 0 {

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -88,7 +89,7 @@ type Draft struct {
 // Put stores an object in one piece. Its ID is fresh, so that it is an
 // upload of one part that nobody else knows of.
 func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object, error) {
-	if err := s.admitLock(ctx, d.Bucket, d.Lock); err != nil {
+	if err := cmp.Or(s.checkNotRestoring(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock)); err != nil {
 		return metadata.Object{}, err
 	}
 	if err := s.foresee(ctx, d.Bucket, d.Key, d.If); err != nil {

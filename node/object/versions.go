@@ -67,3 +67,20 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
 	return b.Versioning != metadata.Unversioned, err
 }
+
+// checkNotRestoring refuses a write before its payload is stored in vain. It trusts the cached
+// bucket only to let the write go on: the registry decides again at commit.
+func (s *Service) checkNotRestoring(ctx context.Context, bucket string) error {
+	editor, ok := s.cfg.Registry.(Editor)
+	if !ok {
+		return nil
+	}
+	if cached, err := editor.BucketRights(ctx, bucket); err != nil || !cached.Restoring {
+		return err
+	}
+	b, err := s.cfg.Registry.Bucket(ctx, bucket)
+	if err == nil && b.Restoring {
+		return metadata.ErrBucketRestoring
+	}
+	return err
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -367,4 +368,25 @@ func TestS3PoliciesOnVersions(t *testing.T) {
 		expect(apiRequest{request: onVersion("DELETE", "k", id)}, name, name == "named")
 		expect(apiRequest{request: deleteMany(`{"objects":[{"key":"k","version_id":"` + id + `"}]}`)}, name, name == "named")
 	}
+}
+
+func TestARestoreClosesTheBucket(t *testing.T) {
+	s := newServer(t)
+	s.SetClock(func() time.Time { return testNow })
+	s.setVersioning(t, "ENABLED")
+	id := s.putVersion(t, "k", "data")
+	s.SetClock(func() time.Time { return testNow.Add(time.Minute) })
+	_, err := s.BeginRestore(t.Context(), metadata.RestoreRequest{Bucket: testBucket, To: testNow})
+	s.check(err)
+	for _, r := range append(versionRequests(id),
+		request{method: "GET", target: "/mybucket/k"}, request{method: "DELETE", target: "/mybucket/k"},
+		request{method: "PUT", target: "/mybucket/k", header: []string{"Content-Length: 100", "Expect: 100-continue"}}, // never sends its body
+	) {
+		if a := s.do(t, r); a.status != 503 && r.method != "POST" || r.method != "HEAD" && !strings.Contains(a.body, "being restored") {
+			t.Errorf("%s %s = %v", r.method, r.target, a)
+		}
+	}
+	_, err = s.AbortRestore(t.Context(), testBucket)
+	s.check(err)
+	s.versionHas(t, "k", id, "data")
 }
