@@ -81,6 +81,7 @@ func (c *call) getObjectACL(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.tellVersion(o)
 	return c.answerACL(grants, o.PublicRead)
 }
 
@@ -135,12 +136,17 @@ func (c *call) putObjectACL(ctx context.Context) error {
 	if err == nil && canned == publicRead {
 		store, err = c.admitPublicRead(ctx)
 	}
+	var o metadata.Object
 	switch {
 	case err != nil:
 	case store:
-		_, err = c.Objects.PutACL(ctx, c.target(), canned == publicRead)
+		o, err = c.Objects.PutACL(ctx, c.target(), canned == publicRead)
 	default:
-		_, err = c.Objects.Stat(ctx, c.target())
+		o, err = c.Objects.Stat(ctx, c.target())
 	}
-	return dialect.Empty(c.w, http.StatusOK, err)
+	if err != nil {
+		return err
+	}
+	c.tellVersion(o)
+	return c.empty(http.StatusOK)
 }

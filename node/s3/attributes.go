@@ -75,6 +75,7 @@ func (c *call) getAttributes(ctx context.Context) error {
 			return err
 		}
 	}
+	c.tellVersion(o)
 	c.w.Header().Set("Last-Modified", httpTime(o.Modified))
 	return c.xml(answer)
 }

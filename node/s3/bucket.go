@@ -119,7 +119,11 @@ func (c *call) createBucket(ctx context.Context) error {
 			return err
 		}
 	}
-	err = c.Objects.CreateBucket(ctx, name, c.caller.BucketOwner())
+	create := c.Objects.CreateBucket
+	if locked, _ := readFlag(c.r.Header, lockBucketHeader); locked { // checkLockHeaders has validated it
+		create = c.Objects.CreateLockedBucket
+	}
+	err = create(ctx, name, c.caller.BucketOwner())
 	if errors.Is(err, metadata.ErrBucketExists) {
 		if b, found := c.Registry.Bucket(ctx, name); found == nil && (b.Owner == c.caller.Owner || b.Owner == c.caller.BucketOwner()) {
 			return errBucketOwnedByYou

@@ -41,11 +41,13 @@ type call struct {
 
 	acl       *sentACL // of PutBucketAcl or PutObjectAcl, once it is read
 	publishes bool     // the object that is written gets the ACL public-read
+
+	lock *sentLock // of PutObjectRetention or PutObjectLegalHold, once it is read
 }
 
 // Run implements dialect.Call.
 func (c *call) Run(ctx context.Context) error {
-	return c.explainHost(ctx, c.Objects.Doubt(c.verifyBeforeError(c.revealAbsent(c.run(ctx)))))
+	return c.explainHost(ctx, c.explainAbsent(c.Objects.Doubt(c.verifyBeforeError(c.revealAbsent(c.run(ctx))))))
 }
 
 // run is the order of checks.
@@ -76,7 +78,7 @@ func (c *call) share(ctx context.Context) context.Context {
 
 // hideKey turns "not found" into "denied" for callers who may not learn which keys exist.
 func (c *call) hideKey(err error) error {
-	if errors.Is(err, metadata.ErrObjectNotFound) && !c.mayKnowMissing() {
+	if object.IsAbsent(err) && !c.mayKnowMissing() {
 		return object.ErrDenied
 	}
 	return err
@@ -158,7 +160,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 
 // target is the object that the request's address names.
 func (c *call) target() object.Target {
-	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, Judge: c.judge}
+	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.judge}
 }
 
 // validate refuses what is wrong for every operation alike.

@@ -86,11 +86,10 @@ func newServer(t testing.TB) *server {
 	for _, b := range decode[struct {
 		Names []string `xml:"Buckets>Bucket>Name"`
 	}](t, s.must(request{target: "/"}, 200)).Names {
-		keys := decode[struct {
-			Keys []string `xml:"Contents>Key"`
-		}](t, s.must(request{target: "/" + b + "?encoding-type=url"}, 200)).Keys
-		for _, key := range keys {
-			s.must(request{method: "DELETE", target: "/" + b + "/" + key}, 204)
+		for _, e := range decode[versionPage](t, s.must(request{target: "/" + b + "?versions&encoding-type=url"}, 200)).Entries {
+			if e.ID != "" {
+				s.must(request{method: "DELETE", target: "/" + b + "/" + e.Key + "?versionId=" + e.ID, header: []string{bypass}}, 204)
+			}
 		}
 		s.must(request{method: "DELETE", target: "/" + b}, 204)
 	}

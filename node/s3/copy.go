@@ -54,6 +54,9 @@ func (c *call) readCopy() (wanted object.Copy, err error) {
 	if err != nil {
 		return wanted, err
 	}
+	if wanted.Lock, err = readLock(c.r.Header); err != nil {
+		return wanted, err
+	}
 	if wanted.Checksum, err = readAlgorithm(c.r.Header); err != nil {
 		return wanted, err
 	}
@@ -72,19 +75,23 @@ func (c *call) copyObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	_, version := cutVersion(c.r.Header.Get(copySource))
+	wanted.SourceByID = version != ""
+	var sourceVersion metadata.VersionID
 	wanted.Source = func(ctx context.Context) (metadata.Object, error) {
-		o, err := findSource(ctx, c, c.Objects.Stat)
+		o, bucket, err := findSource(ctx, c, c.Objects.Stat)
+		sourceVersion = shownVersion(bucket, o)
 		if err == nil && wanted.Tags == nil {
 			err = c.authoriseKeptTags(ctx, o)
 		}
 		if err == nil {
 			err = admit(o, wanted.SourceKey)
 		}
-		sameKey := object.Attributes(o.Headers).KeyMD5() == wanted.Encryption.MD5()
+		restores := wanted.SourceByID && sourceVersion != ""
 		switch {
 		case err != nil:
 			return o, err
-		case o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" && sameKey && !wanted.Encrypt && wanted.Checksum == 0:
+		case !restores && changesNothing(wanted, o):
 			return o, object.Refuse(signature.InvalidRequest, "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
 		}
 		return o, sourceHolds(c.r.Header, o)
@@ -95,7 +102,15 @@ func (c *call) copyObject(ctx context.Context) error {
 	}
 	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
 	c.tellExpiration(o)
+	c.tellVersion(o)
+	setVersion(c.w.Header(), sourceVersionHeader, sourceVersion)
 	return c.copied("CopyObjectResult", o.ETag, o.Modified, sumOfObject(o))
+}
+
+// changesNothing reports whether a request copies an object to itself as it is.
+func changesNothing(wanted object.Copy, o metadata.Object) bool {
+	return o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" &&
+		object.Attributes(o.Headers).KeyMD5() == wanted.Encryption.MD5() && !wanted.Encrypt && wanted.Checksum == 0 && wanted.Lock == metadata.Lock{}
 }
 
 func (c *call) copyPart(ctx context.Context) error {
@@ -103,7 +118,7 @@ func (c *call) copyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	source, err := findSource(ctx, c, c.Objects.Read)
+	source, bucket, err := findSource(ctx, c, c.Objects.Read)
 	if err != nil {
 		return err
 	}
@@ -127,6 +142,7 @@ func (c *call) copyPart(ctx context.Context) error {
 		return err
 	}
 	tellKey(c.w.Header(), key.MD5())
+	setVersion(c.w.Header(), sourceVersionHeader, shownVersion(bucket, info))
 	return c.copied("CopyPartResult", hexETag(part.ETag), part.Modified, sumOf(part.Checksum))
 }
 
@@ -149,9 +165,6 @@ func checkCopyRange(text string, size int64) error {
 // percent-encoding was sent raw. No second reading is tried: it could name another object.
 func parseSource(header string) (object.Target, error) {
 	text, version := cutVersion(header)
-	if version != "" && version != "null" {
-		return object.Target{}, errNoSuchVersion
-	}
 	if decoded, err := url.PathUnescape(text); err == nil {
 		text = decoded
 	}
@@ -159,26 +172,30 @@ func parseSource(header string) (object.Target, error) {
 	if !object.IsBucketName(bucket) || checkKey(key) != nil {
 		return object.Target{}, object.Refuse(signature.InvalidArgument, "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
 	}
-	return object.Target{Bucket: bucket, Key: key}, nil
+	return object.Target{Bucket: bucket, Key: key, VersionID: version}, nil
 }
 
 // cutVersion splits a copy source into the encoded name and the version ID.
-func cutVersion(header string) (name, version string) {
-	name, version, _ = strings.Cut(header, "?versionId=")
-	return name, version
+func cutVersion(header string) (name string, version metadata.VersionID) {
+	name, id, _ := strings.Cut(header, "?versionId=")
+	if decoded, err := url.PathUnescape(id); err == nil {
+		id = decoded
+	}
+	return name, metadata.VersionID(id)
 }
 
 // findSource opens the object that is to be copied, if the caller may read it.
-func findSource[T any](ctx context.Context, c *call, open func(context.Context, object.Target) (T, error)) (found T, err error) {
+func findSource[T any](ctx context.Context, c *call, open func(context.Context, object.Target) (T, error)) (found T, bucket metadata.Bucket, err error) {
 	name, err := parseSource(c.r.Header.Get(copySource))
 	if err != nil {
-		return found, err
+		return found, bucket, err
 	}
-	if err := c.authoriseSource(ctx, name); err != nil {
-		return found, err
+	if bucket, err = c.authoriseSource(ctx, name); err != nil {
+		return found, bucket, err
 	}
 	name.Judge = c.judge
-	return open(ctx, name)
+	found, err = open(ctx, name)
+	return found, bucket, err
 }
 
 // sourceHolds judges the conditions on a source. All that fail are 412, also

@@ -1,11 +1,15 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"encoding/xml"
+	"errors"
+	"net/http"
+	"slices"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -22,8 +26,8 @@ type deleteRequest struct {
 
 type deleteItem struct {
 	Key                          string
-	VersionID                    string `xml:"VersionId"`
-	ETag, LastModifiedTime, Size string // conditions
+	VersionID                    metadata.VersionID `xml:"VersionId"`
+	ETag, LastModifiedTime, Size string             // conditions
 }
 
 type deleteResult struct {
@@ -34,13 +38,35 @@ type deleteResult struct {
 
 type deletedItem struct {
 	Key       string
-	VersionID string `xml:"VersionId,omitempty"`
+	VersionID metadata.VersionID `xml:"VersionId,omitempty"` // that the request named
+	Marker    bool               `xml:"DeleteMarker,omitempty"`
+	MarkerID  metadata.VersionID `xml:"DeleteMarkerVersionId,omitempty"` // that was created or removed
 }
 
 type deleteError struct {
-	Key     string
-	Code    signature.Code
-	Message string
+	Key       string
+	VersionID metadata.VersionID `xml:"VersionId,omitempty"`
+	Code      signature.Code
+	Message   string
+}
+
+func (c *call) deleteObject(ctx context.Context) error {
+	d := meantBy(c.r.Header).deletion(c.target())
+	d.Bypass = d.VersionID != "" && c.bypasses()
+	deleted, err := c.Objects.Delete(ctx, d)
+	if err != nil {
+		return err
+	}
+	c.tellDeleted(deleted)
+	return c.empty(http.StatusNoContent)
+}
+
+// deletion is the request to delete an object, with a condition if a certain one is meant.
+func (m meant) deletion(t object.Target) object.Delete {
+	if m == (meant{}) {
+		return object.Delete{Target: t}
+	}
+	return object.Delete{Target: t, If: m.judge}
 }
 
 // deleteObjects deletes objects one by one, each with its own outcome. A key without an
@@ -60,39 +86,44 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	if len(req.Objects) == 0 || len(req.Objects) > maxDeletes {
 		return object.Refuse(errMalformedXML, "The request lists %d objects; it must list 1 to %d", len(req.Objects), maxDeletes)
 	}
-	outcomes := c.deleteAll(ctx, req.Objects)
+	deleted, outcomes := c.deleteAll(ctx, req.Objects)
+	if !slices.ContainsFunc(outcomes, func(err error) bool { return !errors.Is(err, metadata.ErrBucketRestoring) }) {
+		return metadata.ErrBucketRestoring // clients retry a 503, but not the errors inside a 200
+	}
 	var result deleteResult
 	for i, o := range req.Objects {
 		if err := outcomes[i]; err != nil {
 			row := rowOf(err)
 			message, _ := wordsOf(err, row)
-			result.Errors = append(result.Errors, deleteError{o.Key, row.code, message})
+			result.Errors = append(result.Errors, deleteError{o.Key, o.VersionID, row.code, message})
 		} else if !req.Quiet {
-			result.Deleted = append(result.Deleted, deletedItem{o.Key, o.VersionID})
+			item := deletedItem{Key: o.Key, VersionID: o.VersionID, Marker: deleted[i].DeleteMarker}
+			if item.Marker {
+				item.MarkerID = deleted[i].VersionID
+			}
+			result.Deleted = append(result.Deleted, item)
 		}
 	}
 	return c.xml(result)
 }
 
 // deleteAll deletes a few at a time. Policies speak of keys, so each is judged.
-func (c *call) deleteAll(ctx context.Context, objects []deleteItem) []error {
+func (c *call) deleteAll(ctx context.Context, objects []deleteItem) ([]metadata.Deleted, []error) {
 	c.judge.ForKeys(len(objects))
-	check := c.deleteRights()
-	_, outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {
+	check, checkBypass := c.deleteRights(policy.Needs(object.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)
+	bypass, _ := readFlag(c.r.Header, bypassHeader)
+	deleted, outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {
 		o := objects[i]
-		if err := cmp.Or(checkKey(o.Key), o.unsupported()); err != nil {
+		if err := checkKey(o.Key); err != nil {
 			return object.Delete{}, err
 		}
-		return meant{o.ETag, o.LastModifiedTime, o.Size}.deletion(object.Target{Bucket: c.bucket.Name, Key: o.Key}), check(o)
+		if err := check(o); err != nil {
+			return object.Delete{}, err
+		}
+		d := meant{o.ETag, o.LastModifiedTime, o.Size}.deletion(object.Target{Bucket: c.bucket.Name, Key: o.Key, VersionID: o.VersionID})
+		d.Bypass = bypass && o.VersionID != "" && checkBypass(o) == nil
+		return d, nil
 	})
 	c.exchange().LogFirstFailure(c, outcomes)
-	return outcomes
-}
-
-// unsupported refuses what would delete something else.
-func (o deleteItem) unsupported() error {
-	if o.VersionID != "" && o.VersionID != "null" {
-		return errNoSuchVersion
-	}
-	return nil
+	return deleted, outcomes
 }

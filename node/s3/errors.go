@@ -23,12 +23,14 @@ const (
 	errBadRequest            signature.Code = "BadRequest"
 	errBucketOwnedByYou      signature.Code = "BucketAlreadyOwnedByYou"
 	errCORSForbidden         signature.Code = "AccessForbidden"
+	errIllegalVersioning     signature.Code = "IllegalVersioningConfigurationException"
 	errInvalidBucketName     signature.Code = "InvalidBucketName"
 	errInvalidDigest         signature.Code = "InvalidDigest"
 	errInvalidEncryption     signature.Code = "InvalidEncryptionAlgorithmError"
 	errInvalidObjectState    signature.Code = "InvalidObjectState"
 	errInvalidPartNumber     signature.Code = "InvalidPartNumber"
 	errInvalidPartOrder      signature.Code = "InvalidPartOrder"
+	errInvalidRetention      signature.Code = "InvalidRetentionPeriod"
 	errInvalidStorageClass   signature.Code = "InvalidStorageClass"
 	errInvalidURI            signature.Code = "InvalidURI"
 	errKeyTooLong            signature.Code = "KeyTooLongError"
@@ -40,7 +42,7 @@ const (
 	errMetadataTooLarge      signature.Code = "MetadataTooLarge"
 	errMethodNotAllowed      signature.Code = "MethodNotAllowed"
 	errMissingLength         signature.Code = "MissingContentLength"
-	errNoSuchVersion         signature.Code = "NoSuchVersion"
+	errNoSuchLock            signature.Code = "NoSuchObjectLockConfiguration"
 )
 
 var errOwnClock = errors.New("the clock of this node is wrong")
@@ -70,6 +72,12 @@ var errorTable = []errorRow{
 	{chunked.ErrIncomplete, 400, "IncompleteBody", "The body ends before its last chunk"},
 	{object.ErrInvalid, 400, signature.InvalidArgument, "A parameter of the request is not valid"},
 	{signature.InvalidArgument, 400, "", "A parameter of the request is not valid"},
+	{metadata.ErrInvalidVersionID, 400, signature.InvalidArgument, "Invalid version id specified"},
+	{metadata.ErrRetentionPast, 400, signature.InvalidArgument, "The retain until date must be in the future"},
+	{errIllegalVersioning, 400, "", "The versioning configuration must have a Status"},
+	{errInvalidRetention, 400, "", "The default retention period must be 1 to 36500 days or 1 to 100 years"},
+	{metadata.ErrLockNotEnabled, 400, signature.InvalidRequest, "Bucket is missing Object Lock Configuration"},
+	{metadata.ErrVersioned, 400, signature.InvalidRequest, "Objects in a versioned bucket cannot be appended to"},
 	{errBadRequest, 400, "", "The request is not valid"},
 	{errInvalidBucketName, 400, "", "The specified bucket is not valid."},
 	{errInvalidDigest, 400, "", "The Content-MD5 you specified was invalid."},
@@ -99,6 +107,9 @@ var errorTable = []errorRow{
 	{object.ErrBadSHA256, 400, "XAmzContentSHA256Mismatch", "The provided 'x-amz-content-sha256' header does not match what was computed."},
 	{object.ErrDenied, 403, signature.AccessDenied, "Access Denied"},
 	{signature.AccessDenied, 403, "", "Access Denied"},
+	{metadata.ErrObjectLocked, 403, signature.AccessDenied, "Access Denied because the version is protected by object lock"},
+	{metadata.ErrRegistryHold, 403, signature.AccessDenied, "Versions in buckets with object lock cannot be deleted after a metadata restore, until an operator runs partctl registry release"},
+	{metadata.ErrQuotaExceeded, 403, "QuotaExceeded", "The quota of the bucket or its owner is exceeded. Delete objects or old versions, or ask the operator to raise the quota."},
 	{errCORSForbidden, 403, "", "CORSResponse: This CORS request is not allowed."},
 	{signature.InvalidAccessKeyID, 403, "", "The access key ID you provided does not exist in our records."},
 	{errInvalidObjectState, 403, "", "The operation is not valid for the object's storage class"},
@@ -117,10 +128,13 @@ var errorTable = []errorRow{
 	{unset["replication"], 404, "", "The replication configuration was not found"},
 	{unset["tagging"], 404, "", "The TagSet does not exist"},
 	{unset["website"], 404, "", "The specified bucket does not have a website configuration"},
-	{errNoSuchVersion, 404, "", "The specified version does not exist."},
+	{metadata.ErrVersionNotFound, 404, "NoSuchVersion", "The specified version does not exist."},
+	{errNoSuchLock, 404, "", "The specified object does not have an Object Lock configuration"},
+	{object.ErrDeleteMarker, 405, errMethodNotAllowed, "The specified method is not allowed against a delete marker."},
 	{errMethodNotAllowed, 405, "", "The specified method is not allowed against this resource."},
 	{errBucketOwnedByYou, 409, "", "Your previous request to create the named bucket succeeded and you already own it."},
 	{metadata.ErrBucketExists, 409, "BucketAlreadyExists", "The requested bucket name is not available. Please select a different name and try again."},
+	{metadata.ErrBucketState, 409, "InvalidBucketState", "Object lock needs versioning: enable versioning first, and do not suspend it."},
 	{metadata.ErrBucketNotEmpty, 409, "BucketNotEmpty", "The bucket you tried to delete is not empty"},
 	{errMissingLength, 411, "", "You must provide the x-amz-decoded-content-length HTTP header."},
 	{object.ErrPrecondition, 412, "PreconditionFailed", "At least one of the pre-conditions you specified did not hold"},
@@ -136,6 +150,7 @@ var errorTable = []errorRow{
 	{errOwnClock, 503, unavailable, "The clock of this node is wrong. Try another node."},
 	{object.ErrTooManyUploads, 503, slowDown, "The bucket has too many unfinished uploads; complete or abort some"},
 	{metadata.ErrOneCopy, 503, unavailable, "One of two nodes is offline. Writes are refused until it is back or replaced."},
+	{metadata.ErrBucketRestoring, 503, unavailable, "The bucket is being restored to an earlier time. Try again when the restore has finished."},
 	{metadata.ErrUnavailable, 503, unavailable, "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, unavailable, "This feature is not available until every node is upgraded"},
 	{metadata.ErrObjectChanged, 503, unavailable, "The source kept changing during the copy. Please try again."},
@@ -205,6 +220,9 @@ func wordsOf(err error, row errorRow) (message string, details []signature.Detai
 	}
 	if own := new(signature.Error); errors.As(err, &own) && own.Code == row.code {
 		return own.Message, own.Details
+	}
+	if own := new(metadata.LockedError); errors.As(err, &own) {
+		return "Access Denied: " + own.Error(), nil
 	}
 	if own := new(detailedError); errors.As(err, &own) {
 		return row.message, own.details

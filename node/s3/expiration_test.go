@@ -80,23 +80,3 @@ func TestExpirationHeader(t *testing.T) {
 		t.Errorf("a tagged object modified at %v: %q", modified, got)
 	}
 }
-
-func TestVersioningCanBeSuspended(t *testing.T) {
-	s := newBucket(t)
-	put := func(inner string) request {
-		return setting("versioning", "<VersioningConfiguration>"+inner+"</VersioningConfiguration>")
-	}
-	status := func() string {
-		return decode[struct{ Status string }](t, s.must(request{target: "/mybucket?versioning"}, 200)).Status
-	}
-	s.refuses(put("<Status>Enabled</Status>"), 501, "NotImplemented")
-	s.refuses(put("<Status>Suspended</Status><MfaDelete>Enabled</MfaDelete>"), 501, "NotImplemented")
-	s.refuses(put("<Status>Off</Status>"), 400, "MalformedXML")
-	if got := status(); got != "" {
-		t.Errorf("a new bucket has status %q", got)
-	}
-	s.must(put("<Status>Suspended</Status><MfaDelete>Disabled</MfaDelete>"), 200)
-	if got, other := status(), s.getByQingStor("mybucket", "versioning").body; got != "Suspended" || !strings.Contains(other, "SUSPENDED") {
-		t.Errorf("S3 returns %q, QingStor %s", got, other)
-	}
-}

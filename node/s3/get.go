@@ -77,6 +77,7 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 		return wanted, false, conditionFailed(decidingHeader(conditions, object.Fail))
 	case object.Fresh:
 		writeAttributes(header, info)
+		c.tellVersion(info)
 		return wanted, true, c.empty(http.StatusNotModified)
 	}
 	if wanted, err = c.wantedPiece(info, o); err != nil {
@@ -87,7 +88,11 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 	if strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
 		tellChecksum(header, wanted.sum)
 	}
-	c.tellExpiration(info)
+	c.tellVersion(info)
+	c.tellLock(info.Lock)
+	if c.version() == "" || c.bucket.Versioning == metadata.Unversioned { // the header is about the current version
+		c.tellExpiration(info)
+	}
 	wanted.describe(header, info.Size)
 	return wanted, false, nil
 }

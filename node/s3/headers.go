@@ -109,7 +109,6 @@ func writeAttributes(h http.Header, o metadata.Object) {
 // without it the request would do something else.
 var unsupported = []string{
 	encryption + "-Aws-Kms-Key-Id", encryption + "-Context",
-	"X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date", "X-Amz-Object-Lock-Legal-Hold",
 	"X-Amz-Website-Redirect-Location", "X-Amz-Write-Offset-Bytes",
 }
 
@@ -132,11 +131,11 @@ func (c *call) checkHeaders() error {
 			return object.Refuse(signature.NotImplemented, "The header %s is not supported for this operation", name)
 		}
 	}
-	if c.r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled") == "true" {
-		return object.Refuse(signature.NotImplemented, "Object lock is not supported")
+	if err := c.checkVersion(); err != nil {
+		return err
 	}
-	if id := c.query["versionId"]; id != "" && id != "null" && c.addr.level == objectLevel {
-		return errNoSuchVersion
+	if err := c.checkLockHeaders(c.r.Context()); err != nil {
+		return err
 	}
 	return c.checkACL(c.r.Context())
 }

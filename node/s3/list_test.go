@@ -83,7 +83,7 @@ func TestDeleteMany(t *testing.T) {
 	body := "<Delete><Object><Key>a&amp;b</Key><VersionId>null</VersionId></Object><Object><Key>gone</Key></Object><Object><Key>x</Key><VersionId>7</VersionId></Object></Delete>"
 	post := request{method: "POST", target: "/bucket?delete", body: body, header: withMD5(body)}
 	a := s.must(post, 200)
-	if !strings.Contains(a.body, "<Deleted><Key>a&amp;b</Key><VersionId>null</VersionId></Deleted><Deleted><Key>gone</Key></Deleted><Error><Key>x</Key><Code>NoSuchVersion</Code>") {
+	if !strings.Contains(a.body, "<Deleted><Key>a&amp;b</Key><VersionId>null</VersionId></Deleted><Deleted><Key>gone</Key></Deleted><Error><Key>x</Key><VersionId>7</VersionId><Code>InvalidArgument</Code>") {
 		t.Error(a.body)
 	}
 	s.refuses(request{target: "/bucket/a&b"}, 404, "NoSuchKey")

@@ -76,35 +76,56 @@ func (l *versionList) encode(b *xmlBuffer) {
 	b.text("IsTruncated", strconv.FormatBool(l.Truncated))
 	b.optional("EncodingType", l.Encoding)
 	for i := range l.Versions {
-		v := &l.Versions[i]
-		b.WriteString("<Version>")
-		v.encode(b)
-		b.text("VersionId", v.VersionID)
-		b.text("IsLatest", strconv.FormatBool(v.IsLatest))
-		b.WriteString("</Version>")
+		l.Versions[i].encode(b)
 	}
 	b.prefixes(l.Prefixes)
 	b.WriteString("</ListVersionsResult>")
 }
 
+func (v *versionItem) encode(b *xmlBuffer) {
+	open, end := "<Version>", "</Version>"
+	if v.DeleteMarker {
+		open, end = "<DeleteMarker>", "</DeleteMarker>"
+	}
+	b.WriteString(open)
+	b.text("Key", v.Key)
+	b.text("VersionId", v.VersionID)
+	b.text("IsLatest", strconv.FormatBool(v.IsLatest))
+	b.text("LastModified", v.LastModified)
+	if !v.DeleteMarker {
+		v.encodeData(b)
+	}
+	b.owner(v.Owner)
+	b.WriteString(end)
+}
+
 func (o *objectItem) encode(b *xmlBuffer) {
 	b.text("Key", o.Key)
 	b.text("LastModified", o.LastModified)
+	o.encodeData(b)
+	b.owner(o.Owner)
+}
+
+// encodeData writes the elements that a delete marker lacks.
+func (o *objectItem) encodeData(b *xmlBuffer) {
 	b.text("ETag", o.ETag)
 	b.number("Size", o.Size)
 	b.text("StorageClass", o.StorageClass)
 	b.optional("ChecksumAlgorithm", o.ChecksumAlgorithm)
 	b.optional("ChecksumType", o.ChecksumType)
-	if o.Owner != nil {
-		b.WriteString("<Owner>")
-		b.text("ID", o.Owner.ID)
-		b.text("DisplayName", o.Owner.DisplayName)
-		b.WriteString("</Owner>")
-	}
 }
 
 // xmlBuffer collects XML elements.
 type xmlBuffer struct{ bytes.Buffer }
+
+func (b *xmlBuffer) owner(u *user) {
+	if u != nil {
+		b.WriteString("<Owner>")
+		b.text("ID", u.ID)
+		b.text("DisplayName", u.DisplayName)
+		b.WriteString("</Owner>")
+	}
+}
 
 func (b *xmlBuffer) prefixes(all []commonPrefix) {
 	for _, p := range all {

@@ -55,6 +55,29 @@ func fillRandomly(t *testing.T, r *rand.Rand, v reflect.Value) {
 	}
 }
 
+// MarshalXML is the reference for versionItem.encode: struct tags cannot choose between two elements.
+func (v versionItem) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
+	type head struct {
+		Key       string
+		VersionID string `xml:"VersionId"`
+		IsLatest  bool
+	}
+	h := head{v.Key, v.VersionID, v.IsLatest}
+	if v.DeleteMarker {
+		return e.EncodeElement(struct {
+			head
+			LastModified string
+			Owner        *user
+		}{h, v.LastModified, v.Owner}, xml.StartElement{Name: xml.Name{Local: "DeleteMarker"}})
+	}
+	return e.EncodeElement(struct {
+		Key       string // hides the one in objectItem
+		VersionID string `xml:"VersionId"`
+		IsLatest  bool
+		objectItem
+	}{h.Key, h.VersionID, h.IsLatest, v.objectItem}, xml.StartElement{Name: xml.Name{Local: "Version"}})
+}
+
 func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
 	r := testrand.New(t)
 	for range 1000 {

@@ -166,6 +166,7 @@ func (c *call) completeUpload(ctx context.Context) error {
 	location := c.TrustedProxies.Scheme(c.r) + "://" + c.r.Host + c.addr.path
 	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
 	c.tellExpiration(o)
+	c.tellNewVersion(o)
 	return c.xml(completeResult{Location: location, Bucket: o.Bucket, Key: o.Key, ETag: quoted(o.ETag), Checksum: sumOfObject(o)})
 }
 

@@ -118,12 +118,8 @@ func (c *call) listObjectsV2(ctx context.Context) error {
 
 // objects is a page of the bucket, and the last key or prefix of it if more follow.
 func (c *call) objects(ctx context.Context, after string, owners bool) (list objectList, next string, err error) {
-	spell, err := c.spelling()
+	q, spell, err := c.listQuery(after)
 	if err != nil {
-		return list, "", err
-	}
-	q := metadata.ListQuery{Prefix: c.query["prefix"], Delimiter: c.query["delimiter"], Marker: after}
-	if q.Limit, err = c.query.number("max-keys", maxPage, maxPage); err != nil {
 		return list, "", err
 	}
 	list = objectList{
@@ -137,20 +133,35 @@ func (c *call) objects(ctx context.Context, after string, owners bool) (list obj
 		return list, "", err
 	}
 	list.Contents = make([]objectItem, 0, len(page.Objects))
-	for _, o := range page.Objects {
-		item := objectItem{
-			Key: spell(o.Key), LastModified: xmlTime(o.Modified), ETag: quoted(o.ETag), Size: o.Size,
-			StorageClass: object.Attributes(o.Headers).StorageClass(),
-		}
-		if o.Checksum.Algorithm != 0 {
-			item.ChecksumAlgorithm, item.ChecksumType = o.Checksum.Algorithm.String(), typeOf(o.Checksum)
-		}
-		if owners {
-			item.Owner = c.ownerOf(o.Optional)
-		}
-		list.Contents = append(list.Contents, item)
+	for i := range page.Objects {
+		list.Contents = append(list.Contents, c.listed(&page.Objects[i], spell, owners))
 	}
 	list.Prefixes = spell.prefixes(page.CommonPrefixes)
 	list.Truncated = page.Next != ""
 	return list, page.Next, nil
+}
+
+// listQuery reads the parameters that listings of objects and of versions share.
+func (c *call) listQuery(after string) (q metadata.ListQuery, spell spelling, err error) {
+	if spell, err = c.spelling(); err != nil {
+		return q, nil, err
+	}
+	q = metadata.ListQuery{Prefix: c.query["prefix"], Delimiter: c.query["delimiter"], Marker: after}
+	q.Limit, err = c.query.number("max-keys", maxPage, maxPage)
+	return q, spell, err
+}
+
+// listed returns the entry of an object in a listing.
+func (c *call) listed(o *metadata.Object, spell spelling, owner bool) objectItem {
+	item := objectItem{
+		Key: spell(o.Key), LastModified: xmlTime(o.Modified), ETag: quoted(o.ETag), Size: o.Size,
+		StorageClass: object.Attributes(o.Headers).StorageClass(),
+	}
+	if o.Checksum.Algorithm != 0 {
+		item.ChecksumAlgorithm, item.ChecksumType = o.Checksum.Algorithm.String(), typeOf(o.Checksum)
+	}
+	if owner {
+		item.Owner = c.ownerOf(o.Optional)
+	}
+	return item
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -58,6 +57,7 @@ func (c *call) getObjectTags(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.tellVersion(o)
 	answer := tagging{Space: namespace}
 	for _, key := range slices.Sorted(maps.Keys(o.Tags)) {
 		answer.Tags = append(answer.Tags, tag{key, o.Tags[key]})
@@ -78,6 +78,10 @@ func (c *call) deleteObjectTags(ctx context.Context) error {
 }
 
 func (c *call) setTags(ctx context.Context, tags metadata.Tags, status int) error {
-	_, err := c.Objects.PutTags(ctx, c.target(), tags)
-	return dialect.Empty(c.w, status, err)
+	o, err := c.Objects.PutTags(ctx, c.target(), tags)
+	if err != nil {
+		return err
+	}
+	c.tellVersion(o)
+	return c.empty(status)
 }

@@ -91,6 +91,9 @@ func (c *call) needToCreate() policy.Need {
 	if canned, _ := c.headerACL(); canned == publicRead {
 		need.All = need.All.With(policy.S3PutBucketAcl)
 	}
+	if locked, _ := readFlag(c.r.Header, lockBucketHeader); locked {
+		need.All = need.All.With(policy.S3PutBucketObjectLockConfiguration, policy.S3PutBucketVersioning)
+	}
 	return need
 }
 

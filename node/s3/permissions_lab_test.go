@@ -197,11 +197,19 @@ func (l *permissionLab) reset(row permissionRow) {
 		l.prepare(viaS3, row.request.withMethod("PUT"))
 	case "/mybucket/upload":
 		l.beginUpload(call("POST", "/upload?uploads", ""))
+	case "/mybucket/locked":
+		l.prepare(viaS3, call("PUT", "/locked", "payload"))
+		l.enableLock()
+		l.prepare(viaS3, call("PUT", "/locked?retention", retentionOf(governance, date)))
+		l.prepare(viaS3, call("PUT", "/locked?legal-hold", holdOf("OFF")))
 	case "/mybucket/picture":
 		var picture bytes.Buffer
 		l.Must(png.Encode(&picture, image.NewGray(image.Rect(0, 0, 4, 4))))
 		l.prepare(viaS3, call("PUT", "/picture", picture.String()))
 		l.prepare(viaS3, call("PUT", "/stamp", picture.String()))
+	}
+	if query == "object-lock" {
+		l.enableLock()
 	}
 	if row.publishes() {
 		l.prepare(viaS3, call("PUT", "?ownershipControls", ownership("ObjectWriter")))
@@ -242,7 +250,10 @@ func (l *permissionLab) state() string {
 	for _, target := range []string{"/?prefix=emptybucket", "/?prefix=created"} {
 		show(root, viaS3, target)
 	}
-	for _, target := range []string{"", "?uploads", "/upload?uploadId=UPLOAD", "/tagged?tagging", "/object?acl", "?ownershipControls", "?policy", "?versioning", "?cors", "?lifecycle"} {
+	for _, target := range []string{
+		"?versions", "?uploads", "/upload?uploadId=UPLOAD", "/tagged?tagging", "/object?acl", "?ownershipControls", "?policy", "?versioning", "?cors", "?lifecycle",
+		"?object-lock", "/locked?retention", "/locked?legal-hold",
+	} {
 		show(root, viaS3, "/mybucket"+target)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s3Settings)) {

@@ -293,7 +293,7 @@ func checkBucketsOfLimitedCallers(l *permissionLab) {
 	for _, who := range []identity{key, team} {
 		l.expect(who, viaS3, put("team-one", "", "X-Amz-Object-Ownership: ObjectWriter"), 403, "")
 		l.expect(who, viaS3, put("team-one", "", "X-Amz-Acl: public-read"), 403, "")
-		l.expect(who, viaS3, put("team-one", "", "X-Amz-Bucket-Object-Lock-Enabled: true"), 501, "")
+		l.expect(who, viaS3, put("team-one", "", "X-Amz-Bucket-Object-Lock-Enabled: true"), 403, "")
 		l.expect(who, viaS3, put("team-one", "<CreateBucketConfiguration><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags></CreateBucketConfiguration>"), 403, "")
 	}
 	l.expect(key, viaS3, put("team-one", "", "X-Amz-Acl: private", "X-Amz-Object-Ownership: BucketOwnerEnforced"), 200, "")

@@ -58,7 +58,7 @@ func TestEveryRouteNeedsItsActions(t *testing.T) {
 // needsFixture reports whether reset prepares more for the row than for any other.
 func (r permissionRow) needsFixture() bool {
 	path, query, _ := strings.Cut(r.request.target, "?")
-	return slices.Contains([]string{"/emptybucket", "/mybucket/upload", "/mybucket/picture"}, path) ||
+	return slices.Contains([]string{"/emptybucket", "/mybucket/upload", "/mybucket/picture", "/mybucket/locked"}, path) || query == "object-lock" ||
 		r.request.method == "OPTIONS" || r.publishes() || qingStorSettings[query] != "" || s3Settings[query] != ""
 }
 

@@ -50,9 +50,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 	if c.describesObject() {
 		c.describeWrite(op)
 	}
-	if slices.ContainsFunc(c.route.names.List(), func(a policy.S3Action) bool { _, ok := versionActions[a]; return ok }) {
-		op.Set(policy.KeyVersionID, c.query["versionId"])
-	}
+	op.Set(policy.KeyVersionID, string(c.version()))
 	if slices.Contains(heeded[c.route.op], ifNoneMatch) {
 		condition, _ := c.replaces()
 		op.SetCondition(condition)
@@ -76,6 +74,9 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		}
 	case "DeleteObject":
 		op.Set(policy.KeyIfMatch, object.Unquote(meantBy(h).etag))
+	case "PutObjectRetention", "PutObjectLegalHold":
+		lock, _ := c.bodyLock()
+		op.SetLock(lock, c.Now())
 	case "PutObjectAcl", "PutBucketAcl":
 		c.describeACL(op)
 	case "CreateBucket":
@@ -89,6 +90,8 @@ func (c *call) describeWrite(op *dialect.Operation) {
 	op.Tags = c.headerTags()
 	op.SetCreates(c.route.action != object.CreateUpload)
 	c.describeACL(op)
+	lock, _ := readLock(c.r.Header)
+	op.SetLock(lock, c.Now())
 	class, _ := readStorageClass(c.r.Header)
 	op.Set(policy.KeyStorageClass, class)
 	if c.encrypts() { // checkHeaders refuses any algorithm but ours

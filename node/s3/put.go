@@ -43,6 +43,7 @@ func (c *call) storeObject(ctx context.Context) error {
 	tellChecksum(c.w.Header(), sumOfObject(o))
 	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
 	c.tellExpiration(o)
+	c.tellNewVersion(o)
 	c.w.Header().Set("ETag", quoted(o.ETag))
 	return nil
 }
@@ -54,22 +55,12 @@ func (c *call) draft() (d object.Draft, err error) {
 	if d.Attributes, err = readAttributes(c.r.Header); err != nil {
 		return d, err
 	}
+	if d.Lock, err = readLock(c.r.Header); err != nil {
+		return d, err
+	}
 	d.Tags, err = readTags(c.r.Header)
 	return d, err
 }
 
 // restore has nothing to bring back: nothing is ever archived.
 func (c *call) restore(context.Context) error { return errInvalidObjectState }
-
-func (c *call) deleteObject(ctx context.Context) error {
-	_, err := c.Objects.Delete(ctx, meantBy(c.r.Header).deletion(c.target()))
-	return dialect.Empty(c.w, http.StatusNoContent, err)
-}
-
-// deletion is the request to delete an object, with a condition if a certain one is meant.
-func (m meant) deletion(t object.Target) object.Delete {
-	if m == (meant{}) {
-		return object.Delete{Target: t}
-	}
-	return object.Delete{Target: t, If: m.judge}
-}

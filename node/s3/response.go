@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"encoding/xml"
+	"errors"
 	"net/http"
 	"time"
 
@@ -58,7 +59,7 @@ func (c *call) Refuse(err error) dialect.Refusal {
 }
 
 func (c *call) answerError(err error, row errorRow) {
-	if row.status == http.StatusMethodNotAllowed {
+	if errors.Is(err, errMethodNotAllowed) {
 		c.w.Header().Set("Allow", allowedMethods(c.addr.level))
 	}
 	if c.r.Method == http.MethodHead {

@@ -66,7 +66,7 @@ func (c *call) need() policy.Need {
 	if c.route.action == object.CreateBucket {
 		return c.needToCreate()
 	}
-	return forVersion(policy.Need{Action: c.route.action, All: c.route.names}, c.query["versionId"])
+	return policy.Need{Action: c.route.action, All: c.route.names}.ForVersion(c.version())
 }
 
 // describesObject reports whether the headers of the request say what a new object is to have.
@@ -95,46 +95,19 @@ func (c *call) needToWrite() policy.Need {
 	return need
 }
 
-// versionActions replace an action in a request that names a version.
-var versionActions = map[policy.S3Action]policy.S3Action{
-	policy.S3GetObject:           policy.S3GetObjectVersion,
-	policy.S3GetObjectAttributes: policy.S3GetObjectVersionAttributes,
-	policy.S3DeleteObject:        policy.S3DeleteObjectVersion,
-	policy.S3GetObjectAcl:        policy.S3GetObjectVersionAcl,
-	policy.S3PutObjectAcl:        policy.S3PutObjectVersionAcl,
-	policy.S3GetObjectTagging:    policy.S3GetObjectVersionTagging,
-	policy.S3PutObjectTagging:    policy.S3PutObjectVersionTagging,
-	policy.S3DeleteObjectTagging: policy.S3DeleteObjectVersionTagging,
-}
-
-// forVersion adapts a need to a request with a version ID, which may be empty.
-func forVersion(need policy.Need, id string) policy.Need {
-	if id == "" {
-		return need
-	}
-	names := need.All.List()
-	for i, name := range names {
-		if other, ok := versionActions[name]; ok {
-			names[i] = other
-		}
-	}
-	need.All = policy.S3(names...)
-	return need
-}
-
-// authoriseSource checks that the caller may read the source of a copy.
-func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenied ...policy.S3Action) error {
+// authoriseSource checks that the caller may read the source of a copy, and returns its bucket.
+func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenied ...policy.S3Action) (metadata.Bucket, error) {
 	bucket, err := c.Objects.BucketRights(ctx, name.Bucket)
 	if err != nil {
-		return err
+		return bucket.Bucket, err
 	}
 	if owner := c.r.Header.Get("X-Amz-Source-Expected-Bucket-Owner"); owner != "" && owner != bucket.Owner {
-		return object.ErrDenied
+		return bucket.Bucket, object.ErrDenied
 	}
-	_, version := cutVersion(c.r.Header.Get(copySource))
 	read := c.newOperation()
-	read.Set(policy.KeyVersionID, version)
-	return c.check(read, forVersion(policy.Needs(object.GetObject, policy.S3GetObject), version).UnlessDenied(notDenied...), bucket, name.Key)
+	read.Set(policy.KeyVersionID, string(name.VersionID))
+	need := policy.Needs(object.GetObject, policy.S3GetObject).ForVersion(name.VersionID).UnlessDenied(notDenied...)
+	return bucket.Bucket, c.check(read, need, bucket, name.Key)
 }
 
 // authoriseKeptTags checks a copy that gives the tags of its source to another key: it reads
@@ -144,10 +117,11 @@ func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) er
 		return nil
 	}
 	readTags := policy.S3GetObjectTagging
-	if _, version := cutVersion(c.r.Header.Get(copySource)); version != "" {
+	_, version := cutVersion(c.r.Header.Get(copySource))
+	if version != "" {
 		readTags = policy.S3GetObjectVersionTagging
 	}
-	if err := c.authoriseSource(ctx, object.Target{Bucket: source.Bucket, Key: source.Key}, readTags); err != nil {
+	if _, err := c.authoriseSource(ctx, object.Target{Bucket: source.Bucket, Key: source.Key, VersionID: version}, readTags); err != nil {
 		return err
 	}
 	write, err := c.parseOperation()
@@ -158,24 +132,28 @@ func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) er
 	return c.check(write, c.need().UnlessDenied(policy.S3PutObjectTagging), c.bucket, c.addr.key)
 }
 
-// deleteRights returns a check for the keys of a batch delete. Keys with the same version ID and
-// ETag share one evaluation of the policy's conditions.
-func (c *call) deleteRights() func(deleteItem) error {
+// deleteRights returns a check of a need for the keys of a batch delete. Keys with the same
+// version ID and ETag share one evaluation of the policy's conditions.
+func (c *call) deleteRights(need policy.Need) func(deleteItem) error {
 	evaluated := map[[2]string]object.Rights{}
 	return func(item deleteItem) (err error) {
-		kind := [2]string{item.VersionID, item.ETag}
+		kind := [2]string{string(item.VersionID), item.ETag}
 		rights, ok := evaluated[kind]
 		if !ok {
 			who, op := c.subject(), c.newOperation()
-			op.Set(policy.KeyVersionID, item.VersionID)
+			op.Set(policy.KeyVersionID, string(item.VersionID))
 			op.Set(policy.KeyIfMatch, object.Unquote(item.ETag))
 			who.Values = op
-			need := forVersion(policy.Needs(object.DeleteObject, policy.S3DeleteObject), item.VersionID)
-			if rights, err = c.judge.RightsFor(who, need, c.bucket); err != nil {
+			if rights, err = c.judge.RightsFor(who, need.ForVersion(item.VersionID), c.bucket); err != nil {
 				return err
 			}
 			evaluated[kind] = rights
 		}
 		return rights.To(item.Key)
 	}
+}
+
+// may reports whether the caller has a further permission on the version that the request names.
+func (c *call) may(need policy.Need) bool {
+	return c.check(c, need.ForVersion(c.version()), c.bucket, c.addr.key) == nil
 }

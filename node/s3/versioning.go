@@ -6,48 +6,60 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// suspended is the only versioning document that is ever stored. It has the form of the
-// QingStor API, so both APIs and all earlier releases read it.
-const suspended = `{"status":"SUSPENDED"}`
+var versioningStates = enum[metadata.VersioningState]{metadata.VersioningEnabled: "Enabled", metadata.VersioningSuspended: "Suspended"}
+
+// enum has the S3 names of the values of a type. The zero value has the empty name.
+type enum[T comparable] map[T]string
+
+// parse returns the value with a name, or the zero value.
+func (e enum[T]) parse(name string) (value T, ok bool) {
+	for v, known := range e {
+		if name == known {
+			return v, true
+		}
+	}
+	return value, false
+}
 
 type versioning struct {
 	XMLName   xml.Name `xml:"VersioningConfiguration"`
 	Space     string   `xml:"xmlns,attr,omitempty"`
 	Status    string   `xml:",omitempty"`
 	MFADelete string   `xml:"MfaDelete,omitempty"`
+
+	// MinIO's extensions, which are read only to refuse them by name.
+	ExcludedPrefixes []commonPrefix `xml:",omitempty"`
+	ExcludeFolders   bool           `xml:",omitempty"`
 }
 
 func (c *call) getVersioning(ctx context.Context) error {
-	document, err := c.Registry.Setting(ctx, c.bucket.Name, metadata.SettingVersioning)
+	state, err := c.Objects.Versioning(ctx, c.bucket.Name)
 	if err != nil {
 		return err
 	}
-	answer := versioning{Space: namespace}
-	if string(document) == suspended {
-		answer.Status = "Suspended"
-	}
-	return c.xml(answer)
+	return c.xml(versioning{Space: namespace, Status: versioningStates[state]})
 }
 
-// putVersioning accepts Suspended, because a bucket already behaves that way.
 func (c *call) putVersioning(ctx context.Context) error {
 	var d versioning
 	if err := c.readXML(&d); err != nil {
 		return err
 	}
+	state, known := versioningStates.parse(d.Status)
 	switch {
-	case d.Status == "Enabled" || d.MFADelete == "Enabled":
-		return object.Refuse(signature.NotImplemented, "Versioning and MFA delete cannot be enabled")
-	case d.Status != "" && d.Status != "Suspended", d.MFADelete != "" && d.MFADelete != "Disabled":
+	case d.MFADelete == "Enabled":
+		return object.Refuse(signature.NotImplemented, "MFA delete is not supported. Use object lock to protect versions.")
+	case len(d.ExcludedPrefixes) > 0 || d.ExcludeFolders:
+		return object.Refuse(signature.NotImplemented, "ExcludedPrefixes and ExcludeFolders are not supported: versioning applies to the whole bucket. Use a lifecycle rule to delete the old versions under a prefix.")
+	case d.Status != "" && !known, d.MFADelete != "" && d.MFADelete != "Disabled":
 		return object.Refuse(errMalformedXML, "Status must be Enabled or Suspended, and MfaDelete must be Enabled or Disabled")
-	case d.Status == "Suspended":
-		if err := c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: metadata.SettingVersioning, Document: []byte(suspended)}); err != nil {
-			return err
-		}
+	case d.Status == "":
+		return errIllegalVersioning
 	}
-	return c.empty(http.StatusOK)
+	return dialect.Empty(c.w, http.StatusOK, c.Objects.SetVersioning(ctx, c.bucket.Name, state))
 }

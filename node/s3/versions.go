@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/xml"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -20,39 +21,42 @@ type versionList struct {
 	Delimiter     string         `xml:",omitempty"`
 	Truncated     bool           `xml:"IsTruncated"`
 	Encoding      string         `xml:"EncodingType,omitempty"`
-	Versions      []versionItem  `xml:"Version"`
+	Versions      []versionItem  // with the delete markers, because clients rely on their order
 	Prefixes      []commonPrefix `xml:"CommonPrefixes"`
 }
 
+// versionItem is a Version element, or a DeleteMarker element without the fields about data.
 type versionItem struct {
 	objectItem
-	VersionID string `xml:"VersionId"`
-	IsLatest  bool
+	VersionID    string
+	IsLatest     bool
+	DeleteMarker bool
 }
 
-// onlyVersion is what S3 calls the one version of an object in a bucket that keeps none.
-const onlyVersion = "null"
-
-// listVersions lists objects as those who empty a bucket want them.
+// listVersions lists versions and delete markers by key, and newest first within a key.
 func (c *call) listVersions(ctx context.Context) error {
 	after, version := c.query["key-marker"], c.query["version-id-marker"]
 	if after == "" && version != "" {
 		return object.Refuse(signature.InvalidArgument, "A version-id marker cannot be specified without a key marker.")
 	}
-	objects, next, err := c.objects(ctx, after, true)
+	q, spell, err := c.listQuery(after)
 	if err != nil {
 		return err
 	}
-	spell, _ := c.spelling()
+	var page metadata.VersionPage
+	if q.Limit > 0 {
+		if page, err = c.Objects.ListVersions(ctx, c.bucket.Name, metadata.VersionQuery{ListQuery: q, VersionMarker: metadata.VersionID(version)}); err != nil {
+			return err
+		}
+	}
 	list := versionList{
-		Name: objects.Name, Prefix: objects.Prefix, KeyMarker: spell(after), VersionMarker: version, NextKey: spell(next),
-		MaxKeys: objects.MaxKeys, Delimiter: objects.Delimiter, Truncated: objects.Truncated, Encoding: objects.Encoding, Prefixes: objects.Prefixes,
+		Name: c.bucket.Name, Prefix: spell(q.Prefix), Delimiter: spell(q.Delimiter), MaxKeys: q.Limit, Encoding: c.query["encoding-type"],
+		KeyMarker: spell(after), VersionMarker: version, NextKey: spell(page.NextKey), NextVersion: string(page.NextVersion), Truncated: page.NextKey != "",
+		Versions: make([]versionItem, len(page.Versions)), Prefixes: spell.prefixes(page.CommonPrefixes),
 	}
-	if next != "" {
-		list.NextVersion = onlyVersion
-	}
-	for _, o := range objects.Contents {
-		list.Versions = append(list.Versions, versionItem{o, onlyVersion, true})
+	for i := range page.Versions {
+		v := &page.Versions[i]
+		list.Versions[i] = versionItem{c.listed(&v.Object, spell, true), string(v.Version()), v.Latest, v.DeleteMarker}
 	}
 	return c.list(&list)
 }

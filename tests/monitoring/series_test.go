@@ -32,7 +32,7 @@ func fetch(c *testcluster.Cluster, method, url string) []byte {
 // subresources choose the operations of both dialects.
 const subresources = `acl append&position=0 attributes cname cors delete encryption image lifecycle list-type=2 location logging mirror
 	notification ownershipControls policy policyStatus publicAccessBlock replication stats tagging uploads versioning versions
-	uploadId=1 uploadId=1&partNumber=1 upload_id=1 upload_id=1&part_number=1`
+	legal-hold object-lock retention uploadId=1 uploadId=1&partNumber=1 upload_id=1 upload_id=1&part_number=1`
 
 // Whatever clients ask for, no word of theirs becomes a label, and the series stay few.
 func TestSeriesAreBounded(t *testing.T) {
