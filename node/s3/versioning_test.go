@@ -448,10 +448,9 @@ func checkPublicVersions(l *permissionLab) {
 func TestScriptsCanReadVersionHeaders(t *testing.T) {
 	t.Parallel()
 	s := newSingleNode(t, func(cfg *node.Config) { cfg.CORSOrigins = []string{"http://a"} })
-	s.must(request{method: "PUT", target: "/versions"}, 200)
-	s.answers("the cluster has version 7", request{method: "PUT", target: "/versions?versioning", body: setVersioning("Enabled").body}, 200)
-	s.must(request{method: "DELETE", target: "/versions/key"}, 204)
-	h := s.must(request{target: "/versions/key", header: []string{"Origin: http://a"}}, 404).header
+	s.answers("the cluster has version 7", setVersioning("Enabled"), 200)
+	s.must(call("DELETE", "/key", ""), 204)
+	h := s.must(call("GET", "/key", "", "Origin: http://a"), 404).header
 	if h.Get("X-Amz-Delete-Marker") != "true" || !strings.Contains(h.Get("Access-Control-Expose-Headers"), "*") {
 		t.Errorf("headers: %v", h)
 	}
