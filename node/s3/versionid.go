@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -69,11 +68,9 @@ func (c *call) tellNewVersion(o metadata.Object) {
 
 // tellDeleted reports the version that a DELETE removed, or the marker that it created.
 func (c *call) tellDeleted(d metadata.Deleted) {
-	id := d.VersionID
-	if c.bucket.Versioning != metadata.Unversioned {
-		id = cmp.Or(id, c.version()) // the version was already gone
+	if d.VersionID != metadata.NullVersion || d.DeleteMarker || c.bucket.Versioning != metadata.Unversioned {
+		setVersion(c.w.Header(), versionHeader, d.VersionID)
 	}
-	setVersion(c.w.Header(), versionHeader, id)
 	if d.DeleteMarker {
 		c.w.Header().Set(markerHeader, "true")
 	}
