@@ -186,13 +186,35 @@ var operations = []operation{
 		qingstor: exchange{request{target: "/mybucket?lifecycle"}, 200, `{"rule":[]}`},
 		s3:       exchange{request{target: "/mybucket?lifecycle"}, 404, "NoSuchLifecycleConfiguration"}},
 
-	// QingStor keeps what it is told of these; S3 takes what is so anyway.
 	{names: "put_bucket_versioning PutBucketVersioning", after: "CreateBucket",
-		qingstor: exchange{request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"SUSPENDED"}`}, 200, ""},
-		s3:       exchange{request{method: "PUT", target: "/mybucket?versioning", body: "<VersioningConfiguration/>"}, 200, ""}},
+		qingstor: exchange{request{method: "PUT", target: "/mybucket?versioning", body: `{"status":"ENABLED"}`}, 200, ""},
+		s3:       exchange{setVersioning("Enabled"), 200, ""}},
 	{names: "get_bucket_versioning GetBucketVersioning", after: "PutBucketVersioning",
-		qingstor: exchange{request{target: "/mybucket?versioning"}, 200, `{"status":"DISABLED"}`},
-		s3:       exchange{request{target: "/mybucket?versioning"}, 200, "></VersioningConfiguration>"}},
+		qingstor: exchange{request{target: "/mybucket?versioning"}, 200, `{"status":"ENABLED"}`},
+		s3:       exchange{request{target: "/mybucket?versioning"}, 200, "<Status>Enabled<"}},
+	{names: "list_object_versions ListObjectVersions", after: "PutObject PutBucketVersioning DeleteObject",
+		qingstor: exchange{request{target: "/mybucket?versions"}, 200, `"delete_marker":true`},
+		s3:       exchange{request{target: "/mybucket?versions"}, 200, "<DeleteMarker><Key>" + theKey + "</Key>"}},
+	{names: "get_object_version GetObject", after: "PutObject PutBucketVersioning DeleteObject",
+		qingstor: exchange{request{target: thePath + "?version_id=null"}, 200, "payload"},
+		s3:       exchange{request{target: thePath + "?versionId=null"}, 200, "payload"}},
+	{names: "head_object_version HeadObject", after: "PutObject PutBucketVersioning DeleteObject",
+		qingstor: exchange{request{method: "HEAD", target: thePath + "?version_id=null"}, 200, "X-Qs-Meta-K:[v]"},
+		s3:       exchange{request{method: "HEAD", target: thePath + "?versionId=null"}, 200, "X-Amz-Meta-K:[v]"}},
+	{names: "delete_object_version DeleteObject", after: "PutObject PutBucketVersioning",
+		qingstor: exchange{request{method: "DELETE", target: thePath + "?version_id=null"}, 204, ""},
+		s3:       exchange{request{method: "DELETE", target: thePath + "?versionId=null"}, 204, ""}},
+	{names: "get_object_version GetObject", after: "delete_object_version",
+		qingstor: exchange{request{target: thePath + "?version_id=null"}, 404, "object_not_exists"},
+		s3:       exchange{request{target: thePath + "?versionId=null"}, 404, "NoSuchVersion"}},
+	{names: "PutObjectLockConfiguration", after: "PutBucketVersioning",
+		s3: exchange{call("PUT", "?object-lock", defaultRetention("<Mode>GOVERNANCE</Mode><Days>1</Days>")), 200, ""}},
+	{names: "GetObjectRetention", after: "PutBucketVersioning PutObjectLockConfiguration put_object",
+		s3: exchange{request{target: thePath + "?retention"}, 200, "<Mode>GOVERNANCE<"}},
+	{names: "PutObjectRetention", after: "PutObject PutObjectLockConfiguration",
+		s3: exchange{request{method: "PUT", target: thePath + "?retention", body: retentionOf(governance, date)}, 200, ""}},
+	{names: "delete_object_version", after: "PutObjectRetention",
+		qingstor: exchange{request{method: "DELETE", target: thePath + "?version_id=null"}, 403, "permission_denied"}},
 
 	// Of these QingStor keeps what S3 cannot say, and S3 ends it.
 	{names: "put_bucket_logging", after: "CreateBucket",
@@ -226,7 +248,7 @@ const alone = `list_locations process_image fetch_object
 	get_bucket_mirror put_bucket_mirror delete_bucket_mirror
 	delete_bucket_logging delete_bucket_notification
 	SecurityTokenService GetBucketLocation GetBucketPolicyStatus
-	GetObjectLockConfiguration PutObjectLockConfiguration GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold
+	GetObjectLockConfiguration GetObjectLegalHold PutObjectLegalHold
 	GetBucketRequestPayment PutBucketRequestPayment
 	GetBucketAccelerateConfiguration PutBucketAccelerateConfiguration
 	GetBucketOwnershipControls PutBucketOwnershipControls DeleteBucketOwnershipControls

@@ -88,11 +88,6 @@ func deleteItems(pairs ...string) request {
 	return batchDelete(body + "</Delete>")
 }
 
-func (r request) with(header ...string) request {
-	r.header = append(slices.Clone(r.header), header...)
-	return r
-}
-
 // inNewBuckets runs each check as a subtest, in a bucket of its own on one node.
 func inNewBuckets(t *testing.T, checks map[string]func(*permissionLab)) {
 	t.Parallel()
