@@ -224,6 +224,9 @@ func wordsOf(err error, row errorRow) (message string, details []signature.Detai
 	if own := new(metadata.LockedError); errors.As(err, &own) {
 		return "Access Denied: " + own.Error(), nil
 	}
+	if own := new(metadata.QuotaError); errors.As(err, &own) {
+		return own.Error(), nil
+	}
 	if own := new(detailedError); errors.As(err, &own) {
 		return row.message, own.details
 	}

@@ -343,7 +343,7 @@ func TestActionsAreDistinct(t *testing.T) {
 	l.setPolicy(l.bucket, all, deny("DeleteObjectVersion:*"))
 	l.expectDenied(viaS3, call("DELETE", "/object?versionId=null", ""))
 	a := l.send(l.user, viaS3, batchDelete("<Delete><Object><Key>object</Key><VersionId>null</VersionId></Object><Object><Key>tagged</Key></Object></Delete>"))
-	if !strings.Contains(a.body, "<Deleted><Key>tagged<") || !strings.Contains(a.body, "<Error><Key>object</Key><Code>AccessDenied<") {
+	if !strings.Contains(a.body, "<Deleted><Key>tagged<") || !strings.Contains(a.body, "<Error><Key>object</Key><VersionId>null</VersionId><Code>AccessDenied<") {
 		t.Errorf("batch delete = %d %s", a.status, a.body)
 	}
 }

@@ -91,7 +91,8 @@ func (l *permissionLab) mustRefuse(why string, who identity, row permissionRow) 
 const (
 	anyKeyActions   = "ListAllMyBuckets GetBucketLocation"
 	readOnlyActions = anyKeyActions + ` ListBucket ListBucketVersions ListBucketMultipartUploads ListMultipartUploadParts GetBucketVersioning GetBucketStats
-		GetObject GetObjectVersion GetObjectAttributes GetObjectVersionAttributes GetObjectTagging GetObjectVersionTagging GetObjectAcl GetObjectVersionAcl`
+		GetObject GetObjectVersion GetObjectAttributes GetObjectVersionAttributes GetObjectTagging GetObjectVersionTagging GetObjectAcl GetObjectVersionAcl
+		GetBucketObjectLockConfiguration GetObjectRetention GetObjectLegalHold`
 	writeOnlyActions = anyKeyActions + " PutObject AbortMultipartUpload ListMultipartUploadParts"
 )
 
@@ -123,7 +124,7 @@ func TestScopedKeysOnEveryRoute(t *testing.T) {
 			if !head && !row.within(writeOnlyActions) {
 				l.mustRefuse("write-only key", writeOnly, row)
 			}
-			if !head && !row.within(anyKeyActions+" GetBucketVersioning") {
+			if !head && !row.within(anyKeyActions+" GetBucketVersioning GetBucketObjectLockConfiguration") {
 				l.mustRefuse("key for another prefix", prefixed, row)
 			}
 			if !row.within("ListAllMyBuckets") {
