@@ -35,7 +35,7 @@ func samples() []Command {
 	summed := testPart(7, 5<<20, layout.NewAttemptID(3, 1000, 9))
 	summed.Checksum = Checksum{Algorithm: checksum.CRC64NVME, Sum: make([]byte, 8)}
 	match := Condition{Kind: IfETag, ETag: "abc"}
-	return []Command{
+	return append(versionSamples(), []Command{
 		&completeUpload{Request: testRequest(5), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 7}}, Modified: created, If: match}},
 		&createUpload{Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),
@@ -133,7 +133,7 @@ func samples() []Command {
 			{Since: 70000, Sequence: 9, Upload: testUpload(1), Parts: []FreedPart{{Number: 7, Attempt: layout.NewAttemptID(3, 1000, 9)}}},
 			{Since: 70001, Sequence: 10, Upload: testUpload(2)},
 		}},
-	}
+	}...)
 }
 
 // The encoding of a command is what the logs of running clusters are made of.
@@ -332,6 +332,9 @@ func FuzzRows(f *testing.F) {
 		func() func(*codec.Coder) { return new(doneRow).code },
 		func() func(*codec.Coder) { return new(Garbage).code },
 		func() func(*codec.Coder) { return new(Object).code },
+		func() func(*codec.Coder) { return new(versionRow).code },
+		func() func(*codec.Coder) { return new(Bucket).code },
+		func() func(*codec.Coder) { return new(usageRow).code },
 		func() func(*codec.Coder) { return new(Part).code },
 		func() func(*codec.Coder) { return new(Member).code },
 		func() func(*codec.Coder) { return new(Store).code },

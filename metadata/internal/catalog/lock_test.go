@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -222,6 +223,7 @@ func TestUploadKeepsItsLock(t *testing.T) {
 }
 
 // againstLock returns commands that try to remove or alter o, or to weaken its lock.
+// None creates an object or upload with the upload ID of o: clients cannot choose that.
 func (w *twice) againstLock(o Object) []Command {
 	from, err := versionOf(o)
 	w.ok(err)
@@ -244,12 +246,13 @@ func (w *twice) againstLock(o Object) []Command {
 	provisioned, err := was.digest()
 	w.ok(err)
 	unlocked := Bucket{Name: o.Bucket, Owner: lockBucket.Owner, Versioning: VersioningSuspended}
+	restore := restorePosition{Bucket: o.Bucket, ID: testRequest(501)}
 	return []Command{
 		change(Retention{}),
 		change(w.retain(Governance, 2*oneYear).Retention),
+		change(Retention{Compliance, o.Lock.Until.Add(time.Second)}),
 		change(w.retain(Compliance, time.Second).Retention),
 		change(Retention{Compliance, o.Lock.Until.Add(-time.Hour)}),
-		change(Retention{Compliance, o.Lock.Until.Add(time.Second)}),
 		remove(versionDelete{}),
 		remove(versionDelete{ID: o.Version()}),
 		remove(versionDelete{ID: o.Version(), When: DeleteIfNoncurrent}),
@@ -261,12 +264,11 @@ func (w *twice) againstLock(o Object) []Command {
 		&copyObject{Request: id(), From: from, SourceID: o.Version(), Bucket: "b", Key: "copy"},
 		&copyObject{Request: id(), From: from, SourceID: o.Version(), Bucket: "b", Key: "copy", Move: true},
 		&putObject{PutObject{Bucket: o.Bucket, Key: o.Key, ID: testUpload(500), Part: w.part(1)}},
-		&putObject{PutObject{Bucket: "b", Key: "copy", ID: o.ID, Part: w.part(1)}},
+		&deleteObject{id(), "b", "copy"},
 		&appendObject{id(), AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: w.part(1)}},
 		&appendObject{id(), AppendObject{Bucket: "b", Key: "copy", ID: o.ID, Create: true, Part: w.part(1)}},
 		&expireObject{id(), from},
 		&deleteObject{id(), o.Bucket, o.Key},
-		&createUpload{Upload{UploadRef: ref}},
 		commitOf(ref, w.part(1)),
 		&abortUpload{ref},
 		&configureBucket{id(), BucketChange{Bucket: o.Bucket, Versioning: VersioningSuspended}},
@@ -275,69 +277,72 @@ func (w *twice) againstLock(o Object) []Command {
 		&provision{id(), provisioned, 1, &BucketSettings{Bucket: unlocked}},
 		&deleteBucket{id(), o.Bucket},
 		&deleteUser{Request: id(), ID: lockBucket.Owner},
+		&beginRestore{restore.ID, RestoreRequest{Bucket: o.Bucket, To: testClock.Add(-oneYear), Inexact: true}},
+		&stepRestore{At: restore, Changes: []RestoreChange{{Key: o.Key, Delete: true}}, Next: o.Key},
+		&haltRestore{At: restore},
 	}
 }
 
-func TestNoCommandEndsAComplianceLock(t *testing.T) {
-	const period = 30 * oneDay
-	setUp := func(t *testing.T, null bool) (*twice, Object) {
-		w := newTwice(t, Bucket{Name: lockBucket.Name, Owner: lockBucket.Owner})
-		w.b.must(&createUser{Request: layout.NewRequestID(), User: User{ID: lockBucket.Owner}})
-		o := w.put("photos", "k", 7)
-		w.ok(w.ConfigureBucket(t.Context(), BucketChange{Bucket: "photos", Versioning: VersioningEnabled, EnableLock: true}))
-		if !null {
-			return w, w.putLocked(w.retain(Compliance, period))
-		}
-		w.ok(w.changeLock(o, VersionChange{Retention: new(w.retain(Compliance, period).Retention)}))
-		return w, w.version("photos", "k", "")
+const compliancePeriod = 30 * oneDay
+
+// complianceLocked returns a version under compliance retention, which is the null version or not.
+func complianceLocked(t *testing.T, null bool) (*twice, Object) {
+	w := newTwice(t, Bucket{Name: lockBucket.Name, Owner: lockBucket.Owner})
+	w.b.must(&createUser{Request: layout.NewRequestID(), User: User{ID: lockBucket.Owner}})
+	o := w.put("photos", "k", 7)
+	w.ok(w.ConfigureBucket(t.Context(), BucketChange{Bucket: "photos", Versioning: VersioningEnabled, EnableLock: true}))
+	lock := w.retain(Compliance, compliancePeriod)
+	if !null {
+		return w, w.putLocked(lock)
 	}
-	// try applies a command, then tries to finish the job just before the period is over.
-	try := func(t *testing.T, null bool, skew time.Duration, i int) (kind commandKind, more bool) {
-		w, o := setUp(t, null)
-		w.clock = w.clock.Add(skew)
-		commands := append(w.againstLock(o), samples()...)
-		cmd := Clocked(commands[i], w.clock)
-		w.b.apply(cmd, cmd)
-		w.pass(period - time.Millisecond)
-		w.clock = testClock.Add(5 * oneYear)
-		for _, last := range []Command{
-			&deleteObject{layout.NewRequestID(), "b", "copy"},
-			&deleteObject{layout.NewRequestID(), "photos", "k"},
-			&deleteVersions{layout.NewRequestID(), "photos", true, []versionDelete{{Key: "k", ID: o.Version()}}},
-			&deleteBucket{layout.NewRequestID(), "photos"},
-		} {
-			w.b.apply(Clocked(last, w.clock))
+	w.ok(w.changeLock(o, VersionChange{Retention: &lock.Retention}))
+	return w, w.version("photos", "k", "")
+}
+
+// survives applies a command and its duplicate, checks that o is intact and locked no less than
+// before, and returns it as it is now.
+func (w *twice) survives(o Object, cmd Command) Object {
+	w.t.Helper()
+	w.b.apply(Clocked(cmd, w.clock), Clocked(cmd, w.clock))
+	v, err := findVersion(w.b.db, o.Bucket, o.Key, o.Version())
+	w.ok(err)
+	if v == nil || w.b.garbage()[o.ID] || w.b.row(o.ID, 0).Size != o.Size {
+		w.t.Fatalf("%#v destroyed the version", cmd)
+	}
+	weaker := v.Lock.Mode != Compliance || v.Lock.Until.Before(o.Lock.Until) || v.Lock.NotBefore < o.Lock.NotBefore
+	if o.Lock = v.Lock; weaker || !reflect.DeepEqual(v.Object, o) {
+		w.t.Fatalf("%#v changed the version to %+v", cmd, v.Object)
+	}
+	return o
+}
+
+// Each command is tried with a wrong clock. Then, a millisecond before the period is really over and
+// with the clock five years ahead, all of againstLock try to finish the job.
+func TestNoCommandEndsAComplianceLock(t *testing.T) {
+	w, o := complianceLocked(t, false)
+	all := append(w.againstLock(o), samples()...)
+	for kind := range kinds {
+		if kinds[kind].empty != nil && !slices.ContainsFunc(all, func(cmd Command) bool { return int(cmd.kind()) == kind }) {
+			t.Errorf("command kind %d is not tried: add it to samples or to againstLock", kind)
 		}
-		v, err := findVersion(w.b.db, "photos", "k", o.Version())
-		w.ok(err)
-		if v == nil || w.b.garbage()[o.ID] || w.b.row(o.ID, 0).Size != o.Size {
-			t.Fatalf("%#v destroyed the version", commands[i])
-		}
-		weaker := v.Lock.Mode != Compliance || v.Lock.Until.Before(o.Lock.Until) || v.Lock.NotBefore < o.Lock.NotBefore
-		if v.Lock = o.Lock; weaker || !reflect.DeepEqual(v.Object, o) {
-			t.Fatalf("%#v changed the version", commands[i])
-		}
-		return cmd.kind(), i+1 < len(commands)
 	}
 	for _, c := range []struct {
 		name string
 		null bool
 		skew time.Duration
-	}{{"ahead", false, oneYear}, {"ahead, null version", true, oneYear}, {"behind", false, -oneYear}} {
-		t.Run(c.name, func(t *testing.T) {
-			tried := map[commandKind]bool{}
-			for i, more := 0, true; more; i++ {
-				more = t.Run(fmt.Sprint(i), func(t *testing.T) { // closes its rows
-					var kind commandKind
-					kind, more = try(t, c.null, c.skew, i)
-					tried[kind] = true
-				}) && more
-			}
-			for kind := range kinds {
-				if kinds[kind].empty != nil && !tried[commandKind(kind)] && !t.Failed() {
-					t.Errorf("command kind %d was not tried: add it to samples", kind)
+	}{{"ahead", false, oneYear}, {"ahead with the null version", true, oneYear}, {"behind", false, -oneYear}} {
+		for i := range all {
+			t.Run(fmt.Sprintf("%s/kind %d", c.name, all[i].kind()), func(t *testing.T) {
+				w, o := complianceLocked(t, c.null)
+				w.clock = w.clock.Add(c.skew)
+				o = w.survives(o, append(w.againstLock(o), samples()...)[i])
+				w.clock = testClock.Add(5 * oneYear)
+				w.b.now = layout.RegistryTime(compliancePeriod.Milliseconds()) - 1
+				w.b.apply()
+				for _, cmd := range w.againstLock(o) {
+					o = w.survives(o, cmd)
 				}
-			}
-		})
+			})
+		}
 	}
 }
