@@ -119,6 +119,7 @@ func samples() []Command {
 			{Kind: EventStoreFenced, Node: testNodeID(1), Store: layout.StoreID{2, 3}, Reason: "sync failed: ü"}, {Kind: EventHealClear},
 		}},
 		&RaiseVersion{To: Version2, Members: 300},
+		&setUserQuota{testRequest(107), UserLimit{"usr-1", Quota{Bytes: 1 << 40, Objects: 1000}}},
 		&resealKeys{[]ResealedKey{
 			{HeldKey{UploadRef: ref, Object: true, DataKey: []byte{1, 2}}, []byte{3, 4}},
 			{HeldKey{UploadRef: ref, DataKey: []byte{1, 2}}, []byte{5}},
