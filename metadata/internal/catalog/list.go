@@ -75,7 +75,8 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 			if err := row(it.Value()); err != nil {
 				return nil, "", err
 			}
-			count, last, ok = count+1, key, it.Next()
+			// Unlike Next, NextPrefix seeks past the old values of a row that is overwritten often.
+			count, last, ok = count+1, key, it.NextPrefix()
 			continue
 		}
 		above := successor(l.encode(bytes.Clone(l.base), prefix))
@@ -106,8 +107,15 @@ func (r *Catalog) Objects(ctx context.Context, bucket string, q ListQuery) (Obje
 }
 
 func listObjects(rows pebble.Reader, bucket string, q ListQuery) (page ObjectPage, err error) {
-	if _, err := readableBucket(rows, bucket); err != nil || q.Limit <= 0 {
+	b, err := readableBucket(rows, bucket)
+	if err != nil || q.Limit <= 0 {
 		return page, err
+	}
+	if b.Versioning != Unversioned { // if every key has a delete marker, there are only tombstones to step over
+		var u usageRow
+		if _, err := getRow(rows, usageKey(bucket), u.code); err != nil || u.Objects == 0 {
+			return page, err
+		}
 	}
 	l := listing{
 		base:   objectsPrefix(bucket),

@@ -273,6 +273,15 @@ func TestVersionPageReadsOnlyItsOwnRows(t *testing.T) {
 	}
 }
 
+func TestListingOfDeletedKeysReadsNoRows(t *testing.T) {
+	l, steps := newListBench(newBench(t), VersioningEnabled), 0
+	histories["markers"](l, 100)
+	l.flush()
+	if page, err := listObjects(countingRows{l.db, &steps}, "b", ListQuery{Limit: 10}); err != nil || len(page.Objects)+steps > 0 {
+		t.Errorf("%d objects in %d steps, %v", len(page.Objects), steps, err)
+	}
+}
+
 var listedVersions = flag.Int("versions", 1000, "versions or delete markers in BenchmarkListing")
 
 // BenchmarkListing reads pages of 1,000 entries from a database on disk. The bucket has a history,
@@ -296,12 +305,14 @@ func BenchmarkListing(b *testing.B) {
 			}
 			histories[name](l, *listedVersions)
 			l.flush()
+			written := time.Now()
 			l.measurePages(b, "fresh")
 			for idle := 0; idle < 10; idle++ {
 				if time.Sleep(100 * time.Millisecond); db.Metrics().Compact.NumInProgress > 0 {
 					idle = 0
 				}
 			}
+			b.Logf("settled %v after the last command", time.Since(written).Round(100*time.Millisecond))
 			l.measurePages(b, "settled")
 		})
 	}
