@@ -110,14 +110,14 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 	return bucket.Bucket, c.check(read, need, bucket, name.Key)
 }
 
-// authoriseKeptTags checks a copy that gives the tags of its source to another key: it reads
-// and writes them.
+// authoriseKeptTags checks a copy that gives the tags of its source to another key, or brings
+// back those of a version: it reads and writes them.
 func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) error {
-	if len(source.Tags) == 0 || source.Bucket == c.bucket.Name && source.Key == c.addr.key {
+	_, version := cutVersion(c.r.Header.Get(copySource))
+	if len(source.Tags) == 0 || source.Bucket == c.bucket.Name && source.Key == c.addr.key && version == "" {
 		return nil
 	}
 	readTags := policy.S3GetObjectTagging
-	_, version := cutVersion(c.r.Header.Get(copySource))
 	if version != "" {
 		readTags = policy.S3GetObjectVersionTagging
 	}
