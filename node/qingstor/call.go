@@ -115,7 +115,7 @@ func (c *call) validate(context.Context) error {
 // Describe implements dialect.Call.
 func (c *call) Describe(a *dialect.Access) {
 	a.Dialect, a.Bucket, a.Key = "qingstor", c.addr.bucket, c.addr.key
-	a.Upload, a.Part = c.query.get("upload_id"), c.query.get("part_number")
+	a.VersionID, a.Upload, a.Part = string(c.version()), c.query.get("upload_id"), c.query.get("part_number")
 	a.SetClient(c.r, c.caller, c.TrustedProxies)
 	a.SetDecision(c.judge)
 	a.Sets = c.route != nil && c.route.sets()

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/s3"
 )
 
 const unknownVersion = "0123456789abcdef0123456789abcdef"
@@ -389,4 +391,35 @@ func TestARestoreClosesTheBucket(t *testing.T) {
 	_, err = s.AbortRestore(t.Context(), testBucket)
 	s.check(err)
 	s.versionHas(t, "k", id, "data")
+}
+
+// Bringing back a version also brings back its tags, which may be what grants access to the key.
+func TestCopyingAVersionOntoItsKeyWritesTags(t *testing.T) {
+	b := newBothAPIs(t)
+	b.must(testKey, byS3("PUT", "/mybucket", ""), byQingStor("PUT", "/mybucket?versioning", `{"status":"ENABLED"}`),
+		byS3("PUT", "/mybucket/k", "old", "X-Amz-Tagging: public=yes"))
+	id := string(b.registry.stored("mybucket")["k"].VersionID)
+	b.must(testKey, byS3("PUT", "/mybucket/k", "new"), byS3("PUT", "/mybucket?policy",
+		`{"Statement":[{"Effect":"Deny","Principal":"*","Resource":"arn:aws:s3:::mybucket/*","Action":"s3:PutObjectTagging"}]}`))
+	for _, r := range []apiRequest{
+		byS3("PUT", "/mybucket/k", "", "X-Amz-Copy-Source: /mybucket/k?versionId="+id),
+		byQingStor("PUT", "/mybucket/k", "", "X-Qs-Copy-Source: /mybucket/k?version_id="+id),
+	} {
+		if w := b.send(testKey, r); w.Code != 403 {
+			t.Errorf("%v = %d %s, want 403", r.header, w.Code, w.Body)
+		}
+	}
+}
+
+func TestTheAccessLogNamesTheVersion(t *testing.T) {
+	b := newBothAPIs(t)
+	var logged []string
+	observe, now := func(a *dialect.Access) { logged = append(logged, a.VersionID) }, func() time.Time { return testNow }
+	objects := b.qs.(*handler).Objects
+	b.qs.(*handler).Observer = observe
+	b.s3 = s3.NewHandler(s3.Config{Registry: b.registry, Objects: objects, Keys: testKeys, Now: now, Observer: observe})
+	b.must(testKey, byS3("PUT", "/mybucket", ""), byS3("DELETE", "/mybucket/k?versionId=null", ""), byQingStor("DELETE", "/mybucket/k?version_id=null", ""))
+	if want := []string{"", "null", "null"}; !slices.Equal(logged, want) {
+		t.Errorf("logged %q, want %q", logged, want)
+	}
 }

@@ -182,7 +182,7 @@ func (c *call) validate(context.Context) error {
 // Describe implements dialect.Call.
 func (c *call) Describe(a *dialect.Access) {
 	a.Dialect, a.Bucket, a.Key = "s3", c.addr.bucket, c.addr.key
-	a.Upload, a.Part = c.query["uploadId"], c.query["partNumber"]
+	a.VersionID, a.Upload, a.Part = string(c.version()), c.query["uploadId"], c.query["partNumber"]
 	a.SetClient(c.r, c.caller, c.TrustedProxies)
 	a.SetDecision(c.judge)
 	a.Sets = c.route != nil && c.route.sets()

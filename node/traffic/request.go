@@ -21,6 +21,7 @@ type Request struct {
 	AccessKey string     `json:"access_key,omitempty"`
 	Bucket    string     `json:"bucket,omitempty"`
 	Key       string     `json:"key,omitempty"`
+	VersionID string     `json:"version_id,omitempty"` // that the request names
 	Upload    string     `json:"upload,omitempty"`
 	Part      string     `json:"part,omitempty"`
 	BytesIn   int64      `json:"bytes_in"` // of the body, as it came
@@ -46,8 +47,8 @@ func clip(text string) string { return strings.Clone(text[:min(len(text), maxTex
 
 // clipped returns r as it is kept, and about how many bytes that takes.
 func (r Request) clipped() (_ Request, bytes int) {
-	bytes = 464
-	for _, text := range []*string{&r.Bucket, &r.Key, &r.Upload, &r.Part, &r.Agent, &r.ParentKey, &r.Session, &r.Subject} {
+	bytes = 480
+	for _, text := range []*string{&r.Bucket, &r.Key, &r.VersionID, &r.Upload, &r.Part, &r.Agent, &r.ParentKey, &r.Session, &r.Subject} {
 		*text = clip(*text)
 		bytes += len(*text)
 	}
