@@ -24,11 +24,11 @@ type Verdict struct {
 	info porcupine.LinearizationInfo
 }
 
-// Check searches for orders of the operations that explain their answers, key
-// by key, for about as long as timeout.
+// Check searches for orders of the operations that explain their answers, one
+// partition at a time, for about as long as timeout.
 func Check(ops []Operation, timeout time.Duration) Verdict {
 	var rest []porcupine.Operation
-	for _, key := range byKey(operations(ops)) {
+	for _, key := range partitions(operations(ops)) {
 		if !explained(key, timeout/4) {
 			rest = append(rest, key...)
 		}
@@ -61,7 +61,7 @@ func explained(ops []porcupine.Operation, patience time.Duration) bool {
 		case in.Kind == PutPart || in.Kind == PutObject:
 			if seen[in.Parts[0].ETag] { // ETags are unique, so it had its effect
 				sure = append(sure, op)
-			} else if contested && in.Kind == PutObject {
+			} else if contested && in.Kind == PutObject || in.Bucket != "" {
 				doubtful = append(doubtful, op) // others may have been refused for it
 			}
 		default:
@@ -96,6 +96,9 @@ func seenETags(ops []porcupine.Operation) map[string]bool {
 			seen[out.ETag] = true
 			for _, p := range out.Parts {
 				seen[p.ETag] = true
+			}
+			for _, v := range out.Versions {
+				seen[v.ETag] = true
 			}
 		}
 	}
@@ -137,22 +140,22 @@ func (v Verdict) Save(dir, name string, ops []Operation) error {
 	)
 }
 
-// model is the state of one key, as porcupine wants it.
+// model is the state of one partition, as porcupine wants it.
 var model = porcupine.Model{
-	Partition: byKey,
-	Init:      func() any { return &state{} },
+	Partition: partitions,
+	Init:      func() any { return &bucket{} },
 	Step: func(s, in, out any) (bool, any) {
-		return s.(*state).step(in.(Input), out.(Output))
+		return s.(*bucket).step(in.(Input), out.(Output))
 	},
-	Equal:             func(s, t any) bool { return s.(*state).equal(t.(*state)) },
+	Equal:             func(s, t any) bool { return s.(*bucket).equal(t.(*bucket)) },
 	DescribeOperation: func(in, out any) string { return describe(in.(Input), out.(Output)) },
-	DescribeState:     func(s any) string { return s.(*state).String() },
+	DescribeState:     func(s any) string { return s.(*bucket).String() },
 }
 
-func byKey(ops []porcupine.Operation) (parts [][]porcupine.Operation) {
+func partitions(ops []porcupine.Operation) (parts [][]porcupine.Operation) {
 	at := make(map[string]int)
 	for _, op := range ops {
-		key := op.Input.(Input).Key
+		key := op.Input.(Input).Partition()
 		i, known := at[key]
 		if !known {
 			i = len(parts)

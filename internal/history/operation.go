@@ -26,12 +26,19 @@ const (
 	HeadObject
 	DeleteObject
 	FindUpload // is it open? Not asked over HTTP, where a list says more
+
+	// The following need Input.Bucket.
+
+	ListVersions // of the whole bucket, in one page
+	SetRetention
+	SetHold
+	SetQuota
 )
 
 var kindNames = [...]string{
 	Initiate: "initiate", PutPart: "put part", ListParts: "list parts", Complete: "complete", Abort: "abort",
 	PutObject: "put object", GetObject: "get object", HeadObject: "head object", DeleteObject: "delete object",
-	FindUpload: "find upload",
+	FindUpload: "find upload", ListVersions: "list versions", SetRetention: "set retention", SetHold: "set hold", SetQuota: "set quota",
 }
 
 func (k Kind) String() string {
@@ -44,7 +51,7 @@ func (k Kind) String() string {
 // Reads reports whether operations of this kind change nothing: if the answer
 // is unknown, there is nothing to know.
 func (k Kind) Reads() bool {
-	return k == ListParts || k == GetObject || k == HeadObject || k == FindUpload
+	return k == ListParts || k == GetObject || k == HeadObject || k == FindUpload || k == ListVersions
 }
 
 // Part is one part as it was sent, listed, asked for or read back. ETags are
@@ -69,23 +76,44 @@ type Input struct {
 
 	// Dialect is what the client spoke. One store answers all of them.
 	Dialect string `json:"dialect,omitempty"`
+
+	// Bucket names a bucket with versioning and object lock. If it is empty, the key is in an
+	// unversioned bucket without a quota, and the fields below are not used.
+	Bucket  string `json:"bucket,omitempty"`
+	Version string `json:"version,omitempty"` // an ID from an earlier response; "" is the current version
+	Lock    Lock   `json:"lock,omitzero"`     // PutObject, SetRetention, SetHold
+	Bypass  bool   `json:"bypass,omitempty"`  // of governance retention
+	Quota   Quota  `json:"quota,omitzero"`    // SetQuota
 }
 
 // Conditional reports whether something must be there, or nothing.
 func (in Input) Conditional() bool { return in.IfAbsent || in.IfETag != "" }
+
+// Partition names the operations that must be checked together: those on one key or, because a
+// quota spans keys, those in one versioned bucket.
+func (in Input) Partition() string {
+	if in.Bucket != "" {
+		return "bucket " + in.Bucket
+	}
+	return "key " + in.Key
+}
 
 // Outcome is what an answer says.
 type Outcome uint8
 
 // The outcomes.
 const (
-	Unknown  Outcome = iota // no answer, or one that admits to know nothing
-	OK                      // done
-	NotFound                // there was no such upload or object
-	Refused                 // the parts of a Complete cannot become an object, or a condition does not hold
+	Unknown   Outcome = iota // no answer, or one that admits to know nothing
+	OK                       // done
+	NotFound                 // there was no such upload or object
+	Refused                  // the parts of a Complete cannot become an object, or a condition does not hold
+	Locked                   // retention or a legal hold forbids it
+	OverQuota                // it would exceed the quota
 )
 
-func (o Outcome) String() string { return [...]string{"unknown", "ok", "not found", "refused"}[o] }
+func (o Outcome) String() string {
+	return [...]string{"unknown", "ok", "not found", "refused", "locked", "over quota"}[o]
+}
 
 // Output is what was answered.
 type Output struct {
@@ -94,6 +122,11 @@ type Output struct {
 	ETag    string  `json:"etag,omitempty"`   // of the part or object, without quotes
 	Size    int64   `json:"size,omitempty"`   // HeadObject
 	Parts   []Part  `json:"parts,omitempty"`  // ListParts: as listed; GetObject: as read, without numbers
+
+	Version  string    `json:"version,omitempty"`  // ID of the version that was created or read
+	Marker   bool      `json:"marker,omitempty"`   // a delete marker was created, found or removed
+	Lock     *Lock     `json:"lock,omitempty"`     // of the version that was read; nil if the API does not report it
+	Versions []Version `json:"versions,omitempty"` // ListVersions: by key, newest first
 }
 
 // Operation is one call of one client. Times are nanoseconds of one monotonic
@@ -122,6 +155,7 @@ func describe(in Input, out Output) string {
 	if len(in.Parts) > 0 {
 		fmt.Fprintf(&b, " %s", describeParts(in.Parts))
 	}
+	describeVersionInput(&b, in)
 	if in.IfAbsent {
 		b.WriteString(" if absent")
 	}
@@ -141,6 +175,7 @@ func describe(in Input, out Output) string {
 	if out.Outcome == OK && (in.Kind == ListParts || in.Kind == GetObject) {
 		fmt.Fprintf(&b, " %s", describeParts(out.Parts))
 	}
+	describeVersionOutput(&b, out)
 	return b.String()
 }
 
