@@ -19,7 +19,8 @@ import (
 // uploads each. What is asked about one key says nothing about another, so a
 // subject gives way to a fresh one before its history is long to check.
 type subjects struct {
-	recorder *history.Recorder
+	recorder  *history.Recorder
+	versioned versionedBuckets
 
 	mu     sync.Mutex
 	number int
@@ -85,7 +86,11 @@ func (w *world) client(ctx context.Context, s *subjects, place int, seed uint64,
 			time.Sleep(think)
 			continue
 		}
-		if p := all[place%len(all)]; p.incarnation.Load() != 0 {
+		switch p := all[place%len(all)]; {
+		case p.incarnation.Load() == 0:
+		case rng.IntN(3) == 0:
+			w.askVersioned(ctx, c, s.versioned.pick(), p, rng)
+		default:
 			w.ask(ctx, c, s, p, rng)
 		}
 		time.Sleep(time.Duration(rng.Int64N(int64(think))))
@@ -239,8 +244,12 @@ func (w *world) outcomeOf(k history.Kind, err error) history.Outcome {
 		return history.OK
 	case errors.Is(err, ErrUnavailable):
 		return history.Unknown
-	case errors.Is(err, ErrUploadNotFound), errors.Is(err, ErrObjectNotFound):
+	case errors.Is(err, ErrUploadNotFound), errors.Is(err, ErrObjectNotFound), errors.Is(err, ErrVersionNotFound):
 		return history.NotFound
+	case errors.Is(err, ErrObjectLocked):
+		return history.Locked
+	case errors.Is(err, ErrQuotaExceeded):
+		return history.OverQuota
 	case errors.Is(err, ErrPartNotFound), errors.Is(err, ErrPrecondition):
 		return history.Refused
 	case errors.Is(err, ErrNotYet):

@@ -18,12 +18,13 @@ import (
 
 var virtualSeed = flag.Uint64("virtual.seed", 0, "live the life of this seed alone")
 
-// mustHit are the faults that a day does not pass without.
+// mustHit are the faults and outcomes that a day does not pass without.
 var mustHit = []string{
 	"crashes", "crashes in the middle of writing", "crashes that tear", "power loss of all", "restart", "wiped disk",
 	"isolation", "one-way cut", "partition", "storm", "calls cut", "dials cut", "messages lost", "calls repeated",
 	"streams held", "streams reset", "streams repeated",
 	"leadership transfer", "demotion", "clock jump forward", "clock jump back",
+	"versioned: ok", "versioned: not found", "versioned: locked", "versioned: over quota", "versioned: unknown",
 }
 
 // The registry keeps its promises whatever the network, the disks and the
@@ -163,7 +164,7 @@ func checkHistory(t *testing.T, seed uint64, operations []history.Operation) {
 	t.Helper()
 	byKey := map[string][]history.Operation{}
 	for _, op := range operations {
-		byKey[op.Input.Key] = append(byKey[op.Input.Key], op)
+		byKey[op.Input.Partition()] = append(byKey[op.Input.Partition()], op)
 	}
 	for key, ops := range byKey {
 		verdict := history.Check(ops, time.Minute)
