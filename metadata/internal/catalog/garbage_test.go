@@ -325,7 +325,7 @@ func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 	for _, u := range m.uploads {
 		parts[u.ref.ID] = len(u.parts)
 	}
-	for _, u := range m.objects {
+	for u := range m.payloads() {
 		parts[u.ref.ID] = len(u.parts)
 	}
 	named := 0
@@ -375,7 +375,7 @@ func (m *model) isLateWidening(cmd Command) bool {
 	if m.uploads[x.Upload] != nil {
 		return false
 	}
-	for _, u := range m.objects {
+	for u := range m.payloads() {
 		if _, named := u.parts[x.Number]; named && u.ref.ID == x.Upload {
 			return false
 		}

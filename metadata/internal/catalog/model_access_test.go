@@ -17,12 +17,13 @@ type accessModel struct {
 	keys     map[string]AccessKey
 	settings map[[2]string]string
 	domains  map[string]string // the bucket of each
+	quotas   map[string]Quota  // of users
 }
 
 func newAccessModel() accessModel {
 	return accessModel{
 		owners: map[string]string{"b": "me"}, users: map[string]User{}, keys: map[string]AccessKey{},
-		settings: map[[2]string]string{}, domains: map[string]string{},
+		settings: map[[2]string]string{}, domains: map[string]string{}, quotas: map[string]Quota{},
 	}
 }
 
@@ -40,7 +41,11 @@ func (m *model) applyAccess(cmd Command) error {
 			if _, ok := a.users[x.User.ID]; ok {
 				return ErrUserExists
 			}
-			a.users[x.User.ID] = x.User
+			u := x.User
+			if m.version >= Version7 {
+				u.Epoch = Epoch(x.Request)
+			}
+			a.users[u.ID] = u
 			return nil
 		})
 	case *deleteUser:
@@ -68,7 +73,7 @@ func (m *model) applyAccess(cmd Command) error {
 		})
 	case *changeSetting:
 		return m.once(x.Request, func() error {
-			if !m.buckets[x.Bucket] {
+			if m.buckets[x.Bucket] == nil {
 				return ErrBucketNotFound
 			}
 			at := [2]string{x.Bucket, string(x.Setting)}
@@ -81,7 +86,7 @@ func (m *model) applyAccess(cmd Command) error {
 		return m.once(x.Request, func() error {
 			of, taken := a.domains[x.Domain.Name]
 			switch {
-			case !m.buckets[x.Domain.Bucket]:
+			case m.buckets[x.Domain.Bucket] == nil:
 				return ErrBucketNotFound
 			case taken && of != x.Domain.Bucket:
 				return ErrDomainTaken
@@ -91,7 +96,7 @@ func (m *model) applyAccess(cmd Command) error {
 		})
 	case *unbindDomain:
 		return m.once(x.Request, func() error {
-			if !m.buckets[x.Bucket] {
+			if m.buckets[x.Bucket] == nil {
 				return ErrBucketNotFound
 			}
 			if a.domains[x.Name] == x.Bucket {
@@ -118,6 +123,7 @@ func (a *accessModel) deleteUser(id string) error {
 		}
 	}
 	delete(a.users, id)
+	delete(a.quotas, id)
 	return nil
 }
 

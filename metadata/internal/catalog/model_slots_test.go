@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -251,8 +252,8 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	}
 	events, _, err := lastEvents(b.db, MaxEvents)
 	for i, e := range events {
-		if e.Kind == EventRepairChanged {
-			events[i].Reason = "" // words
+		if e.Kind == EventRepairChanged || e.Kind == EventBucketClock || e.Kind == EventBucketRestore {
+			events[i].Reason, events[i].At = "", time.Time{} // words
 		}
 	}
 	if want := s.events[max(0, len(s.events)-MaxEvents):]; err != nil || !slices.Equal(events, want) {

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -21,10 +22,9 @@ import (
 
 // model is the registry as maps, without a thought for speed. It never forgets.
 type model struct {
-	buckets  map[string]bool
+	buckets  map[string]*modelBucket
 	uploads  map[layout.UploadID]*modelUpload
 	ended    map[layout.UploadID]string // wish of the command that made the object, or ""
-	objects  map[[2]string]*modelUpload
 	seen     map[layout.AttemptID]bool
 	answered map[layout.RequestID]error
 	refused  map[string]error
@@ -32,13 +32,21 @@ type model struct {
 	access   accessModel
 	slots    *slotsModel
 
-	version  map[[2]string]int // of objects: another number for every object there ever was
-	versions int
-	digests  map[[16]byte]int // what commands call a version
-	every    map[layout.UploadID]*modelUpload
-	freed    map[layout.UploadID]bool // were garbage, and are nothing now
-	etags    map[string]modelPayload
-	tags     map[[2]string]string // of objects
+	digests map[[16]byte]modelRow // what commands call a version
+	every   map[layout.UploadID]*modelUpload
+	freed   map[layout.UploadID]bool // were garbage, and are nothing now
+	etags   map[string]modelPayload
+
+	version Version           // of the cluster
+	now     time.Time         // of the command; zero if it has no clock
+	stamped []*modelBucket    // by the command
+	serial  int               // of the last version
+	ids     map[int]VersionID // by serial number
+	reached map[string]int    // how often each rare case occurred
+
+	// What the last command must return, unless it was a duplicate.
+	made     *modelRow
+	outcomes []modelOutcome
 }
 
 type modelUpload struct {
@@ -48,18 +56,20 @@ type modelUpload struct {
 	size  int64
 	rest  map[layout.PartNumber]Part // what Complete did not name
 
-	appendable bool
-	tag        string // of an open upload
+	tag       string    // of an open upload
+	lock      Lock      // likewise
+	uncounted bool      // it has a part from before Version7
+	made      *modelRow // by Complete
 }
 
 func newModel(b *bench) *model {
 	return &model{
-		buckets: map[string]bool{"b": true}, uploads: map[layout.UploadID]*modelUpload{}, ended: map[layout.UploadID]string{},
-		objects: map[[2]string]*modelUpload{}, seen: map[layout.AttemptID]bool{}, answered: map[layout.RequestID]error{}, refused: map[string]error{},
+		buckets: map[string]*modelBucket{"b": newModelBucket()}, uploads: map[layout.UploadID]*modelUpload{}, ended: map[layout.UploadID]string{},
+		seen: map[layout.AttemptID]bool{}, answered: map[layout.RequestID]error{}, refused: map[string]error{},
 		access:  newAccessModel(),
 		slots:   newSlotsModel(b),
-		version: map[[2]string]int{}, digests: map[[16]byte]int{}, every: map[layout.UploadID]*modelUpload{},
-		etags: map[string]modelPayload{}, tags: map[[2]string]string{},
+		digests: map[[16]byte]modelRow{}, every: map[layout.UploadID]*modelUpload{},
+		etags: map[string]modelPayload{}, ids: map[int]VersionID{}, reached: map[string]int{},
 	}
 }
 
@@ -83,15 +93,24 @@ func (m *model) firmly(id string, decide func() error) error {
 }
 
 func (m *model) apply(cmd Command) error {
+	m.made, m.outcomes, m.stamped = nil, nil, nil
 	switch x := cmd.(type) {
+	case *configureBucket:
+		return m.once(x.Request, func() error { return m.configure(x.BucketChange) })
+	case *deleteVersions:
+		return m.once(x.Request, func() error { return m.deleteVersions(x) })
+	case *changeVersion:
+		return m.once(x.Request, func() error { return m.changeVersion(x) })
+	case *setUserQuota:
+		return m.once(x.Request, func() error { return m.access.setQuota(x.User, x.Quota) })
+	case *beginRestore:
+		return m.once(x.Request, func() error { return m.beginRestore(x) })
+	case *stepRestore:
+		return m.stepRestore(x)
+	case *haltRestore:
+		return m.abortRestore(x.At)
 	case *createBucket:
-		return m.once(x.Request, func() error {
-			if m.buckets[x.Bucket.Name] {
-				return ErrBucketExists
-			}
-			m.buckets[x.Bucket.Name], m.access.owners[x.Bucket.Name] = true, x.Bucket.Owner
-			return nil
-		})
+		return m.once(x.Request, func() error { return m.createBucket(x.Bucket) })
 	case *deleteBucket:
 		return m.once(x.Request, func() error { return m.deleteBucket(x.Name) })
 	case *createUpload:
@@ -105,21 +124,9 @@ func (m *model) apply(cmd Command) error {
 	case *putObject:
 		return m.firmly(x.ID.String(), func() error { return m.put(x) })
 	case *deleteObject:
-		return m.once(x.Request, func() error {
-			if !m.buckets[x.Bucket] {
-				return ErrBucketNotFound
-			}
-			delete(m.objects, [2]string{x.Bucket, x.Key})
-			return nil
-		})
+		return m.once(x.Request, func() error { return m.deleteObject(x.Bucket, x.Key) })
 	case *expireObject:
-		return m.once(x.Request, func() error {
-			if m.find(x.From) == nil {
-				return ErrObjectNotFound
-			}
-			delete(m.objects, [2]string{x.From.Bucket, x.From.Key})
-			return nil
-		})
+		return m.once(x.Request, func() error { return m.expire(x.From) })
 	case *appendObject:
 		return m.once(x.Request, func() error { return m.append(x) })
 	case *copyObject:
@@ -133,18 +140,16 @@ func (m *model) apply(cmd Command) error {
 }
 
 func (m *model) deleteBucket(name string) error {
-	if !m.buckets[name] {
-		return ErrBucketNotFound
+	if err := m.writable(name); err != nil {
+		return err
 	}
 	for _, u := range m.uploads {
 		if u.ref.Bucket == name {
 			return ErrBucketNotEmpty
 		}
 	}
-	for k := range m.objects {
-		if k[0] == name {
-			return ErrBucketNotEmpty
-		}
+	if len(m.buckets[name].keys) > 0 {
+		return ErrBucketNotEmpty
 	}
 	delete(m.buckets, name)
 	m.access.forget(name)
@@ -156,11 +161,15 @@ func (m *model) createUpload(upload Upload) error {
 	if _, ended := m.ended[ref.ID]; ended || m.uploads[ref.ID] != nil {
 		return nil
 	}
-	if !m.buckets[ref.Bucket] {
+	if m.buckets[ref.Bucket] == nil {
 		return ErrBucketNotFound
 	}
+	lock, err := m.startLock(m.buckets[ref.Bucket], upload.Lock)
+	if err != nil {
+		return err
+	}
 	m.order++
-	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]Part{}, tag: modelMark(upload.Optional)}
+	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]Part{}, tag: modelMark(upload.Optional), lock: lock}
 	m.uploads[ref.ID], m.every[ref.ID] = u, u
 	return nil
 }
@@ -173,13 +182,20 @@ func (m *model) commitPart(x *commitPart) error {
 	if u == nil || digestKey(u.ref.Bucket, u.ref.Key) != x.Key {
 		return ErrUploadNotFound
 	}
-	p, err := m.place(x.Part)
-	if err != nil {
-		return err
-	}
-	u.parts[x.Part.Number] = p
-	m.seen[x.Part.Layout.Attempt] = true
-	return nil
+	return m.firmly(x.Part.Layout.Attempt.String(), func() error {
+		p, err := m.place(x.Part)
+		if err != nil {
+			return err
+		}
+		before := maps.Clone(u.parts)
+		if err := m.withinQuota(func() { u.parts[p.Number] = p }); err != nil {
+			u.parts = before
+			return err
+		}
+		u.uncounted = u.uncounted || m.version < Version7
+		m.seen[x.Part.Layout.Attempt] = true
+		return nil
+	})
 }
 
 // place is a part without the chunks whose slots moved meanwhile; too few left are
@@ -195,7 +211,7 @@ func (m *model) abort(ref UploadRef) error {
 	if _, ended := m.ended[ref.ID]; ended {
 		return nil
 	}
-	if !m.buckets[ref.Bucket] {
+	if m.buckets[ref.Bucket] == nil {
 		return ErrBucketNotFound
 	}
 	if u := m.uploads[ref.ID]; u != nil && u.ref == ref {
@@ -208,12 +224,13 @@ func (m *model) abort(ref UploadRef) error {
 func (m *model) complete(x *completeUpload) error {
 	wish := fmt.Sprint(x.UploadRef, x.Parts, x.ETag, x.Headers)
 	if w, ended := m.ended[x.ID]; ended && w == wish {
+		m.made = m.every[x.ID].made
 		return nil
 	} else if ended {
 		return ErrUploadNotFound
 	}
-	if !m.buckets[x.Bucket] {
-		return ErrBucketNotFound
+	if err := m.writable(x.Bucket); err != nil {
+		return err
 	}
 	u := m.uploads[x.ID]
 	if u == nil || u.ref != x.UploadRef {
@@ -235,54 +252,79 @@ func (m *model) complete(x *completeUpload) error {
 		kept[want.Number] = p
 		u.size += p.Size
 	}
+	err := m.withinQuota(func() {
+		delete(m.uploads, x.ID)
+		m.create(x.Bucket, x.Key, modelRow{payload: u, size: u.size, mark: u.tag, modified: x.Modified, lock: u.lock})
+	})
+	if err != nil {
+		m.uploads[x.ID] = u
+		return err
+	}
 	if !x.byRow {
 		u.rest = maps.Clone(u.parts)
 		maps.DeleteFunc(u.rest, func(n layout.PartNumber, _ Part) bool { _, named := kept[n]; return named })
 	}
-	u.parts = kept
-	delete(m.uploads, x.ID)
+	u.parts, u.made = kept, m.made
 	m.ended[x.ID] = wish
-	m.create(x.Bucket, x.Key, u, u.tag)
 	return nil
 }
 
-func (m *model) create(bucket, key string, u *modelUpload, tag string) {
-	m.versions++
-	m.tags[[2]string{bucket, key}] = tag
-	m.every[u.ref.ID] = u
-	m.objects[[2]string{bucket, key}], m.version[[2]string{bucket, key}] = u, m.versions
+// create adds a version and expects it as the result of the command.
+func (m *model) create(bucket, key string, v modelRow) {
+	v = m.push(bucket, key, v)
+	m.made = &v
 }
 
-// find returns the object that is as it was seen, if it is.
-func (m *model) find(v objectVersion) *modelUpload {
-	key := [2]string{v.Bucket, v.Key}
-	if m.version[key] != m.digests[v.Version] {
-		return nil
+// find returns the position of a version that is as it was seen, or -1.
+func (m *model) find(v objectVersion) int {
+	b := m.buckets[v.Bucket]
+	if b == nil {
+		return -1
 	}
-	return m.objects[key]
+	return slices.IndexFunc(b.keys[v.Key], func(w modelVersion) bool { return w.modelRow == m.digests[v.Version] })
+}
+
+func (m *model) deleteObject(bucket, key string) error {
+	err := m.writable(bucket)
+	if err == nil {
+		m.outcomes = []modelOutcome{m.remove(bucket, key)}
+	}
+	return err
+}
+
+func (m *model) expire(seen objectVersion) error {
+	if m.find(seen) != 0 || m.current(seen.Bucket, seen.Key) == nil {
+		return ErrObjectNotFound
+	}
+	return m.deleteObject(seen.Bucket, seen.Key)
 }
 
 func (m *model) append(x *appendObject) error {
-	if !m.buckets[x.Bucket] {
-		return ErrBucketNotFound
+	if err := m.writable(x.Bucket); err != nil {
+		return err
+	}
+	if m.buckets[x.Bucket].versioning != 0 {
+		return ErrVersioned
 	}
 	part, err := m.place(x.Part)
 	if err != nil {
 		return err
 	}
-	u := m.objects[[2]string{x.Bucket, x.Key}]
-	exists := u != nil
+	old := m.current(x.Bucket, x.Key)
+	exists := old != nil
 	if !exists && !x.Create {
 		return ErrPosition
 	}
-	if !exists {
-		ref := UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}
-		u = &modelUpload{ref: ref, parts: map[layout.PartNumber]Part{}, appendable: true}
+	ref := UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}
+	v := modelRow{payload: &modelUpload{ref: ref, parts: map[layout.PartNumber]Part{}}, appendable: true}
+	if exists {
+		v = old.modelRow
 	}
+	u := v.payload
 	switch {
-	case !u.appendable:
+	case !v.appendable:
 		return ErrNotAppendable
-	case exists == x.Create || u.ref.ID != x.ID || u.size != x.Position:
+	case exists == x.Create || u.ref.ID != x.ID || v.size != x.Position:
 		return ErrPosition
 	case len(u.parts) != int(x.Part.Number):
 		return ErrInvalid
@@ -290,37 +332,59 @@ func (m *model) append(x *appendObject) error {
 	if x.Part.Size == 0 && exists {
 		return nil
 	}
+	v.size, v.mark, v.modified = v.size+x.Part.Size, strings.TrimSuffix(v.mark, modelPublic), x.Part.Modified
+	if err := m.withinQuota(func() { m.create(x.Bucket, x.Key, v) }); err != nil {
+		return err
+	}
 	if x.Part.Size > 0 {
 		u.parts[x.Part.Number] = part
 	}
-	u.size += x.Part.Size
-	m.ended[x.ID] = "appended"
-	if !exists {
-		m.tags[[2]string{x.Bucket, x.Key}] = ""
-	}
-	m.create(x.Bucket, x.Key, u, strings.TrimSuffix(m.tags[[2]string{x.Bucket, x.Key}], modelPublic))
+	m.ended[x.ID], m.every[x.ID] = "appended", u
 	return nil
 }
 
 func (m *model) copy(x *copyObject) error {
-	if !m.buckets[x.Bucket] {
-		return ErrBucketNotFound
+	if err := m.writable(x.Bucket); err != nil {
+		return err
 	}
 	if err := m.judge(x.If, x.Bucket, x.Key); err != nil {
 		return err
 	}
-	u := m.find(x.From)
-	if u == nil {
+	at := m.find(x.From)
+	if at < 0 || at > 0 && x.SourceID == "" || m.digests[x.From.Version].payload == nil {
 		return ErrObjectChanged
 	}
-	if u.appendable && !x.Move {
+	from, inPlace := m.buckets[x.From.Bucket], x.From.Bucket == x.Bucket && x.From.Key == x.Key
+	source := from.keys[x.From.Key][at].modelRow
+	switch {
+	case source.appendable && !x.Move:
 		return ErrInvalid
+	case from.restore != nil:
+		return ErrBucketRestoring
+	case x.Move && inPlace && from.versioning != 0 && x.Modified.Equal(source.modified): // how earlier releases set tags
+		source.mark = modelMark(x.Optional)
+		from.replace(x.Key, at, source)
+		m.made = &source
+		return nil
+	case x.Move && !inPlace && (source.lock.Hold == HoldOn || m.retains(from, source.lock, false)):
+		return ErrObjectLocked
 	}
-	if x.Move {
-		delete(m.objects, [2]string{x.From.Bucket, x.From.Key})
+	lock, err := m.startLock(m.buckets[x.Bucket], x.Lock)
+	if err != nil {
+		return err
 	}
-	m.create(x.Bucket, x.Key, u, modelMark(x.Optional))
-	return nil
+	if at > 0 {
+		m.reached["a noncurrent version is copied"]++
+	}
+	return m.withinQuota(func() {
+		m.create(x.Bucket, x.Key, modelRow{
+			payload: source.payload, size: source.size, appendable: source.appendable && from.versioning == 0,
+			mark: modelMark(x.Optional), modified: x.Modified, lock: lock,
+		})
+		if x.Move && !inPlace {
+			m.remove(x.From.Bucket, x.From.Key)
+		}
+	})
 }
 
 func (m *model) storeAnew(x WidenedPart, any bool) error {
@@ -354,8 +418,8 @@ func (m *model) put(x *putObject) error {
 	if w, ended := m.ended[x.ID]; ended && w == "put" {
 		return nil
 	}
-	if !m.buckets[x.Bucket] {
-		return ErrBucketNotFound
+	if err := m.writable(x.Bucket); err != nil {
+		return err
 	}
 	if err := m.judge(x.If, x.Bucket, x.Key); err != nil {
 		return err
@@ -364,12 +428,18 @@ func (m *model) put(x *putObject) error {
 	if err != nil {
 		return err
 	}
-	m.ended[x.ID] = "put"
-	m.create(x.Bucket, x.Key, &modelUpload{
-		ref: UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}, size: x.Part.Size,
-		parts: map[layout.PartNumber]Part{0: part},
-	}, modelMark(x.Optional))
-	return nil
+	lock, err := m.startLock(m.buckets[x.Bucket], x.Lock)
+	if err != nil {
+		return err
+	}
+	u := &modelUpload{ref: UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}, parts: map[layout.PartNumber]Part{0: part}}
+	err = m.withinQuota(func() {
+		m.create(x.Bucket, x.Key, modelRow{payload: u, size: x.Part.Size, mark: modelMark(x.Optional), modified: x.Part.Modified, lock: lock})
+	})
+	if err == nil {
+		m.ended[x.ID], m.every[x.ID] = "put", u
+	}
+	return err
 }
 
 // modelPayload is what an ETag stands for. An appendable object has another with every
@@ -380,14 +450,14 @@ type modelPayload struct {
 }
 
 func (m *model) judge(i Condition, bucket, key string) error {
-	u := m.objects[[2]string{bucket, key}]
+	u := m.current(bucket, key)
 	if i.Kind == 0 || u == nil && (i.Kind == IfAbsent || i.Kind == IfOtherETag) {
 		return nil
 	}
 	if u == nil {
 		return ErrObjectNotFound
 	}
-	same := m.etags[i.ETag] == modelPayload{u, u.size}
+	same := m.etags[i.ETag] == modelPayload{u.payload, u.size}
 	if i.Kind == IfPresent || i.Kind == IfETag && same || i.Kind == IfOtherETag && !same {
 		return nil
 	}
@@ -411,6 +481,8 @@ type generator struct {
 	groups []layout.Group // as they were then; nil: slots do not move
 	duties map[layout.StoreID]Duty
 	class  uint64 // version of the class
+
+	*versionGenerator // nil: no versioning, locks or quotas. Needs Version7.
 }
 
 // look reads what copies may be made of, and tells the model.
@@ -420,10 +492,9 @@ func (g *generator) look(t *testing.T, b *bench, m *model) {
 		var o Object
 		err := codec.Decode(value, o.code)
 		v, versionErr := versionOf(o)
-		m.digests[v.Version] = m.version[[2]string{o.Bucket, o.Key}]
 		g.seen, g.etags = append(g.seen, v), append(g.etags, o.ETag)
-		if u := m.objects[[2]string{o.Bucket, o.Key}]; u != nil {
-			m.etags[o.ETag] = modelPayload{u, u.size}
+		if u := m.current(o.Bucket, o.Key); u != nil {
+			m.digests[v.Version], m.etags[o.ETag] = u.modelRow, modelPayload{u.payload, u.size}
 		}
 		if o.Appendable {
 			g.ends = append(g.ends, AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: Part{Number: layout.PartNumber(o.Parts)}})
@@ -479,10 +550,15 @@ func (g *generator) attempt(sequence uint64) layout.AttemptID {
 
 func (g *generator) command() Command {
 	if len(g.past) > 0 && g.IntN(4) == 0 {
+		if g.versionGenerator != nil && g.IntN(10) == 0 {
+			return g.past[g.IntN(len(g.past))] // delayed for long, perhaps across the upgrade
+		}
 		return g.past[len(g.past)-1-g.IntN(min(len(g.past), 60))]
 	}
-	cmd := g.fresh()
-	if g.version >= Version2 && g.IntN(2) == 0 {
+	var cmd Command
+	if g.versionGenerator != nil && g.IntN(3) > 0 {
+		cmd = g.versioned()
+	} else if cmd = g.fresh(); g.version >= Version2 && g.IntN(2) == 0 {
 		g.renew(cmd)
 	}
 	g.past = append(g.past, cmd)
@@ -594,6 +670,8 @@ func (g *generator) appendix(id uint64) (a AppendObject) {
 	return a
 }
 
+var modelCommands = flag.Int("model.commands", 20_000, "number of commands in TestStateMachineFollowsTheModel")
+
 // The state machine answers as the model does, shows what the model has, and is
 // the same after a snapshot and a restore, and however the log is cut into
 // batches: to the last byte of its rows.
@@ -603,52 +681,73 @@ func TestStateMachineFollowsTheModel(t *testing.T) {
 	}
 	t.Parallel()
 	r, more := testrand.New(t), testrand.More(t)
-	done := 0
-	for round := 0; done < 5000 && !t.Failed() || more(); round++ {
-		t.Run(fmt.Sprint("round ", round), func(t *testing.T) { done += followTheModel(t, r) })
+	done, reached := 0, map[string]int{}
+	for round := 0; done < *modelCommands && !t.Failed() || more(); round++ {
+		t.Run(fmt.Sprint("round ", round), func(t *testing.T) { done += followTheModel(t, r, reached) })
 	}
 	t.Logf("in all: %d commands", done)
+	for _, what := range mustReach {
+		t.Logf("%8d  %s", reached[what], what)
+		if reached[what] == 0 && done >= 200_000 {
+			t.Errorf("in %d commands it never happened that %s", done, what)
+		}
+	}
 }
 
-// followTheModel is one registry's life, in small packs or in large ones. It
-// returns how many commands there were.
-func followTheModel(t *testing.T, r *rand.Rand) (done int) {
-	one, two, g := newSpareBench(t), newSpareBench(t), &generator{Rand: r, version: Known}
+// followTheModel is one registry's life, in small packs or in large ones. It starts at Version6
+// and is upgraded on the way. It returns how many commands there were.
+func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done int) {
+	one, two, g := newSpareBench(t), newSpareBench(t), &generator{Rand: r, version: Version6}
+	one.must(&RaiseVersion{To: g.version})
+	two.must(&RaiseVersion{To: g.version})
 	m := newModel(one)
-	largest := []int{5, 60}[r.IntN(2)]
+	m.version, m.reached = g.version, reached
+	largest, upgrade := []int{5, 20, 60}[r.IntN(3)], r.IntN(150)
 	var pending [][]byte // what two has yet to apply, in other batches than one
+	answers := map[Command]Result{}
 	for step := range 400 {
-		var commands []Command
-		var want []error
 		g.look(t, one, m)
 		g.groups, g.duties, g.class = slices.Clone(one.groups), maps.Clone(one.duties), one.class(layout.StandardClass).Version
 		g.now = layout.RegistryTime(step)
 		m.slots.now = g.now
-		for range 1 + r.IntN(largest) {
-			cmd := g.command()
-			commands, want = append(commands, cmd), append(want, m.apply(cmd))
+		var commands []Command
+		if g.versionGenerator != nil {
+			g.lookAtVersions(t, one, m)
 		}
-		done += len(commands)
-		p := Pack{Time: g.now}
-		for _, cmd := range commands {
+		for range 1 + r.IntN(largest) {
+			commands = append(commands, g.command())
+		}
+		p, clocks := Pack{Time: g.now}, make([]time.Time, len(commands))
+		for i, cmd := range commands {
+			if g.versionGenerator != nil && r.IntN(50) > 0 { // the others come from a node that has not seen the upgrade yet
+				clocks[i] = g.clock()
+				cmd = Clocked(cmd, clocks[i])
+			}
 			enc, err := EncodeCommand(cmd)
-			if err != nil {
-				t.Fatal(err)
+			if err != nil || enc.Needs > g.version {
+				t.Fatalf("%T needs version %d: %v", cmd, enc.Needs, err)
 			}
 			p.Commands = append(p.Commands, enc.Command)
 		}
+		done += len(commands)
 		pending = append(pending, EncodePack(p))
 		for i, got := range one.applyBytes(EncodePack(p)) {
-			if got.Err() != want[i] { //nolint:errorlint // sentinels on both sides
-				t.Fatalf("step %d: %T %+v = %v, want %v", step, commands[i], commands[i], got.Err(), want[i])
+			m.now = clocks[i]
+			if err := m.follow(commands[i], got, answers); err != nil {
+				t.Fatalf("step %d, clock %s: %T %+v: %v", step, m.now.Format(time.RFC3339Nano), commands[i], commands[i], err)
 			}
 		}
-		if r.IntN(10) == 0 {
+		if step == upgrade || r.IntN(10) == 0 {
 			two.applyBytes(pending...)
 			pending = nil
 			if one.hash() != two.hash() {
 				t.Fatalf("step %d: replicas differ", step)
 			}
+		}
+		if step == upgrade {
+			one.must(&RaiseVersion{To: Known})
+			two.must(&RaiseVersion{To: Known})
+			m.version, g.version, g.versionGenerator = Known, Known, newVersionGenerator(r)
 		}
 		if r.IntN(25) == 0 {
 			one = one.reborn()
@@ -657,6 +756,7 @@ func followTheModel(t *testing.T, r *rand.Rand) (done int) {
 			m.compare(t, one, r)
 		}
 	}
+	m.compare(t, one, r)
 	if report, err := verify(backupOf(t, one)); err != nil || len(report.Problems) > 0 {
 		t.Fatalf("a backup has problems: %v, %v", report.Problems, err)
 	}
@@ -689,17 +789,10 @@ func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 	t.Helper()
 	m.access.compare(t, b)
 	m.slots.compare(t, b)
-	for key, want := range m.objects {
-		o, err := findObject(b.db, key[0], key[1])
-		if err != nil || o.ID != want.ref.ID || o.Size != want.size || o.Parts != len(want.parts) || modelMark(o.Optional) != m.tags[key] {
-			t.Fatalf("object %q = %+v, %v; want %+v, tag %q", key, o, err, want.ref, m.tags[key])
-		}
-		parts, err := objectParts(b.db, &o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		compareParts(t, parts, want)
+	for _, name := range slices.Sorted(maps.Keys(m.buckets)) {
+		m.compareBucket(t, b, name)
 	}
+	m.compareReferences(t, b)
 	m.compareGarbage(t, b)
 	m.compareUsage(t, b)
 	for _, u := range m.uploads {
@@ -720,27 +813,7 @@ func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 		}
 		m.compareObjects(t, b, q)
 		m.compareUploads(t, b, q)
-	}
-}
-
-func (m *model) compareUsage(t *testing.T, b *bench) {
-	t.Helper()
-	want, got := map[string]Usage{}, map[string]Usage{}
-	for key, u := range m.objects {
-		want[key[0]] = want[key[0]].plus(Usage{Objects: 1, Bytes: u.size})
-	}
-	err := scan(b.db, []byte{rowUsage}, func(k, value []byte) error {
-		var u usageRow
-		err := codec.Decode(value, u.code)
-		if u.Usage != (Usage{}) {
-			got[string(k[1:])] = u.Usage
-		} else if !m.buckets[string(k[1:])] {
-			t.Fatalf("usage of bucket %q, which is none", k[1:])
-		}
-		return err
-	})
-	if err != nil || !maps.Equal(got, want) {
-		t.Fatalf("usage = %v, %v; want %v", got, err, want)
+		m.compareVersions(t, b, q, r)
 	}
 }
 
@@ -757,7 +830,7 @@ func (m *model) compareGarbage(t *testing.T, b *bench) {
 		delete(want, id)
 	}
 	rest := map[layout.UploadID]map[layout.PartNumber]Part{}
-	for _, u := range m.objects {
+	for u := range m.payloads() {
 		delete(want, u.ref.ID)
 		if len(u.rest) > 0 {
 			rest[u.ref.ID] = u.rest
@@ -854,13 +927,13 @@ func naive(keys []string, q ListQuery) (lines []string) {
 
 func (m *model) compareObjects(t *testing.T, b *bench, q ListQuery) {
 	t.Helper()
-	if !m.buckets["b"] {
+	if m.writable("b") != nil {
 		return
 	}
 	var keys []string
-	for k := range m.objects {
-		if k[0] == "b" {
-			keys = append(keys, k[1])
+	for k := range m.buckets["b"].keys {
+		if m.current("b", k) != nil {
+			keys = append(keys, k)
 		}
 	}
 	slices.Sort(keys)
@@ -896,7 +969,7 @@ func after(line string) string {
 
 func (m *model) compareUploads(t *testing.T, b *bench, q ListQuery) {
 	t.Helper()
-	if !m.buckets["b"] {
+	if m.buckets["b"] == nil {
 		return
 	}
 	open := slices.SortedFunc(maps.Values(m.uploads), func(x, y *modelUpload) int {

@@ -1,0 +1,283 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// versionGenerator is the part of the generator that needs Version7.
+type versionGenerator struct {
+	// What each bucket may become in this run. Versioning and object lock cannot be turned off, so
+	// without a limit every bucket would soon have both.
+	ambition map[string]modelAmbition
+	keys     []string      // a few, so that they get many versions
+	offset   time.Duration // by which all clocks are wrong
+
+	// As they were before this pack.
+	versions []Object
+	charged  map[modelAccount]Quota
+	spans    map[string][2]time.Time // horizon and stamp
+	steps    []*stepRestore
+}
+
+type modelAmbition uint8
+
+const (
+	staysUnversioned modelAmbition = iota
+	getsVersions
+	getsLocks
+)
+
+func newVersionGenerator(r *rand.Rand) *versionGenerator {
+	g := &versionGenerator{ambition: map[string]modelAmbition{
+		"b": getsVersions + modelAmbition(r.IntN(2)), "c": modelAmbition(r.IntN(3)), "bb": modelAmbition(r.IntN(3)),
+	}}
+	for range 2 + r.IntN(6) {
+		g.keys = append(g.keys, modelKeys[1+r.IntN(len(modelKeys)-1)])
+	}
+	return g
+}
+
+// clock returns the time on one of the nodes. They differ by more than the time between packs.
+func (g *generator) clock() time.Time {
+	skew := time.Duration(g.Int64N(int64(10 * time.Millisecond)))
+	return time.Unix(1800000000, 0).UTC().Add(time.Duration(g.now)*time.Millisecond + g.offset + skew)
+}
+
+// lookAtVersions reads some versions for the next commands, and the next step of each restore. It
+// may also make the clocks jump.
+func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
+	t.Helper()
+	if g.IntN(40) == 0 {
+		g.offset = []time.Duration{0, 0, 0, time.Second, 15 * time.Minute, -time.Hour, 366 * 24 * time.Hour}[g.IntN(7)]
+	}
+	g.versions, g.steps, g.charged, g.spans = nil, nil, m.charged(), map[string][2]time.Time{}
+	for _, name := range slices.Sorted(maps.Keys(m.buckets)) {
+		bucket := m.buckets[name]
+		g.spans[name] = [2]time.Time{bucket.horizon, bucket.stamp}
+		if bucket.restore != nil {
+			g.lookAtRestore(t, b, name)
+		}
+		for _, key := range slices.Concat(g.keys, []string{g.key(), g.key()}) {
+			versions := bucket.keys[key]
+			if len(versions) == 0 {
+				continue
+			}
+			want := versions[g.IntN(min(len(versions), []int{1, 4, len(versions)}[g.IntN(3)]))].modelRow
+			if m.idOf(want) == "" {
+				continue
+			}
+			v, err := findVersion(b.db, name, key, m.idOf(want))
+			if err != nil || v == nil {
+				t.Fatalf("%s/%q: version %s is missing: %v", name, key, want, err)
+			}
+			if err := m.sameVersion(&v.Object, want); err != nil {
+				t.Fatal(err)
+			}
+			g.versions, m.digests[modelSeen(v.Object).Version] = append(g.versions, v.Object), want
+		}
+	}
+}
+
+// lookAtRestore plans a step as a leader does, and may shorten it so that a restore takes several.
+func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
+	t.Helper()
+	at, err := b.reader().BucketRestore(t.Context(), bucket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := b.reader().PlanRestore(t.Context(), at.RestoreRequest, at.Cursor)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // an old leader and a new one
+		g.steps = append(g.steps, plan.step(at))
+		if len(plan.Changes) > 0 {
+			plan.Changes = plan.Changes[:1+g.IntN(len(plan.Changes))]
+			plan.Next = plan.Changes[len(plan.Changes)-1].Key
+		}
+	}
+}
+
+func modelSeen(o Object) objectVersion {
+	v, err := versionOf(o)
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// versioned makes a command that concerns versions, locks, quotas or restores.
+func (g *generator) versioned() Command {
+	g.next++
+	id := g.next + 100
+	request, bucket, key := testRequest(id), g.bucket(), g.keys[g.IntN(len(g.keys))]
+	switch n := g.IntN(100); {
+	case len(g.steps) > 0 && n == 0:
+		return &haltRestore{At: g.steps[g.IntN(len(g.steps))].At}
+	case len(g.steps) > 0 && n < 25:
+		step := *g.steps[g.IntN(len(g.steps))]
+		return &step
+	case n < 2:
+		return &beginRestore{Request: request, RestoreRequest: g.restoreRequest(bucket)}
+	case n < 9:
+		return &configureBucket{request, g.bucketChange(bucket)}
+	case n < 10:
+		b := Bucket{Name: bucket, Owner: g.user(), ObjectLock: g.ambition[bucket] == getsLocks}
+		if g.ambition[bucket] > staysUnversioned {
+			b.Versioning = VersioningEnabled
+		}
+		return &createBucket{Request: request, Bucket: b}
+	case n < 12:
+		user := g.user()
+		return &setUserQuota{request, UserLimit{user, g.quota(modelAccount{user: user})}}
+	case n < 15:
+		ref := UploadRef{Bucket: bucket, Key: key, ID: testUpload(id)}
+		g.refs = append(g.refs, ref)
+		return &createUpload{Upload{UploadRef: ref, Optional: Optional{Lock: g.lock(bucket)}}}
+	case n < 20:
+		return commitOf(g.ref(), g.part())
+	case n < 23:
+		return &completeUpload{Request: request, CompleteUpload: CompleteUpload{UploadRef: g.ref(), Parts: []CompletePart{{Number: g.part().Number}}}}
+	case n < 45 || len(g.versions) == 0:
+		put := &putObject{PutObject{Bucket: bucket, Key: key, ID: testUpload(id), Part: g.part()}}
+		if g.IntN(4) == 0 {
+			g.renew(put)
+		}
+		put.Lock = g.lock(bucket)
+		return put
+	case n < 52:
+		return &deleteObject{Request: request, Bucket: bucket, Key: key}
+	case n < 62:
+		return g.copyVersion(id, bucket, key)
+	case n < 80:
+		return g.changeVersion(id)
+	}
+	return g.deleteVersions(id)
+}
+
+func (g *generator) anyVersion() Object { return g.versions[g.IntN(len(g.versions))] }
+
+func (g *generator) bucketChange(bucket string) BucketChange {
+	change := BucketChange{Bucket: bucket}
+	if g.ambition[bucket] > staysUnversioned && g.IntN(2) == 0 {
+		change.Versioning = []VersioningState{VersioningEnabled, VersioningEnabled, VersioningSuspended}[g.IntN(3)]
+	}
+	change.EnableLock = g.ambition[bucket] == getsLocks && g.IntN(4) == 0
+	if g.IntN(4) == 0 {
+		change.DefaultRetention = &[]DefaultRetention{{Mode: Governance, Years: 1}, {Mode: Compliance, Days: 1}, {}, {}, {}, {}}[g.IntN(6)]
+	}
+	if g.IntN(2) == 0 {
+		q := g.quota(modelAccount{bucket: bucket})
+		change.Quota = &q
+	}
+	return change
+}
+
+// quota returns no limit, or limits close to the usage.
+func (g *generator) quota(a modelAccount) (q Quota) {
+	if g.IntN(4) == 0 {
+		q.Bytes = max(1, g.charged[a].Bytes+MinPartSize*(g.Int64N(8)-1)+g.Int64N(3)-1)
+	}
+	if g.IntN(4) == 0 {
+		q.Objects = max(1, g.charged[a].Objects+g.Int64N(8)-1)
+	}
+	return q
+}
+
+// retention is short enough to end during the run, and may be over already.
+func (g *generator) retention() Retention {
+	period := []time.Duration{0, 10 * time.Millisecond, 40 * time.Millisecond, 2 * time.Second}[g.IntN(4)]
+	return Retention{Mode: []LockMode{Governance, Compliance}[g.IntN(2)], Until: g.clock().Add(period).Truncate(time.Millisecond)}
+}
+
+func (g *generator) lock(bucket string) (l Lock) {
+	if g.ambition[bucket] != getsLocks && g.IntN(20) > 0 {
+		return l
+	}
+	if g.IntN(3) == 0 {
+		l.Retention = g.retention()
+	}
+	if g.IntN(10) == 0 {
+		l.Hold = []LegalHold{HoldOn, HoldOff}[g.IntN(2)]
+	}
+	return l
+}
+
+func (g *generator) copyVersion(id uint64, bucket, key string) Command {
+	source := g.anyVersion()
+	x := &copyObject{Request: testRequest(id), From: modelSeen(source), Bucket: bucket, Key: key, Modified: time.Unix(int64(id), 0).UTC()}
+	if g.IntN(4) == 0 {
+		g.renew(x)
+	}
+	x.Lock = g.lock(bucket)
+	switch g.IntN(6) {
+	case 0:
+		x.Move, x.Bucket, x.Key, x.Modified, x.Lock = true, source.Bucket, source.Key, source.Modified, Lock{}
+		x.Tags = Tags{modelTag: fmt.Sprint("moved ", id)}
+	case 1:
+		x.Move = true
+	case 2, 3, 4:
+		x.SourceID = source.Version()
+	}
+	return x
+}
+
+func (g *generator) changeVersion(id uint64) Command {
+	o := g.anyVersion()
+	x := &changeVersion{Request: testRequest(id), From: modelSeen(o), Bypass: g.IntN(3) == 0}
+	if g.IntN(4) > 0 {
+		x.ID = o.Version()
+	}
+	if g.IntN(4) == 0 {
+		x.Tags = &[]Tags{nil, {modelTag: fmt.Sprint("changed ", id)}}[g.IntN(2)]
+	}
+	if public := g.IntN(2) == 0; g.IntN(6) == 0 {
+		x.PublicRead = &public
+	}
+	if g.ambition[o.Bucket] != getsLocks && g.IntN(10) > 0 {
+		return x
+	}
+	if g.IntN(3) > 0 {
+		x.Retention = &[]Retention{{}, g.retention(), g.retention(), g.retention()}[g.IntN(4)]
+	}
+	if g.IntN(3) == 0 {
+		x.Hold = []LegalHold{HoldOn, HoldOff, HoldOff}[g.IntN(3)]
+	}
+	return x
+}
+
+func (g *generator) deleteVersions(id uint64) Command {
+	x := &deleteVersions{Request: testRequest(id), Bucket: g.anyVersion().Bucket, Bypass: g.IntN(3) == 0}
+	for range 1 + g.IntN(5) {
+		o := g.anyVersion()
+		if o.Bucket != x.Bucket && len(x.List) > 0 {
+			continue
+		}
+		d := versionDelete{Key: o.Key, ID: o.Version(), When: DeleteWhen(max(0, g.IntN(7)-3))}
+		if seen := modelSeen(o); g.IntN(3) == 0 || d.When == DeleteCurrentIfSeen {
+			d.Seen = &seen.Version
+		}
+		if d.When == DeleteAlways && g.IntN(8) == 0 {
+			d.ID = []VersionID{"", NullVersion}[g.IntN(2)]
+		}
+		x.List = append(x.List, d)
+	}
+	return x
+}
+
+// restoreRequest mostly picks a time between the horizon and the last change.
+func (g *generator) restoreRequest(bucket string) RestoreRequest {
+	q := RestoreRequest{Bucket: bucket, To: g.clock().Add(-time.Duration(g.IntN(100)) * time.Millisecond), Inexact: g.IntN(3) == 0}
+	if span := g.spans[bucket]; !span[0].IsZero() && g.IntN(3) > 0 {
+		q.To = span[0].Add(time.Duration(g.Int64N(min(span[1].Sub(span[0]).Milliseconds(), 50)+3)-1) * time.Millisecond)
+	}
+	if g.IntN(4) == 0 {
+		q.Prefix = g.key()
+	}
+	return q
+}

@@ -1,0 +1,435 @@
+package catalog
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// modelBucket keeps each key as a list of versions. It has no counters and no index: usage is
+// always recounted. The lists are never changed in place, so a shallow copy is a snapshot.
+type modelBucket struct {
+	versioning VersioningState
+	objectLock bool
+	retention  DefaultRetention
+	quota      Quota
+	keys       map[string][]modelVersion // newest first
+
+	stamp, horizon time.Time
+	base           int // versions up to this serial number count as older than any time
+
+	restore *modelRestore // nil unless a restore is running
+	past    []modelState  // since the base
+}
+
+// modelVersion is a version or a delete marker.
+type modelVersion struct {
+	modelRow
+	superseded time.Time // zero while it is current
+}
+
+// modelRow is what a client sees of a version. Commands that carry a digest compare it.
+type modelRow struct {
+	serial     int          // in order of creation. The model learns the ID from the state machine.
+	payload    *modelUpload // nil for a delete marker
+	size       int64
+	null       bool
+	appendable bool
+	mark       string // see modelMark
+	modified   time.Time
+	lock       Lock
+}
+
+func newModelBucket() *modelBucket { return &modelBucket{keys: map[string][]modelVersion{}} }
+
+// current returns the newest version of a key, unless that is a delete marker.
+func (m *model) current(bucket, key string) *modelVersion {
+	if b := m.buckets[bucket]; b != nil && len(b.keys[key]) > 0 && b.keys[key][0].payload != nil {
+		return &b.keys[key][0]
+	}
+	return nil
+}
+
+// payloads yields the payload of every version, once for each reference.
+func (m *model) payloads() iter.Seq[*modelUpload] {
+	return func(yield func(*modelUpload) bool) {
+		for _, b := range m.buckets {
+			for _, versions := range b.keys {
+				for _, v := range versions {
+					if v.payload != nil && !yield(v.payload) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// writable returns why no object in a bucket can be written, or nil.
+func (m *model) writable(bucket string) error {
+	switch b := m.buckets[bucket]; {
+	case b == nil:
+		return ErrBucketNotFound
+	case b.restore != nil:
+		return ErrBucketRestoring
+	}
+	return nil
+}
+
+// idOf returns "" if no result or listing has shown the ID yet.
+func (m *model) idOf(v modelRow) VersionID {
+	if v.null {
+		return NullVersion
+	}
+	return m.ids[v.serial]
+}
+
+// indexOf returns the position of a version in the list of its key, or -1.
+func (m *model) indexOf(b *modelBucket, key string, id VersionID) int {
+	return slices.IndexFunc(b.keys[key], func(v modelVersion) bool { return id == "" || m.idOf(v.modelRow) == id })
+}
+
+// clock is the time of the command, or the bucket's stamp if the command has none.
+func (m *model) clock(b *modelBucket) time.Time {
+	if m.now.IsZero() {
+		return b.stamp
+	}
+	return m.now.Truncate(time.Millisecond)
+}
+
+// tick gives a change in a versioned bucket its stamp. A command takes one stamp, and so does a restore.
+func (m *model) tick(b *modelBucket) {
+	if b.restore != nil || slices.Contains(m.stamped, b) {
+		return
+	}
+	m.stamped = append(m.stamped, b)
+	switch now := m.clock(b); {
+	case b.stamp.Sub(now) > 15*time.Minute:
+		b.stamp, b.horizon, b.base = now, now, m.serial
+		b.past = []modelState{b.state()}
+		m.slots.note(Event{Kind: EventBucketClock})
+		m.reached["a clock is corrected"]++
+	case now.After(b.stamp):
+		b.stamp = now
+	}
+}
+
+// push makes a new version current. Unless versioning is enabled, it replaces the null version.
+func (m *model) push(bucket, key string, v modelRow) modelRow {
+	b := m.buckets[bucket]
+	if b.versioning != 0 {
+		m.tick(b)
+		v.modified, v.appendable = b.stamp, false
+	}
+	m.serial++
+	v.serial, v.null = m.serial, b.versioning != VersioningEnabled
+	if d := b.retention; d.Mode != 0 && v.lock.Mode == 0 && v.payload != nil {
+		v.lock.Retention = Retention{Mode: d.Mode, Until: b.stamp.AddDate(d.Years, 0, d.Days)}
+		v.lock.NotBefore = m.slots.now + layout.RegistryTime(v.lock.Until.Sub(b.stamp).Milliseconds())
+		m.reached["default retention applies"]++
+	}
+	old := slices.Clone(b.keys[key])
+	if len(old) > 0 {
+		old[0].superseded, old[0].appendable = b.stamp, false
+	}
+	if at := m.indexOf(b, key, NullVersion); v.null && at >= 0 {
+		b.forget(old, at)
+		old = slices.Delete(old, at, at+1)
+		if at > 0 {
+			m.reached["a noncurrent null version is replaced"]++
+		}
+	}
+	b.keys[key] = slices.Insert(old, 0, modelVersion{modelRow: v})
+	b.record()
+	return v
+}
+
+// forget raises the horizon past the time for which a version that is being destroyed was current.
+func (b *modelBucket) forget(versions []modelVersion, at int) {
+	end := versions[at].superseded
+	if at == 0 || end.After(b.stamp) {
+		end = b.stamp
+	}
+	if end.After(b.horizon) {
+		b.horizon = end
+	}
+}
+
+// destroy removes a version permanently.
+func (m *model) destroy(b *modelBucket, key string, at int) {
+	versions := slices.Clone(b.keys[key])
+	if lone := len(versions) == 1 && versions[0].payload == nil; b.versioning != 0 && !lone {
+		if at == 0 {
+			m.tick(b)
+		}
+		b.forget(versions, at)
+	}
+	if versions = slices.Delete(versions, at, at+1); len(versions) == 0 {
+		delete(b.keys, key)
+	} else {
+		versions[0].superseded = time.Time{}
+		b.keys[key] = versions
+	}
+	b.record()
+}
+
+// remove is a delete without a version ID.
+func (m *model) remove(bucket, key string) modelOutcome {
+	b := m.buckets[bucket]
+	if b.versioning != 0 {
+		marker := m.push(bucket, key, modelRow{})
+		return modelOutcome{created: &marker}
+	}
+	delete(b.keys, key)
+	return modelOutcome{}
+}
+
+func (b *modelBucket) replace(key string, at int, v modelRow) {
+	b.keys[key] = slices.Clone(b.keys[key])
+	b.keys[key][at].modelRow = v
+}
+
+func (m *model) createBucket(x Bucket) error {
+	if m.buckets[x.Name] != nil {
+		return ErrBucketExists
+	}
+	m.buckets[x.Name], m.access.owners[x.Name] = newModelBucket(), x.Owner
+	return m.configure(BucketChange{Bucket: x.Name, Versioning: x.Versioning, EnableLock: x.ObjectLock})
+}
+
+func (m *model) configure(x BucketChange) error {
+	b := m.buckets[x.Bucket]
+	if b == nil {
+		return ErrBucketNotFound
+	}
+	versioning, lock := cmp.Or(x.Versioning, b.versioning), b.objectLock || x.EnableLock
+	switch {
+	case b.restore != nil && versioning != b.versioning:
+		return ErrBucketRestoring
+	case lock && versioning != VersioningEnabled:
+		return ErrBucketState
+	case !lock && x.DefaultRetention != nil:
+		return ErrLockNotEnabled
+	}
+	if b.versioning == 0 && versioning != 0 {
+		if b.stamp = m.clock(b); b.stamp.IsZero() {
+			b.stamp = time.Unix(0, 0).UTC()
+		}
+		b.base, b.horizon, b.past = m.serial, b.stamp, []modelState{b.state()}
+	}
+	b.versioning, b.objectLock = versioning, lock
+	if x.DefaultRetention != nil {
+		b.retention = *x.DefaultRetention
+	}
+	if x.Quota != nil {
+		b.quota = *x.Quota
+	}
+	return nil
+}
+
+// modelOutcome is the result of one delete.
+type modelOutcome struct {
+	created   *modelRow // a delete marker
+	destroyed *modelRow
+	err       error
+}
+
+func (m *model) deleteVersions(x *deleteVersions) error {
+	if err := m.writable(x.Bucket); err != nil {
+		return err
+	}
+	for _, d := range x.List {
+		m.outcomes = append(m.outcomes, m.deleteVersion(x.Bucket, d, x.Bypass))
+	}
+	return nil
+}
+
+func (m *model) deleteVersion(bucket string, d versionDelete, bypass bool) modelOutcome {
+	b := m.buckets[bucket]
+	if d.When == DeleteCurrentIfSeen {
+		d.ID = ""
+	}
+	at := m.indexOf(b, d.Key, d.ID)
+	switch {
+	case d.ID == "" && d.Seen == nil:
+		return m.remove(bucket, d.Key)
+	case b.versioning == 0 && d.ID != "" && d.ID != NullVersion:
+		return modelOutcome{err: ErrInvalidVersionID}
+	case at < 0 || d.ID == "" && m.current(bucket, d.Key) == nil:
+		return modelOutcome{}
+	}
+	v := b.keys[d.Key][at].modelRow
+	switch {
+	case d.Seen != nil && m.digests[*d.Seen] != v,
+		d.When == DeleteIfNoncurrent && at == 0,
+		d.When == DeleteIfLoneMarker && (v.payload != nil || len(b.keys[d.Key]) > 1):
+		return modelOutcome{err: ErrObjectChanged}
+	case d.ID == "":
+		return m.remove(bucket, d.Key)
+	case v.lock.Hold == HoldOn || m.retains(b, v.lock, bypass):
+		return modelOutcome{err: ErrObjectLocked}
+	case v.lock.Mode == Compliance:
+		m.reached["a version is deleted after its compliance retention"]++
+	case d.When == DeleteIfLoneMarker:
+		m.reached["a lone marker expires"]++
+	}
+	m.destroy(b, d.Key, at)
+	return modelOutcome{destroyed: &v}
+}
+
+func (m *model) changeVersion(x *changeVersion) error {
+	if err := m.writable(x.From.Bucket); err != nil {
+		return err
+	}
+	b, v, at := m.buckets[x.From.Bucket], m.digests[x.From.Version], m.find(x.From)
+	switch {
+	case !b.objectLock && (x.Retention != nil || x.Hold != 0):
+		return ErrLockNotEnabled
+	case at < 0 || at > 0 && x.ID == "" || v.payload == nil:
+		return ErrObjectChanged
+	}
+	if x.Retention != nil {
+		var err error
+		if v.lock, err = m.changeRetention(b, v.lock, *x.Retention, x.Bypass); err != nil {
+			return err
+		}
+	}
+	v.lock.Hold = cmp.Or(x.Hold, v.lock.Hold)
+	tag, public := strings.CutSuffix(v.mark, modelPublic)
+	optional := Optional{Tags: Tags{modelTag: tag}, PublicRead: public}
+	if x.Tags != nil {
+		optional.Tags = *x.Tags
+	}
+	if x.PublicRead != nil {
+		optional.PublicRead = *x.PublicRead
+	}
+	v.mark = modelMark(optional)
+	b.replace(x.From.Key, at, v)
+	return nil
+}
+
+// retains reports whether retention still protects a version. Both clocks must have passed it.
+func (m *model) retains(b *modelBucket, l Lock, bypass bool) bool {
+	if l.Mode == 0 || l.Mode == Governance && bypass {
+		return false
+	}
+	dated, timed := m.clock(b).Before(l.Until), m.slots.now < l.NotBefore
+	if timed && !dated {
+		m.reached["only registry time keeps a lock"]++
+	}
+	return dated || timed
+}
+
+// startLock validates a requested lock, and starts its period in registry time.
+func (m *model) startLock(b *modelBucket, l Lock) (Lock, error) {
+	switch {
+	case l != Lock{} && !b.objectLock:
+		return l, ErrLockNotEnabled
+	case l.Mode != 0 && !l.Until.After(m.clock(b)):
+		return l, ErrRetentionPast
+	case l.Mode != 0:
+		l.NotBefore = m.slots.now + layout.RegistryTime(l.Until.Sub(m.clock(b)).Milliseconds())
+	}
+	return l, nil
+}
+
+func (m *model) changeRetention(b *modelBucket, old Lock, to Retention, bypass bool) (Lock, error) {
+	l, err := m.startLock(b, Lock{Retention: to, Hold: old.Hold})
+	switch {
+	case err != nil || !m.retains(b, old, false):
+	case to.Mode == old.Mode && to.Until.Unix() >= old.Until.Unix():
+		if l.NotBefore = max(l.NotBefore, old.NotBefore); old.Until.After(l.Until) {
+			l.Until = old.Until
+		}
+		m.reached["a retention is extended"]++
+	case m.retains(b, old, bypass):
+		err = ErrObjectLocked
+	}
+	return l, err
+}
+
+// usage recounts all buckets.
+func (m *model) usage() map[string]Usage {
+	all := map[string]Usage{}
+	for name, b := range m.buckets {
+		var u Usage
+		for _, versions := range b.keys {
+			for at := range versions {
+				switch v := &versions[at]; {
+				case v.payload == nil:
+					u.DeleteMarkers++
+				case at == 0:
+					u.Objects, u.Bytes = u.Objects+1, u.Bytes+v.size
+				default:
+					u.NoncurrentObjects, u.NoncurrentBytes = u.NoncurrentObjects+1, u.NoncurrentBytes+v.size
+				}
+			}
+		}
+		all[name] = u
+	}
+	for _, upload := range m.uploads {
+		u := all[upload.ref.Bucket]
+		for _, p := range upload.parts {
+			if !upload.uncounted {
+				u.UploadBytes += p.Size
+			}
+		}
+		all[upload.ref.Bucket] = u
+	}
+	return all
+}
+
+// modelAccount names a bucket or a user.
+type modelAccount struct{ bucket, user string }
+
+// charged returns what counts against the quota of each bucket and owner.
+func (m *model) charged() map[modelAccount]Quota {
+	all := map[modelAccount]Quota{}
+	for name, u := range m.usage() {
+		for _, a := range []modelAccount{{bucket: name}, {user: m.access.owners[name]}} {
+			all[a] = Quota{Bytes: all[a].Bytes + u.Bytes + u.NoncurrentBytes + u.UploadBytes, Objects: all[a].Objects + u.Objects + u.NoncurrentObjects}
+		}
+	}
+	return all
+}
+
+// withinQuota makes a change, and rolls the buckets back if it raised any usage above a limit. The
+// caller must roll back changes to uploads.
+func (m *model) withinQuota(change func()) error {
+	before, saved, events := m.charged(), map[string]modelBucket{}, len(m.slots.events)
+	for name, b := range m.buckets {
+		saved[name] = *b
+		b.keys = maps.Clone(b.keys)
+	}
+	change()
+	for a, after := range m.charged() {
+		limit, kind := m.access.quotas[a.user], "user"
+		if a.bucket != "" {
+			limit, kind = m.buckets[a.bucket].quota, "bucket"
+		}
+		if limit.Bytes > 0 && after.Bytes > max(limit.Bytes, before[a].Bytes) || limit.Objects > 0 && after.Objects > max(limit.Objects, before[a].Objects) {
+			for name, b := range m.buckets {
+				*b = saved[name]
+			}
+			m.slots.events = m.slots.events[:events]
+			m.reached["a "+kind+" quota is exceeded"]++
+			return ErrQuotaExceeded
+		}
+	}
+	return nil
+}
+
+func (a *accessModel) setQuota(user string, q Quota) error {
+	if _, found := a.users[user]; !found {
+		return ErrUserNotFound
+	}
+	if a.quotas[user] = q; q == (Quota{}) {
+		delete(a.quotas, user)
+	}
+	return nil
+}
