@@ -185,8 +185,8 @@ var mutants = []mutant{
 		in:    catalog,
 	}, {
 		name: "a copy of what is there by now", file: "internal/catalog/object.go",
-		old:   "	return o, now == v, err",
-		new:   "	_ = now\n	return o, true, err",
+		old:   "err != nil || now != from {",
+		new:   "err != nil || now.Key != from.Key {",
 		tests: "TestCopyIsOfWhatWasRead|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
@@ -207,5 +207,45 @@ var mutants = []mutant{
 		new:   "	case move.Epoch != x.Epoch || g.Epoch != x.Epoch:",
 		tests: "TestStateMachineFollowsTheModel",
 		in:    catalog,
+	}, {
+		name: "a repeated delete adds another marker", file: "internal/catalog/delete.go",
+		old:   "return m.once(x.Request, func() (Result, error) { return m.deleteKey(x.Bucket, x.Key, x.Request) })",
+		new:   "return m.deleteKey(x.Bucket, x.Key, x.Request)",
+		tests: model, in: catalog,
+	}, {
+		name: "bypass ends compliance retention", file: "internal/catalog/lock.go",
+		old:   "(l.Mode == Compliance || !bypass)",
+		new:   "!bypass",
+		tests: model, in: catalog,
+	}, {
+		name: "the wall clock alone ends a retention", file: "internal/catalog/lock.go",
+		old:   "if now := b.m.meta.time; l.NotBefore > now {",
+		new:   "if now := b.m.meta.time; false && l.NotBefore > now {",
+		tests: model, in: catalog,
+	}, {
+		name: "an extension lowers NotBefore", file: "internal/catalog/lock.go",
+		old:   "max(l.NotBefore, next.NotBefore)",
+		new:   "next.NotBefore",
+		tests: model, in: catalog,
+	}, {
+		name: "stamps follow the proposer's clock", file: "internal/catalog/push.go",
+		old:   "b.Stamp = later(last, now)",
+		new:   "b.Stamp = now",
+		tests: model, in: catalog,
+	}, {
+		name: "deleting an old version keeps the horizon", file: "internal/catalog/push.go",
+		old:   "b.Horizon = later(b.Horizon, earlier(v.Superseded, b.Stamp))",
+		new:   "_ = v",
+		tests: model, in: catalog,
+	}, {
+		name: "a restore does not count its references", file: "internal/catalog/restore.go",
+		old:   "\t\terr = m.addName(o.ID)\n",
+		new:   "",
+		tests: model, in: catalog,
+	}, {
+		name: "open uploads do not count against a quota", file: "internal/catalog/quota.go",
+		old:   "u.Bytes + u.NoncurrentBytes + u.UploadBytes",
+		new:   "u.Bytes + u.NoncurrentBytes",
+		tests: model, in: catalog,
 	},
 }

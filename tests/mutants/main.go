@@ -34,6 +34,7 @@ type mutant struct {
 
 const (
 	virtual = "TestRegistryInVirtualTime"
+	model   = "TestStateMachineFollowsTheModel"
 	catalog = "internal/catalog"
 )
 
