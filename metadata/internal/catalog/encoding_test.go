@@ -125,6 +125,9 @@ func samples() []Command {
 			{HeldKey{UploadRef: ref, DataKey: []byte{1, 2}}, []byte{5}},
 		}},
 		&resealKeys{[]ResealedKey{{HeldKey{UploadRef: ref, Object: true, DataKey: []byte{1, 2}, Seq: 1 << 32}, []byte{3, 4}}}},
+		&beginRestore{testRequest(109), RestoreRequest{Bucket: "photos", Prefix: "ü/", To: created, Inexact: true}},
+		&stepRestore{restorePosition{"photos", testRequest(109), "a"}, []RestoreChange{{Key: "b", Delete: true}, {Key: "k", Seq: 1 << 50, DataKey: []byte{7, 8}}}, 300, 1, "z"},
+		&haltRestore{restorePosition{"photos", testRequest(109), "a"}, "no key"},
 		&setHold{Request: testRequest(16), Held: true},
 		&changeRepair{Request: testRequest(16), Change: RepairChange{Verb: RepairThrottle, Limit: 64 << 20, Node: testNodeID(1)}},
 		&recordDurable{[]DurableChunk{{

@@ -18,13 +18,13 @@ import (
 // restoreBench is bucket "b" behind a Catalog whose clock the test sets.
 type restoreBench struct {
 	*cachingReplica
-	t      *testing.T
+	t      testing.TB
 	c      *Catalog
 	clock  time.Time
 	serial uint64
 }
 
-func newRestoreBench(t *testing.T) *restoreBench {
+func newRestoreBench(t testing.TB) *restoreBench {
 	x := &restoreBench{cachingReplica: &cachingReplica{b: newStockedBench(t)}, t: t, clock: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)}
 	x.b.must(&RaiseVersion{To: Version7})
 	x.c = New(x)
@@ -359,12 +359,13 @@ func TestRestoreBisectsTheVersionsOfAKey(t *testing.T) {
 		versions, times = append(versions, x.put("k")), append(times, x.mark())
 	}
 	for i := range 500 {
-		it, err := x.b.db.NewIter(nil)
+		cursor, err := newVersionCursor(x.b.db, "b", "")
 		x.want(err, nil)
-		past := pastState{to: times[i], base: versions[1].Seq - 1, versions: it}
-		v, _, err := past.noncurrent(&versions[500])
-		stats := it.Stats()
-		x.want(errors.Join(err, it.Close()), nil)
+		cursor.seek("k")
+		past := pastState{to: times[i], base: versions[1].Seq - 1}
+		v, _, err := past.noncurrent(cursor, versions[500].Seq)
+		stats := cursor.older.Stats()
+		x.want(errors.Join(err, cursor.close()), nil)
 		if moves := stats.ForwardSeekCount[0] + stats.ForwardStepCount[0]; v == nil || v.ID != versions[i].ID || moves > 72 {
 			t.Fatalf("version %d: found %+v in %d moves", i, v, moves)
 		}
@@ -387,5 +388,23 @@ func TestRestoreRowEndsWithItsBucket(t *testing.T) {
 	x.want(x.c.CreateBucket(t.Context(), Bucket{Name: "b"}), nil)
 	if len(x.problems()) != 1 {
 		t.Errorf("a running restore of an open bucket: %q", x.problems())
+	}
+}
+
+// BenchmarkRestore restores a bucket of b.N keys, all of which were deleted, without Raft.
+func BenchmarkRestore(b *testing.B) {
+	x := newRestoreBench(b)
+	x.versioning(VersioningEnabled)
+	deletes := make([]VersionDelete, b.N)
+	for i := range deletes {
+		deletes[i].Key = x.put(fmt.Sprint("photos/", i)).Key
+		x.proposed = nil
+	}
+	to := x.mark()
+	_, err := x.c.DeleteVersions(b.Context(), "b", deletes, false)
+	x.want(err, nil)
+	b.ResetTimer()
+	if r := x.finish(x.begin(RestoreRequest{To: to})); r.Restored != int64(b.N) {
+		b.Fatalf("%+v", r)
 	}
 }

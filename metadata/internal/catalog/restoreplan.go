@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -60,31 +59,33 @@ func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan Res
 	if _, err := getRow(rows, usageKey(req.Bucket), u.code); err != nil {
 		return plan, err
 	}
-	past := pastState{to: req.To, base: u.Base}
-	if past.versions, err = rows.NewIter(nil); err != nil {
+	cursor, err := newVersionCursor(rows, req.Bucket, req.Prefix)
+	if err != nil {
 		return plan, err
 	}
-	defer func() { err = errors.Join(err, past.versions.Close()) }()
-	size, last := 0, ""
-	err = scanCurrent(rows, req.Bucket, req.Prefix, after, func(value []byte) error {
+	defer func() { err = errors.Join(err, cursor.close()) }()
+	past, size, last := pastState{req.To, u.Base}, 0, ""
+	for ok := cursor.seek(after + "\x00"); ok; ok = cursor.nextKey() {
 		if plan.Checked == maxRestoreChecks || len(plan.Changes)+len(plan.Skipped) == maxRestoreChanges || size >= maxRestoreBytes {
 			plan.Next = last
-			return errStop
+			break
 		}
-		var current Object
-		if err := codec.Decode(value, current.code); err != nil {
-			return err
+		current, err := cursor.version()
+		if err != nil {
+			return plan, err
 		}
-		if plan.Checked, last = plan.Checked+1, current.Key; past.includes(&current) {
-			return nil
+		if plan.Checked, last = plan.Checked+1, current.Key; past.includes(&current.Object) {
+			continue
 		}
-		then, thenSize, err := past.noncurrent(&current)
-		if plan.add(&current, then, req.To) {
-			size += len(value) + thenSize
+		then, thenSize, err := past.noncurrent(cursor, current.Seq)
+		if err != nil {
+			return plan, err
 		}
-		return err
-	})
-	return plan, err
+		if plan.add(&current.Object, then, req.To) {
+			size += len(cursor.current.Value()) + thenSize
+		}
+	}
+	return plan, nil
 }
 
 // add compares a key's current version with the one at time to, which is nil if there was none.
@@ -111,39 +112,10 @@ func sameContent(a, b *Object) bool {
 		a.Owner == b.Owner && a.PublicRead == b.PublicRead && a.Checksum.Algorithm == b.Checksum.Algorithm && bytes.Equal(a.Checksum.Sum, b.Checksum.Sum)
 }
 
-// scanCurrent visits the rows o and O of the keys that have the prefix and follow after, in key order.
-func scanCurrent(rows pebble.Reader, bucket, prefix, after string, visit func(value []byte) error) (err error) {
-	var its [2]*pebble.Iterator
-	for i, key := range []func(bucket, key string) []byte{objectKey, markerKey} {
-		first := key(bucket, prefix)
-		it, openErr := rows.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: successor(first)})
-		if openErr != nil {
-			return openErr
-		}
-		defer func() { err = errors.Join(err, it.Close()) }()
-		it.SeekGE(key(bucket, after+"\x00"))
-		its[i] = it
-	}
-	for objects, markers := its[0], its[1]; objects.Valid() || markers.Valid(); {
-		next := objects
-		if !objects.Valid() || markers.Valid() && bytes.Compare(markers.Key()[1:], objects.Key()[1:]) < 0 {
-			next = markers
-		}
-		if err := visit(next.Value()); errors.Is(err, errStop) {
-			break
-		} else if err != nil {
-			return err
-		}
-		next.Next()
-	}
-	return nil
-}
-
 // pastState finds the versions that were current at a time.
 type pastState struct {
-	to       time.Time
-	base     uint64
-	versions *pebble.Iterator
+	to   time.Time
+	base uint64
 }
 
 // includes reports whether a version existed at the time. If so, all older versions of its key did.
@@ -152,33 +124,32 @@ func (s *pastState) includes(o *Object) bool { return o.Seq <= s.base || !o.Modi
 // linearProbes is how many of the newest versions are tried before bisecting.
 const linearProbes = 8
 
-// noncurrent returns the newest noncurrent version of a key that existed at the time, or nil, and
-// the size of its row. It bisects the sequence numbers, so it needs at most 72 seeks however many
-// versions the key has.
-func (s *pastState) noncurrent(current *Object) (newest *versionRow, size int, err error) {
-	prefix := keyVersionsPrefix(current.Bucket, current.Key)
-	s.versions.SetBounds(prefix, successor(prefix))
+// noncurrent returns the newest version below end of the cursor's key that existed at the time, or
+// nil, and the size of its row. It bisects the sequence numbers, so it needs at most 72 seeks however
+// many versions the key has.
+func (s *pastState) noncurrent(cursor *versionCursor, end uint64) (newest *versionRow, size int, err error) {
 	// No version from end upwards existed then, and newest is the answer among those below begin.
-	for begin, end, probes := uint64(0), current.Seq, 0; begin < end; probes++ {
+	for begin, probes := uint64(0), 0; begin < end; probes++ {
 		probe := end - 1
 		if probes >= linearProbes {
 			probe = begin + (end-begin)/2
 		}
-		if !s.versions.SeekGE(versionKey(current.Bucket, current.Key, probe)) { // the newest up to probe
-			if begin = probe + 1; s.versions.Error() != nil {
-				break
+		if !cursor.seekOlder(probe) {
+			if err := cursor.older.Error(); err != nil { // the next seek would clear it
+				return nil, 0, err
 			}
+			begin = probe + 1
 			continue
 		}
-		v := new(versionRow)
-		if err = codec.Decode(s.versions.Value(), v.code); err != nil {
-			break
-		}
-		if s.includes(&v.Object) {
-			newest, size, begin = v, len(s.versions.Value()), probe+1
-		} else {
+		v, err := cursor.version()
+		switch {
+		case err != nil:
+			return nil, 0, err
+		case s.includes(&v.Object):
+			newest, size, begin = &v, len(cursor.older.Value()), probe+1
+		default:
 			end = v.Seq
 		}
 	}
-	return newest, size, cmp.Or(err, s.versions.Error())
+	return newest, size, nil
 }
