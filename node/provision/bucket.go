@@ -24,6 +24,7 @@ type bucketPlan struct {
 	policyField  string // that sets the policy; "" if it is left alone
 	policy, cors []byte
 	public       bool
+	retention    *metadata.DefaultRetention // nil if it is left alone
 }
 
 func (c *compiler) bucket(b manifest.Bucket) (item, error) {
@@ -32,7 +33,24 @@ func (c *compiler) bucket(b manifest.Bucket) (item, error) {
 	if !object.IsBucketName(b.Name) {
 		return it, errors.New("invalid bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end")
 	}
-	return it, p.encodeSettings()
+	return it, cmp.Or(p.encodeRetention(), p.encodeSettings())
+}
+
+func (p *bucketPlan) encodeRetention() error {
+	r := p.DefaultRetention
+	if r == nil {
+		return nil
+	}
+	p.retention = &metadata.DefaultRetention{Days: r.Days, Years: r.Years}
+	if r.Compliance {
+		p.retention.Mode = metadata.Compliance
+	} else if *r != (manifest.Retention{}) {
+		p.retention.Mode = metadata.Governance
+	}
+	if !p.retention.Valid() {
+		return fmt.Errorf("default_retention: the period can be at most %d days or %d years", metadata.MaxRetentionDays, metadata.MaxRetentionYears)
+	}
+	return nil
 }
 
 func (p *bucketPlan) encodeSettings() (err error) {
@@ -81,7 +99,29 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 			row.Ownership = metadata.ObjectWriter.Document()
 		}
 	}
-	return &row, nil
+	return &row, p.mergeVersioning(e, &row.Bucket)
+}
+
+func (p *bucketPlan) mergeVersioning(e *edit, row *metadata.Bucket) error {
+	if p.ObjectLock != nil && !*p.ObjectLock && row.ObjectLock {
+		return errors.New("the bucket has object lock, which cannot be disabled")
+	}
+	set(e, "object_lock", &row.ObjectLock, p.ObjectLock)
+	set(e, "default_retention", &row.DefaultRetention, p.retention)
+	state := row.Versioning
+	switch disable := p.Versioning != nil && !*p.Versioning; {
+	case disable && row.ObjectLock:
+		return errors.New("the bucket has object lock, so versioning cannot be suspended")
+	case disable && state == metadata.VersioningEnabled:
+		state = metadata.VersioningSuspended
+	case !disable && (p.Versioning != nil || row.ObjectLock):
+		state = metadata.VersioningEnabled
+	}
+	if state != row.Versioning && row.Restoring {
+		return errors.New("the bucket is being restored; change its versioning afterwards")
+	}
+	set(e, "versioning", &row.Versioning, &state)
+	return nil
 }
 
 // samePolicy compares stored bucket policies, whose first byte is their format.

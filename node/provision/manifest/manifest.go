@@ -88,6 +88,10 @@ type Bucket struct {
 	PublicRead  *[]string // prefixes; "" is the whole bucket
 	CORSOrigins *[]string
 	ACLs        *bool
+
+	Versioning       *bool // false suspends it, if it is enabled
+	ObjectLock       *bool
+	DefaultRetention *Retention
 }
 
 // Key is an access key. Its name is the access key ID.

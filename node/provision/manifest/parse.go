@@ -171,7 +171,12 @@ func readBucket(item Item, v value) Bucket {
 		"public_read":  into(&b.PublicRead, value.prefixes),
 		"cors_origins": into(&b.CORSOrigins, value.list),
 		"acls":         optional(&b.ACLs, value.boolean),
+
+		"versioning":        optional(&b.Versioning, value.versioning),
+		"object_lock":       optional(&b.ObjectLock, value.boolean),
+		"default_retention": optional(&b.DefaultRetention, value.retention),
 	}), "policy", "public_read")
+	v.checkLock(b)
 	return b
 }
 

@@ -100,7 +100,6 @@ const noSecrets = "a secret cannot be written in the document; use secret_env or
 
 // refusedFields explains fields that users may expect.
 var refusedFields = map[string]string{
-	"versioning":        "bucket versioning is not supported; remove this field",
 	"secret":            noSecrets,
 	"secret_key":        noSecrets,
 	"secret_access_key": noSecrets,
