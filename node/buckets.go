@@ -50,7 +50,10 @@ func checkBucketName(name string) error {
 
 // createBucket creates a bucket for the settings or an operator. max_buckets limits only clients.
 func (n *Node) createBucket(ctx context.Context, b admin.NewBucket) error {
-	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: n.cfg.Now()}
+	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: n.cfg.Now(), ObjectLock: b.ObjectLock}
+	if b.Versioning {
+		row.Versioning = metadata.VersioningEnabled
+	}
 	if b.Download {
 		return n.registry.CreateBucketWithPolicy(ctx, row, s3.DownloadPolicy(b.Name))
 	}

@@ -409,6 +409,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
 	n.lifecycle.Registry = n.registry
+	serve("bucket restore", n.newRollback().Run)
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)
 	for _, s := range n.stores {

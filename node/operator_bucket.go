@@ -58,6 +58,9 @@ func (o operator) DeleteBucket(ctx context.Context, name string) error {
 		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
 	}
 	err := o.registry.DeleteBucket(ctx, name)
+	if errors.Is(err, metadata.ErrBucketRestoring) {
+		return o.explainRestore(ctx, name, err)
+	}
 	if errors.Is(err, metadata.ErrBucketNotEmpty) {
 		err = fmt.Errorf("%w: %s has objects or unfinished uploads. Delete it with its contents through an S3 client: aws s3 rb --force s3://%[2]s", err, name)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func newBucket(e *env) *cobra.Command {
-	return group("bucket", "List, create and delete buckets", newBucketList(e), newBucketCreate(e), newBucketDelete(e))
+	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e), newBucketDelete(e))
 }
 
 // bucketOrders are by what buckets can be listed; what there is most of comes first.

@@ -110,6 +110,15 @@ groups:
           summary: "The named nodes lack a key-encryption key that SSE-S3 objects or access keys were encrypted with."
           description: "Impact: requests for these objects, or with these access keys, get 503 from those nodes. Fix: add the key to sealing_keys, or restore secrets.json, and restart the node. If the key is lost, delete the objects and access keys that need it."
           runbook: docs/reference/health-codes.md#encryption_key_missing
+      - alert: PartstoreBucketRestoreStalled
+        expr: max by (job) (max_over_time(partstore_finding{code="bucket_restore_stalled",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The restore of a bucket to an earlier time cannot proceed, or has made no progress for a minute. The leader keeps retrying."
+          description: "Impact: clients get 503 for the objects of this bucket until the restore ends. Fix: fix the cause that the message names. To reopen the bucket partly restored, run partctl bucket restore BUCKET --abort --yes."
+          runbook: docs/reference/health-codes.md#bucket_restore_stalled
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
         for: 5m

@@ -19,9 +19,11 @@ type BucketEditor interface {
 
 // NewBucket describes a bucket to create.
 type NewBucket struct {
-	Name     string
-	Owner    string // user ID; default: the root user
-	Download bool   // anyone may download its objects
+	Name       string `json:"name"`
+	Owner      string `json:"user,omitempty"`     // user ID; default: the root user
+	Download   bool   `json:"download,omitempty"` // anyone may download its objects
+	Versioning bool   `json:"versioning,omitempty"`
+	ObjectLock bool   `json:"object_lock,omitempty"` // implies Versioning
 }
 
 // CodeBucketExists is the Error.Code of creating a bucket whose name is taken.
@@ -29,6 +31,9 @@ const CodeBucketExists = "bucket_exists"
 
 // CreateBucket creates a bucket.
 func (c *Client) CreateBucket(ctx context.Context, b NewBucket) error {
+	if b.Versioning || b.ObjectLock { // an older node would ignore them as parameters
+		return c.callWith(ctx, "POST /v1/buckets/create", b, nil)
+	}
 	return c.call(ctx, "POST /v1/buckets", url.Values{"name": {b.Name}, "user": {b.Owner}, "download": {strconv.FormatBool(b.Download)}}, nil)
 }
 
@@ -37,11 +42,26 @@ func (h *handler) createBucket(r *http.Request) (any, error) {
 		return noRoute(r)
 	}
 	query := r.URL.Query()
+	if query.Has("versioning") || query.Has("object_lock") {
+		return nil, fmt.Errorf("%w: use POST /v1/buckets/create for versioning and object_lock", ErrInvalid)
+	}
 	download, err := strconv.ParseBool(query.Get("download"))
 	if err != nil && query.Has("download") {
 		return nil, fmt.Errorf("%w: download must be true or false", ErrInvalid)
 	}
 	return nil, h.bucketEditor.CreateBucket(r.Context(), NewBucket{Name: query.Get("name"), Owner: query.Get("user"), Download: download})
+}
+
+func (h *handler) addBucket(r *http.Request, b NewBucket) (any, error) {
+	if h.bucketEditor == nil {
+		return noRoute(r)
+	}
+	auditDetail(r, "name", b.Name)
+	auditDetail(r, "user", b.Owner)
+	auditDetail(r, "download", when(b.Download, "true"))
+	auditDetail(r, "versioning", when(b.Versioning, "true"))
+	auditDetail(r, "object_lock", when(b.ObjectLock, "true"))
+	return nil, h.bucketEditor.CreateBucket(r.Context(), b)
 }
 
 // DeleteBucket deletes an empty bucket.

@@ -64,6 +64,7 @@ var errorTable = []struct {
 	{metadata.ErrProviderNotFound, http.StatusNotFound, "provider_not_found", ErrNotFound},
 	{metadata.ErrBucketExists, http.StatusConflict, CodeBucketExists, ErrRefused},
 	{metadata.ErrBucketNotEmpty, http.StatusConflict, "bucket_not_empty", ErrRefused},
+	{metadata.ErrBeforeHorizon, http.StatusConflict, "before_earliest_exact", ErrRefused},
 	{metadata.ErrUserExists, http.StatusConflict, "user_exists", ErrRefused},
 	{metadata.ErrUserInUse, http.StatusConflict, "user_in_use", ErrRefused},
 	{metadata.ErrKeyExists, http.StatusConflict, "key_exists", ErrRefused},

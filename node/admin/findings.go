@@ -75,6 +75,9 @@ const (
 	ReasonKeyMissing          = "encryption_key_missing"
 	ReasonProvisioning        = "provisioning_differs"
 	ReasonAccessKeyExpires    = "access_key_expires"
+
+	ReasonBucketRestoring      = "bucket_restoring"
+	ReasonBucketRestoreStalled = "bucket_restore_stalled"
 )
 
 // finding is something to look for in a Status, and what is known of it beforehand.
@@ -217,6 +220,13 @@ var findings = []finding{
 		found: func(s *Status) string { return s.Upkeep.KeysMissing.message("a key-encryption key is missing") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.KeysMissing.nodes() },
 		cure:  askDoctor,
+	},
+	{
+		code: ReasonBucketRestoreStalled, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "the restore of a bucket to an earlier time cannot proceed, or has made no progress for a minute. The leader keeps retrying",
+		risk:  "clients get 503 for the objects of this bucket until the restore ends",
+		do:    "[fix the cause](bucket-restore.md#if-it-stalls) that the message names. To reopen the bucket partly restored, run `partctl bucket restore BUCKET --abort --yes`",
+		found: func(s *Status) string { return s.restoring(true) },
 	},
 	{
 		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
@@ -438,6 +448,13 @@ var findings = []finding{
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.RestoreHolds.nodes() },
 		cure:  func(*Status) [][]string { return commands("partctl", "registry", "release") },
+	},
+	{
+		code: ReasonBucketRestoring, health: HealthOK, severity: SeverityInfo,
+		means: "an operator is [restoring a bucket](bucket-restore.md) to an earlier time",
+		risk:  "clients get 503 for the objects of this bucket until the restore ends",
+		do:    "wait. `partctl bucket restore BUCKET --status` shows the progress",
+		found: func(s *Status) string { return s.restoring(false) },
 	},
 	{
 		code: ReasonGCPaused, health: HealthOK, severity: SeverityInfo,

@@ -64,6 +64,12 @@ type Config struct {
 	// Buckets serves the routes that create and delete buckets. Default: there are no such routes.
 	Buckets BucketEditor
 
+	// Versioning serves the routes for versioning and object lock. Default: there are no such routes.
+	Versioning VersioningService
+
+	// Restores serves the routes that restore a bucket to an earlier time. Default: there are no such routes.
+	Restores BucketRestorer
+
 	// Provisioner serves the route that applies a provisioning document. Default: there is no such route.
 	Provisioner Provisioner
 
@@ -86,6 +92,7 @@ func NewHandler(cfg Config) http.Handler {
 	h := &handler{
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
 		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
+		versioning: cfg.Versioning, restorer: cfg.Restores,
 		webIdentities: cfg.WebIdentities, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -115,6 +122,8 @@ type handler struct {
 	log      *slog.Logger
 
 	bucketEditor  BucketEditor
+	versioning    VersioningService
+	restorer      BucketRestorer
 	webIdentities WebIdentityService
 	provisioner   Provisioner
 	identities    IdentityService

@@ -106,6 +106,14 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/role":       h.changes(h.webIdentity(withBody(h.putRole)), user, "put role"),
 		"DELETE /v1/role":     h.changes(h.webIdentity(h.deleteRole), user, "delete role", "name"),
 
+		"POST /v1/buckets/create":       h.changes(withBody(h.addBucket), settings, "create bucket"),
+		"GET /v1/bucket/versioning":     h.shows(h.bucketVersioning),
+		"POST /v1/bucket/versioning":    h.changes(withBody(h.setBucketVersioning), settings, "set bucket versioning"),
+		"GET /v1/bucket/restore":        h.shows(h.restores(h.bucketRestore)),
+		"GET /v1/bucket/restore/plan":   h.reveals(h.restores(h.planRestore)),
+		"POST /v1/bucket/restore":       h.changes(h.restores(withBody(h.beginRestore)), metadata.EventBucketRestore, "restore bucket"),
+		"POST /v1/bucket/restore/abort": h.changes(h.restores(h.abortRestore), metadata.EventBucketRestore, "abort restore", "bucket"),
+
 		// These are for a node that has not started, too.
 		"GET /v1/doctor":   {RightRead, h.answer(h.doctor)},
 		"GET /v1/support":  {RightAdmin, h.answer(h.support)},

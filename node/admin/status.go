@@ -86,6 +86,9 @@ type Status struct {
 
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`
 
+	// Restores are the bucket restores that have not ended.
+	Restores []RunningRestore `json:"bucket_restores,omitempty"`
+
 	UnexpiredVersions UnexpiredVersions `json:"unexpired_versions,omitzero"`
 
 	// Unhealed are the nodes whose last pass left chunks that it could not heal.

@@ -86,6 +86,7 @@ var inProcess = []scenario{
 		})
 		return func() { x.partctl("key", "disable", key.ID) }
 	}},
+	{"a bucket restore lacks a key-encryption key", "BucketRestoreStalled!", stalledRestore},
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 }

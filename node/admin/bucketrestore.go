@@ -1,0 +1,196 @@
+package admin
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// BucketRestorer restores buckets to an earlier time.
+type BucketRestorer interface {
+	// PlanRestore returns what a restore would do to the next keys after the given one.
+	PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error)
+
+	// BeginRestore closes the bucket to clients and starts a restore, which the leader carries out.
+	BeginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error)
+
+	// AbortRestore reopens the bucket. Keys that are already restored stay restored.
+	AbortRestore(ctx context.Context, bucket string) (BucketRestore, error)
+
+	// BucketRestore returns the running or most recent restore of a bucket.
+	BucketRestore(ctx context.Context, bucket string) (BucketRestore, error)
+}
+
+// RestoreRequest says what to restore.
+type RestoreRequest struct {
+	Bucket  string    `json:"bucket"`
+	To      time.Time `json:"to"`
+	Prefix  string    `json:"prefix,omitempty"`
+	Inexact bool      `json:"inexact,omitempty"` // allows a time before the earliest exact one
+}
+
+// MaxRestorePrefix limits RestoreRequest.Prefix, in bytes. No object key is longer.
+const MaxRestorePrefix = 1024
+
+func (q RestoreRequest) validate() error {
+	switch {
+	case q.Bucket == "":
+		return fmt.Errorf("%w: bucket is required", ErrInvalid)
+	case q.To.IsZero():
+		return fmt.Errorf("%w: to is required", ErrInvalid)
+	case len(q.Prefix) > MaxRestorePrefix:
+		return fmt.Errorf("%w: the prefix is longer than %d bytes", ErrInvalid, MaxRestorePrefix)
+	}
+	return nil
+}
+
+// RestoreCounts counts keys.
+type RestoreCounts struct {
+	Checked  int64 `json:"checked"`
+	Restored int64 `json:"restored"` // get their earlier version back
+	Deleted  int64 `json:"deleted"`  // get a delete marker, because they did not exist then
+	Skipped  int64 `json:"skipped"`  // their version of that time was deleted permanently
+}
+
+// The values of BucketRestore.State.
+const (
+	RestoreRunning = "running"
+	RestoreStalled = "stalled" // it is still retried, and the bucket is still closed
+	RestoreDone    = "done"
+	RestoreAborted = "aborted"
+)
+
+// BucketRestore is the state of a restore.
+type BucketRestore struct {
+	ID string `json:"id"`
+	RestoreRequest
+	State   string    `json:"state"`
+	Problem string    `json:"problem,omitempty"` // why it is stalled
+	Started time.Time `json:"started"`           // also the modification time of its versions
+	UndoTo  time.Time `json:"undo_to"`           // a restore to this time undoes it
+	RestoreCounts
+}
+
+// Ended reports whether the bucket is open again.
+func (r BucketRestore) Ended() bool { return r.State == RestoreDone || r.State == RestoreAborted }
+
+// The values of RestoreKey.Action.
+const (
+	ActionRestore = "restore"
+	ActionDelete  = "delete"
+	ActionSkip    = "skip"
+)
+
+// RestoreKey is what a restore does to one key.
+type RestoreKey struct {
+	Key       string `json:"key"`
+	Action    string `json:"action"`
+	VersionID string `json:"version_id,omitempty"` // the version that ActionRestore brings back
+}
+
+// RestorePlan is one page of a dry run.
+type RestorePlan struct {
+	EarliestExact time.Time `json:"earliest_exact"`
+	RestoreCounts
+	Keys []RestoreKey `json:"keys"`           // those that do not stay as they are, and the skipped ones
+	Next string       `json:"next,omitempty"` // the cursor of the next page; "" on the last
+}
+
+// PlanRestore returns one page of a dry run. after is "" or the Next of the previous page.
+func (c *Client) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
+	return ask[RestorePlan](ctx, c, "GET /v1/bucket/restore/plan", url.Values{
+		"bucket": {req.Bucket}, "to": {req.To.Format(time.RFC3339Nano)}, "prefix": {req.Prefix},
+		"inexact": {strconv.FormatBool(req.Inexact)}, "after": {after},
+	})
+}
+
+func (h *handler) planRestore(r *http.Request) (any, error) {
+	query := r.URL.Query()
+	req := RestoreRequest{Bucket: query.Get("bucket"), Prefix: query.Get("prefix")}
+	var err error
+	if req.To, err = time.Parse(time.RFC3339, query.Get("to")); err != nil {
+		return nil, fmt.Errorf("%w: to must be an RFC 3339 time, such as 2030-01-31T12:00:00Z", ErrInvalid)
+	}
+	if req.Inexact, err = strconv.ParseBool(query.Get("inexact")); err != nil && query.Has("inexact") {
+		return nil, fmt.Errorf("%w: inexact must be true or false", ErrInvalid)
+	}
+	after, err := hex.DecodeString(query.Get("after"))
+	if err != nil {
+		return nil, fmt.Errorf("%w: after must be the field next of the previous page", ErrInvalid)
+	}
+	if err := req.validate(); err != nil {
+		return nil, err
+	}
+	plan, err := h.restorer.PlanRestore(r.Context(), req, string(after))
+	plan.Keys, plan.Next = list(plan.Keys), hex.EncodeToString([]byte(plan.Next))
+	return plan, err
+}
+
+// BeginRestore starts a restore, and does not wait for it.
+func (c *Client) BeginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error) {
+	return askWith[BucketRestore](ctx, c, "POST /v1/bucket/restore", req)
+}
+
+func (h *handler) beginRestore(r *http.Request, req RestoreRequest) (any, error) {
+	if err := req.validate(); err != nil {
+		return nil, err
+	}
+	auditDetail(r, "bucket", req.Bucket)
+	auditDetail(r, "to", req.To.UTC().Format(time.RFC3339Nano))
+	auditDetail(r, "prefix", req.Prefix)
+	auditDetail(r, "inexact", when(req.Inexact, "true"))
+	return h.restorer.BeginRestore(r.Context(), req)
+}
+
+// AbortRestore ends the running restore of a bucket.
+func (c *Client) AbortRestore(ctx context.Context, bucket string) (BucketRestore, error) {
+	return ask[BucketRestore](ctx, c, "POST /v1/bucket/restore/abort", url.Values{"bucket": {bucket}})
+}
+
+func (h *handler) abortRestore(r *http.Request) (any, error) {
+	return h.restorer.AbortRestore(r.Context(), r.URL.Query().Get("bucket"))
+}
+
+// BucketRestore returns the running or most recent restore of a bucket.
+func (c *Client) BucketRestore(ctx context.Context, bucket string) (BucketRestore, error) {
+	return ask[BucketRestore](ctx, c, "GET /v1/bucket/restore", url.Values{"bucket": {bucket}})
+}
+
+func (h *handler) bucketRestore(r *http.Request) (any, error) {
+	return h.restorer.BucketRestore(r.Context(), r.URL.Query().Get("bucket"))
+}
+
+// restores makes a route depend on Config.Restores.
+func (h *handler) restores(f answerFunc) answerFunc {
+	if h.restorer == nil {
+		return noRoute
+	}
+	return f
+}
+
+// RunningRestore is a restore in a Status. It leaves out the prefix, which a support bundle would
+// not recognize as a name.
+type RunningRestore struct {
+	Bucket  string `json:"bucket"`
+	Checked int64  `json:"checked"`
+	Problem string `json:"problem,omitempty"` // why it is stalled
+}
+
+// restoring describes the restores that are stalled, or the others.
+func (s *Status) restoring(stalled bool) string {
+	var all []string
+	for _, r := range s.Restores {
+		switch {
+		case stalled && r.Problem != "":
+			all = append(all, fmt.Sprintf("the restore of bucket %q is stalled: %s", r.Bucket, r.Problem))
+		case !stalled && r.Problem == "":
+			all = append(all, fmt.Sprintf("bucket %q is being restored (%s checked)", r.Bucket, count(int(r.Checked), "key")))
+		}
+	}
+	return strings.Join(all, "; ")
+}

@@ -1,0 +1,130 @@
+package node
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/rollback"
+)
+
+// restoreStall is how long a restore may go without a step before it is reported as stalled.
+const restoreStall = time.Minute
+
+func (n *Node) newRollback() *rollback.Worker {
+	return &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
+}
+
+func restoreRequest(req admin.RestoreRequest) metadata.RestoreRequest {
+	return metadata.RestoreRequest{Bucket: req.Bucket, Prefix: req.Prefix, To: req.To.UTC().Truncate(time.Microsecond), Inexact: req.Inexact}
+}
+
+// PlanRestore implements admin.BucketRestorer.
+func (o operator) PlanRestore(ctx context.Context, req admin.RestoreRequest, after string) (page admin.RestorePlan, err error) {
+	if err := o.registry.CheckRestore(ctx, restoreRequest(req), o.clusterTime()); err != nil {
+		return page, o.explainRestore(ctx, req.Bucket, err)
+	}
+	plan, err := o.registry.PlanRestore(ctx, restoreRequest(req), after)
+	if err != nil {
+		return page, err
+	}
+	page.Checked, page.Skipped, page.Next = plan.Checked, int64(len(plan.Skipped)), plan.Next
+	for _, c := range plan.Changes {
+		if c.Delete {
+			page.Deleted++
+			page.Keys = append(page.Keys, admin.RestoreKey{Key: c.Key, Action: admin.ActionDelete})
+		} else {
+			page.Restored++
+			page.Keys = append(page.Keys, admin.RestoreKey{Key: c.Key, Action: admin.ActionRestore, VersionID: string(c.Version)})
+		}
+	}
+	for _, key := range plan.Skipped {
+		page.Keys = append(page.Keys, admin.RestoreKey{Key: key, Action: admin.ActionSkip})
+	}
+	slices.SortFunc(page.Keys, func(a, b admin.RestoreKey) int { return strings.Compare(a.Key, b.Key) })
+	page.EarliestExact, err = o.registry.RestoreHorizon(ctx, req.Bucket)
+	return page, err
+}
+
+// BeginRestore implements admin.BucketRestorer.
+func (o operator) BeginRestore(ctx context.Context, req admin.RestoreRequest) (admin.BucketRestore, error) {
+	if err := checkBucketName(req.Bucket); err != nil {
+		return admin.BucketRestore{}, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	}
+	r, err := o.registry.BeginRestore(ctx, restoreRequest(req))
+	return o.describeRestore(r), o.explainRestore(ctx, req.Bucket, err)
+}
+
+// AbortRestore implements admin.BucketRestorer.
+func (o operator) AbortRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
+	r, err := o.registry.AbortRestore(ctx, bucket)
+	if errors.Is(err, metadata.ErrNoRestore) {
+		err = fmt.Errorf("%w: no restore of %q is running", admin.ErrNotFound, bucket)
+	}
+	return o.describeRestore(r), o.explainRestore(ctx, bucket, err)
+}
+
+// BucketRestore implements admin.BucketRestorer.
+func (o operator) BucketRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
+	r, err := o.registry.BucketRestore(ctx, bucket)
+	return o.describeRestore(r), o.explainRestore(ctx, bucket, err)
+}
+
+// explainRestore adds to a refusal what the operator can do about it.
+func (o operator) explainRestore(ctx context.Context, bucket string, err error) error {
+	switch {
+	case errors.Is(err, metadata.ErrBucketNotFound):
+		return fmt.Errorf("%w: %.100q", err, bucket)
+	case errors.Is(err, metadata.ErrNoRestore):
+		return fmt.Errorf("%w: %q has never been restored", admin.ErrNotFound, bucket)
+	case errors.Is(err, metadata.ErrFutureRestore):
+		return fmt.Errorf("%w: %w; check its time zone and your clock", admin.ErrInvalid, err)
+	case errors.Is(err, metadata.ErrBucketRestoring):
+		return fmt.Errorf("%w: a restore of %q is running; see \"partctl bucket restore %[2]s --status\"", admin.ErrRefused, bucket)
+	case errors.Is(err, metadata.ErrBucketState):
+		return fmt.Errorf("%w: versioning is not enabled on %q. If it is suspended, enable it with \"partctl bucket set %[2]s --versioning enabled\". "+
+			"A bucket that never had it has no history to restore", admin.ErrRefused, bucket)
+	case errors.Is(err, metadata.ErrBeforeHorizon):
+		horizon, readErr := o.registry.RestoreHorizon(ctx, bucket)
+		if readErr != nil {
+			return err
+		}
+		return fmt.Errorf("%w, which is %s. Earlier history is incomplete, because versions were deleted permanently, versioning was not yet enabled, "+
+			"or a wrong clock was corrected. Choose that time or a later one, or add --inexact", err, horizon.Format(time.RFC3339Nano))
+	}
+	return err
+}
+
+func (n *Node) describeRestore(r metadata.BucketRestore) admin.BucketRestore {
+	d := admin.BucketRestore{
+		ID: hex.EncodeToString(r.ID[:]), State: admin.RestoreRunning, Problem: r.Problem, Started: r.Stamp, UndoTo: r.UndoTo(),
+		RestoreRequest: admin.RestoreRequest{Bucket: r.Bucket, To: r.To, Prefix: r.Prefix, Inexact: r.Inexact},
+		RestoreCounts:  admin.RestoreCounts{Checked: r.Checked, Restored: r.Restored, Deleted: r.Deleted, Skipped: r.Skipped},
+	}
+	switch idle := time.Duration(int64(n.registry.Now())-int64(r.Advanced)) * time.Millisecond; {
+	case r.State == metadata.RestoreDone:
+		d.State = admin.RestoreDone
+	case r.State == metadata.RestoreAborted:
+		d.State = admin.RestoreAborted
+	case r.Problem != "":
+		d.State = admin.RestoreStalled
+	case idle > restoreStall:
+		d.State, d.Problem = admin.RestoreStalled, fmt.Sprintf("no progress for %s", idle.Round(time.Second))
+	}
+	return d
+}
+
+// runningRestores returns none if the registry is unusable, which other findings report.
+func (n *Node) runningRestores() (all []admin.RunningRestore) {
+	running, _ := n.registry.RunningRestores()
+	for _, r := range running {
+		all = append(all, admin.RunningRestore{Bucket: r.Bucket, Checked: r.Checked, Problem: n.describeRestore(r).Problem})
+	}
+	return all
+}
