@@ -37,6 +37,8 @@ type Machine struct {
 	meta  meta
 	now   time.Time // the proposer's wall clock, from the command being applied; zero if it has none
 
+	encoder codec.Coder // reused by put; the batch copies each value
+
 	// Copies of rows, rebuilt by load.
 	members map[layout.NodeID]Member
 	stores  map[layout.StoreID]Store
@@ -182,12 +184,13 @@ func (m *Machine) has(key []byte) (bool, error) {
 }
 
 func (m *Machine) put(key []byte, code func(*codec.Coder)) error {
-	value, err := codec.Encode(code)
-	if err != nil {
-		return fmt.Errorf("row %q: %w", key, err)
+	c := &m.encoder
+	*c = codec.Coder{Buf: c.Buf[:0]}
+	if code(c); c.Err != nil {
+		return fmt.Errorf("row %q: %w", key, c.Err)
 	}
 	m.touch(key)
-	return m.batch.Set(key, value, nil)
+	return m.batch.Set(key, c.Buf, nil)
 }
 
 func (m *Machine) delete(key []byte) error {
