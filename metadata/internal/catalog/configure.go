@@ -104,5 +104,11 @@ func (b *bucketState) configure(change BucketChange) (Result, error) {
 
 // ConfigureBucket changes the versioning state, object lock settings or quota of a bucket, all or nothing.
 func (r *Catalog) ConfigureBucket(ctx context.Context, change BucketChange) error {
-	return r.do(ctx, &configureBucket{layout.NewRequestID(), change})
+	err := r.do(ctx, &configureBucket{layout.NewRequestID(), change})
+	if err == nil {
+		// The client's next request to this node must not find the old bucket in the cache.
+		// The change is made even if the wait fails.
+		_ = r.replica.Sync(ctx)
+	}
+	return err
 }
