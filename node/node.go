@@ -112,17 +112,18 @@ type Node struct {
 	untold       chan untoldEvent
 	clientEvents hourlyQuota
 
-	fenced   chan struct{} // has a token after a store fenced itself
-	moved    chan error    // has why the node is to be opened again with another address
-	draining atomic.Bool
-	leaving  atomic.Bool                    // an operator removed the node from the registry
-	access   *accesslog.Log                 // nil: none is kept
-	found    atomic.Pointer[[]admin.Reason] // what is wrong with the cluster; nil: this node does not lead
-	outdated atomic.Pointer[string]         // why the registry needs a newer program; nil: it does not
-	aside    atomic.Pointer[string]         // why the node stands aside; nil: it does not
-	unusable atomic.Pointer[string]         // why the registry needs recovery; nil: it does not
-	splits   splits                         // of others
-	fail     context.CancelCauseFunc        // ends Run
+	fenced      chan struct{} // has a token after a store fenced itself
+	moved       chan error    // has why the node is to be opened again with another address
+	draining    atomic.Bool
+	leaving     atomic.Bool                    // an operator removed the node from the registry
+	access      *accesslog.Log                 // nil: none is kept
+	found       atomic.Pointer[[]admin.Reason] // what is wrong with the cluster; nil: this node does not lead
+	bucketUsage atomic.Pointer[usageReport]    // with the fullest quotas first; nil: this node does not lead
+	outdated    atomic.Pointer[string]         // why the registry needs a newer program; nil: it does not
+	aside       atomic.Pointer[string]         // why the node stands aside; nil: it does not
+	unusable    atomic.Pointer[string]         // why the registry needs recovery; nil: it does not
+	splits      splits                         // of others
+	fail        context.CancelCauseFunc        // ends Run
 
 	mu      sync.Mutex
 	closers [closeStages][]func() error // of each stage, in the order of opening
@@ -425,6 +426,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	}
 	serve("events", n.recordEvents)
 	serve("findings", n.watchFindings)
+	serve("usage", n.watchUsage)
 	serve("greeting", n.greet)
 	if err := n.holdVersions(ctx); err != nil { // before anything that deletes versions
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)

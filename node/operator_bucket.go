@@ -29,10 +29,21 @@ func (o operator) Buckets(ctx context.Context) ([]admin.Bucket, error) {
 		if err != nil {
 			return nil, err
 		}
-		u := usages[b.Name]
-		buckets[i] = admin.Bucket{Name: b.Name, Owner: b.Owner, Created: b.Created, Objects: u.Objects, Bytes: u.Bytes, Uploads: uploads}
+		buckets[i] = describeBucket(b, usages[b.Name])
+		buckets[i].Uploads = uploads
 	}
 	return buckets, nil
+}
+
+// describeBucket fills in everything but the number of open uploads.
+func describeBucket(b metadata.Bucket, u metadata.Usage) admin.Bucket {
+	retention := b.DefaultRetention
+	return admin.Bucket{
+		Name: b.Name, Owner: b.Owner, Created: b.Created, Objects: u.Objects, Bytes: u.Bytes,
+		UploadBytes: u.UploadBytes, NoncurrentObjects: u.NoncurrentObjects, NoncurrentBytes: u.NoncurrentBytes, DeleteMarkers: u.DeleteMarkers,
+		Versioning: nameOf(versioningStates, b.Versioning), ObjectLock: b.ObjectLock, Restoring: b.Restoring, Quota: admin.Quota(b.Quota),
+		DefaultRetention: admin.Retention{Mode: nameOf(retentionModes, retention.Mode), Days: retention.Days, Years: retention.Years},
+	}
 }
 
 // CreateBucket implements admin.BucketEditor.

@@ -14,13 +14,13 @@ import (
 )
 
 func newBucket(e *env) *cobra.Command {
-	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e), newBucketDelete(e))
+	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e), newBucketDelete(e))
 }
 
 // bucketOrders are by what buckets can be listed; what there is most of comes first.
 var bucketOrders = map[string]func(a, b admin.Bucket) int{
 	"name":    func(a, b admin.Bucket) int { return cmp.Compare(a.Name, b.Name) },
-	"bytes":   func(a, b admin.Bucket) int { return cmp.Compare(b.Bytes, a.Bytes) },
+	"bytes":   func(a, b admin.Bucket) int { return cmp.Compare(b.QuotaStatus().UsedBytes, a.QuotaStatus().UsedBytes) },
 	"objects": func(a, b admin.Bucket) int { return cmp.Compare(b.Objects, a.Objects) },
 	"uploads": func(a, b admin.Bucket) int { return cmp.Compare(b.Uploads, a.Uploads) },
 }
@@ -28,7 +28,10 @@ var bucketOrders = map[string]func(a, b admin.Bucket) int{
 func newBucketList(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List buckets with their owner, size and incomplete uploads",
+		Short: "List buckets with their owner, usage, versioning and quota",
+		Long: `List buckets. OBJECTS and SIZE count current versions only. The columns for
+upload size, versioning, object lock and quota appear if a listed bucket uses
+them. --sort bytes includes noncurrent versions and incomplete uploads.`,
 		Example: `  partctl bucket list
   partctl bucket list --owner alice --sort bytes`,
 		Args: exactly(),
@@ -52,13 +55,99 @@ func newBucketList(e *env) *cobra.Command {
 			l.Buckets = slices.DeleteFunc(l.Buckets, func(b admin.Bucket) bool { return b.Owner != ownerID })
 		}
 		slices.SortStableFunc(l.Buckets, less)
-		return e.print(l, func(w io.Writer) {
-			t := newTable(w, "BUCKET", "OWNER", "OBJECTS", "SIZE", "INCOMPLETE UPLOADS", "CREATED")
-			for _, b := range l.Buckets {
-				t.AppendRow(row(terminal.Word(b.Name), terminal.Word(b.Owner), b.Objects, size(b.Bytes), b.Uploads, timestamp(b.Created)))
-			}
-			t.Render()
-		})
+		return e.print(l, func(w io.Writer) { printBuckets(w, l.Buckets) })
 	})
 	return e.watched(cmd)
+}
+
+// bucketColumn is a column of "bucket list" that appears only if it applies to a listed bucket.
+type bucketColumn struct {
+	title   string
+	applies func(admin.Bucket) bool
+	cell    func(admin.Bucket) any
+}
+
+func isVersioned(b admin.Bucket) bool {
+	return b.Versioning != "" && b.Versioning != admin.VersioningOff
+}
+
+var bucketColumns = []bucketColumn{
+	{"UPLOAD SIZE", func(b admin.Bucket) bool { return b.Uploads > 0 }, func(b admin.Bucket) any { return size(b.UploadBytes) }},
+	{"VERSIONING", isVersioned, func(b admin.Bucket) any { return versioningSummary(b) }},
+	{"NONCURRENT", isVersioned, func(b admin.Bucket) any { return b.NoncurrentObjects }},
+	{"NONCURRENT SIZE", isVersioned, func(b admin.Bucket) any { return size(b.NoncurrentBytes) }},
+	{"DELETE MARKERS", isVersioned, func(b admin.Bucket) any { return b.DeleteMarkers }},
+	{"LOCK", func(b admin.Bucket) bool { return b.ObjectLock }, func(b admin.Bucket) any { return lockSummary(b) }},
+	{"QUOTA", func(b admin.Bucket) bool { return b.Quota != admin.Quota{} }, func(b admin.Bucket) any { return quotaSummary(b.QuotaStatus()) }},
+}
+
+func printBuckets(w io.Writer, buckets []admin.Bucket) {
+	columns := slices.DeleteFunc(slices.Clone(bucketColumns), func(c bucketColumn) bool { return !slices.ContainsFunc(buckets, c.applies) })
+	header := row("BUCKET", "OWNER", "OBJECTS", "SIZE", "INCOMPLETE UPLOADS", "CREATED")
+	for _, c := range columns {
+		header = append(header, c.title)
+	}
+	t := newTable(w, header...)
+	for _, b := range buckets {
+		cells := row(terminal.Word(b.Name), terminal.Word(b.Owner), b.Objects, size(b.Bytes), b.Uploads, timestamp(b.Created))
+		for _, c := range columns {
+			cells = append(cells, c.cell(b))
+		}
+		t.AppendRow(cells)
+	}
+	t.Render()
+}
+
+func versioningSummary(b admin.Bucket) string {
+	state := terminal.Word(cmp.Or(b.Versioning, admin.VersioningOff))
+	if b.Restoring {
+		state += " (restoring)"
+	}
+	return state
+}
+
+func lockSummary(b admin.Bucket) string {
+	switch r := b.DefaultRetention; {
+	case !b.ObjectLock:
+		return "off"
+	case r.Days > 0 || r.Years > 0:
+		return terminal.Word(r.String())
+	}
+	return "enabled"
+}
+
+func newBucketShow(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "show NAME",
+		Short:   "Show a bucket's usage, versioning, object lock and quota",
+		Example: "  partctl bucket show photos",
+		Args:    exactly("NAME"),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+			l, err := c.Buckets(ctx)
+			if err != nil {
+				return err
+			}
+			i := slices.IndexFunc(l.Buckets, func(b admin.Bucket) bool { return b.Name == args[0] })
+			if i < 0 {
+				return &admin.Error{Code: "bucket_not_found", Message: fmt.Sprintf(`bucket not found: %q; see "partctl bucket list"`, args[0])}
+			}
+			return e.print(l.Buckets[i], func(w io.Writer) { printBucket(w, l.Buckets[i]) })
+		}),
+	}
+}
+
+func printBucket(w io.Writer, b admin.Bucket) {
+	amount := func(n, bytes int64) string { return fmt.Sprintf("%d (%s)", n, size(bytes)) }
+	t := newTable(w)
+	t.AppendRow(row("name", terminal.Word(b.Name)))
+	t.AppendRow(row("owner", terminal.Word(b.Owner)))
+	t.AppendRow(row("created", timestamp(b.Created)))
+	t.AppendRow(row("objects", amount(b.Objects, b.Bytes)))
+	t.AppendRow(row("noncurrent versions", amount(b.NoncurrentObjects, b.NoncurrentBytes)))
+	t.AppendRow(row("delete markers", b.DeleteMarkers))
+	t.AppendRow(row("incomplete uploads", amount(int64(b.Uploads), b.UploadBytes)))
+	t.AppendRow(row("versioning", versioningSummary(b)))
+	t.AppendRow(row("object lock", lockSummary(b)))
+	t.AppendRow(row("quota", quotaSummary(b.QuotaStatus())))
+	t.Render()
 }

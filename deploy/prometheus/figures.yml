@@ -74,6 +74,17 @@ groups:
           summary: "At the growth rate of the last 3 days, the drives will be full within a week"
           description: "Add a drive or a node, or delete objects."
           runbook: docs/guides/troubleshooting.md#drives-are-full
+      - alert: PartstoreQuotaNearlyFull
+        expr: |
+          max by (job, kind, name) (max_over_time(partstore_quota_used_bytes[2m]) / max_over_time(partstore_quota_limit_bytes[2m])) >= 0.8
+          or
+          max by (job, kind, name) (max_over_time(partstore_quota_used_objects[2m]) / max_over_time(partstore_quota_limit_objects[2m])) >= 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "Writes fail at 100%. Delete data, or raise the limit with partctl quota set."
+          runbook: docs/guides/quotas.md#watch-usage
       - alert: PartstoreNotHealed
         expr: sum by (job) (partstore_heal_left_chunks) > 0
         for: 2h

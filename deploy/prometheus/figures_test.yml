@@ -46,6 +46,20 @@ tests:
       - {series: 'partstore_cluster_version{job="partstore"}', values: '4x1600'}
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 25h, exp_samples: [{value: 0}]}
+  - name: quotas, one nearly full by bytes, one by objects, and one with free space
+    interval: 1m
+    input_series:
+      - {series: 'partstore_quota_used_bytes{job="partstore",instance="node1",kind="bucket",name="a"}', values: '80x10 stale'}
+      - {series: 'partstore_quota_limit_bytes{job="partstore",instance="node1",kind="bucket",name="a"}', values: '100x10 stale'}
+      - {series: 'partstore_quota_used_bytes{job="partstore",instance="node2",kind="bucket",name="a"}', values: '_x12 80x18'}
+      - {series: 'partstore_quota_limit_bytes{job="partstore",instance="node2",kind="bucket",name="a"}', values: '_x12 100x18'}
+      - {series: 'partstore_quota_used_objects{job="partstore",kind="user",name="a"}', values: '9x30'}
+      - {series: 'partstore_quota_limit_objects{job="partstore",kind="user",name="a"}', values: '10x30'}
+      - {series: 'partstore_quota_used_bytes{job="partstore",kind="bucket",name="b"}', values: '79x30'}
+      - {series: 'partstore_quota_limit_bytes{job="partstore",kind="bucket",name="b"}', values: '100x30'}
+      - {series: 'partstore_quota_used_objects{job="partstore",kind="bucket",name="b"}', values: '5x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="PartstoreQuotaNearlyFull",alertstate="firing"}) or vector(0)', eval_time: 20m, exp_samples: [{value: 2}]}
   - name: one slow drive among quick and idle ones, and a slow log
     interval: 1m
     input_series:

@@ -20,6 +20,25 @@ type Bucket struct {
 	Objects int64     `json:"objects"`
 	Bytes   int64     `json:"bytes"`   // of objects, without what keeps them safe
 	Uploads int       `json:"uploads"` // unfinished
+
+	UploadBytes       int64 `json:"upload_bytes"` // of the parts of unfinished uploads
+	NoncurrentObjects int64 `json:"noncurrent_objects"`
+	NoncurrentBytes   int64 `json:"noncurrent_bytes"`
+	DeleteMarkers     int64 `json:"delete_markers"`
+
+	Versioning       string    `json:"versioning"` // such as VersioningEnabled
+	ObjectLock       bool      `json:"object_lock"`
+	DefaultRetention Retention `json:"default_retention"`
+	Restoring        bool      `json:"restoring,omitempty"` // a point-in-time restore is running
+	Quota            Quota     `json:"quota,omitzero"`
+}
+
+// QuotaStatus returns the bucket's quota with the usage that counts toward it.
+func (b Bucket) QuotaStatus() QuotaStatus {
+	return QuotaStatus{
+		QuotaSubject: QuotaSubject{Bucket: b.Name}, Limit: b.Quota,
+		UsedBytes: b.Bytes + b.NoncurrentBytes + b.UploadBytes, UsedObjects: b.Objects + b.NoncurrentObjects,
+	}
 }
 
 // BucketList is the answer to "bucket list".

@@ -80,6 +80,9 @@ type Config struct {
 	// WebIdentities serves the routes for OIDC providers and roles. Default: there are no such routes.
 	WebIdentities WebIdentityService
 
+	// Quotas serves the routes for quotas. Default: there are no such routes.
+	Quotas QuotaService
+
 	// Record makes an event of what an operator changed. Default: it is only logged.
 	Record func(ctx context.Context, kind, reason string)
 
@@ -93,7 +96,7 @@ func NewHandler(cfg Config) http.Handler {
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
 		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
 		versioning: cfg.Versioning, restorer: cfg.Restores,
-		webIdentities: cfg.WebIdentities, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
+		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
 
@@ -127,6 +130,7 @@ type handler struct {
 	webIdentities WebIdentityService
 	provisioner   Provisioner
 	identities    IdentityService
+	quotas        QuotaService
 }
 
 // started has an error answered while the node is starting.

@@ -114,6 +114,10 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/bucket/restore":       h.changes(h.restores(withBody(h.beginRestore)), metadata.EventBucketRestore, "restore bucket"),
 		"POST /v1/bucket/restore/abort": h.changes(h.restores(h.abortRestore), metadata.EventBucketRestore, "abort restore", "bucket"),
 
+		"GET /v1/quotas":   h.shows(h.listQuotas),
+		"POST /v1/quota":   h.changes(h.setQuota, settings, "set quota", "bucket", "user", "bytes", "objects"),
+		"DELETE /v1/quota": h.changes(h.removeQuota, settings, "remove quota", "bucket", "user"),
+
 		// These are for a node that has not started, too.
 		"GET /v1/doctor":   {RightRead, h.answer(h.doctor)},
 		"GET /v1/support":  {RightAdmin, h.answer(h.support)},

@@ -33,7 +33,7 @@ func (c *compiler) bucket(b manifest.Bucket) (item, error) {
 	if !object.IsBucketName(b.Name) {
 		return it, errors.New("invalid bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end")
 	}
-	return it, cmp.Or(p.encodeRetention(), p.encodeSettings())
+	return it, cmp.Or(p.encodeRetention(), checkQuota(b.Quota), p.encodeSettings())
 }
 
 func (p *bucketPlan) encodeRetention() error {
@@ -99,6 +99,7 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 			row.Ownership = metadata.ObjectWriter.Document()
 		}
 	}
+	setQuota(e, &row.Quota, p.Quota)
 	return &row, p.mergeVersioning(e, &row.Bucket)
 }
 

@@ -92,6 +92,7 @@ func Compile(d *manifest.Document, keys *iam.Service) (*Plan, error) {
 		add(&c, "group", d.Groups, c.group),
 		add(&c, "provider", d.Providers, c.provider),
 		add(&c, "user", d.Users, c.user),
+		add(&c, "quota", usersWithQuota(d.Users), c.userQuota),
 		add(&c, "role", d.Roles, c.role),
 		add(&c, "bucket", d.Buckets, c.bucket),
 		add(&c, "key", d.Keys, c.key),

@@ -60,6 +60,11 @@ var inProcess = []scenario{
 	{"a follower cannot connect to the others", "NodeCutOff NodeCutOff!", oneWayFirewall},
 	{"a drive fails", "StoreFenced", func(x *trial) func() { return failingDrives(x, 3) }},
 	{"two of three drives fail", "StoreFenced!", func(x *trial) func() { return failingDrives(x, 2, 3) }},
+	{"a bucket is nearly full", "QuotaNearlyFull", func(x *trial) func() {
+		x.seed(x.nodes(3).Client(1))
+		x.partctl("quota", "set", "--bucket", bucket, "--bytes", "1MiB")
+		return func() { x.partctl("quota", "set", "--bucket", bucket, "--bytes", "1GiB") }
+	}},
 	{"a drive is slow", "DriveSlow", slowDrive},
 	{"a clock is wrong", "ClockWrong", wrongClock},
 	{"a node was off for a month", "NotRead", lateScrub},

@@ -27,8 +27,9 @@ Every node serves Prometheus metrics at '/metrics' on its admin port. See [Monit
 setup, and [Alerts](alerts.md) for the rules that use them.
 
 - In metric names and labels, 'store' means a drive. The label 'store' is the drive ID.
-- No label contains a bucket, key, user, address or peer. A node exports fewer than 6,000 series, plus about 50 for each
-  additional drive.
+- Only the leader exports the quota metrics, for the 250 fullest [quotas](quotas.md#monitoring). No other label
+  contains a bucket, key, user, address or peer.
+- A node exports fewer than 6,000 series, plus about 50 for each additional drive and up to 1,000 for quotas.
 - Counters restart at 0 with the process, unless noted.
 - The 'code' label of 'partstore_finding' is a [health code](health-codes.md).
 - 'partstore_parts' is recounted every 5 seconds in a small registry, and at least once every 'heal_interval'.
@@ -62,7 +63,7 @@ func declaredMetrics(c *testcluster.Cluster) (names []string) {
 }
 
 // The reference is made of what a real node exports. Some metrics appear only with a finding, a
-// peer, a certificate, a backup directory or a failed request.
+// peer, a certificate, a backup directory, a quota or a failed request.
 func TestTheMetricsReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
 	cert, key := testcert.New(t, testcert.Life/2).Write(t, t.TempDir())
@@ -76,6 +77,7 @@ func TestTheMetricsReferenceIsCurrent(t *testing.T) {
 	c.Must(c.Client(1).CreateBucket(t.Context(), "bucket"))
 	c.Must(c.Client(1).PutObject(t.Context(), "bucket", "key", strings.NewReader(strings.Repeat("x", 1<<20)), 1<<20))
 	fetch(c, "GET", "http://"+c.Addrs(1).S3+"/absent")
+	fetch(c, "POST", "http://"+c.Addrs(1).Admin+"/v1/quota?bucket=bucket&bytes=10000000&objects=10")
 
 	rows := map[string]string{}
 	awaitMetrics := func(names ...string) {

@@ -68,6 +68,7 @@ type Provider struct {
 type User struct {
 	Item
 	Restricted       *bool
+	Quota            Quota
 	Policies, Groups *[]string
 }
 
@@ -88,6 +89,7 @@ type Bucket struct {
 	PublicRead  *[]string // prefixes; "" is the whole bucket
 	CORSOrigins *[]string
 	ACLs        *bool
+	Quota       Quota
 
 	Versioning       *bool // false suspends it, if it is enabled
 	ObjectLock       *bool

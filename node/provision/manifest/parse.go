@@ -135,6 +135,7 @@ func (v value) jwks() []byte {
 func readUser(item Item, v value) User {
 	u := User{Item: item}
 	v.read(fields{
+		"quota":      into(&u.Quota, value.quota),
 		"restricted": optional(&u.Restricted, value.boolean),
 		"policies":   into(&u.Policies, value.list),
 		"groups":     into(&u.Groups, value.list),
@@ -170,6 +171,7 @@ func readBucket(item Item, v value) Bucket {
 		"policy":       into(&b.Policy, value.document),
 		"public_read":  into(&b.PublicRead, value.prefixes),
 		"cors_origins": into(&b.CORSOrigins, value.list),
+		"quota":        into(&b.Quota, value.quota),
 		"acls":         optional(&b.ACLs, value.boolean),
 
 		"versioning":        optional(&b.Versioning, value.versioning),

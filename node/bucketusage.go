@@ -1,0 +1,167 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+const (
+	quotaWarnAt  = 0.8 // fraction of a limit at which an event is recorded
+	quotaRearmAt = 0.7 // usage must fall below this before the next event
+
+	// maxQuotaMetrics bounds the number of series: only the fullest quotas are exported.
+	maxQuotaMetrics = 250
+)
+
+// watchUsage reads usage for the metrics and warns of nearly full quotas, while this node leads.
+func (n *Node) watchUsage(ctx context.Context) error {
+	var warned quotaWarnings // nil: this node does not lead
+	var budget hourlyQuota   // clients control usage, and must not push other events out of the registry
+	return every(ctx, min(n.cfg.OutGrace/8, findInterval), func() error {
+		if !n.Leading() {
+			warned = nil
+			n.bucketUsage.Store(nil)
+			return nil
+		}
+		r, err := n.readUsage(ctx)
+		if err != nil {
+			n.log.Debug("cannot read the usage of buckets", "err", err)
+			return nil
+		}
+		slices.SortStableFunc(r.quotas, func(a, b admin.QuotaStatus) int { return cmp.Compare(b.Fraction(), a.Fraction()) })
+		n.bucketUsage.Store(&r)
+		if warned == nil {
+			events, _, err := n.registry.Events(metadata.MaxEvents)
+			if err != nil {
+				n.log.Debug("cannot read the events", "err", err)
+				return nil
+			}
+			warned = recordedWarnings(r.quotas, events)
+		}
+		warned = warned.update(r.quotas, func(q admin.QuotaStatus) bool {
+			if !budget.take() {
+				return false
+			}
+			n.tellEventAs(slog.LevelWarn, metadata.Event{Kind: metadata.EventQuota, Reason: quotaWarning(q)})
+			return true
+		})
+		return nil
+	})
+}
+
+// quotaWarnings is the set of quotas whose warning still holds.
+type quotaWarnings map[admin.QuotaSubject]bool
+
+// recordedWarnings returns the nearly full quotas that an earlier leader has warned of.
+func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quotaWarnings {
+	subjects := map[string]bool{}
+	for _, e := range events {
+		if subject, _, _ := strings.Cut(e.Reason, quotaVerb); e.Kind == metadata.EventQuota {
+			subjects[subject] = true
+		}
+	}
+	warned := quotaWarnings{}
+	for _, q := range quotas {
+		if q.Fraction() >= quotaWarnAt && subjects[quotaLabel(q)] {
+			warned[q.QuotaSubject] = true
+		}
+	}
+	return warned
+}
+
+// update calls warn for each quota that has become nearly full, and returns the new set. If warn
+// returns false, the next update calls it again.
+func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaStatus) bool) quotaWarnings {
+	next := quotaWarnings{}
+	for _, q := range quotas {
+		if f := q.Fraction(); w[q.QuotaSubject] && f >= quotaRearmAt || f >= quotaWarnAt && warn(q) {
+			next[q.QuotaSubject] = true
+		}
+	}
+	return next
+}
+
+// quotaVerb separates the subject of a warning from its figures.
+const quotaVerb = " uses "
+
+func quotaLabel(q admin.QuotaStatus) string { return fmt.Sprintf("%s %q", q.Kind(), q.Name()) }
+
+func quotaWarning(q admin.QuotaStatus) string {
+	var figures []string
+	if q.Limit.Bytes > 0 {
+		figures = append(figures, fmt.Sprintf("%d of %d bytes", q.UsedBytes, q.Limit.Bytes))
+	}
+	if q.Limit.Objects > 0 {
+		figures = append(figures, fmt.Sprintf("%d of %d objects", q.UsedObjects, q.Limit.Objects))
+	}
+	return quotaLabel(q) + quotaVerb + q.Percent() + " of its quota: " + strings.Join(figures, ", ")
+}
+
+// usageGauges implements prometheus.Collector. Only the leader exports them.
+type usageGauges struct{ node *Node }
+
+var (
+	usageBytesDesc = prometheus.NewDesc("partstore_usage_bytes",
+		"Logical size of all buckets: current objects, noncurrent versions, and parts of open uploads. Exported by the leader; up to 10 seconds old.", []string{"of"}, nil)
+	usageObjectsDesc = prometheus.NewDesc("partstore_usage_objects",
+		"Current objects, noncurrent versions and delete markers in all buckets. Exported by the leader; up to 10 seconds old.", []string{"of"}, nil)
+
+	quotaLabels        = []string{"kind", "name"}
+	quotaUsedBytesDesc = prometheus.NewDesc("partstore_quota_used_bytes",
+		"Bytes that count toward the quota of a bucket or user.", quotaLabels, nil)
+	quotaUsedObjectsDesc = prometheus.NewDesc("partstore_quota_used_objects",
+		"Object versions that count toward the quota of a bucket or user.", quotaLabels, nil)
+	quotaLimitBytesDesc = prometheus.NewDesc("partstore_quota_limit_bytes",
+		"Byte limit of a bucket or user; absent if there is none.", quotaLabels, nil)
+	quotaLimitObjectsDesc = prometheus.NewDesc("partstore_quota_limit_objects",
+		"Object limit of a bucket or user; absent if there is none.", quotaLabels, nil)
+)
+
+func (usageGauges) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{usageBytesDesc, usageObjectsDesc, quotaUsedBytesDesc, quotaUsedObjectsDesc, quotaLimitBytesDesc, quotaLimitObjectsDesc} {
+		ch <- d
+	}
+}
+
+func (g usageGauges) Collect(ch chan<- prometheus.Metric) {
+	r := g.node.bucketUsage.Load()
+	if r == nil {
+		return
+	}
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	total := func(d *prometheus.Desc, of string, field func(metadata.Usage) int64) {
+		sum := 0.0
+		for _, u := range r.buckets {
+			sum += float64(field(u))
+		}
+		gauge(d, sum, of)
+	}
+	total(usageBytesDesc, "current", func(u metadata.Usage) int64 { return u.Bytes })
+	total(usageBytesDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentBytes })
+	total(usageBytesDesc, "uploads", func(u metadata.Usage) int64 { return u.UploadBytes })
+	total(usageObjectsDesc, "current", func(u metadata.Usage) int64 { return u.Objects })
+	total(usageObjectsDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentObjects })
+	total(usageObjectsDesc, "delete_markers", func(u metadata.Usage) int64 { return u.DeleteMarkers })
+	for _, q := range r.quotas[:min(len(r.quotas), maxQuotaMetrics)] {
+		labels := []string{q.Kind(), strings.ToValidUTF8(q.Name(), "?")}
+		gauge(quotaUsedBytesDesc, float64(q.UsedBytes), labels...)
+		gauge(quotaUsedObjectsDesc, float64(q.UsedObjects), labels...)
+		if q.Limit.Bytes > 0 {
+			gauge(quotaLimitBytesDesc, float64(q.Limit.Bytes), labels...)
+		}
+		if q.Limit.Objects > 0 {
+			gauge(quotaLimitObjectsDesc, float64(q.Limit.Objects), labels...)
+		}
+	}
+}
