@@ -75,6 +75,7 @@ const (
 	ReasonKeyMissing          = "encryption_key_missing"
 	ReasonProvisioning        = "provisioning_differs"
 	ReasonAccessKeyExpires    = "access_key_expires"
+	ReasonVersionsUnexpired   = "versions_unexpired"
 
 	ReasonBucketRestoring      = "bucket_restoring"
 	ReasonBucketRestoreStalled = "bucket_restore_stalled"
@@ -464,6 +465,14 @@ var findings = []finding{
 		found: func(s *Status) string { return s.Upkeep.GCPauses.message("garbage collection is paused") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.GCPauses.nodes() },
 		cure:  func(*Status) [][]string { return commands("partctl", "gc", "resume") },
+	},
+	{
+		code: ReasonVersionsUnexpired, health: HealthOK, severity: SeverityInfo,
+		means: "the named buckets consist mostly of noncurrent versions (over 10,000, or over 1 GiB) or delete markers (over 10,000), and no enabled lifecycle rule removes them",
+		risk:  "old versions and delete markers keep filling the drives and the registry",
+		do:    "add a rule that [expires old versions](../guides/lifecycle.md#expire-old-versions). If you want to keep every version, do nothing",
+		found: func(s *Status) string { return s.UnexpiredVersions.message() },
+		cure:  func(*Status) [][]string { return commands("partctl", "bucket", "list") },
 	},
 	{
 		code: ReasonNoRedundancy, health: HealthOK, severity: SeverityInfo,
