@@ -129,7 +129,7 @@ type Node struct {
 	closers [closeStages][]func() error // of each stage, in the order of opening
 }
 
-// lifecyclePace is the pause between two commands of lifecycle rules: at most 200 a second.
+// lifecyclePace is the shortest pause between two commands of lifecycle rules.
 const lifecyclePace = 5 * time.Millisecond
 
 // Open takes the data directory, binds the listeners and prepares the node.
