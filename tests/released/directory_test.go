@@ -118,6 +118,7 @@ func openDirectories(t *testing.T, r released.Release) {
 		c.sameAnswers(old, want.Partctl)
 		c.obey(old, "user create ida --id usr-ida", "key create usr-ida", "repair throttle 100MiB/s", "repair pause", "repair resume", "gc run", "node ok-to-stop node2")
 	}
+	s.versionsOldObjects()
 	c.serveRoutes(readNames(t, r).Routes)
 	if want.Alone != nil {
 		openAlone(t, filepath.Join(dir, "alone"), want.Alone)

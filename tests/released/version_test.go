@@ -46,6 +46,9 @@ func (u *upgrade) keepsVersion(node int) {
 	if u.old.knows < scopesSince {
 		u.refusesScopes(node)
 	}
+	if u.old.knows < versioningSince {
+		u.refusesVersioning(node)
+	}
 }
 
 // notYet makes sure that a command is refused because of nodes that are not upgraded.
