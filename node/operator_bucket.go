@@ -73,7 +73,8 @@ func (o operator) DeleteBucket(ctx context.Context, name string) error {
 		return o.explainRestore(ctx, name, err)
 	}
 	if errors.Is(err, metadata.ErrBucketNotEmpty) {
-		err = fmt.Errorf("%w: %s has objects or unfinished uploads. Delete it with its contents through an S3 client: aws s3 rb --force s3://%[2]s", err, name)
+		err = fmt.Errorf("%w: %s has objects or unfinished uploads. Delete it with its contents through an S3 client: aws s3 rb --force s3://%[2]s "+
+			"(in a versioned bucket, delete all versions and delete markers first)", err, name)
 	}
 	return err
 }
