@@ -58,6 +58,7 @@ func TestObjectLock(t *testing.T) {
 		"writes":            checkLockedWrites,
 		"permissions":       checkLockPermissions,
 		"conditions":        checkLockConditions,
+		"unknown elements":  checkLockDocuments,
 	})
 }
 
@@ -174,6 +175,23 @@ func checkBadLocks(l *permissionLab) {
 		expects(call("GET", "/new?retention", ""), 404, code("NoSuchKey")),
 		expects(call("GET", "/object?retention&versionId="+unknownID, ""), 404, code("NoSuchVersion")),
 	)
+}
+
+// An element that would be dropped could be part of the protection that a client asks for.
+func checkLockDocuments(l *permissionLab) {
+	l.enableLock()
+	for target, document := range map[string]string{
+		"?object-lock":       defaultRetention("<Mode>GOVERNANCE</Mode><Days>1</Days>"),
+		"/object?retention":  retentionOf(governance, date),
+		"/object?legal-hold": holdOf("ON"),
+	} {
+		for i, b := range document[:len(document)-1] {
+			if b == '>' {
+				l.steps(expects(call("PUT", target, document[:i+1]+"<Unknown/>"+document[i+1:]), 400, code("MalformedXML")))
+			}
+		}
+		l.steps(expects(call("PUT", target, strings.Replace(document, ">", ` xmlns="http://s3.amazonaws.com/doc/2006-03-01/">`, 1)), 200, ""))
+	}
 }
 
 func checkGovernance(l *permissionLab) {
