@@ -59,7 +59,7 @@ func (c *backlogCounter) begin() {
 
 // add counts a part. It asks the index of a store, not its drive.
 func (c *backlogCounter) add(l layout.Layout) {
-	group, known := c.view.Group(l.Group)
+	group, known := c.view.GroupOf(l)
 	if !known || len(l.Slots) == 0 {
 		return
 	}

@@ -59,7 +59,7 @@ func endangers(now, left *layout.View, drains bool) bool {
 // parts that lack a chunk by their records: it was not durable when the part was
 // committed, and has not been healed. All others survive as much as their groups.
 func spareChunks(left *layout.View, l layout.Layout) int {
-	group, _ := left.Group(l.Group)
+	group, _ := left.GroupOf(l)
 	if len(l.Slots) == 0 || l.DurableCount()-int(l.Scheme.Data) >= int(group.Scheme.Parity) {
 		return int(group.Scheme.Parity)
 	}

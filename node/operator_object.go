@@ -55,7 +55,7 @@ const inspections = 8
 func (o operator) inspectSlot(ctx context.Context, l layout.Layout, i int) admin.ChunkReport {
 	report := admin.ChunkReport{Index: i, Slot: int(l.Slots[i]), State: admin.ChunkUnavailable}
 	view := o.currentView()
-	group, ok := view.Group(l.Group)
+	group, ok := view.GroupOf(l)
 	if !ok {
 		report.Detail = "the placement group is not known to this node yet"
 		return report

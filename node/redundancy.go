@@ -32,7 +32,7 @@ const (
 // lacksCopies reports whether a part has fewer durable chunks than its write quorum although
 // drives for them exist. That happens if it was placed while slots of its group had no drive.
 func lacksCopies(view *layout.View, l layout.Layout) bool {
-	group, known := view.Group(l.Group)
+	group, known := view.GroupOf(l)
 	if !known || l.DurableCount() >= l.Scheme.WriteQuorum() {
 		return false
 	}
@@ -48,7 +48,7 @@ func lacksCopies(view *layout.View, l layout.Layout) bool {
 // hasWeakerScheme reports whether a part is in a group of an earlier scheme, and would survive
 // more failures if it were placed now.
 func hasWeakerScheme(view *layout.View, l layout.Layout) bool {
-	group, known := view.Group(l.Group)
+	group, known := view.GroupOf(l)
 	if !known || !group.Old || len(l.Slots) == 0 {
 		return false
 	}
@@ -100,7 +100,7 @@ func (r clientRegistry) commit(ctx context.Context, upload layout.UploadID, p me
 	if err := propose(); err != nil {
 		return err
 	}
-	if group, known := view.Group(l.Group); !known || group.WriteQuorum(l.Scheme, l.Attempt) >= l.Scheme.WriteQuorum() {
+	if group, known := view.GroupOf(l); !known || group.WriteQuorum(l.Scheme, l.Attempt) >= l.Scheme.WriteQuorum() {
 		return nil // the registry has enforced the full write quorum
 	}
 	if err := r.confirm(ctx, upload, p); err != nil {
@@ -117,7 +117,7 @@ func (r clientRegistry) confirm(ctx context.Context, upload layout.UploadID, p m
 			return err
 		}
 	}
-	if group, _ := r.node.currentView().Group(p.Layout.Group); group.Moves == nil {
+	if group, _ := r.node.currentView().GroupOf(p.Layout); group.Moves == nil {
 		return nil
 	}
 	return r.reinforce(ctx, upload, p.Number, lacksCopies)
@@ -199,7 +199,7 @@ func (n *Node) exposed(view *layout.View, p metadata.OwnedPart) bool {
 	if !lacksCopies(view, p.Layout) {
 		return false
 	}
-	group, _ := view.Group(p.Layout.Group)
+	group, _ := view.GroupOf(p.Layout)
 	if slices.ContainsFunc(p.Layout.Slots, group.Filling) {
 		return false
 	}

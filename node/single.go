@@ -62,7 +62,7 @@ func (n *Node) homeDrives(takers []layout.Candidate) []layout.Candidate {
 func (n *Node) garbageHolder(l layout.Layout, i int) (layout.StoreID, bool) {
 	store, known := n.holders.ID(l, i)
 	view := n.currentView()
-	if g, _ := view.Group(l.Group); !known || !g.Old || view.Stores[store].Alive {
+	if g, _ := view.GroupOf(l); !known || !g.Old || view.Stores[store].Alive {
 		return store, known
 	}
 	if t, _ := n.registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(store).State >= metadata.DutyOut {

@@ -16,6 +16,9 @@ type Group struct {
 	// Old says that the class of the group has another scheme by now: what is there stays
 	// readable, and new parts go elsewhere.
 	Old bool
+	// Halves is the ID of the first of the two groups that replaced this one in a split, and the
+	// second has the next ID. It is 0 if the group was not split.
+	Halves GroupID
 }
 
 // HasEmpty reports whether a slot of the group has no store yet.
@@ -135,8 +138,8 @@ type View struct {
 	Topology uint64 // version of what the registry says in it
 }
 
-// Group returns the group with the given ID, unless it has ended: who still has a layout
-// there finds nothing any more.
+// Group returns the group with the given ID, unless it has ended or was split. To find the
+// group of a part, use GroupOf.
 func (v *View) Group(id GroupID) (Group, bool) {
 	if int64(id) >= int64(len(v.Groups)) || v.Groups[id].Ended {
 		return Group{}, false

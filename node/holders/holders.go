@@ -48,7 +48,7 @@ type Lookup struct {
 // ID returns which store holds chunk i, zero if its slot has none yet; known is false if
 // this node has not heard of the chunk's group yet.
 func (f *Lookup) ID(l layout.Layout, i int) (id layout.StoreID, known bool) {
-	group, known := f.View().Group(l.Group)
+	group, known := f.View().GroupOf(l)
 	if !known || int(l.Slots[i]) >= len(group.Slots) {
 		return id, false
 	}
@@ -69,7 +69,7 @@ func (f *Lookup) Holder(l layout.Layout, i int) (chunkstore.Store, error) {
 
 // Formers implements Stores.
 func (f *Lookup) Formers(l layout.Layout, i int) (formers []chunkstore.Store) {
-	group, _ := f.View().Group(l.Group)
+	group, _ := f.View().GroupOf(l)
 	for _, id := range group.Formers(l.Slots[i]) {
 		if store, err := f.Store(id); err == nil {
 			formers = append(formers, store)

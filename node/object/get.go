@@ -152,7 +152,7 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 // unlikely is the mask of the chunks that are probably not to be had.
 func (s *Service) unlikely(l layout.Layout) (mask uint32) {
 	view := s.cfg.Holders.View()
-	group, known := view.Group(l.Group)
+	group, known := view.GroupOf(l)
 	for i, slot := range l.Slots {
 		if !known || !l.IsDurable(i) || !s.likely(view, group.Slots[slot]) && !slices.ContainsFunc(group.Formers(slot), func(id layout.StoreID) bool { return s.likely(view, id) }) {
 			mask |= 1 << i

@@ -91,7 +91,7 @@ func (a *arrivals) needsFormers(ctx context.Context, s sick) bool {
 // healer reports the chunks that it finds.
 func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	view := a.cfg.View()
-	g, known := view.Group(l.Group)
+	g, known := view.GroupOf(l)
 	if !known || g.Scheme.Data != 1 || len(g.Formers(0)) == 0 {
 		return false
 	}

@@ -22,7 +22,7 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 		return err
 	}
 	l := parts[0].Layout
-	group, known := h.cfg.View().Group(l.Group)
+	group, known := h.cfg.View().GroupOf(l)
 	i := int(x.Chunk.Index)
 	if l.Attempt != x.Chunk.Attempt || i >= len(l.Slots) || !known || group.Slots[l.Slots[i]] != h.cfg.Self {
 		return nil
@@ -30,7 +30,7 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 	if err := h.whilePaused(ctx); err != nil {
 		return err
 	}
-	how, err := h.heal(ctx, sick{part: metadata.OwnedPart{Upload: x.Upload, Part: parts[0]}, index: i, epoch: group.Epoch})
+	how, err := h.heal(ctx, sick{part: metadata.OwnedPart{Upload: x.Upload, Part: parts[0]}, index: i, group: group.ID, epoch: group.Epoch})
 	if err != nil || how == foundWhole {
 		return err
 	}

@@ -170,7 +170,7 @@ func (r *Reencoder) isOld(p metadata.OwnedPart) bool {
 		return false
 	}
 	view := r.cfg.Healer.cfg.View()
-	group, known := view.Group(p.Layout.Group)
+	group, known := view.GroupOf(p.Layout)
 	return known && group.Old && view.Rewriter(group, p.Layout) == r.cfg.Healer.cfg.Self && !r.cfg.Paused(group.Class)
 }
 
@@ -237,7 +237,7 @@ func (r *Reencoder) mayGoOn(ctx context.Context, p metadata.OwnedPart) error {
 }
 
 func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
-	group, known := r.cfg.Healer.cfg.View().Group(p.Layout.Group)
+	group, known := r.cfg.Healer.cfg.View().GroupOf(p.Layout)
 	return known && r.cfg.Paused(group.Class)
 }
 

@@ -61,7 +61,7 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	if !found || err != nil {
 		return false, err
 	}
-	group, _ := s.cfg.View().Group(p.Layout.Group)
+	group, _ := s.cfg.View().GroupOf(p.Layout)
 	quorum := group.WriteQuorum(p.Layout.Scheme, p.Layout.Attempt)
 	switch here := s.count(ctx, p.Layout, quorum); {
 	case here >= quorum:
@@ -174,11 +174,12 @@ func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, awa
 // find returns a store that has a chunk, wherever that is: the registry may not know the
 // group of its label, nor who holds the slot now. ErrNotFound means that none has it.
 func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.Store, error) {
-	view, slot := s.cfg.View(), slotID{l.Group, l.Slots[i]}
+	view := s.cfg.View()
+	slot := slotID{layout.Resolve(view.Groups, l), l.Slots[i]}
 	s.mu.Lock()
 	likely := []layout.StoreID{s.homes[slot]}
 	s.mu.Unlock()
-	if group, known := view.Group(l.Group); known && int(slot.slot) < len(group.Slots) {
+	if group, known := view.GroupOf(l); known && int(slot.slot) < len(group.Slots) {
 		likely = append(likely, group.Slots[slot.slot])
 	}
 	missing := chunkstore.ErrNotFound

@@ -21,13 +21,15 @@ import (
 type stray struct {
 	part   metadata.OwnedPart
 	index  int
+	in     layout.GroupID // the group that has the part, after any splits
 	holder layout.StoreID
 }
 
 func (s stray) id() layout.ChunkID { return s.part.Layout.Chunk(s.index) }
-func (s stray) slot() slotID       { return slotID{s.part.Layout.Group, s.part.Layout.Slots[s.index]} }
+func (s stray) slot() slotID       { return slotID{s.in, s.part.Layout.Slots[s.index]} }
 
-// group returns the group of a stray, if its slot is still that of the same store.
+// group returns the group of a stray, if it was not split since and its slot is still that of the
+// same store.
 func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
 	id := s.slot()
 	if int64(id.group) >= int64(len(t.Groups)) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != s.holder {
@@ -39,13 +41,13 @@ func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
 // examine notes the chunks of a part that are on this store and belong on another,
 // unless that is to come for them.
 func (a *arrivals) examine(p metadata.OwnedPart) {
-	group, known := a.cfg.View().Group(p.Layout.Group)
+	group, known := a.cfg.View().GroupOf(p.Layout)
 	for i, slot := range p.Layout.Slots {
 		if !known || group.Slots[slot].IsZero() || group.Slots[slot] == a.cfg.Self || slices.Contains(group.Formers(slot), a.cfg.Self) {
 			continue
 		}
 		if _, found := a.cfg.Store.Size(p.Layout.Chunk(i)); found {
-			a.strays = append(a.strays, stray{p, i, group.Slots[slot]})
+			a.strays = append(a.strays, stray{p, i, group.ID, group.Slots[slot]})
 		}
 	}
 }

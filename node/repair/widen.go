@@ -28,7 +28,7 @@ type widening struct {
 // examine notes a narrow part whose first chunk belongs on this store.
 func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
 	view, l := w.cfg.View(), p.Layout
-	group, known := view.Group(l.Group)
+	group, known := view.GroupOf(l)
 	if known && l.Narrow(group.Scheme) && group.Slots[l.Slots[0]] == w.cfg.Self {
 		healed.Narrow++
 		if len(w.narrow) < maxNarrow { // the next pass finds the others

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -19,19 +20,20 @@ import (
 type sick struct {
 	part  metadata.OwnedPart
 	index int
+	group layout.GroupID // that has the part, after any splits
 	epoch uint32
 	good  int  // other chunks of the part that seem to be there
 	moved bool // its slot is new on this store
 }
 
-func (s sick) slot() slotID { return slotID{s.part.Layout.Group, s.part.Layout.Slots[s.index]} }
+func (s sick) slot() slotID { return slotID{s.group, s.part.Layout.Slots[s.index]} }
 
 // examine adds the chunks of a part that belong on this store and are not there,
 // not recorded, or in doubt. It costs the drive nothing: damage is for the scrub to
 // find.
 func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []sick {
 	view, l := h.cfg.View(), p.Layout
-	group, known := view.Group(l.Group)
+	group, known := view.GroupOf(l)
 	for i, slot := range l.Slots {
 		if !known || group.Slots[slot] != h.cfg.Self {
 			continue
@@ -41,7 +43,7 @@ func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []si
 		if found && size == l.Scheme.ChunkSize(l.Size) && l.IsDurable(i) && !h.doubts(l.Chunk(i)) {
 			continue
 		}
-		s := sick{part: p, index: i, epoch: group.Epoch, moved: group.Unsettled(slot)}
+		s := sick{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(slot)}
 		for j, slot := range l.Slots {
 			if j != i && l.IsDurable(j) && view.Stores[group.Slots[slot]].Alive {
 				s.good++
