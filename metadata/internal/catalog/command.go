@@ -104,6 +104,9 @@ const (
 	kindBeginRestore commandKind = 109
 	kindStepRestore  commandKind = 110
 	kindHaltRestore  commandKind = 111
+
+	kindBuildIndex commandKind = 114
+	kindClearIndex commandKind = 115
 )
 
 // kinds is what there is to know of each kind of command.
@@ -189,6 +192,10 @@ var kinds = [256]struct {
 	kindBeginRestore: {empty: func() Command { return &beginRestore{} }, since: Version7, grows: true},
 	kindStepRestore:  {empty: func() Command { return &stepRestore{} }, since: Version7, grows: true},
 	kindHaltRestore:  {empty: func() Command { return &haltRestore{} }, since: Version7, mends: true},
+
+	// A damaged index stops garbage collection, so a full registry must be able to clear it.
+	kindBuildIndex: {empty: func() Command { return &buildIndex{} }, since: Version7, grows: true, mends: true},
+	kindClearIndex: {empty: func() Command { return &clearIndex{} }, since: Version7, mends: true},
 }
 
 // since is never for a kind that nobody gave a version.

@@ -37,7 +37,7 @@ func (m *Machine) skipLostVersions() error {
 	if locks, err := anyLockBucket(m.db); err != nil || !locks {
 		return err
 	}
-	return m.batch.Set(holdKey(), nil, nil)
+	return m.set(holdKey(), nil)
 }
 
 func anyLockBucket(rows pebble.Reader) (found bool, err error) {
@@ -60,7 +60,7 @@ func (x *setHold) code(c *codec.Coder) {
 func (x *setHold) apply(m *Machine) (Result, error) {
 	return m.once(x.Request, func() (Result, error) {
 		if x.Held {
-			return Result{}, m.batch.Set(holdKey(), nil, nil)
+			return Result{}, m.set(holdKey(), nil)
 		}
 		return Result{}, m.delete(holdKey())
 	})

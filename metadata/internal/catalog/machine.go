@@ -49,6 +49,9 @@ type Machine struct {
 
 	limitedUsers map[string]bool // those with a rowQuota, so that writes of the others need not look for one
 
+	indexState indexState        // a copy of the rowIndex
+	tallies    map[string]*tally // by key: what the open batch adds to each rowTally
+
 	touched [tables]bool // cached tables that were written since the last Publish
 
 	nextExpiry     layout.RegistryTime // no expiry row is earlier
@@ -69,6 +72,7 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		duties:  map[layout.StoreID]Duty{},
 		classes: map[string]layout.Class{},
 		live:    map[layout.Incarnation]bool{},
+		tallies: map[string]*tally{},
 	}
 	if _, err := getRow(db, metaKey(), m.meta.code); err != nil {
 		return nil, err
@@ -76,8 +80,10 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	return m, m.load()
 }
 
-func (m *Machine) load() error {
+func (m *Machine) load() (err error) {
+	m.indexState, err = readIndexState(m.db)
 	return errors.Join(
+		err,
 		each(m.db, rowMember, (*Member).code, func(n Member) { m.members[n.ID], m.live[n.Incarnation] = n, true }),
 		each(m.db, rowStore, (*Store).code, func(s Store) { m.stores[s.ID] = s }),
 		scan(m.db, []byte{rowGroup}, func(_, v []byte) error {
@@ -98,7 +104,7 @@ func (m *Machine) Begin() { m.batch = m.db.NewIndexedBatch() }
 // Commit makes the batch visible, together with the index and term of its last entry.
 func (m *Machine) Commit(index, term uint64) error {
 	m.meta.index, m.meta.term = index, term
-	if err := m.put(metaKey(), m.meta.code); err != nil {
+	if err := errors.Join(m.flushTallies(), m.put(metaKey(), m.meta.code)); err != nil {
 		return err
 	}
 	// Not synced: the log replays what a crash takes.
@@ -106,7 +112,10 @@ func (m *Machine) Commit(index, term uint64) error {
 }
 
 // Abandon discards the batch.
-func (m *Machine) Abandon() error { return m.batch.Close() }
+func (m *Machine) Abandon() error {
+	clear(m.tallies)
+	return m.batch.Close()
+}
 
 // BatchSize returns the size of the open batch in bytes.
 func (m *Machine) BatchSize() int { return m.batch.Len() }
@@ -183,26 +192,11 @@ func (m *Machine) has(key []byte) (bool, error) {
 	return getRow(m.batch, key, nil)
 }
 
-func (m *Machine) put(key []byte, code func(*codec.Coder)) error {
-	c := &m.encoder
-	*c = codec.Coder{Buf: c.Buf[:0]}
-	if code(c); c.Err != nil {
-		return fmt.Errorf("row %q: %w", key, c.Err)
-	}
-	m.touch(key)
-	return m.batch.Set(key, c.Buf, nil)
-}
-
-func (m *Machine) delete(key []byte) error {
-	m.touch(key)
-	return m.batch.Delete(key, nil)
-}
-
 // putFor puts a row that is deleted once registry time has moved on by d.
 func (m *Machine) putFor(d layout.RegistryTime, key []byte, code func(*codec.Coder)) error {
 	at := m.meta.time + d
 	m.nextExpiry = min(m.nextExpiry, at)
-	return errors.Join(m.put(key, code), m.batch.Set(expiryKey(at, key), nil, nil))
+	return errors.Join(m.put(key, code), m.set(expiryKey(at, key), nil))
 }
 
 // digest16 shortens the encoding of a value to what a doneRow keeps.

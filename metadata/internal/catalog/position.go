@@ -76,7 +76,7 @@ func BeginHistory(db *pebble.DB, servers []byte) (Position, error) {
 	}
 	m.Begin()
 	m.meta.incarnation += layout.Incarnation(incarnationGap)
-	err = errors.Join(m.batch.DeleteRange([]byte{rowWish}, []byte{rowWish + 1}, nil), m.SetServers(servers), m.skipLostVersions())
+	err = errors.Join(m.deleteKind(rowWish), m.SetServers(servers), m.skipLostVersions())
 	if err != nil {
 		return Position{}, errors.Join(err, m.Abandon())
 	}

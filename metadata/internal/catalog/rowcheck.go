@@ -285,6 +285,11 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowVersionID: (*rowCheck).versionID,
 	rowVersion:   (*rowCheck).noncurrent,
 	rowRestore:   (*rowCheck).restore,
+
+	rowIndex:     func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(indexState).code) },
+	rowTally:     func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(tally).code) },
+	rowReference: func(*rowCheck, []byte, []byte) error { return nil },
+	rowPending:   (*rowCheck).nothing,
 }
 
 func (k *rowCheck) nothing(_, value []byte) error {

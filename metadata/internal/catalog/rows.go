@@ -52,6 +52,12 @@ const (
 	rowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
 	rowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null version
 
+	// The index; see derive.go.
+	rowReference = 'j' // upload ID, key of a row g, o or v that references it
+	rowPending   = 'y' // group ID, slot, upload ID, part number: a chunk to heal or a part to widen
+	rowTally     = 'Y' // shape: how many parts have it; one row without a shape: entries of the garbage queue
+	rowIndex     = 'X' // one row: how far the index is built
+
 	// Formats of the rows. Format 1 had no rowCount; format 2 no appendable
 	// objects and no rowUsage. Those of format 3 are a state of format 4 that has
 	// never had a rowRest, and are called 3 until there is one. Both are of Version1,

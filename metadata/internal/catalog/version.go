@@ -70,7 +70,11 @@ func (x *RaiseVersion) apply(m *Machine) (Result, error) {
 	if x.To > Known {
 		return Result{}, fmt.Errorf("%w: the cluster is moving to version %d, but this release supports only up to %d", ErrNewer, x.To, Known)
 	}
+	before := m.meta.version()
 	m.meta.format = max(m.meta.format, formatOf(x.To))
+	if before < Version7 && x.To >= Version7 {
+		return Result{}, m.stepIndex() // which completes the index of a new or small cluster
+	}
 	return Result{}, nil
 }
 

@@ -110,7 +110,7 @@ func (x *SetWishes) apply(m *Machine) (Result, error) {
 
 // SetServers records Raft's configuration.
 func (m *Machine) SetServers(configuration []byte) error {
-	if err := m.batch.Set(serversKey(), configuration, nil); err != nil {
+	if err := m.set(serversKey(), configuration); err != nil {
 		return err
 	}
 	return m.nextMembersVersion()

@@ -1,0 +1,143 @@
+package catalog
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Only this file writes to the machine's batch, so that no primary row changes without its index
+// rows. internal/lint enforces that.
+
+func (m *Machine) put(key []byte, code func(*codec.Coder)) error {
+	c := &m.encoder
+	*c = codec.Coder{Buf: c.Buf[:0]}
+	if code(c); c.Err != nil {
+		return fmt.Errorf("row %q: %w", key, c.Err)
+	}
+	return m.set(key, c.Buf)
+}
+
+// set is put for a value that is already encoded.
+func (m *Machine) set(key, value []byte) error {
+	if m.indexState.covers(key) {
+		before, err := m.deriveStored(key)
+		if err != nil {
+			return err
+		}
+		after, err := derive(key, value, m.schemeOf)
+		if err != nil {
+			return err
+		}
+		if err := m.changeIndex(before, after); err != nil {
+			return err
+		}
+	}
+	m.touch(key)
+	return m.batch.Set(key, value, nil)
+}
+
+func (m *Machine) delete(key []byte) error {
+	if m.indexState.covers(key) {
+		before, err := m.deriveStored(key)
+		if err != nil {
+			return err
+		}
+		if err := m.changeIndex(before, derived{}); err != nil {
+			return err
+		}
+	}
+	m.touch(key)
+	return m.batch.Delete(key, nil)
+}
+
+// deleteKind deletes all rows of a kind, which must not be a primary one.
+func (m *Machine) deleteKind(kind byte) error {
+	from := []byte{kind}
+	if indexed(from) {
+		return fmt.Errorf("rows %q are indexed and must be deleted one by one", kind)
+	}
+	m.touch(from)
+	return m.batch.DeleteRange(from, []byte{kind + 1}, nil)
+}
+
+// deriveStored returns what a row contributes to the index now: nothing if it does not exist.
+func (m *Machine) deriveStored(key []byte) (derived, error) {
+	value, closer, err := m.batch.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return derived{}, nil
+	}
+	if err != nil {
+		return derived{}, fmt.Errorf("row %q: %w", key, err)
+	}
+	defer closer.Close()
+	return derive(key, value, m.schemeOf)
+}
+
+func (m *Machine) schemeOf(id layout.GroupID) layout.Scheme {
+	if int64(id) >= int64(len(m.groups)) {
+		return layout.Scheme{}
+	}
+	return m.groups[id].Scheme
+}
+
+// changeIndex replaces the contribution of one primary row. Counters change in flushTallies.
+func (m *Machine) changeIndex(before, after derived) (err error) {
+	for _, old := range before.rows {
+		if !slices.ContainsFunc(after.rows, func(r derivedRow) bool { return bytes.Equal(r.key, old.key) }) {
+			err = errors.Join(err, m.batch.Delete(old.key, nil))
+		}
+	}
+	for _, r := range after.rows {
+		err = errors.Join(err, m.batch.Set(r.key, r.value, nil))
+	}
+	if before.counter != nil {
+		m.tallyChange(before.counter).subtract(before.tally)
+	}
+	if after.counter != nil {
+		m.tallyChange(after.counter).add(after.tally)
+	}
+	return err
+}
+
+// tallyChange returns what the open batch adds to a rowTally.
+func (m *Machine) tallyChange(key []byte) *tally {
+	t := m.tallies[string(key)]
+	if t == nil {
+		t = &tally{}
+		m.tallies[string(key)] = t
+	}
+	return t
+}
+
+// flushTallies writes each counter that the open batch has changed. No command reads counters, and
+// sums do not depend on order, so the rows are the same wherever batches end.
+func (m *Machine) flushTallies() error {
+	defer clear(m.tallies)
+	for name, change := range m.tallies {
+		if *change == (tally{}) {
+			continue
+		}
+		key := []byte(name)
+		var t tally
+		_, err := m.get(key, t.code)
+		if err != nil {
+			return err
+		}
+		if t.add(*change); t == (tally{}) {
+			err = m.delete(key)
+		} else {
+			err = m.put(key, t.code)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
