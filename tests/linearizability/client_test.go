@@ -25,6 +25,9 @@ var errWrong = errors.New("wrong answer")
 // perform makes one request to node i and says what was answered. The error is
 // about answers no history could excuse. Body is what PutPart and PutObject send.
 func (c *cluster) perform(ctx context.Context, i int, in history.Input, body []byte) (history.Output, error) {
+	if in.Kind == history.SetQuota {
+		return c.setQuota(ctx, i, in)
+	}
 	d := dialects[in.Dialect]
 	r := qsclient.Request{Bucket: bucket, Key: in.Key, Query: url.Values{}, Header: http.Header{}}
 	if in.Upload != "" {
@@ -57,6 +60,9 @@ func (c *cluster) perform(ctx context.Context, i int, in history.Input, body []b
 	case history.Abort, history.DeleteObject:
 		r.Method, want = http.MethodDelete, http.StatusNoContent
 	}
+	if in.Bucket != "" {
+		d.addVersioning(&r, in)
+	}
 	resp, err := d.send(c, ctx, i, r)
 	if errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil {
 		// The node is down and nothing was sent, so another is asked: what nodes
@@ -72,24 +78,33 @@ func (c *cluster) perform(ctx context.Context, i int, in history.Input, body []b
 	if err != nil {
 		return history.Output{}, nil // half an answer
 	}
+	var out history.Output
 	if resp.StatusCode == want {
-		return d.understand(in.Kind, resp, text)
-	}
-	var why answer
-	_ = d.unmarshal(text, &why) // answers to HEAD have no body
-	if comesAtOnce(in, resp.StatusCode, why.Code) {
-		// Whoever asked again at once would leave more open than can be decided.
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
+		out, err = d.understand(in.Kind, resp, text)
+	} else {
+		var why answer
+		_ = d.unmarshal(text, &why) // answers to HEAD have no body
+		if comesAtOnce(in, resp.StatusCode, why.Code) {
+			// Whoever asked again at once would leave more open than can be decided.
+			pause(ctx, time.Second)
 		}
+		out, err = d.refusal(in, resp.StatusCode, why)
 	}
-	out, err := d.refusal(in, resp.StatusCode, why)
+	if err == nil && in.Bucket != "" && out.Outcome != history.Unknown {
+		err = d.readVersioning(&out, in, resp.Header, text)
+	}
 	if err != nil {
 		id := cmp.Or(resp.Header.Get("X-Qs-Request-Id"), resp.Header.Get("X-Amz-Request-Id"))
 		err = fmt.Errorf("%s by %s, node %d: %w (request %s)", in.Kind, in.Dialect, i, err, id)
 	}
 	return out, err
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
 }
 
 // comesAtOnce reports whether a node says without having tried that it cannot: it has no
@@ -135,6 +150,9 @@ func unquoted(etag string) string { return strings.Trim(etag, `"`) }
 // refusal reads an answer other than success. Of a 503 nothing is known, and
 // each of the others must be the right one for the operation.
 func (d *dialect) refusal(in history.Input, status int, why answer) (history.Output, error) {
+	if outcome := d.versionedRefusal(in, status, why.Code); in.Bucket != "" && outcome != history.Unknown {
+		return history.Output{Outcome: outcome}, nil
+	}
 	absent := d.noObject
 	if in.Upload != "" {
 		absent = d.noUpload

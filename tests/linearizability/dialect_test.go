@@ -27,6 +27,11 @@ type dialect struct {
 
 	noObject, noUpload string   // codes of a 404
 	badParts           []string // codes of a Complete whose parts cannot become an object
+
+	prefix                       string // of headers
+	versionID, limit             string // parameters
+	noVersion, locked, overQuota string // codes
+	versions                     func([]byte) ([]history.Version, error)
 }
 
 // The dialects, by their names in a history.
@@ -41,12 +46,16 @@ var dialects = map[string]*dialect{
 		uploadID: "upload_id", partNumber: "part_number", created: http.StatusCreated,
 		mediaType: "application/json", marshal: json.Marshal, unmarshal: json.Unmarshal,
 		noObject: "object_not_exists", noUpload: "upload_not_exists", badParts: []string{"invalid_argument", "entity_too_small"},
+		prefix: "X-Qs-", versionID: "version_id", limit: "limit", versions: qingStorVersions,
+		noVersion: "object_not_exists", locked: "permission_denied", overQuota: "quota_exceeded",
 	},
 	s3: {
 		send:     (*cluster).sendS3,
 		uploadID: "uploadId", partNumber: "partNumber", created: http.StatusOK,
 		mediaType: "application/xml", marshal: xml.Marshal, unmarshal: xml.Unmarshal,
 		noObject: "NoSuchKey", noUpload: "NoSuchUpload", badParts: []string{"InvalidPart", "EntityTooSmall"},
+		prefix: "X-Amz-", versionID: "versionId", limit: "max-keys", versions: s3Versions,
+		noVersion: "NoSuchVersion", locked: "AccessDenied", overQuota: "QuotaExceeded",
 	},
 }
 

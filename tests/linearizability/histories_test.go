@@ -18,6 +18,7 @@ import (
 
 const (
 	historiesPerRound = 4
+	versionedPerRound = 1 // of those histories
 	faultsPerRound    = 2
 	strikeWindow      = 4 * time.Second // in which the faults of a round begin
 	aftermath         = time.Second     // clients go on after everything healed
@@ -53,11 +54,11 @@ func plan(seed uint64, round int, available []kind) (faults []fault) {
 
 // tally is what a run did and found.
 type tally struct {
-	rounds, counted, thin int
-	answers, conditional  map[history.Outcome]int
-	dialects              map[string]int // answers by each
-	probes, elections     int
-	tried, hit            map[string]int
+	rounds, counted, thin           int
+	answers, conditional, versioned map[history.Outcome]int
+	dialects                        map[string]int // answers by each
+	probes, elections               int
+	tried, hit                      map[string]int
 }
 
 func TestHistoriesAreLinearizable(t *testing.T) {
@@ -79,7 +80,8 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 		loudly("SKIPPED: disk errors: %v", err)
 	}
 	r := &campaign{t: t, seed: seed, available: available, began: time.Now(), tally: tally{
-		answers: map[history.Outcome]int{}, conditional: map[history.Outcome]int{}, dialects: map[string]int{}, tried: map[string]int{}, hit: map[string]int{},
+		answers: map[history.Outcome]int{}, conditional: map[history.Outcome]int{}, versioned: map[history.Outcome]int{},
+		dialects: map[string]int{}, tried: map[string]int{}, hit: map[string]int{},
 	}}
 	defer r.stop()
 	if *only != "" {
@@ -94,6 +96,9 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 		r.round(n)
 	}
 	r.report()
+	if r.counted >= *histories && r.rounds > 2 && (r.versioned[history.Locked] == 0 || r.versioned[history.OverQuota] == 0) {
+		t.Error("the histories have no refusal by a lock, or none by a quota")
+	}
 	for _, k := range r.available {
 		if r.tried[k.name] > 1 && r.hit[k.name] == 0 && !t.Failed() {
 			t.Errorf("%s never hit", k.name)
@@ -156,7 +161,13 @@ func (r *campaign) round(n int) {
 
 	works := make([]*work, historiesPerRound)
 	for i := range works {
-		works[i] = newWork(r.c, fmt.Sprintf("round-%d-history-%d", n, i), r.seed+uint64(n*historiesPerRound+i))
+		name, seed := fmt.Sprintf("round-%d-history-%d", n, i), r.seed+uint64(n*historiesPerRound+i)
+		var err error
+		if i >= versionedPerRound {
+			works[i] = newWork(r.c, name, seed)
+		} else if works[i], err = newVersionedWork(t.Context(), r.c, name, seed); err != nil {
+			t.Fatal(err)
+		}
 	}
 	clients, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -244,6 +255,9 @@ func (r *campaign) finish(round int, w *work) {
 	answers := 0
 	for _, op := range ops {
 		r.answers[op.Output.Outcome]++
+		if op.Input.Bucket != "" {
+			r.versioned[op.Output.Outcome]++
+		}
 		if op.Input.Conditional() {
 			r.conditional[op.Output.Outcome]++
 		}
@@ -286,6 +300,8 @@ func (r *campaign) report() {
 		r.answers[history.OK], r.answers[history.NotFound], r.answers[history.Refused], r.answers[history.Unknown], r.probes, r.elections)
 	fmt.Fprintf(&b, "answers: %d by QingStor, %d by S3; on a condition: %d ok, %d not found, %d refused, %d without an answer\n",
 		r.dialects[qingStor], r.dialects[s3], r.conditional[history.OK], r.conditional[history.NotFound], r.conditional[history.Refused], r.conditional[history.Unknown])
+	fmt.Fprintf(&b, "in versioned buckets: %d ok, %d not found, %d locked, %d over quota, %d without an answer\n",
+		r.versioned[history.OK], r.versioned[history.NotFound], r.versioned[history.Locked], r.versioned[history.OverQuota], r.versioned[history.Unknown])
 	fmt.Fprintf(&b, "%-30s %6s %6s\n", "fault", "tried", "hit")
 	for _, k := range r.available {
 		fmt.Fprintf(&b, "%-30s %6d %6d\n", k.name, r.tried[k.name], r.hit[k.name])

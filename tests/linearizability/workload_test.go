@@ -36,6 +36,8 @@ type work struct {
 	seed uint64
 	keys []*key
 
+	versioned *history.Workload // if not nil, the history is of the bucket called name, and keys is empty
+
 	mu     sync.Mutex
 	wrong  []error // answers no history could excuse
 	bodies uint32  // made so far
@@ -44,7 +46,7 @@ type work struct {
 
 	waiting sync.WaitGroup // for askFrozen
 
-	unanswered atomic.Int64
+	asked, unanswered atomic.Int64
 }
 
 // key is what clients know of a key.
@@ -74,6 +76,18 @@ func newWork(c *cluster, name string, seed uint64) *work {
 // the search for an order doubles with it.
 const mostUnanswered = 32
 
+// full reports whether the clients must stop. A versioned bucket is checked as a whole, not key by
+// key, so it gets the share of one key.
+func (w *work) full() bool {
+	if w.versioned != nil {
+		return w.unanswered.Load() >= mostUnanswered/keysPerHistory || w.asked.Load() >= mostVersioned
+	}
+	return w.unanswered.Load() >= mostUnanswered
+}
+
+// mostVersioned limits the operations on a versioned bucket, so that its listing fits on one page.
+const mostVersioned = 3000
+
 // run has the clients work until stop is closed, then lets them finish what
 // they began, or until ctx ends.
 func (w *work) run(ctx context.Context, stop <-chan struct{}) {
@@ -82,7 +96,7 @@ func (w *work) run(ctx context.Context, stop <-chan struct{}) {
 		clients.Go(func() {
 			rnd, as := rand.New(rand.NewPCG(w.seed, uint64(i+1))), w.rec.Client()
 			speaks := anyDialect(rnd)
-			for ctx.Err() == nil && w.unanswered.Load() < mostUnanswered {
+			for ctx.Err() == nil && !w.full() {
 				select {
 				case <-stop:
 					return
@@ -113,7 +127,8 @@ func (w *work) do(ctx context.Context, node int, as *history.Client, in history.
 	op := as.Begin(in)
 	out, err := w.c.perform(ctx, node, in, body)
 	op.End(out)
-	if out.Outcome == history.Unknown {
+	w.asked.Add(1)
+	if out.Outcome == history.Unknown && (w.versioned == nil || !in.Kind.Reads()) {
 		w.unanswered.Add(1)
 	}
 	w.learn(node, in, out, err)
@@ -166,6 +181,10 @@ func (w *work) learn(node int, in history.Input, out history.Output, err error) 
 	if err != nil {
 		w.wrong = append(w.wrong, err)
 	}
+	if w.versioned != nil {
+		w.versioned.Learn(in, out)
+		return
+	}
 	k := w.keys[slices.IndexFunc(w.keys, func(k *key) bool { return k.name == in.Key })]
 	if in.Kind != history.PutPart && out.ETag != "" {
 		k.etag = out.ETag
@@ -191,6 +210,10 @@ func (w *work) learn(node int, in history.Input, out history.Output, err error) 
 func (w *work) choose(rnd *rand.Rand, speaks string) (in history.Input, body []byte, probe bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.versioned != nil {
+		in, body = w.chooseVersioned(rnd, speaks)
+		return in, body, false
+	}
 	k := w.keys[rnd.IntN(len(w.keys))]
 	in.Key, in.Dialect = k.name, speaks
 	u := k.pick(rnd)
@@ -346,6 +369,9 @@ func (w *work) body(rnd *rand.Rand, size int) []byte {
 func (w *work) askFrozen(ctx context.Context, node int) {
 	w.mu.Lock()
 	var questions []history.Input
+	if w.versioned != nil {
+		questions = append(questions, history.Input{Kind: history.ListVersions, Bucket: w.name})
+	}
 	for _, k := range w.keys {
 		questions = append(questions, history.Input{Kind: history.GetObject, Key: k.name}, history.Input{Kind: history.HeadObject, Key: k.name})
 		for _, u := range k.uploads[max(0, len(k.uploads)-2):] {
@@ -370,15 +396,22 @@ const patienceWhenFrozen = 3 * time.Second
 // look reads everything the history left behind, until each question is
 // answered.
 func (w *work) look(ctx context.Context) error {
+	var lists [][]history.Input
+	if w.versioned != nil {
+		lists = append(lists, []history.Input{{Kind: history.ListVersions, Bucket: w.name}})
+	}
+	for _, k := range w.keys {
+		questions := []history.Input{{Kind: history.GetObject, Key: k.name}, {Kind: history.HeadObject, Key: k.name}}
+		for _, u := range k.uploads {
+			questions = append(questions, history.Input{Kind: history.ListParts, Key: k.name, Upload: u.id})
+		}
+		lists = append(lists, questions)
+	}
 	var all sync.WaitGroup
-	errs := make([]error, len(w.keys))
-	for i, k := range w.keys {
+	errs := make([]error, len(lists))
+	for i, questions := range lists {
 		all.Go(func() {
 			rnd, as := rand.New(rand.NewPCG(w.seed, uint64(100+i))), w.rec.Client()
-			questions := []history.Input{{Kind: history.GetObject, Key: k.name}, {Kind: history.HeadObject, Key: k.name}}
-			for _, u := range k.uploads {
-				questions = append(questions, history.Input{Kind: history.ListParts, Key: k.name, Upload: u.id})
-			}
 			for _, in := range questions {
 				in.Dialect = anyDialect(rnd)
 				for w.do(ctx, 1+rnd.IntN(nodes), as, in, nil).Outcome == history.Unknown {
