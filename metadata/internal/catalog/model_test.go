@@ -405,7 +405,8 @@ func (m *model) storeAnew(x WidenedPart, any bool) error {
 	case p.Size <= layout.SmallPartSize, any && m.slots.purposes[x.Layout.Group].Scheme != m.slots.class.Scheme,
 		!any && !p.Layout.Narrow(m.slots.purposes[p.Layout.Group].Scheme):
 		return ErrInvalid
-	case m.slots.forget(x.Layout).Durable != x.Layout.Durable:
+	case m.slots.forget(x.Layout).Durable != x.Layout.Durable, m.refused[x.Layout.Attempt.String()] != nil:
+		m.refused[x.Layout.Attempt.String()] = ErrSlotsMoved // even if the group becomes current again
 		return ErrSlotsMoved
 	default:
 		p.Layout = x.Layout
