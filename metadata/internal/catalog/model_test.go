@@ -709,7 +709,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	for step := range 400 {
 		g.look(t, one, m)
 		g.groups, g.duties, g.class = slices.Clone(one.groups), maps.Clone(one.duties), one.class(layout.StandardClass).Version
-		g.now = layout.RegistryTime(step)
+		g.now = layout.RegistryTime(step + 3) // no attempt begins at 0, which marks a class as closed
 		m.slots.now = g.now
 		var commands []Command
 		if g.versionGenerator != nil {
