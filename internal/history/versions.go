@@ -100,6 +100,9 @@ func (b *bucket) write(in Input, out Output) (bool, *bucket) {
 	if in.Kind == PutPart && want.Outcome == NotFound && out.Outcome == OverQuota {
 		after.Bytes += in.Parts[0].Size // either refusal may come first
 	}
+	if in.Kind == Initiate && out.Outcome == OverQuota {
+		after.Objects++ // the APIs refuse an upload that could not be completed; the registry does not
+	}
 	if exceeds(before.Bytes, after.Bytes, b.quota.Bytes) || exceeds(before.Objects, after.Objects, b.quota.Objects) {
 		return out.Outcome == OverQuota, b
 	}

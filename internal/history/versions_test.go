@@ -168,6 +168,14 @@ func TestVersionedHistories(t *testing.T) {
 			s.do(onVersion(DeleteObject, "1"), done)
 			s.do(elsewhere, overQuota)
 		}},
+		{"an upload is refused although its object would fit", false, func(s *script) {
+			in, _ := initiate(u)
+			s.quota(Quota{Objects: 1})
+			s.putVersion(a1, "1", Lock{})
+			s.do(inBucket(in), overQuota)
+			s.quota(Quota{Objects: 2})
+			s.do(inBucket(in), overQuota)
+		}},
 		{"a refused put takes effect later", false, func(s *script) {
 			s.quota(Quota{Objects: 1})
 			s.putVersion(a1, "1", Lock{})

@@ -16,10 +16,11 @@ type Workload struct {
 	versions map[string][]string // IDs by key, in the order in which they became known
 	uploads  map[string]string   // the latest of each key, until it has ended
 	limited  bool                // a quota was set
+	objects  int64               // in the latest listing
 }
 
 // NewWorkload returns a workload for an empty bucket with versioning and object lock. Its quotas
-// allow a few parts of the given size.
+// leave room for a few more parts of about the given size.
 func NewWorkload(bucket string, partSize int64) *Workload {
 	return &Workload{bucket: bucket, partSize: partSize, versions: map[string][]string{}, uploads: map[string]string{}}
 }
@@ -41,7 +42,7 @@ func (w *Workload) Next(rnd *rand.Rand) Input {
 	switch dice := rnd.IntN(100); {
 	case dice < 3 || !w.limited:
 		in.Kind, in.Key = SetQuota, ""
-		in.Quota = Quota{Bytes: w.partSize * (2 + rnd.Int64N(6)), Objects: 2 + rnd.Int64N(6)}
+		in.Quota = Quota{Bytes: w.partSize * (w.objects + 1 + rnd.Int64N(6)), Objects: w.objects + 1 + rnd.Int64N(6)}
 	case dice < 15:
 		in.Kind, in.Key = ListVersions, ""
 	case dice < 27:
@@ -99,6 +100,8 @@ func (w *Workload) Learn(in Input, out Output) {
 	switch in.Kind {
 	case SetQuota:
 		w.limited = true
+	case ListVersions:
+		w.objects = int64(len(slices.DeleteFunc(slices.Clone(out.Versions), func(v Version) bool { return v.ETag == "" })))
 	case Initiate:
 		w.uploads[in.Key] = out.Upload
 	case Complete, Abort:
