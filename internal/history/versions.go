@@ -168,6 +168,9 @@ func (k key) read(in Input, out Output) (bool, key) {
 		return out.Outcome == NotFound && !out.Marker, k
 	}
 	v := k.versions[at]
+	if v.object == nil && in.Version == "" && !out.Marker {
+		return out.Outcome == NotFound, k // QingStor does not say that a marker hides the key
+	}
 	want, _ := (&state{object: v.object}).do(in, out)
 	if !want.equal(in.Kind, out) || out.Marker != (v.object == nil) || out.Lock != nil && *out.Lock != v.lock {
 		return false, k
