@@ -129,17 +129,23 @@ func TestS3Programs(t *testing.T) {
 	plain := "http://" + spread(t, c.S3Endpoints())
 	for _, p := range programs {
 		t.Run(p.name, func(t *testing.T) {
-			if p.build != nil {
-				t.Setenv("PATH", filepath.Dir(p.build(t))+":"+os.Getenv("PATH"))
-			} else if out, err := exec.Command(p.needs[0], p.needs[1:]...).CombinedOutput(); err != nil {
-				t.Skipf("SKIPPED: %s is not here: %v %s", p.name, err, out)
-			}
+			p.require(t)
 			for i, url := range []string{plain, proxy.URL} {
 				if i == 0 || !testing.Short() && !p.noTLS {
 					p.run(t, c, url, fmt.Sprint(p.name, "-", i))
 				}
 			}
 		})
+	}
+}
+
+// require builds the program, or skips the test if it is not installed.
+func (p program) require(t *testing.T) {
+	t.Helper()
+	if p.build != nil {
+		t.Setenv("PATH", filepath.Dir(p.build(t))+":"+os.Getenv("PATH"))
+	} else if out, err := exec.Command(p.needs[0], p.needs[1:]...).CombinedOutput(); err != nil {
+		t.Skipf("SKIPPED: %s is not here: %v %s", p.name, err, out)
 	}
 }
 
