@@ -35,6 +35,7 @@ type oldVersions struct {
 	sealingKeys atomic.Pointer[string] // used by nodes that start from now on
 	kept        []oldVersion
 	seed        uint64
+	ahead       atomic.Int64 // how far the clocks of all nodes and the client are ahead
 }
 
 func startOldVersions(t *testing.T, nodes int, scheme layout.Scheme) *oldVersions {
@@ -43,7 +44,7 @@ func startOldVersions(t *testing.T, nodes int, scheme layout.Scheme) *oldVersion
 	c.sealingKeys.Store(new(datadir.NewSecrets().SealingKeys))
 	c.Cluster = startNodes(t, nodes, scheme, eagerly, func(cfg *node.Config) {
 		cfg.OutGrace, cfg.HealInterval, cfg.OrphanInterval = time.Hour, 200*time.Millisecond, 200*time.Millisecond
-		cfg.SealingKeys = *c.sealingKeys.Load()
+		cfg.SealingKeys, cfg.Now = *c.sealingKeys.Load(), c.now
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	encrypted := http.Header{"X-Amz-Server-Side-Encryption": {"AES256"}}
@@ -58,6 +59,8 @@ func startOldVersions(t *testing.T, nodes int, scheme layout.Scheme) *oldVersion
 	return c
 }
 
+func (c *oldVersions) now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+
 // do sends an S3 request to node 1, again after a 503, and expects the given status.
 func (c *oldVersions) do(status int, method, target string, header http.Header, body []byte) (http.Header, []byte) {
 	c.T.Helper()
@@ -69,7 +72,7 @@ func (c *oldVersions) do(status int, method, target string, header http.Header, 
 		if r.Close = true; header != nil {
 			r.Header = header.Clone()
 		}
-		s3Signer.Sign(r, signature.UnsignedPayload, time.Now())
+		s3Signer.Sign(r, signature.UnsignedPayload, c.now())
 		resp, err = http.DefaultClient.Do(r)
 		c.Must(err, method, target)
 		defer resp.Body.Close()
