@@ -23,7 +23,7 @@ type VersionChange struct {
 
 type changeVersion struct {
 	Request layout.RequestID
-	From    objectVersion
+	From    seenObject
 	ID      VersionID // "": the current version
 
 	Tags       *Tags
@@ -80,7 +80,7 @@ func (x *changeVersion) change(m *Machine) (Result, error) {
 // returns ErrObjectChanged if the version is gone or no longer equals Seen. A delete marker cannot
 // be changed.
 func (r *Catalog) ChangeVersion(ctx context.Context, c VersionChange) error {
-	from, err := versionOf(c.Seen)
+	from, err := asSeen(c.Seen)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}

@@ -35,7 +35,7 @@ type CopyObject struct {
 // They become garbage with the last of the objects that name them.
 type copyObject struct {
 	Request  layout.RequestID
-	From     objectVersion
+	From     seenObject
 	SourceID VersionID // "": the current version
 	Bucket   string
 	Key      string
@@ -191,7 +191,7 @@ func (m *Machine) dropName(id layout.UploadID) error {
 
 // CopyObject creates or replaces an object from another one.
 func (r *Catalog) CopyObject(ctx context.Context, c CopyObject) (Object, error) {
-	from, err := versionOf(c.Source)
+	from, err := asSeen(c.Source)
 	if err != nil {
 		return Object{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}

@@ -16,7 +16,7 @@ func (b *bench) copyOf(from, to string) *copyObject {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	v, err := versionOf(o)
+	v, err := asSeen(o)
 	if err != nil {
 		b.t.Fatal(err)
 	}

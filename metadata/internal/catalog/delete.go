@@ -80,7 +80,7 @@ func (x *deleteObject) apply(m *Machine) (Result, error) {
 // expireObject deletes an object if it is still the one that was seen.
 type expireObject struct {
 	Request layout.RequestID
-	From    objectVersion
+	From    seenObject
 }
 
 func (*expireObject) kind() commandKind { return kindExpireObject }
@@ -115,7 +115,7 @@ func (r *Catalog) ExpireObject(ctx context.Context, o Object) error {
 func (r *Catalog) DeleteCurrent(ctx context.Context, bucket, key string, seen *Object) (d Deleted, err error) {
 	var cmd Command = &deleteObject{Request: layout.NewRequestID(), Bucket: bucket, Key: key}
 	if seen != nil {
-		from, err := versionOf(*seen)
+		from, err := asSeen(*seen)
 		if err != nil {
 			return d, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}

@@ -40,7 +40,7 @@ func samples() []Command {
 		&createUpload{Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),
 		&putObject{PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, layout.NewAttemptID(3, 1000, 10)), Optional: optional, If: Condition{Kind: IfAbsent}}},
-		&copyObject{Request: testRequest(6), From: objectVersion{Bucket: "photos", Key: "k"}, Bucket: "copies", Key: "ü", Modified: created, Optional: optional, If: match},
+		&copyObject{Request: testRequest(6), From: seenObject{Bucket: "photos", Key: "k"}, Bucket: "copies", Key: "ü", Modified: created, Optional: optional, If: match},
 		&appendObject{Request: testRequest(7), AppendObject: AppendObject{
 			Bucket: "logs", Key: "today", Create: true, ID: testUpload(3), Part: testPart(0, 7, layout.NewAttemptID(3, 1000, 11)), Optional: optional,
 		}},
@@ -72,9 +72,9 @@ func samples() []Command {
 		&changeSetting{Request: testRequest(11), Bucket: "photos", Setting: SettingACL, Document: []byte(`{"acl":[]}`)},
 		&bindDomain{Request: testRequest(12), Domain: Domain{Name: "img.example.com", Bucket: "photos", Type: "normal", Created: created}},
 		&unbindDomain{Request: testRequest(13), Bucket: "photos", Name: "img.example.com"},
-		&expireObject{Request: testRequest(14), From: objectVersion{Bucket: "photos", Key: "k", Version: [16]byte{3}}},
+		&expireObject{Request: testRequest(14), From: seenObject{Bucket: "photos", Key: "k", Digest: [16]byte{3}}},
 		&copyObject{
-			Request: testRequest(6), From: objectVersion{Bucket: "photos", Key: "k", Version: [16]byte{4, 5}},
+			Request: testRequest(6), From: seenObject{Bucket: "photos", Key: "k", Digest: [16]byte{4, 5}},
 			Bucket: "copies", Key: "ü", Headers: headers, Modified: created, Move: true,
 		},
 		&appendObject{Request: testRequest(7), AppendObject: AppendObject{

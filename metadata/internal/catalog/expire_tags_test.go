@@ -18,7 +18,7 @@ func TestRetaggedObjectDoesNotExpire(t *testing.T) {
 	retag.Headers, retag.Modified, retag.Tags = scanned.Headers, scanned.Modified, Tags{"keep": "yes"}
 	b.must(retag)
 
-	expire := func(request uint64, seen objectVersion) error {
+	expire := func(request uint64, seen seenObject) error {
 		p, err := EncodeCommand(&expireObject{Request: testRequest(request), From: seen})
 		if err != nil {
 			t.Fatal(err)
@@ -29,7 +29,7 @@ func TestRetaggedObjectDoesNotExpire(t *testing.T) {
 		t.Fatalf("with the old tags: %v, want ErrObjectNotFound", err)
 	}
 	scanned.Tags = retag.Tags
-	current, err := versionOf(scanned)
+	current, err := asSeen(scanned)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -225,7 +225,7 @@ func TestUploadKeepsItsLock(t *testing.T) {
 // againstLock returns commands that try to remove or alter o, or to weaken its lock.
 // None creates an object or upload with the upload ID of o: clients cannot choose that.
 func (w *twice) againstLock(o Object) []Command {
-	from, err := versionOf(o)
+	from, err := asSeen(o)
 	w.ok(err)
 	id, ref := layout.NewRequestID, UploadRef{o.Bucket, o.Key, o.ID}
 	change := func(to Retention) Command {
@@ -256,7 +256,7 @@ func (w *twice) againstLock(o Object) []Command {
 		remove(versionDelete{}),
 		remove(versionDelete{ID: o.Version()}),
 		remove(versionDelete{ID: o.Version(), When: DeleteIfNoncurrent}),
-		remove(versionDelete{Seen: &from.Version, When: DeleteCurrentIfSeen}),
+		remove(versionDelete{Seen: &from.Digest, When: DeleteCurrentIfSeen}),
 		move(o.Bucket, o.Key, nil),
 		move(o.Bucket, o.Key, Headers{"content-type": "other"}),
 		move(o.Bucket, "elsewhere", nil),

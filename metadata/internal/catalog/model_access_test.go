@@ -217,7 +217,7 @@ func (g *generator) access(id uint64) Command {
 	case 7:
 		return &unbindDomain{Request: request, Bucket: g.bucket(), Name: domain}
 	default:
-		from := objectVersion{Bucket: g.bucket(), Key: g.key()}
+		from := seenObject{Bucket: g.bucket(), Key: g.key()}
 		if len(g.seen) > 0 && g.IntN(3) > 0 {
 			from = g.seen[g.IntN(len(g.seen))]
 		}

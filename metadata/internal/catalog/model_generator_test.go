@@ -78,7 +78,7 @@ func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
 			if err := m.sameVersion(&v.Object, want); err != nil {
 				t.Fatal(err)
 			}
-			g.versions, m.digests[modelSeen(v.Object).Version] = append(g.versions, v.Object), want
+			g.versions, m.digests[modelSeen(v.Object).Digest] = append(g.versions, v.Object), want
 		}
 	}
 }
@@ -103,8 +103,8 @@ func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
 	}
 }
 
-func modelSeen(o Object) objectVersion {
-	v, err := versionOf(o)
+func modelSeen(o Object) seenObject {
+	v, err := asSeen(o)
 	if err != nil {
 		panic(err)
 	}
@@ -260,7 +260,7 @@ func (g *generator) deleteVersions(id uint64) Command {
 		}
 		d := versionDelete{Key: o.Key, ID: o.Version(), When: DeleteWhen(max(0, g.IntN(7)-3))}
 		if seen := modelSeen(o); g.IntN(3) == 0 || d.When == DeleteCurrentIfSeen {
-			d.Seen = &seen.Version
+			d.Seen = &seen.Digest
 		}
 		if d.When == DeleteAlways && g.IntN(8) == 0 {
 			d.ID = []VersionID{"", NullVersion}[g.IntN(2)]

@@ -276,12 +276,12 @@ func (m *model) create(bucket, key string, v modelRow) {
 }
 
 // find returns the position of a version that is as it was seen, or -1.
-func (m *model) find(v objectVersion) int {
+func (m *model) find(v seenObject) int {
 	b := m.buckets[v.Bucket]
 	if b == nil {
 		return -1
 	}
-	return slices.IndexFunc(b.keys[v.Key], func(w modelVersion) bool { return w.modelRow == m.digests[v.Version] })
+	return slices.IndexFunc(b.keys[v.Key], func(w modelVersion) bool { return w.modelRow == m.digests[v.Digest] })
 }
 
 func (m *model) deleteObject(bucket, key string) error {
@@ -292,7 +292,7 @@ func (m *model) deleteObject(bucket, key string) error {
 	return err
 }
 
-func (m *model) expire(seen objectVersion) error {
+func (m *model) expire(seen seenObject) error {
 	if m.find(seen) != 0 || m.current(seen.Bucket, seen.Key) == nil {
 		return ErrObjectNotFound
 	}
@@ -351,7 +351,7 @@ func (m *model) copy(x *copyObject) error {
 		return err
 	}
 	at := m.find(x.From)
-	if at < 0 || at > 0 && x.SourceID == "" || m.digests[x.From.Version].payload == nil {
+	if at < 0 || at > 0 && x.SourceID == "" || m.digests[x.From.Digest].payload == nil {
 		return ErrObjectChanged
 	}
 	from, inPlace := m.buckets[x.From.Bucket], x.From.Bucket == x.Bucket && x.From.Key == x.Key
@@ -471,9 +471,9 @@ type generator struct {
 	next uint64
 	refs []UploadRef
 	past []Command
-	seen []objectVersion // objects as they were before this pack
-	ends []AppendObject  // and where the appendable ones end
-	rows []OwnedPart     // some part rows as they were then
+	seen []seenObject   // objects as they were before this pack
+	ends []AppendObject // and where the appendable ones end
+	rows []OwnedPart    // some part rows as they were then
 
 	version Version  // makes what this one has; 0: Version1
 	etags   []string // of objects as they were before this pack
@@ -492,10 +492,10 @@ func (g *generator) look(t *testing.T, b *bench, m *model) {
 	err := scan(b.db, []byte{rowObject}, func(_, value []byte) error {
 		var o Object
 		err := codec.Decode(value, o.code)
-		v, versionErr := versionOf(o)
+		v, versionErr := asSeen(o)
 		g.seen, g.etags = append(g.seen, v), append(g.etags, o.ETag)
 		if u := m.current(o.Bucket, o.Key); u != nil {
-			m.digests[v.Version], m.etags[o.ETag] = u.modelRow, modelPayload{u.payload, u.size}
+			m.digests[v.Digest], m.etags[o.ETag] = u.modelRow, modelPayload{u.payload, u.size}
 		}
 		if o.Appendable {
 			g.ends = append(g.ends, AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: Part{Number: layout.PartNumber(o.Parts)}})

@@ -286,7 +286,7 @@ func (m *model) changeVersion(x *changeVersion) error {
 	if err := m.writable(x.From.Bucket); err != nil {
 		return err
 	}
-	b, v, at := m.buckets[x.From.Bucket], m.digests[x.From.Version], m.find(x.From)
+	b, v, at := m.buckets[x.From.Bucket], m.digests[x.From.Digest], m.find(x.From)
 	switch {
 	case !b.objectLock && (x.Retention != nil || x.Hold != 0):
 		return ErrLockNotEnabled

@@ -91,34 +91,33 @@ func codeTexts(c *codec.Coder, v *map[string]string, most, room int) {
 func objectsPrefix(bucket string) []byte  { return append(rowKey(rowObject, []byte(bucket)), 0) }
 func objectKey(bucket, key string) []byte { return append(objectsPrefix(bucket), key...) }
 
-// objectVersion is an object as somebody has seen it: Version is a digest of
-// the row.
-type objectVersion struct {
-	Bucket  string
-	Key     string
-	Version [16]byte
+// seenObject identifies an object as a caller has read it, by a digest of its row.
+type seenObject struct {
+	Bucket string
+	Key    string
+	Digest [16]byte
 }
 
-func versionOf(o Object) (v objectVersion, err error) {
-	v = objectVersion{Bucket: o.Bucket, Key: o.Key}
-	v.Version, err = digest16(o.code)
+func asSeen(o Object) (v seenObject, err error) {
+	v = seenObject{Bucket: o.Bucket, Key: o.Key}
+	v.Digest, err = digest16(o.code)
 	return v, err
 }
 
-func (v *objectVersion) code(c *codec.Coder) {
+func (v *seenObject) code(c *codec.Coder) {
 	c.String(&v.Bucket, maxNameSize)
 	c.String(&v.Key, maxKeySize)
-	c.Fixed(v.Version[:])
+	c.Fixed(v.Digest[:])
 }
 
 // seen returns the version with an ID, or the current one for "", if it is as somebody has seen it:
 // the same payload and headers, and nothing was appended. It returns nil for a delete marker.
-func (m *Machine) seen(from objectVersion, id VersionID) (*versionRow, error) {
+func (m *Machine) seen(from seenObject, id VersionID) (*versionRow, error) {
 	v, err := findVersion(m.batch, from.Bucket, from.Key, id)
 	if v == nil || v.DeleteMarker {
 		return nil, err
 	}
-	if now, err := versionOf(v.Object); err != nil || now != from {
+	if now, err := asSeen(v.Object); err != nil || now != from {
 		return nil, err
 	}
 	return v, nil

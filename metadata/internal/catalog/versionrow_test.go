@@ -12,7 +12,7 @@ import (
 
 // versionSamples are the commands, and the fields of older commands, that versions and locks added.
 func versionSamples() []Command {
-	from := objectVersion{Bucket: "photos", Key: "k", Version: [16]byte{4, 5}}
+	from := seenObject{Bucket: "photos", Key: "k", Digest: [16]byte{4, 5}}
 	id := newVersionID(1<<50, testRequest(7))
 	lock := Lock{Retention: Retention{Compliance, testClock}, Hold: HoldOn}
 	bucket := Bucket{
@@ -23,7 +23,7 @@ func versionSamples() []Command {
 		&createBucket{testRequest(30), bucket},
 		&putObject{PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, [16]byte{1}), Optional: Optional{Lock: lock}}},
 		&configureBucket{testRequest(31), BucketChange{"photos", VersioningEnabled, true, &bucket.DefaultRetention, &bucket.Quota}},
-		&deleteVersions{testRequest(32), "photos", true, []versionDelete{{"k", id, &from.Version, DeleteIfNoncurrent}, {Key: "ü"}}},
+		&deleteVersions{testRequest(32), "photos", true, []versionDelete{{"k", id, &from.Digest, DeleteIfNoncurrent}, {Key: "ü"}}},
 		&changeVersion{testRequest(33), from, id, &Tags{"team": "ü"}, new(true), &lock.Retention, HoldOff, true},
 		&copyObject{Request: testRequest(34), From: from, SourceID: id, Bucket: "copies", Key: "ü", Modified: testClock},
 	}
