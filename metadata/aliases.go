@@ -182,6 +182,7 @@ const (
 	MaxProviderText      = catalog.MaxProviderText
 	MaxProviderValues    = catalog.MaxProviderValues
 	MaxQuota             = catalog.MaxQuota
+	KeepLimit            = catalog.KeepLimit
 	MaxRepairAtOnce      = catalog.MaxRepairAtOnce
 	MaxRepairBandwidth   = catalog.MaxRepairBandwidth
 	MaxResealedKeys      = catalog.MaxResealedKeys

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +21,8 @@ const (
 
 	// maxQuotaMetrics bounds the number of series: only the fullest quotas are exported.
 	maxQuotaMetrics = 250
+	// maxBucketMetrics does the same for buckets: only the largest are exported.
+	maxBucketMetrics = 100
 )
 
 // watchUsage reads usage for the metrics and warns of nearly full quotas, while this node leads.
@@ -38,6 +41,7 @@ func (n *Node) watchUsage(ctx context.Context) error {
 			return nil
 		}
 		slices.SortStableFunc(r.quotas, func(a, b admin.QuotaStatus) int { return cmp.Compare(b.Fraction(), a.Fraction()) })
+		r.largest = largestBuckets(r.buckets)
 		n.bucketUsage.Store(&r)
 		if warned == nil {
 			events, _, err := n.registry.Events(metadata.MaxEvents)
@@ -56,6 +60,16 @@ func (n *Node) watchUsage(ctx context.Context) error {
 		})
 		return nil
 	})
+}
+
+// largestBuckets returns the names of the maxBucketMetrics buckets with the most bytes.
+func largestBuckets(usages map[string]metadata.Usage) []string {
+	size := func(name string) int64 {
+		u := usages[name]
+		return u.Bytes + u.NoncurrentBytes + u.UploadBytes
+	}
+	names := slices.SortedFunc(maps.Keys(usages), func(a, b string) int { return cmp.Or(cmp.Compare(size(b), size(a)), cmp.Compare(a, b)) })
+	return names[:min(len(names), maxBucketMetrics)]
 }
 
 // quotaWarnings is the set of quotas whose warning still holds.
@@ -115,6 +129,11 @@ var (
 	usageObjectsDesc = prometheus.NewDesc("partstore_usage_objects",
 		"Current objects, noncurrent versions and delete markers in all buckets. Exported by the leader; up to 10 seconds old.", []string{"of"}, nil)
 
+	bucketBytesDesc = prometheus.NewDesc("partstore_bucket_usage_bytes",
+		"Like partstore_usage_bytes, for each of the 100 largest buckets.", []string{"bucket", "of"}, nil)
+	bucketObjectsDesc = prometheus.NewDesc("partstore_bucket_usage_objects",
+		"Like partstore_usage_objects, for each of the 100 largest buckets.", []string{"bucket", "of"}, nil)
+
 	quotaLabels        = []string{"kind", "name"}
 	quotaUsedBytesDesc = prometheus.NewDesc("partstore_quota_used_bytes",
 		"Bytes that count toward the quota of a bucket or user.", quotaLabels, nil)
@@ -127,7 +146,10 @@ var (
 )
 
 func (usageGauges) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{usageBytesDesc, usageObjectsDesc, quotaUsedBytesDesc, quotaUsedObjectsDesc, quotaLimitBytesDesc, quotaLimitObjectsDesc} {
+	for _, d := range []*prometheus.Desc{
+		usageBytesDesc, usageObjectsDesc, bucketBytesDesc, bucketObjectsDesc,
+		quotaUsedBytesDesc, quotaUsedObjectsDesc, quotaLimitBytesDesc, quotaLimitObjectsDesc,
+	} {
 		ch <- d
 	}
 }
@@ -140,19 +162,22 @@ func (g usageGauges) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	total := func(d *prometheus.Desc, of string, field func(metadata.Usage) int64) {
+	export := func(total, perBucket *prometheus.Desc, of string, field func(metadata.Usage) int64) {
 		sum := 0.0
 		for _, u := range r.buckets {
 			sum += float64(field(u))
 		}
-		gauge(d, sum, of)
+		gauge(total, sum, of)
+		for _, name := range r.largest {
+			gauge(perBucket, float64(field(r.buckets[name])), strings.ToValidUTF8(name, "?"), of)
+		}
 	}
-	total(usageBytesDesc, "current", func(u metadata.Usage) int64 { return u.Bytes })
-	total(usageBytesDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentBytes })
-	total(usageBytesDesc, "uploads", func(u metadata.Usage) int64 { return u.UploadBytes })
-	total(usageObjectsDesc, "current", func(u metadata.Usage) int64 { return u.Objects })
-	total(usageObjectsDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentObjects })
-	total(usageObjectsDesc, "delete_markers", func(u metadata.Usage) int64 { return u.DeleteMarkers })
+	export(usageBytesDesc, bucketBytesDesc, "current", func(u metadata.Usage) int64 { return u.Bytes })
+	export(usageBytesDesc, bucketBytesDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentBytes })
+	export(usageBytesDesc, bucketBytesDesc, "uploads", func(u metadata.Usage) int64 { return u.UploadBytes })
+	export(usageObjectsDesc, bucketObjectsDesc, "current", func(u metadata.Usage) int64 { return u.Objects })
+	export(usageObjectsDesc, bucketObjectsDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentObjects })
+	export(usageObjectsDesc, bucketObjectsDesc, "delete_markers", func(u metadata.Usage) int64 { return u.DeleteMarkers })
 	for _, q := range r.quotas[:min(len(r.quotas), maxQuotaMetrics)] {
 		labels := []string{q.Kind(), strings.ToValidUTF8(q.Name(), "?")}
 		gauge(quotaUsedBytesDesc, float64(q.UsedBytes), labels...)

@@ -40,10 +40,14 @@ func TestANewLeaderKnowsTheQuotaWarnings(t *testing.T) {
 	}
 }
 
-func TestQuotaMetricsAreBounded(t *testing.T) {
-	n, r := &Node{}, &usageReport{}
+func TestUsageMetricsAreBounded(t *testing.T) {
+	n, r := &Node{}, &usageReport{buckets: map[string]metadata.Usage{}}
 	for i := range 2 * maxQuotaMetrics {
 		r.quotas = append(r.quotas, quotaAt(fmt.Sprint(i), 1))
+		r.buckets[fmt.Sprint(i)] = metadata.Usage{NoncurrentBytes: int64(i)}
+	}
+	if r.largest = largestBuckets(r.buckets); r.largest[0] != fmt.Sprint(2*maxQuotaMetrics-1) {
+		t.Errorf("bucket %s counts as the largest", r.largest[0])
 	}
 	n.bucketUsage.Store(r)
 	registry := prometheus.NewPedanticRegistry()
@@ -53,7 +57,7 @@ func TestQuotaMetricsAreBounded(t *testing.T) {
 	for _, f := range families {
 		series += len(f.GetMetric())
 	}
-	if want := 4*maxQuotaMetrics + 6; err != nil || series != want {
+	if want := 4*maxQuotaMetrics + 6*maxBucketMetrics + 6; err != nil || series != want {
 		t.Errorf("%d series, %v; want %d", series, err, want)
 	}
 }

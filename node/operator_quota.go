@@ -14,7 +14,8 @@ import (
 
 // usageReport is what the buckets hold in total, and the state of every quota.
 type usageReport struct {
-	buckets []metadata.Usage
+	buckets map[string]metadata.Usage
+	largest []string // the buckets that get their own metrics; set by watchUsage
 	quotas  []admin.QuotaStatus
 }
 
@@ -31,7 +32,7 @@ func (n *Node) readUsage(ctx context.Context) (r usageReport, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.buckets = slices.Collect(maps.Values(usages))
+	r.buckets = usages
 	for _, b := range buckets {
 		if b.Quota != (metadata.Quota{}) {
 			r.quotas = append(r.quotas, describeBucket(b, usages[b.Name]).QuotaStatus())
@@ -55,10 +56,11 @@ func (o operator) Quotas(ctx context.Context) ([]admin.QuotaStatus, error) {
 
 // SetQuota implements admin.QuotaService.
 func (o operator) SetQuota(ctx context.Context, c admin.QuotaChange) (s admin.QuotaStatus, err error) {
+	change := metadata.Quota(c.Apply(admin.Quota{Bytes: metadata.KeepLimit, Objects: metadata.KeepLimit}))
 	if c.User != "" {
-		s, err = o.setUserQuota(ctx, c)
+		s, err = o.setUserQuota(ctx, c.User, change)
 	} else {
-		s, err = o.setBucketQuota(ctx, c)
+		s, err = o.setBucketQuota(ctx, c.Bucket, change)
 	}
 	switch {
 	case errors.Is(err, metadata.ErrUserNotFound):
@@ -69,33 +71,27 @@ func (o operator) SetQuota(ctx context.Context, c admin.QuotaChange) (s admin.Qu
 	return s, err
 }
 
-func (o operator) setBucketQuota(ctx context.Context, c admin.QuotaChange) (s admin.QuotaStatus, err error) {
-	b, err := o.registry.Bucket(ctx, c.Bucket)
-	if err != nil {
+func (o operator) setBucketQuota(ctx context.Context, bucket string, change metadata.Quota) (s admin.QuotaStatus, err error) {
+	if err := o.registry.ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, Quota: &change}); err != nil {
 		return s, err
 	}
-	b.Quota = metadata.Quota(c.Apply(admin.Quota(b.Quota)))
-	if err := o.registry.ConfigureBucket(ctx, metadata.BucketChange{Bucket: b.Name, Quota: &b.Quota}); err != nil {
+	b, err := o.registry.Bucket(ctx, bucket)
+	if err != nil {
 		return s, err
 	}
 	u, err := o.registry.Usage(ctx, b.Name)
 	return describeBucket(b, u).QuotaStatus(), err
 }
 
-func (o operator) setUserQuota(ctx context.Context, c admin.QuotaChange) (s admin.QuotaStatus, err error) {
-	u, err := o.registry.User(ctx, c.User)
+func (o operator) setUserQuota(ctx context.Context, user string, change metadata.Quota) (s admin.QuotaStatus, err error) {
+	u, err := o.registry.User(ctx, user)
 	if err != nil {
 		return s, err
 	}
-	old, err := o.registry.UserQuota(ctx, u.ID)
-	if err != nil {
-		return s, err
-	}
-	limit := metadata.Quota(c.Apply(admin.Quota(old.Quota)))
-	if u.Restricted && limit != (metadata.Quota{}) {
+	if u.Restricted && (change.Bytes > 0 || change.Objects > 0) {
 		return s, fmt.Errorf("%w: user %q is restricted, so the buckets it creates belong to root and its quota would have no effect; set a quota on the bucket instead", admin.ErrInvalid, u.ID)
 	}
-	if err := o.registry.SetUserQuota(ctx, u.ID, limit); err != nil {
+	if err := o.registry.SetUserQuota(ctx, u.ID, change); err != nil {
 		return s, err
 	}
 	q, err := o.registry.UserQuota(ctx, u.ID)

@@ -25,8 +25,8 @@ var (
 	jsonString = regexp.MustCompile(`("(\w+)": ?)?("(?:[^"\\]|\\.)*")`)
 	// The end of a text may be cut off.
 	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*(?:"|\\?$)`)
-	// The label with the bucket or user of a quota.
-	quotaLabel = regexp.MustCompile(`(?m)^(partstore_quota_\w+\{(?:\w+="\w*",)*name=)("(?:[^"\\]|\\.)*")`)
+	// The label with the name of a bucket or user.
+	nameLabel = regexp.MustCompile(`(?m)^(partstore_quota_\w+\{(?:\w+="\w*",)*name=|partstore_bucket_\w+\{bucket=)("(?:[^"\\]|\\.)*")`)
 )
 
 // JSON returns documents without names, and else as they were. A nil disguise keeps the names.
@@ -52,8 +52,8 @@ func (d *disguise) metrics(text string) string {
 	if d == nil {
 		return text
 	}
-	return quotaLabel.ReplaceAllStringFunc(text, func(match string) string {
-		m := quotaLabel.FindStringSubmatch(match)
+	return nameLabel.ReplaceAllStringFunc(text, func(match string) string {
+		m := nameLabel.FindStringSubmatch(match)
 		return m[1] + strconv.Quote(d.hashQuoted(m[2]))
 	})
 }

@@ -51,11 +51,14 @@ func TestIdentitiesAreDisguised(t *testing.T) {
 	}
 }
 
-func TestQuotaMetricsAreDisguised(t *testing.T) {
+func TestUsageMetricsAreDisguised(t *testing.T) {
 	const others = "} 5\npartstore_usage_bytes{of=\"current\"} 7\n"
 	metrics, d := `partstore_quota_used_bytes{kind="bucket",name="PRIVATE\"x"`+others, newDisguise()
 	if got, want := d.metrics(metrics), `partstore_quota_used_bytes{kind="bucket",name="`+d.hash(`PRIVATE"x`)+`"`+others; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+	if got := d.metrics(`partstore_bucket_usage_bytes{bucket="private",of="current"} 7`); strings.Contains(got, "private") {
+		t.Errorf("the bucket is named: %q", got)
 	}
 	if got := (*disguise)(nil).metrics(metrics); got != metrics {
 		t.Errorf("with names: %q", got)

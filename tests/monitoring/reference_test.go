@@ -27,9 +27,9 @@ Every node serves Prometheus metrics at '/metrics' on its admin port. See [Monit
 setup, and [Alerts](alerts.md) for the rules that use them.
 
 - In metric names and labels, 'store' means a drive. The label 'store' is the drive ID.
-- Only the leader exports the quota metrics, for the 250 fullest [quotas](quotas.md#monitoring). No other label
-  contains a bucket, key, user, address or peer.
-- A node exports fewer than 6,000 series, plus about 50 for each additional drive and up to 1,000 for quotas.
+- Only the leader exports usage: for the 100 largest buckets and the 250 fullest [quotas](quotas.md#monitoring). No other
+  label contains a bucket, key, user, address or peer.
+- A node exports fewer than 6,000 series, plus about 50 for each additional drive and up to 1,600 for buckets and quotas.
 - Counters restart at 0 with the process, unless noted.
 - The 'code' label of 'partstore_finding' is a [health code](health-codes.md).
 - 'partstore_parts' is recounted every 5 seconds in a small registry, and at least once every 'heal_interval'.

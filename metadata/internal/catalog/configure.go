@@ -30,13 +30,38 @@ func (q *Quota) code(c *codec.Coder) {
 	codec.Uint(c, &q.Objects, MaxQuota)
 }
 
+// KeepLimit in a change of a Quota leaves that limit as it is, so that concurrent changes of
+// different limits do not undo each other.
+const KeepLimit = -1
+
+// codeChange codes a Quota that may contain KeepLimit.
+func (q *Quota) codeChange(c *codec.Coder) {
+	for _, limit := range []*int64{&q.Bytes, &q.Objects} {
+		n := *limit - KeepLimit
+		if codec.Uint(c, &n, MaxQuota-KeepLimit); c.Decoding {
+			*limit = n + KeepLimit
+		}
+	}
+}
+
+// with returns q after a change.
+func (q Quota) with(change Quota) Quota {
+	if change.Bytes != KeepLimit {
+		q.Bytes = change.Bytes
+	}
+	if change.Objects != KeepLimit {
+		q.Objects = change.Objects
+	}
+	return q
+}
+
 // BucketChange changes the settings that the state machine enforces. Zero fields keep their values.
 type BucketChange struct {
 	Bucket           string
 	Versioning       VersioningState
 	EnableLock       bool              // permanent; needs versioning enabled, before or by this change
 	DefaultRetention *DefaultRetention // needs object lock; an empty one removes the default
-	Quota            *Quota
+	Quota            *Quota            // may contain KeepLimit
 }
 
 type configureBucket struct {
@@ -51,7 +76,7 @@ func (x *configureBucket) code(c *codec.Coder) {
 	codec.Uint(c, &x.Versioning, VersioningSuspended)
 	c.Bool(&x.EnableLock)
 	codePointer(c, &x.DefaultRetention, (*DefaultRetention).code)
-	codePointer(c, &x.Quota, (*Quota).code)
+	codePointer(c, &x.Quota, (*Quota).codeChange)
 }
 
 // codePointer codes a value that may be absent.
@@ -93,7 +118,7 @@ func (b *bucketState) configure(change BucketChange) (Result, error) {
 		next.DefaultRetention = *change.DefaultRetention
 	}
 	if change.Quota != nil {
-		next.Quota = *change.Quota
+		next.Quota = b.Quota.with(*change.Quota)
 	}
 	if b.Versioning == Unversioned && next.Versioning != Unversioned {
 		b.beginVersions()

@@ -281,3 +281,21 @@ func TestRowCheckFindsWrongQuotaCounters(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuotaChangeKeepsTheOtherLimit(t *testing.T) {
+	b := newQuotaBench(t, Version7)
+	for _, step := range []struct{ change, want Quota }{
+		{Quota{100, KeepLimit}, Quota{100, 0}},
+		{Quota{KeepLimit, MaxQuota}, Quota{100, MaxQuota}},
+		{Quota{0, KeepLimit}, Quota{0, MaxQuota}},
+		{Quota{KeepLimit, 0}, Quota{}},
+	} {
+		b.limitBucket("c", step.change)
+		b.limitUser("me", step.change)
+		bucket, err := b.catalog.Bucket(t.Context(), "c")
+		user, err2 := b.catalog.UserQuota(t.Context(), "me")
+		if noErrors(t, err, err2); bucket.Quota != step.want || user.Quota != step.want {
+			t.Errorf("after %v the bucket has %v and the user %v, want %v", step.change, bucket.Quota, user.Quota, step.want)
+		}
+	}
+}

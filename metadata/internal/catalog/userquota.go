@@ -66,7 +66,7 @@ func (l *UserLimit) decodeRow(c *codec.Coder) {
 	l.Quota = row.Quota
 }
 
-// setUserQuota replaces the limits of a user.
+// setUserQuota changes the limits of a user.
 type setUserQuota struct {
 	Request layout.RequestID
 	UserLimit
@@ -75,17 +75,23 @@ type setUserQuota struct {
 func (*setUserQuota) kind() commandKind { return kindSetUserQuota }
 func (x *setUserQuota) code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	x.UserLimit.code(c)
+	c.String(&x.User, maxNameSize)
+	x.Quota.codeChange(c)
 }
 
 func (x *setUserQuota) apply(m *Machine) (Result, error) {
 	return m.onceSince(Version7, x.Request, func() (Result, error) { return m.putUserQuota(x.User, x.Quota) })
 }
 
-func (m *Machine) putUserQuota(user string, limit Quota) (Result, error) {
+func (m *Machine) putUserQuota(user string, change Quota) (Result, error) {
 	if _, found, err := getUser(m.batch, user); err != nil || !found {
 		return refuse(ErrUserNotFound), err
 	}
+	var old UserQuota
+	if _, err := m.get(quotaKey(user), old.code); err != nil {
+		return Result{}, err
+	}
+	limit := old.Quota.with(change)
 	if limit == (Quota{}) {
 		return Result{}, m.deleteUserQuota(user)
 	}
@@ -123,7 +129,8 @@ func ownedUsage(rows pebble.Reader, user string) (sum charge, fits bool, err err
 	return sum, fits, err
 }
 
-// SetUserQuota replaces the limits on all buckets that a user owns. The zero Quota removes them.
+// SetUserQuota changes the limits on all buckets that a user owns. A limit of 0 is removed, and
+// KeepLimit stays as it is.
 func (r *Catalog) SetUserQuota(ctx context.Context, user string, q Quota) error {
 	return r.do(ctx, &setUserQuota{layout.NewRequestID(), UserLimit{user, q}})
 }
