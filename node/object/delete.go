@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/partstore/partstore/metadata"
@@ -112,6 +113,12 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 	}
 	deletes.Wait()
 	return deleted, errs
+}
+
+// AllRestoring reports whether a running restore refused every delete of DeleteMany. The request
+// should then fail as a whole: clients retry a 503, but not the errors inside a 200.
+func AllRestoring(errs []error) bool {
+	return len(errs) > 0 && !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, metadata.ErrBucketRestoring) })
 }
 
 // deletesAtOnce is how many deletes of one request run concurrently and share log entries.

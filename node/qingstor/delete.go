@@ -58,7 +58,10 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	list := c.deleteKeys(ctx, keys)
+	list, err := c.deleteKeys(ctx, keys)
+	if err != nil {
+		return err
+	}
 	if !slices.ContainsFunc(list.Errors, func(e deleteError) bool { return e.Code != "permission_denied" }) && len(list.Errors) == len(keys) {
 		return object.Refuse(object.ErrDenied, "%s", list.Errors[0].Message)
 	}
@@ -92,7 +95,7 @@ func parseDelete(text []byte) (keys []object.Target, quiet bool, err error) {
 
 // deleteKeys deletes a few at a time and reports in the order of keys. Policies
 // speak of keys, so each is judged.
-func (c *call) deleteKeys(ctx context.Context, keys []object.Target) deleteList {
+func (c *call) deleteKeys(ctx context.Context, keys []object.Target) (deleteList, error) {
 	c.judge.ForKeys(len(keys))
 	check := c.deleteRights()
 	deleted, errs := c.Objects.DeleteMany(ctx, len(keys), func(i int) (object.Delete, error) {
@@ -103,6 +106,9 @@ func (c *call) deleteKeys(ctx context.Context, keys []object.Target) deleteList 
 		t.Bucket = c.bucket.Name
 		return object.Delete{Target: t}, check(t)
 	})
+	if object.AllRestoring(errs) {
+		return deleteList{}, metadata.ErrBucketRestoring
+	}
 	c.exchange().LogFirstFailure(c, errs)
 	list := deleteList{Deleted: []deletedItem{}, Errors: []deleteError{}}
 	for i, t := range keys {
@@ -113,5 +119,5 @@ func (c *call) deleteKeys(ctx context.Context, keys []object.Target) deleteList 
 		}
 		list.Deleted = append(list.Deleted, deletedItem{Key: t.Key, VersionID: deleted[i].VersionID, DeleteMarker: deleted[i].DeleteMarker})
 	}
-	return list
+	return list, nil
 }

@@ -384,7 +384,7 @@ func TestARestoreClosesTheBucket(t *testing.T) {
 		request{method: "GET", target: "/mybucket/k"}, request{method: "DELETE", target: "/mybucket/k"},
 		request{method: "PUT", target: "/mybucket/k", header: []string{"Content-Length: 100", "Expect: 100-continue"}}, // never sends its body
 	) {
-		if a := s.do(t, r); a.status != 503 && r.method != "POST" || r.method != "HEAD" && !strings.Contains(a.body, "being restored") {
+		if a := s.do(t, r); a.status != 503 || r.method != "HEAD" && !strings.Contains(a.body, "being restored") {
 			t.Errorf("%s %s = %v", r.method, r.target, a)
 		}
 	}

@@ -3,9 +3,7 @@ package s3
 import (
 	"context"
 	"encoding/xml"
-	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -87,8 +85,8 @@ func (c *call) deleteObjects(ctx context.Context) error {
 		return object.Refuse(errMalformedXML, "The request lists %d objects; it must list 1 to %d", len(req.Objects), maxDeletes)
 	}
 	deleted, outcomes := c.deleteAll(ctx, req.Objects)
-	if !slices.ContainsFunc(outcomes, func(err error) bool { return !errors.Is(err, metadata.ErrBucketRestoring) }) {
-		return metadata.ErrBucketRestoring // clients retry a 503, but not the errors inside a 200
+	if object.AllRestoring(outcomes) {
+		return metadata.ErrBucketRestoring
 	}
 	var result deleteResult
 	for i, o := range req.Objects {
