@@ -193,6 +193,9 @@ func findSource[T any](ctx context.Context, c *call, open func(context.Context, 
 	if bucket, err = c.authoriseSource(ctx, name); err != nil {
 		return found, bucket, err
 	}
+	if bucket.Versioning != metadata.Unversioned && strings.HasSuffix(c.r.Header.Get(copySource), "?versionId=") {
+		return found, bucket, errEmptyVersion
+	}
 	name.Judge = c.judge
 	found, err = open(ctx, name)
 	return found, bucket, err

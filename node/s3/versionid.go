@@ -19,6 +19,9 @@ const (
 	markerHeader        = "X-Amz-Delete-Marker"
 )
 
+// errEmptyVersion keeps an unset variable in a script from selecting the current version.
+var errEmptyVersion = object.Refuse(signature.InvalidArgument, "The version ID cannot be empty")
+
 // takesVersion reports whether the operation can work on a version other than the current one.
 func (r *route) takesVersion() bool {
 	return r.params == "retention" || r.params == "legal-hold" || r.params == "restore" || slices.ContainsFunc(r.names.List(), policy.HasVersionForm)
@@ -32,10 +35,16 @@ func (c *call) version() metadata.VersionID {
 	return ""
 }
 
-// checkVersion refuses a version ID on an operation that would ignore it, such as PutObject.
-// Earlier releases accepted null there.
+// checkVersion refuses a version ID that is empty, or on an operation that would ignore it, such as
+// PutObject. An unversioned bucket accepts null and the empty ID, as in earlier releases.
 func (c *call) checkVersion() error {
-	if id := metadata.VersionID(c.query["versionId"]); id != c.version() && id != metadata.NullVersion && c.addr.level == objectLevel {
+	text, given := c.query["versionId"]
+	switch id := metadata.VersionID(text); {
+	case !given || c.addr.level != objectLevel:
+	case c.bucket.Versioning == metadata.Unversioned && (id == "" || id == metadata.NullVersion):
+	case id == "":
+		return errEmptyVersion
+	case id != c.version():
 		return object.Refuse(signature.InvalidArgument, "This operation does not accept a version ID")
 	}
 	return nil

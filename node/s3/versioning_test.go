@@ -142,6 +142,7 @@ func checkNeverVersioned(l *permissionLab) {
 	l.steps(
 		expects(call("PUT", "/object", "new"), 200, "", versionID),
 		expects(call("GET", "/object?versionId=null", ""), 200, "new", versionID),
+		expects(call("GET", "/object?versionId=", ""), 200, "new", versionID),
 		expects(call("GET", "/object?versionId="+unknownID, ""), 400, code("InvalidArgument")),
 		expects(call("DELETE", "/object?versionId="+unknownID, ""), 400, code("InvalidArgument")),
 		expects(call("PUT", "/copy", "", s3Source+"object?versionId="+unknownID), 400, code("InvalidArgument")),
@@ -156,7 +157,12 @@ func checkNeverVersioned(l *permissionLab) {
 
 func checkVersionsByID(l *permissionLab) {
 	l.prepare(viaS3, setVersioning("Enabled"))
-	l.steps(expects(call("GET", "/object", ""), 200, "payload", versionID+"null"))
+	l.steps(
+		expects(call("DELETE", "/object?versionId=", ""), 400, "cannot be empty"),
+		expects(call("PUT", "/copy", "", s3Source+"object?versionId="), 400, "cannot be empty"),
+		expects(call("PUT", "/object?versionId=null", "other"), 400, "does not accept a version ID"),
+		expects(call("GET", "/object", ""), 200, "payload", versionID+"null"),
+	)
 	first := l.newVersion(call("PUT", "/object", "first"))
 	second := l.newVersion(formOf("key", "object"))
 	l.beginUpload(call("POST", "/upload?uploads", ""))
