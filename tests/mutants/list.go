@@ -213,6 +213,11 @@ var mutants = []mutant{
 		new:   "return m.deleteKey(x.Bucket, x.Key, x.Request)",
 		tests: model, in: catalog,
 	}, {
+		name: "a legal hold does not protect", file: "internal/catalog/lock.go",
+		old:   "LockedError{Hold: l.Hold == HoldOn}",
+		new:   "LockedError{}",
+		tests: virtual,
+	}, {
 		name: "bypass ends compliance retention", file: "internal/catalog/lock.go",
 		old:   "(l.Mode == Compliance || !bypass)",
 		new:   "!bypass",
