@@ -106,34 +106,57 @@ func parseFooterEnd(magic string, b []byte, s segmentHeader, units uint32) (foot
 	return e, nil
 }
 
-// parseFooterBody reads the items of a footer of a segment.
-func parseFooterBody(b []byte, end footerEnd, segment uint32) ([]foundChunk, error) {
+// footerItems is the body of a footer that parseFooterBody has accepted. It is decoded item by
+// item, so that opening a drive needs no list of each segment's chunks.
+type footerItems struct {
+	body    []byte
+	count   int
+	segment uint32
+}
+
+// parseFooterBody checks all items of a footer of a segment. The result refers to b.
+func parseFooterBody(b []byte, end footerEnd, segment uint32) (footerItems, error) {
 	if checksum(b) != end.sum || end.chunks > len(b)/footerItemSize {
-		return nil, fmt.Errorf("checksum of the footer: %w", ErrCorrupt)
+		return footerItems{}, fmt.Errorf("checksum of the footer: %w", ErrCorrupt)
 	}
-	found := make([]foundChunk, 0, end.chunks)
+	items := footerItems{b, end.chunks, segment}
 	for range end.chunks {
 		if len(b) < footerItemSize {
-			return nil, fmt.Errorf("footer ends early: %w", ErrCorrupt)
+			return footerItems{}, fmt.Errorf("footer ends early: %w", ErrCorrupt)
 		}
-		c := foundChunk{entry: entry{
-			header: header{
-				id:        layout.ChunkID{Attempt: layout.AttemptID(b[0:16]), Index: b[16]},
-				labelSize: int(binary.LittleEndian.Uint16(b[18:])),
-				size:      int64(binary.LittleEndian.Uint64(b[24:])),
-				sequence:  binary.LittleEndian.Uint64(b[32:]),
-				pieces:    int(binary.LittleEndian.Uint32(b[40:])),
-			},
-			at: place{segment, binary.LittleEndian.Uint32(b[20:])},
-		}}
-		b = b[footerItemSize:]
-		size := c.pieces * placeSize
-		if !c.valid() || size > len(b) || uint64(c.at.unit)+uint64(c.units()) > uint64(end.unit) {
-			return nil, fmt.Errorf("footer has an invalid entry: %w", ErrCorrupt)
+		e := parseFooterItem(b, segment)
+		size := footerItemSize + e.pieces*placeSize
+		if !e.valid() || size > len(b) || uint64(e.at.unit)+uint64(e.units()) > uint64(end.unit) {
+			return footerItems{}, fmt.Errorf("footer has an invalid entry: %w", ErrCorrupt)
 		}
-		c.table = parsePlaces(b[:size])
 		b = b[size:]
-		found = append(found, c)
 	}
-	return found, nil
+	return items, nil
+}
+
+// parseFooterItem reads the item at the start of b, without its table.
+func parseFooterItem(b []byte, segment uint32) entry {
+	return entry{
+		header: header{
+			id:        layout.ChunkID{Attempt: layout.AttemptID(b[0:16]), Index: b[16]},
+			labelSize: int(binary.LittleEndian.Uint16(b[18:])),
+			size:      int64(binary.LittleEndian.Uint64(b[24:])),
+			sequence:  binary.LittleEndian.Uint64(b[32:]),
+			pieces:    int(binary.LittleEndian.Uint32(b[40:])),
+		},
+		at: place{segment, binary.LittleEndian.Uint32(b[20:])},
+	}
+}
+
+// chunks yields the chunks in the order of the footer.
+func (f footerItems) chunks(yield func(foundChunk) bool) {
+	b := f.body
+	for range f.count {
+		e := parseFooterItem(b, f.segment)
+		size := footerItemSize + e.pieces*placeSize
+		if !yield(foundChunk{e, parsePlaces(b[footerItemSize:size])}) {
+			return
+		}
+		b = b[size:]
+	}
 }

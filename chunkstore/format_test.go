@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -116,7 +117,9 @@ func FuzzFooter(f *testing.F) {
 		end, err := parseFooterEnd(string(endBytes[:4]), endBytes, s, unit+uint32(len(b)/unitSize))
 		var found []foundChunk
 		if err == nil {
-			found, err = parseFooterBody(b[:end.body], end, s.number)
+			var items footerItems
+			items, err = parseFooterBody(b[:end.body], end, s.number)
+			found = slices.Collect(items.chunks)
 		}
 		if err != nil {
 			if !isStoreError(err) {

@@ -65,7 +65,12 @@ func (x *index) find(id layout.ChunkID) (entry, bool) {
 }
 
 // table returns the places of a chunk's pieces.
-func (x *index) table(e entry) []place { return x.tables[e.sequence] }
+func (x *index) table(e entry) []place {
+	if e.pieces == 0 {
+		return nil
+	}
+	return x.tables[e.sequence]
+}
 
 // put adds a chunk or replaces the one with its ID.
 func (x *index) put(e entry, table []place) {
@@ -143,23 +148,7 @@ func (x *index) all(f func(e entry, table []place)) {
 	for _, page := range x.pages {
 		for i := range page {
 			e := page[i].entry()
-			f(e, x.tables[e.sequence])
+			f(e, x.table(e))
 		}
 	}
-}
-
-// buildIndex makes an index of chunks that are in order.
-func buildIndex(found []foundChunk) index {
-	x := index{count: len(found), tables: map[uint64][]place{}}
-	for some := range slices.Chunk(found, pageEntries) {
-		page := make([]packed, len(some))
-		for i, c := range some {
-			page[i] = pack(c.entry)
-			if len(c.table) > 0 {
-				x.tables[c.sequence] = c.table
-			}
-		}
-		x.pages = append(x.pages, page)
-	}
-	return x
 }

@@ -29,7 +29,7 @@ func TestIndexFollowsTheModel(t *testing.T) {
 			id = ids[step]
 		}
 		if rng.IntN(5) < 3 || step < len(ids) {
-			c := foundChunk{entry: entry{header{id: id, labelSize: step % 99, size: int64(step), sequence: uint64(step)}, place{1, uint32(step)}}}
+			c := foundChunk{entry: entry{header{id: id, labelSize: step % 99, size: int64(step), sequence: 2 * uint64(step+1)}, place{1, uint32(step)}}}
 			for range rng.IntN(3) {
 				c.pieces++
 				c.table = append(c.table, place{2, uint32(step)})
@@ -82,14 +82,39 @@ func TestTheIndexKeepsLittleSpareRoom(t *testing.T) {
 	}
 }
 
+// gatherWithDoubles builds an index as a start does: in random order, with some records listed
+// twice and some chunks that have an older record.
+func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk) index {
+	t.Helper()
+	var g gathering
+	want, tables := map[tombstone]bool{}, 0
+	for _, c := range model {
+		g.add(c)
+		tables += min(1, len(c.table))
+		if c.sequence%3 == 0 {
+			g.add(c)
+		}
+		if c.sequence%5 == 1 {
+			c.sequence, c.at.segment = c.sequence-1, 9
+			want[tombstone{c.id, 9, c.sequence}] = true
+			g.add(c)
+			g.add(c)
+		}
+	}
+	x, older := g.finish()
+	if len(older) != len(want) || slices.ContainsFunc(older, func(t tombstone) bool { return !want[t] }) {
+		t.Fatalf("%d tombstones, which are not those of the %d older records", len(older), len(want))
+	}
+	if len(x.tables) != tables {
+		t.Fatalf("%d tables, want %d", len(x.tables), tables)
+	}
+	return x
+}
+
 func checkIndex(t *testing.T, x *index, model map[layout.ChunkID]foundChunk, ids []layout.ChunkID) {
 	t.Helper()
 	sorted := slices.SortedFunc(maps.Keys(model), layout.ChunkID.Compare)
-	found := make([]foundChunk, len(sorted))
-	for i, id := range sorted {
-		found[i] = model[id]
-	}
-	built := buildIndex(found)
+	built := gatherWithDoubles(t, model)
 	for _, x := range []*index{x, &built} {
 		for _, id := range ids {
 			e, found := x.find(id)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -60,10 +61,7 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 	if err != nil {
 		return InspectedStore{}, err
 	}
-	dead := make(map[uint64]bool, len(tombstones))
-	for _, t := range tombstones {
-		dead[t.sequence] = true
-	}
+	dead := deadRecordsOf(tombstones)
 	for _, e := range entries {
 		if number, ok := parseSegmentName(e.Name); ok {
 			d.segments[number] = d.segment(number)
@@ -85,23 +83,23 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 	return InspectedStore{store, cluster, len(tombstones), damaged}, nil
 }
 
-func (d *Disk) inspect(s *segment, dead map[uint64]bool, verify bool) (InspectedSegment, error) {
+func (d *Disk) inspect(s *segment, dead deadRecords, verify bool) (InspectedSegment, error) {
 	info, err := d.fs.Stat(s.path)
 	if err != nil {
 		return InspectedSegment{}, err
 	}
-	scan := scan{segment: s}
-	if err := scan.read(nil); err != nil {
+	scan := scan{segment: s, buffer: new([]byte)}
+	if err := scan.read(); err != nil {
 		return InspectedSegment{}, err
 	}
 	found := InspectedSegment{
 		Name: segmentName(s.number), Size: info.Size, Allocated: info.Allocated,
 		Sealed: !scan.unsealed, Damaged: scan.strange,
 	}
-	for _, c := range append(scan.known, scan.loose...) {
+	for _, c := range append(slices.Collect(scan.known), scan.loose...) {
 		chunk := InspectedChunk{
 			Info: Info{ID: c.id, Size: c.size}, LabelSize: c.labelSize, Pieces: c.pieces, Sequence: c.sequence,
-			Offset: c.at.offset(), Length: int64(c.units()) * unitSize, Dead: dead[c.sequence],
+			Offset: c.at.offset(), Length: int64(c.units()) * unitSize, Dead: dead.has(c.sequence),
 		}
 		if verify && !chunk.Dead {
 			chunk.Label, chunk.Err = d.inspectChunk(c)

@@ -26,26 +26,28 @@ func (d *Disk) recover() error {
 	if damaged > 0 {
 		d.log.Error("deletion records are damaged; deleted chunks may reappear until garbage collection frees them", "count", damaged)
 	}
-	dead := make(map[uint64]bool, len(tombstones))
 	for _, t := range tombstones {
-		dead[t.sequence] = true
 		d.lastSegment = max(d.lastSegment, t.segment)
 		d.sequence.Store(max(d.sequence.Load(), t.sequence))
 	}
-	scans, err := d.scanSegments(dead)
+	var found gathering
+	scans, err := d.scanSegments(deadRecordsOf(tombstones), &found)
 	if err != nil {
 		return err
 	}
-	var found, loose []foundChunk
+	var loose []foundChunk
 	for _, s := range scans {
-		found, loose = append(found, s.known...), append(loose, s.loose...)
+		loose, s.loose = append(loose, s.loose...), nil
 	}
 	whole, err := d.wholeOf(loose)
 	if err != nil {
 		return err
 	}
-	found, doubles := newest(append(found, whole...))
-	d.index = buildIndex(found)
+	for _, c := range whole {
+		found.add(c)
+	}
+	var doubles []tombstone
+	d.index, doubles = found.finish()
 	d.index.all(func(e entry, table []place) {
 		d.sequence.Store(max(d.sequence.Load(), e.sequence))
 		d.count(e, table, 1)
@@ -60,7 +62,7 @@ func (d *Disk) recover() error {
 // acknowledged, or have been damaged since; either way they are not there.
 func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
 	whole := make([]bool, len(loose))
-	err := each(len(loose), func(i int) error {
+	err := each(len(loose), func(_, i int) error {
 		err := d.verify(&loose[i])
 		if errors.Is(err, ErrCorrupt) {
 			d.log.Info("ignoring an incomplete chunk found at startup", "chunk", loose[i].id, "err", err)
@@ -76,30 +78,6 @@ func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
 		}
 	}
 	return kept, err
-}
-
-// newest puts chunks in order and keeps one of each ID: a move that was cut
-// short leaves two.
-func newest(found []foundChunk) (kept []foundChunk, doubles []tombstone) {
-	slices.SortFunc(found, func(a, b foundChunk) int {
-		if c := a.id.Compare(b.id); c != 0 || a.sequence == b.sequence {
-			return c
-		}
-		if a.sequence > b.sequence {
-			return -1
-		}
-		return 1
-	})
-	kept = slices.CompactFunc(found, func(a, b foundChunk) bool {
-		if a.id != b.id {
-			return false
-		}
-		if b.sequence != a.sequence {
-			doubles = append(doubles, tombstone{b.id, b.at.segment, b.sequence})
-		}
-		return true
-	})
-	return kept, doubles
 }
 
 // settle makes what recover found durable and the store ready for writes.
@@ -118,10 +96,11 @@ func (d *Disk) settle(scans []*scan, tombstones, doubles []tombstone) error {
 			return d.openError(err)
 		}
 	}
-	needed := slices.DeleteFunc(slices.Concat(tombstones, doubles), func(t tombstone) bool { return !d.exists(t.segment) })
+	there := countBySegment(tombstones)
+	needed := slices.DeleteFunc(append(tombstones, doubles...), func(t tombstone) bool { return !d.exists(t.segment) })
 	err := d.graves.rewrite(needed)
 	if vfs.IsFull(err) {
-		if kept := d.graves.keep(tombstones, doubles); !errors.Is(kept, fs.ErrNotExist) { // a new store has none to keep
+		if kept := d.graves.keep(there, doubles); !errors.Is(kept, fs.ErrNotExist) { // a new store has none to keep
 			err = kept
 		}
 	}
@@ -173,6 +152,9 @@ func (d *Disk) findEnds(scans []*scan) {
 			ends[s.segment.number] = s.segment
 		}
 	}
+	if len(ends) == 0 {
+		return
+	}
 	reach := func(p place, units uint32) {
 		if s := ends[p.segment]; s != nil {
 			s.next = max(s.next, p.unit+units)
@@ -189,14 +171,46 @@ func (d *Disk) findEnds(scans []*scan) {
 // scan is what one segment holds.
 type scan struct {
 	segment  *segment
-	known    []foundChunk // from the footer, or from interim ones
-	unsealed bool         // there is no sound footer
-	strange  bool         // there is no sound header, and yet there is something
-	loose    []foundChunk // of an unsealed segment: headers that are sound; the rest has to be verified
+	footers  []footerItems // the footer, or the interim ones
+	buffer   *[]byte       // for the footer's body; reused from one segment to the next
+	unsealed bool          // there is no sound footer
+	strange  bool          // there is no sound header, and yet there is something
+	loose    []foundChunk  // of an unsealed segment: headers that are sound; the rest has to be verified
 }
 
-// scanSegments reads all segments, several at a time, and enters them.
-func (d *Disk) scanSegments(dead map[uint64]bool) ([]*scan, error) {
+// known yields the chunks that the footers list.
+func (s *scan) known(yield func(foundChunk) bool) {
+	for _, f := range s.footers {
+		for c := range f.chunks {
+			if !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// gather adds the chunks of the footers to found, and lets go of the footers. It drops
+// deleted chunks, from the loose ones too.
+func (s *scan) gather(dead deadRecords, found *gathering) {
+	for c := range s.known {
+		if dead.has(c.sequence) {
+			continue
+		}
+		found.add(c)
+		if s.unsealed {
+			s.segment.records = append(s.segment.records, c.id)
+		}
+	}
+	s.footers, s.buffer = nil, nil
+	s.loose = slices.DeleteFunc(s.loose, func(c foundChunk) bool { return dead.has(c.sequence) })
+	for _, c := range s.loose {
+		s.segment.records = append(s.segment.records, c.id)
+	}
+}
+
+// scanSegments reads all segments, a few at a time, and enters them. The chunks that their
+// footers list go into found.
+func (d *Disk) scanSegments(dead deadRecords, found *gathering) ([]*scan, error) {
 	entries, err := d.fs.ReadDir(d.segmentsDir())
 	if err != nil {
 		return nil, err
@@ -208,7 +222,20 @@ func (d *Disk) scanSegments(dead map[uint64]bool) ([]*scan, error) {
 			d.lastSegment = max(d.lastSegment, number)
 		}
 	}
-	if err := each(len(scans), func(i int) error { return scans[i].read(dead) }); err != nil {
+	var gathers sync.Mutex
+	var buffers [maxAtOnce][]byte
+	err = each(len(scans), func(worker, i int) error {
+		s := scans[i]
+		s.buffer = &buffers[worker]
+		if err := s.read(); err != nil {
+			return err
+		}
+		gathers.Lock()
+		defer gathers.Unlock()
+		s.gather(dead, found)
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	for _, s := range scans {
@@ -219,18 +246,12 @@ func (d *Disk) scanSegments(dead map[uint64]bool) ([]*scan, error) {
 		}
 		d.segments[s.segment.number] = s.segment
 		s.segment.sealed = !s.unsealed
-		if !s.unsealed {
-			continue
-		}
-		for _, c := range slices.Concat(s.known, s.loose) {
-			s.segment.records = append(s.segment.records, c.id)
-		}
 	}
 	return slices.DeleteFunc(scans, func(s *scan) bool { return s.strange }), nil
 }
 
-// read finds the chunks of a segment that have no tombstone.
-func (s *scan) read(dead map[uint64]bool) error {
+// read finds the records of a segment.
+func (s *scan) read() error {
 	s.segment.acquire()
 	defer s.segment.release()
 	err := s.readHeader()
@@ -248,9 +269,6 @@ func (s *scan) read(dead map[uint64]bool) error {
 	if err != nil {
 		return fmt.Errorf("segment %s: %w", segmentName(s.segment.number), err)
 	}
-	isDead := func(c foundChunk) bool { return dead[c.sequence] }
-	s.known = slices.DeleteFunc(s.known, isDead)
-	s.loose = slices.DeleteFunc(s.loose, isDead)
 	return nil
 }
 
@@ -300,16 +318,18 @@ func (s *scan) readFooter() error {
 		return err
 	}
 	s.segment.next = end.unit
-	return s.readFooterBody(end)
+	*s.buffer = slices.Grow((*s.buffer)[:0], end.body)
+	return s.readFooterBody(end, (*s.buffer)[:end.body])
 }
 
-func (s *scan) readFooterBody(end footerEnd) error {
-	body := make([]byte, end.body)
+func (s *scan) readFooterBody(end footerEnd, body []byte) error {
 	if err := s.segment.readAt(body, int64(end.unit)*unitSize); err != nil {
 		return err
 	}
-	chunks, err := parseFooterBody(body, end, s.segment.number)
-	s.known = append(chunks, s.known...)
+	items, err := parseFooterBody(body, end, s.segment.number)
+	if err == nil {
+		s.footers = slices.Insert(s.footers, 0, items)
+	}
 	return err
 }
 
@@ -346,7 +366,7 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	for _, e := range slices.Backward(ends) {
 		interim, err := parseFooterEnd(interimMagic, e.bytes[:], s.segment.segmentHeader, e.unit+1)
 		if err == nil {
-			err = s.readFooterBody(interim)
+			err = s.readFooterBody(interim, make([]byte, interim.body))
 		}
 		if err == nil {
 			return interim.start, nil
@@ -462,15 +482,19 @@ func verifyFrames(seal Seal, n int64, frames []byte) error {
 	return nil
 }
 
-// each calls f for 0 to n-1, several at a time, and joins the errors.
-func each(n int, f func(i int) error) error {
+// maxAtOnce bounds the concurrent reads of a drive that is being opened. The footer of a
+// segment of small chunks takes 3 MB.
+const maxAtOnce = 8
+
+// each calls f for 0 to n-1 on up to maxAtOnce workers, and joins the errors.
+func each(n int, f func(worker, i int) error) error {
 	errs := make([]error, n)
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	for range min(n, 2*runtime.GOMAXPROCS(0)) {
+	for worker := range min(n, 2*runtime.GOMAXPROCS(0), maxAtOnce) {
 		wg.Go(func() {
 			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-				errs[i] = f(i)
+				errs[i] = f(worker, i)
 			}
 		})
 	}

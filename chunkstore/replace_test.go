@@ -145,3 +145,42 @@ func TestDamageBesideTheBlocksShowsInStat(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A crash between the commit of a replacement and the old record's tombstone leaves two records.
+// The start that finds both must give the tombstone to the old one, or the next start loses the chunk.
+func TestAnInterruptedReplacementSurvivesSeveralStarts(t *testing.T) {
+	for _, size := range []int{5000, 9*layout.BlockSize + 1} {
+		mem, id := vfs.NewMem(), chunkstoretest.ID(1)
+		var full atomic.Bool
+		d := openDisk(t, crashConfig(&vfs.Fault{FS: mem, Before: func(op vfs.Op) error {
+			if full.Load() && op.Mutates() && strings.Contains(op.Name, "tombstones") {
+				return syscall.ENOSPC
+			}
+			return nil
+		}}, layout.StoreID{}))
+		if err := chunkstoretest.Write(t.Context(), d, id, nil, chunkstoretest.Content(id, size)); err != nil {
+			t.Fatal(err)
+		}
+		full.Store(true)
+		var last []byte
+		for n := range 2 {
+			last = chunkstoretest.Content(chunkstoretest.ID(2+n), size)
+			if err := replaceChunk(t, d, id, last); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for start := 1; start <= 3; start++ {
+			mem = mem.Crash()
+			d = openDisk(t, crashConfig(mem, layout.StoreID{}))
+			if got, err := chunkstoretest.Read(t.Context(), d, id, 0, -1); err != nil || !bytes.Equal(got, last) {
+				t.Fatalf("%d bytes, start %d: the chunk is not the last replacement (%v)", size, start, err)
+			}
+		}
+		if err := d.Delete(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+		if u := openDisk(t, crashConfig(mem.Crash(), layout.StoreID{})).Usage(); u.Chunks != 0 {
+			t.Errorf("%d bytes: an old record came back after the delete", size)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -51,6 +52,31 @@ func parseTombstone(b []byte) (tombstone, error) {
 	return t, nil
 }
 
+// deadRecords is the sorted sequence numbers of the records that have a tombstone.
+type deadRecords []uint64
+
+func deadRecordsOf(tombstones []tombstone) deadRecords {
+	dead := make(deadRecords, len(tombstones))
+	for i, t := range tombstones {
+		dead[i] = t.sequence
+	}
+	slices.Sort(dead)
+	return dead
+}
+
+func (d deadRecords) has(sequence uint64) bool {
+	_, found := slices.BinarySearch(d, sequence)
+	return found
+}
+
+func countBySegment(tombstones []tombstone) map[uint32]int {
+	counts := map[uint32]int{}
+	for _, t := range tombstones {
+		counts[t.segment]++
+	}
+	return counts
+}
+
 // graveyard is the file of tombstones. A tombstone is needed for as long as
 // its segment may be found after a crash; the file is written anew when most
 // are not.
@@ -87,6 +113,7 @@ func readTombstones(fsys vfs.FS, dir string) (found []tombstone, damaged int, er
 	if err != nil {
 		return nil, 0, err
 	}
+	found = make([]tombstone, 0, size/tombstoneSize)
 	r := io.NewSectionReader(f, 0, size)
 	b := make([]byte, tombstoneSize<<12)
 	bad := 0
@@ -137,19 +164,16 @@ func (g *graveyard) rewrite(tombstones []tombstone) error {
 	return nil
 }
 
-// keep goes on with the file that is there, which has the given tombstones and room
-// for more, because there is no room for another.
-func (g *graveyard) keep(there, more []tombstone) (err error) {
+// keep goes on with the file that is there, because there is no room for another. The file
+// has so many tombstones by segment, and room for more.
+func (g *graveyard) keep(there map[uint32]int, more []tombstone) (err error) {
 	if g.file, err = g.fs.OpenWrite(path.Join(g.dir, tombstonesName)); err != nil {
 		return err
 	}
 	if g.room, err = g.file.Size(); err != nil {
 		return err
 	}
-	g.graves = map[uint32]int{}
-	for _, t := range there {
-		g.graves[t.segment]++
-	}
+	g.graves = there
 	return g.write(more)
 }
 
