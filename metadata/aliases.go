@@ -47,6 +47,7 @@ type (
 	GroupChange        = catalog.GroupChange
 	Headers            = catalog.Headers
 	HeldKey            = catalog.HeldKey
+	IndexStatus        = catalog.IndexStatus
 	InvalidAccessError = catalog.InvalidAccessError
 	KeyExpiry          = catalog.KeyExpiry
 	LegalHold          = catalog.LegalHold

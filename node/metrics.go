@@ -110,10 +110,10 @@ func newMetrics(n *Node) *metrics {
 	})
 	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", func() int64 { return int64(n.freed().Chunks) })
 	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", func() int64 { return n.freed().Bytes })
-	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old.", func() float64 {
+	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
 		return float64(n.ownGarbage().Chunks)
 	})
-	m.gauge("partstore_gc_waiting_bytes", "Payload bytes on this node that are queued for garbage collection. Up to 10 seconds old.", func() float64 {
+	m.gauge("partstore_gc_waiting_bytes", "Payload bytes on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
 		return float64(n.ownGarbage().Bytes)
 	})
 	m.gauge("partstore_gc_unnamed_chunks", "Chunks on this node that no record referenced in the last orphan scan, including chunks that were being written.", func() float64 {

@@ -7,11 +7,23 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Before garbage is freed, the registry checks that no record references it. That check reads
-// every object, whatever the number of entries. So the collector checks as much of the queue as it
-// can at once, including entries whose grace period is not over, and remembers the result. An
-// entry that nothing references stays that way: only a referenced upload can get more references.
-// The cost is one scan per grace period, or per checkEntries entries if they come faster.
+// Before garbage is freed, the registry checks that no record references it. With a complete index
+// that costs one seek per entry, and each page is checked just before it is freed. No answer is
+// remembered, because an audit may find later that the index was wrong.
+//
+// Without the index, the check reads every object, whatever the number of entries. The collector
+// then checks as much of the queue as it can at once, including entries whose grace period is not
+// over, and remembers the result. An entry that nothing references stays that way: only a
+// referenced upload can get more references. The cost is one scan per grace period, or per
+// checkEntries entries if they come faster.
+
+// indexedQueue is a Queue that may have an index.
+type indexedQueue interface {
+	Queue
+	IndexStatus() (metadata.IndexStatus, error)
+}
+
+var _ indexedQueue = (*metadata.Raft)(nil)
 
 // checkEntries is how many entries of the queue are checked by one scan.
 const checkEntries = 1 << 17
@@ -35,8 +47,22 @@ type checked struct {
 }
 
 // stillNamed is Queue.StillNamed for the next page of due entries. It always asks the registry,
-// which may forbid freeing, but only about entries that have not passed the check yet.
+// which may forbid freeing.
 func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
+	if q, ok := q.(indexedQueue); ok {
+		if index, err := q.IndexStatus(); err != nil {
+			return nil, err
+		} else if index.Complete {
+			*c = checked{}
+			return q.StillNamed(ctx, page)
+		}
+	}
+	return c.checkAhead(ctx, q, page)
+}
+
+// checkAhead is stillNamed without an index. It asks only about entries that have not passed the
+// check yet.
+func (c *checked) checkAhead(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
 	var ask []metadata.Garbage
 	for _, g := range page {
 		if c.isNew(g) || c.named[idOf(g)] {

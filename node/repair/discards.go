@@ -16,7 +16,8 @@ func (d Discards) Has(p metadata.OwnedPart) bool {
 	return found && !kept.Has(p.Number)
 }
 
-// ReadDiscards reads them from the garbage queue, which list lists.
+// ReadDiscards reads them from the garbage queue, which list lists. Time and memory grow with the
+// queue: workers use a DiscardFilter.
 func ReadDiscards(list func(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)) (Discards, error) {
 	uploads := Discards{}
 	for last := (*metadata.Garbage)(nil); ; {
@@ -31,4 +32,62 @@ func ReadDiscards(list func(after *metadata.Garbage, limit int) ([]metadata.Garb
 		}
 		last = &page[len(page)-1]
 	}
+}
+
+// GarbageLister lists the garbage queue, as the registry does.
+type GarbageLister interface {
+	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
+}
+
+// discardIndex is a GarbageLister that can look up single parts.
+type discardIndex interface {
+	DiscardedParts(parts []metadata.OwnedPart) (discarded []bool, known bool, err error)
+}
+
+var _ discardIndex = (*metadata.Raft)(nil)
+
+// DiscardFilter removes the parts that are garbage from a worker's list. It looks each one up in
+// the registry's index, so ask only about parts that need work. While the index is incomplete, it
+// reads the whole queue once instead. Use one filter per pass, from one goroutine at a time.
+type DiscardFilter struct {
+	records GarbageLister
+	queue   Discards // nil: not read
+}
+
+// NewDiscardFilter returns a filter. Call it before you read the parts: without the index, a part
+// that is freed before the queue is read would count as live.
+func NewDiscardFilter(records GarbageLister) *DiscardFilter {
+	d := &DiscardFilter{records: records}
+	_, _ = d.Live(nil) // reads the queue if necessary; the next call repeats that if it fails
+	return d
+}
+
+// Live returns the parts that are not garbage, in a new slice.
+func (d *DiscardFilter) Live(parts []metadata.OwnedPart) (live []metadata.OwnedPart, err error) {
+	var discarded []bool
+	var known bool
+	if index, ok := d.records.(discardIndex); ok {
+		if discarded, known, err = index.DiscardedParts(parts); err != nil {
+			return nil, err
+		}
+	}
+	if !known && d.queue == nil {
+		queue, err := ReadDiscards(d.records.Garbage)
+		if err != nil {
+			return nil, err
+		}
+		d.queue = queue
+	}
+	for i, p := range parts {
+		if known && !discarded[i] || !known && !d.queue.Has(p) {
+			live = append(live, p)
+		}
+	}
+	return live, nil
+}
+
+// Has reports whether the chunks of a part are garbage.
+func (d *DiscardFilter) Has(p metadata.OwnedPart) (bool, error) {
+	live, err := d.Live([]metadata.OwnedPart{p})
+	return err == nil && len(live) == 0, err
 }

@@ -116,10 +116,7 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	h := r.cfg.Healer
-	discarded, err := ReadDiscards(h.cfg.Records.Garbage)
-	if err != nil {
-		return 0, err
-	}
+	discards := NewDiscardFilter(h.cfg.Records)
 	for {
 		began, state := time.Now(), r.State()
 		var last *metadata.OwnedPart
@@ -130,11 +127,9 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 		if err != nil {
 			return left, err
 		}
-		var old []metadata.OwnedPart
-		for _, p := range page {
-			if r.isOld(p) && !discarded.Has(p) {
-				old = append(old, p)
-			}
+		old, err := discards.Live(slices.DeleteFunc(slices.Clone(page), func(p metadata.OwnedPart) bool { return !r.isOld(p) }))
+		if err != nil {
+			return left, err
 		}
 		looked := time.Since(began)
 		more, err := r.storeAll(ctx, old)

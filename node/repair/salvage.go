@@ -35,8 +35,8 @@ type Salvage struct {
 	rewriter
 	SalvageConfig
 
-	discarded Discards
-	read      time.Time // the discards; the zero time: never
+	discards *DiscardFilter
+	read     time.Time // when discards was made; the zero time: never
 
 	mu    sync.Mutex
 	homes map[slotID]layout.StoreID // where a chunk of a slot was last
@@ -124,13 +124,11 @@ func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found b
 		return p, false, err
 	}
 	if s.read.IsZero() || time.Since(s.read) > discardsAge {
-		if s.discarded, err = ReadDiscards(s.cfg.Records.Garbage); err != nil {
-			return p, false, err
-		}
-		s.read = time.Now()
+		s.discards, s.read = NewDiscardFilter(s.cfg.Records), time.Now()
 	}
 	p = metadata.OwnedPart{Upload: orphan.Upload, Part: rows[0]}
-	return p, !s.discarded.Has(p), nil
+	discarded, err := s.discards.Has(p)
+	return p, err == nil && !discarded, err
 }
 
 // count is how many chunks of a layout readers would find, up to enough, and as long as

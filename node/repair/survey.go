@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -29,15 +30,15 @@ type Survey struct {
 	Oldest  layout.RegistryTime        `json:"oldest"` // how long the first entry has waited
 }
 
-// Survey counts what waits, by this node's copy of the queue. It changes
-// nothing.
+// Survey counts exactly what waits, by this node's copy of the queue. It changes nothing. Its time
+// grows with the queue, but it holds only one page in memory.
 func (c *Collector) Survey(ctx context.Context) (Survey, error) {
 	v := Survey{Stores: map[layout.StoreID]*Amount{}}
 	now := c.cfg.Queue.Now()
 	var last *metadata.Garbage
 	for {
 		page, err := c.cfg.Queue.Garbage(last, pageEntries)
-		if err != nil || len(page) == 0 || ctx.Err() != nil {
+		if err = cmp.Or(err, ctx.Err()); err != nil || len(page) == 0 {
 			return v, err
 		}
 		if last == nil {
@@ -56,19 +57,77 @@ func (c *Collector) Survey(ctx context.Context) (Survey, error) {
 // recent is how old what RecentSurvey returns may be.
 const recent = 10 * time.Second
 
-// RecentSurvey is a Survey for those who ask often; its answer must not be
-// changed.
+// RecentSurvey is a Survey for metrics, whose cost does not grow with the queue. It is exact for a
+// short queue and an estimate for a long one. The caller must not change the result.
 func (c *Collector) RecentSurvey() (Survey, error) {
 	c.surveys.Lock()
 	defer c.surveys.Unlock()
 	if c.surveyed.IsZero() || time.Since(c.surveyed) > recent {
-		v, err := c.Survey(context.Background()) // for whoever asks next as well
+		v, err := c.estimate()
 		if err != nil {
 			return Survey{}, err
 		}
 		c.survey, c.surveyed = v, time.Now()
 	}
 	return c.survey, nil
+}
+
+// Limits of the sample behind an estimate. The entry that reaches sampleParts is read to its end.
+const (
+	sampleEntries = 1024
+	sampleParts   = 32_768
+)
+
+// countedQueue is a Queue that knows its length.
+type countedQueue interface {
+	GarbageCount() (int64, error)
+}
+
+var _ countedQueue = (*metadata.Raft)(nil)
+
+// estimate surveys the oldest entries, and assumes that the others are like them.
+func (c *Collector) estimate() (Survey, error) {
+	queue, ok := c.cfg.Queue.(countedQueue)
+	if !ok {
+		return c.Survey(context.Background())
+	}
+	v := Survey{Stores: map[layout.StoreID]*Amount{}}
+	now := c.cfg.Queue.Now()
+	page, err := c.cfg.Queue.Garbage(nil, sampleEntries+1)
+	if err != nil || len(page) == 0 {
+		return v, err
+	}
+	v.Oldest = now - min(now, page[0].Since)
+	due := len(c.due(page, now))
+	for v.Entries < min(len(page), sampleEntries) && v.Parts < sampleParts {
+		if err := c.surveyEntry(&v, page[v.Entries], v.Entries < due); err != nil {
+			return v, err
+		}
+	}
+	if v.Entries == len(page) {
+		return v, nil
+	}
+	entries, err := queue.GarbageCount()
+	v.scale(max(int(entries), len(page)), due > v.Entries)
+	return v, err
+}
+
+// scale extends a sample to a queue of so many entries. moreDue says that the due entries go on
+// beyond the sample; all are then assumed to be due.
+func (v *Survey) scale(entries int, moreDue bool) {
+	factor := float64(entries) / float64(v.Entries)
+	v.Entries, v.Parts = entries, int(float64(v.Parts)*factor)
+	if v.Waiting.scale(factor); moreDue {
+		v.Due = v.Waiting
+	}
+	for _, a := range v.Stores {
+		a.scale(factor)
+	}
+}
+
+func (a *Amount) scale(factor float64) {
+	a.Chunks = int(float64(a.Chunks) * factor)
+	a.Bytes = int64(min(float64(a.Bytes)*factor, 1<<55)) // the sum over a node's drives must not overflow
 }
 
 func (c *Collector) surveyEntry(v *Survey, g metadata.Garbage, due bool) error {

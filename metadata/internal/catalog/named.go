@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -34,11 +35,13 @@ func (r *Catalog) NamedHere(refs []PartRef) (named []bool, err error) {
 	return named, err
 }
 
-// StillNamed reports for each entry of the garbage queue whether, against all
-// rules, something names its chunks. It does not ask what queued them: for a
-// whole upload it looks through all versions of all objects and at the open uploads,
-// for one part at the rows of its upload, and for what an object does not name at how
-// much that object has.
+// StillNamed reports for each entry of the garbage queue whether, against all rules, a record
+// references its chunks. Commands queue garbage by reference counts, and this check does not use
+// them. For a whole upload it looks for an open upload and for any version of any object. For one
+// part it reads the rows of the upload. For the parts that an object does not list, it compares the
+// remaining parts with the object's size.
+//
+// Objects are found with a seek in the index, or with a scan while the index is incomplete.
 func (r *Catalog) StillNamed(ctx context.Context, entries []Garbage) (named []bool, err error) {
 	err = r.read(ctx, func(rows pebble.Reader) error {
 		named, err = stillNamed(rows, entries)
@@ -51,41 +54,86 @@ func (r *Catalog) StillNamed(ctx context.Context, entries []Garbage) (named []bo
 }
 
 func stillNamed(rows pebble.Reader, entries []Garbage) (named []bool, err error) {
+	complete, err := indexComplete(rows)
+	if err != nil {
+		return nil, err
+	}
 	named = make([]bool, len(entries))
-	uploads := map[layout.UploadID]keptOf{}
-	parts := map[layout.UploadID][]int{} // the entries for single parts
+	unindexed := map[layout.UploadID][]keptOf{} // entries that need the scan
+	parts := map[layout.UploadID][]int{}        // the entries for single parts
 	for i, g := range entries {
-		switch g.extent() {
-		case garbagePart:
+		if g.Part != nil {
 			parts[g.Upload] = append(parts[g.Upload], i)
-		case garbageRest:
-			uploads[g.Upload], err = readKept(rows, i, g)
-		default:
-			uploads[g.Upload] = keptOf{entry: i}
+			continue
 		}
-		if err == nil && g.Part == nil {
+		k, err := readKept(rows, i, g)
+		if err == nil {
 			named[i], err = getRow(rows, uploadKey(g.Upload), nil)
+		}
+		decided := named[i]
+		if err == nil && !decided && complete {
+			named[i], decided, err = namedInIndex(rows, g, k)
 		}
 		if err != nil {
 			return nil, err
 		}
+		if !decided {
+			unindexed[g.Upload] = append(unindexed[g.Upload], k)
+		}
 	}
-	for upload, its := range parts { // the rows of an upload are read once, however many entries it has
+	if err := markNamedParts(rows, entries, parts, named); err != nil || len(unindexed) == 0 {
+		return named, err
+	}
+	return named, eachStoredVersion(rows, func(o *Object) {
+		for _, k := range unindexed[o.ID] {
+			named[k.entry] = named[k.entry] || !k.covers(reference{Parts: o.Parts, Size: o.Size})
+		}
+	})
+}
+
+// markNamedParts checks the entries for single parts. It reads the rows of each upload once,
+// however many entries the upload has.
+func markNamedParts(rows pebble.Reader, entries []Garbage, byUpload map[layout.UploadID][]int, named []bool) error {
+	for upload, its := range byUpload {
 		attempts := map[layout.AttemptID]bool{}
 		if err := eachAttempt(rows, partsPrefix(upload), func(a layout.AttemptID) { attempts[a] = true }); err != nil {
-			return nil, err
+			return err
 		}
 		for _, i := range its {
 			named[i] = attempts[entries[i].Part.Layout.Attempt]
 		}
 	}
-	if len(uploads) == 0 {
-		return named, nil
-	}
-	return named, eachStoredVersion(rows, func(o *Object) {
-		if k, found := uploads[o.ID]; found && (k.parts == 0 || k.parts != o.Parts || k.bytes != o.Size) {
-			named[k.entry] = true
+	return nil
+}
+
+// namedInIndex reports whether the index has an object that needs more of an upload than an entry
+// keeps. An index that lacks the queue entry itself may lack the object too, so it decides nothing.
+func namedInIndex(rows pebble.Reader, g Garbage, k keptOf) (named, decided bool, err error) {
+	own := garbageKey(g.Since, g.Sequence)
+	err = eachReference(rows, g.Upload, func(row, value []byte) error {
+		if row[0] == rowGarbage {
+			decided = decided || bytes.Equal(row, own)
+			return nil
 		}
+		var ref reference
+		if named = codec.Decode(value, ref.code) != nil || !k.covers(ref); named {
+			decided = true
+			return errStop
+		}
+		return nil
+	})
+	return named, decided, err
+}
+
+// eachReference visits the index rows of an upload, with the key of the primary row that each
+// stands for.
+func eachReference(rows pebble.Reader, id layout.UploadID, visit func(row, value []byte) error) error {
+	return scan(rows, referencesPrefix(id), func(key, value []byte) error {
+		_, row, ok := splitReferenceKey(key)
+		if !ok {
+			return codec.ErrMalformed
+		}
+		return visit(row, value)
 	})
 }
 
@@ -116,8 +164,15 @@ type keptOf struct {
 	bytes int64
 }
 
+// covers reports whether the parts that are kept are exactly those of an object.
+func (k keptOf) covers(ref reference) bool {
+	return k.parts > 0 && k.parts == ref.Parts && k.bytes == ref.Size
+}
+
 func readKept(rows pebble.Reader, entry int, g Garbage) (k keptOf, err error) {
-	k.entry = entry
+	if k.entry = entry; g.Kept == nil {
+		return k, nil
+	}
 	var p Part
 	code := p.code
 	err = scanParts(rows, g.Upload, 0, g.Kept, true, func(value []byte) (bool, error) {

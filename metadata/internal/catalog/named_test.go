@@ -1,0 +1,66 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// The index gives the answers of the scan, for real entries and for every kind of wrong one.
+func TestStillNamedIsTheSameWithTheIndex(t *testing.T) {
+	b := newVariedBench(t) // upload 1 is an object that keeps parts 0 and 3, 2 is open, 10 is an object
+	b.Begin()
+	for _, g := range []Garbage{
+		{Upload: testUpload(1)}, {Upload: testUpload(2)}, {Upload: testUpload(10)}, {Upload: testUpload(99)},
+		{Upload: testUpload(1), Kept: PartSet{}.with(0), left: 3},
+		{Upload: testUpload(1), Kept: PartSet{}.with(0).with(5), left: 2},
+	} {
+		if err := b.put(garbageKey(b.meta.time, b.nextSequence()), g.code); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := b.Commit(b.index, 1); err != nil {
+		t.Fatal(err)
+	}
+	want := []bool{false, false, false, false, true, true, true, false, true, true}
+	for _, how := range []string{"scan", "index"} {
+		if got, err := stillNamed(b.db, b.queue()); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: %v, %v; want %v", how, got, err, want)
+		}
+		b.must(&RaiseVersion{To: Version7})
+	}
+}
+
+func TestStillNamedReadsOnlyTheRowsOfItsEntries(t *testing.T) {
+	var steps [2]int
+	for i, objects := range []int{10, 1000} {
+		l := newListBench(newBench(t), Unversioned)
+		for n := range objects {
+			l.write("b", fmt.Sprint(n))
+		}
+		l.erase("b", "0")
+		l.flush()
+		if named, err := stillNamed(countingRows{l.db, &steps[i]}, l.bench.queue()); err != nil || !slices.Equal(named, []bool{false}) {
+			t.Errorf("%v, %v", named, err)
+		}
+	}
+	if steps[0] != steps[1] {
+		t.Errorf("rows read with few and many objects: %v", steps)
+	}
+}
+
+func TestOnlyUnlistedPartsOfAnObjectAreDiscarded(t *testing.T) {
+	b := newVariedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	for _, tc := range []struct {
+		upload    uint64
+		number    layout.PartNumber
+		discarded bool
+	}{{1, 0, false}, {1, 3, false}, {1, 5, true}, {2, 1, false}, {3, 2, true}, {9, 0, true}, {10, 0, false}, {99, 0, true}} {
+		if got, err := discardedPart(b.db, testUpload(tc.upload), tc.number); err != nil || got != tc.discarded {
+			t.Errorf("%+v: %t, %v", tc, got, err)
+		}
+	}
+}
