@@ -1,52 +1,47 @@
 package metadata
 
-import (
-	"time"
-)
+import "time"
 
 const (
 	// indexCheckInterval is how often the leader looks whether the index needs building.
 	indexCheckInterval = time.Second
 
-	// After a step, the leader pauses indexPauseFactor times as long as the step took, within these
-	// limits. Clients' commands wait while a step is applied, so most of the time is left to them.
-	indexPauseFactor = 3
-	minIndexPause    = 10 * time.Millisecond
-	maxIndexPause    = indexCheckInterval
+	// indexStepPause leaves most of the state machine's time to clients. It does not grow under
+	// load, or the build could fall behind the rows that they add.
+	indexStepPause = 40 * time.Millisecond
 )
 
 // keepIndex builds the index while this node leads: after an upgrade, the restore of an old backup
 // or Reindex. The cursor is in the rows, so a new leader continues where the last one stopped.
 func (r *Raft) keepIndex() {
-	timer := time.NewTimer(indexCheckInterval)
-	defer timer.Stop()
-	for {
+	for pause := indexCheckInterval; ; {
 		select {
-		case <-timer.C:
-			timer.Reset(r.stepIndex())
+		case <-time.After(pause):
 		case <-r.ctx.Done():
 			return
+		}
+		if pause = indexCheckInterval; r.stepIndex() {
+			pause = indexStepPause
 		}
 	}
 }
 
-// stepIndex takes one step if one is due, and returns the pause before the next.
-func (r *Raft) stepIndex() time.Duration {
+// stepIndex takes one step if one is due, and reports whether the next one is.
+func (r *Raft) stepIndex() (more bool) {
 	if _, leads := r.leads(); !leads || !r.Knows(Version7) {
-		return indexCheckInterval
+		return false
 	}
 	status, err := r.IndexStatus()
 	if err != nil || status.Complete {
-		return indexCheckInterval
+		return false
 	}
-	began := time.Now()
 	complete, err := r.BuildIndex(r.ctx)
-	switch {
-	case err != nil: // no quorum or a full registry, which are reported elsewhere
+	if err != nil { // no quorum or a full registry, which health reports
 		r.log.Debug("cannot continue building the registry index", "rows", status.Rows, "err", err)
-		return indexCheckInterval
-	case complete:
+		return false
+	}
+	if complete {
 		r.log.Info("the registry index is complete")
 	}
-	return min(max(indexPauseFactor*time.Since(began), minIndexPause), maxIndexPause)
+	return !complete
 }

@@ -129,6 +129,8 @@ func samples() []Command {
 		&stepRestore{restorePosition{"photos", testRequest(109), "a"}, []RestoreChange{{Key: "b", Delete: true}, {Key: "k", Seq: 1 << 50, DataKey: []byte{7, 8}}}, 300, 1, "z"},
 		&haltRestore{restorePosition{"photos", testRequest(109), "a"}, "no key"},
 		&setHold{Request: testRequest(16), Held: true},
+		&buildIndex{From: objectKey("photos", "k")},
+		&clearIndex{Request: testRequest(115)},
 		&changeRepair{Request: testRequest(16), Change: RepairChange{Verb: RepairThrottle, Limit: 64 << 20, Node: testNodeID(1)}},
 		&recordDurable{[]DurableChunk{{
 			PartRef: PartRef{Upload: testUpload(1), Number: 7, Attempt: layout.NewAttemptID(3, 1000, 9)}, Epoch: 300, Index: 5,

@@ -79,7 +79,7 @@ func (m *Machine) stepIndex() error {
 	var last []byte
 	size, more := 0, false
 	visit := func(key, value []byte) error {
-		if more = len(found) == indexStepRows || size >= indexStepBytes; more {
+		if more = len(found) == m.indexStepRows || size >= indexStepBytes; more {
 			return errStop
 		}
 		d, err := derive(key, value, m.schemeOf)

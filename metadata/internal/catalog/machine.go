@@ -49,8 +49,9 @@ type Machine struct {
 
 	limitedUsers map[string]bool // those with a rowQuota, so that writes of the others need not look for one
 
-	indexState indexState        // a copy of the rowIndex
-	tallies    map[string]*tally // by key: what the open batch adds to each rowTally
+	indexState    indexState        // a copy of the rowIndex
+	indexStepRows int               // indexStepRows, except in tests
+	tallies       map[string]*tally // by key: what the open batch adds to each rowTally
 
 	touched [tables]bool // cached tables that were written since the last Publish
 
@@ -73,6 +74,8 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		classes: map[string]layout.Class{},
 		live:    map[layout.Incarnation]bool{},
 		tallies: map[string]*tally{},
+
+		indexStepRows: indexStepRows,
 	}
 	if _, err := getRow(db, metaKey(), m.meta.code); err != nil {
 		return nil, err

@@ -22,6 +22,7 @@ var mustReach = []string{
 	"only registry time keeps a lock", "a version is deleted after its compliance retention",
 	"a bucket quota is exceeded", "a user quota is exceeded", "a duplicate repeats a quota refusal",
 	"a restore changes a key", "an exact restore ends", "an inexact restore ends",
+	"the index is complete", "the index ends at a row g", "the index ends at a row o", "the index ends at a row p",
 }
 
 // follow applies a command to the model and compares the state machine's result. answers has the
@@ -35,7 +36,7 @@ func (m *model) follow(cmd Command, got Result, answers map[Command]Result) erro
 	switch {
 	case !duplicate:
 		answers[cmd] = got
-	case got.Code != first.Code, cmd.kind() == kindRecordDurable: // not every command remembers its result
+	case got.Code != first.Code, cmd.kind() == kindRecordDurable, cmd.kind() == kindBuildIndex: // not every command remembers its result
 	case !bytes.Equal(got.Payload, first.Payload):
 		return fmt.Errorf("a duplicate returned %x instead of %x", got.Payload, first.Payload)
 	case errors.Is(want, ErrQuotaExceeded):

@@ -95,6 +95,8 @@ func (m *model) firmly(id string, decide func() error) error {
 func (m *model) apply(cmd Command) error {
 	m.made, m.outcomes, m.stamped = nil, nil, nil
 	switch x := cmd.(type) {
+	case *buildIndex, *clearIndex:
+		return nil
 	case *configureBucket:
 		return m.once(x.Request, func() error { return m.configure(x.BucketChange) })
 	case *deleteVersions:
@@ -705,8 +707,9 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	m.version, m.reached = g.version, reached
 	largest, upgrade := []int{5, 20, 60}[r.IntN(3)], r.IntN(150)
 	var pending [][]byte // what two has yet to apply, in other batches than one
-	answers := map[Command]Result{}
+	answers, index := map[Command]Result{}, newIndexDisturber(r)
 	for step := range 400 {
+		index.shorten(one, two)
 		g.look(t, one, m)
 		g.groups, g.duties, g.class = slices.Clone(one.groups), maps.Clone(one.duties), one.class(layout.StandardClass).Version
 		g.now = layout.RegistryTime(step + 3) // no attempt begins at 0, which marks a class as closed
@@ -718,6 +721,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		for range 1 + r.IntN(largest) {
 			commands = append(commands, g.command())
 		}
+		commands = index.mix(one, commands)
 		p, clocks := Pack{Time: g.now}, make([]time.Time, len(commands))
 		for i, cmd := range commands {
 			if g.versionGenerator != nil && r.IntN(50) > 0 { // the others come from a node that has not seen the upgrade yet
@@ -789,6 +793,7 @@ func (b *bench) reborn() *bench {
 func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 	t.Helper()
 	m.access.compare(t, b)
+	m.compareIndex(t, b)
 	m.slots.compare(t, b)
 	for _, name := range slices.Sorted(maps.Keys(m.buckets)) {
 		m.compareBucket(t, b, name)

@@ -1,0 +1,63 @@
+package lint
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"testing"
+)
+
+const catalogDir = "metadata/internal/catalog"
+
+// rowWriters are the catalog's files that may write to Pebble: the one that maintains the index,
+// and the one that loads a backup, which brings its own index rows.
+var rowWriters = []string{catalogDir + "/write.go", catalogDir + "/backup.go"}
+
+// pebbleWrites are the methods of pebble.Writer that change rows, with their numbers of arguments.
+var pebbleWrites = map[string]int{
+	"Set": 3, "Merge": 3, "Delete": 2, "DeleteSized": 3, "SingleDelete": 2, "DeleteRange": 3,
+	"SetDeferred": 2, "MergeDeferred": 2, "DeleteDeferred": 1, "DeleteRangeDeferred": 2,
+}
+
+// A row that is written past Machine.put and Machine.delete would be missing from the index.
+func TestCatalogWritesThroughPutAndDelete(t *testing.T) {
+	allowed := 0
+	for _, s := range sources(t) {
+		if s.dir != catalogDir || s.test {
+			continue
+		}
+		writes := directWrites(s.file)
+		if slices.Contains(rowWriters, s.path) {
+			allowed += len(writes)
+		} else if len(writes) > 0 {
+			t.Errorf("%s calls %v; use put, set or delete of Machine, which maintain the index", s.path, writes)
+		}
+	}
+	if allowed == 0 {
+		t.Errorf("found no write in %v", rowWriters)
+	}
+
+	example, err := parser.ParseFile(token.NewFileSet(), "example.go", `package example
+func _() { b := m.batch; b.Set(k, v, nil); m.db.Delete(k, nil); slices.Delete(s, 1, 2); m.set(k, v) }`, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := directWrites(example), []string{"Set", "Delete"}; !slices.Equal(got, want) {
+		t.Errorf("the check found %v in the example, want %v", got, want)
+	}
+}
+
+func directWrites(f *ast.File) (methods []string) {
+	ast.Inspect(f, func(n ast.Node) bool {
+		call, ok := n.(*ast.CallExpr)
+		if !ok {
+			return true
+		}
+		if method, ok := call.Fun.(*ast.SelectorExpr); ok && len(call.Args) > 0 && pebbleWrites[method.Sel.Name] == len(call.Args) {
+			methods = append(methods, method.Sel.Name)
+		}
+		return true
+	})
+	return methods
+}

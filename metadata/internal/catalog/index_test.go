@@ -1,0 +1,231 @@
+package catalog
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/snapshot"
+)
+
+// putRange puts the objects with numbers from up to, but not including, to.
+func (b *bench) putRange(from, to uint64, headers Headers) {
+	b.t.Helper()
+	for from < to {
+		var pack []Command
+		for ; from < to && len(pack) < 8; from++ {
+			pack = append(pack, &putObject{PutObject{
+				Bucket: "b", Key: fmt.Sprintf("k%05d", from), ID: testUpload(1000 + from), Part: testPart(0, 100, b.attempt(from)), Headers: headers,
+			}})
+		}
+		for _, r := range b.apply(pack...) {
+			if r.Err() != nil {
+				b.t.Fatal(r.Err())
+			}
+		}
+	}
+}
+
+func (b *bench) wantIndex(want IndexStatus) {
+	b.t.Helper()
+	if got, err := b.reader().IndexStatus(); err != nil || got != want {
+		b.t.Fatalf("index status = %+v, %v; want %+v", got, err, want)
+	}
+	b.checkIndex()
+}
+
+func TestNewClusterIsIndexedFromTheStart(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	b.putRange(0, 3, nil)
+	b.wantIndex(IndexStatus{Complete: true})
+	if j, y, counters := b.rows(rowReference), b.rows(rowPending), b.rows(rowTally); j != 3 || y != 0 || counters != 1 {
+		t.Errorf("three healthy objects have %d rows j, %d rows y and %d rows Y; want 3, 0 and 1", j, y, counters)
+	}
+}
+
+func TestIndexIsBuiltInSteps(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: Version6})
+	b.putRange(0, 1100, nil)
+	if n := b.rows(rowReference) + b.rows(rowPending) + b.rows(rowTally) + b.rows(rowIndex); n != 0 {
+		t.Fatalf("%d index rows below Version7", n)
+	}
+	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: Version7})
+	b.wantIndex(IndexStatus{Rows: 1000})
+
+	step := &buildIndex{From: b.indexState.Cursor}
+	b.apply(
+		&deleteObject{layout.NewRequestID(), "b", "k00999"}, // the cursor's own row
+		&deleteObject{layout.NewRequestID(), "b", "k01000"}, // the next one
+		step, step,
+	)
+	b.wantIndex(IndexStatus{Rows: 2000})
+	b = b.reborn()
+	b.must(step)
+	b.wantIndex(IndexStatus{Rows: 2000})
+	b.must(&buildIndex{From: b.indexState.Cursor})
+	b.must(&buildIndex{}) // a complete index has no cursor either
+	b.wantIndex(IndexStatus{Complete: true, Rows: 2199})
+}
+
+func TestIndexStepIsLimitedInBytes(t *testing.T) {
+	b := newStockedBench(t)
+	b.putRange(0, 100, Headers{"x": strings.Repeat("x", 16_000)})
+	b.must(&RaiseVersion{To: Version7})
+	b.wantIndex(IndexStatus{Rows: 66})
+}
+
+func TestIndexCursorHoldsTheLongestKey(t *testing.T) {
+	longest := versionKey(strings.Repeat("b", maxNameSize), strings.Repeat("\x00", maxKeySize), 1)
+	if _, err := EncodeCommand(&buildIndex{From: longest}); err != nil {
+		t.Error(err)
+	}
+}
+
+// The order of a part's chunks is random, so it must not multiply the counters.
+func TestPartsInAnyOrderShareACounter(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	ref := b.open(1, "k")
+	for i := range 100 {
+		b.must(commitOf(ref, scalePart(i, b.attempt(uint64(i)))))
+	}
+	groups := layout.GroupID(0)
+	err := eachShape(b.db, func(s shape, n tally) {
+		if want := (tally{50, 50 * 5 << 20, 50 * 5 << 18}); s.Group != groups || s.Durable != 0x3f || s.Small || n != want {
+			t.Errorf("shape %+v has %+v, want %+v", s, n, want)
+		}
+		groups++
+	})
+	if err != nil || groups != 2 {
+		t.Errorf("%d shapes, %v; want one for each of two groups", groups, err)
+	}
+}
+
+// A counter that falls below zero stops nothing, is the same wherever batches end, is not
+// believed, and is repaired by a reindex.
+func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	ref := b.open(1, "k")
+	b.must(commitOf(ref, testPart(1, 5<<20, b.attempt(1))))
+	b.must(commitOf(ref, testPart(1, 5<<20, b.attempt(2))))
+	if err := b.db.DeleteRange([]byte{rowTally}, []byte{rowTally + 1}, pebble.NoSync); err != nil {
+		t.Fatal(err)
+	}
+	queue, err := b.reader().Garbage(nil, 1)
+	if err != nil || len(queue) != 1 {
+		t.Fatalf("garbage queue = %+v, %v", queue, err)
+	}
+	other := b.reborn()
+	var packs [][]byte
+	for _, cmd := range []Command{
+		commitOf(ref, narrowPart(1, 5<<20, b.attempt(3))),
+		commitOf(ref, testPart(2, 1<<20, b.attempt(4))),
+		&freeGarbage{[]FreedGarbage{{Since: queue[0].Since, Sequence: queue[0].Sequence, Upload: ref.ID}}},
+		&freeGarbage{[]FreedGarbage{{Since: queue[0].Since, Sequence: queue[0].Sequence + 1, Upload: ref.ID}}},
+	} {
+		enc, err := EncodeCommand(cmd)
+		if err != nil {
+			t.Fatal(err)
+		}
+		packs = append(packs, EncodePack(Pack{Commands: [][]byte{enc.Command}}))
+		b.must(cmd)
+	}
+	if other.applyBytes(packs...); other.hash() != b.hash() {
+		t.Error("one batch and several batches give different rows")
+	}
+	if err := eachShape(b.db, func(shape, tally) {}); !errors.Is(err, errIndexDamaged) {
+		t.Errorf("eachShape = %v, want errIndexDamaged", err)
+	}
+	if n, err := garbageCount(b.db); !errors.Is(err, errIndexDamaged) {
+		t.Errorf("garbageCount = %d, %v; want errIndexDamaged", n, err)
+	}
+	if len(b.indexDifferences()) == 0 {
+		t.Error("the recount does not notice the damage")
+	}
+
+	reindex := &clearIndex{layout.NewRequestID()}
+	b.apply(commitOf(ref, testPart(3, 1<<20, b.attempt(5))), reindex)
+	b.wantIndex(IndexStatus{})
+	b.apply(&buildIndex{}, reindex)
+	b.wantIndex(IndexStatus{Complete: true, Rows: 3})
+}
+
+// A backup has the cursor, so the restored registry continues the build.
+func TestRestoredBackupContinuesTheIndex(t *testing.T) {
+	b := newStockedBench(t)
+	b.putRange(0, 600, nil)
+	b.must(&RaiseVersion{To: Version7})
+	r := strings.NewReader(string(backupOf(t, b)))
+	info, err := ReadBackupHeader(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	db, report := memDB(t, vfs.NewMem()), BackupReport{BackupInfo: info}
+	if _, _, err := VerifyRows(r, &report, func(int) {}, db); err != nil || len(report.Problems) > 0 {
+		t.Fatalf("VerifyRows: %v, %v", report.Problems, err)
+	}
+	if _, err := BeginHistory(db, nil); err != nil {
+		t.Fatal(err)
+	}
+	m, err := OpenMachine(db)
+	if err != nil {
+		t.Fatal(err)
+	}
+	restored := &bench{t: t, Machine: m, index: m.meta.index}
+	restored.wantIndex(IndexStatus{Rows: 1000})
+	restored.must(&buildIndex{From: m.indexState.Cursor})
+	restored.wantIndex(IndexStatus{Complete: true, Rows: 1200})
+}
+
+// BenchmarkIndexedPut is the state machine's part of a small PUT to a random new key, with the
+// rows on disk and packs of 8. Run it with -benchtime 200000x.
+func BenchmarkIndexedPut(b *testing.B) {
+	for _, name := range []string{"without", "with"} {
+		b.Run(name, func(b *testing.B) {
+			db, err := pebble.Open(b.TempDir(), snapshot.Options(vfs.Default))
+			if err != nil {
+				b.Fatal(err)
+			}
+			defer db.Close()
+			s := &bench{t: b}
+			if s.Machine, err = OpenMachine(db); err != nil {
+				b.Fatal(err)
+			}
+			start, groups := testTopology(1)
+			for len(groups.Groups) < 32 {
+				groups.Groups = append(groups.Groups, layout.Group{ID: layout.GroupID(len(groups.Groups)), Epoch: 1, Slots: groups.Groups[0].Slots})
+			}
+			s.apply(start, groups, &createBucket{Request: testRequest(3), Bucket: Bucket{Name: "b"}}, &RaiseVersion{To: Version7})
+			if name == "without" {
+				s.must(&clearIndex{layout.NewRequestID()})
+			}
+			r, before := rand.New(rand.NewPCG(1, 2)), cpuTime()
+			for i := 0; i < b.N; i += 8 {
+				var pack []Command
+				for j := range 8 {
+					p, first := testPart(0, 1<<10, s.attempt(uint64(i+j))), uint8(r.IntN(6))
+					p.Layout.Scheme, p.Layout.Group = layout.Scheme{Data: 1, Parity: 2}, layout.GroupID(r.IntN(32))
+					p.Layout.Slots, p.Layout.Durable = []uint8{first, (first + 1) % 6, (first + 2) % 6}, 7
+					id := testUpload(r.Uint64())
+					binary.BigEndian.PutUint32(id[2:], uint32(i/3000)) // the second, as in NewUploadID
+					pack = append(pack, &putObject{PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
+				}
+				if err := s.apply(pack...)[0].Err(); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64((cpuTime()-before).Microseconds())/float64(b.N), "cpu-us/op")
+		})
+	}
+}
