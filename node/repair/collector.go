@@ -55,7 +55,8 @@ type CollectorConfig struct {
 	// Interval is the time from the start of one sweep to that of the next. A sweep that
 	// takes longer is followed by the next at once.
 	Interval time.Duration
-	// CommitsAtOnce is how many calls of FreeGarbage may run at a time. 0: 1.
+	// CommitsAtOnce is how many calls of FreeGarbage may run at a time while the collector is
+	// behind. Otherwise one does. 0: 1.
 	CommitsAtOnce int
 	// Tell is as of HealerConfig. Nil: nobody hears.
 	Tell   func(kind, reason string)
@@ -285,7 +286,7 @@ func (s *sweep) flush(ctx context.Context) error {
 		return waits
 	})
 	var commits errgroup.Group
-	commits.SetLimit(max(1, s.cfg.CommitsAtOnce))
+	commits.SetLimit(s.commitsAtOnce(piece))
 	var mu sync.Mutex // guards s
 	var failed atomic.Bool
 	for claims := range slices.Chunk(piece, commitParts) {
@@ -309,6 +310,20 @@ func (s *sweep) flush(ctx context.Context) error {
 		})
 	}
 	return commits.Wait()
+}
+
+// behindIntervals is how many intervals an entry may be overdue before the collector counts as
+// behind. One that keeps up frees every entry within two.
+const behindIntervals = 3
+
+// commitsAtOnce is how many calls of FreeGarbage may run at a time for a piece. Clients' requests
+// wait while the registry applies them, so the collector takes a larger share only to catch up.
+func (c *Collector) commitsAtOnce(piece []claim) int {
+	allowed := layout.RegistryTime((c.cfg.Grace + behindIntervals*c.cfg.Interval).Milliseconds())
+	if len(piece) > 0 && piece[0].entry.Since+allowed < c.cfg.Queue.Now() {
+		return max(1, c.cfg.CommitsAtOnce)
+	}
+	return 1
 }
 
 // freedBy tells the registry of claims whose chunks are gone.

@@ -23,6 +23,8 @@ type timedQueue struct {
 	scans     int        // checks that had to read all objects
 	partReads int
 	forbidden error // returned by every check
+
+	commits, mostCommits int // running at the same time
 }
 
 func (q *timedQueue) Now() layout.RegistryTime {
@@ -74,8 +76,15 @@ func (q *timedQueue) StillNamed(ctx context.Context, entries []metadata.Garbage)
 }
 
 func (q *timedQueue) FreeGarbage(ctx context.Context, freed []metadata.FreedGarbage) (err error) {
+	q.with(func() {
+		q.commits++
+		q.mostCommits = max(q.mostCommits, q.commits)
+	})
 	time.Sleep(q.commit)
-	q.with(func() { err = q.fakeCluster.FreeGarbage(ctx, freed) })
+	q.with(func() {
+		q.commits--
+		err = q.fakeCluster.FreeGarbage(ctx, freed)
+	})
 	return err
 }
 
@@ -103,6 +112,22 @@ func TestTheCollectorDoesNotRestWhileGarbageIsDue(t *testing.T) {
 			q.with(func() {
 				if len(q.queue) > 10*rate {
 					t.Fatalf("%d entries are queued after %d s", len(q.queue), second)
+				}
+			})
+		}
+	})
+}
+
+// The collector proposes one command at a time, and more only once it is behind.
+func TestTheCollectorCommitsInParallelOnlyToCatchUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := runCollector(t, 0, 0, 400*time.Millisecond)
+		for _, tc := range []struct{ entries, atOnce int }{{3 * commitParts, 1}, {pieceParts + 2*commitParts, 2}} {
+			q.delete(tc.entries)
+			time.Sleep(time.Minute)
+			q.with(func() {
+				if len(q.queue) != 0 || q.mostCommits != tc.atOnce {
+					t.Errorf("%+v: %d entries are left after %d commits at a time", tc, len(q.queue), q.mostCommits)
 				}
 			})
 		}
