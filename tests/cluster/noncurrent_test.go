@@ -73,9 +73,10 @@ func (c *oldVersions) do(status int, method, target string, header http.Header, 
 			r.Header = header.Clone()
 		}
 		s3Signer.Sign(r, signature.UnsignedPayload, c.now())
-		resp, err = http.DefaultClient.Do(r)
+		try, err := http.DefaultClient.Do(r)
 		c.Must(err, method, target)
-		defer resp.Body.Close()
+		defer try.Body.Close()
+		resp = try
 		got.Reset()
 		if _, err = got.ReadFrom(resp.Body); err == nil && resp.StatusCode == http.StatusServiceUnavailable {
 			err = fmt.Errorf("503: %s", &got)

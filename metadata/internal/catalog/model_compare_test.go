@@ -70,7 +70,7 @@ func (m *model) sameOutcomes(results []deleteResult) error {
 	for i, want := range m.outcomes {
 		got, marker := results[i], want.created != nil || want.destroyed != nil && want.destroyed.payload == nil
 		if !errors.Is(got.Err(), want.err) || got.DeleteMarker != marker || want.destroyed != nil && !got.Found {
-			return fmt.Errorf("outcome %d is %+v, %v; want %+v", i, got.Deleted, got.Err(), want)
+			return fmt.Errorf("outcome %d is %+v, %s; want %+v", i, got.Deleted, fmt.Sprint(got.Err()), want)
 		}
 		if want.created != nil {
 			if err := m.sameID(got.VersionID, *want.created); err != nil {
