@@ -99,6 +99,7 @@ type Node struct {
 	stores   []*localStore
 	lost     []datadir.Store // that could not be opened
 	garbage  *repair.Collector
+	walker   *repair.Walker
 	making   repair.Pacer // of what the node makes to heal, however many stores it has
 	census   atomic.Pointer[census]
 	backups  *backups.Schedule // nil: the node makes none
@@ -413,6 +414,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("bucket restore", n.newRollback().Run)
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)
+	serve("drive audit", n.walker.Run)
 	for _, s := range n.stores {
 		serve("orphans", s.orphans.Run)
 		serve("heal", s.healer.Run)

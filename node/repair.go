@@ -20,6 +20,10 @@ func (n *Node) openRepair() {
 		Grace: n.cfg.GCGrace, Interval: n.cfg.GCInterval, CommitsAtOnce: 8, Logger: n.log,
 		Tell: func(kind, reason string) { n.tell(kind, layout.StoreID{}, reason) },
 	})
+	n.walker = repair.NewWalker(repair.WalkerConfig{
+		Records: orphanRecords{n.registry, n.split}, Garbage: n.registry, View: n.currentView, Now: n.registry.Now,
+		Owner: object.Owner, Interval: n.cfg.HealInterval, Logger: n.log,
+	})
 	for _, s := range n.stores {
 		tell := func(kind, reason string) { n.tell(kind, s.ID(), reason) }
 		orphansFile, scrubFile := n.stateFile("orphans", s.ID()), n.stateFile("scrub", s.ID())
@@ -35,6 +39,7 @@ func (n *Node) openRepair() {
 			Cluster: n.formation.identity().Cluster, Records: orphanRecords{n.registry, n.split}, Store: s, Freed: s.freed.add, Interval: n.cfg.OrphanInterval, Logger: n.log,
 			Needs: n.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
 		}, loadState[repair.OrphansState](n, orphansFile))
+		n.walker.Add(s.healer, s.orphans, func() int { return s.Usage().Chunks })
 		s.reencoder = repair.NewReencoder(repair.ReencoderConfig{
 			Healer: s.healer, Paused: n.schemePaused, Roomy: func() bool { return n.roomToMove(s) }, Logger: n.log,
 			Save: func(state repair.ReencoderState) error { return saveState(reencodeFile, state) },

@@ -193,6 +193,11 @@ func (n *Node) healed() (all admin.Heal) {
 		all.AllCopied, all.AllSettled, all.AllLetGo = all.AllCopied+sum.Copied, all.AllSettled+sum.Settled, all.AllLetGo+sum.LetGo
 		all.RebuildSeconds += s.healer.Spent().Seconds()
 	}
+	if n.isOpen() {
+		if began := n.walker.Last().Began; !began.IsZero() {
+			all.AuditAgeSeconds = time.Since(began).Seconds()
+		}
+	}
 	return all
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,6 +31,8 @@ From the node's last scan:
   NOT HEALED  chunks that could not be rebuilt
   NARROW      parts that still have a narrower scheme, because they were
               written while drives were offline
+  AUDITED     how long ago the node began its last complete comparison of its
+              drives with the registry; "-" if there was none since it started
 
 Totals since the node started:
   REBUILT SINCE START  chunks that were rebuilt or copied
@@ -85,13 +88,17 @@ func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
 		if p := (metadata.RepairPolicy{AtOnce: policy.ChunksAtOnce}); p.AtOnce > 0 {
 			fmt.Fprintf(w, "Cluster concurrency limit: %d chunks (%d for each of %d nodes).\n", p.AtOnce, p.AtOnceOf(policy.Nodes), policy.Nodes)
 		}
-		t := newTable(w, "NODE", "CHUNKS", "REBUILT", "RECORDED", "NOT HEALED", "NARROW", "REBUILT SINCE START", "RE-ENCODED", "COPIED", "SLOTS MOVED", "FREED")
+		t := newTable(w, "NODE", "CHUNKS", "REBUILT", "RECORDED", "NOT HEALED", "NARROW", "AUDITED", "REBUILT SINCE START", "RE-ENCODED", "COPIED", "SLOTS MOVED", "FREED")
 		for _, n := range nodes {
 			if n.Heal == nil {
-				t.AppendRow(row(n.Node.Name, "?", "?", "?", "?", "?", "?", "?", "?", "?", "?"))
+				t.AppendRow(row(n.Node.Name, "?", "?", "?", "?", "?", "?", "?", "?", "?", "?", "?"))
 				continue
 			}
-			t.AppendRow(row(n.Node.Name, n.Heal.Chunks, n.Heal.Rebuilt, n.Heal.Recorded, n.Heal.Left, n.Heal.Narrow, n.Heal.AllRebuilt, n.Heal.AllWidened, n.Heal.AllCopied, n.Heal.AllSettled, n.Heal.AllLetGo))
+			audited := "-"
+			if seconds := n.Heal.AuditAgeSeconds; seconds > 0 {
+				audited = age(time.Duration(seconds*float64(time.Second))) + " ago"
+			}
+			t.AppendRow(row(n.Node.Name, n.Heal.Chunks, n.Heal.Rebuilt, n.Heal.Recorded, n.Heal.Left, n.Heal.Narrow, audited, n.Heal.AllRebuilt, n.Heal.AllWidened, n.Heal.AllCopied, n.Heal.AllSettled, n.Heal.AllLetGo))
 		}
 		t.Render()
 	})

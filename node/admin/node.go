@@ -120,6 +120,9 @@ type Heal struct {
 	AllCopied  int `json:"all_copied"`  // of those rebuilt, chunks copied from the former holder
 	AllSettled int `json:"all_settled"` // slots that have all their chunks here
 	AllLetGo   int `json:"all_let_go"`  // chunks freed here that another store has
+	// AuditAgeSeconds is how long ago the last complete drive audit began. It is absent if there
+	// was none since the node started.
+	AuditAgeSeconds float64 `json:"audit_age_seconds,omitempty"`
 }
 
 // Lifecycle is how far a node has come in applying the lifecycle rules of all

@@ -25,7 +25,7 @@ type slotID struct {
 const arrivalCheck = 250 * time.Millisecond
 
 // await returns when the next pass is due: after the interval, or, if a slot
-// waits for this store and the pause is over, at once.
+// waits for this store or there are new notes, as soon as the pause is over.
 func (h *Healer) await(ctx context.Context, pause time.Duration) error {
 	due, done := context.WithTimeout(ctx, h.cfg.Interval)
 	defer done()
@@ -36,6 +36,8 @@ func (h *Healer) await(ctx context.Context, pause time.Duration) error {
 		}
 		select {
 		case <-due.Done():
+		case <-h.notes.wake:
+			return ctx.Err()
 		case <-h.cfg.Changed(view.Topology):
 		}
 	}

@@ -11,4 +11,6 @@
 //
 // Neither depends on a wall clock, a timeout or liveness. It is therefore safe for two nodes to do
 // the same work, to stop halfway, or to act on stale state.
+//
+// DESIGN.md explains how the work on each drive is found.
 package repair

@@ -57,10 +57,13 @@ func (h *Healer) heal(ctx context.Context, s sick) (done outcome, err error) {
 		done, err = h.restore(ctx, l, s.index, h.cfg.Store.Create)
 	case errors.Is(err, chunkstore.ErrCorrupt):
 		if done, err = h.restore(ctx, l, s.index, h.cfg.Store.Replace); err != nil {
-			h.Doubt(l.Chunk(s.index)) // so that passes try again, and health reports it
+			h.doubt(l.Chunk(s.index)) // so that passes try again, and health reports it
 		}
 	}
 	if err != nil {
+		if l.IsDurable(s.index) { // else the index lists it
+			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
+		}
 		return foundWhole, err
 	}
 	h.trust(l.Chunk(s.index))

@@ -55,8 +55,7 @@ type HealerConfig struct {
 	// may still ask its former holder.
 	Now   func() layout.RegistryTime
 	Grace time.Duration
-	// Interval is the pause before each pass over the records, if no slot
-	// waits for the store to settle it.
+	// Interval is the pause before each pass, if no slot waits for the store to settle it.
 	Interval time.Duration
 	// Bandwidth is how many bytes are moved a second, as Moved counts them, unless the
 	// policy in the registry says otherwise.
@@ -92,7 +91,9 @@ type Healer struct {
 	work sync.RWMutex     // held for reading while chunks are healed, and alone while any are let go
 	same [1024]sync.Mutex // held while a chunk whose attempt ends in those ten bits is healed: no two heal one
 
-	wide rewriter // of narrow parts. Guarded by turn
+	wide   rewriter // of narrow parts. Guarded by turn
+	walker *Walker  // nil: every pass is a Sweep
+	notes  notes
 
 	restoring stopwatch
 	written   atomic.Int64 // bytes of the chunks that were made
@@ -129,6 +130,7 @@ func NewHealer(cfg HealerConfig) *Healer {
 		cfg.Quiet = func() bool { return false }
 	}
 	h := &Healer{cfg: cfg, doubted: map[layout.ChunkID]bool{}}
+	h.notes.wake = make(chan struct{}, 1)
 	h.wide = rewriter{Healer: h, swap: cfg.Records.Widen}
 	return h
 }
@@ -151,12 +153,13 @@ func (h *Healer) Written() int64 { return h.written.Load() }
 // Run makes one pass after the other until ctx ends.
 func (h *Healer) Run(ctx context.Context) error {
 	pause := time.Duration(0) // after a pass for slots that wait, before the next
+	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
 	for {
 		if h.await(ctx, pause) != nil {
 			return nil
 		}
 		began := time.Now()
-		healed, err := h.Sweep(ctx)
+		healed, err := r.next(ctx)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
@@ -179,61 +182,28 @@ func (h Healed) pause(last, took time.Duration) time.Duration {
 	return max(took, min(2*last, time.Minute))
 }
 
-// Sweep makes one pass over the records. It rests between pages, so that it takes
-// little of the node, or half a core while slots wait for the store: their parts lack
-// a chunk. What it did before an error stays done.
+// Sweep makes one pass over all records. It rests between pages, so that it takes little of the
+// node, or half a core if there is known work, such as slots that wait for the store. What it did
+// before an error stays done.
 func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 	h.turn.Lock()
 	defer h.turn.Unlock()
-	var healed Healed
-	discarded, err := ReadDiscards(h.cfg.Records.Garbage)
+	p, taken := h.newPass(h.arriving()), h.notes.take(true)
+	if len(p.arrivals.waiting) > 0 || taken.sweep {
+		p.factor = 1
+	}
+	err := p.read(ctx, func(after *metadata.OwnedPart) ([]metadata.OwnedPart, error) {
+		return h.cfg.Records.AllParts(after, healPage)
+	}, nil)
+	if err == nil {
+		err = p.finish(ctx)
+	}
 	if err != nil {
-		return healed, err
+		h.notes.putBack(taken)
+		return p.healed, err
 	}
-	a, w := h.arriving(), &widening{Healer: h}
-	factor := time.Duration(restFactor)
-	if len(a.waiting) > 0 {
-		factor = 1
-	}
-	var list []sick
-	for last := (*metadata.OwnedPart)(nil); ; {
-		if err := h.whilePaused(ctx); err != nil {
-			return healed, err
-		}
-		began := time.Now()
-		page, err := h.cfg.Records.AllParts(last, healPage)
-		if err != nil {
-			return healed, err
-		}
-		for _, p := range page {
-			if !discarded.Has(p) {
-				list = h.examine(list, p, &healed)
-				w.examine(p, &healed)
-				a.examine(p)
-			}
-		}
-		if len(page) == 0 || max(len(list), len(a.strays)) >= maxSick {
-			if err := h.healAll(ctx, list, a, &healed); err != nil {
-				return healed, err
-			}
-			if err := a.letGo(ctx, &healed); err != nil {
-				return healed, err
-			}
-			list, began = nil, time.Now()
-		}
-		if len(page) == 0 {
-			a.settle(ctx, &healed)
-			if err := w.widenAll(ctx, &healed); err != nil { // last: nothing is missing of a narrow part
-				return healed, err
-			}
-			h.finished(healed, a.made)
-			return healed, nil
-		}
-		last = &page[len(page)-1]
-		if err := rest(ctx, factor*time.Since(began)); err != nil {
-			return healed, err
-		}
-	}
+	h.finished(p.healed, p.arrivals.made)
+	return p.healed, nil
 }
 
 // finished tells of a complete pass and counts it.

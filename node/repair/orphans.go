@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -46,12 +47,15 @@ type OrphansState struct {
 
 // Orphans frees the chunks of one store that no record names and none ever will:
 // what was left when an attempt failed between its chunks and its record, but not what a
-// part needs that was stored anew since the registry's backup. It goes on
-// where it was when the node starts anew: each label is a read of the drive. It is
+// part needs that was stored anew since the registry's backup. A Walker finds them. Without
+// one, it reads every label, and goes on where it was when the node starts anew. It is
 // safe for concurrent use.
 type Orphans struct {
 	cfg  OrphansConfig
 	wake chan struct{}
+
+	walker *Walker // nil: see sweepLabels
+	drive  *drive
 
 	turn sync.Mutex // one pass at a time
 	now  OrphansState
@@ -79,12 +83,7 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 }
 
 // Wake makes Run start its next pass without a pause.
-func (o *Orphans) Wake() {
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
-}
+func (o *Orphans) Wake() { signal(o.wake) }
 
 // soonest is the pause after a pass that has to be repeated. It doubles each time.
 const soonest = time.Second
@@ -111,13 +110,15 @@ func (o *Orphans) Run(ctx context.Context) error {
 		pause = 0
 	}
 	for {
+		urgent := pause < o.cfg.Interval
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-o.wake:
+			urgent = true
 		case <-time.After(pause):
 		}
-		pass, err := o.Sweep(ctx)
+		pass, err := o.sweep(ctx, urgent)
 		isNew = isNew && (err != nil || pass.Chunks > 0)
 		if pause = o.cfg.Interval; isNew || err != nil || pass.Needed > 0 {
 			pause, soon = min(pause, soon), min(2*soon, pause)
@@ -136,9 +137,67 @@ func (o *Orphans) Run(ctx context.Context) error {
 
 // Sweep makes one pass, or what is left of it. It rests between pages, so that it
 // takes little of the node. What it did before an error stays done.
-func (o *Orphans) Sweep(ctx context.Context) (Pass, error) {
+func (o *Orphans) Sweep(ctx context.Context) (Pass, error) { return o.sweep(ctx, true) }
+
+// sweep is Sweep. Unless it is urgent, it waits until the Walker's pace allows a walk.
+func (o *Orphans) sweep(ctx context.Context, urgent bool) (pass Pass, err error) {
 	o.turn.Lock()
 	defer o.turn.Unlock()
+	if o.walker != nil {
+		pass, err = o.sweepUnmarked(ctx, urgent)
+	} else {
+		pass, err = o.sweepLabels(ctx)
+	}
+	if err != nil {
+		return pass, err
+	}
+	o.reach(OrphansState{})
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.last = pass
+	o.passes++
+	return pass, nil
+}
+
+// sweepUnmarked frees the orphans that a walk finds. It reads only their labels.
+func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) {
+	pass, free, err := o.walker.orphansOf(ctx, o.drive, urgent, o.wake)
+	if err != nil {
+		return pass, err
+	}
+	for page := range slices.Chunk(free, listPage) {
+		// The verdicts stay true, but the registry may have forbidden all freeing since.
+		if _, err := o.cfg.Records.Collectable(ctx, nil); err != nil {
+			return pass, err
+		}
+		var reading time.Duration
+		for _, id := range page {
+			began := time.Now()
+			info, err := o.cfg.Store.Stat(ctx, id)
+			reading += time.Since(began)
+			switch {
+			case errors.Is(err, chunkstore.ErrNotFound):
+				continue
+			case errors.Is(err, chunkstore.ErrCorrupt):
+				info = chunkstore.Info{ID: id, Size: -1} // as List has it
+			case err != nil:
+				return pass, err
+			}
+			if err := o.free(ctx, info, &pass); err != nil {
+				return pass, err
+			}
+		}
+		if len(page) == listPage {
+			if err := rest(ctx, restFactor*reading); err != nil {
+				return pass, err
+			}
+		}
+	}
+	return pass, nil
+}
+
+// sweepLabels looks up every chunk of the store by its label.
+func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 	pass := o.now.Pass
 	after, _ := layout.ParseChunkID(o.now.After) // else zero: from the first chunk
 	var suspects []chunkstore.Info
@@ -161,11 +220,6 @@ func (o *Orphans) Sweep(ctx context.Context) (Pass, error) {
 			suspects, judged = nil, time.Now()
 		}
 		if len(page) == 0 {
-			o.reach(OrphansState{})
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			o.last = pass
-			o.passes++
 			return pass, nil
 		}
 		after = page[len(page)-1].ID
@@ -235,20 +289,28 @@ func (o *Orphans) judge(ctx context.Context, suspects []chunkstore.Info, pass *P
 		if !free[s.ID.Attempt] {
 			continue
 		}
-		if needed, err := o.cfg.Needs(ctx, s); err != nil {
+		if err := o.free(ctx, s, pass); err != nil {
 			return err
-		} else if needed {
-			pass.Needed++
-			continue
 		}
-		switch err := o.cfg.Store.Delete(ctx, s.ID); {
-		case errors.Is(err, chunkstore.ErrNotFound): // the garbage queue was faster
-		case err != nil:
-			return err
-		default:
-			pass.Freed++
-			o.cfg.Freed(s.Size)
-		}
+	}
+	return nil
+}
+
+// free deletes a chunk that the registry allows to delete, unless it is needed.
+func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) error {
+	if needed, err := o.cfg.Needs(ctx, chunk); err != nil {
+		return err
+	} else if needed {
+		pass.Needed++
+		return nil
+	}
+	switch err := o.cfg.Store.Delete(ctx, chunk.ID); {
+	case errors.Is(err, chunkstore.ErrNotFound): // the garbage queue was faster
+	case err != nil:
+		return err
+	default:
+		pass.Freed++
+		o.cfg.Freed(chunk.Size)
 	}
 	return nil
 }

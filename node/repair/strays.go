@@ -126,6 +126,7 @@ func (a *arrivals) askHolder(ctx context.Context, strays []stray) (doubles []str
 		}
 		if err != nil {
 			a.cfg.Logger.Debug("cannot delete moved chunks yet", "chunk", s.id(), "err", err)
+			a.notes.retry(partID{s.part.Upload, s.part.Number}, false)
 			return doubles
 		}
 		doubles = append(doubles, s)
@@ -173,8 +174,8 @@ func (a *arrivals) offer(ctx context.Context, s stray) error {
 
 // named reports whether the record of a part still is what it was.
 func (a *arrivals) named(p metadata.OwnedPart) (bool, error) {
-	discarded, err := ReadDiscards(a.cfg.Records.Garbage)
-	if err != nil || discarded.Has(p) {
+	discarded, err := NewDiscardFilter(a.cfg.Records).Has(p)
+	if err != nil || discarded {
 		return false, err
 	}
 	parts, err := a.cfg.Records.PartRows(p.Upload, int(p.Number)-1, 1)

@@ -1,0 +1,30 @@
+package catalog
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+func TestLayoutsDecodeInPlace(t *testing.T) {
+	parts, err := allParts(newVariedBench(t).db, nil, 1000)
+	if err != nil || len(parts) == 0 {
+		t.Fatal(len(parts), err)
+	}
+	got := layout.Layout{Slots: make([]uint8, maxSlots)}
+	for _, p := range parts {
+		b, err := codec.Encode(func(c *codec.Coder) { codeLayout(c, &p.Layout) })
+		c := &codec.Coder{Decoding: true}
+		allocs := testing.AllocsPerRun(1, func() {
+			c.Buf = b
+			decodeLayoutInPlace(c, &got)
+		})
+		want := p.Layout
+		want.Slots = append([]uint8{}, want.Slots...)
+		if err != nil || c.Err != nil || len(c.Buf) > 0 || allocs > 0 || !reflect.DeepEqual(got, want) {
+			t.Errorf("decoded %+v with %v allocations and %d bytes left, %v, %v; want %+v", got, allocs, len(c.Buf), err, c.Err, want)
+		}
+	}
+}

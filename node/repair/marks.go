@@ -1,0 +1,39 @@
+package repair
+
+import (
+	"hash/maphash"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+const (
+	chunksPerWord = 4       // 2 bytes per chunk: about 0.5% false positives
+	minMarkWords  = 1 << 13 // so that small drives have almost none
+)
+
+// marks is a Bloom filter of chunks, with all bits of a chunk in one word. A false positive hides
+// an unreferenced chunk from one walk only, because each filter has its own seed.
+type marks struct {
+	seed  maphash.Seed
+	words []uint64
+}
+
+func newMarks(chunks int) marks {
+	return marks{maphash.MakeSeed(), make([]uint64, max(minMarkWords, chunks/chunksPerWord))}
+}
+
+func (m marks) locate(id layout.ChunkID) (word *uint64, mask uint64) {
+	h := maphash.Comparable(m.seed, id)
+	mask = 1<<(h&63) | 1<<(h>>6&63) | 1<<(h>>12&63) | 1<<(h>>18&63) | 1<<(h>>24&63)
+	return &m.words[(h>>32)*uint64(len(m.words))>>32], mask
+}
+
+func (m marks) add(id layout.ChunkID) {
+	word, mask := m.locate(id)
+	*word |= mask
+}
+
+func (m marks) has(id layout.ChunkID) bool {
+	word, mask := m.locate(id)
+	return *word&mask == mask
+}

@@ -1,0 +1,205 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// A healer that has a Walker does not scan all records periodically. Its routine pass reads the
+// parts that the registry's index lists for its slots, and those in its notes. Such a pass never
+// settles a slot: only a Sweep, which reads the primary rows, can tell that nothing is missing.
+
+var errNoIndex = errors.New("the registry's index is incomplete")
+
+// routine decides which pass a healer makes next. It belongs to the healer's Run.
+type routine struct {
+	*Healer
+	held     map[slotID]bool       // slots that the store has, or had before a move that is not settled
+	released []layout.RegistryTime // when the chunks of slots that it gave up may be freed
+
+	blockedUntil time.Time    // the back-off after a pass that got nowhere
+	blockedIn    *layout.View // of that pass
+}
+
+// next makes the pass that is due, if any.
+func (r *routine) next(ctx context.Context) (Healed, error) {
+	if r.walker == nil {
+		return r.Sweep(ctx)
+	}
+	view := r.cfg.View()
+	if r.mayFreeSlots(view) {
+		r.notes.wantSweep(false)
+	}
+	sweep, fresh := r.notes.state()
+	if sweep || len(r.unsettled()) > 0 {
+		return r.Sweep(ctx)
+	}
+	if !fresh && r.backsOff(view) {
+		return Healed{}, nil
+	}
+	began := time.Now()
+	p, err := r.healKnown(ctx, view)
+	if errors.Is(err, errNoIndex) {
+		return r.Sweep(ctx)
+	}
+	r.blockedUntil, r.blockedIn = time.Time{}, view
+	if h := p.healed; err == nil && h.Recorded+h.Rebuilt+h.Widened == 0 {
+		r.blockedUntil = began.Add(idleFactor * counted(p.worked, p.rows))
+	}
+	return p.healed, err
+}
+
+// backsOff reports whether it is too early to repeat a pass that got nowhere. Any change of the
+// drives or groups ends the back-off.
+func (r *routine) backsOff(view *layout.View) bool {
+	return time.Now().Before(r.blockedUntil) && view.Topology == r.blockedIn.Topology && maps.Equal(view.Stores, r.blockedIn.Stores)
+}
+
+// mayFreeSlots reports, once, that the grace period has passed for a slot that left this store.
+func (r *routine) mayFreeSlots(view *layout.View) bool {
+	now, grace := r.cfg.Now(), layout.RegistryTime(r.cfg.Grace.Milliseconds())
+	held := r.heldSlots(view)
+	for id := range r.held {
+		for g := range layout.Successors(view.Groups, id.group) {
+			switch {
+			case r.holds(g, id.slot):
+			case g.Unsettled(id.slot):
+				held[slotID{g.ID, id.slot}] = true
+			default:
+				r.released = append(r.released, g.Move(id.slot).Settled+grace)
+			}
+		}
+	}
+	r.held = held
+	waiting := len(r.released)
+	r.released = slices.DeleteFunc(r.released, func(t layout.RegistryTime) bool { return t <= now })
+	return len(r.released) < waiting
+}
+
+func (h *Healer) holds(g layout.Group, slot uint8) bool {
+	return g.Slots[slot] == h.cfg.Self || slices.Contains(g.Formers(slot), h.cfg.Self)
+}
+
+func (h *Healer) heldSlots(view *layout.View) map[slotID]bool {
+	held := map[slotID]bool{}
+	for _, g := range view.Groups {
+		for slot := range g.Slots {
+			if h.holds(g, uint8(slot)) {
+				held[slotID{g.ID, uint8(slot)}] = true
+			}
+		}
+	}
+	return held
+}
+
+// healKnown makes a routine pass.
+func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err error) {
+	h.turn.Lock()
+	defer h.turn.Unlock()
+	p, taken := h.newPass(&arrivals{Healer: h}), h.notes.take(false)
+	defer func() {
+		if err != nil {
+			h.notes.putBack(taken)
+		}
+	}()
+	noted, err := h.notedParts(ctx, taken)
+	if err != nil {
+		return p, err
+	}
+	for _, id := range h.recordedSlots(view) {
+		if err := p.readPending(ctx, view, id, noted); err != nil {
+			return p, err
+		}
+	}
+	if err := p.readNoted(ctx, slices.Collect(maps.Keys(noted))); err != nil {
+		return p, err
+	}
+	if err := p.finish(ctx); err != nil {
+		return p, err
+	}
+	// The noted parts stand for those that did not fit. Once they can be healed, try the others.
+	if taken.unlisted > 0 && (p.healed.Rebuilt > 0 || p.healed.Left == 0) {
+		h.notes.wantSweep(true)
+	}
+	last, _ := h.Last()
+	p.healed.Chunks, p.healed.Left = max(last.Chunks, p.healed.Chunks), p.healed.Left+taken.unlisted
+	h.finished(p.healed, p.arrivals.made)
+	return p, nil
+}
+
+// notedParts returns the parts of the notes, including those in the labels of unmarked chunks,
+// which may be strays.
+func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, error) {
+	parts := map[partID]bool{}
+	maps.Copy(parts, n.parts)
+	for chunks := range slices.Chunk(n.unmarked, listPage) {
+		began := time.Now()
+		for _, id := range chunks {
+			info, err := h.cfg.Store.Stat(ctx, id)
+			if err != nil {
+				continue // deleted meanwhile, or damaged, which the scrub finds
+			}
+			if upload, number, err := h.walker.cfg.Owner(info.Label); err == nil {
+				parts[partID{upload, number}] = true
+			}
+		}
+		if err := rest(ctx, time.Since(began)); err != nil {
+			return nil, err
+		}
+	}
+	return parts, nil
+}
+
+// recordedSlots returns the slots under which the index lists this store's work. Records keep the
+// group that they were written with, so these include the groups that its own were split from.
+func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
+	for _, recorded := range view.Groups {
+		from := len(slots)
+		for g := range layout.Successors(view.Groups, recorded.ID) {
+			for slot, holder := range g.Slots {
+				if id := (slotID{recorded.ID, uint8(slot)}); holder == h.cfg.Self && !slices.Contains(slots[from:], id) {
+					slots = append(slots, id)
+				}
+			}
+		}
+	}
+	return slots
+}
+
+// readPending reads the parts that the index lists for a slot, except noted ones and those in
+// another store's half of a split group.
+func (p *pass) readPending(ctx context.Context, view *layout.View, id slotID, noted map[partID]bool) error {
+	return p.read(ctx, func(after *metadata.OwnedPart) ([]metadata.OwnedPart, error) {
+		parts, indexed, err := p.walker.cfg.Records.PendingParts(id.group, id.slot, after, healPage)
+		if err == nil && !indexed {
+			err = errNoIndex
+		}
+		return parts, err
+	}, func(part metadata.OwnedPart) bool {
+		g, known := view.GroupOf(part.Layout)
+		return known && int(id.slot) < len(g.Slots) && g.Slots[id.slot] == p.cfg.Self && !noted[partID{part.Upload, part.Number}]
+	})
+}
+
+// readNoted reads the parts that still exist.
+func (p *pass) readNoted(ctx context.Context, ids []partID) error {
+	return p.read(ctx, func(*metadata.OwnedPart) (page []metadata.OwnedPart, _ error) {
+		for ; len(ids) > 0 && len(page) < healPage; ids = ids[1:] {
+			id := ids[0]
+			rows, err := p.cfg.Records.PartRows(id.upload, int(id.number)-1, 1)
+			if err != nil {
+				return nil, err
+			}
+			if len(rows) > 0 && rows[0].Number == id.number {
+				page = append(page, metadata.OwnedPart{Upload: id.upload, Part: rows[0]})
+			}
+		}
+		return page, nil
+	}, nil)
+}

@@ -1,0 +1,265 @@
+package repair
+
+import (
+	"context"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+const (
+	walkPage = 4096 // rows or chunks between two rests
+	// maxVerdicts is how many attempts go into one call of Collectable, which may scan all parts.
+	maxVerdicts = 1 << 20
+)
+
+// walk is one scan of a Walker. It marks the chunks that the records place on each drive, and
+// notes those that are missing. What is left unmarked is an orphan, a stray, or being written.
+type walk struct {
+	*Walker
+	heals    bool // the healers get what it finds
+	first    bool // of those that heal
+	began    layout.RegistryTime
+	checks   map[layout.StoreID]*driveCheck
+	discards *DiscardFilter
+
+	rows, chunks int
+	worked       time.Duration
+}
+
+// driveCheck is what one walk knows of one drive.
+type driveCheck struct {
+	*drive
+	request *orphanRequest // nil: the drive did not ask
+	marks   marks
+	found   findings
+	unnamed []layout.ChunkID // all unmarked chunks, if the drive asked
+}
+
+// newWalk takes the waiting requests.
+func (w *Walker) newWalk(heals bool) *walk {
+	w.mu.Lock()
+	requests, first := w.requests, heals && w.last.Began.IsZero()
+	w.requests = map[*drive]*orphanRequest{}
+	w.mu.Unlock()
+	k := &walk{
+		Walker: w, heals: heals, first: first, began: w.cfg.Now(),
+		checks: map[layout.StoreID]*driveCheck{}, discards: NewDiscardFilter(w.cfg.Garbage),
+	}
+	for _, d := range w.drives {
+		if r := requests[d]; heals || r != nil {
+			k.checks[d.healer.cfg.Self] = &driveCheck{drive: d, request: r, marks: newMarks(d.chunks())}
+		}
+	}
+	return k
+}
+
+// run walks and hands out the results. An error of the orphan step goes only to those who asked.
+func (k *walk) run(ctx context.Context) error {
+	err := k.readRecords(ctx)
+	for _, c := range k.checks {
+		if err == nil {
+			err = k.readIndex(ctx, c)
+		}
+		if err == nil && k.heals {
+			c.healer.receive(c.found)
+		}
+	}
+	refused := err
+	if err == nil {
+		refused = k.judge(ctx)
+	}
+	for _, c := range k.checks {
+		if c.request != nil {
+			c.request.err = refused
+			close(c.request.done)
+		}
+	}
+	return err
+}
+
+// rest counts the work since began, and rests: as long if somebody waits, else much longer.
+func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
+	took := time.Since(began)
+	k.worked += took
+	if k.hurried() {
+		return rest(ctx, counted(took, rows))
+	}
+	return rest(ctx, restFactor*counted(took, rows))
+}
+
+func (k *walk) hurried() bool {
+	_, urgent := k.asked()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, c := range k.checks {
+		urgent = urgent || c.request != nil && c.request.urgent
+	}
+	return urgent || k.first
+}
+
+func (k *walk) readRecords(ctx context.Context) error {
+	page := make([]metadata.OwnedPart, healPage)
+	var last metadata.OwnedPart
+	began := time.Now()
+	for after := (*metadata.OwnedPart)(nil); ; after = &last {
+		n, err := k.cfg.Records.ReadLayouts(after, page)
+		if err != nil || n == 0 {
+			k.worked += time.Since(began)
+			return err
+		}
+		view := k.cfg.View()
+		for i := range page[:n] {
+			if err := k.check(view, &page[i]); err != nil {
+				return err
+			}
+		}
+		last.Upload, last.Number = page[n-1].Upload, page[n-1].Number
+		if k.rows += n; n < len(page) {
+			continue
+		}
+		if len(page) < walkPage { // small registries need no large page
+			page = make([]metadata.OwnedPart, walkPage)
+		}
+		if err := k.rest(ctx, began, n); err != nil {
+			return err
+		}
+		began = time.Now()
+	}
+}
+
+// check compares one part with the drives. If its group is unknown, its chunks stay unmarked,
+// which is safe: only Collectable decides that a chunk may be deleted.
+func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
+	group, known := view.GroupOf(p.Layout)
+	if !known {
+		return nil
+	}
+	for i, slot := range p.Layout.Slots {
+		if group.Unsettled(slot) {
+			for _, former := range group.Formers(slot) {
+				if c := k.checks[former]; c != nil {
+					c.marks.add(p.Layout.Chunk(i))
+				}
+			}
+		}
+		c := k.checks[group.Slots[slot]]
+		if c == nil {
+			continue
+		}
+		c.marks.add(p.Layout.Chunk(i))
+		c.found.chunks++
+		if k.heals && !group.Unsettled(slot) { // else the healer is scanning for that slot
+			if err := k.checkChunk(c, p, i, group.Scheme); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkChunk notes a part if its chunk i needs the healer. That includes work that the index
+// should list anyway, so a missing index row only delays it.
+func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, full layout.Scheme) error {
+	l := &p.Layout
+	size, there := c.healer.cfg.Store.Size(l.Chunk(i))
+	var list *[]partID
+	switch {
+	case l.IsDurable(i) && (!there || size != l.Scheme.ChunkSize(l.Size)):
+		list = &c.found.lost
+	case !l.IsDurable(i) || i == 0 && l.Narrow(full):
+		list = &c.found.pending
+	}
+	if list == nil || len(*list) > maxNotes {
+		return nil
+	}
+	discarded, err := k.discards.Has(*p)
+	if err == nil && !discarded {
+		*list = append(*list, partID{p.Upload, p.Number})
+	}
+	return err
+}
+
+// readIndex finds the unmarked chunks of a drive.
+func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
+	for after := (layout.ChunkID{}); ; {
+		began := time.Now()
+		page := c.healer.cfg.Store.Index(after, walkPage)
+		if len(page) == 0 {
+			c.marks = marks{}
+			return nil
+		}
+		for _, info := range page {
+			if c.marks.has(info.ID) {
+				continue
+			}
+			if c.request != nil {
+				c.unnamed = append(c.unnamed, info.ID)
+			}
+			// A chunk that is newer than the walk is probably unmarked for that reason.
+			if info.ID.Attempt.Began() <= k.began && len(c.found.unmarked) <= maxNotes {
+				c.found.unmarked = append(c.found.unmarked, info.ID)
+			}
+		}
+		if k.chunks += len(page); c.request != nil {
+			c.request.pass.Chunks += len(page)
+		}
+		after = page[len(page)-1].ID
+		if err := k.rest(ctx, began, len(page)); err != nil {
+			return err
+		}
+	}
+}
+
+// judge asks the registry which of the unmarked chunks may be deleted, for all drives together.
+func (k *walk) judge(ctx context.Context) error {
+	began := time.Now()
+	defer func() { k.worked += time.Since(began) }()
+	var attempts []layout.AttemptID
+	var parts []verdictPart
+	for _, c := range k.checks {
+		if c.request != nil {
+			c.request.pass.Unnamed = len(c.unnamed)
+		}
+		for left := c.unnamed; len(left) > 0; {
+			some := left[:min(len(left), maxVerdicts-len(attempts))]
+			left, parts = left[len(some):], append(parts, verdictPart{c.request, some})
+			for _, id := range some {
+				attempts = append(attempts, id.Attempt)
+			}
+			if len(attempts) < maxVerdicts {
+				continue
+			}
+			if err := k.ask(ctx, attempts, parts); err != nil {
+				return err
+			}
+			attempts, parts = attempts[:0], nil
+		}
+	}
+	return k.ask(ctx, attempts, parts)
+}
+
+// verdictPart is one drive's share of a call of Collectable.
+type verdictPart struct {
+	request *orphanRequest
+	chunks  []layout.ChunkID
+}
+
+func (k *walk) ask(ctx context.Context, attempts []layout.AttemptID, parts []verdictPart) error {
+	if len(attempts) == 0 {
+		return nil
+	}
+	free, err := k.cfg.Records.Collectable(ctx, attempts)
+	if err != nil {
+		return err
+	}
+	for _, p := range parts {
+		for _, id := range p.chunks {
+			if free[id.Attempt] {
+				p.request.free = append(p.request.free, id)
+			}
+		}
+	}
+	return nil
+}

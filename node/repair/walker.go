@@ -1,0 +1,200 @@
+package repair
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// WalkRecords is what a Walker needs of the registry.
+type WalkRecords interface {
+	ReadLayouts(after *metadata.OwnedPart, page []metadata.OwnedPart) (int, error)
+	PendingParts(group layout.GroupID, slot uint8, after *metadata.OwnedPart, limit int) (parts []metadata.OwnedPart, indexed bool, err error)
+	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
+}
+
+// WalkerConfig configures a Walker. All fields are required.
+type WalkerConfig struct {
+	Records WalkRecords
+	Garbage GarbageLister
+	View    func() *layout.View
+	Now     func() layout.RegistryTime
+	// Owner reads the part from the label of a chunk.
+	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
+	// Interval is the shortest time between two walks for the healers.
+	Interval time.Duration
+	Logger   *slog.Logger
+}
+
+// Walker compares all drives of a node with the part records, in one scan. It reads only the
+// registry and the drives' in-memory indexes, and changes nothing: each drive's Healer and Orphans
+// act on what it finds, so a slow drive holds up no other. It is safe for concurrent use.
+type Walker struct {
+	cfg    WalkerConfig
+	drives []*drive
+	wake   chan struct{}
+
+	mu       sync.Mutex
+	requests map[*drive]*orphanRequest // for the next walk
+	last     Walked
+}
+
+// Walked describes the last complete walk for the healers.
+type Walked struct {
+	Began  time.Time     // zero: there was none
+	Parts  int           // rows read
+	Worked time.Duration // without the rests
+}
+
+// drive is a store that takes part in walks.
+type drive struct {
+	healer *Healer
+	chunks func() int
+}
+
+// orphanRequest asks the next walk for the orphans of a drive.
+type orphanRequest struct {
+	urgent bool
+	done   chan struct{} // closed once the fields below are set
+
+	pass Pass             // with Chunks and Unnamed
+	free []layout.ChunkID // that the registry allows to delete
+	err  error
+}
+
+const (
+	// idleFactor is how many times its working time passes between the starts of routine scans.
+	idleFactor = 100
+	// maxRowTime bounds the working time that counts for a row or chunk. Without it, a stall of the
+	// machine during a short scan would delay the next by 100 times the stall.
+	maxRowTime = 20 * time.Microsecond
+	// firstWalk is how long after the start the first walk begins at the latest. It gives the
+	// registry time to catch up, and the other nodes time to start.
+	firstWalk = time.Minute
+	// walkRetry is the longest pause after a failed walk.
+	walkRetry = 10 * time.Second
+)
+
+// counted is the working time by which a scan of so many rows is paced.
+func counted(worked time.Duration, rows int) time.Duration {
+	return min(worked, time.Duration(rows)*maxRowTime)
+}
+
+// NewWalker returns a Walker without drives.
+func NewWalker(cfg WalkerConfig) *Walker {
+	return &Walker{cfg: cfg, wake: make(chan struct{}, 1), requests: map[*drive]*orphanRequest{}}
+}
+
+// Add includes a drive in the walks, and makes its workers rely on them instead of their own
+// periodic scans. chunks returns how many chunks the drive has. Call Add before any of them runs.
+func (w *Walker) Add(h *Healer, o *Orphans, chunks func() int) {
+	d := &drive{healer: h, chunks: chunks}
+	w.drives = append(w.drives, d)
+	h.walker, o.walker, o.drive = w, w, d
+}
+
+// Last describes the last complete walk for the healers.
+func (w *Walker) Last() Walked {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.last
+}
+
+// Run walks until ctx ends: for the healers once per interval, and when a drive asks for its
+// orphans. Only the first walk and urgent requests are not paced by idleFactor.
+func (w *Walker) Run(ctx context.Context) error {
+	healAt := time.Now().Add(min(w.cfg.Interval, firstWalk))
+	var pacedAt time.Time
+	for w.await(ctx, healAt, pacedAt) == nil {
+		began := time.Now()
+		heals := !began.Before(healAt)
+		k := w.newWalk(heals)
+		err := k.run(ctx)
+		pacedAt = began.Add(idleFactor * counted(k.worked, k.rows+k.chunks))
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			w.cfg.Logger.Log(ctx, levelOf(err), "drive audit failed; will retry", "err", err)
+			pacedAt = time.Now().Add(min(w.cfg.Interval, walkRetry))
+			if heals {
+				healAt = pacedAt
+			}
+		case heals:
+			healAt = began.Add(w.cfg.Interval)
+			w.mu.Lock()
+			w.last = Walked{Began: began, Parts: k.rows, Worked: k.worked}
+			w.mu.Unlock()
+		}
+	}
+	return nil
+}
+
+// await returns when the next walk is due.
+func (w *Walker) await(ctx context.Context, healAt, pacedAt time.Time) error {
+	if !w.Last().Began.IsZero() && healAt.Before(pacedAt) {
+		healAt = pacedAt
+	}
+	for ctx.Err() == nil {
+		due := healAt
+		switch asked, urgent := w.asked(); {
+		case urgent:
+			return nil
+		case asked && pacedAt.Before(due):
+			due = pacedAt
+		}
+		select {
+		case <-ctx.Done():
+		case <-w.wake:
+		case <-time.After(time.Until(due)):
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
+// asked reports whether any drive waits for the next walk, and whether any does so urgently.
+func (w *Walker) asked() (asked, urgent bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range w.requests {
+		urgent = urgent || r.urgent
+	}
+	return len(w.requests) > 0, urgent
+}
+
+// orphansOf waits for a walk that begins after the call, and returns the orphans that it found on
+// a drive. A signal on hurry makes the request urgent.
+func (w *Walker) orphansOf(ctx context.Context, d *drive, urgent bool, hurry <-chan struct{}) (Pass, []layout.ChunkID, error) {
+	if d.chunks() == 0 {
+		return Pass{}, nil, nil
+	}
+	r := &orphanRequest{urgent: urgent, done: make(chan struct{})}
+	w.mu.Lock()
+	w.requests[d] = r
+	w.mu.Unlock()
+	for {
+		signal(w.wake)
+		select {
+		case <-ctx.Done():
+			return Pass{}, nil, ctx.Err()
+		case <-r.done:
+			return r.pass, r.free, r.err
+		case <-hurry:
+			w.mu.Lock()
+			r.urgent = true
+			w.mu.Unlock()
+		}
+	}
+}
+
+// signal leaves a token in a channel that has room for one.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
