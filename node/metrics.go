@@ -116,7 +116,7 @@ func newMetrics(n *Node) *metrics {
 	m.gauge("partstore_gc_waiting_bytes", "Payload bytes on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
 		return float64(n.ownGarbage().Bytes)
 	})
-	m.gauge("partstore_gc_unnamed_chunks", "Chunks on this node that no record referenced in the last orphan scan, including chunks that were being written.", func() float64 {
+	m.gauge("partstore_gc_unnamed_chunks", "Chunks on this node that no record placed on their drive in the last orphan scan, including chunks that were being written or had moved.", func() float64 {
 		unnamed := 0
 		for _, s := range n.ownStores() {
 			last, _ := s.orphans.Last()
