@@ -185,6 +185,31 @@ func TestRoutinePassReadsOnlyPartsWithWork(t *testing.T) {
 	}
 }
 
+// The index keeps the recorded group. Here one half has moved a slot to another drive, so the
+// first drive must take only the rows of the other half.
+func TestRoutinePassFollowsSplits(t *testing.T) {
+	b := newWalkBench(t, metadata.Version7)
+	for range 20 {
+		b.putWithout(2)
+	}
+	whole := b.view.Groups[0]
+	first, second := whole, whole
+	first.ID, second.ID, second.Slots = 1, 2, slices.Clone(whole.Slots)
+	second.Slots[2] = storeID(40)
+	whole.Ended, whole.Slots, whole.Halves = true, nil, 1
+	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{whole, first, second}}
+	own := 0
+	for _, p := range b.parts {
+		if layout.Resolve(b.view.Groups, p.Layout) == first.ID {
+			own++
+		}
+	}
+	if own == 0 || own == len(b.parts) {
+		t.Fatalf("%d of %d parts are in the first half", own, len(b.parts))
+	}
+	b.wantPass(2, Healed{Rebuilt: own})
+}
+
 func TestHealerScansWithoutACompleteIndex(t *testing.T) {
 	for _, v := range []metadata.Version{metadata.Version6, metadata.Version7} {
 		b := newWalkBench(t, v)
