@@ -54,7 +54,7 @@ func TestLockSettingsOfABucket(t *testing.T) {
 		{BucketChange{DefaultRetention: &DefaultRetention{Mode: Compliance}}, ErrInvalid},
 		{BucketChange{DefaultRetention: &DefaultRetention{Mode: Compliance, Days: 1, Years: 1}}, ErrInvalid},
 		{BucketChange{DefaultRetention: &DefaultRetention{Mode: Compliance, Years: MaxRetentionYears + 1}}, ErrInvalid},
-		{BucketChange{Quota: &Quota{Bytes: -1}}, ErrInvalid},
+		{BucketChange{Quota: &Quota{Bytes: -2}}, ErrInvalid},
 		{BucketChange{}, nil},
 	} {
 		c.change.Bucket = "b"
