@@ -71,6 +71,9 @@ type DiskConfig struct {
 	// SegmentBytes is the length at which a segment is full. Default 256 MiB.
 	SegmentBytes int64
 
+	// OpenSegments is how many segments are kept open for reading. Default 1024.
+	OpenSegments int
+
 	// OnFence, if set, is called once, with the reason, when the store fences
 	// itself; it must not block. It is not called for a store that was already
 	// fenced when it was opened.
@@ -90,6 +93,9 @@ func (c DiskConfig) withDefaults() DiskConfig {
 	}
 	if c.SegmentBytes == 0 {
 		c.SegmentBytes = defaultSegmentBytes
+	}
+	if c.OpenSegments <= 0 {
+		c.OpenSegments = maxOpenFiles
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -166,7 +172,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 		ghosts: map[layout.ChunkID][]tombstone{},
 	}
 	d.unclaimed = sync.NewCond(&d.mu)
-	d.files.limit = maxOpenFiles
+	d.files.limit = int64(cfg.OpenSegments)
 	d.closing, d.stop = context.WithCancel(context.Background())
 	for _, l := range []*lane{&d.short, &d.long} {
 		l.disk, l.commits.do = d, l.write

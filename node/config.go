@@ -34,7 +34,8 @@ type Config struct {
 
 	// StoreDirs are directories of further stores, each on a drive of its own,
 	// besides the one in DataDir. They must exist; an empty one gets a store. At
-	// most cluster.MaxStores - 1.
+	// most cluster.MaxCompactStores - 1; before cluster version 7, only cluster.MaxStores
+	// drives are used.
 	StoreDirs []string
 
 	// Name is the operator's name for the node, unique in the cluster. It is
@@ -80,6 +81,10 @@ type Config struct {
 
 	// Scheme for new parts of a new cluster. Default: it follows the stores there are.
 	Scheme layout.Scheme
+
+	// SmallPartLimit is the largest part, in bytes, that this node stores as full copies instead
+	// of erasure coding it; at most layout.SmallPartSize, which applies before cluster version 7.
+	SmallPartLimit int
 
 	// AccessKeyID and SecretAccessKey are the root credential of the client
 	// API. Required, and so is ClusterSecret, unless DataDir keeps them or the node
@@ -259,6 +264,7 @@ func (c Config) WithDefaults() Config {
 	c.AdminLocalAccess = cmp.Or(c.AdminLocalAccess, LocalAccessAuto)
 	c.PeerTLS = cmp.Or(c.PeerTLS, "auto")
 	c.QingStorZone = cmp.Or(c.QingStorZone, "pek3a")
+	c.SmallPartLimit = cmp.Or(c.SmallPartLimit, layout.DefaultCopyLimit)
 	c.MaxBuckets = cmp.Or(c.MaxBuckets, 10_000)
 	c.MaxOpenUploads = cmp.Or(c.MaxOpenUploads, 100_000)
 	c.RegistryTimeout = cmp.Or(c.RegistryTimeout, metadata.DefaultTimeout)
@@ -292,7 +298,7 @@ func (c Config) WithDefaults() Config {
 func (c Config) Validate() error {
 	errDirs := c.checkDirectories() // by the settings alone
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), errDirs}
+	errs := []error{err, c.checkSmallPartLimit(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), errDirs}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))
@@ -302,8 +308,8 @@ func (c Config) Validate() error {
 	if err == nil {
 		errs = append(errs, c.checkProvision())
 	}
-	if len(c.StoreDirs) >= cluster.MaxStores {
-		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), cluster.MaxStores))
+	if len(c.StoreDirs) >= cluster.MaxCompactStores {
+		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), cluster.MaxCompactStores))
 	}
 	if err == nil && (c.AccessKeyID == "" || c.SecretAccessKey == "" || c.ClusterSecret == "") {
 		err = missingSecrets(c.DataDir)
@@ -363,6 +369,13 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("admin token is required when the admin API listens on %s", c.AdminListen))
 	}
 	return errors.Join(errs...)
+}
+
+func (c Config) checkSmallPartLimit() error {
+	if c.SmallPartLimit < 1<<10 || c.SmallPartLimit > layout.SmallPartSize {
+		return fmt.Errorf("small_part_limit must be between 1KiB and %dKiB, but is %d bytes", layout.SmallPartSize>>10, c.SmallPartLimit)
+	}
+	return nil
 }
 
 // minSecret is the least number of bytes of a secret that nobody guesses.

@@ -32,13 +32,21 @@ func TestPeersEncryptUnlessOnLoopback(t *testing.T) {
 }
 
 func TestStoresFitIntoAnAnnouncement(t *testing.T) {
-	c := Config{StoreDirs: make([]string, cluster.MaxStores-1)}
+	c := Config{StoreDirs: make([]string, cluster.MaxCompactStores-1)}
 	if err := c.Validate(); strings.Contains(err.Error(), "store_dirs lists") {
-		t.Errorf("Validate with %d stores = %v", cluster.MaxStores, err)
+		t.Errorf("Validate with %d stores = %v", cluster.MaxCompactStores, err)
 	}
 	c.StoreDirs = append(c.StoreDirs, "one more")
-	if err := c.Validate(); !strings.Contains(err.Error(), "lists 12 directories") {
+	if err := c.Validate(); !strings.Contains(err.Error(), "lists 64 directories") {
 		t.Errorf("Validate with one too many = %v", err)
+	}
+}
+
+func TestTheSmallPartLimitHasBounds(t *testing.T) {
+	for limit, valid := range map[int]bool{-1: false, 0: true, 16: false, 1 << 10: true, 64 << 10: true, 64<<10 + 1: false} {
+		if err := (Config{SmallPartLimit: limit}).Validate(); strings.Contains(err.Error(), "small_part_limit") == valid {
+			t.Errorf("Validate with a limit of %d = %v", limit, err)
+		}
 	}
 }
 

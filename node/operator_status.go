@@ -162,7 +162,7 @@ func (o operator) nodesIn(ctx context.Context, topology metadata.Topology) []adm
 		for _, s := range topology.Stores {
 			if s.Node == m.ID {
 				store := describeStore(topology, s, slots[s.ID], storeState(alive, member, s.ID))
-				store.Full = alive && announced(member, s.ID) == cluster.StoreFull
+				store.Full = alive && member.StoreState(s.ID) == cluster.StoreFull
 				node.Stores = append(node.Stores, store)
 			}
 		}
@@ -193,7 +193,7 @@ func (n *Node) digest(d metadata.Digest) *admin.Digest {
 }
 
 func storeState(alive bool, m cluster.Member, id layout.StoreID) admin.StoreState {
-	switch state := announced(m, id); {
+	switch state := m.StoreState(id); {
 	case !alive || state == 0:
 		return admin.StoreDown
 	case state == cluster.StoreFenced:

@@ -109,16 +109,12 @@ const startRetry = 200 * time.Millisecond
 // that takes, once the node's registry has caught up. Until then the node coordinates no PUT.
 func (n *Node) takeIncarnation(ctx context.Context) error {
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: n.id, Name: n.cfg.Name, Zone: n.cfg.Zone}
-	for _, s := range n.stores {
-		space, err := s.Space()
-		if err != nil {
-			return fmt.Errorf("store: %w", err)
-		}
-		start.Stores = append(start.Stores, metadata.Store{ID: s.ID(), Node: n.id, Zone: n.cfg.Zone, CapacityBytes: space.CapacityBytes})
-	}
 	for {
 		// A node with drives that count has a copy of the registry that does.
 		_, err := n.registry.Members(ctx)
+		if err == nil && start.Stores == nil { // a repeated request must not change
+			start.Stores, err = n.storesToRegister(ctx)
+		}
 		var inc layout.Incarnation
 		if err == nil {
 			inc, err = n.registry.StartNode(ctx, start)

@@ -65,6 +65,7 @@ type storeStatus struct {
 	Fault     string         `json:"fault,omitempty"` // why it is not open, or takes no writes
 	Freed     admin.Amount   `json:"freed"`
 	Scrub     admin.Scrub    `json:"scrub"`
+	Chunks    int            `json:"chunks,omitempty"`
 }
 
 // statusTimeout bounds the question to one node behind a status page.
@@ -107,6 +108,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		}
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
+		x.Chunks = told.Chunks
 	}
 }
 
@@ -155,7 +157,10 @@ func (n *Node) ownStatus() nodeStatus {
 	s.Certificate, s.Backup = n.certificateStatus(), n.backupStatus()
 	s.Heal, s.Scrub, s.Lifecycle = n.healed(), n.scrubbed(), admin.Lifecycle(n.lifecycle.Status())
 	for _, x := range n.ownStores() {
-		told := storeStatus{ID: x.ID(), Dir: x.dir, FreeBytes: n.room(x), Freed: x.freed.amount(), Scrub: x.scrubbed()}
+		told := storeStatus{ID: x.ID(), Dir: x.dir, FreeBytes: n.room(x), Freed: x.freed.amount(), Scrub: x.scrubbed(), Chunks: x.Usage().Chunks}
+		if x.heldBack.Load() {
+			told.Fault = errDriveHeldBack.Error()
+		}
 		if err := x.Fenced(); err != nil {
 			s.Fenced, told.Fault = append(s.Fenced, x.ID()), err.Error()
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -30,7 +31,8 @@ type localStore struct {
 	reencoder *repair.Reencoder
 	scrub     *repair.Scrub
 	freed     freedCounts
-	room      roomLevel // of the last look
+	room      roomLevel   // of the last look
+	heldBack  atomic.Bool // not registered, because the cluster version allows too few drives
 }
 
 // openStores opens the stores of this node. One that cannot be opened is lost to
@@ -66,7 +68,7 @@ func (n *Node) openStores(id datadir.Identity) error {
 
 // watchStores announces the states of this node's stores until ctx ends.
 func (n *Node) watchStores(ctx context.Context) error {
-	var last []cluster.StoreInfo
+	var last, announced []cluster.StoreInfo
 	for {
 		infos := make([]cluster.StoreInfo, len(n.stores))
 		for i, s := range n.stores {
@@ -83,9 +85,10 @@ func (n *Node) watchStores(ctx context.Context) error {
 				n.log.Warn("drive is filling up", "store", s.ID(), "dir", s.dir, "taken", s.room)
 			}
 		}
-		if !slices.Equal(infos, last) {
-			last = infos
-			if err := n.gossip.Update(func(self *cluster.Member) { self.Stores = infos }); err != nil {
+		last = infos
+		if now := n.announcement(infos); !slices.Equal(now, announced) {
+			announced = now
+			if err := n.gossip.Update(func(self *cluster.Member) { self.Stores = now }); err != nil {
 				n.log.Warn("cannot announce drive states to other nodes", "err", err)
 			}
 		}

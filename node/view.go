@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 )
@@ -49,6 +50,9 @@ func (n *Node) refreshView() uint64 {
 		Stores: make(map[layout.StoreID]layout.StoreState, len(topology.Stores)),
 		Groups: topology.Groups, Topology: version,
 	}
+	if n.registry.Knows(metadata.Version7) { // earlier versions refuse a small part that is re-encoded with the full scheme
+		v.CopyLimit = int64(n.cfg.SmallPartLimit)
+	}
 	live := make(map[layout.NodeID]cluster.Member)
 	for _, m := range n.gossip.Members() {
 		if m.Cluster == topology.Cluster {
@@ -60,7 +64,7 @@ func (n *Node) refreshView() uint64 {
 		v.Nodes[m.ID] = layout.NodeState{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive}
 	}
 	for _, s := range topology.Stores {
-		state := experienced(announced(live[s.Node], s.ID), n.avoid.Why(s.ID))
+		state := experienced(live[s.Node].StoreState(s.ID), n.avoid.Why(s.ID))
 		v.Stores[s.ID] = layout.StoreState{
 			ID: s.ID, Node: s.Node,
 			Alive: state != 0, Writable: state == cluster.StoreWritable, Full: state == cluster.StoreFull,
@@ -80,16 +84,6 @@ func experienced(state cluster.StoreState, err error) cluster.StoreState {
 		return cluster.StoreFull
 	case errors.Is(err, chunkstore.ErrFenced):
 		return cluster.StoreFenced
-	}
-	return 0
-}
-
-// announced is the state a member gives of one of its stores, 0 if none.
-func announced(m cluster.Member, id layout.StoreID) cluster.StoreState {
-	for _, s := range m.Stores {
-		if s.ID == id {
-			return s.State
-		}
 	}
 	return 0
 }

@@ -51,7 +51,7 @@ var defaults = serveConfig{node: node.Config{}.WithDefaults(), logFormat: "text"
 var settings = []setting{
 	{key: "data_dir", kind: "path", help: "directory for the node's identity, its copy of the registry and its first drive; required",
 		field: text(func(c *serveConfig) *string { return &c.node.DataDir })},
-	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "additional drives, one directory per drive; each directory must exist, and an empty one is initialized automatically",
+	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives (11 before cluster version 7), one directory per drive; each directory must exist, and an empty one is initialized automatically",
 		field: list(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
 	{key: "name", kind: "text", help: "node name, which must be unique in the cluster and cannot be changed later; default: the host name if it is unique, otherwise a generated name",
 		field: text(func(c *serveConfig) *string { return &c.node.Name })},
@@ -164,6 +164,8 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ScrubPeriod })},
 	{key: "payload_memory", kind: "MiB", help: "memory for request and response bodies, such as 1GiB; a number without a unit is MiB; no single client can use all of it; a request that gets no memory fails with status 503",
 		field: mebibytes(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
+	{key: "small_part_limit", kind: "size", help: "largest object or part that this node stores as full copies instead of erasure coding it, from 1KiB to 64KiB; copies are faster and take more space; existing data is not rewritten; before cluster version 7, the limit is always 64KiB",
+		field: size(func(c *serveConfig) *int { return &c.node.SmallPartLimit })},
 	{key: "stall_timeout", kind: "duration", help: "how long a client can stop sending a request body or reading a response before it is disconnected; a client that is only slow is disconnected only while others wait for the memory that it holds",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.StallTimeout })},
 	{key: "drain_timeout", kind: "duration", help: "how long a node that is shutting down waits for running requests",

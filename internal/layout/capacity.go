@@ -38,7 +38,7 @@ func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) (u Usabl
 		left[domain[i]] += max(bytes(c), 0)
 	}
 	for width := s.Total(); width >= s.FewestStores(); width-- {
-		scheme, _ := narrow(s, width, -1)
+		scheme, _ := narrow(s, width, false)
 		depth := stripeDepth(left, width)
 		u.Payload, u.Raw = u.Payload+depth*int64(scheme.Data), u.Raw+depth*int64(width)
 		for i := range left {

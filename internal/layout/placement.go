@@ -13,8 +13,9 @@ var ErrNoMargin = errors.New("too few writable drives")
 // ErrNoRoom is ErrNoMargin for no other reason than that stores are full.
 var ErrNoRoom = fmt.Errorf("%w: drives are full", ErrNoMargin)
 
-// SmallPartSize is the largest part, in bytes, that is kept as copies (scheme
-// 1+m) instead of being cut up: one block, so one write on each of m+1 stores.
+// SmallPartSize is the largest part, in bytes, that may be kept as copies (scheme
+// 1+m) instead of being cut up: one block, so one write on each of m+1 stores. The state
+// machine depends on it; View.CopyLimit lowers the limit for new parts.
 const SmallPartSize = BlockSize
 
 // Placement is where a new attempt goes.
@@ -39,11 +40,11 @@ func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuor
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	seed := mix(binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:]))
 	group, slots := chooseGroup(v, seed, v.Writable)
-	scheme, ok := schemeFor(group.Scheme, len(slots), size)
+	scheme, ok := schemeFor(group.Scheme, len(slots), v.copies(size))
 	if !ok {
 		lacks := ErrNoMargin
 		roomy, withRoom := chooseGroup(v, seed, v.writableWithRoom)
-		if _, ok := schemeFor(roomy.Scheme, len(withRoom), size); ok {
+		if _, ok := schemeFor(roomy.Scheme, len(withRoom), v.copies(size)); ok {
 			lacks = ErrNoRoom
 		}
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
@@ -95,23 +96,23 @@ func (v *View) startAt(seed uint64) uint64 {
 
 // schemeFor returns the scheme for a part when so many stores of a group take
 // chunks; ok is false if they are too few.
-func schemeFor(full Scheme, stores int, size int64) (s Scheme, ok bool) {
+func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if stores < int(full.Data) {
 		return Scheme{}, false
 	}
-	return narrow(full, stores, size)
+	return narrow(full, stores, copies)
 }
 
 // narrow returns the scheme for a part when so many stores of a group take chunks:
 // the full one if they all do, otherwise as many data shards as leave the parity
-// whole. Small parts are copies. ok is false if no margin would be left.
-func narrow(full Scheme, stores int, size int64) (s Scheme, ok bool) {
+// whole, or one for copies. ok is false if no margin would be left.
+func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if full == SingleCopy {
 		return full, stores >= 1
 	}
 	data := full.Data
 	switch spare := stores - int(full.Parity); {
-	case size >= 0 && size <= SmallPartSize, spare < 1:
+	case copies, spare < 1:
 		data = 1
 	case spare < int(data):
 		data = uint8(spare)
@@ -121,9 +122,9 @@ func narrow(full Scheme, stores int, size int64) (s Scheme, ok bool) {
 }
 
 // ForPart returns the scheme of a part of size bytes, in a group of scheme s,
-// when all its stores are up.
+// when all its stores are up and every small part is stored as copies.
 func (s Scheme) ForPart(size int64) Scheme {
-	full, _ := narrow(s, s.Total(), size)
+	full, _ := narrow(s, s.Total(), isSmall(size))
 	return full
 }
 

@@ -136,6 +136,10 @@ type View struct {
 	Groups []Group // ascending ID, dense from 0
 
 	Topology uint64 // version of what the registry says in it
+
+	// CopyLimit is the largest new part, in bytes, that is stored as copies. Zero means
+	// SmallPartSize, which is also the maximum.
+	CopyLimit int64
 }
 
 // Group returns the group with the given ID, unless it has ended or was split. To find the

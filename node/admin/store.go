@@ -35,6 +35,8 @@ type Store struct {
 	Freed *Amount `json:"freed"`           // since the node started
 	Scrub *Scrub  `json:"scrub"`
 
+	Chunks int `json:"chunks,omitempty"` // in the drive's index; only the node knows
+
 	Duty     string `json:"duty"`             // in, draining, out or dead
 	Reason   string `json:"reason,omitempty"` // for that, if it was decided
 	Version  uint64 `json:"version"`          // of the decision
@@ -42,6 +44,10 @@ type Store struct {
 	Arriving int    `json:"arriving"`         // of those, not known to have all chunks yet
 	Leaving  int    `json:"leaving"`          // held before, whose new store may still need it
 }
+
+// MaxDriveChunks is the most chunks that a drive should hold, because its index is in memory and
+// is read at every start. Nothing is refused above it.
+const MaxDriveChunks = 25_000_000
 
 // RefusedDir is a directory that a node was told to have a store in, and has not.
 type RefusedDir struct {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -16,7 +17,7 @@ const (
 	MaxNameLength = 63
 	MaxZoneLength = 63
 	MaxHostLength = 127
-	MaxStores     = 12
+	MaxStores     = 12 // with their IDs; see MaxCompactStores
 )
 
 // StoreState is what a node says of one of its stores.
@@ -67,7 +68,10 @@ type Member struct {
 	// Host is where the node is reached: a name or an address, without port.
 	Host                            string
 	ClientPort, PeerPort, AdminPort uint16
-	Stores                          []StoreInfo
+	// Stores is empty for another node that uses the compact form. Read it with StoreState.
+	Stores []StoreInfo
+
+	compact []byte // the drives as received in the compact form, or nil
 }
 
 // PeerAddr is the host:port of the member's peer listener.
@@ -91,6 +95,7 @@ const (
 	flagFormed = 1 << iota
 	flagTLS
 	flagPredecessor
+	flagCompact
 )
 
 // encode writes the announcement of m: version, flags, cluster ID, three ports,
@@ -98,10 +103,13 @@ const (
 // byte, then the stores. The node ID is memberlist's node name and not part of
 // it.
 func (m Member) encode() ([]byte, error) {
-	if len(m.Name) > MaxNameLength || len(m.Zone) > MaxZoneLength || len(m.Host) > MaxHostLength || len(m.Stores) > MaxStores {
-		return nil, fmt.Errorf("%w: name, zone, host or drive list too long", errMeta)
+	if len(m.Name) > MaxNameLength || len(m.Zone) > MaxZoneLength || len(m.Host) > MaxHostLength {
+		return nil, fmt.Errorf("%w: name, zone or host too long", errMeta)
 	}
-	var flags byte
+	stores, flags, err := m.encodeStores()
+	if err != nil {
+		return nil, err
+	}
 	if m.Formed {
 		flags |= flagFormed
 	}
@@ -121,18 +129,30 @@ func (m Member) encode() ([]byte, error) {
 	for _, s := range []string{m.Name, m.Zone, m.Host} {
 		b = append(append(b, byte(len(s))), s...)
 	}
+	return append(b, stores...), nil
+}
+
+// encodeStores returns the list of drives, and the flag of its form.
+func (m Member) encodeStores() (b []byte, flag byte, err error) {
+	switch {
+	case m.compact != nil:
+		return m.compact, flagCompact, nil
+	case len(m.Stores) > MaxStores:
+		b, err = encodeCompact(m.Stores)
+		return b, flagCompact, err
+	}
 	b = append(b, byte(len(m.Stores)))
 	for _, s := range m.Stores {
 		b = append(append(b, s.ID[:]...), byte(s.State))
 	}
-	return b, nil
+	return b, 0, nil
 }
 
 // decodeMember reads what encode wrote. It rejects every other input.
 func decodeMember(id layout.NodeID, b []byte) (Member, error) {
 	m := Member{ID: id}
 	const fixed = 2 + 16 + 3*2
-	if len(b) < fixed || b[0] != metaVersion || b[1] > flagFormed|flagTLS|flagPredecessor {
+	if len(b) < fixed || b[0] != metaVersion || b[1] > flagFormed|flagTLS|flagPredecessor|flagCompact {
 		return Member{}, fmt.Errorf("%w: %d bytes", errMeta, len(b))
 	}
 	flags := b[1]
@@ -153,6 +173,13 @@ func decodeMember(id layout.NodeID, b []byte) (Member, error) {
 		}
 		end := 1 + int(b[0])
 		*s, b = string(b[1:end]), b[end:]
+	}
+	if flags&flagCompact != 0 {
+		if !validCompact(b) {
+			return Member{}, fmt.Errorf("%w: truncated drive list", errMeta)
+		}
+		m.compact = slices.Clone(b)
+		return m, nil
 	}
 	const storeSize = 16 + 1
 	if len(b) < 1 || b[0] > MaxStores || len(b) != 1+int(b[0])*storeSize {

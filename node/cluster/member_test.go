@@ -62,6 +62,10 @@ func FuzzDecodeMember(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(b)
+	if b, err = memberWithDrives(MaxCompactStores).encode(); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(b)
 	f.Add([]byte{metaVersion})
 	f.Add(append(append([]byte{metaVersion}, make([]byte, 23)...), bytes.Repeat([]byte{255}, 512)...)) // a name as long as its length can say
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -278,10 +278,17 @@ func (o *opener) change(change func(*Identity)) error {
 	return o.Change(change)
 }
 
+// Limits of the segment files that stay open, so that many drives need no more file descriptors than 12.
+const (
+	openSegmentsPerDrive = 1024
+	openSegmentsPerNode  = 12 * openSegmentsPerDrive
+)
+
 func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.Disk, error) {
 	cfg := chunkstore.DiskConfig{
 		Dir: dir, ID: id, Make: makeIt, Cluster: o.Identity.Cluster, FS: o.FS, Logger: o.Logger,
 		ReserveBytes: reserve(dir),
+		OpenSegments: min(openSegmentsPerDrive, openSegmentsPerNode/(1+len(o.Dirs))),
 		OnFence:      func(err error) { o.OnFence(id, err) },
 	}
 	if o.Observer != nil {

@@ -39,9 +39,10 @@ func (h *Healer) recorded(l layout.Layout) original {
 
 // schemeNow is the scheme under which a part would be stored anew.
 func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
-	for _, g := range h.cfg.View().Groups {
+	view := h.cfg.View()
+	for _, g := range view.Groups {
 		if !g.Old && !g.Ended {
-			return g.Scheme.ForPart(l.Size)
+			return view.SchemeOf(g.Scheme, l.Size)
 		}
 	}
 	return l.Scheme
@@ -59,12 +60,9 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from origina
 	if err != nil {
 		return 0, err
 	}
-	place, err := layout.Place(w.cfg.View(), id, p.Layout.Size) // after the attempt began: a slot that moves later refuses it
-	if errors.Is(err, layout.ErrNoMargin) || err == nil && place.Scheme != place.Group.Scheme.ForPart(p.Layout.Size) {
+	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // after the attempt began: a slot that moves later refuses it
+	if !ok {
 		return 0, errNoWholeGroup
-	}
-	if err != nil {
-		return 0, err
 	}
 	wide := layout.Layout{Attempt: id, Scheme: place.Scheme, Size: p.Layout.Size, Group: place.Group.ID, Slots: place.Slots}
 	moved = movedAnew(wide.Size, wide.Scheme)

@@ -404,7 +404,7 @@ func (m *model) storeAnew(x WidenedPart, any bool) error {
 	switch p, found := parts[x.Number]; {
 	case !found || p.Layout.Attempt != x.Attempt:
 		return ErrPartChanged
-	case p.Size <= layout.SmallPartSize, any && m.slots.purposes[x.Layout.Group].Scheme != m.slots.class.Scheme,
+	case p.Size == 0, p.Size <= layout.SmallPartSize && m.version < Version7, any && m.slots.purposes[x.Layout.Group].Scheme != m.slots.class.Scheme,
 		!any && !p.Layout.Narrow(m.slots.purposes[p.Layout.Group].Scheme):
 		return ErrInvalid
 	case m.slots.forget(x.Layout).Durable != x.Layout.Durable, m.refused[x.Layout.Attempt.String()] != nil:

@@ -81,6 +81,12 @@ func (m *Machine) storedAnew(x WidenedPart, may func(old Part) bool) (Result, er
 func (x *WidenedPart) isFull(m *Machine, p Part) bool {
 	size := p.Layout.Size
 	p.Layout = x.Layout
-	return size > 0 && x.Layout.Size == size && m.partIsValid(&p) && // so both groups exist
-		x.Layout.DurableCount() == x.Layout.Scheme.Total() && x.Layout.Scheme == m.groups[x.Layout.Group].Scheme.ForPart(size)
+	if size <= 0 || x.Layout.Size != size || !m.partIsValid(&p) || x.Layout.DurableCount() != x.Layout.Scheme.Total() {
+		return false
+	}
+	group := m.groups[x.Layout.Group].Scheme // the group exists, because the part is valid
+	if m.meta.version() < Version7 {         // a small part must be copies
+		return x.Layout.Scheme == group.ForPart(size)
+	}
+	return group.IsFull(x.Layout.Scheme, size)
 }

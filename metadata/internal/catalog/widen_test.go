@@ -129,3 +129,23 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	want(ErrSlotsMoved, func(x *widenPart) { x.Layout.Attempt = stale })
 	want(nil, func(*widenPart) {})
 }
+
+// A small part may always be widened to copies, and from version 7 also to its group's scheme.
+func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
+	for _, version := range []Version{Version6, Version7} {
+		for scheme, accepted := range map[layout.Scheme]bool{{Data: 1, Parity: 2}: true, {Data: 4, Parity: 2}: version == Version7, {Data: 3, Parity: 2}: false} {
+			b := newStockedBench(t)
+			b.must(&RaiseVersion{To: version})
+			ref, p := b.open(1, "k"), testPart(0, layout.SmallPartSize, b.attempt(1))
+			p.Layout.Scheme, p.Layout.Slots, p.Layout.Durable = layout.Scheme{Data: 1, Parity: 1}, []uint8{0, 1}, 0b11
+			b.must(commitOf(ref, p))
+			x := wider(ref.ID, p, b.attempt(2))
+			x.Layout.Scheme, x.Layout.Slots, x.Layout.Durable = scheme, x.Layout.Slots[:scheme.Total()], 1<<scheme.Total()-1
+			if accepted {
+				b.must(x)
+			} else {
+				b.want(x, ErrInvalid)
+			}
+		}
+	}
+}
