@@ -22,3 +22,17 @@ func (o operator) RegistryCapacity(ctx context.Context) (admin.RegistryCapacity,
 		SnapshotBytes: c.SnapshotBytes, MemoryBytes: c.MemoryBytes, AppliedIndex: c.AppliedIndex,
 	}, err
 }
+
+// Reindex implements admin.IndexService.
+func (o operator) Reindex(ctx context.Context) error {
+	return o.registry.Reindex(ctx)
+}
+
+// indexBuild is nil unless the index is being built.
+func (o operator) indexBuild() *admin.IndexBuild {
+	s, err := o.registry.IndexStatus()
+	if err != nil || s.Complete || !o.registry.Knows(metadata.Version7) {
+		return nil
+	}
+	return &admin.IndexBuild{Rows: s.Rows}
+}

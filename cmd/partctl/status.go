@@ -65,6 +65,9 @@ func printStatus(w io.Writer, s admin.Status) {
 	t.AppendRow(row("leader", fmt.Sprintf("%s, term %d", leader, s.Term)))
 	t.AppendRow(row("voters", or(strings.Join(voters, " "))))
 	t.AppendRow(row("registry digest", digest(s.Digest)))
+	if s.IndexBuild != nil {
+		t.AppendRow(row("registry index", fmt.Sprintf("building: %d rows done, about two for each object", s.IndexBuild.Rows)))
+	}
 	t.AppendRow(row("nodes", fmt.Sprintf("%d up, %d down", s.Nodes.Up, s.Nodes.Down)))
 	for _, line := range offlineLines(s.Offline) {
 		t.AppendRow(row("", line))

@@ -61,6 +61,9 @@ type Config struct {
 	// Holds serves the routes that hold and release chunks. Default: there are no such routes.
 	Holds HoldService
 
+	// Index serves the route that rebuilds the registry's index. Default: there is no such route.
+	Index IndexService
+
 	// Buckets serves the routes that create and delete buckets. Default: there are no such routes.
 	Buckets BucketEditor
 
@@ -95,7 +98,7 @@ func NewHandler(cfg Config) http.Handler {
 	h := &handler{
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
 		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
-		versioning: cfg.Versioning, restorer: cfg.Restores,
+		versioning: cfg.Versioning, restorer: cfg.Restores, index: cfg.Index,
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -119,6 +122,7 @@ type handler struct {
 	starting func() error
 	unusable func() *Status
 	holds    HoldService
+	index    IndexService
 	record   func(ctx context.Context, kind, reason string)
 	warned   sync.Once
 	last     lastOverview

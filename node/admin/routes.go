@@ -68,6 +68,7 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/leader":           h.changes(h.transferLeadership, logged, "transfer leadership", "node"),
 		"POST /v1/members":          h.changes(h.changeMembers, logged, "change members", "verb", "node", "by", "force"),
 		"POST /v1/provision":        h.changes(withBody(h.provision), settings, "apply provisioning document"),
+		"POST /v1/registry/reindex": h.changes(h.reindex, settings, "rebuild the registry index"),
 		"POST /v1/registry/release": h.changes(h.releaseRegistry, settings, "release the hold after a restore"),
 		"POST /v1/repair":           h.changes(h.changeRepair, settings, "change healing", "verb", "bytes_per_second", "chunks"),
 		"POST /v1/scheme":           h.changes(h.changeScheme, layout, "set scheme", "to", "force", "no_margin", dryRunParam),

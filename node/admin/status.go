@@ -40,6 +40,9 @@ type Status struct {
 	// the others'; null before the first.
 	Digest *Digest `json:"digest"`
 
+	// IndexBuild is set while the registry's index is being built.
+	IndexBuild *IndexBuild `json:"registry_index_build,omitempty"`
+
 	// Mirror and MirrorFault are those of the only voter, as in Node.
 	Mirror      string `json:"registry_mirror,omitempty"`
 	MirrorFault string `json:"registry_mirror_fault,omitempty"`

@@ -160,5 +160,8 @@ func (r *Catalog) BuildIndex(ctx context.Context) (complete bool, err error) {
 
 // Reindex deletes the index. The leader then builds it again from the primary rows.
 func (r *Catalog) Reindex(ctx context.Context) error {
-	return r.do(ctx, &clearIndex{Request: layout.NewRequestID()})
+	if err := r.do(ctx, &clearIndex{Request: layout.NewRequestID()}); err != nil {
+		return err
+	}
+	return r.replica.Sync(ctx) // or IndexStatus on a follower could still report the old index
 }

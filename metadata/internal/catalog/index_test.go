@@ -191,7 +191,7 @@ func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 // BenchmarkIndexedPut is the state machine's part of a small PUT to a random new key, with the
 // rows on disk and packs of 8. Run it with -benchtime 200000x.
 func BenchmarkIndexedPut(b *testing.B) {
-	for _, name := range []string{"without", "with"} {
+	for _, name := range []string{"random IDs without index", "without index", "with index"} {
 		b.Run(name, func(b *testing.B) {
 			db, err := pebble.Open(b.TempDir(), snapshot.Options(vfs.Default))
 			if err != nil {
@@ -207,7 +207,7 @@ func BenchmarkIndexedPut(b *testing.B) {
 				groups.Groups = append(groups.Groups, layout.Group{ID: layout.GroupID(len(groups.Groups)), Epoch: 1, Slots: groups.Groups[0].Slots})
 			}
 			s.apply(start, groups, &createBucket{Request: testRequest(3), Bucket: Bucket{Name: "b"}}, &RaiseVersion{To: Version7})
-			if name == "without" {
+			if name != "with index" {
 				s.must(&clearIndex{layout.NewRequestID()})
 			}
 			r, before := rand.New(rand.NewPCG(1, 2)), cpuTime()
@@ -219,6 +219,9 @@ func BenchmarkIndexedPut(b *testing.B) {
 					p.Layout.Slots, p.Layout.Durable = []uint8{first, (first + 1) % 6, (first + 2) % 6}, 7
 					id := testUpload(r.Uint64())
 					binary.BigEndian.PutUint32(id[2:], uint32(i/3000)) // the second, as in NewUploadID
+					if strings.HasPrefix(name, "random") {             // as releases up to version 6 made them
+						binary.BigEndian.PutUint64(id[:], r.Uint64())
+					}
 					pack = append(pack, &putObject{PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
 				}
 				if err := s.apply(pack...)[0].Err(); err != nil {

@@ -52,6 +52,7 @@ type Machine struct {
 	indexState    indexState        // a copy of the rowIndex
 	indexStepRows int               // indexStepRows, except in tests
 	tallies       map[string]*tally // by key: what the open batch adds to each rowTally
+	absent        []byte            // the key of a primary row that the open batch is known to lack; see noteAbsent
 
 	touched [tables]bool // cached tables that were written since the last Publish
 
@@ -102,7 +103,7 @@ func (m *Machine) load() (err error) {
 }
 
 // Begin opens the batch that following applies write to.
-func (m *Machine) Begin() { m.batch = m.db.NewIndexedBatch() }
+func (m *Machine) Begin() { m.batch, m.absent = m.db.NewIndexedBatch(), m.absent[:0] }
 
 // Commit makes the batch visible, together with the index and term of its last entry.
 func (m *Machine) Commit(index, term uint64) error {
@@ -188,7 +189,11 @@ func (m *Machine) nextSequence() uint64 {
 }
 
 func (m *Machine) get(key []byte, code func(*codec.Coder)) (bool, error) {
-	return getRow(m.batch, key, code)
+	found, err := getRow(m.batch, key, code)
+	if !found && err == nil {
+		m.noteAbsent(key)
+	}
+	return found, err
 }
 
 func (m *Machine) has(key []byte) (bool, error) {

@@ -52,10 +52,15 @@ func (b *bucketState) tick() error {
 
 // current returns the current version of a key, or nil.
 func (b *bucketState) current(key string) (*versionRow, error) {
-	if b.Versioning == Unversioned { // it has no markers
-		return getVersion(b.m.batch, b.Name, objectKey(b.Name, key))
+	v := &versionRow{current: true}
+	found, err := b.m.get(objectKey(b.Name, key), v.code)
+	switch {
+	case found && v.Bucket == b.Name:
+		return v, nil
+	case err != nil || b.Versioning == Unversioned: // it has no markers
+		return nil, err
 	}
-	return currentVersion(b.m.batch, b.Name, key)
+	return getVersion(b.m.batch, b.Name, markerKey(b.Name, key))
 }
 
 // pushPlan is what a new version does to the others of its key.

@@ -39,6 +39,9 @@ func (m *Machine) set(key, value []byte) error {
 			return err
 		}
 	}
+	if bytes.Equal(key, m.absent) {
+		m.absent = m.absent[:0]
+	}
 	m.touch(key)
 	return m.batch.Set(key, value, nil)
 }
@@ -67,8 +70,19 @@ func (m *Machine) deleteKind(kind byte) error {
 	return m.batch.DeleteRange(from, []byte{kind + 1}, nil)
 }
 
+// noteAbsent remembers that a read has just found no row with a key. Most commands look for a row
+// before they create it, and this saves looking again.
+func (m *Machine) noteAbsent(key []byte) {
+	if indexed(key) {
+		m.absent = append(m.absent[:0], key...)
+	}
+}
+
 // deriveStored returns what a row contributes to the index now: nothing if it does not exist.
 func (m *Machine) deriveStored(key []byte) (derived, error) {
+	if bytes.Equal(key, m.absent) {
+		return derived{}, nil
+	}
 	value, closer, err := m.batch.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return derived{}, nil
