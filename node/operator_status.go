@@ -40,6 +40,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	}
 	s.Margins = o.margins(view)
 	s.Digest, s.Room = o.digest(reg.Digest), reg.Room
+	s.IndexBuild = o.indexBuild()
 	if !reg.Leader.IsZero() {
 		leader := o.ref(reg.Leader)
 		s.Leader = &leader
