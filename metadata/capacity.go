@@ -3,7 +3,6 @@ package metadata
 import (
 	"context"
 
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -13,7 +12,8 @@ const MaxParts = 10_000_000
 
 // Capacity is how full this node's copy of the registry is.
 type Capacity struct {
-	Rows RowCounts
+	Rows      RowCounts
+	Estimated bool // Rows.Memory and Rows.Internal are estimates
 
 	RowsBytes      int64 // tables on disk, those of them included that only snapshots still have
 	LogBytes       int64 // the file of the log, which never shrinks
@@ -25,10 +25,9 @@ type Capacity struct {
 	PercentOfParts float64 // of MaxParts: Rows.Parts, or the objects and their versions if those are more
 }
 
-// Capacity counts this node's rows, which takes seconds for millions of them.
-// It is for people: nothing may be decided by it.
+// Capacity counts this node's rows, as RowCounts does. It is for people: nothing may be decided by it.
 func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
-	if err := r.inService(); err != nil {
+	if c.Rows, c.Estimated, err = r.RowCounts(ctx); err != nil {
 		return c, err
 	}
 	g, ok := r.state.Acquire()
@@ -36,9 +35,6 @@ func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 		return c, errClosed
 	}
 	defer r.state.Release(g)
-	if err := catalog.CountRows(ctx, g.DB, &c.Rows); err != nil {
-		return c, err
-	}
 	m := g.DB.Metrics()
 	c.RowsBytes = int64(m.DiskSpaceUsage())
 	c.MemoryBytes = m.BlockCache.Size + int64(m.MemTable.Size) + m.FileCache.Size

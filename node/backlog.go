@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -38,54 +39,90 @@ type backlogCounter struct {
 	at      time.Time // of the last
 	written int64     // by the node's healers until then
 
-	// Of the census under way.
-	now     backlog
-	view    *layout.View
-	own     map[layout.StoreID]*localStore
-	leaving map[layout.StoreID]bool
+	scan backlogScan // of the census under way
 }
 
 func (c *backlogCounter) begin() {
-	c.now, c.view = backlog{}, c.node.currentView()
-	c.own, c.leaving = map[layout.StoreID]*localStore{}, map[layout.StoreID]bool{}
+	c.scan = backlogScan{view: c.node.currentView(), own: map[layout.StoreID]chunkIndex{}, leaving: map[layout.StoreID]bool{}}
 	for _, s := range c.node.ownStores() {
-		c.own[s.ID()] = s
+		c.scan.own[s.ID()] = s
 	}
 	topology, _ := c.node.registry.LocalTopology()
 	for _, duty := range topology.Duties {
-		c.leaving[duty.Store] = duty.State != metadata.DutyIn
+		c.scan.leaving[duty.Store] = duty.State != metadata.DutyIn
 	}
 }
 
-// add counts a part. It asks the index of a store, not its drive.
-func (c *backlogCounter) add(l layout.Layout) {
-	group, known := c.view.GroupOf(l)
-	if !known || len(l.Slots) == 0 {
-		return
+// chunkIndex is the in-memory index of a local drive.
+type chunkIndex interface {
+	Size(layout.ChunkID) (size int64, there bool)
+	Usage() chunkstore.Usage
+}
+
+// backlogScan compares parts with the cluster and this node's drives. It causes no I/O.
+type backlogScan struct {
+	view    *layout.View
+	own     map[layout.StoreID]chunkIndex
+	leaving map[layout.StoreID]bool
+}
+
+// estimate returns the backlog of counted parts. What a drive lacks is the chunks that are not
+// recorded as durable, or the difference from the number that it should have if that is more.
+func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
+	type expected struct{ chunks, bytes, notDurable int64 }
+	drives := map[layout.StoreID]*expected{}
+	for id := range s.own {
+		drives[id] = &expected{}
 	}
-	if group.Old {
-		c.now.scheme.Left += l.Size
+	eachTally(tallies, s.view.Groups, func(g layout.Group, t layout.Tally) {
+		if g.Old {
+			b.scheme.Left += t.Bytes
+		}
+		for i, slot := range t.Layout.Slots {
+			if holder := g.Slots[slot]; s.leaving[holder] {
+				b.queued += t.ChunkBytes
+			} else if e := drives[holder]; e != nil {
+				e.chunks, e.bytes = e.chunks+t.Parts, e.bytes+t.ChunkBytes
+				if !t.Layout.IsDurable(i) {
+					e.notDurable += t.ChunkBytes
+				}
+			}
+		}
+	})
+	for id, e := range drives {
+		if e.chunks > 0 {
+			absent := float64(e.chunks-int64(s.own[id].Usage().Chunks)) / float64(e.chunks)
+			b.heal.Left += max(e.notDurable, int64(absent*float64(e.bytes)))
+		}
+	}
+	return b
+}
+
+// missing returns exactly how many bytes of a part this node's drives lack.
+func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
+	group, known := s.view.GroupOf(l)
+	if !known {
+		return 0
 	}
 	for i, slot := range l.Slots {
-		if holder := group.Slots[slot]; c.leaving[holder] {
-			c.now.queued += l.Scheme.ChunkSize(l.Size)
-		} else if store := c.own[holder]; store != nil {
+		if store := s.own[group.Slots[slot]]; store != nil && !s.leaving[group.Slots[slot]] {
 			if _, there := store.Size(l.Chunk(i)); !there {
-				c.now.heal.Left += l.Scheme.ChunkSize(l.Size)
+				bytes += l.Scheme.ChunkSize(l.Size)
 			}
 		}
 	}
+	return bytes
 }
 
 // end returns what was found, with what was done since the work began. While slots move that is
 // one work for all nodes, also for those that have nothing left.
-func (c *backlogCounter) end() backlog {
+func (c *backlogCounter) end(b backlog) backlog {
 	var written int64
-	for _, s := range c.own {
+	for _, s := range c.node.ownStores() {
 		written += s.healer.Written()
 	}
-	b, seconds := c.now, time.Since(c.at).Seconds()
-	if !c.at.IsZero() && (b.heal.Left+b.queued > 0 || admin.CountGroups(c.view).Moving > 0) {
+	seconds := time.Since(c.at).Seconds()
+	if !c.at.IsZero() && (b.heal.Left+b.queued > 0 || admin.CountGroups(c.scan.view).Moving > 0) {
 		b.heal.follow(c.last.heal, written-c.written, seconds)
 	}
 	if !c.at.IsZero() && b.scheme.Left > 0 {

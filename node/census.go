@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -10,12 +11,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/repair"
 )
 
 // census is what the part records said at a time.
 type census struct {
 	parts   layout.Census
-	exposed int // see Node.exposed
+	exposed bool // some part is; see exposed
 	backlog backlog
 	began   time.Time
 	of      censusBasis
@@ -74,7 +76,7 @@ func (n *Node) countParts(ctx context.Context) error {
 // renewCensus reports whether the last census still holds, and dates it now if so.
 func (n *Node) renewCensus() bool {
 	last, now := n.census.Load(), time.Now()
-	if last == nil || last.of != n.censusBasis() || last.backlog != (backlog{}) || last.exposed > 0 {
+	if last == nil || last.of != n.censusBasis() || last.backlog != (backlog{}) || last.exposed {
 		return false
 	}
 	n.census.Store(&census{parts: last.parts, began: now, of: last.of})
@@ -82,21 +84,64 @@ func (n *Node) renewCensus() bool {
 }
 
 func (n *Node) takeCensus(ctx context.Context, backlog *backlogCounter) error {
-	c := census{parts: layout.Census{}, began: time.Now(), of: n.censusBasis()}
-	view := n.currentView()
+	began, basis := time.Now(), n.censusBasis()
 	backlog.begin()
-	err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) {
-		c.parts.Add(p.Layout)
-		backlog.add(p.Layout)
-		if n.exposed(view, p) {
-			c.exposed++
-		}
-	})
-	if err == nil {
-		c.backlog = backlog.end()
-		n.census.Store(&c)
+	c, weak, err := readCensus(ctx, n.registry, &backlog.scan)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, p := range weak {
+		n.healSoon(backlog.scan.view, p)
+	}
+	c.began, c.of, c.backlog = began, basis, backlog.end(c.backlog)
+	n.census.Store(&c)
+	return nil
+}
+
+// censusRecords is what a census needs of the registry.
+type censusRecords interface {
+	partRecords
+	repair.GarbageLister
+	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
+}
+
+// fewParts is the number of parts up to which a census also looks at each of them.
+const fewParts = 4096
+
+// readCensus counts the parts. If they are few, it also returns those that are exposed, so that
+// they are healed at once. Otherwise they wait for the next healing pass.
+func readCensus(ctx context.Context, records censusRecords, scan *backlogScan) (c census, weak []metadata.OwnedPart, err error) {
+	tallies, err := records.PartTallies(ctx)
+	if err != nil {
+		return c, nil, err
+	}
+	view, total := scan.view, int64(0)
+	c.parts = layout.Census{}
+	for _, t := range tallies {
+		c.parts.Add(t)
+		total += t.Parts
+	}
+	eachTally(tallies, view.Groups, func(_ layout.Group, t layout.Tally) { c.exposed = c.exposed || exposed(view, t.Layout) })
+	c.backlog = scan.estimate(tallies)
+	if total > fewParts {
+		return c, nil, nil
+	}
+	const limit = 3 * fewParts // garbage and empty parts have rows too
+	filter := repair.NewDiscardFilter(records)
+	parts, err := records.AllParts(nil, limit)
+	if err != nil || len(parts) == limit {
+		return c, nil, err
+	}
+	parts, err = filter.Live(slices.DeleteFunc(parts, func(p metadata.OwnedPart) bool {
+		return scan.missing(p.Layout) == 0 && !exposed(view, p.Layout)
+	}))
+	c.backlog.heal.Left = 0
+	for _, p := range parts {
+		if c.backlog.heal.Left += scan.missing(p.Layout); exposed(view, p.Layout) {
+			weak = append(weak, p)
+		}
+	}
+	return c, weak, err
 }
 
 // margins judges the last census by the stores that are alive in a view.

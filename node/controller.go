@@ -22,14 +22,19 @@ func (n *Node) newController() *control.Controller {
 			return r, err
 		},
 		SlotBytes: func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error) {
-			bytes := layout.NewSlotBytes(t.Groups)
-			return bytes, eachPart(ctx, n.registry, func(p metadata.OwnedPart) { bytes.Add(p.Layout) })
+			return countSlotBytes(ctx, n.registry.PartTallies, t)
 		},
 		Gossips: func(node layout.NodeID) bool { _, there := n.gossip.Member(node); return there },
 		View:    n.currentView,
 		Grace:   n.cfg.OutGrace, Pace: controlPace, Moves: controlMoves, Rebalance: n.cfg.Rebalance == "on",
 		Logger: n.log.With("component", "controller"),
 	})
+}
+
+// countSlotBytes returns what the chunks in each slot take up now.
+func countSlotBytes(ctx context.Context, count partCounter, t metadata.Topology) (layout.SlotBytes, error) {
+	tallies, err := count(ctx)
+	return slotBytes(tallies, t.Groups), err
 }
 
 // Bounds of the controller.

@@ -2,14 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/repair"
 )
 
 // What operators ask, and what they decide, is judged by what is left: a View in
@@ -58,9 +55,8 @@ func endangers(now, left *layout.View, drains bool) bool {
 // durable, and on stores that are left; negative: it cannot be read. It looks only at
 // parts that lack a chunk by their records: it was not durable when the part was
 // committed, and has not been healed. All others survive as much as their groups.
-func spareChunks(left *layout.View, l layout.Layout) int {
-	group, _ := left.GroupOf(l)
-	if len(l.Slots) == 0 || l.DurableCount()-int(l.Scheme.Data) >= int(group.Scheme.Parity) {
+func spareChunks(left *layout.View, group layout.Group, l layout.Layout) int {
+	if l.DurableCount()-int(l.Scheme.Data) >= int(group.Scheme.Parity) {
 		return int(group.Scheme.Parity)
 	}
 	spare := -int(l.Scheme.Data)
@@ -83,31 +79,41 @@ func unhealed(left *layout.View, nodes []admin.Node) (problems []string) {
 	return problems
 }
 
-// partRecords is what the operator's questions about parts need of the registry.
-type partRecords interface {
-	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
-	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
+// partCounter counts the parts that are not garbage: PartTallies or ScanPartTallies of the registry.
+type partCounter func(context.Context) ([]layout.Tally, error)
+
+// eachTally calls do with the parts of each current group. After a split, the numbers are shares
+// and may be zero for a group that does have such a part.
+func eachTally(tallies []layout.Tally, groups []layout.Group, do func(layout.Group, layout.Tally)) {
+	for _, t := range tallies {
+		t.Current(groups, do)
+	}
 }
 
-// planPage is how many part rows a plan looks at together.
-const planPage = 1024
+// slotBytes returns what the chunks in each slot take up.
+func slotBytes(tallies []layout.Tally, groups []layout.Group) layout.SlotBytes {
+	bytes := layout.NewSlotBytes(groups)
+	for _, t := range tallies {
+		bytes.Add(groups, t)
+	}
+	return bytes
+}
 
-// eachPart calls do with every part whose chunks are not garbage.
-func eachPart(ctx context.Context, records partRecords, do func(metadata.OwnedPart)) error {
-	discarded, err := repair.ReadDiscards(records.Garbage)
-	if err != nil {
-		return err
-	}
-	for last := (*metadata.OwnedPart)(nil); ; {
-		page, err := records.AllParts(last, planPage)
-		if err = errors.Join(err, ctx.Err()); err != nil || len(page) == 0 {
-			return err
-		}
-		for _, p := range page {
-			if !discarded.Has(p) {
-				do(p)
+// thinParts returns the fewest spare chunks of any part, or limit if that is less, and how many
+// parts have fewer than least. The parts of a split group are as safe as its worst half.
+func thinParts(left *layout.View, tallies []layout.Tally, limit, least int) (fewest int, thin int64) {
+	fewest = limit
+	for _, t := range tallies {
+		found, parts := false, int64(0)
+		t.Current(left.Groups, func(g layout.Group, share layout.Tally) {
+			spare := spareChunks(left, g, share.Layout)
+			if fewest = min(fewest, spare); spare < least {
+				found, parts = true, parts+share.Parts
 			}
+		})
+		if found {
+			thin += max(parts, 1)
 		}
-		last = &page[len(page)-1]
 	}
+	return fewest, thin
 }

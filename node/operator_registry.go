@@ -17,7 +17,7 @@ func (o operator) RegistryBackup(ctx context.Context, w io.Writer) error {
 func (o operator) RegistryCapacity(ctx context.Context) (admin.RegistryCapacity, error) {
 	c, err := o.registry.Capacity(ctx)
 	return admin.RegistryCapacity{
-		Node: o.ref(o.id), Rows: c.Rows, MaxParts: metadata.MaxParts, PercentFull: c.PercentOfParts,
+		Node: o.ref(o.id), Rows: c.Rows, Estimated: c.Estimated, MaxParts: metadata.MaxParts, PercentFull: c.PercentOfParts,
 		RowsBytes: c.RowsBytes, LogBytes: c.LogBytes, LogEntries: c.LogEntries, Snapshots: c.SnapshotsKept,
 		SnapshotBytes: c.SnapshotBytes, MemoryBytes: c.MemoryBytes, AppliedIndex: c.AppliedIndex,
 	}, err

@@ -26,27 +26,25 @@ func (o operator) Scheme(ctx context.Context) (admin.Scheme, error) {
 	}
 	class := t.Class(layout.StandardClass)
 	s := admin.Scheme{Scheme: class.Scheme, Paused: class.Paused}
-	in := make([]int, len(t.Groups)) // s.Groups, by group
-	for i, g := range t.Groups {
+	in := map[layout.Scheme]int{} // indexes of s.Groups
+	for _, g := range t.Groups {
 		if g.Ended {
 			continue
 		}
-		in[i] = slices.IndexFunc(s.Groups, func(of admin.SchemeGroups) bool { return of.Scheme == g.Scheme })
-		if in[i] < 0 {
-			in[i] = len(s.Groups)
+		if _, found := in[g.Scheme]; !found {
+			in[g.Scheme] = len(s.Groups)
 			s.Groups = append(s.Groups, admin.SchemeGroups{Scheme: g.Scheme})
 		}
-		s.Groups[in[i]].Groups++
+		s.Groups[in[g.Scheme]].Groups++
 	}
 	places := fleetWithout(nodes, nil).Places
 	for i := range s.Groups {
 		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, places)
 	}
-	err = eachPart(ctx, o.registry, func(p metadata.OwnedPart) {
-		if len(p.Layout.Slots) > 0 && int(p.Layout.Group) < len(in) { // else the group is later
-			of := &s.Groups[in[p.Layout.Group]]
-			of.Parts, of.Bytes = of.Parts+1, of.Bytes+p.Size
-		}
+	tallies, err := o.registry.PartTallies(ctx)
+	eachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
+		of := &s.Groups[in[g.Scheme]]
+		of.Parts, of.Bytes = of.Parts+share.Parts, of.Bytes+share.Bytes
 	})
 	slices.SortFunc(s.Groups, func(a, b admin.SchemeGroups) int {
 		return cmp.Or(cmp.Compare(first(b, s), first(a, s)), strings.Compare(a.Scheme.String(), b.Scheme.String()))
@@ -185,19 +183,7 @@ func (n *Node) planScheme(ctx context.Context, t metadata.Topology, to layout.Sc
 	for _, s := range fleet.Takers {
 		plan.Free += max(0, s.FreeBytes)
 	}
-	var written, growth int64
-	err := eachPart(ctx, n.registry, func(p metadata.OwnedPart) {
-		l := p.Layout
-		if len(l.Slots) == 0 || int(l.Group) >= len(t.Groups) || t.Groups[l.Group].Scheme == to {
-			return
-		}
-		later := to.ForPart(l.Size)
-		write := int64(later.Total()) * later.ChunkSize(l.Size)
-		plan.Parts++
-		plan.Bytes += l.Size + write
-		written += write
-		growth += write - int64(l.Scheme.Total())*l.Scheme.ChunkSize(l.Size)
-	})
+	written, growth, err := countReencoding(ctx, n.registry.PartTallies, t.Groups, &plan)
 	if err != nil {
 		return plan, err
 	}
@@ -217,6 +203,24 @@ func (n *Node) planScheme(ctx context.Context, t metadata.Topology, to layout.Sc
 		plan.Problem = fmt.Sprintf("re-encoding needs %d bytes of free space, but only %d are free", plan.Room, plan.Free)
 	}
 	return plan, nil
+}
+
+// countReencoding adds the parts that are not in plan.To yet to the plan. It returns how many bytes
+// their new chunks take, and how much more that is than the old ones.
+func countReencoding(ctx context.Context, count partCounter, groups []layout.Group, plan *admin.SchemePlan) (written, growth int64, err error) {
+	tallies, err := count(ctx)
+	for _, t := range tallies {
+		l := t.Layout
+		if int(l.Group) >= len(groups) || groups[l.Group].Scheme == plan.To { // a split group keeps its scheme
+			continue
+		}
+		write := t.BytesUnder(plan.To)
+		plan.Parts += t.Parts
+		plan.Bytes += t.Bytes + write
+		written += write
+		growth += write - int64(l.Scheme.Total())*t.ChunkBytes
+	}
+	return written, growth, err
 }
 
 // PauseScheme implements admin.Service.

@@ -36,7 +36,7 @@ func (o operator) JudgeStop(ctx context.Context, stop []layout.NodeID) (v admin.
 	if leavesOneCopy(list, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
 		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
 	}
-	err = judgeParts(ctx, left, o.registry, &v)
+	err = judgeParts(ctx, left, o.registry.PartTallies, &v)
 	v.Problems = append(v.Problems, unhealed(left, nodes)...)
 	return v, err
 }
@@ -95,17 +95,13 @@ func without(view *layout.View, stop []layout.NodeID) *layout.View {
 
 // judgeParts adds to a verdict what becomes of the parts that survive less than their
 // groups.
-func judgeParts(ctx context.Context, left *layout.View, records partRecords, v *admin.StopVerdict) error {
-	unreadable := 0
-	err := eachPart(ctx, records, func(p metadata.OwnedPart) {
-		spare := spareChunks(left, p.Layout)
-		if v.Margin = min(v.Margin, spare); spare < 0 {
-			unreadable++
-		}
-	})
+func judgeParts(ctx context.Context, left *layout.View, count partCounter, v *admin.StopVerdict) error {
+	tallies, err := count(ctx)
 	if err != nil {
 		return err
 	}
+	var unreadable int64
+	v.Margin, unreadable = thinParts(left, tallies, v.Margin, 0)
 	if unreadable > 0 {
 		v.Problems = append(v.Problems, fmt.Sprintf("%d parts would be unreadable because some of their chunks are not healed yet", unreadable))
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,19 +44,13 @@ type stopRecords struct {
 	garbage []metadata.Garbage
 }
 
-func (r stopRecords) AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error) {
-	from := 0
-	if after != nil {
-		from = 1 + slices.IndexFunc(r.parts, func(p metadata.OwnedPart) bool { return p.Upload == after.Upload })
+func (r stopRecords) tallies(context.Context) (tallies []layout.Tally, _ error) {
+	for _, p := range r.parts {
+		if len(p.Layout.Slots) > 0 && !slices.ContainsFunc(r.garbage, func(g metadata.Garbage) bool { return g.Upload == p.Upload }) {
+			tallies = append(tallies, layout.TallyOf(p.Layout))
+		}
 	}
-	return r.parts[from:min(from+limit, len(r.parts))], nil
-}
-
-func (r stopRecords) Garbage(after *metadata.Garbage, _ int) ([]metadata.Garbage, error) {
-	if after != nil {
-		return nil, nil
-	}
-	return r.garbage, nil
+	return tallies, nil
 }
 
 // A part that lacks a chunk until it is healed survives less than its group.
@@ -91,17 +86,22 @@ func TestJudgeStopCountsChunksThatWait(t *testing.T) {
 		{"one waits, and a slot has not arrived", wide(all &^ 1), []byte{5}, func(v *layout.View, _ *stopRecords) {
 			v.Groups[0].Moves[4].Former = layout.StoreID{99}
 		}, -1, 1},
+		{"one waits, in a group that was split", wide(all &^ 1), []byte{5}, func(v *layout.View, _ *stopRecords) {
+			first, second := v.Groups[0], v.Groups[0]
+			first.ID, second.ID = layout.GroupID(len(v.Groups)), layout.GroupID(len(v.Groups)+1)
+			first.Moves = slices.Clone(first.Moves)
+			first.Moves[4].Former = layout.StoreID{99} // in the half whose share of one part is zero
+			v.Groups[0] = layout.Group{Purpose: first.Purpose}
+			v.Groups[0].Ended, v.Groups[0].Halves = true, first.ID
+			v.Groups = append(v.Groups, first, second)
+		}, -1, 1},
 		{"one waits, of garbage", wide(all &^ 1), []byte{1, 5}, func(_ *layout.View, r *stopRecords) {
 			r.garbage = []metadata.Garbage{{Upload: r.parts[len(r.parts)-1].Upload}}
 		}, 0, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			view, members := stopBench()
-			records := stopRecords{}
-			for range planPage { // it is not on the first page
-				records.parts = append(records.parts, wide(all))
-			}
-			records.parts = append(records.parts, tc.part)
+			records := stopRecords{parts: []metadata.OwnedPart{wide(all), tc.part}}
 			if tc.change != nil {
 				tc.change(view, &records)
 			}
@@ -112,7 +112,7 @@ func TestJudgeStopCountsChunksThatWait(t *testing.T) {
 			left := without(view, stop)
 			v := judgeStop(left, members, stop)
 			v.Problems = v.Problems[:0] // of groups, which TestJudgeStop has
-			if err := judgeParts(t.Context(), left, records, &v); err != nil || v.Margin != tc.margin || len(v.Problems) != tc.problems {
+			if err := judgeParts(t.Context(), left, records.tallies, &v); err != nil || v.Margin != tc.margin || len(v.Problems) != tc.problems {
 				t.Errorf("%+v, %v, want margin %d and %d problems", v, err, tc.margin, tc.problems)
 			}
 		})

@@ -53,7 +53,7 @@ var dutyStates = map[string]metadata.DutyState{
 
 // planStore says what follows if a store gives up its slots, and others with it.
 func (n *Node) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (admin.StorePlan, error) {
-	plan, moved, err := judgeStore(ctx, n.registry, t, nodes, d, duty)
+	plan, moved, err := judgeStore(ctx, counterFor(n.registry, t, d.Store, duty), t, nodes, d, duty)
 	if err != nil {
 		return plan, err
 	}
@@ -66,37 +66,48 @@ func (n *Node) planStore(ctx context.Context, t metadata.Topology, nodes []admin
 	return plan, nil
 }
 
+// partRecords counts parts, from the index or from the primary rows.
+type partRecords interface {
+	PartTallies(context.Context) ([]layout.Tally, error)
+	ScanPartTallies(context.Context) ([]layout.Tally, error)
+}
+
+// counterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
+// up the chunks that it still has, so that decision does not rely on the index.
+func counterFor(records partRecords, t metadata.Topology, id layout.StoreID, duty metadata.DutyState) partCounter {
+	if slots := countSlots(t)[id]; duty == metadata.DutyDead && slots.held+slots.leaving > 0 {
+		return records.ScanPartTallies
+	}
+	return records.PartTallies
+}
+
 // judgeStore is planStore without the time it takes; moved is how many bytes are,
 // as repair.Moved counts them. Parts that lack a chunk are no reason to keep a store
 // that serves while it drains, nor one that is down, unless they need it.
-func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
+func judgeStore(ctx context.Context, count partCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
+	tallies, err := count(ctx)
+	if err != nil {
+		return plan, 0, err
+	}
 	id := d.Store
 	gone := append([]layout.StoreID{id}, d.Besides...)
 	t.Groups = neededGroups(t, gone...)
 	now, left := viewWithout(t, nodes, nil), viewWithout(t, nodes, gone)
 	slots, gives := countSlots(t)[id], now.Stores[id].Alive
 	plan.Margin, _ = margin(left)
-	drains, thin, least := duty == metadata.DutyDraining, 0, 0
+	drains, thin, least := duty == metadata.DutyDraining, int64(0), 0
 	if gives {
 		least = 1
 	}
-	bytes := layout.NewSlotBytes(t.Groups)
-	err = eachPart(ctx, records, func(p metadata.OwnedPart) {
-		if int(p.Layout.Group) >= len(t.Groups) {
-			return // the group is later
-		}
-		bytes.Add(p.Layout)
-		spare := spareChunks(left, p.Layout)
-		if plan.Margin = min(plan.Margin, spare); spare < least {
-			thin++
-		}
-		for _, slot := range p.Layout.Slots {
-			if t.Groups[p.Layout.Group].Slots[slot] == id {
-				moved += repair.Moved(p.Layout, gives)
+	plan.Margin, thin = thinParts(left, tallies, plan.Margin, least)
+	eachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
+		for _, slot := range share.Layout.Slots {
+			if g.Slots[slot] == id {
+				moved += repair.Moved(layout.Layout{Scheme: share.Layout.Scheme, Size: 1}, gives) * share.ChunkBytes // per byte of a chunk
 			}
 		}
 	})
-	stores, homeless, narrow := planSlots(&plan, t.Groups, nodes, gone, bytes, drains)
+	stores, homeless, narrow := planSlots(&plan, t.Groups, nodes, gone, slotBytes(tallies, t.Groups), drains)
 	missing := unhealed(left, nodes)
 	switch {
 	case slots.held == 0 && (slots.leaving == 0 || !gives): // nobody needs it
@@ -118,7 +129,7 @@ func judgeStore(ctx context.Context, records partRecords, t metadata.Topology, n
 	case len(missing) > 0 && gives && !drains:
 		plan.Problem = strings.Join(missing, "; ")
 	}
-	return plan, moved, err
+	return plan, moved, nil
 }
 
 // viewWithout has the stores alive that are up, but for some.

@@ -194,27 +194,25 @@ func (r clientRegistry) reinforce(ctx context.Context, upload layout.UploadID, n
 
 // exposed reports whether a part lacks copies although no slot of its group is still filling,
 // so that the state of the group does not show it. An earlier release acknowledged such parts.
-// The missing chunks that belong on this node are queued for healing.
-func (n *Node) exposed(view *layout.View, p metadata.OwnedPart) bool {
-	if !lacksCopies(view, p.Layout) {
-		return false
-	}
+func exposed(view *layout.View, l layout.Layout) bool {
+	group, _ := view.GroupOf(l)
+	return lacksCopies(view, l) && !slices.ContainsFunc(l.Slots, group.Filling)
+}
+
+// healSoon queues the chunks of a part that belong on this node and are not durable.
+func (n *Node) healSoon(view *layout.View, p metadata.OwnedPart) {
 	group, _ := view.GroupOf(p.Layout)
-	if slices.ContainsFunc(p.Layout.Slots, group.Filling) {
-		return false
-	}
 	for i, slot := range p.Layout.Slots {
 		if _, ours := n.localStore(group.Slots[slot]); ours && !p.Layout.IsDurable(i) {
 			n.suspects.Add(repair.Suspect{Upload: p.Upload, Number: p.Number, Chunk: p.Layout.Chunk(i)})
 		}
 	}
-	return true
 }
 
 // survives is the widest failure that loses no part: what the groups survive, unless the last
 // census found a part with fewer copies than its group provides.
 func (n *Node) survives(view *layout.View) layout.Level {
-	if c := n.census.Load(); c != nil && c.exposed > 0 {
+	if c := n.census.Load(); c != nil && c.exposed {
 		return layout.LevelNone
 	}
 	return view.Survives()

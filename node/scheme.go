@@ -30,7 +30,7 @@ func (n *Node) reencoded() (sum repair.ReencoderState) {
 }
 
 // endGroups ends old groups that are empty while this node leads. If there are any, that is
-// a look at parts, for which it takes a twentieth of its time.
+// a look at parts, for which it takes 5% of its time, or about 1% if a scan takes many seconds.
 func (n *Node) endGroups(ctx context.Context) error {
 	next := time.Now()
 	return every(ctx, n.cfg.GCInterval, func() error {
@@ -44,7 +44,8 @@ func (n *Node) endGroups(ctx context.Context) error {
 		} else if ended > 0 {
 			n.log.Info("retired old placement groups", "groups", ended)
 		}
-		next = time.Now().Add(20 * time.Since(began))
+		took := time.Since(began)
+		next = time.Now().Add(max(20*took, 100*(took-time.Second)))
 		return nil
 	})
 }

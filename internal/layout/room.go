@@ -12,14 +12,13 @@ func NewSlotBytes(groups []Group) SlotBytes {
 	return b
 }
 
-// Add takes in the chunks of a part.
-func (b SlotBytes) Add(l Layout) {
-	if int(l.Group) >= len(b) {
-		return // the group is later than the others were looked at
-	}
-	for _, slot := range l.Slots {
-		b[l.Group][slot] += l.Scheme.ChunkSize(l.Size)
-	}
+// Add takes in the chunks of some parts. groups are those that b was made for.
+func (b SlotBytes) Add(groups []Group, t Tally) {
+	t.Current(groups, func(g Group, share Tally) {
+		for _, slot := range t.Layout.Slots {
+			b[g.ID][slot] += share.ChunkBytes
+		}
+	})
 }
 
 // ClientShare is the part of a drive, a twentieth, that chunks of other stores leave

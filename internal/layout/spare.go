@@ -1,6 +1,9 @@
 package layout
 
-import "math/bits"
+import (
+	"math"
+	"math/bits"
+)
 
 // Spare is how many more stores a group could lose and still be read. It is negative if
 // the group cannot be read now.
@@ -61,8 +64,9 @@ type footprint struct {
 	data  uint8  // how many of them it takes
 }
 
-// Add counts a part, if it has chunks.
-func (c Census) Add(l Layout) {
+// Add counts parts, if they have chunks.
+func (c Census) Add(t Tally) {
+	l := t.Layout
 	if len(l.Slots) == 0 {
 		return
 	}
@@ -72,25 +76,35 @@ func (c Census) Add(l Layout) {
 			f.slots |= 1 << slot
 		}
 	}
-	c[f]++
+	c[f] += t.Parts
 }
 
 // BySpare counts the parts by how many more chunks they could lose. Those that cannot be
-// read are at -1. Parts of groups that have ended since are elsewhere, and left out.
+// read are at -1. Parts of groups that have ended since are elsewhere, and left out. The parts of
+// a split group are divided evenly among its halves, and the worst half gets the remainder.
 func (c Census) BySpare(v *View) map[int]int64 {
-	counts := map[int]int64{}
-	for f, parts := range c {
-		g, known := v.Group(f.group)
-		if !known || g.Ended {
-			continue
-		}
-		var reached uint32
+	reached := make([]uint32, len(v.Groups))
+	for i, g := range v.Groups {
 		for slot := range uint8(len(g.Slots)) {
 			if v.reaches(g, slot) {
-				reached |= 1 << slot
+				reached[i] |= 1 << slot
 			}
 		}
-		counts[max(bits.OnesCount32(f.slots&reached)-int(f.data), -1)] += parts
+	}
+	counts := map[int]int64{}
+	for f, parts := range c {
+		worst, left := math.MaxInt, parts
+		for g, splits := range Successors(v.Groups, f.group) {
+			spare := max(bits.OnesCount32(f.slots&reached[g.ID])-int(f.data), -1)
+			if share := parts >> splits; share > 0 {
+				counts[spare] += share
+				left -= share
+			}
+			worst = min(worst, spare)
+		}
+		if left > 0 && worst != math.MaxInt {
+			counts[worst] += left
+		}
 	}
 	return counts
 }

@@ -8,10 +8,10 @@ import (
 func TestSpareChunksFollowStoresAndSlots(t *testing.T) {
 	scheme := Scheme{Data: 2, Parity: 2}
 	census := Census{}
-	census.Add(Layout{}) // empty
-	census.Add(Layout{Scheme: scheme, Slots: []uint8{0, 1, 2, 3}, Durable: 0b1111})
-	census.Add(Layout{Scheme: scheme, Slots: []uint8{1, 2, 3, 0}, Durable: 0b0111}) // lacks slot 0
-	census.Add(Layout{Scheme: Scheme{Data: 1, Parity: 2}, Slots: []uint8{1, 2, 3}, Durable: 0b111})
+	census.Add(TallyOf(Layout{})) // empty
+	census.Add(TallyOf(Layout{Scheme: scheme, Slots: []uint8{0, 1, 2, 3}, Durable: 0b1111}))
+	census.Add(TallyOf(Layout{Scheme: scheme, Slots: []uint8{1, 2, 3, 0}, Durable: 0b0111})) // lacks slot 0
+	census.Add(TallyOf(Layout{Scheme: Scheme{Data: 1, Parity: 2}, Slots: []uint8{1, 2, 3}, Durable: 0b111}))
 	for _, tc := range []struct {
 		name   string
 		alive  []byte // store i+1 has slot i

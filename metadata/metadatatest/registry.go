@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ type Registry struct {
 	readers sync.WaitGroup
 
 	generations catalog.Generations
+	rowsRead    *atomic.Int64 // nil: rows are not counted
 }
 
 // New returns a registry of a cluster at version v. It is closed when the test ends.
@@ -167,6 +169,9 @@ func (r replica) Acquire() (catalog.Database, error) {
 		return nil, metadata.ErrUnavailable
 	}
 	r.readers.Add(1)
+	if r.rowsRead != nil {
+		return countedDB{r.db, r.rowsRead}, nil
+	}
 	return r.db, nil
 }
 

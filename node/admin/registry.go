@@ -23,6 +23,8 @@ type RegistryService interface {
 type RegistryCapacity struct {
 	Node NodeRef            `json:"node"`
 	Rows metadata.RowCounts `json:"rows"`
+	// Estimated says that the memory and internal rows were too many to count, and are estimates.
+	Estimated bool `json:"estimated,omitempty"`
 
 	MaxParts      int     `json:"max_parts"`      // what one registry was measured to hold
 	PercentFull   float64 `json:"percent_full"`   // of max_parts: parts, or objects and versions if those are more

@@ -52,7 +52,7 @@ type Config struct {
 	// View says which stores take chunks, as uploads on this node see it. If it is nil,
 	// only the reports of the nodes count.
 	View func() *layout.View
-	// SlotBytes looks at every part to say what slots hold.
+	// SlotBytes says what slots hold. It reads every part while the registry has no index.
 	SlotBytes func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error)
 	// Grace is how long a node does not answer before its stores are out.
 	Grace time.Duration

@@ -87,6 +87,10 @@ func (r *Reencoder) Run(ctx context.Context) error {
 		if len(last) == 0 || time.Now().Before(due) {
 			continue
 		}
+		if !due.IsZero() && r.areEmpty(ctx, last) { // the first pass reads the primary rows in any case
+			due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
+			continue
+		}
 		if _, err := r.Sweep(ctx); err != nil && ctx.Err() == nil {
 			r.cfg.Logger.Log(ctx, levelOf(err), "re-encoding was interrupted; will retry", "err", err)
 			pause = min(pause, time.Minute)
@@ -94,6 +98,35 @@ func (r *Reencoder) Run(ctx context.Context) error {
 		due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
 	}
 	return nil
+}
+
+// talliedRecords are PartRecords that can count parts by their index.
+type talliedRecords interface {
+	IndexStatus() (metadata.IndexStatus, error)
+	PartTallies(context.Context) ([]layout.Tally, error)
+}
+
+var _ talliedRecords = (*metadata.Raft)(nil)
+
+// areEmpty reports whether the registry's index has no part in some groups, which are in ascending
+// order. That only saves a pass: the leader reads the primary rows before it ends a group.
+func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool {
+	records, ok := r.cfg.Healer.cfg.Records.(talliedRecords)
+	if !ok {
+		return false
+	}
+	if index, err := records.IndexStatus(); err != nil || !index.Complete {
+		return false
+	}
+	tallies, err := records.PartTallies(ctx)
+	empty, all := err == nil, r.cfg.Healer.cfg.View().Groups
+	for _, t := range tallies {
+		t.Current(all, func(g layout.Group, _ layout.Tally) {
+			_, found := slices.BinarySearch(groups, g.ID)
+			empty = empty && !found
+		})
+	}
+	return empty
 }
 
 // balancePolls bounds awaitBalance.

@@ -61,6 +61,12 @@ type Replica interface {
 type Database interface {
 	pebble.Reader
 	NewSnapshot() *pebble.Snapshot
+	EstimateDiskUsage(start, end []byte) (uint64, error)
+}
+
+// observer is a Database that also sees what is read from its snapshots. Tests count rows with it.
+type observer interface {
+	Observe(pebble.Reader) pebble.Reader
 }
 
 // View calls look with a snapshot of the local rows, which may lag.
@@ -70,7 +76,10 @@ func View(r Replica, look func(pebble.Reader) error) error {
 		return err
 	}
 	defer r.Release(db)
-	rows := db.NewSnapshot()
+	var rows pebble.Reader = db.NewSnapshot()
+	if o, ok := db.(observer); ok {
+		rows = o.Observe(rows)
+	}
 	if err := errors.Join(look(rows), rows.Close()); err != nil {
 		return r.ReadFailed(err)
 	}

@@ -1,0 +1,55 @@
+package layout
+
+import "slices"
+
+// Tally counts parts that have the same group, scheme, slots and durable chunks, and are either
+// all small or all large. Such parts survive the same failures.
+type Tally struct {
+	// Layout is what the parts have in common. It has no attempt and no size, and the order of its
+	// chunks means nothing. Call Current before you look up its group.
+	Layout     Layout
+	Parts      int64
+	Bytes      int64 // the sum of their sizes
+	ChunkBytes int64 // what they take up in each of their slots
+}
+
+// TallyOf returns the tally of one part.
+func TallyOf(l Layout) Tally {
+	t := Tally{Layout: l, Parts: 1, Bytes: l.Size, ChunkBytes: l.Scheme.ChunkSize(l.Size)}
+	t.Layout.Attempt, t.Layout.Size = AttemptID{}, 0
+	return t
+}
+
+// Current calls visit for each group that has the parts now, with a tally for that group. It skips
+// groups that have ended, are not known, or lack one of the slots.
+//
+// A tally does not say which half of a split group has a part, so it is divided evenly. The shares
+// add up to the whole. A half whose share is zero is still visited, because it may have a part.
+func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
+	if int64(t.Layout.Group) >= int64(len(groups)) {
+		return
+	}
+	g := &groups[t.Layout.Group]
+	if !g.IsSplit() {
+		if !g.Ended && !slices.ContainsFunc(t.Layout.Slots, func(slot uint8) bool { return int(slot) >= len(g.Slots) }) {
+			visit(*g, t)
+		}
+		return
+	}
+	first := Tally{t.Layout, t.Parts / 2, t.Bytes / 2, t.ChunkBytes / 2}
+	second := Tally{t.Layout, t.Parts - first.Parts, t.Bytes - first.Bytes, t.ChunkBytes - first.ChunkBytes}
+	first.Layout.Group, second.Layout.Group = g.Halves, g.Halves+1
+	first.Current(groups, visit)
+	second.Current(groups, visit)
+}
+
+// BytesUnder returns what all chunks of the parts would take up in a group of another scheme. It
+// assumes equal sizes, so it can be off by one byte per chunk.
+func (t Tally) BytesUnder(s Scheme) int64 {
+	if t.Parts == 0 {
+		return 0
+	}
+	size, larger := t.Bytes/t.Parts, t.Bytes%t.Parts
+	s = s.ForPart(size)
+	return int64(s.Total()) * ((t.Parts-larger)*s.ChunkSize(size) + larger*s.ChunkSize(size+1))
+}
