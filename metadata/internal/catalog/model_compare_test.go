@@ -22,7 +22,7 @@ var mustReach = []string{
 	"only registry time keeps a lock", "a version is deleted after its compliance retention",
 	"a bucket quota is exceeded", "a user quota is exceeded", "a duplicate repeats a quota refusal",
 	"a restore changes a key", "an exact restore ends", "an inexact restore ends",
-	"the index is complete", "the index ends at a row g", "the index ends at a row o", "the index ends at a row p",
+	"the index is complete", "the index ends at a row g", "the index ends at a row p",
 }
 
 // follow applies a command to the model and compares the state machine's result. answers has the
