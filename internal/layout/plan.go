@@ -285,18 +285,28 @@ func (p *Plan) Restore() (c Change, ok bool) {
 	})
 }
 
+// widen takes the slot from the fullest of the stores that qualify, or Balance would have to
+// move more slots afterwards.
 func (p *Plan) widen(wanted func(Group) bool) (c Change, ok bool) {
 	for _, g := range p.Groups {
 		if g.AnyUnsettled() || !wanted(g) {
 			continue
 		}
+		most := 0.0
 		for slot, s := range p.slots[g.ID] {
-			if s == nobody || !p.isCrowded(g, slot, s) {
+			load := 0.0
+			if int(s) < len(p.takers) {
+				load = p.gives(s)
+			}
+			if s == nobody || ok && load <= most || !p.isCrowded(g, slot, s) {
 				continue
 			}
-			if to, ok := p.successorOf(g.ID, uint8(slot)); ok && p.isWider(g, slot, s, to) {
-				return Change{Group: g, Slot: uint8(slot), To: p.takers[to].Store}, true
+			if to, found := p.successorOf(g.ID, uint8(slot)); found && p.isWider(g, slot, s, to) {
+				c, ok, most = Change{Group: g, Slot: uint8(slot), To: p.takers[to].Store}, true, load
 			}
+		}
+		if ok {
+			return c, true
 		}
 	}
 	return Change{}, false
@@ -305,7 +315,35 @@ func (p *Plan) widen(wanted func(Group) bool) (c Change, ok bool) {
 // isCrowded reports whether a slot may be better off elsewhere.
 func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	c, mayLose := p.others(g.ID, slot, store), int(g.Scheme.Parity)
-	return c.node > 0 || c.rack >= mayLose || c.zone >= mayLose
+	if c.node > 0 || c.zone < mayLose {
+		return c.node > 0
+	}
+	fullRacks, fullZones := p.fullDomains(g, slot)
+	return fullZones < len(p.where.zones) || c.rack >= mayLose && fullRacks < len(p.where.racks)
+}
+
+// fullDomains counts the racks and zones in which the other slots of a group are already as many as
+// it may lose. If all are, searching for a better store is futile.
+func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
+	slots, mayLose := p.slots[g.ID], int(g.Scheme.Parity)
+	for i, s := range slots {
+		if i == slot || s == nobody {
+			continue
+		}
+		var upToHere crowd
+		for j, other := range slots[:i+1] {
+			if j != slot && other != nobody {
+				upToHere.add(p.places[s], p.places[other])
+			}
+		}
+		if upToHere.rack == mayLose {
+			racks++
+		}
+		if upToHere.zone == mayLose {
+			zones++
+		}
+	}
+	return racks, zones
 }
 
 func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
@@ -330,17 +368,35 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
 		p.ready()
 	}
+	var closed []int32 // zones that no slot of the rich store may enter
 	for _, rich := range p.richest.order {
+		closed = closed[:0]
 		for _, poor := range p.poorest.order {
 			if p.gives(rich) <= p.takes(poor)*(1+1e-9) { // the change would not bring them nearer
 				break
 			}
+			zone := p.places[poor].zone
+			if slices.Contains(closed, zone) {
+				continue
+			}
 			if c, ok := p.change(rich, poor); ok {
 				return c, true
+			}
+			if !p.mayEnterZone(rich, poor) {
+				closed = append(closed, zone)
 			}
 		}
 	}
 	return Change{}, false
+}
+
+// mayEnterZone reports whether any slot of one store could go to the zone of another. Zones of
+// different sizes never even out, and Balance would otherwise try all pairs of their stores each time.
+func (p *Plan) mayEnterZone(from, to int32) bool {
+	return slices.ContainsFunc(p.groups[from], func(id int32) bool {
+		slot := slices.Index(p.slots[id], from)
+		return p.others(GroupID(id), slot, to).zone <= p.others(GroupID(id), slot, from).zone
+	})
 }
 
 // ready makes what only Balance needs.

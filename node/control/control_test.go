@@ -345,7 +345,7 @@ func TestAClusterGrowsFromOneDrive(t *testing.T) {
 		}
 		f.add(4, "b", "C")
 		f.run(t, time.Minute)
-		if f.survives() != layout.LevelZone || f.held(4) != 32 || len(f.events) != 5 {
+		if f.survives() != layout.LevelZone || f.held(4) != 32 || len(f.events) != 3 {
 			t.Fatalf("with a second zone groups survive the loss of a %s; its store has %d slots; events %+v", f.survives(), f.held(4), f.events)
 		}
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
