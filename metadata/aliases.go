@@ -153,6 +153,7 @@ const (
 	EventQuota           = catalog.EventQuota
 	EventSettings        = catalog.EventSettings
 	EventSlotsMove       = catalog.EventSlotsMove
+	EventGroupsSplit     = catalog.EventGroupsSplit
 	EventSlotsWait       = catalog.EventSlotsWait
 	EventStoreFenced     = catalog.EventStoreFenced
 	EventStoreMissing    = catalog.EventStoreMissing

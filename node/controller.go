@@ -24,6 +24,7 @@ func (n *Node) newController() *control.Controller {
 		SlotBytes: func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error) {
 			return countSlotBytes(ctx, n.registry.PartTallies, t)
 		},
+		Split:   n.registry.SplitGroups,
 		Gossips: func(node layout.NodeID) bool { _, there := n.gossip.Member(node); return there },
 		View:    n.currentView,
 		Grace:   n.cfg.OutGrace, Pace: controlPace, Moves: controlMoves, Rebalance: n.cfg.Rebalance == "on",

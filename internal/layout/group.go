@@ -22,7 +22,7 @@ type Candidate struct {
 // GroupCount is how many groups a new cluster of n stores gets when each group
 // has width slots: a few dozen per set of stores, so that losing width stores
 // at once hits few groups and every store has many partners.
-func GroupCount(n, width int) int { return min(max(32*n/width, 32), 4096) }
+func GroupCount(n, width int) int { return min(max(32*n/width, 32), MaxGroups) }
 
 // NewGroups makes count groups of scheme.Total() slots each, spread as wide as can be by
 // weighted rendezvous hashing: no node has two slots while another has none, and then no

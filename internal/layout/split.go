@@ -3,6 +3,7 @@ package layout
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 )
 
 // A split replaces a group with two new groups, its halves, which start with the same slots.
@@ -52,4 +53,60 @@ func successors(groups []Group, id GroupID, splits int, yield func(Group, int) b
 		return successors(groups, g.Halves, splits+1, yield) && successors(groups, g.Halves+1, splits+1, yield)
 	}
 	return g.Ended || yield(*g, splits)
+}
+
+// Halve returns the group as a split leaves it, and the two groups that replace it, whose IDs
+// begin at first. They take over its slots and unfinished moves, and continue its epochs, so what
+// a drive learned about its slot before the split stays valid. The registry applies it, so the
+// result must never change.
+func (g Group) Halve(first GroupID) (ended, a, b Group) {
+	g.Epoch++
+	a, b = g, g
+	a.ID, b.ID = first, first+1
+	g.Ended, g.Halves, g.Slots, g.Moves, g.Past = true, first, nil, nil, nil
+	return g, a, b
+}
+
+// Split returns the groups after splitting all that accept new parts, as the registry would.
+func Split(groups []Group) []Group {
+	after := slices.Clone(groups)
+	for i, g := range groups {
+		if !g.Old {
+			ended, a, b := g.Halve(GroupID(len(after)))
+			ended.Old = true
+			after[i] = ended
+			after = append(after, a, b)
+		}
+	}
+	return after
+}
+
+const (
+	// MaxGroups is the most groups that creating or splitting gives a scheme.
+	MaxGroups = 4096
+	// splitBelow is the average number of slots per drive below which groups are split. With 16,
+	// one slot more or less changes a drive's load by at most 6%.
+	splitBelow = 16
+)
+
+// NeedsSplit reports whether the groups that accept new parts have too few slots to load the
+// takers evenly, and may still be doubled.
+func (f *Fleet) NeedsSplit(groups []Group) bool {
+	current, slots, homes := 0, 0, map[NodeID]bool{}
+	for _, g := range groups {
+		if g.Old {
+			continue
+		}
+		current, slots = current+1, slots+len(g.Slots)
+		if g.Scheme == SingleCopy {
+			homes[f.Places[g.Slots[0]].Node] = true
+		}
+	}
+	drives := 0
+	for _, c := range f.Takers {
+		if len(homes) == 0 || homes[c.Node] { // balancing keeps single copies on their node
+			drives++
+		}
+	}
+	return current > 0 && 2*current <= MaxGroups && slots < splitBelow*drives
 }

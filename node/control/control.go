@@ -1,7 +1,8 @@
 // Package control manages drive states and slot assignments on the registry leader. It marks drives
 // out after a long absence, reassigns the slots of drives that are out, dead or draining, and gives
-// slots to drives that have too few. It makes one decision at a time, and records each as a
-// registry command with a reason and an event. Package node/repair then moves the data.
+// slots to drives that have too few, after splitting the groups if the cluster has outgrown them. It
+// makes one decision at a time, and records each as a registry command with a reason and an event.
+// Package node/repair then moves the data.
 //
 // A wrong decision can move data unnecessarily but cannot lose it, because a drive keeps its chunks
 // until the new holder has them. So the controller may lose leadership at any time, and two may run
@@ -39,7 +40,7 @@ type Report struct {
 	Free    map[layout.StoreID]int64 // bytes, of its stores that are open
 }
 
-// Config says how to decide. All fields but View are required.
+// Config says how to decide. All fields but View and Split are required.
 type Config struct {
 	Registry Registry
 	// Leads reports whether this node is to decide.
@@ -54,6 +55,8 @@ type Config struct {
 	View func() *layout.View
 	// SlotBytes says what slots hold. It reads every part while the registry has no index.
 	SlotBytes func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error)
+	// Split splits the groups of t that accept new parts. If it is nil, groups are never split.
+	Split func(ctx context.Context, t metadata.Topology) error
 	// Grace is how long a node does not answer before its stores are out.
 	Grace time.Duration
 	// Pace is the least time between two decisions.
@@ -87,6 +90,7 @@ type Controller struct {
 type state struct {
 	topology uint64
 	takers   int
+	maySplit bool // the cluster version allows it
 }
 
 // sighting is what this leader knows of a node by its own experience. A new
@@ -138,7 +142,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		c.noteUnwritable(topology, time.Now())
 		decided, err := c.decide(ctx, topology, version)
 		if err != nil && ctx.Err() == nil &&
-			!errors.Is(err, metadata.ErrSlotChanged) && !errors.Is(err, metadata.ErrDutyChanged) {
+			!errors.Is(err, metadata.ErrSlotChanged) && !errors.Is(err, metadata.ErrDutyChanged) && !errors.Is(err, metadata.ErrGroupsExist) {
 			c.cfg.Logger.Info("cannot apply a placement decision; will retry", "err", err)
 		}
 		if pause = c.cfg.Pace; !decided {

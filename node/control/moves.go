@@ -145,13 +145,14 @@ func (c *Controller) widened(t metadata.Topology, version uint64) (changes []met
 
 // move is the next slot to change hands, if there is one: one that nobody has, one that lets
 // uploads resume, a wish that can be met, or one that spreads a group wider or evens out what
-// the stores hold. It comes with what is to be told before.
+// the stores hold. It comes with what is to be told before. Groups that are too coarse to even out
+// are split instead.
 func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint64) (*metadata.MoveSlot, *burst, error) {
 	needed := t
 	needed.Groups = layout.WithoutSecondCopies(t.Groups, func(s layout.StoreID) bool { return t.Duty(s).State == metadata.DutyIn })
 	wishes, underWay := wishes(needed)
 	f := c.fleet(t)
-	now := state{topology: version}
+	now := state{topology: version, maySplit: c.maySplit()}
 	for _, taker := range f.Takers {
 		if !taker.Refuses {
 			now.takers++
@@ -184,6 +185,9 @@ func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint
 	}
 	if b := c.waiting(t, plan, wishes); b != nil || !balances {
 		return nil, b, nil
+	}
+	if now.maySplit && f.NeedsSplit(t.Groups) { // first, so that balancing moves no more than it must
+		return nil, nil, c.split(ctx, t, len(f.Takers))
 	}
 	widen := plan.Restore
 	if c.cfg.Rebalance {

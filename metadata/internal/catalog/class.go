@@ -114,7 +114,7 @@ func (m *Machine) loadPurposes() error {
 			if len(k) != 5 || int64(binary.BigEndian.Uint32(k[1:])) >= int64(len(m.groups)) {
 				return codec.ErrMalformed
 			}
-			return codec.Decode(v, func(c *codec.Coder) { codePurpose(&m.groups[binary.BigEndian.Uint32(k[1:])].Purpose, c) })
+			return codec.Decode(v, codePurposeRow(&m.groups[binary.BigEndian.Uint32(k[1:])], len(m.groups)))
 		}),
 	)
 }

@@ -107,6 +107,8 @@ const (
 
 	kindBuildIndex commandKind = 114
 	kindClearIndex commandKind = 115
+
+	kindSplitGroups commandKind = 116
 )
 
 // kinds is what there is to know of each kind of command.
@@ -176,6 +178,8 @@ var kinds = [256]struct {
 	kindChangeItem:     {empty: func() Command { return &changeItem{} }, since: Version7, mends: true},
 	kindDeleteItem:     {empty: func() Command { return &deleteItem{} }, since: Version7, mends: true},
 	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
+
+	kindSplitGroups: {empty: func() Command { return &splitGroups{} }, since: Version7, mends: true},
 
 	kindSetUserQuota: {empty: func() Command { return &setUserQuota{} }, since: Version7, mends: true},
 

@@ -14,7 +14,7 @@ type Displaced struct {
 func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
 	l := p.Layout
 	for i, slot := range l.Slots {
-		if g := &m.groups[l.Group]; movedSince(g, slot, l.Attempt) {
+		if g := m.groupOf(l); movedSince(g, slot, l.Attempt) {
 			m.displaced = append(m.displaced, Displaced{PartRef{id, p.Number, l.Attempt}, uint8(i), g.Slots[slot]})
 		}
 	}

@@ -128,6 +128,7 @@ func samples() []Command {
 		&beginRestore{testRequest(109), RestoreRequest{Bucket: "photos", Prefix: "ü/", To: created, Inexact: true}},
 		&stepRestore{restorePosition{"photos", testRequest(109), "a"}, []RestoreChange{{Key: "b", Delete: true}, {Key: "k", Seq: 1 << 50, DataKey: []byte{7, 8}}}, 300, 1, "z"},
 		&haltRestore{restorePosition{"photos", testRequest(109), "a"}, "no key"},
+		&splitGroups{testRequest(116), layout.StandardClass, 300, 96},
 		&setHold{Request: testRequest(16), Held: true},
 		&buildIndex{From: objectKey("photos", "k")},
 		&clearIndex{Request: testRequest(115)},

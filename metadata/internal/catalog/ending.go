@@ -37,7 +37,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 			continue
 		}
 		if open {
-			if err := r.closeOld(ctx, class, old); errors.Is(err, errNamed) {
+			if err := r.closeOld(ctx, class, t.Groups, old); errors.Is(err, errNamed) {
 				continue // what is there is on its way
 			} else if err != nil {
 				return ended, err
@@ -45,7 +45,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 			class.Version++
 		}
 		empty := maps.Clone(old)
-		if err := r.read(ctx, func(rows pebble.Reader) error { return keepNamed(rows, empty) }); err != nil {
+		if err := r.read(ctx, func(rows pebble.Reader) error { return keepNamed(rows, t.Groups, empty) }); err != nil {
 			return ended, err
 		}
 		for some := range slices.Chunk(slices.Sorted(maps.Keys(empty)), maxAdded) {
@@ -60,9 +60,9 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 
 // closeOld has nothing get into old groups any more, if no part is there, else it returns
 // errNamed.
-func (r *Catalog) closeOld(ctx context.Context, class layout.Class, old map[layout.GroupID]bool) error {
+func (r *Catalog) closeOld(ctx context.Context, class layout.Class, all []layout.Group, old map[layout.GroupID]bool) error {
 	err := r.read(ctx, func(rows pebble.Reader) error {
-		return eachGroup(rows, func(id layout.GroupID) error {
+		return eachGroup(rows, all, func(id layout.GroupID) error {
 			if old[id] {
 				return errNamed
 			}
@@ -79,21 +79,22 @@ var errNamed = errors.New("a part still uses a group of the old scheme")
 
 // keepNamed takes the groups out of a set that parts are in, those in the garbage queue
 // included.
-func keepNamed(rows pebble.Reader, groups map[layout.GroupID]bool) error {
-	return eachGroup(rows, func(id layout.GroupID) error {
+func keepNamed(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID]bool) error {
+	return eachGroup(rows, all, func(id layout.GroupID) error {
 		delete(groups, id)
 		return nil
 	})
 }
 
-// eachGroup calls do with the group of each part, until that returns an error.
-func eachGroup(rows pebble.Reader, do func(layout.GroupID) error) error {
+// eachGroup calls do with the group that has each part, after the splits that all knows of, until
+// do returns an error.
+func eachGroup(rows pebble.Reader, all []layout.Group, do func(layout.GroupID) error) error {
 	err := scan(rows, []byte{rowPart}, func(_, v []byte) error {
 		var p Part
 		if err := codec.Decode(v, p.code); err != nil || len(p.Layout.Slots) == 0 {
 			return err
 		}
-		return do(p.Layout.Group)
+		return do(layout.Resolve(all, p.Layout))
 	})
 	if err != nil {
 		return err
@@ -103,7 +104,7 @@ func eachGroup(rows pebble.Reader, do func(layout.GroupID) error) error {
 		if err := decodeGarbage(k, v, &g); err != nil || g.Part == nil || len(g.Part.Layout.Slots) == 0 {
 			return err
 		}
-		return do(g.Part.Layout.Group)
+		return do(layout.Resolve(all, g.Part.Layout))
 	})
 }
 
@@ -121,7 +122,7 @@ func (m *Machine) isClosed(class string) bool {
 // isLate reports whether an attempt cannot have been placed in its group by anybody who
 // knew of the class what was known when it began.
 func (m *Machine) isLate(l *layout.Layout) bool {
-	g := m.groups[l.Group]
+	g := *m.groupOf(*l)
 	return m.isOld(g) && (m.isClosed(g.Class) || l.Attempt.Began() > m.class(g.Class).Since)
 }
 
@@ -180,7 +181,7 @@ func (x *endGroups) apply(m *Machine) (Result, error) {
 			g := m.groups[id]
 			g.Ended, g.Epoch, g.Slots, g.Moves, g.Past = true, g.Epoch+1, nil, nil, nil
 			m.groups[id] = g
-			errs = append(errs, m.delete(movesKey(id)), m.putPurpose(g), m.put(groupKey(id), func(c *codec.Coder) { codeGroup(&g, c) }))
+			errs = append(errs, m.putGroupRows(g))
 		}
 		m.meta.topologyVersion++
 		return Result{}, errors.Join(errs...)

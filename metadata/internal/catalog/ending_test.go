@@ -42,7 +42,7 @@ func TestOldGroupsEnd(t *testing.T) {
 	b.want(end(73, func(x *endGroups) { x.Version = 0 }), ErrClassChanged)
 	b.want(end(74, func(x *endGroups) { x.Groups = []layout.GroupID{layout.GroupID(before)} }), ErrInvalid) // parts go there
 	may := map[layout.GroupID]bool{0: true, layout.GroupID(before): true}
-	if err := keepNamed(b.db, may); err != nil || len(may) != 1 {
+	if err := keepNamed(b.db, b.groups, may); err != nil || len(may) != 1 {
 		t.Errorf("of group 0, which has a part, and an empty one are left %v, %v", may, err)
 	}
 	b.must(&abortUpload{ref})

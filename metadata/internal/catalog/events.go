@@ -49,6 +49,7 @@ const (
 	EventFindingEnds   = "finding-ends"   // it is no more; the reason is its code
 
 	EventRegistryRebuilt = "registry-rebuilt"   // the only voter rebuilt its damaged registry without loss
+	EventGroupsSplit     = "groups-split"       // the controller doubled the placement groups
 	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota
 	EventBucketClock     = "bucket-clock-reset" // the clock moved back, and a versioned bucket follows it
 

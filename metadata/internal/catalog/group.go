@@ -172,7 +172,7 @@ func (m *Machine) level(g layout.Group) layout.Level {
 }
 
 func (m *Machine) putPurpose(g layout.Group) error {
-	return m.put(purposeKey(g.ID), func(c *codec.Coder) { codePurpose(&g.Purpose, c) })
+	return m.put(purposeKey(g.ID), codePurposeRow(&g, len(m.groups)))
 }
 
 // GroupChange says what a group survives from now on.
@@ -214,7 +214,7 @@ func (x *changeGroups) apply(m *Machine) (Result, error) {
 			if int64(c.Group) >= int64(len(m.groups)) {
 				return refuse(ErrInvalid), nil
 			}
-			if g := m.groups[c.Group]; g.Epoch != c.Epoch || c.Survives > m.level(g) {
+			if g := m.groups[c.Group]; g.IsSplit() || g.Epoch != c.Epoch || c.Survives > m.level(g) {
 				return refuse(ErrSlotChanged), nil
 			}
 		}

@@ -113,7 +113,7 @@ func (d *DurableChunk) record(m *Machine) (bool, error) {
 	if l.Attempt != d.Attempt || int(d.Index) >= len(l.Slots) {
 		return false, nil
 	}
-	if g := m.groups[l.Group]; d.Epoch > g.Epoch || d.Epoch < max(g.Move(l.Slots[d.Index]).Epoch, 1) {
+	if g := m.groupOf(*l); d.Epoch > g.Epoch || d.Epoch < max(g.Move(l.Slots[d.Index]).Epoch, 1) {
 		return false, nil // the slot was another store's
 	}
 	if l.IsDurable(int(d.Index)) {

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -11,14 +12,53 @@ import (
 type growthModel struct {
 	purposes map[layout.GroupID]layout.Purpose
 	class    layout.Class
+	splits   []layout.Group // by ID, with nothing but Halves
 }
 
 func newGrowthModel(b *bench) growthModel {
-	g := growthModel{map[layout.GroupID]layout.Purpose{}, layout.Class{Name: layout.StandardClass, Scheme: layout.Scheme{Data: 4, Parity: 2}}}
+	g := growthModel{purposes: map[layout.GroupID]layout.Purpose{}, class: layout.Class{Name: layout.StandardClass, Scheme: layout.Scheme{Data: 4, Parity: 2}}}
 	for _, group := range b.groups {
 		g.purposes[group.ID] = layout.Purpose{Class: layout.StandardClass, Scheme: g.class.Scheme, Survives: layout.LevelNode}
 	}
 	return g
+}
+
+// resolved is a layout with the group that has the part now.
+func (s *slotsModel) resolved(l layout.Layout) layout.Layout {
+	l.Group = layout.Resolve(s.splits, l)
+	return l
+}
+
+func (s *slotsModel) isSplit(id layout.GroupID) bool { return s.purposes[id].Ended }
+
+func (s *slotsModel) split(x *splitGroups) error {
+	count := layout.GroupID(len(s.epoch))
+	switch {
+	case x.Version != s.class.Version:
+		return ErrClassChanged
+	case x.First != count:
+		return ErrGroupsExist
+	}
+	s.splits = append(s.splits, make([]layout.Group, int(count)-len(s.splits))...)
+	for id := range count {
+		p := s.purposes[id]
+		if p.Ended || p.Scheme != s.class.Scheme {
+			continue
+		}
+		first := layout.GroupID(len(s.epoch))
+		s.epoch[id]++
+		for half := first; half < first+2; half++ {
+			s.epoch[half], s.purposes[half] = s.epoch[id], p
+			for slot := range uint8(p.Scheme.Total()) {
+				from, to := modelSlot{id, slot}, modelSlot{half, slot}
+				s.holder[to], s.moves[to], s.past[to] = s.holder[from], s.moves[from], slices.Clone(s.past[from])
+			}
+		}
+		maps.DeleteFunc(s.holder, func(at modelSlot, _ layout.StoreID) bool { return at.group == id })
+		p.Ended = true
+		s.purposes[id], s.splits[id].Halves = p, first
+	}
+	return nil
 }
 
 // hasEmpty reports whether nobody has a slot of the group.
@@ -33,6 +73,7 @@ func (s *slotsModel) hasEmpty(id layout.GroupID) bool {
 
 // quorum is how many chunks a part must have.
 func (s *slotsModel) quorum(l layout.Layout) int {
+	l = s.resolved(l)
 	if filled := s.purposes[l.Group].Filled; s.hasEmpty(l.Group) || filled > 0 && l.Attempt.Began() <= filled {
 		return int(l.Scheme.Data)
 	}
@@ -115,7 +156,7 @@ func (s *slotsModel) setClass(c layout.Class) error {
 
 func (s *slotsModel) changeGroups(changes []GroupChange) error {
 	for _, c := range changes {
-		if s.epoch[c.Group] != c.Epoch || c.Survives > s.level(c.Group) {
+		if s.isSplit(c.Group) || s.epoch[c.Group] != c.Epoch || c.Survives > s.level(c.Group) {
 			return ErrSlotChanged
 		}
 	}
@@ -133,7 +174,7 @@ func (s *slotsModel) compareGrowth(t *testing.T, b *bench, fresh *Machine) {
 	purposes := map[layout.GroupID]layout.Purpose{}
 	for _, g := range fresh.groups {
 		purposes[g.ID] = g.Purpose
-		if fresh.isOld(g) != (g.Scheme != s.class.Scheme) {
+		if fresh.isOld(g) != (s.isSplit(g.ID) || g.Scheme != s.class.Scheme) {
 			t.Fatalf("group %d of %s is old: %t; new parts are of %s", g.ID, g.Scheme, fresh.isOld(g), s.class.Scheme)
 		}
 	}
@@ -145,7 +186,7 @@ func (s *slotsModel) compareGrowth(t *testing.T, b *bench, fresh *Machine) {
 		t.Fatal(err)
 	}
 	for _, p := range parts {
-		if err := fresh.groups[p.Layout.Group].Check(p.Layout); err != nil {
+		if err := fresh.groups[s.resolved(p.Layout).Group].Check(p.Layout); err != nil {
 			t.Fatalf("part %d of %s: %v", p.Number, p.Upload, err)
 		}
 	}
@@ -155,6 +196,9 @@ func (s *slotsModel) compareGrowth(t *testing.T, b *bench, fresh *Machine) {
 func (g *generator) growth(id uint64) Command {
 	request := testRequest(id)
 	late := uint32(max(0, g.IntN(6)-4))
+	if g.version >= Version7 && len(g.groups) < 30 && g.IntN(8) == 0 {
+		return &splitGroups{request, layout.StandardClass, g.class, layout.GroupID(len(g.groups) + int(late))}
+	}
 	switch g.IntN(3) {
 	case 0:
 		x := &addGroups{Request: request}

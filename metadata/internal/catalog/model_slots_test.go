@@ -49,11 +49,12 @@ func newSlotsModel(b *bench) *slotsModel {
 
 // forget takes the chunks off a layout whose slots moved when the attempt had begun.
 func (s *slotsModel) forget(l layout.Layout) layout.Layout {
+	group := s.resolved(l).Group
 	if len(l.Slots) > 0 && s.purposes[l.Group].Scheme != s.class.Scheme && l.Attempt.Began() > s.class.Since {
 		l.Durable = 0
 	}
 	for i, slot := range l.Slots {
-		if move := s.moves[modelSlot{l.Group, slot}]; move.Epoch > 0 && l.Attempt.Began() <= move.At {
+		if move := s.moves[modelSlot{group, slot}]; move.Epoch > 0 && l.Attempt.Began() <= move.At {
 			l.Durable &^= 1 << i
 		}
 	}
@@ -88,6 +89,8 @@ func (m *model) applySlots(cmd Command) error {
 		})
 	case *addGroups:
 		return m.once(x.Request, func() error { return s.add(x.Groups) })
+	case *splitGroups:
+		return m.once(x.Request, func() error { return s.split(x) })
 	case *setClass:
 		return m.once(x.Request, func() error { return s.setClass(x.Class) })
 	case *changeGroups:
@@ -119,6 +122,9 @@ func (s *slotsModel) setDuty(d Duty) error {
 }
 
 func (s *slotsModel) move(x MoveSlot) error {
+	if s.isSplit(x.Group) {
+		return ErrSlotChanged
+	}
 	at := modelSlot{x.Group, x.Slot}
 	holder, known := s.holder[at]
 	if _, exists := s.stores[x.To]; !exists || !known {
@@ -156,6 +162,9 @@ func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 }
 
 func (s *slotsModel) settle(x SettledSlot) error {
+	if s.isSplit(x.Group) {
+		return ErrSlotChanged
+	}
 	at := modelSlot{x.Group, x.Slot}
 	move := s.moves[at]
 	switch _, known := s.holder[at]; {
@@ -172,6 +181,9 @@ func (s *slotsModel) settle(x SettledSlot) error {
 }
 
 func (s *slotsModel) unsettle(x UnsettledSlot) error {
+	if s.isSplit(x.Group) {
+		return ErrSlotChanged
+	}
 	at := modelSlot{x.Group, x.Slot}
 	holder, known := s.holder[at]
 	if _, exists := s.stores[x.With]; !exists || !known {
@@ -220,7 +232,7 @@ func (m *model) recordDurable(d DurableChunk) {
 	}
 	for _, parts := range []map[layout.PartNumber]Part{u.parts, u.rest} {
 		p, found := parts[d.Number]
-		l := p.Layout
+		l := m.slots.resolved(p.Layout)
 		if found && l.Attempt == d.Attempt && int(d.Index) < len(l.Slots) && m.slots.moves[modelSlot{l.Group, l.Slots[d.Index]}].Epoch <= d.Epoch && d.Epoch <= m.slots.epoch[l.Group] && d.Epoch > 0 {
 			p.Layout.Durable |= 1 << d.Index
 			parts[d.Number] = p
@@ -266,7 +278,7 @@ func (g *generator) slotChange(id uint64) Command {
 	request := testRequest(id)
 	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last is none
 	group := g.groups[g.IntN(len(g.groups))]
-	slot := uint8(g.IntN(len(group.Slots)))
+	slot := uint8(g.IntN(group.Scheme.Total()))
 	late := uint32(max(0, g.IntN(6)-4))
 	switch g.IntN(9) {
 	case 0:

@@ -537,7 +537,9 @@ func (g *generator) part() Part {
 		shape = narrowPart
 	}
 	p := shape(layout.PartNumber(g.IntN(4)), size, g.attempt(g.next))
-	if at := g.IntN(max(1, len(g.groups))); p.Size > 0 && at > 1 { // of one that was added
+	if at := g.IntN(max(1, len(g.groups))); p.Size > 0 && at > 1 && g.groups[at].Scheme.Data > 1 { // a half
+		p.Layout.Group = layout.GroupID(at)
+	} else if p.Size > 0 && at > 1 { // of one that was added
 		p.Layout.Group, p.Layout.Scheme, p.Layout.Slots, p.Layout.Durable = layout.GroupID(at), layout.Scheme{Data: 1, Parity: 1}, []uint8{0, 1}, 3
 		if g.groups[at].HasEmpty() {
 			p.Layout.Durable = 1

@@ -233,7 +233,7 @@ func (m *Machine) partIsValid(p *Part) bool {
 	if int64(p.Layout.Group) >= int64(len(m.groups)) {
 		return false
 	}
-	g := m.groups[p.Layout.Group]
+	g := m.groupOf(p.Layout)
 	if g.Ended && m.meta.version() >= Version4 {
 		return p.Layout.Validate() == nil // it comes too late, which is for forgetMoved to say
 	}

@@ -15,5 +15,5 @@ type reencodePart struct{ WidenedPart }
 func (*reencodePart) kind() commandKind { return kindReencodePart }
 
 func (x *reencodePart) apply(m *Machine) (Result, error) {
-	return m.storedAnew(x.WidenedPart, func(Part) bool { return !m.isOld(m.groups[x.Layout.Group]) })
+	return m.storedAnew(x.WidenedPart, func(Part) bool { return !m.isOld(*m.groupOf(x.Layout)) })
 }

@@ -326,12 +326,12 @@ func (k *rowCheck) purpose(key, value []byte) error {
 	if len(key) != 4 {
 		return codec.ErrMalformed
 	}
-	var p layout.Purpose
-	err := codec.Decode(value, func(c *codec.Coder) { codePurpose(&p, c) })
-	if id := binary.BigEndian.Uint32(key); int64(id) >= int64(len(k.groups)) {
-		k.problem("group %d has a purpose but does not exist", id)
-	} else {
-		k.groups[id].Purpose = p
+	g := layout.Group{ID: layout.GroupID(binary.BigEndian.Uint32(key))}
+	err := codec.Decode(value, codePurposeRow(&g, len(k.groups)))
+	if int64(g.ID) >= int64(len(k.groups)) {
+		k.problem("group %d has a purpose but does not exist", g.ID)
+	} else if err == nil {
+		k.groups[g.ID].Purpose, k.groups[g.ID].Halves = g.Purpose, g.Halves
 	}
 	return err
 }
@@ -453,7 +453,7 @@ func (k *rowCheck) layout(p *Part) {
 			k.problem("attempt %s is in group %d, which does not exist", l.Attempt, l.Group)
 			return
 		}
-		group = k.groups[l.Group]
+		group = k.groups[layout.Resolve(k.groups, *l)]
 	}
 	if err := group.Check(*l); err != nil || !p.sizesAgree() {
 		k.problem("attempt %s: %v", l.Attempt, err)

@@ -47,7 +47,7 @@ type SettledSlot struct {
 }
 
 // SettleSlot records that the former holders of a slot are needed no more. It
-// returns ErrSlotChanged if the slot changed hands again.
+// returns ErrSlotChanged if the slot changed hands again, or its group was split.
 func (r *Catalog) SettleSlot(ctx context.Context, s SettledSlot) error {
 	return r.do(ctx, &settleSlot{s})
 }
@@ -99,8 +99,8 @@ func (x *moveSlot) apply(m *Machine) (Result, error) {
 }
 
 func (x *moveSlot) move(m *Machine) (Result, error) {
-	if int64(x.Group) >= int64(len(m.groups)) || int(x.Slot) >= len(m.groups[x.Group].Slots) {
-		return refuse(ErrInvalid), nil
+	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
+		return refuse(refusal), nil
 	}
 	if _, known := m.stores[x.To]; !known {
 		return refuse(ErrInvalid), nil
@@ -189,8 +189,8 @@ func (x *settleSlot) code(c *codec.Coder) {
 // apply needs no memory of having been done: a slot that is settled has no
 // former holder.
 func (x *settleSlot) apply(m *Machine) (Result, error) {
-	if int64(x.Group) >= int64(len(m.groups)) || int(x.Slot) >= len(m.groups[x.Group].Slots) {
-		return refuse(ErrInvalid), nil
+	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
+		return refuse(refusal), nil
 	}
 	g := m.groups[x.Group]
 	switch move := g.Move(x.Slot); {
@@ -232,8 +232,8 @@ func (x *unsettleSlot) apply(m *Machine) (Result, error) {
 // unsettle leaves the epoch and the time of the last move as they are: the holder
 // is the same, and so is what it may be given and may record.
 func (x *unsettleSlot) unsettle(m *Machine) (Result, error) {
-	if int64(x.Group) >= int64(len(m.groups)) || int(x.Slot) >= len(m.groups[x.Group].Slots) {
-		return refuse(ErrInvalid), nil
+	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
+		return refuse(refusal), nil
 	}
 	if _, known := m.stores[x.With]; !known {
 		return refuse(ErrInvalid), nil
@@ -305,12 +305,12 @@ func (m *Machine) forgetMoved(l *layout.Layout) bool {
 	if len(l.Slots) == 0 {
 		return true // an empty part has no chunks
 	}
-	g := m.groups[l.Group]
+	g := m.groupOf(*l)
 	if m.isLate(l) {
 		l.Durable = 0
 	}
 	for i, slot := range l.Slots {
-		if movedSince(&g, slot, l.Attempt) {
+		if movedSince(g, slot, l.Attempt) {
 			l.Durable &^= 1 << i
 		}
 	}

@@ -1,0 +1,31 @@
+package control
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// maySplit reports whether the settings and the cluster version allow splitting groups.
+func (c *Controller) maySplit() bool {
+	return c.cfg.Split != nil && c.cfg.Rebalance && c.cfg.Registry.Knows(metadata.Version7)
+}
+
+// split doubles the groups that accept new parts, and records an event.
+func (c *Controller) split(ctx context.Context, t metadata.Topology, drives int) error {
+	if err := c.cfg.Split(ctx, t); err != nil {
+		return err
+	}
+	groups := 0
+	for _, g := range t.Groups {
+		if !g.Old {
+			groups++
+		}
+	}
+	c.cfg.Logger.Info("split the placement groups", "from", groups, "to", 2*groups, "drives", drives)
+	return c.cfg.Registry.RecordEvents(ctx, layout.NewRequestID(), []metadata.Event{{
+		Kind: metadata.EventGroupsSplit, Reason: fmt.Sprintf("%d placement groups were split into %d to balance %d drives", groups, 2*groups, drives),
+	}})
+}
