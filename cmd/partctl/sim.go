@@ -17,7 +17,9 @@ import (
 func newSim(e *env) *cobra.Command {
 	in := simulation.Input{}
 	var scheme, capacity, stored, bandwidth string
-	cmd := &cobra.Command{
+	var growTo int
+	var cmd *cobra.Command
+	cmd = &cobra.Command{
 		Use:   "sim",
 		Short: "Simulate data placement and failures for a cluster of any size",
 		Long: `Simulate a cluster of identical drives, using the real placement algorithm. No
@@ -28,8 +30,13 @@ the nodes are added or removed. For random zone, rack and node failures, it show
 how many placement groups are lost and how long healing takes on the busiest node.
 
 The simulated placement considers zones and nodes; a rack is just a number of
-nodes in one zone. A real cluster has at most 4096 placement groups.`,
-		Example: "  partctl sim --nodes 60 --zones 3 --drives 12 --groups 4096 --scheme 8+3",
+nodes in one zone. A real cluster has at most 4096 placement groups.
+
+With --grow-to, the cluster instead starts with one drive and grows one node at a
+time, splitting its placement groups as a real cluster does. It uses 1+1 until it
+has enough drives for --scheme. The report shows how evenly the drives are loaded,
+and compares the bytes moved with the new drives' share of the data.`,
+		Example: "  partctl sim --nodes 60 --zones 3 --drives 12 --groups 4096 --scheme 8+3\n  partctl sim --grow-to 1000 --drives 12",
 		Args:    exactly(),
 		RunE: e.offline(func(ctx context.Context, _ []string) (err error) {
 			if in.Scheme, err = layout.ParseScheme(scheme); err != nil {
@@ -46,6 +53,11 @@ nodes in one zone. A real cluster has at most 4096 placement groups.`,
 			if in.Seed == 0 {
 				in.Seed = rand.Uint64()
 			}
+			if cmd.Flags().Changed("grow-to") {
+				return e.simGrowth(ctx, cmd, simulation.GrowthInput{
+					Scheme: in.Scheme, Zones: in.Zones, StoresPerNode: in.StoresPerNode, Stores: growTo, StoreBytes: in.StoreBytes, Seed: in.Seed,
+				})
+			}
 			return e.sim(ctx, in)
 		}),
 	}
@@ -57,6 +69,7 @@ nodes in one zone. A real cluster has at most 4096 placement groups.`,
 	f.IntVar(&in.Groups, "groups", 1_000_000, "`number` of placement groups")
 	f.IntVar(&in.RackNodes, "rack", 20, "`number` of nodes per rack")
 	f.IntVar(&in.Draws, "draws", 3, "`number` of failures to simulate of each kind: a zone, a rack, and 1% of the nodes")
+	f.IntVar(&growTo, "grow-to", 0, "simulate growth from one drive to this `number` of drives, at most 10000")
 	f.Uint64Var(&in.Seed, "seed", 0, "random `seed`, to repeat an earlier run; 0 picks one")
 	f.StringVar(&scheme, "scheme", "4+2", "erasure coding scheme, as `DATA+PARITY`")
 	f.StringVar(&capacity, "capacity", "16TiB", "`size` of each drive")

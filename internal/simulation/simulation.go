@@ -177,15 +177,18 @@ func (f *fleet) fill(b []byte) {
 }
 
 // plan is for the groups and the stores of nodes that are not gone.
-func (f *fleet) plan(gone map[int]bool) *layout.Plan {
-	l := layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}}
+func (f *fleet) plan(gone map[int]bool) *layout.Plan { return f.without(gone).Plan(f.groups) }
+
+// without returns the stores, of which those on nodes that are not gone take slots.
+func (f *fleet) without(gone map[int]bool) *layout.Fleet {
+	l := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}}
 	for _, c := range f.stores {
 		l.Places[c.Store] = c
 		if !gone[f.node[c.Store]] {
 			l.Takers = append(l.Takers, c)
 		}
 	}
-	return l.Plan(f.groups)
+	return l
 }
 
 // balance applies changes until there is none, and returns how many.

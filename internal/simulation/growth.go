@@ -1,0 +1,132 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// maxGrowth is the largest cluster that Grow simulates, in drives.
+const maxGrowth = 10_000
+
+// GrowthInput describes a cluster that starts with one drive, gets the other drives of its first
+// node, and then grows one node at a time. It uses 1+1 until it has enough drives for Scheme.
+type GrowthInput struct {
+	Scheme        layout.Scheme
+	Zones         int
+	StoresPerNode int
+	Stores        int   // at the end
+	StoreBytes    int64 // on the average drive, each time before drives are added
+	Seed          uint64
+}
+
+// Growth is the result of Grow.
+type Growth struct {
+	Seed  uint64 `json:"seed"`
+	Steps []Step `json:"steps"`
+
+	MovedBytes     float64 `json:"moved_bytes"`
+	NecessaryBytes float64 `json:"necessary_bytes"`
+}
+
+// Step is the cluster after drives were added and the slots have moved.
+type Step struct {
+	Stores int           `json:"stores"`
+	Scheme layout.Scheme `json:"scheme"`
+	Groups int           `json:"groups"` // that accept new parts
+	Slots  Spread        `json:"slots"`
+
+	// MovedBytes leaves out second copies and re-encoding, which add redundancy.
+	MovedBytes float64 `json:"moved_bytes"`
+	// NecessaryBytes is the new drives' share of all data; 0 in a step that adds redundancy.
+	NecessaryBytes float64 `json:"necessary_bytes"`
+}
+
+// Validate reports an input that cannot be simulated.
+func (in GrowthInput) Validate() error {
+	if err := in.Scheme.Validate(); err != nil {
+		return err
+	}
+	if in.Zones < 1 || in.StoresPerNode < 1 || in.StoreBytes < 1 {
+		return fmt.Errorf("invalid count %d: every count must be at least 1", min(int64(in.Zones), int64(in.StoresPerNode), in.StoreBytes))
+	}
+	if in.Stores <= in.Scheme.Total() || in.Stores > maxGrowth {
+		return fmt.Errorf("cannot grow to %d drives: expected %d to %d with scheme %s", in.Stores, in.Scheme.Total()+1, maxGrowth, in.Scheme)
+	}
+	return nil
+}
+
+// Grow simulates the decisions of the controller while a cluster grows. All groups have the same
+// amount of data, so the result does not depend on the number of objects. It calls say before each step.
+func Grow(ctx context.Context, in GrowthInput, say func(doing string)) (Growth, error) {
+	if err := in.Validate(); err != nil {
+		return Growth{}, err
+	}
+	f := &fleet{
+		Input: Input{Scheme: in.Scheme, Zones: in.Zones, StoresPerNode: min(in.StoresPerNode, in.Stores), StoreBytes: in.StoreBytes},
+		say:   say, random: rand.New(rand.NewPCG(in.Seed, 0)), node: map[layout.StoreID]int{},
+	}
+	for len(f.stores) < in.Stores {
+		f.add()
+	}
+	r, all := Growth{Seed: in.Seed}, f.stores[:in.Stores]
+	f.stores = nil
+	for n := 1; len(f.stores) < len(all); n = min(n-n%f.StoresPerNode+f.StoresPerNode, len(all)) {
+		say(fmt.Sprintf("growing to %d drives", n))
+		step, err := f.growTo(ctx, all[:n])
+		if err != nil {
+			return r, err
+		}
+		r.Steps = append(r.Steps, step)
+		r.MovedBytes, r.NecessaryBytes = r.MovedBytes+step.MovedBytes, r.NecessaryBytes+step.NecessaryBytes
+	}
+	return r, nil
+}
+
+// growTo adds drives and moves slots until nothing is left to do.
+func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, err error) {
+	before := len(f.stores)
+	f.stores = stores
+	s.Stores, s.Scheme = len(stores), f.Scheme
+	if len(stores) < f.Scheme.Total() {
+		s.Scheme = layout.Scheme{Data: 1, Parity: 1}
+	}
+	fresh := before == 0 || f.groups[0].Scheme != s.Scheme
+	if fresh {
+		if f.groups, err = layout.NewGroups(s.Scheme, stores, layout.GroupCount(len(stores), s.Scheme.Total())); err != nil {
+			return s, err
+		}
+	}
+	for l := f.without(nil); l.NeedsSplit(f.groups); {
+		f.groups = layout.Split(f.groups)
+	}
+	p := f.plan(nil)
+	filled := applyAll(ctx, p, p.Fill)
+	moved := applyAll(ctx, p, p.Widen) + applyAll(ctx, p, p.Balance)
+	f.groups, s.Slots = p.Groups, f.spread(p, nil)
+	for _, g := range f.groups {
+		if !g.Old {
+			s.Groups++
+		}
+	}
+	if !fresh && filled == 0 {
+		stored := float64(f.StoreBytes) * float64(before)
+		s.MovedBytes = stored * float64(moved) / float64(s.Groups*s.Scheme.Total())
+		s.NecessaryBytes = stored * float64(len(stores)-before) / float64(len(stores))
+	}
+	return s, ctx.Err()
+}
+
+// applyAll applies changes until there is none or ctx ends, and returns how many.
+func applyAll(ctx context.Context, p *layout.Plan, next func() (layout.Change, bool)) (n int) {
+	for c, ok := next(); ok && ctx.Err() == nil; c, ok = next() {
+		p.Apply(c)
+		n++
+	}
+	return n
+}
+
+// Imbalance is how many times the data of the emptiest drive the fullest one has.
+func (s Step) Imbalance() float64 { return s.Slots.Max / s.Slots.Min }

@@ -1,0 +1,45 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testrand"
+)
+
+// At every size, the fullest drive has at most 1.3 times the data of the emptiest, and adding a
+// node moves at most 1.1 times its share.
+func TestGrowthStaysEvenAndMovesLittle(t *testing.T) {
+	for _, in := range []GrowthInput{
+		{Scheme: layout.Scheme{Data: 4, Parity: 2}, Zones: 100, StoresPerNode: 1, Stores: 220},
+		{Scheme: layout.Scheme{Data: 4, Parity: 2}, Zones: 100, StoresPerNode: 12, Stores: 240},
+		{Scheme: layout.Scheme{Data: 2, Parity: 1}, Zones: 1, StoresPerNode: 4, Stores: 120},
+	} {
+		t.Run(fmt.Sprintf("%s, %d per node, %d zones", in.Scheme, in.StoresPerNode, in.Zones), func(t *testing.T) {
+			in.StoreBytes, in.Seed = 1<<40, testrand.Seed(t)
+			r, err := Grow(t.Context(), in, func(string) {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, s := range r.Steps {
+				if s.Imbalance() > 1.3 || s.MovedBytes > 1.1*s.NecessaryBytes {
+					t.Errorf("%d drives, %d groups: imbalance %.2f, moved %.2f times the necessary bytes", s.Stores, s.Groups, s.Imbalance(), s.MovedBytes/s.NecessaryBytes)
+				}
+			}
+			if first, last := r.Steps[0], r.Steps[len(r.Steps)-1]; first.Stores != 1 || last.Stores != in.Stores || last.Slots.Mean < 16 || r.MovedBytes < 0.9*r.NecessaryBytes || r.MovedBytes == 0 {
+				t.Errorf("from %+v to %+v, %.0f of %.0f bytes moved", first, last, r.MovedBytes, r.NecessaryBytes)
+			}
+		})
+	}
+}
+
+func TestGrowthCanBeCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	in := GrowthInput{Scheme: layout.Scheme{Data: 4, Parity: 2}, Zones: 1, StoresPerNode: 1, Stores: maxGrowth, StoreBytes: 1}
+	if _, err := Grow(ctx, in, func(string) { cancel() }); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
