@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 )
 
@@ -19,8 +20,8 @@ var errDriveHeldBack = fmt.Errorf("the drive is not used: more than %d drives pe
 	cluster.MaxStores, metadata.Version7)
 
 // firstRaiseTimeout bounds how long a node of a new cluster waits for version 7. The wait only
-// runs out if another node has an earlier release, or is offline.
-const firstRaiseTimeout = 30 * time.Second
+// runs out if another node stays offline. Initializing 64 drives can take that node minutes.
+const firstRaiseTimeout = 10 * time.Minute
 
 // allowsManyDrives reports whether all nodes of the cluster read the compact announcement.
 // Without a usable registry, the node goes by the version that it has pledged.
@@ -106,12 +107,16 @@ func (n *Node) storesToRegister(ctx context.Context) ([]metadata.Store, error) {
 }
 
 // awaitFirstRaise waits until a new cluster, which begins at version 1, has reached version 7.
-// Its first placement groups then use all drives.
+// Its first placement groups then use all drives. It does not wait for a member that runs an
+// earlier release or holds the upgrade.
 func (n *Node) awaitFirstRaise(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, firstRaiseTimeout)
 	defer cancel()
 	for {
-		if t, _ := n.registry.LocalTopology(); len(t.Groups) > 0 || n.registry.Knows(metadata.Version7) || n.formation.identity().Held {
+		if t, _ := n.registry.LocalTopology(); len(t.Groups) > 0 || n.registry.Knows(metadata.Version7) {
+			return
+		}
+		if slices.ContainsFunc(n.upgrade(ctx).Members, func(m admin.UpgradeMember) bool { return m.Holds || m.Knows > 0 && m.Knows < metadata.Version7 }) {
 			return
 		}
 		select {
