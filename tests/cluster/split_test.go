@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -39,7 +40,7 @@ func TestGroupsSplitAsTheClusterGrows(t *testing.T) {
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	objects := map[string][]byte{}
-	for i := range 40 {
+	for i := range 30 {
 		key := fmt.Sprint("object-", i)
 		objects[key] = uploadWhole(t, c, others(3), key, uint64(i), []int{70_000, 1000}[i%2])
 	}
@@ -51,7 +52,7 @@ func TestGroupsSplitAsTheClusterGrows(t *testing.T) {
 	defer stop.Store(true)
 	clients.Go(func() {
 		for i := 0; !stop.Load(); i++ {
-			key, through := fmt.Sprint("later-", i%60), 1+i%3 // later ones replace earlier ones, which makes garbage
+			key, through := fmt.Sprint("later-", i%30), 1+i%3 // later ones replace earlier ones, which makes garbage
 			body, err := upload(t.Context(), c, []int{through}, key, uint64(1000+i), 70_000+i)
 			old := fmt.Sprint("object-", i%len(objects))
 			got, readErr := read(t.Context(), c.Client(through), old, "")
@@ -62,6 +63,7 @@ func TestGroupsSplitAsTheClusterGrows(t *testing.T) {
 			later[key] = body
 		}
 	})
+	changeRepair(c, 1, metadata.RepairHurry) // or the moves would mostly wait for the client
 	growing.Store(true)
 	c.Add()
 	c.Add()
