@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -50,10 +51,10 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 		p.rows, p.worked = p.rows+len(page), p.worked+took
 		if max(len(p.sick), len(p.arrivals.strays)) >= maxSick {
 			err = p.work(ctx)
-		} else {
+		} else if len(page) == healPage { // new parts sort last: with a rest at the end, there would always be more
 			err = rest(ctx, p.factor*took)
 		}
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
 	}

@@ -175,6 +175,9 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 			return left, nil
 		}
 		r.reach(page[len(page)-1].Upload, page[len(page)-1].Number)
+		if len(page) < healPage && ctx.Err() == nil {
+			continue // new parts sort last: with a rest at the end, there would always be more
+		}
 		if err := rest(ctx, restFactor*looked); err != nil {
 			return left, err
 		}
