@@ -77,6 +77,46 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 	b.wantIndex(IndexStatus{Complete: true, Rows: 2199})
 }
 
+// Versions move between rows o and v, and so across the cursor in both directions.
+func TestVersionsCrossTheIndexCursor(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	b.must(Clocked(&configureBucket{layout.NewRequestID(), BucketChange{Bucket: "b", Versioning: VersioningEnabled}}, testClock))
+	puts := uint64(0)
+	put := func(key string) {
+		puts++
+		b.must(&putObject{PutObject{Bucket: "b", Key: key, ID: testUpload(puts), Part: narrowPart(0, 1<<20, b.attempt(puts))}})
+	}
+	keys := []string{"a", "b", "c"}
+	for i := range 12 {
+		put(keys[i%3])
+	}
+	b.must(&clearIndex{layout.NewRequestID()})
+	b.indexStepRows = 3
+	reached := map[byte]bool{}
+	for i := 0; !b.indexState.Complete; i++ {
+		key := keys[i%3]
+		if i%2 == 0 {
+			put(key)
+		} else {
+			b.must(&deleteObject{layout.NewRequestID(), "b", key})
+		}
+		b.checkIndex()
+		current, err := currentVersion(b.db, "b", key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.must(&deleteVersions{Request: layout.NewRequestID(), Bucket: "b", List: []versionDelete{{Key: key, ID: current.Version()}}})
+		b.must(&buildIndex{From: b.indexState.Cursor})
+		if b.checkIndex(); !b.indexState.Complete {
+			reached[b.indexState.Cursor[0]] = true
+		}
+	}
+	if !reached[rowObject] || !reached[rowPart] || !reached[rowVersion] {
+		t.Errorf("the cursor stopped only at rows of the kinds %v", reached)
+	}
+}
+
 func TestIndexStepIsLimitedInBytes(t *testing.T) {
 	b := newStockedBench(t)
 	b.putRange(0, 100, Headers{"x": strings.Repeat("x", 16_000)})
