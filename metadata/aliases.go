@@ -14,6 +14,7 @@ import (
 type (
 	AccessKey          = catalog.AccessKey
 	AppendObject       = catalog.AppendObject
+	AuditResult        = catalog.AuditResult
 	BackupInfo         = catalog.BackupInfo
 	BackupReport       = catalog.BackupReport
 	Bucket             = catalog.Bucket
@@ -336,15 +337,17 @@ func NewEpoch() Epoch { return catalog.NewEpoch() }
 func IsBuiltinPolicy(name string) bool { return catalog.IsBuiltinPolicy(name) }
 
 // CheckBackup verifies the checksums of a backup. Unlike VerifyBackup it does not compare rows
-// with each other, and so needs little memory.
+// with each other, which is faster.
 func CheckBackup(r io.Reader) error {
 	return catalog.CheckBackup(r)
 }
 
-// VerifyBackup reads a backup to its end, every row of it, and compares rows
-// that must agree. It needs no registry, and memory for each upload and object.
-// Damage is an error that wraps ErrDamaged; sound rows that contradict each
-// other are Problems. progress hears of every row, counted from 1.
+// VerifyBackup reads a backup to its end, every row of it, and compares rows that must agree. It
+// needs no registry. Damage is an error that wraps ErrDamaged; sound rows that contradict each other
+// are Problems. progress hears of every row, counted from 1.
+//
+// Pass a file, or another io.ReaderAt and io.Seeker, if you can: some rows are read twice. Any other
+// reader needs memory for the keys of versioned buckets, and some bad rows are only counted.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	return catalog.VerifyBackup(r, progress)
 }

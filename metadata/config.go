@@ -124,7 +124,7 @@ type Config struct {
 	LowSpace      uint64
 	SpaceInterval time.Duration
 
-	// DigestInterval is how often all copies of the registry are compared.
+	// DigestInterval is how often all copies of the registry are audited and compared, at most.
 	// Default 10m.
 	DigestInterval time.Duration
 

@@ -19,11 +19,12 @@ import (
 )
 
 // Equal applied index means equal rows, on every node. That is checked: every
-// DigestInterval the leader proposes a TakeDigest, each copy pins its rows as
-// they are after exactly that log entry, hashes all of them in the background,
-// and compares with what the other members found for the same index. A copy
-// that differs from a majority of the members goes out of service. Without a
-// majority nobody knows who is wrong, and nobody does.
+// DigestInterval or more (see audit.go) the leader proposes a TakeDigest,
+// each copy pins its rows as they are after exactly that log entry,
+// hashes all of them in the background, and compares with what the other members
+// found for the same index. A copy that differs from a majority of the members
+// goes out of service. Without a majority nobody knows who is wrong, and nobody
+// does.
 //
 // A copy that agreed with a majority before, since it was opened, has gone wrong:
 // the others have all it had, and it is damage. One that never did may differ
@@ -51,6 +52,8 @@ type digests struct {
 	known   []Digest                 // oldest first, at most digestsKept
 	agreed  bool                     // with a majority, once; of compareDigest alone
 	heard   map[layout.NodeID]Digest // the last one each other node asked about
+
+	audits audits
 }
 
 // digestsKept is how many digests a node remembers for members that are late.
@@ -99,9 +102,11 @@ func (r *Raft) digestWhileOpen() {
 		case <-r.ctx.Done():
 			return
 		}
+		before := d.audits.latest()
 		digest, err := d.compute(r.ctx)
 		switch {
 		case err == nil:
+			r.logAudit(before.AuditResult, d.audits.latest().AuditResult)
 			r.compareDigest(digest)
 		case r.ctx.Err() == nil:
 			r.fail(snapshot.RowsError(fmt.Errorf("read rows: %w", err)))
@@ -120,17 +125,31 @@ func (d *digests) stop() {
 	}
 }
 
+// busy reports whether a digest is being computed.
+func (d *digests) busy() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.pending != nil
+}
+
+// compute hashes and audits the pinned rows.
 func (d *digests) compute(ctx context.Context) (Digest, error) {
 	d.mu.Lock()
 	pinned := d.pending
 	d.mu.Unlock()
-	sum, err := catalog.HashRows(pinned.rows, func(took time.Duration) error { return rest(ctx, took) })
+	began, rested := time.Now(), time.Duration(0)
+	sum, result, err := catalog.Audit(pinned.rows, func(took time.Duration) error {
+		from := time.Now()
+		defer func() { rested += time.Since(from) }()
+		return rest(ctx, took)
+	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.pending = nil
 	if err = errors.Join(err, pinned.close()); err != nil {
 		return Digest{}, err
 	}
+	d.audits.note(Audit{AuditResult: result, Began: began, Work: time.Since(began) - rested})
 	digest := Digest{Index: pinned.index, Sum: sum}
 	if d.known = append(d.known, digest); len(d.known) > digestsKept {
 		d.known = slices.Delete(d.known, 0, 1)
@@ -317,16 +336,4 @@ func (d *digests) heardFrom(node layout.NodeID, index uint64) (sum [32]byte, ok 
 	defer d.mu.Unlock()
 	h := d.heard[node]
 	return h.Sum, h.Index == index
-}
-
-// proposeDigests marks points of the log while this node leads.
-func (r *Raft) proposeDigests() {
-	r.every(r.cfg.DigestInterval, func() {
-		if _, ok := r.leads(); !ok {
-			return
-		}
-		if _, err := r.propose(r.ctx, &catalog.TakeDigest{}); err != nil {
-			r.log.Info("cannot start a registry consistency check; will retry", "err", err)
-		}
-	})
 }

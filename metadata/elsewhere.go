@@ -159,8 +159,11 @@ func (r *Raft) hopeless() bool {
 }
 
 // freeable returns nil if chunks may be deleted for what the rows of this copy say: they
-// are not those of a leader alone, whose drive may yet be lost.
+// are not those of a leader alone, whose drive may yet be lost, and they have not failed an audit.
 func (r *Raft) freeable(ctx context.Context) error {
+	if err := r.auditAllowsFreeing(); err != nil {
+		return err
+	}
 	if !r.Leads() {
 		return nil
 	}

@@ -42,6 +42,7 @@ func (r *Raft) stepIndex() (more bool) {
 	}
 	if complete {
 		r.log.Info("the registry index is complete")
+		r.fsm.digests.audits.want(true)
 	}
 	return !complete
 }

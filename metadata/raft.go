@@ -249,7 +249,7 @@ func (r *Raft) work() {
 	r.workers.Go(r.keepArchive)
 	r.workers.Go(r.flushRows)
 	r.workers.Go(r.keepIndex)
-	r.workers.Go(r.proposeDigests)
+	r.workers.Go(r.tendAudits)
 	r.workers.Go(r.digestWhileOpen)
 	r.workers.Go(r.watchSpace)
 	r.workers.Go(r.leaveWhenFailed)

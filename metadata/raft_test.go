@@ -413,7 +413,7 @@ func (c *cluster) sameState() {
 func hashOf(t testing.TB, n *testNode) (h [32]byte) {
 	t.Helper()
 	err := n.view(func(rows pebble.Reader) (err error) {
-		h, err = catalog.HashRows(rows, func(time.Duration) error { return nil })
+		h, _, err = catalog.Audit(rows, func(time.Duration) error { return nil })
 		return err
 	})
 	if err != nil {

@@ -25,7 +25,8 @@ import (
 // acknowledged after it was made is lost.
 //
 // Nothing counts before the whole backup was verified; a backup that is damaged
-// or contradicts itself leaves no registry. The registry is durable on return.
+// or contradicts itself leaves no registry. An index that is wrong is left out,
+// and the leader builds it again. The registry is durable on return.
 func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }
@@ -55,6 +56,11 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		}
 	}()
 	err = restoreRows(r, cfg, &report, progress, func(s *snapshot.State) error {
+		if len(report.IndexProblems) > 0 {
+			if err := catalog.DropIndex(s.DB()); err != nil {
+				return err
+			}
+		}
 		if err := then(s); err != nil {
 			return err
 		}

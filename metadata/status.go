@@ -37,6 +37,7 @@ type Status struct {
 	Slow   time.Duration // how long this node stands still again and again, too long to lead; 0: it does not
 	Room   string        // for this node's registry: "enough", "low" or "none"
 	Digest Digest        // the newest of this node; zero: none yet
+	Audit  Audit
 
 	Mirror      string // where this node's registry has its mirror; "": it has none
 	MirrorFault error  // why it has none, if there is a place for one
@@ -80,6 +81,7 @@ func (r *Raft) Status() Status {
 		Slow:         r.patience.slow(),
 		Room:         r.space.now().String(),
 		Digest:       r.fsm.digests.newest(),
+		Audit:        r.fsm.digests.audits.status(),
 		Failed:       r.failure(),
 	}
 	s.Mirror, s.MirrorFault = r.mirrored()

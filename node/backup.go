@@ -50,7 +50,7 @@ func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	}
 	if cfg.Dir == "" {
 		cfg.Dir, cfg.Shared, cfg.Needed = filepath.Join(n.cfg.DataDir, datadir.BackupsDir), true, n.isAlone
-		cfg.Verify = metadata.CheckBackup // comparing the rows takes memory for each object
+		cfg.Verify = metadata.CheckBackup // the audit compares the rows, and the only copy needs a backup even if they disagree
 	}
 	return backups.New(cfg)
 }

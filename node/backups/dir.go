@@ -26,7 +26,7 @@ import (
 const (
 	// nameEnd is the layout of the time in a name, and of what follows it. Names sort by age.
 	nameEnd = "20060102T150405Z.backup"
-	// bufferSize is how much is written or read at a time.
+	// bufferSize is how much is written at a time.
 	bufferSize = 256 << 10
 )
 
@@ -104,7 +104,7 @@ func (s *Schedule) verify(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Verify(bufio.NewReaderSize(io.NewSectionReader(f, 0, size), bufferSize)); err != nil {
+	if err := s.cfg.Verify(io.NewSectionReader(f, 0, size)); err != nil {
 		return fmt.Errorf("verify %s: %w", file, err)
 	}
 	return nil

@@ -88,7 +88,7 @@ func newCatalog(t *testing.T, v Version) (*Catalog, *cachingReplica) {
 	return New(r), r
 }
 
-func noErrors(t *testing.T, errs ...error) {
+func noErrors(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)

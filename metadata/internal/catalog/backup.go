@@ -117,7 +117,7 @@ func ReadBackupHeader(r io.Reader) (info BackupInfo, err error) {
 }
 
 // CheckBackup verifies the checksums of a backup. Unlike VerifyBackup it does not compare rows
-// with each other, and so needs little memory.
+// with each other, which is faster.
 func CheckBackup(r io.Reader) error {
 	if _, err := ReadBackupHeader(r); err != nil {
 		return err

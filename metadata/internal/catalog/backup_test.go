@@ -51,7 +51,20 @@ func backupOf(t testing.TB, b *bench) []byte {
 	return out.Bytes()
 }
 
-func verify(b []byte) (BackupReport, error) { return VerifyBackup(bytes.NewReader(b), func(int) {}) }
+// verify counts the problems of the index as Problems too. It returns an error if the one pass over
+// a stream comes to another verdict than the passes over a file.
+func verify(b []byte) (BackupReport, error) {
+	report, err := VerifyBackup(bytes.NewReader(b), func(int) {})
+	if err != nil {
+		return report, err
+	}
+	k, err := checker{stream: bytes.NewReader(b[backupHeaderSize:]), index: report.Index}.run()
+	if (k.problems == nil) != (report.Problems == nil) || (k.indexProblems == nil) != (report.IndexProblems == nil) {
+		err = errors.Join(err, fmt.Errorf("as a stream: %q, %q", k.problems, k.indexProblems))
+	}
+	report.Problems = append(report.Problems, report.IndexProblems...)
+	return report, err
+}
 
 func TestBackupIsVerifiedWithoutARegistry(t *testing.T) {
 	b := newVariedBench(t)

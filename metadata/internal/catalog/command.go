@@ -109,6 +109,8 @@ const (
 	kindClearIndex commandKind = 115
 
 	kindSplitGroups commandKind = 116
+
+	kindRecordAudit commandKind = 118
 )
 
 // kinds is what there is to know of each kind of command.
@@ -200,6 +202,8 @@ var kinds = [256]struct {
 	// A damaged index stops garbage collection, so a full registry must be able to clear it.
 	kindBuildIndex: {empty: func() Command { return &buildIndex{} }, since: Version7, grows: true, mends: true},
 	kindClearIndex: {empty: func() Command { return &clearIndex{} }, since: Version7, mends: true},
+
+	kindRecordAudit: {empty: func() Command { return &recordAudit{} }, since: Version7, mends: true},
 }
 
 // since is never for a kind that nobody gave a version.

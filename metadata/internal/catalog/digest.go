@@ -3,9 +3,7 @@ package catalog
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"time"
-
-	"github.com/cockroachdb/pebble/v2"
+	"hash"
 
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -21,28 +19,33 @@ func (*TakeDigest) apply(m *Machine) (Result, error) {
 	return Result{}, nil
 }
 
-// HashRows is a digest of every row. pace is called after every stretch of
-// rows with how long that took.
-func HashRows(r pebble.Reader, pace func(took time.Duration) error) ([32]byte, error) {
-	const stretch = 256 << 10
-	h := sha256.New()
-	buf := make([]byte, 0, stretch+64<<10)
-	since := time.Now()
-	err := scan(r, nil, func(k, v []byte) error {
-		buf = binary.LittleEndian.AppendUint32(buf, uint32(len(k)))
-		buf = binary.LittleEndian.AppendUint32(buf, uint32(len(v)))
-		buf = append(append(buf, k...), v...)
-		if len(buf) < stretch {
-			return nil
-		}
-		h.Write(buf)
-		buf = buf[:0]
-		err := pace(time.Since(since))
-		since = time.Now()
-		return err
-	})
-	h.Write(buf)
-	return [32]byte(h.Sum(nil)), err
+// rowHash computes the digest of rows that are added in key order.
+type rowHash struct {
+	hash hash.Hash
+	buf  []byte
+}
+
+const rowHashBuffer = 64 << 10
+
+func newRowHash() *rowHash { return &rowHash{hash: sha256.New()} }
+
+func (h *rowHash) add(key, value []byte) error {
+	h.buf = binary.LittleEndian.AppendUint32(h.buf, uint32(len(key)))
+	h.buf = binary.LittleEndian.AppendUint32(h.buf, uint32(len(value)))
+	if h.buf = append(append(h.buf, key...), value...); len(h.buf) >= rowHashBuffer {
+		h.flush()
+	}
+	return nil
+}
+
+func (h *rowHash) flush() {
+	h.hash.Write(h.buf)
+	h.buf = h.buf[:0]
+}
+
+func (h *rowHash) sum() [32]byte {
+	h.flush()
+	return [32]byte(h.hash.Sum(nil))
 }
 
 // DigestDue reports, once, that an applied entry has asked for a digest of the rows.

@@ -425,9 +425,11 @@ func TestCommitPartIsSmall(t *testing.T) {
 	}
 }
 
-// stateHash is HashRows at full speed.
+// stateHash is the digest of an Audit, without the check.
 func stateHash(r pebble.Reader) ([32]byte, error) {
-	return HashRows(r, func(time.Duration) error { return nil })
+	h := newRowHash()
+	err := scan(r, nil, h.add)
+	return h.sum(), err
 }
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

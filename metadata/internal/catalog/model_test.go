@@ -761,6 +761,9 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		}
 		if r.IntN(10) == 0 {
 			m.compare(t, one, r)
+			if found := one.audit(); found.Failed() {
+				t.Fatalf("step %d: the audit raises a false alarm: %+v", step, found)
+			}
 		}
 	}
 	m.compare(t, one, r)

@@ -76,7 +76,7 @@ func TestProvisioningNeedsVersion7(t *testing.T) {
 
 func TestRowCheckRefusesMalformedRecords(t *testing.T) {
 	for key, value := range map[string]string{"V": "\x01", "Vk": "\x01", "V?name": "\x01", "VkK1": "\x00", "VkK2": ""} {
-		if err := newRowCheck(&RowCounts{}).row([]byte(key), []byte(value)); err == nil {
+		if err := newRowCheck(nil).row([]byte(key), []byte(value)); err == nil {
 			t.Errorf("row %q with the value %q was accepted", key, value)
 		}
 	}

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -132,10 +131,9 @@ func (x *restoreBench) restore(req RestoreRequest) BucketRestore {
 
 func (x *restoreBench) problems() []string {
 	x.t.Helper()
-	k := newRowCheck(&RowCounts{})
-	x.want(scanRange(x.b.db, nil, nil, func(key, value []byte) error { return k.row(bytes.Clone(key), bytes.Clone(value)) }), nil)
-	k.finish(x.b.index)
-	return k.problems
+	report, err := verify(backupOf(x.t, x.b))
+	x.want(err, nil)
+	return report.Problems
 }
 
 func (x *restoreBench) wantConsistent() {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -68,59 +67,20 @@ func (n *RowCounts) add(key []byte) {
 	*at++
 }
 
-// BackupReport is what VerifyBackup found.
-type BackupReport struct {
-	BackupInfo
-	Time     layout.RegistryTime
-	Rows     RowCounts
-	Problems []string // rows that contradict each other; at most maxProblems
-
-	LockBuckets []string // the buckets with object lock, sorted
-}
-
 const maxProblems = 100
 
-// VerifyBackup reads a backup to its end, every row of it, and compares rows
-// that must agree. It needs no registry, and memory for each upload and object.
-// Damage is an error that wraps ErrDamaged; sound rows that contradict each
-// other are Problems. progress hears of every row, counted from 1.
-func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
-	if report.BackupInfo, err = ReadBackupHeader(r); err != nil {
-		return report, err
-	}
-	_, _, err = VerifyRows(r, &report, progress, nil)
-	return report, err
-}
-
-// VerifyRows is VerifyBackup after the header, which report already has. It also copies the rows
-// into an empty database, unless that is nil. It returns their position and Raft configuration.
-func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into *pebble.DB) (at Position, servers []byte, err error) {
-	check, rows := newRowCheck(&report.Rows), 0
-	visit := func(key, value []byte) error {
-		rows++
-		progress(rows)
-		if bytes.Equal(key, serversKey()) {
-			servers = bytes.Clone(value)
-		}
-		return check.row(key, value)
-	}
-	if into == nil {
-		err = readBackupRows(r, visit)
-	} else {
-		err = loadRows(r, into, visit)
-	}
-	if err != nil {
-		return at, nil, err
-	}
-	check.finish(report.Index)
-	report.Time, report.Problems, report.LockBuckets = check.meta.time, check.problems, check.versions.lockBuckets()
-	return check.meta.position(), servers, nil
-}
-
-// rowCheck reads rows in key order and finds those that contradict each other.
+// rowCheck reads rows in key order and finds those that contradict each other. It keeps nothing in
+// memory for an object, a version or a part: it compares them in a ledger, or reads an earlier kind
+// of row again with a cursor.
 type rowCheck struct {
-	counts   *RowCounts
-	problems []string
+	counts        RowCounts
+	servers       []byte // Raft's configuration
+	problems      []string
+	indexProblems []string
+	unsafe        bool // some problem is about which chunks are in use
+
+	cursors cursors
+	index   indexCheck
 
 	meta      meta
 	buckets   map[string]bool
@@ -135,31 +95,15 @@ type rowCheck struct {
 	members   map[layout.NodeID]bool
 	stores    map[layout.StoreID]bool
 	groups    []layout.Group
-	uploads   map[layout.UploadID]*uploadCheck
+	uploads   uploadsCheck
 	restores  []BucketRestore // whose bucket has not come yet
 }
 
-// uploadCheck is what names the part rows of an upload, and what they are.
-type uploadCheck struct {
-	listed  *UploadRef // its row in the order of open uploads, by bucket and key
-	count   partCount  // its rowCount
-	open    bool
-	object  *Object // one that names them
-	objects uint64  // that do
-	names   uint64  // that are said to; 0: not said
-	garbage bool
-	parts   int
-	bytes   int64
-
-	rest []byte   // the key of the entry of the garbage queue for parts the object does not name
-	left *Garbage // that entry
-	more int      // parts it is about
-}
-
-func newRowCheck(counts *RowCounts) *rowCheck {
+func newRowCheck(source rowSource) *rowCheck {
 	return &rowCheck{
-		counts: counts, buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]Usage{}, held: map[string]Usage{}, members: map[layout.NodeID]bool{},
-		stores: map[layout.StoreID]bool{}, uploads: map[layout.UploadID]*uploadCheck{}, quotas: map[string]UserQuota{}, versions: newVersionCheck(),
+		cursors: cursors{source: source}, index: indexCheck{sums: newLedger()},
+		buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]Usage{}, held: map[string]Usage{}, members: map[layout.NodeID]bool{},
+		stores: map[layout.StoreID]bool{}, uploads: newUploadsCheck(), quotas: map[string]UserQuota{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, issuers: map[string]bool{}, roles: map[string]bool{}},
 	}
 }
@@ -170,13 +114,10 @@ func (k *rowCheck) problem(format string, args ...any) {
 	}
 }
 
-func (k *rowCheck) upload(id layout.UploadID) *uploadCheck {
-	u := k.uploads[id]
-	if u == nil {
-		u = &uploadCheck{}
-		k.uploads[id] = u
-	}
-	return u
+// unsafeProblem is a problem that puts in doubt which chunks are in use.
+func (k *rowCheck) unsafeProblem(format string, args ...any) {
+	k.unsafe = true
+	k.problem(format, args...)
 }
 
 // row takes the next row. An error means that it cannot be decoded.
@@ -192,7 +133,7 @@ func (k *rowCheck) row(key, value []byte) error {
 	if err := look(k, key[1:], value); err != nil {
 		return fmt.Errorf("row %q: %w", key, err)
 	}
-	return nil
+	return k.expectDerived(key, value)
 }
 
 // rowChecks has a function for every kind of row, in the order they come.
@@ -276,7 +217,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		return err
 	},
 	rowDuty:    func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(Duty).code) },
-	rowServers: func(*rowCheck, []byte, []byte) error { return nil }, // Raft's own
+	rowServers: func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft's own
 
 	rowProvision: (*rowCheck).provisionRecord,
 
@@ -286,10 +227,11 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowVersion:   (*rowCheck).noncurrent,
 	rowRestore:   (*rowCheck).restore,
 
-	rowIndex:     func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(indexState).code) },
-	rowTally:     func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(tally).code) },
-	rowReference: func(*rowCheck, []byte, []byte) error { return nil },
-	rowPending:   (*rowCheck).nothing,
+	rowIndex:     (*rowCheck).indexRow,
+	rowTally:     (*rowCheck).tallyRow,
+	rowReference: func(k *rowCheck, key, value []byte) error { return k.derivedRow(rowReference, key, value) },
+	rowPending:   func(k *rowCheck, key, value []byte) error { return k.derivedRow(rowPending, key, value) },
+	rowAudit:     func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(AuditResult).code) },
 }
 
 func (k *rowCheck) nothing(_, value []byte) error {
@@ -336,15 +278,6 @@ func (k *rowCheck) purpose(key, value []byte) error {
 	return err
 }
 
-func (k *rowCheck) count(key, value []byte) error {
-	var id layout.UploadID
-	if len(key) != len(id) {
-		return codec.ErrMalformed
-	}
-	copy(id[:], key)
-	return codec.Decode(value, k.upload(id).count.code)
-}
-
 func (k *rowCheck) setting(key, value []byte) error {
 	bucket, setting, _ := bytes.Cut(key, []byte{0})
 	if len(setting) == 0 || !k.buckets[string(bucket)] {
@@ -354,123 +287,20 @@ func (k *rowCheck) setting(key, value []byte) error {
 	return codec.Decode(value, codeSetting(&document))
 }
 
-func (k *rowCheck) garbage(key, value []byte) error {
-	var g Garbage
-	err := codec.Decode(value, g.code)
-	switch g.extent() {
-	case garbagePart:
-		k.layout(g.Part)
-	case garbageRest:
-		u := k.upload(g.Upload)
-		if u.left = &g; !bytes.Equal(u.rest, key) {
-			k.problem("upload %s has an inconsistent position in the garbage queue", g.Upload)
-		}
-	default:
-		k.upload(g.Upload).garbage = true
-	}
-	return err
-}
-
-func (k *rowCheck) rest(key, value []byte) error {
-	var id layout.UploadID
-	if len(key) != len(id) || len(value) != len(garbageKey(0, 0))-1 {
-		return codec.ErrMalformed
-	}
-	copy(id[:], key)
-	k.upload(id).rest = bytes.Clone(value)
-	return nil
-}
-
-func (k *rowCheck) listing(key, value []byte) error {
-	bucket, rest, _ := bytes.Cut(key, []byte{0})
-	name, ok := unescape(rest)
-	if !ok {
-		return codec.ErrMalformed
-	}
-	var id layout.UploadID
-	err := codec.Decode(value, func(c *codec.Coder) { c.Fixed(id[:]) })
-	u := k.upload(id)
-	if u.listed != nil {
-		k.problem("upload %s is listed twice", id)
-	}
-	u.listed = &UploadRef{Bucket: string(bucket), Key: name, ID: id}
-	return err
-}
-
-// object notes that a version, current or not, references the parts of an upload.
-func (k *rowCheck) object(o *Object) {
-	u := k.upload(o.ID)
-	if u.object != nil && (u.object.Parts != o.Parts || u.object.Size != o.Size) {
-		k.problem("objects %q and %q share an upload but differ", u.object.Key, o.Key)
-	}
-	u.objects++
-	o.Headers = nil // not looked at again
-	u.object = o
-}
-
-func (k *rowCheck) named(key, value []byte) error {
-	var id layout.UploadID
-	if len(key) != len(id) {
-		return codec.ErrMalformed
-	}
-	copy(id[:], key)
-	u := k.upload(id)
-	err := codec.Decode(value, func(c *codec.Coder) { c.Uint(&u.names) })
-	if u.names < 2 {
-		k.problem("upload %s has an invalid reference count of %d", id, u.names)
-	}
-	return err
-}
-
-func (k *rowCheck) part(key, value []byte) error {
-	var id layout.UploadID
-	var p Part
-	if len(key) != len(id)+2 {
-		return codec.ErrMalformed
-	}
-	copy(id[:], key)
-	err := codec.Decode(value, p.code)
-	if int(binary.BigEndian.Uint16(key[len(id):])) != int(p.Number) {
-		k.problem("part %d of upload %s is stored under a different number", p.Number, id)
-	}
-	k.layout(&p)
-	u := k.upload(id)
-	if u.left != nil && !u.left.Kept.Has(p.Number) {
-		u.more++
-		return err
-	}
-	u.parts++
-	u.bytes += p.Size
-	return err
-}
-
 // layout checks that a part's chunks are where chunks can be.
 func (k *rowCheck) layout(p *Part) {
 	l := &p.Layout
 	var group layout.Group
 	if len(l.Slots) > 0 {
 		if int64(l.Group) >= int64(len(k.groups)) {
-			k.problem("attempt %s is in group %d, which does not exist", l.Attempt, l.Group)
+			k.unsafeProblem("attempt %s is in group %d, which does not exist", l.Attempt, l.Group)
 			return
 		}
 		group = k.groups[layout.Resolve(k.groups, *l)]
 	}
 	if err := group.Check(*l); err != nil || !p.sizesAgree() {
-		k.problem("attempt %s: %v", l.Attempt, err)
+		k.unsafeProblem("attempt %s: %v", l.Attempt, err)
 	}
-}
-
-func (k *rowCheck) openUpload(_, value []byte) error {
-	var row uploadRow
-	err := codec.Decode(value, row.code)
-	u := k.upload(row.ID)
-	if u.open = true; u.listed == nil || *u.listed != row.UploadRef {
-		k.problem("open upload %s is not listed as one of %q in bucket %q", row.ID, row.Key, row.Bucket)
-	}
-	if !k.buckets[row.Bucket] {
-		k.problem("upload %s is in bucket %q, which does not exist", row.ID, row.Bucket)
-	}
-	return err
 }
 
 func (k *rowCheck) usage(key, value []byte) error {
@@ -506,6 +336,8 @@ func (k *rowCheck) finish(index uint64) {
 	if k.meta.index != index {
 		k.problem("the rows are at log entry %d, but the backup header says %d", k.meta.index, index)
 	}
+	k.finishUploads()
+	k.finishIndex()
 	k.finishVersions()
 	k.finishQuotas()
 	for _, g := range k.access.groups {
@@ -534,24 +366,6 @@ func (k *rowCheck) finish(index uint64) {
 			if !k.stores[s] && !s.IsZero() {
 				k.problem("group %d references drive %s, which does not exist", g.ID, s)
 			}
-		}
-	}
-	for id, u := range k.uploads {
-		switch {
-		case u.listed != nil && !u.open:
-			k.problem("upload %s is listed and not open", id)
-		case u.open && u.count.Parts != u.parts, !u.open && u.count.Parts != 0:
-			k.problem("upload %s has a part count of %d but %d parts (open: %t)", id, u.count.Parts, u.parts, u.open)
-		case u.objects != u.names && (u.objects != 1 || u.names != 0):
-			k.problem("upload %s is referenced by %d objects, but its reference count is %d", id, u.objects, u.names)
-		case u.rest != nil && (u.left == nil || u.object == nil), u.left != nil && u.left.left != u.more:
-			k.problem("upload %s left parts to the garbage queue; there are %d, an object: %t", id, u.more, u.object != nil)
-		case u.object != nil && (u.object.Parts != u.parts || u.object.Size != u.bytes):
-			k.problem("object %q has %d parts of %d bytes in all; there are %d of %d", u.object.Key, u.object.Parts, u.object.Size, u.parts, u.bytes)
-		case u.object != nil && (u.open || u.garbage), u.open && u.garbage:
-			k.problem("upload %s is in more than one state (open, completed, garbage)", id)
-		case u.parts > 0 && !u.open && u.object == nil && !u.garbage:
-			k.problem("%d parts of upload %s are not referenced", u.parts, id)
 		}
 	}
 }

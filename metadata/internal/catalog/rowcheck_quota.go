@@ -14,7 +14,7 @@ func (k *rowCheck) userQuota(key, value []byte) error {
 // counters of the user's buckets.
 func (k *rowCheck) finishQuotas() {
 	uploadBytes := map[string]int64{}
-	for id, u := range k.uploads {
+	for id, u := range k.uploads.tracked {
 		if u.count.Counted && u.count.Bytes != u.bytes {
 			k.problem("upload %s has %d bytes, but its counter says %d", id, u.bytes, u.count.Bytes)
 		}

@@ -14,11 +14,13 @@ type versionCheck struct {
 	buckets map[string]Bucket
 	seqs    map[string]uint64          // the last change number of each bucket, by its row B
 	found   map[string]*bucketVersions // what the versions of each bucket need
-	keys    map[keyName]*keyVersions   // the keys that may have noncurrent versions
-	index   map[string]uint64          // rows i that no version has matched yet
-}
+	byID    *ledger                    // the versions that need a row i, less the rows i
 
-type keyName struct{ bucket, key string }
+	markersOfObjects *cursor // rows O, read along with the rows o
+	markers, objects *cursor // rows O and o, read along with the rows v
+	lastKey          []byte  // the bucket and key of the last row v
+	last             *keyVersions
+}
 
 type bucketVersions struct {
 	lastSeq   uint64
@@ -26,6 +28,7 @@ type bucketVersions struct {
 	locked    bool // some version has a retention or a legal hold
 }
 
+// keyVersions is what the noncurrent versions of a key must agree with.
 type keyVersions struct {
 	currentSeq uint64
 	hasNull    bool
@@ -34,7 +37,7 @@ type keyVersions struct {
 func newVersionCheck() versionCheck {
 	return versionCheck{
 		buckets: map[string]Bucket{}, seqs: map[string]uint64{}, found: map[string]*bucketVersions{},
-		keys: map[keyName]*keyVersions{}, index: map[string]uint64{},
+		byID: newLedger(),
 	}
 }
 
@@ -66,13 +69,49 @@ func (k *rowCheck) current(key, value []byte, marker bool) error {
 	if !bytes.Equal(key, objectKey(o.Bucket, o.Key)[1:]) || o.DeleteMarker != marker {
 		k.problem("object %q of bucket %q is stored under a different key", o.Key, o.Bucket)
 	}
-	if name := (keyName{o.Bucket, o.Key}); k.versions.keys[name] != nil {
-		k.problem("key %q of bucket %q has two current versions", o.Key, o.Bucket)
-	} else if marker || k.versions.buckets[o.Bucket].Versioning != Unversioned {
-		k.versions.keys[name] = &keyVersions{currentSeq: o.Seq, hasNull: o.VersionID == ""}
+	if marker {
+		k.cursors.remember(rowMarker, key, summaryOf(&o))
+	} else {
+		if k.versions.markersOfObjects == nil {
+			k.versions.markersOfObjects = k.cursors.open(rowMarker)
+		}
+		if k.versions.markersOfObjects.seek(key) {
+			k.problem("key %q of bucket %q has two current versions", o.Key, o.Bucket)
+		}
+		if k.versions.buckets[o.Bucket].Versioning != Unversioned {
+			k.cursors.remember(rowObject, key, summaryOf(&o))
+		}
 	}
 	k.version(&o, true)
 	return nil
+}
+
+// summaryOf packs the keyVersions of a current version into a number.
+func summaryOf(o *Object) uint64 {
+	if o.VersionID == "" {
+		return o.Seq<<1 | 1
+	}
+	return o.Seq << 1
+}
+
+// currentOf returns what is known of the key of a row v, or nil if it has no current version. Rows
+// O, o and v have the same order of buckets and keys.
+func (k *rowCheck) currentOf(v *versionRow) *keyVersions {
+	c, key := &k.versions, objectKey(v.Bucket, v.Key)[1:]
+	if bytes.Equal(key, c.lastKey) {
+		return c.last
+	}
+	if c.objects == nil {
+		c.markers, c.objects = k.cursors.open(rowMarker), k.cursors.open(rowObject)
+	}
+	c.lastKey, c.last = key, nil
+	for _, at := range []*cursor{c.objects, c.markers} {
+		if at.seek(key) {
+			summary := at.summary()
+			c.last = &keyVersions{currentSeq: summary >> 1, hasNull: summary&1 == 1}
+		}
+	}
+	return c.last
 }
 
 // noncurrent checks a row v.
@@ -84,11 +123,13 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	problem := func(what string) { k.problem("version %s of %q in bucket %q %s", v.Version(), v.Key, v.Bucket, what) }
 	if !bytes.Equal(key, versionKey(v.Bucket, v.Key, v.Seq)[1:]) {
 		problem("is stored under a different key")
+		k.version(&v.Object, false)
+		return nil // its key could take the cursors past other rows
 	}
 	if v.Appendable {
 		problem("is noncurrent and appendable")
 	}
-	switch of, null := k.versions.keys[keyName{v.Bucket, v.Key}], v.VersionID == ""; {
+	switch of, null := k.currentOf(&v), v.VersionID == ""; {
 	case of == nil:
 		problem("is noncurrent, but the key has no current version")
 	case v.Seq >= of.currentSeq:
@@ -99,11 +140,7 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 		of.hasNull = true
 	}
 	if _, inID := v.VersionID.seq(); !inID {
-		entry := string(versionIDKey(v.Bucket, v.Key, v.Version())[1:])
-		if seq, found := k.versions.index[entry]; !found || seq != v.Seq {
-			problem("cannot be found by its ID")
-		}
-		delete(k.versions.index, entry)
+		k.versions.byID.add(versionIDKey(v.Bucket, v.Key, v.Version())[1:], tally{Count: 1, Bytes: int64(v.Seq)})
 	}
 	k.version(&v.Object, false)
 	return nil
@@ -113,7 +150,7 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 func (k *rowCheck) versionID(key, value []byte) error {
 	var seq uint64
 	err := codec.Decode(value, codeSeq(&seq))
-	k.versions.index[string(key)] = seq
+	k.versions.byID.add(key, tally{Count: -1, Bytes: -int64(seq)})
 	return err
 }
 
@@ -158,8 +195,15 @@ func (k *rowCheck) finishVersions() {
 				held.NoncurrentObjects, held.NoncurrentBytes, held.DeleteMarkers, said.NoncurrentObjects, said.NoncurrentBytes, said.DeleteMarkers)
 		}
 	}
-	for entry := range k.versions.index {
-		k.problem("version index entry %q has no noncurrent version", entry)
+	for entry, lacks := range k.versions.byID.named() {
+		if lacks.Count < 0 {
+			k.problem("version index entry %q has no noncurrent version", entry)
+		} else {
+			k.problem("version %q cannot be found by its ID", entry)
+		}
+	}
+	if n := k.versions.byID.unnamed(); n > 0 {
+		k.problem("at least %d version index entries do not match their versions%s", n, k.cursors.namingHint())
 	}
 }
 

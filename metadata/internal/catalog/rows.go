@@ -52,6 +52,8 @@ const (
 	rowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
 	rowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null version
 
+	rowAudit = 'A' // one row: the last failed audit, or the clean one that followed it
+
 	// The index; see derive.go.
 	rowReference = 'j' // upload ID, key of a row g, o or v that references it
 	rowPending   = 'y' // group ID, slot, upload ID, part number: a chunk to heal or a part to widen

@@ -1,0 +1,126 @@
+package metadata
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog"
+	"github.com/partstore/partstore/metadata/internal/snapshot"
+)
+
+// plantIndexRow gives every copy a row j that no object has, as a bug in the state machine would.
+func plantIndexRow(c *cluster) {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		c.eventually("an index", func() bool {
+			s, err := n.IndexStatus()
+			return err == nil && s.Complete
+		})
+		g, ok := n.state.Acquire()
+		if !ok {
+			c.t.Fatal("state is closed")
+		}
+		err := g.DB.Set([]byte("j0123456789abcdefob\x00ghost"), nil, pebble.NoSync)
+		err = errors.Join(err, g.DB.Flush())
+		if n.state.Release(g); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func mayFree(n *testNode) error {
+	_, err := n.StillNamed(n.ctx, nil)
+	return err
+}
+
+func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
+	t.Parallel()
+	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, nodes, nil)
+			stock(t, c.nodes[0])
+			plantIndexRow(c)
+			c.takeDigest()
+			c.eventually("a recorded failure", func() bool {
+				recorded, _ := c.leader().RecordedAudit()
+				return recorded.Unsafe
+			})
+			for _, n := range slices.Clone(c.nodes) { // which also changes the leader
+				c.stop(n)
+				c.start(n)
+			}
+			for _, n := range c.nodes {
+				c.eventually("a refusal", func() bool {
+					err := mayFree(n)
+					if err == nil {
+						t.Fatal("chunks may be freed after a restart")
+					}
+					return errors.Is(err, errAuditFailed)
+				})
+				c.eventually("the row's name in the status", func() bool {
+					return strings.Contains(strings.Join(n.Status().Audit.IndexProblems, ""), `ghost") should not exist`)
+				})
+			}
+			if err := c.leader().Reindex(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			for _, n := range c.nodes { // long before DigestInterval has passed
+				c.eventually("a clean audit", func() bool {
+					recorded, err := n.RecordedAudit()
+					return err == nil && !recorded.Failed() && !n.Status().Audit.Failed() && mayFree(n) == nil
+				})
+			}
+		})
+	}
+}
+
+func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	stock(t, c.nodes[0])
+	plantIndexRow(c)
+	var backup bytes.Buffer
+	if err := c.nodes[0].Backup(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+	cfg := Config{Dir: filepath.Join(t.TempDir(), "registry"), Node: testNodeID(1), Cluster: layout.ClusterID{77}}
+	report, err := RestoreBackup(&backup, cfg, func(int) {})
+	if err != nil || len(report.IndexProblems) != 1 {
+		t.Fatalf("RestoreBackup = %+v, %v", report, err)
+	}
+	cfg = cfg.withDefaults()
+	state, err := snapshot.OpenState(cfg.rows(cfg.fs, func(error) {}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer state.Close()
+	if _, found, err := catalog.Audit(state.DB(), func(time.Duration) error { return nil }); err != nil || found.Failed() {
+		t.Errorf("audit of the restored rows = %+v, %v", found, err)
+	}
+}
+
+func TestAuditsAreSpacedByTheirWork(t *testing.T) {
+	const interval = 10 * time.Minute
+	for _, tc := range []struct {
+		since, work time.Duration
+		due         bool
+	}{
+		{interval - 1, 0, false},
+		{interval, time.Second, true},
+		{99 * time.Minute, time.Minute, false},
+		{100 * time.Minute, time.Minute, true},
+	} {
+		if got := auditDue(tc.since, interval, tc.work); got != tc.due {
+			t.Errorf("%s after an audit that worked for %s: due is %t", tc.since, tc.work, got)
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package catalog
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+func (b *bench) audit() AuditResult {
+	b.t.Helper()
+	_, result, err := Audit(b.db, func(time.Duration) error { return nil })
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return result
+}
+
+// plant writes a row behind the state machine's back. A nil value deletes it.
+func (b *bench) plant(key, value []byte) {
+	b.t.Helper()
+	if value == nil {
+		noErrors(b.t, b.db.Delete(key, pebble.NoSync))
+	} else {
+		noErrors(b.t, b.db.Set(key, value, pebble.NoSync))
+	}
+}
+
+func encodeRow(t testing.TB, code func(*codec.Coder)) []byte {
+	t.Helper()
+	value, err := codec.Encode(code)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
+
+// newAuditBench is newVariedBench with an index, and an object whose last chunk is not durable.
+func newAuditBench(t testing.TB) (*bench, layout.Layout) {
+	b := newVariedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	p := testPart(0, 1<<20, b.attempt(90))
+	p.Layout.Durable = 1<<(len(p.Layout.Slots)-1) - 1
+	b.must(&putObject{PutObject{Bucket: "b", Key: "degraded", ID: testUpload(90), Part: p}})
+	return b, p.Layout
+}
+
+func TestAuditNamesPlantedFaults(t *testing.T) {
+	sound, l := newAuditBench(t)
+	if digest, found, err := Audit(sound.db, func(time.Duration) error { return nil }); err != nil || found.Failed() || found.Unsafe || digest != sound.hash() {
+		t.Fatalf("Audit of sound rows = %x, %+v, %v", digest, found, err)
+	}
+	id, shared, slot := testUpload(90), testUpload(1), l.Slots[len(l.Slots)-1]
+	j := referenceKey(id, objectKey("b", "degraded"))
+	one := encodeRow(t, (&tally{Count: 1}).code)
+	for _, tc := range []struct {
+		name       string
+		key, value []byte
+		want       string
+		index      bool
+	}{
+		{"count too low", namesKey(shared), []byte{2}, fmt.Sprintf("upload %s is referenced by 3 objects, but its reference count is 2", shared), false},
+		{"count of an unshared upload", namesKey(id), []byte{2}, `reference count is 2; see object "degraded" in bucket "b"`, false},
+		{"count of a discarded upload", namesKey(testUpload(3)), []byte{2}, "referenced by 0 objects", false},
+		{"count of no upload", namesKey(testUpload(200)), []byte{2}, "referenced by 0 objects", false},
+		{"undecodable row", bucketKey("ghost"), []byte("?"), `row "bghost": malformed`, false},
+		{"missing j", j, nil, fmt.Sprintf(`j (upload %s, referenced by row "ob\x00degraded") is missing`, id), true},
+		{"extra j", referenceKey(id, objectKey("b", "ghost")), []byte{1, 1}, `"ob\x00ghost") should not exist`, true},
+		{"wrong j", j, []byte{1, 1}, `degraded") has the wrong value`, true},
+		{"malformed j", []byte("j?"), []byte{}, `"j?" should not exist`, true},
+		{"missing y", pendingKey(l.Group, slot, id, 0), nil, fmt.Sprintf("slot %d, part 0 of upload %s) is missing", slot, id), true},
+		{"extra y", pendingKey(l.Group, slot, id, 7), []byte{}, fmt.Sprintf("part 7 of upload %s) should not exist", id), true},
+		{"missing Y", shapeOf(l).key(), nil, "durable 11111, small false) is off by -1 rows, -1048576 bytes", true},
+		{"extra Y", shape{Group: 9}.key(), one, "Y (group 9,", true},
+		{"wrong garbage count", garbageCountKey(), one, "Y (garbage queue) is off by -3 rows", true},
+		{"malformed Y", shape{Group: 9}.key(), []byte{0x80}, "is malformed", true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			b, _ := newAuditBench(t)
+			b.plant(tc.key, tc.value)
+			found := b.audit()
+			named, other := found.Problems, found.IndexProblems
+			if tc.index {
+				named, other = other, named
+			}
+			if !strings.Contains(strings.Join(named, "\n"), tc.want) || len(other) > 0 || !found.Unsafe || found.Index != b.index {
+				t.Errorf("Audit = %+v, want %q", found, tc.want)
+			}
+			if report, err := verify(backupOf(t, b)); len(report.Problems) == 0 && !errors.Is(err, codec.ErrMalformed) || len(report.Problems) > 0 && err != nil {
+				t.Errorf("VerifyBackup = %q, %v", report.Problems, err)
+			}
+		})
+	}
+}
+
+// A wrong counter does not say that chunks are unused, and no command corrects it.
+func TestWrongUsageDoesNotStopGarbageCollection(t *testing.T) {
+	b, _ := newAuditBench(t)
+	b.plant(usageKey("b"), []byte{9, 0})
+	if found := b.audit(); !found.Failed() || found.Unsafe {
+		t.Errorf("Audit = %+v", found)
+	}
+}
+
+func TestRecordedAuditIsTheLatestAndFits(t *testing.T) {
+	b, _ := newAuditBench(t)
+	for i := range 2 * maxAuditProblems {
+		b.plant(referenceKey(testUpload(uint64(i)), objectKey("b", strings.Repeat("é", maxKeySize/2))), []byte{})
+	}
+	found := b.audit()
+	b.must(&recordAudit{found})
+	b.must(&recordAudit{AuditResult{Index: found.Index - 1}})
+	var stored AuditResult
+	_, err := getRow(b.db, auditKey(), stored.code)
+	if err != nil || len(stored.IndexProblems) != maxAuditProblems || !strings.HasSuffix(stored.IndexProblems[0], "should not exist") {
+		t.Errorf("stored %+v, %v", stored, err)
+	}
+}
+
+func TestAuditStopsWhenPaceFails(t *testing.T) {
+	b := newBench(t)
+	noErrors(t, syntheticRows(t, 2000, true, func(key, value []byte) error { return b.db.Set(key, value, pebble.NoSync) }))
+	if _, found, err := Audit(b.db, func(time.Duration) error { return io.ErrClosedPipe }); !errors.Is(err, io.ErrClosedPipe) || found.Failed() {
+		t.Errorf("Audit = %+v, %v", found, err)
+	}
+}
+
+// With more bad rows than a second pass may keep, the rest are still counted.
+func TestLedgerNamesOnlyWhatFits(t *testing.T) {
+	first, second := newLedger(), newLedger()
+	fill := func(l *ledger) {
+		for i := range 1000 {
+			l.add(fmt.Append(nil, i), tally{Count: 1})
+		}
+	}
+	fill(first)
+	second.focusOn(first, ledgerBuckets*focusRows)
+	fill(second)
+	if len(second.entries) == 0 || len(second.entries) > 20 || second.unnamed() != first.unnamed()-1 {
+		t.Errorf("%d keys are named and %d of %d buckets are not", len(second.entries), second.unnamed(), first.unnamed())
+	}
+}
+
+func TestTapeReturnsWhatWasAdded(t *testing.T) {
+	var recorded tape
+	key := func(i int) []byte { return fmt.Appendf(nil, "%06d%s", i, strings.Repeat("x", i%100)) }
+	const n = 20_000 // several pages
+	for i := range n {
+		recorded.add(key(i), uint64(i)<<20)
+	}
+	c := cursors{tapes: map[byte]*tape{rowObject: &recorded}}
+	defer c.close()
+	at := c.open(rowObject)
+	for i := range n {
+		if !at.seek(key(i)) || at.summary() != uint64(i)<<20 {
+			t.Fatalf("key %d: at %q", i, at.key)
+		}
+	}
+}
+
+// A reader that cannot seek gives the same report, if the backup is small.
+func TestSmallStreamNamesBadRows(t *testing.T) {
+	b, _ := newAuditBench(t)
+	b.plant(namesKey(testUpload(1)), nil)
+	report, err := VerifyBackup(bytes.NewBuffer(backupOf(t, b)), func(int) {})
+	if err != nil || len(report.Problems) != 1 || !strings.Contains(report.Problems[0], "reference count is 0") {
+		t.Errorf("VerifyBackup = %q, %v", report.Problems, err)
+	}
+}

@@ -1,0 +1,127 @@
+package catalog
+
+import (
+	"fmt"
+	"hash/maphash"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// indexCheck compares the index with the primary rows that it covers. Nothing in the index is an
+// error, not even a malformed row, because it can be built again.
+type indexCheck struct {
+	state indexState // row X comes before all rows that it is about
+	sums  *ledger    // by key: the rows that are derived, less those that are stored
+	key   []byte     // reused
+}
+
+func (k *rowCheck) indexProblem(format string, args ...any) {
+	if len(k.indexProblems) < maxProblems {
+		k.indexProblems = append(k.indexProblems, fmt.Sprintf(format, args...))
+	}
+}
+
+// amountOf is what a row j or y adds to the ledger.
+func amountOf(value []byte, sign int64) tally {
+	if len(value) == 0 {
+		return tally{Count: sign}
+	}
+	return tally{Count: sign, Bytes: sign * int64(maphash.Bytes(ledgerSeed, value))}
+}
+
+// expectDerived adds what a row should have contributed to the index.
+func (k *rowCheck) expectDerived(key, value []byte) error {
+	if !k.index.state.covers(key) {
+		return nil
+	}
+	d, err := derive(key, value, k.schemeOf)
+	for _, row := range d.rows {
+		k.index.sums.add(row.key, amountOf(row.value, 1))
+	}
+	if d.counter != nil {
+		k.index.sums.add(d.counter, d.tally)
+	}
+	return err
+}
+
+func (k *rowCheck) schemeOf(id layout.GroupID) layout.Scheme {
+	switch {
+	case int64(id) >= int64(len(k.groups)):
+		return layout.Scheme{}
+	case k.groups[id].Scheme == layout.Scheme{}: // it has no row P
+		return k.meta.scheme
+	}
+	return k.groups[id].Scheme
+}
+
+// indexRow checks the row X.
+func (k *rowCheck) indexRow(key, value []byte) error {
+	var s indexState
+	if err := codec.Decode(value, s.code); err != nil || len(key) != 0 {
+		k.indexProblem("index row X is malformed")
+	} else {
+		k.index.state = s
+	}
+	return nil
+}
+
+// derivedRow checks a row j or y.
+func (k *rowCheck) derivedRow(kind byte, key, value []byte) error {
+	k.index.key = append(append(k.index.key[:0], kind), key...)
+	k.index.sums.add(k.index.key, amountOf(value, -1))
+	return nil
+}
+
+// tallyRow checks a row Y.
+func (k *rowCheck) tallyRow(key, value []byte) error {
+	var stored, amount tally
+	whole := rowKey(rowTally, key)
+	if err := codec.Decode(value, stored.code); err != nil || stored == (tally{}) {
+		k.indexProblem("index row %s is malformed", describeIndexRow(whole))
+		return nil //nolint:nilerr // see indexCheck
+	}
+	amount.subtract(stored)
+	k.index.sums.add(whole, amount)
+	return nil
+}
+
+func (k *rowCheck) finishIndex() {
+	for key, lacks := range k.index.sums.named() {
+		switch row := describeIndexRow([]byte(key)); {
+		case key[0] == rowTally:
+			k.indexProblem("index row %s is off by %+d rows, %+d bytes and %+d chunk bytes", row, -lacks.Count, -lacks.Bytes, -lacks.ChunkBytes)
+		case lacks.Count > 0:
+			k.indexProblem("index row %s is missing", row)
+		case lacks.Count < 0:
+			k.indexProblem("index row %s should not exist", row)
+		default:
+			k.indexProblem("index row %s has the wrong value", row)
+		}
+	}
+	if n := k.index.sums.unnamed(); n > 0 {
+		k.indexProblem("at least %d index rows are wrong%s", n, k.cursors.namingHint())
+	}
+}
+
+// describeIndexRow names a row j, y or Y in a message.
+func describeIndexRow(key []byte) string {
+	switch key[0] {
+	case rowReference:
+		if id, row, ok := splitReferenceKey(key); ok {
+			return fmt.Sprintf("j (upload %s, referenced by row %q)", id, row)
+		}
+	case rowPending:
+		if group, slot, id, number, ok := splitPendingKey(key); ok {
+			return fmt.Sprintf("y (group %d, slot %d, part %d of upload %s)", group, slot, number, id)
+		}
+	case rowTally:
+		if len(key) == 1 {
+			return "Y (garbage queue)"
+		}
+		if s, err := decodeShape(key); err == nil {
+			return fmt.Sprintf("Y (group %d, scheme %s, slots %v, durable %b, small %t)", s.Group, s.Scheme, s.Slots, s.Durable, s.Small)
+		}
+	}
+	return fmt.Sprintf("%q", key)
+}

@@ -1,0 +1,190 @@
+package catalog
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+	"github.com/partstore/partstore/metadata/internal/snapshot"
+)
+
+var auditObjects = flag.Int("audit-objects", 200_000, "objects in BenchmarkVerifyBackup and BenchmarkAudit")
+
+// syntheticRows visits, in key order, the rows of a registry with n objects of one part, each with its
+// rows d and x. With versioned, each key also has a noncurrent version that shares its upload. It
+// needs no memory for them, and is much faster than commands.
+func syntheticRows(t testing.TB, n int, versioned bool, visit func(key, value []byte) error) (err error) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: Version7})
+	put := func(key []byte, code func(*codec.Coder)) {
+		if err == nil {
+			err = visit(key, encodeRow(t, code))
+		}
+	}
+	part := testPart(0, 1024, b.attempt(1))
+	object := func(i int, seq uint64) *Object {
+		o := &Object{Bucket: "b", Key: fmt.Sprintf("photos/%09d/%08x.jpg", i, uint32(i)*2654435761), ID: testUpload(uint64(i)), Size: part.Size, Parts: 1, ETag: "0123456789abcdef0123456789abcdef"}
+		if versioned {
+			o.Seq, o.VersionID = seq, newVersionID(seq, o.ID)
+		}
+		return o
+	}
+	usage := usageRow{Usage: Usage{Objects: int64(n), Bytes: int64(n) * part.Size}}
+	if versioned {
+		b.plant(bucketKey("b"), encodeRow(t, (&Bucket{Name: "b", Versioning: VersioningEnabled}).code))
+		usage.Seq, usage.NoncurrentObjects, usage.NoncurrentBytes = 2, usage.Objects, usage.Bytes
+	}
+	b.plant(usageKey("b"), encodeRow(t, usage.code))
+	b.plant(shapeOf(part.Layout).key(), encodeRow(t, (&tally{int64(n), usage.Bytes, int64(n) * tallyOf(part.Layout).ChunkBytes}).code))
+	ref := reference{1, part.Size}
+	rows := map[byte]func(o *Object, i int){
+		rowDone:   func(o *Object, _ int) { put(doneKey(o.ID), (&doneRow{object: o}).code) },
+		rowObject: func(o *Object, _ int) { put(objectKey("b", o.Key), o.code) },
+		rowPart:   func(o *Object, _ int) { put(partKey(o.ID, 0), part.code) },
+		rowExpiry: func(o *Object, _ int) { put(expiryKey(2*AttemptLifetime, doneKey(o.ID)), func(*codec.Coder) {}) },
+		rowReference: func(o *Object, _ int) {
+			if put(referenceKey(o.ID, objectKey("b", o.Key)), ref.code); versioned {
+				put(referenceKey(o.ID, versionKey("b", o.Key, 1)), ref.code)
+			}
+		},
+	}
+	if versioned {
+		rows[rowNames] = func(o *Object, _ int) { put(namesKey(o.ID), func(c *codec.Coder) { c.Count(2, 2) }) }
+		rows[rowVersion] = func(o *Object, i int) { put(versionKey("b", o.Key, 1), (&versionRow{Object: *object(i, 1)}).code) }
+	}
+	for kind := byte('A'); kind <= 'z' && err == nil; kind++ {
+		err = scan(b.db, []byte{kind}, visit)
+		for i := 0; i < n && rows[kind] != nil; i++ {
+			rows[kind](object(i, 2), i)
+		}
+	}
+	return err
+}
+
+// writeSyntheticBackup writes syntheticRows to a new file, and returns it open.
+func writeSyntheticBackup(t testing.TB, n int, versioned bool) *os.File {
+	f, err := os.Create(filepath.Join(t.TempDir(), "backup"))
+	noErrors(t, err)
+	t.Cleanup(func() { _ = f.Close() })
+	var header bytes.Buffer
+	noErrors(t, WriteBackup(&header, nil, BackupInfo{Index: 4})) // the commands of syntheticRows
+	out := bufio.NewWriter(f)
+	_, _ = out.Write(header.Bytes()[:backupHeaderSize])
+	var frame []byte
+	rows := uint32(0)
+	flush := func(sum uint32) {
+		_, _ = out.Write(binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, uint32(len(frame))), sum))
+		_, _ = out.Write(frame) // Flush returns the error
+		frame = frame[:0]
+	}
+	noErrors(t, syntheticRows(t, n, versioned, func(key, value []byte) error {
+		if rows++; len(frame) >= frameTarget {
+			flush(crc32.Checksum(frame, codec.Castagnoli))
+		}
+		frame = append(binary.AppendUvarint(frame, uint64(len(key))), key...)
+		frame = append(binary.AppendUvarint(frame, uint64(len(value))), value...)
+		return nil
+	}))
+	flush(crc32.Checksum(frame, codec.Castagnoli))
+	flush(rows)
+	noErrors(t, out.Flush())
+	return f
+}
+
+// verifySynthetic verifies the file from its start, or as a stream, and calls sample now and then.
+func verifySynthetic(t testing.TB, f *os.File, n int, stream bool, sample func()) {
+	var r io.Reader = io.NewSectionReader(f, 0, 1<<50)
+	if stream {
+		r = io.MultiReader(r)
+	}
+	report, err := VerifyBackup(r, func(rows int) {
+		if rows%(n/4) == 0 {
+			sample()
+		}
+	})
+	if err != nil || report.Rows.Objects != n || len(report.Problems)+len(report.IndexProblems) > 0 {
+		t.Fatalf("VerifyBackup = %+v, %v", report, err)
+	}
+}
+
+func memoryMetric(name string) int64 {
+	sample := []metrics.Sample{{Name: name}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
+}
+
+// Not parallel: it measures the heap of the process.
+func TestVerifyKeepsNothingForAnObject(t *testing.T) {
+	live := func(n int) (most int64) {
+		f := writeSyntheticBackup(t, n, true)
+		runtime.GC()
+		before := memoryMetric("/gc/heap/live:bytes")
+		verifySynthetic(t, f, n, false, func() {
+			runtime.GC()
+			most = max(most, memoryMetric("/gc/heap/live:bytes")-before)
+		})
+		return most
+	}
+	const few, many = 5000, 55_000
+	if small, large := live(few), live(many); large-small > 8*(many-few) {
+		t.Errorf("%d objects take %d bytes, and %d take %d", few, small, many, large)
+	}
+}
+
+// measure reports CPU time per million objects, and the most memory that Go had from the system
+// whenever run called sample.
+func measure(b *testing.B, run func(sample func())) {
+	debug.FreeOSMemory()
+	peak, before := int64(0), cpuTime()
+	for b.Loop() {
+		run(func() {
+			peak = max(peak, memoryMetric("/memory/classes/total:bytes")-memoryMetric("/memory/classes/heap/released:bytes"))
+		})
+	}
+	b.ReportMetric((cpuTime()-before).Seconds()/float64(b.N)*1e6/float64(*auditObjects), "CPU-s/Mobjects")
+	b.ReportMetric(float64(peak)/(1<<20), "peak-MiB")
+}
+
+func BenchmarkVerifyBackup(b *testing.B) {
+	for _, bucket := range []string{"plain", "versioned"} {
+		b.Run(bucket, func(b *testing.B) {
+			f := writeSyntheticBackup(b, *auditObjects, bucket == "versioned")
+			for _, from := range []string{"file", "stream"} {
+				b.Run(from, func(b *testing.B) {
+					measure(b, func(sample func()) { verifySynthetic(b, f, *auditObjects, from == "stream", sample) })
+				})
+			}
+		})
+	}
+}
+
+// BenchmarkAudit is the digest and the check of rows on disk. Pebble's cache is not in peak-MiB.
+func BenchmarkAudit(b *testing.B) {
+	opts := snapshot.Options(vfs.Default)
+	opts.Logger = pebbleErrors{b}
+	db, err := pebble.Open(b.TempDir(), opts)
+	noErrors(b, err)
+	defer db.Close()
+	f := writeSyntheticBackup(b, *auditObjects, false)
+	noErrors(b, loadRows(io.NewSectionReader(f, backupHeaderSize, 1<<50), db, func(_, _ []byte) error { return nil }), db.Flush())
+	measure(b, func(sample func()) {
+		if _, found, err := Audit(db, func(time.Duration) error { sample(); return nil }); err != nil || found.Failed() {
+			b.Fatalf("Audit = %+v, %v", found, err)
+		}
+	})
+}
