@@ -19,6 +19,7 @@ import (
 // plantIndexRow gives every copy a row j that no object has, as a bug in the state machine would.
 func plantIndexRow(c *cluster) {
 	c.t.Helper()
+	c.eventually("version 7", func() bool { return c.leader().RaiseVersion(c.t.Context(), Version7) == nil })
 	for _, n := range c.nodes {
 		c.eventually("an index", func() bool {
 			s, err := n.IndexStatus()
@@ -46,7 +47,7 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, nil)
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = willing{} })
 			stock(t, c.nodes[0])
 			plantIndexRow(c)
 			c.takeDigest()
@@ -85,7 +86,7 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 
 func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, nil)
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = willing{} })
 	stock(t, c.nodes[0])
 	plantIndexRow(c)
 	var backup bytes.Buffer

@@ -39,7 +39,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 		s.Setting = &own
 	}
 	s.Margins = o.margins(view)
-	s.Digest, s.Room = o.digest(reg.Digest), reg.Room
+	s.Digest, s.Audit, s.Room = o.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
 	s.IndexBuild = o.indexBuild()
 	if !reg.Leader.IsZero() {
 		leader := o.ref(reg.Leader)
@@ -179,6 +179,17 @@ func (o operator) nodesIn(ctx context.Context, topology metadata.Topology) []adm
 	}
 	slices.SortFunc(nodes, func(a, b admin.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return nodes
+}
+
+// registryAudit is nil before the first.
+func registryAudit(a metadata.Audit) *admin.RegistryAudit {
+	if a.Index == 0 {
+		return nil
+	}
+	return &admin.RegistryAudit{
+		Index: a.Index, Began: a.Began.UTC(), WorkSeconds: a.Work.Seconds(),
+		Problems: a.Problems, IndexProblems: a.IndexProblems, StopsGC: a.Unsafe,
+	}
 }
 
 // digest is nil before the first.

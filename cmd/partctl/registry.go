@@ -76,7 +76,7 @@ func newRegistryBackup(e *env) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Back up the registry to a file",
 		Long: `Write a consistent snapshot of the registry to a new file while the cluster keeps
-running. You can use any node. The backup is verified as it arrives, and FILE
+running. You can use any node. The backup is verified, and FILE
 appears only when it is complete and synced to disk. The backup contains only
 metadata, not object data.
 
@@ -107,7 +107,7 @@ func (e *env) registryBackup(ctx context.Context, c *admin.Client, args []string
 	if err != nil {
 		return err
 	}
-	report, err := e.receiveBackup(ctx, c, f)
+	report, err := e.saveBackup(ctx, c, f)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 		err = os.Link(f.Name(), path) // unlike a rename, it replaces nothing
 	}
@@ -130,6 +130,19 @@ func (c *counted) Write(p []byte) (int, error) {
 	n, err := c.to.Write(p)
 	c.bytes += int64(n)
 	return n, err
+}
+
+// saveBackup writes a backup to an empty file and then verifies the file. Unlike a stream, a file
+// needs no memory for versioned keys, and has its bad rows named.
+func (e *env) saveBackup(ctx context.Context, c *admin.Client, f *os.File) (report metadata.BackupReport, err error) {
+	if err := c.RegistryBackup(ctx, f); err != nil {
+		return report, err
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return report, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = f.Close() })() // so that Ctrl-C ends the verification
+	return e.verify(f)
 }
 
 // receiveBackup verifies what it writes.
@@ -166,7 +179,8 @@ func newRegistryVerify(e *env) *cobra.Command {
 		Short: "Verify a registry backup",
 		Long: `Check every checksum and row of a backup, and the references between rows. No
 running node is needed. The exit status is 1 if the file is damaged or is not a
-backup, and 3 if its rows are inconsistent.`,
+backup, and 3 if its rows are inconsistent. Wrong index rows are listed but are
+not an error, because a restore rebuilds the index.`,
 		Example: "  partctl registry verify registry.backup",
 		Args:    exactly("FILE"),
 		RunE:    e.offline(e.registryVerify),
@@ -203,6 +217,14 @@ type backupReport struct {
 	Rows         metadata.RowCounts  `json:"rows"`
 	Problems     []string            `json:"problems"`
 	LockBuckets  []string            `json:"lock_buckets,omitempty"`
+
+	IndexProblems []string `json:"index_problems,omitempty"`
+}
+
+func printProblems(w io.Writer, heading string, problems []string) {
+	if len(problems) > 0 {
+		fmt.Fprintf(w, "\n%s\n  %s\n", heading, strings.Join(problems, "\n  "))
+	}
 }
 
 func (e *env) printBackupFile(path string, r metadata.BackupReport) error {
@@ -214,7 +236,7 @@ func (e *env) printBackupFile(path string, r metadata.BackupReport) error {
 }
 
 func (e *env) printBackup(name string, bytes int64, r metadata.BackupReport) error {
-	b := backupReport{name, bytes, r.Cluster, r.Created, r.Index, r.Time, r.Rows, append([]string{}, r.Problems...), r.LockBuckets}
+	b := backupReport{name, bytes, r.Cluster, r.Created, r.Index, r.Time, r.Rows, append([]string{}, r.Problems...), r.LockBuckets, r.IndexProblems}
 	err := e.print(b, func(w io.Writer) {
 		t := newTable(w)
 		t.AppendRow(row("file", b.File))
@@ -228,12 +250,8 @@ func (e *env) printBackup(name string, bytes int64, r metadata.BackupReport) err
 		t.Render()
 		fmt.Fprintln(w)
 		printRows(w, b.Rows)
-		for i, p := range b.Problems {
-			if i == 0 {
-				fmt.Fprintln(w, "\nThe rows are inconsistent:")
-			}
-			fmt.Fprintln(w, "  "+p)
-		}
+		printProblems(w, "The rows are inconsistent:", b.Problems)
+		printProblems(w, "The index is wrong. A restore rebuilds it; on a running cluster, run partctl registry reindex:", b.IndexProblems)
 	})
 	if err == nil && len(b.Problems) > 0 {
 		return errDegraded

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -65,6 +66,7 @@ func printStatus(w io.Writer, s admin.Status) {
 	t.AppendRow(row("leader", fmt.Sprintf("%s, term %d", leader, s.Term)))
 	t.AppendRow(row("voters", or(strings.Join(voters, " "))))
 	t.AppendRow(row("registry digest", digest(s.Digest)))
+	t.AppendRow(row("registry audit", registryAudit(s.Audit)))
 	if s.IndexBuild != nil {
 		t.AppendRow(row("registry index", fmt.Sprintf("building: %d rows done, about two for each object", s.IndexBuild.Rows)))
 	}
@@ -92,6 +94,20 @@ func digest(d *admin.Digest) string {
 		return "none yet"
 	}
 	return fmt.Sprintf("%.16s at index %d, identical on %d of %d nodes", d.Sum, d.Index, d.Equal, d.Asked)
+}
+
+func registryAudit(a *admin.RegistryAudit) string {
+	if a == nil {
+		return "none yet"
+	}
+	verdict := "passed"
+	if len(a.Problems)+len(a.IndexProblems) > 0 {
+		verdict = "FAILED"
+	}
+	if a.Began.IsZero() {
+		return verdict + " before this node started"
+	}
+	return fmt.Sprintf("%s %s ago", verdict, age(time.Since(a.Began)))
 }
 
 func atRisk(g admin.GroupCounts) string {

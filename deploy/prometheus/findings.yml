@@ -128,6 +128,15 @@ groups:
           summary: "Nodes have different registry contents at the same log index. A node that differs from the majority stops using its copy automatically."
           description: "Impact: nodes may give different responses to the same request. Fix: wait a few minutes: the node resyncs its registry, or reports registry_split. If there is no majority, leave all nodes as they are, collect a support bundle and compare their registries."
           runbook: docs/reference/health-codes.md#registry_differs
+      - alert: PartstoreRegistryInconsistent
+        expr: max by (job) (max_over_time(partstore_finding{code="registry_inconsistent",severity="critical"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The registry audit found rows that contradict each other. This indicates a bug or faulty memory."
+          description: "Impact: if the rows concern parts or the index, no chunks are deleted until an audit passes, so drives fill up. The named objects may be unreadable. Fix: if the message names an index row, run partctl registry reindex; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and follow these steps."
+          runbook: docs/reference/health-codes.md#registry_inconsistent
       - alert: PartstoreCertificateExpires
         expr: max by (job) (max_over_time(partstore_finding{code="certificate_expires",severity="critical"}[2m])) > 0
         for: 3m

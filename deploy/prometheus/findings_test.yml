@@ -254,6 +254,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryDiffers",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
+  - name: registry_inconsistent, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="registry_inconsistent",severity="critical",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: registry_inconsistent, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="registry_inconsistent",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
   - name: certificate_expires, critical, lasts
     interval: 1m
     input_series:

@@ -63,6 +63,7 @@ const (
 	ReasonSetting       = "scheme_setting"
 	ReasonChunksMissing = "chunks_missing"
 
+	ReasonInconsistent    = "registry_inconsistent"
 	ReasonCutOff          = "node_cut_off"
 	ReasonUploadsRefused  = "uploads_refused"
 	ReasonCapacityLimited = "capacity_limited"
@@ -237,6 +238,14 @@ var findings = []finding{
 		found: func(s *Status) string { return s.Digest.differs() },
 		nodes: func(s *Status) []NodeRef { return s.Digest.Other },
 		cure:  func(*Status) [][]string { return commands("partctl", "support", "bundle") },
+	},
+	{
+		code: ReasonInconsistent, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
+		means: "the [registry audit](background-work.md#registry-audit) found rows that contradict each other. This indicates a bug or faulty memory",
+		risk:  "if the rows concern parts or the index, no chunks are deleted until an audit passes, so drives fill up. The named objects may be unreadable",
+		do:    "if the message names an index row, run `partctl registry reindex`; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and [follow these steps](background-work.md#if-the-audit-fails)",
+		found: func(s *Status) string { return s.Audit.failure() },
+		cure:  func(s *Status) [][]string { return s.Audit.cure() },
 	},
 	{
 		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,

@@ -115,6 +115,9 @@ func TestHealthIsTheWorstFinding(t *testing.T) {
 		{"registries differ", func(s *Status) {
 			s.Digest = &Digest{Equal: 2, Asked: 3, Other: []NodeRef{{Name: "node3"}}}
 		}, HealthDegraded, []string{ReasonDiffers}},
+		{"a clean audit", func(s *Status) { s.Audit = &RegistryAudit{Index: 5} }, HealthOK, nil},
+		{"a wrong index row", func(s *Status) { s.Audit = &RegistryAudit{IndexProblems: []string{"j"}} }, HealthDegraded, []string{ReasonInconsistent}},
+		{"a wrong count", func(s *Status) { s.Audit = &RegistryAudit{Problems: []string{"N"}} }, HealthDegraded, []string{ReasonInconsistent}},
 		{"another history", func(s *Status) {
 			s.Split, s.Groups.Degraded = []NodeRef{{Name: "n"}}, 1
 		}, HealthUnavailable, []string{ReasonSplit, ReasonGroupDegraded}},

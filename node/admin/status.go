@@ -40,6 +40,9 @@ type Status struct {
 	// the others'; null before the first.
 	Digest *Digest `json:"digest"`
 
+	// Audit is absent before the first audit, and in the responses of earlier releases.
+	Audit *RegistryAudit `json:"registry_audit,omitempty"`
+
 	// IndexBuild is set while the registry's index is being built.
 	IndexBuild *IndexBuild `json:"registry_index_build,omitempty"`
 

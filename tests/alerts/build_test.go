@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/node/admin"
 )
 
 // inTestBuild are the faults inside the registry, which has no seam for them. They are
@@ -24,6 +25,14 @@ var inTestBuild = []scenario{
 		// The node writes probe.new to see whether the disk is well again.
 		probe, log := c.plant(3, "registry/probe.new"), c.plant(3, "failing")
 		return func() { log(); probe() }
+	}},
+	{"all nodes write a wrong index row", "RegistryInconsistent!", func(x *trial) func() {
+		x.testBuild(3)
+		x.partctl("user", "create", "misindexed", "--id", "misindexed")
+		return func() {
+			x.partctl("user", "delete", "misindexed", "--yes")
+			x.follow(admin.ReasonInconsistent)
+		}
 	}},
 	{"one of two nodes computes other rows", "RegistryDiffers!", func(x *trial) func() {
 		c := x.testBuild(2)
