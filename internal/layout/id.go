@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // ErrBadID reports text or bytes that are no identifier of the wanted kind.
@@ -109,11 +110,17 @@ func (d *StoreID) UnmarshalText(b []byte) (err error) { *d, err = ParseStoreID(s
 // two bytes (four hex digits) name the registry shard; there is one today, 0000.
 type UploadID id
 
-// NewUploadID returns a fresh random UploadID of registry shard 0.
-func NewUploadID() UploadID {
-	d := randomID()
-	d[0], d[1] = 0, 0
-	return UploadID(d)
+// NewUploadID returns a fresh UploadID of registry shard 0.
+func NewUploadID() UploadID { return NewUploadIDAt(time.Now()) }
+
+// NewUploadIDAt returns a fresh UploadID: 2 bytes of shard, 4 of Unix seconds and 10 random ones.
+// The time only keeps new registry rows close together, which makes them cheaper to write. Nothing
+// may read it or rely on the order: clocks can be wrong, and older IDs are random there.
+func NewUploadIDAt(t time.Time) UploadID {
+	var d UploadID
+	binary.BigEndian.PutUint32(d[2:], uint32(t.Unix()))
+	rand.Read(d[6:]) // never fails since Go 1.24
+	return d
 }
 
 // ParseUploadID reads the text form; errors wrap ErrBadID. Well-formed text of
