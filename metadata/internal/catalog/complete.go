@@ -90,7 +90,7 @@ func (x *completeUpload) complete(m *Machine) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if r, ended, err := m.repeated(x.ID, wish, ErrUploadNotFound); ended || err != nil {
+	if r, ended, err := m.repeated(x.ID, wish, nil, ErrUploadNotFound); ended || err != nil {
 		return r, err
 	}
 	b, r, err := m.writableBucket(x.Bucket)

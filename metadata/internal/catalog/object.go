@@ -156,7 +156,7 @@ func (x *putObject) put(m *Machine) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if r, repeat, err := m.repeated(x.ID, wish, ErrInvalid); repeat || err != nil {
+	if r, repeat, err := m.repeated(x.ID, wish, x, ErrInvalid); repeat || err != nil {
 		return r, err
 	}
 	part := x.Part
@@ -180,10 +180,7 @@ func (x *putObject) put(m *Machine) (Result, error) {
 	if !m.forgetMoved(&part.Layout) {
 		return refuse(ErrSlotsMoved), nil
 	}
-	o := Object{
-		Bucket: x.Bucket, Key: x.Key, ID: x.ID, Size: part.Size, ETag: hex.EncodeToString(part.ETag[:]),
-		Parts: 1, Modified: part.Modified, Headers: x.Headers, Optional: x.Optional,
-	}
+	o := x.object()
 	if r := b.acceptLock(&o.Lock); r.Code != codeOK {
 		return r, nil
 	}
@@ -191,22 +188,29 @@ func (x *putObject) put(m *Machine) (Result, error) {
 	if refused(r, err) {
 		return r, err
 	}
-	done := doneRow{wish: wish, object: &o}
-	return objectResult(&o,
-		m.putNewPart(x.ID, &part),
-		b.push(plan, &o, x.ID),
-		b.save(),
-		m.putFor(AttemptLifetime, doneKey(x.ID), done.code), // after push, so that a repeat gets the version ID
-	)
+	err = errors.Join(m.putNewPart(x.ID, &part), b.push(plan, &o, x.ID), b.save())
+	done := m.donePut(wish, &o) // after push, so that a repeat gets the version ID
+	return objectResult(&o, err, m.putFor(AttemptLifetime, doneKey(x.ID), done.code))
+}
+
+// object returns the object as far as the command determines it.
+func (x *putObject) object() Object {
+	return Object{
+		Bucket: x.Bucket, Key: x.Key, ID: x.ID, Size: x.Part.Size, ETag: hex.EncodeToString(x.Part.ETag[:]),
+		Parts: 1, Modified: x.Part.Modified, Headers: x.Headers, Optional: x.Optional,
+	}
 }
 
 // repeated answers a command whose upload has already ended: with the object,
-// if it is the command that made it, else with the refusal.
-func (m *Machine) repeated(id layout.UploadID, wish [16]byte, refusal error) (r Result, ended bool, err error) {
+// if it is the command that made it, else with the refusal. put is the command, if it is a PUT.
+func (m *Machine) repeated(id layout.UploadID, wish [16]byte, put *putObject, refusal error) (r Result, ended bool, err error) {
 	var done doneRow
 	ended, err = m.get(doneKey(id), done.code)
 	if !ended || err != nil {
 		return Result{}, false, err
+	}
+	if done.put != nil && put != nil {
+		done.object = done.put.object(put)
 	}
 	if done.object == nil || done.wish != wish {
 		return refuse(refusal), true, nil

@@ -59,21 +59,42 @@ func (u *uploadRow) listingKey() []byte { return listingKey(u.Bucket, u.Key, u.s
 type doneRow struct {
 	seq    uint64   // creation order of the upload, for listings that stopped at it
 	wish   [16]byte // digest of the command that made the object
-	object *Object  // nil: aborted
+	object *Object  // nil: aborted, or put is set
+	put    *putOutcome
 }
+
+// What follows the sequence number of a doneRow.
+const (
+	doneAborted uint8 = 0
+	doneObject  uint8 = 1
+	donePut     uint8 = 2 // since Version7
+)
 
 func (d *doneRow) code(c *codec.Coder) {
 	c.Uint(&d.seq)
-	made := d.object != nil
-	c.Bool(&made)
-	if !made {
-		return
+	form := doneAborted
+	if d.object != nil {
+		form = doneObject
+	} else if d.put != nil {
+		form = donePut
 	}
-	if c.Decoding {
-		d.object = &Object{}
+	switch c.Byte(&form); form {
+	case doneAborted:
+	case doneObject:
+		if c.Decoding {
+			d.object = &Object{}
+		}
+		c.Fixed(d.wish[:])
+		d.object.code(c)
+	case donePut:
+		if c.Decoding {
+			d.put = &putOutcome{}
+		}
+		c.Fixed(d.wish[:])
+		d.put.code(c)
+	default:
+		c.Fail("ended upload of form %d", form)
 	}
-	c.Fixed(d.wish[:])
-	d.object.code(c)
 }
 
 func uploadKey(id layout.UploadID) []byte { return rowKey(rowUpload, id[:]) }
