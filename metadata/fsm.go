@@ -39,6 +39,7 @@ type fsm struct {
 	applied  progress
 	time     atomic.Uint64 // registry time of the applied state
 	version  atomic.Uint32 // Version of the cluster there
+	expiring atomic.Bool   // see Machine.ExpiryBacklog
 	topology topologyWatch
 	digests  digests
 	// membersChanged holds a token after wishes or Raft's configuration changed.
@@ -72,6 +73,7 @@ func (f *fsm) publish() {
 	f.topology.set(f.cluster, f.machine)
 	f.time.Store(uint64(at.Time)) // after the topology: see DESIGN.md, "Reassigned slots"
 	f.version.Store(uint32(at.Version))
+	f.expiring.Store(f.machine.ExpiryBacklog())
 	if f.note != nil {
 		f.note(at.Index, at.Term)
 	}

@@ -82,6 +82,7 @@ func (r *Raft) leadWhileElected() {
 	tick := time.NewTicker(r.cfg.TickInterval)
 	defer tick.Stop()
 	var retry <-chan time.Time // while this node leads and is not ready
+	var again <-chan time.Time // while expired rows are left
 	for {
 		if _, ready := r.leads(); !ready && r.raft.State() == raft.Leader {
 			retry = time.After(r.cfg.HeartbeatTimeout)
@@ -95,11 +96,26 @@ func (r *Raft) leadWhileElected() {
 		case <-retry:
 			r.becomeReady()
 		case <-tick.C:
-			if _, ok := r.leads(); ok {
-				_, _ = r.proposePack(catalog.Pack{Time: r.clock()}) // the next tick will do as well
-			}
+			again = r.advanceTime()
+		case <-again:
+			again = r.advanceTime()
 		}
 	}
+}
+
+// expiryTicks is how many times faster the leader ticks while expired rows are left. One entry
+// deletes at most 576, so by default an idle cluster deletes about 5,000 a second instead of 58.
+const expiryTicks = 100
+
+// advanceTime records registry time, if this node leads. It returns a timer for an early tick, or nil.
+func (r *Raft) advanceTime() <-chan time.Time {
+	if _, ok := r.leads(); !ok {
+		return nil
+	}
+	if _, err := r.proposePack(catalog.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
+		return nil // after an error, the next regular tick will do as well
+	}
+	return time.After(r.cfg.TickInterval / expiryTicks)
 }
 
 // spreadCommits has all servers hear of what is committed within CommitTimeout. Under load

@@ -12,6 +12,9 @@ import (
 // end. Each has a twin in the expiry queue, whose key starts with the registry
 // time of that end.
 
+// ExpiryBacklog reports whether the last pack left rows that have reached their end.
+func (m *Machine) ExpiryBacklog() bool { return m.nextExpiry != 0 && m.nextExpiry <= m.meta.time }
+
 // expire deletes what has reached its end, a bounded number of rows at a time.
 func (m *Machine) expire() error {
 	if m.nextExpiry > m.meta.time {
