@@ -20,7 +20,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog"
-	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
@@ -96,8 +95,7 @@ func fillScale(t *testing.T, dir string, parts int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	self, index := codec.Server{Node: scaleNode, Generation: 1}, uint64(1)
-	servers := raft.Configuration{Servers: []raft.Server{{ID: self.ID(), Address: self.Address()}}}
+	index, servers := uint64(1), scaleServers()
 	m.Begin()
 	if err := errors.Join(m.SetServers(raft.EncodeConfiguration(servers)), m.Commit(index, 1)); err != nil {
 		t.Fatal(err)
@@ -157,9 +155,9 @@ func scaleRef(upload int) UploadRef {
 }
 
 // scaleCluster is a cluster of nodes that opens the one that was filled.
-func openScale(t *testing.T) (*cluster, *testNode) {
+func openScale(t *testing.T, tune func(*Config)) (*cluster, *testNode) {
 	t.Helper()
-	c := &cluster{t: t, dir: t.TempDir(), net: newNetwork(), id: scaleCluster, running: map[layout.NodeID]bool{}}
+	c := &cluster{t: t, dir: t.TempDir(), net: newNetwork(), id: scaleCluster, tune: tune, running: map[layout.NodeID]bool{}}
 	t.Cleanup(c.close)
 	n := &testNode{id: scaleNode, dir: *scaleDir}
 	c.nodes = append(c.nodes, n)
@@ -189,7 +187,7 @@ func TestScaleProbe(t *testing.T) {
 	f := scaleFigures{Parts: *scale}
 	uploads := (*scale + partsPerUpload - 1) / partsPerUpload
 	began := time.Now()
-	c, n := openScale(t)
+	c, n := openScale(t, nil)
 	if _, err := n.Upload(t.Context(), scaleRef(0)); err != nil {
 		t.Fatal(err)
 	}
@@ -315,12 +313,18 @@ func listPaged(t *testing.T, n *testNode, ref UploadRef) {
 // residentMiB is this process's memory, without pages of files.
 func residentMiB(t *testing.T) int {
 	t.Helper()
+	return statusMiB(t, "VmRSS:")
+}
+
+// statusMiB returns a field of /proc/self/status.
+func statusMiB(t *testing.T, field string) int {
+	t.Helper()
 	b, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		t.Skip("no /proc here")
 	}
 	for line := range strings.Lines(string(b)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, field); ok {
 			kib, err := strconv.Atoi(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB")))
 			if err != nil {
 				t.Fatal(err)
@@ -328,6 +332,6 @@ func residentMiB(t *testing.T) int {
 			return kib >> 10
 		}
 	}
-	t.Fatal("no VmRSS")
+	t.Fatalf("no field %s", field)
 	return 0
 }
