@@ -106,6 +106,9 @@ type Config struct {
 	// snapshot is damaged can start from the one before. Default 10240.
 	TrailingEntries uint64
 
+	// CacheBytes limits the memory for rows that were read from disk. Default 64 MiB.
+	CacheBytes int64
+
 	// TickInterval is how often an idle leader records that time has passed.
 	// Default 10s.
 	TickInterval time.Duration
@@ -201,7 +204,7 @@ func (r *Raft) observe(do string, began time.Time) {
 
 // rows says where the rows of this registry are.
 func (c Config) rows(fs vfs.FS, fail func(error)) snapshot.StateConfig {
-	return snapshot.StateConfig{FS: fs, Dir: filepath.Join(c.Dir, rowsName), Log: c.Logger, Fail: fail, Follows: followsRows}
+	return snapshot.StateConfig{FS: fs, Dir: filepath.Join(c.Dir, rowsName), Log: c.Logger, CacheBytes: c.CacheBytes, Fail: fail, Follows: followsRows}
 }
 
 // snapshots says where its snapshots are.

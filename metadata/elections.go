@@ -35,6 +35,7 @@ func (r *Raft) tendElections() {
 // followUp gives a follower its patience. A candidate has the configured time-out, and tries
 // again after it; so has a leader that hands over, for it waits that long. Any other leader uses
 // it only to pace its heartbeats, at one to two tenths of it, and gets twice as much.
+// The length of the log is set here too, because the library reloads all settings at once.
 func (r *Raft) followUp() {
 	r.lead.reloading.Lock()
 	defer r.lead.reloading.Unlock()
@@ -46,10 +47,11 @@ func (r *Raft) followUp() {
 		want = 2 * r.cfg.HeartbeatTimeout
 	}
 	c := r.raft.ReloadableConfig()
-	if c.HeartbeatTimeout == want {
+	trailing := r.trailingEntries(c.TrailingLogs)
+	if c.HeartbeatTimeout == want && c.TrailingLogs == trailing {
 		return
 	}
-	c.HeartbeatTimeout, c.ElectionTimeout = want, want
+	c.HeartbeatTimeout, c.ElectionTimeout, c.TrailingLogs = want, want, trailing
 	if err := r.raft.ReloadConfig(c); err != nil {
 		r.log.Error("cannot change the election timeout", "timeout", want, "err", err)
 	}

@@ -46,6 +46,7 @@ type Raft struct {
 	fsm       *fsm
 	snapshots *snapshot.Store
 	mirroring mirroring
+	resyncs   resyncs
 
 	lead       leadership
 	local      *packer         // leader: commands of this node and of followers, into the log
@@ -179,6 +180,7 @@ func (r *Raft) link() link.Config {
 		Check:     r.checkTwins,
 		Electable: r.checkCandidate,
 		Heard:     r.patience.hear,
+		Sending:   r.resyncs.begin,
 		Stored: func(member raft.ServerID, index, term uint64) {
 			r.lead.elsewhere.note(index, term)
 			r.marks.note(codec.ServerOf(member), min(index, r.commitIndex()), term)

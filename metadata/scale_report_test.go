@@ -25,8 +25,9 @@ import (
 )
 
 var (
-	reportSkip = flag.String("objects-skip", "", "leave out the measurements whose names match this regular expression")
-	reportRole = flag.String("objects-role", "", "set by TestManyObjects for its child processes")
+	reportSkip  = flag.String("objects-skip", "", "leave out the measurements whose names match this regular expression")
+	reportCache = flag.Int64("objects-cache", 64, "MiB of registry cache during the measurements")
+	reportRole  = flag.String("objects-role", "", "set by TestManyObjects for its child processes")
 )
 
 // queuedDeletes is how many objects the report deletes, unless that is more than half of them.
@@ -72,7 +73,8 @@ func TestManyObjects(t *testing.T) {
 	if err := f.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := childTest(t, "report", "-objects="+strconv.Itoa(f.objects), "-scale-dir="+copied, "-objects-skip="+*reportSkip).Run(); err != nil {
+	if err := childTest(t, "report", "-objects="+strconv.Itoa(f.objects), "-scale-dir="+copied, "-objects-skip="+*reportSkip,
+		fmt.Sprint("-objects-cache=", *reportCache)).Run(); err != nil {
 		t.Fatalf("report: %v", err)
 	}
 }
@@ -131,7 +133,7 @@ func reportObjects(t *testing.T) {
 	ctx, objects := t.Context(), *fillObjects
 	r := objectsReport{t: t, skip: regexp.MustCompile(*reportSkip)}
 	began := time.Now()
-	_, r.testNode = openScale(t, func(c *Config) { c.DigestInterval = 24 * time.Hour })
+	_, r.testNode = openScale(t, func(c *Config) { c.DigestInterval, c.CacheBytes = 24*time.Hour, *reportCache<<20 })
 	if _, err := r.Object(ctx, fillBucket, fillKey(0)); err != nil {
 		t.Fatal(err)
 	}

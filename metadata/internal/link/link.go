@@ -64,6 +64,9 @@ type Config struct {
 	// Heard hears of each word of another server in a term.
 	Heard func(from raft.ServerID, term uint64)
 
+	// Sending is called before a snapshot is sent, and its result afterwards. Optional.
+	Sending func() (end func(sent bool))
+
 	// Stored hears up to where a member has stored the log of this leader, and the term.
 	Stored func(member raft.ServerID, index, term uint64)
 }

@@ -134,7 +134,12 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		return ErrLaterTerm
 	}
 	reached := t.nextReach(id)
+	end := func(bool) {}
+	if t.cfg.Sending != nil {
+		end = t.cfg.Sending()
+	}
 	err := t.networkTransport.InstallSnapshot(id, target, args, resp, data)
+	end(err == nil && resp.Success)
 	if err != nil {
 		t.await(reached, args.Term, id)
 	}

@@ -6,6 +6,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,11 +49,14 @@ type State struct {
 	locks  locks
 }
 
-// StateConfig says where the rows are. Every field is required.
+// StateConfig says where the rows are. Every field is required unless it says otherwise.
 type StateConfig struct {
 	FS  vfs.FS
 	Dir string
 	Log *slog.Logger
+
+	// CacheBytes limits the block cache. Default: that of Options.
+	CacheBytes int64
 
 	// Fail hears why the rows cannot be used any more, whoever meets it.
 	Fail func(error)
@@ -142,7 +146,7 @@ func (s *State) open(number uint64) (*Database, error) {
 		return nil, err
 	}
 	opts := Options(s.fs)
-	opts.Lock, opts.Cache = lock, pebble.NewCache(opts.CacheSize)
+	opts.Lock, opts.Cache = lock, pebble.NewCache(cmp.Or(s.cfg.CacheBytes, opts.CacheSize))
 	defer func() {
 		if !s.GaveUp() { // an Open that was left behind may still use it
 			opts.Cache.Unref() // the database has a reference of its own
