@@ -70,6 +70,8 @@ type (
 	Part               = catalog.Part
 	PartPage           = catalog.PartPage
 	PartRef            = catalog.PartRef
+	PartRun            = catalog.PartRun
+	PartSelection      = catalog.PartSelection
 	PartSet            = catalog.PartSet
 	Principal          = catalog.Principal
 	Provider           = catalog.Provider

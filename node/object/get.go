@@ -32,19 +32,28 @@ func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 // OpenParts opens the object that consists of the given parts. They may belong to an upload
 // that is not complete yet.
 func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reader, error) {
+	var size int64
+	for i := range parts {
+		size += parts[i].Size
+	}
+	if size != info.Size {
+		return nil, fmt.Errorf("object of %d bytes has parts of %d bytes", info.Size, size)
+	}
+	return s.openRun(info, metadata.PartRun{Parts: parts}, len(parts))
+}
+
+// openRun opens some of the parts of an object that has count in all.
+func (s *Service) openRun(info metadata.Object, run metadata.PartRun, count int) (*Reader, error) {
 	dataKey, err := s.openDataKey(info.ID, info.DataKey)
 	if err != nil {
 		return nil, err
 	}
-	o := &Reader{service: s, info: info, parts: parts, starts: make([]int64, len(parts)), key: dataKey}
-	var size int64
-	for i, p := range parts {
-		o.starts[i] = size
+	o := &Reader{service: s, info: info, parts: run.Parts, before: run.Before, count: count, starts: make([]int64, len(run.Parts)), key: dataKey}
+	offset := run.Offset
+	for i, p := range run.Parts {
+		o.starts[i] = offset
 		o.widest = layout.Scheme{Data: max(o.widest.Data, p.Layout.Scheme.Data), Parity: max(o.widest.Parity, p.Layout.Scheme.Parity)}
-		size += p.Size
-	}
-	if size != info.Size {
-		return nil, fmt.Errorf("object of %d bytes has parts of %d bytes", info.Size, size)
+		offset += p.Size
 	}
 	return o, nil
 }
@@ -53,10 +62,12 @@ func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reade
 type Reader struct {
 	service *Service
 	info    metadata.Object
-	parts   []metadata.Part
-	starts  []int64       // offset of each part in the object
-	widest  layout.Scheme // as many data and parity shards as any part has
-	key     *CustomerKey  // of an encrypted object
+	parts   []metadata.Part // those that were selected
+	before  int             // how many parts precede them
+	count   int             // of all parts
+	starts  []int64         // offset of each part in the object
+	widest  layout.Scheme   // as many data and parity shards as any part has
+	key     *CustomerKey    // of an encrypted object
 }
 
 // Info returns what the registry knows of the object.
@@ -65,23 +76,26 @@ func (o *Reader) Info() metadata.Object { return o.info }
 // Part returns the bytes of the nth part, counted from 1 whatever its number was. An
 // object of no bytes has one.
 func (o *Reader) Part(n int) (s Span, ok bool) {
-	if n < 1 || n > max(1, len(o.parts)) {
-		return s, false
+	if i := n - 1 - o.before; i >= 0 && i < len(o.parts) {
+		return Span{o.starts[i], o.parts[i].Size}, true
 	}
-	if len(o.parts) > 0 {
-		s = Span{o.starts[n-1], o.parts[n-1].Size}
-	}
-	return s, true
+	return s, n == 1 && o.count == 0
+}
+
+// holds reports whether a range lies within the selected parts.
+func (o *Reader) holds(offset, length int64) bool {
+	last := len(o.parts) - 1
+	return last >= 0 && offset >= o.starts[0] && offset+length <= o.starts[last]+o.parts[last].Size
 }
 
 // PartChecksum returns the stored checksum of a part that Part has found, with the type of the
 // object's checksum. It is the zero value if the object has no checksum.
 func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	whole := o.info.Checksum
-	if len(o.parts) <= 1 && !whole.Composite {
+	if o.count <= 1 && !whole.Composite {
 		return whole
 	}
-	sum := o.parts[n-1].Checksum
+	sum := o.parts[n-1-o.before].Checksum
 	if sum.Algorithm != whole.Algorithm {
 		return metadata.Checksum{}
 	}

@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"sync"
@@ -28,6 +29,9 @@ const (
 func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	if length == 0 {
 		return http.NoBody, nil
+	}
+	if !o.holds(offset, length) {
+		return nil, fmt.Errorf("%d bytes at offset %d are outside the parts that were opened", length, offset)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, taken: quickAgain}

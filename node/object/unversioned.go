@@ -33,6 +33,11 @@ func (u unversioned) VersionParts(ctx context.Context, bucket, key string, id me
 	return u.ObjectParts(ctx, bucket, key)
 }
 
+func (u unversioned) VersionRun(ctx context.Context, bucket, key string, id metadata.VersionID, _ func(*metadata.Object) metadata.PartSelection) (metadata.Object, metadata.PartRun, error) {
+	o, parts, err := u.VersionParts(ctx, bucket, key, id)
+	return o, metadata.PartRun{Parts: parts}, err
+}
+
 func (u unversioned) ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error) {
 	objects, err := u.Registry.(Editor).Objects(ctx, bucket, q.ListQuery)
 	page := metadata.VersionPage{CommonPrefixes: objects.CommonPrefixes, NextKey: objects.Next}

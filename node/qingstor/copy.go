@@ -68,7 +68,10 @@ func (c *call) copyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	source, err := findSource(ctx, c, copySource, c.Objects.Read)
+	wanted := c.r.Header.Get("X-Qs-Copy-Range")
+	source, err := findSource(ctx, c, copySource, func(ctx context.Context, t object.Target) (*object.Reader, error) {
+		return c.Objects.ReadSelected(ctx, t, object.Selection{Range: wanted})
+	})
 	if err != nil {
 		return err
 	}
@@ -85,7 +88,6 @@ func (c *call) copyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wanted := c.r.Header.Get("X-Qs-Copy-Range")
 	part, copied, err := c.Objects.CopyPart(ctx, ref, number, source, wanted, key)
 	if err != nil {
 		return err

@@ -91,6 +91,11 @@ func (s *testStore) VersionParts(ctx context.Context, bucket, key string, id met
 	return s.Registry.VersionParts(ctx, bucket, key, id)
 }
 
+func (s *testStore) VersionRun(ctx context.Context, bucket, key string, id metadata.VersionID, choose func(*metadata.Object) metadata.PartSelection) (metadata.Object, metadata.PartRun, error) {
+	defer s.afterLookup(key)
+	return s.Registry.VersionRun(ctx, bucket, key, id, choose)
+}
+
 func (s *testStore) CopyObject(ctx context.Context, c metadata.CopyObject) (metadata.Object, error) {
 	if f := s.beforeCopy.Load(); f != nil {
 		(*f)()

@@ -118,7 +118,10 @@ func (c *call) copyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	source, bucket, err := findSource(ctx, c, c.Objects.Read)
+	wanted := c.r.Header.Get(copySource + "-Range")
+	source, bucket, err := findSource(ctx, c, func(ctx context.Context, t object.Target) (*object.Reader, error) {
+		return c.Objects.ReadSelected(ctx, t, object.Selection{Range: wanted})
+	})
 	if err != nil {
 		return err
 	}
@@ -133,7 +136,6 @@ func (c *call) copyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wanted := c.r.Header.Get(copySource + "-Range")
 	if err := checkCopyRange(wanted, info.Size); err != nil {
 		return err
 	}

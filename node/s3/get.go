@@ -17,7 +17,7 @@ import (
 
 // getObject answers with an object or a piece of it.
 func (c *call) getObject(ctx context.Context) error {
-	o, err := c.Objects.Read(ctx, c.target())
+	o, err := c.Objects.ReadSelected(ctx, c.target(), c.selection())
 	if err != nil {
 		return err
 	}
@@ -40,12 +40,21 @@ func (c *call) getObject(ctx context.Context) error {
 	return dialect.Send(c.w, body, wanted.Length)
 }
 
+// selection says which parts to look up. wantedPiece validates the same input later.
+func (c *call) selection() object.Selection {
+	s := object.Selection{Range: c.r.Header.Get("Range"), IfRange: c.r.Header.Get("If-Range")}
+	if number := c.query["partNumber"]; number != "" {
+		s.Part, _ = strconv.Atoi(number)
+	}
+	return s
+}
+
 // headObject tells all that getObject does but the bytes, and touches none.
 func (c *call) headObject(ctx context.Context) error {
 	var o *object.Reader // its parts cost more than the object, and are seldom asked for
 	info, err := c.Objects.Stat(ctx, c.target())
 	if err == nil && c.query["partNumber"] != "" {
-		if o, err = c.Objects.Read(ctx, c.target()); err == nil {
+		if o, err = c.Objects.ReadSelected(ctx, c.target(), c.selection()); err == nil {
 			info = o.Info()
 		}
 	}

@@ -21,6 +21,7 @@ type Catalog struct {
 	providers             cache[*ProviderRoles]
 	rights                cache[*BucketRights]
 	encrypts, limited     cache[bool]
+	offsets               cache[partOffsets] // always of generation 0
 }
 
 // New returns the Catalog of a replica.

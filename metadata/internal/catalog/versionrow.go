@@ -214,6 +214,15 @@ func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id Vers
 
 // VersionParts is ObjectVersion with the part records in order, all of one instant.
 func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id VersionID) (o Object, parts []Part, err error) {
+	o, err = r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
+		parts, err = objectParts(rows, o)
+		return err
+	})
+	return o, parts, err
+}
+
+// versionWith is ObjectVersion. Unless it finds a delete marker, it calls more with the same snapshot.
+func (r *Catalog) versionWith(ctx context.Context, bucket, key string, id VersionID, more func(pebble.Reader, *Object) error) (o Object, err error) {
 	checked := false
 	err = r.read(ctx, func(rows pebble.Reader) error {
 		found := false
@@ -227,13 +236,12 @@ func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id Versi
 				return err
 			}
 		}
-		parts, err = objectParts(rows, &o)
-		return err
+		return more(rows, &o)
 	})
 	if err == nil && !checked {
 		err = r.checkNotRestoring(&o)
 	}
-	return o, parts, err
+	return o, err
 }
 
 func readVersion(rows pebble.Reader, bucket, key string, id VersionID) (Object, error) {
