@@ -262,6 +262,10 @@ func (r objectsReport) measureRoutine(deletes int) {
 		}
 		return nil
 	})
+	r.measure("census and pre-checks: part tallies", 3, func() error {
+		_, err := r.PartTallies(ctx)
+		return err
+	})
 	r.measure("registry capacity", 1, func() error {
 		_, err := r.Capacity(ctx)
 		return err
