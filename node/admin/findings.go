@@ -67,6 +67,7 @@ const (
 	ReasonCutOff          = "node_cut_off"
 	ReasonUploadsRefused  = "uploads_refused"
 	ReasonCapacityLimited = "capacity_limited"
+	ReasonDriveChunks     = "drive_chunks"
 
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
@@ -595,6 +596,16 @@ var findings = []finding{
 			return s.Upkeep.ProvisioningDiffers.message("the provisioning document differs from the registry")
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.ProvisioningDiffers.nodes() },
+	},
+	{
+		code: ReasonDriveChunks, health: HealthOK, severity: SeverityWarning,
+		means: "a drive holds more than 25 million chunks. Its node keeps an index of them in memory, and reads it at every start",
+		risk:  "the node starts slowly and may run out of memory",
+		do:    "add nodes or drives, or delete objects. Allow 100 MB of memory per million chunks on a node. `partctl node list -o json` shows the `chunks` of each drive",
+		found: func(s *Status) string {
+			return when(s.Stores.TooManyChunks > 0, fmt.Sprintf("%s with more than %d million chunks", count(s.Stores.TooManyChunks, "drive"), MaxDriveChunks/1_000_000))
+		},
+		cure: inviteNode,
 	},
 	{
 		code: ReasonDrivesFilling, health: HealthOK, severity: SeverityWarning, patience: time.Hour,

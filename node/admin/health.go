@@ -112,6 +112,9 @@ func (c *StoreCounts) Add(stores []Store) {
 		if !s.Retired() {
 			c.CapacityBytes += s.CapacityBytes
 		}
+		if s.Chunks > MaxDriveChunks {
+			c.TooManyChunks++
+		}
 		if s.Duty == "out" || s.Duty == "dead" {
 			c.Waiting += s.Slots
 		}

@@ -139,6 +139,8 @@ func TestHealthIsTheWorstFinding(t *testing.T) {
 		}, HealthUnavailable, []string{ReasonStoreFenced, ReasonWithoutMargin}},
 		{"a full drive", func(s *Status) { s.Stores.Full = 1 }, HealthDegraded, []string{ReasonDrivesFull}},
 		{"all drives full", func(s *Status) { s.Stores.Full, s.Groups.Refusing = 6, true }, HealthUnavailable, []string{ReasonDrivesFull}},
+		{"a drive at the chunk limit", func(s *Status) { s.Stores.Add([]Store{{State: StoreUp, Chunks: MaxDriveChunks}}) }, HealthOK, nil},
+		{"a drive above it", func(s *Status) { s.Stores.Add([]Store{{State: StoreUp, Chunks: MaxDriveChunks + 1}}) }, HealthOK, []string{ReasonDriveChunks}},
 		{"drives that fill up", func(s *Status) { s.Stores.Over90, s.Stores.Over80 = 1, 2 }, HealthOK, []string{ReasonDrivesFilling}},
 		{"a further drive that was never there", func(s *Status) { s.Stores.NoDrives = 1 }, HealthDegraded, []string{ReasonStoreDown}},
 		{"a wrong clock", func(s *Status) { s.WrongClocks = []WrongClock{{AheadSeconds: -7200}} }, HealthDegraded, []string{ReasonClock}},

@@ -174,6 +174,8 @@ type StoreCounts struct {
 	Over80   int `json:"over_80"`   // percent, and not over 90
 	NoDrives int `json:"no_drives"` // directories for stores in which a running node has none
 
+	TooManyChunks int `json:"too_many_chunks,omitempty"` // drives with more than MaxDriveChunks
+
 	Down          int   `json:"down"`
 	Missing       int   `json:"missing"` // of those down, stores that a running node is without
 	Fenced        int   `json:"fenced"`
