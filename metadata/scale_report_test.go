@@ -161,7 +161,10 @@ func reportObjects(t *testing.T) {
 func (r objectsReport) measureScans(objects int) {
 	r.measure("audit of the registry", 1, func() error {
 		return catalog.View(replica{r.Raft}, func(rows pebble.Reader) error {
-			_, err := catalog.HashRows(rows, func(time.Duration) error { return nil })
+			_, result, err := catalog.Audit(rows, func(time.Duration) error { return nil })
+			if result.Failed() {
+				return fmt.Errorf("problems: %+v", result)
+			}
 			return err
 		})
 	})
