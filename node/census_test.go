@@ -151,9 +151,16 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 		"out":  problems(counterFor(r, topology, layout.StoreID{2}, metadata.DutyOut)),
 		"dead": problems(counterFor(r, topology, layout.StoreID{2}, metadata.DutyDead)), // reads the primary rows
 	}
+	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 1, IndexProblems: []string{"a wrong counter"}}))
+	got["stop, after a failed audit"] = problems(r.PartTallies) // reads the primary rows
+	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 2}))
+	got["stop, after a clean audit"] = problems(r.PartTallies)
 	r.freeAll()
 	got["stop, once freed"] = problems(r.PartTallies)
-	if want := map[string]int{"stop": 1, "out": 1, "dead": 0, "stop, once freed": 0}; !maps.Equal(got, want) {
+	want := map[string]int{
+		"stop": 1, "out": 1, "dead": 0, "stop, after a failed audit": 0, "stop, after a clean audit": 1, "stop, once freed": 0,
+	}
+	if !maps.Equal(got, want) {
 		t.Errorf("problems: %v, want %v", got, want)
 	}
 }

@@ -28,7 +28,8 @@ func newRegistryCapacity(e *env) *cobra.Command {
 		Use:   "capacity",
 		Short: "Show how full the registry is",
 		Long: `Count the rows in one node's copy of the registry and compare them with the
-tested capacity. This takes a few seconds with millions of rows.`,
+tested capacity. In a large registry, recent commands and internal rows are
+estimates. While the index is being built, this reads every row.`,
 		Example: "  partctl registry capacity",
 		Args:    exactly(),
 		RunE:    shows(e, (*admin.Client).RegistryCapacity, printCapacity),
@@ -51,6 +52,9 @@ func printCapacity(w io.Writer, r admin.RegistryCapacity) {
 	t.Render()
 	fmt.Fprintln(w)
 	printRows(w, r.Rows)
+	if r.Estimated {
+		fmt.Fprintln(w, "Recent commands and internal rows are estimates.")
+	}
 }
 
 func printRows(w io.Writer, n metadata.RowCounts) {

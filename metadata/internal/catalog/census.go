@@ -21,7 +21,7 @@ const garbageSample = 4096
 // cost depends on neither the number of parts nor the length of the queue. Garbage beyond that
 // sample counts as live, which can only make a safety check stricter.
 //
-// While the index is incomplete or has an impossible counter, it is ScanPartTallies.
+// While the index is incomplete or damaged, it is ScanPartTallies.
 func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
 	err = r.asTheyAre(func(rows pebble.Reader) error {
 		counts, err := indexedShapes(rows)
@@ -77,9 +77,19 @@ func (c shapeCounts) list() (tallies []layout.Tally, err error) {
 	return tallies, nil
 }
 
-// indexedShapes returns the counters without the sample of garbage, or nil if the index is incomplete.
-func indexedShapes(rows pebble.Reader) (shapeCounts, error) {
+// countersUsable reports whether the index is complete, and the last audit found no fault in it.
+func countersUsable(rows pebble.Reader) (bool, error) {
 	if complete, err := indexComplete(rows); !complete || err != nil {
+		return false, err
+	}
+	var audit AuditResult
+	_, err := getRow(rows, auditKey(), audit.code)
+	return len(audit.IndexProblems) == 0, err
+}
+
+// indexedShapes returns the counters without the sample of garbage, or nil if they are not usable.
+func indexedShapes(rows pebble.Reader) (shapeCounts, error) {
+	if usable, err := countersUsable(rows); !usable || err != nil {
 		return nil, err
 	}
 	counts := shapeCounts{}

@@ -16,7 +16,7 @@ const countedRows = 4096
 // objects. Objects, versions, parts and garbage come from counters. If estimated is true, Memory
 // and Internal were extrapolated from the size of their rows on disk.
 //
-// While the index is incomplete or has an impossible counter, it reads every row.
+// While the index is incomplete or damaged, it reads every row.
 func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, err error) {
 	db, err := r.replica.Acquire()
 	if err != nil {
@@ -24,7 +24,7 @@ func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, e
 	}
 	defer r.replica.Release(db)
 	err = r.asTheyAre(func(rows pebble.Reader) error {
-		complete, err := indexComplete(rows)
+		complete, err := countersUsable(rows)
 		if complete && err == nil {
 			err = n.addCounters(rows)
 		}
