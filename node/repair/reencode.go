@@ -170,14 +170,11 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 		if err != nil {
 			return left, err
 		}
-		if len(page) == 0 {
+		if len(page) < healPage { // new parts sort last, so another read could always find more
 			r.reach(layout.UploadID{}, 0)
 			return left, nil
 		}
 		r.reach(page[len(page)-1].Upload, page[len(page)-1].Number)
-		if len(page) < healPage && ctx.Err() == nil {
-			continue // new parts sort last: with a rest at the end, there would always be more
-		}
 		if err := rest(ctx, restFactor*looked); err != nil {
 			return left, err
 		}

@@ -141,6 +141,22 @@ func TestReencodingGoesOnAfterARestart(t *testing.T) {
 	}
 }
 
+// Saving the progress writes a file, which takes long enough for clients to add parts.
+func TestAReencodingPassEndsUnderSteadyUploads(t *testing.T) {
+	r := testrand.New(t)
+	b := newSchemeBench(t, r, 3)
+	saves := 0
+	upload := func(ReencoderState) error {
+		if saves++; saves < 20 {
+			b.putUnder(r, b.view.Groups[0].Scheme, 1)
+		}
+		return nil
+	}
+	if _, err := b.reencoder(0, ReencoderState{}, upload).Sweep(t.Context()); err != nil || saves != 1 {
+		t.Errorf("a pass over one page saved its progress %d times, want once: %v", saves, err)
+	}
+}
+
 // A change of scheme begins at once, however long the pauses after the one before have become.
 func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
