@@ -32,10 +32,10 @@ func (n *Node) learnDrives(ctx context.Context, peers []datadir.Peer, asked map[
 	var due []*datadir.Peer
 	var announced []int
 	for i, p := range peers {
-		if m, alive := n.gossip.Member(p.Node); !alive || len(m.Stores) == 0 {
+		if m, alive := n.gossip.Member(p.Node); !alive || m.StoreCount() == 0 {
 			delete(asked, p.Node)
-		} else if asked[p.Node] != len(m.Stores) && len(due) < drivesAsked {
-			due, announced = append(due, &peers[i]), append(announced, len(m.Stores))
+		} else if asked[p.Node] != m.StoreCount() && len(due) < drivesAsked {
+			due, announced = append(due, &peers[i]), append(announced, m.StoreCount())
 		}
 	}
 	for i, s := range fanout.Map(due, func(p *datadir.Peer) *nodeStatus { return n.tryStatus(ctx, p.Node) }) {

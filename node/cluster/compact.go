@@ -71,6 +71,14 @@ func validCompact(b []byte) bool {
 	return len(b) >= compactHead && b[1] <= MaxCompactStores && len(b) == compactHead+int(b[1])*compactEntrySize
 }
 
+// StoreCount returns how many drives the member announces, in either form.
+func (m Member) StoreCount() int {
+	if m.compact == nil {
+		return len(m.Stores)
+	}
+	return int(m.compact[1])
+}
+
 // StoreState returns the state that the member announces for one of its drives, or StoreMissing
 // if it announces none.
 func (m Member) StoreState(id layout.StoreID) StoreState {

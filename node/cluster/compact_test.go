@@ -50,6 +50,9 @@ func TestUpTo64DrivesFitIntoGossip(t *testing.T) {
 		if compact := b[1]&flagCompact != 0; len(b) > 512 || compact != (drives > MaxStores) {
 			t.Errorf("%d drives: %d bytes, compact: %t", drives, len(b), compact)
 		}
+		if heard, _ := decodeMember(m.ID, b); heard.StoreCount() != drives {
+			t.Errorf("%d drives: the receiver counts %d", drives, heard.StoreCount())
+		}
 		if _, err := decodeMember(m.ID, b[:len(b)-1]); err == nil {
 			t.Errorf("%d drives: a truncated announcement was accepted", drives)
 		}
