@@ -59,7 +59,7 @@ func judgeStop(left *layout.View, members []admin.Member, stop []layout.NodeID) 
 	var unreadable int
 	v.Margin, unreadable = margin(left)
 	if unreadable > 0 {
-		v.Problems = append(v.Problems, fmt.Sprintf("data in %d of %d placement groups would be unreadable", unreadable, len(left.Groups)))
+		v.Problems = append(v.Problems, fmt.Sprintf("data in %d of %d placement groups would be unreadable", unreadable, admin.CountGroups(left).Total))
 	}
 	if _, err := layout.Place(left, layout.AttemptID{}, -1); err != nil {
 		v.Problems = append(v.Problems, "uploads would be refused: "+err.Error())
