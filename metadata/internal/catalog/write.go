@@ -155,3 +155,11 @@ func (m *Machine) flushTallies() error {
 	}
 	return nil
 }
+
+// DropIndex deletes the index from rows that no registry uses yet. The leader builds it again.
+func DropIndex(db *pebble.DB) (err error) {
+	for _, kind := range []byte{rowIndex, rowTally, rowReference, rowPending} {
+		err = errors.Join(err, db.DeleteRange([]byte{kind}, []byte{kind + 1}, pebble.NoSync))
+	}
+	return err
+}
