@@ -173,6 +173,10 @@ type Config struct {
 	// snapshot.
 	SnapshotEntries int
 
+	// RegistryCache limits the memory that caches the registry's rows, in bytes. Default: 1/32 of
+	// the memory of the machine or container, from 64 MiB to 4 GiB.
+	RegistryCache int
+
 	// BackupDir gets a backup of the registry every BackupInterval, and keeps the last
 	// BackupKeep of this node. It is made if absent. "off": no backups. Default: backups/ in
 	// DataDir, while the node is alone.
@@ -298,7 +302,7 @@ func (c Config) WithDefaults() Config {
 func (c Config) Validate() error {
 	errDirs := c.checkDirectories() // by the settings alone
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkSmallPartLimit(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), errDirs}
+	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), errDirs}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))

@@ -42,6 +42,22 @@ func TestStoresFitIntoAnAnnouncement(t *testing.T) {
 	}
 }
 
+func TestTheRegistryCacheFollowsMemoryUnlessItIsSet(t *testing.T) {
+	for memory, want := range map[int64]int64{512 << 20: 64 << 20, 32 << 30: 1 << 30, 1 << 40: 4 << 30, 1<<63 - 1: 64 << 20} {
+		if got := (Config{}).registryCache(memory); got != want {
+			t.Errorf("the default with %d bytes of memory is %d, want %d", memory, got, want)
+		}
+		if got := (Config{RegistryCache: 20 << 20}).registryCache(memory); got != 20<<20 {
+			t.Errorf("a cache of 20 MiB became %d bytes", got)
+		}
+	}
+	for size, valid := range map[int]bool{-1: false, 0: true, 512: false, 16 << 20: true} {
+		if err := (Config{RegistryCache: size}).Validate(); strings.Contains(err.Error(), "registry_cache") == valid {
+			t.Errorf("Validate with a cache of %d bytes = %v", size, err)
+		}
+	}
+}
+
 func TestTheSmallPartLimitHasBounds(t *testing.T) {
 	for limit, valid := range map[int]bool{-1: false, 0: true, 16: false, 1 << 10: true, 64 << 10: true, 64<<10 + 1: false} {
 		if err := (Config{SmallPartLimit: limit}).Validate(); strings.Contains(err.Error(), "small_part_limit") == valid {

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/peer"
@@ -37,7 +38,8 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		Peers: peer.Registry{Client: n.registryPeers()}, Existing: true, Archive: true, Pledges: pledges{n},
 		Mirrors: n.mirrors(), Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, Logger: n.log,
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
-		Observe: observer(n.metrics.latencies.registry), Displaced: n.displaced, Now: n.clusterTime,
+		CacheBytes: n.cfg.registryCache(doctor.Memory()),
+		Observe:    observer(n.metrics.latencies.registry), Displaced: n.displaced, Now: n.clusterTime,
 	}
 	if err := n.makeRegistry(cfg, n.stores[0].ID()); err != nil {
 		return err

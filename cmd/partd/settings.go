@@ -140,6 +140,8 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ElectionTimeout })},
 	{key: "registry_snapshot_entries", kind: "count", help: "number of Raft log entries between registry snapshots; a node that falls much further behind resyncs from a snapshot",
 		field: count(func(c *serveConfig) *int { return &c.node.SnapshotEntries })},
+	{key: "registry_cache", kind: "size", help: "memory for caching the registry's database, such as 2GiB; at least 16MiB; default: 1/32 of the memory of the machine or container, from 64MiB to 4GiB",
+		field: size(func(c *serveConfig) *int { return &c.node.RegistryCache })},
 	{key: "backup_dir", kind: "path", help: "directory for automatic registry backups, ideally on another machine; created if missing; off disables backups; default: the backups directory in data_dir, as long as the cluster has one node",
 		field: text(func(c *serveConfig) *string { return &c.node.BackupDir })},
 	{key: "backup_interval", kind: "duration", help: "time between automatic registry backups",

@@ -24,12 +24,15 @@ func Limits(payload int64) (checks []admin.Check) {
 		checks = append(checks, judge("limits", files.Cur >= leastFiles, fmt.Sprintf("open file limit is %d (%d recommended)", files.Cur, leastFiles),
 			"raise LimitNOFILE in the systemd unit, --ulimit nofile for a container, or ulimit -n in a shell"))
 	}
-	if has, wants := memory(os.DirFS("/")), payload+ownMemory; has < math.MaxInt64 {
+	if has, wants := Memory(), payload+ownMemory; has < math.MaxInt64 {
 		checks = append(checks, judge("limits", has >= wants, fmt.Sprintf("%d MiB of memory (%d recommended)", has>>20, wants>>20),
 			"give the machine or container more memory, or lower payload_memory"))
 	}
 	return checks
 }
+
+// Memory returns how many bytes this process may use, or math.MaxInt64 if the system does not tell.
+func Memory() int64 { return memory(os.DirFS("/")) }
 
 // memory is the least of what the machine has and the control groups of the process allow;
 // math.MaxInt64 where the system does not tell.
