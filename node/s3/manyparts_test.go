@@ -68,14 +68,17 @@ func TestRangesOfAnObjectWithManyParts(t *testing.T) {
 }
 
 // BenchmarkRange compares the CPU time of reading 1 KiB at a random place in an object of
-// -range-parts parts and in one of 2 parts. The time includes the client and three nodes.
+// -range-parts parts and in one of 2 parts. There are many of the latter, so that the same share of
+// their chunks is on other nodes. The time includes the client and three nodes.
 func BenchmarkRange(b *testing.B) {
 	const size = 4096
 	s := newServer(b)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
-	parts := [2]int{2, *rangeParts}
+	parts, objects := [2]int{2, *rangeParts}, [2]int{200, 1}
 	for i, n := range parts {
-		s.appendParts(fmt.Sprint("/bucket/", i), "", n, size)
+		for o := range objects[i] {
+			s.appendParts(fmt.Sprintf("/bucket/%d-%d", i, o), "", n, size)
+		}
 	}
 	for api, ask := range map[string]func(request) answer{"S3": s.do, "QingStor": s.askQingStor} {
 		b.Run(api, func(b *testing.B) {
@@ -84,9 +87,9 @@ func BenchmarkRange(b *testing.B) {
 				for _, i := range []int{0, 1, 1, 0} {
 					spent[i] += cpuTime(b, func() {
 						for range 25 {
-							from := rand.IntN(parts[i]) * size
+							target, from := fmt.Sprintf("/bucket/%d-%d", i, rand.IntN(objects[i])), rand.IntN(parts[i])*size
 							header := []string{fmt.Sprintf("Range: bytes=%d-%d", from, from+1023)}
-							if a := ask(request{method: "GET", target: fmt.Sprint("/bucket/", i), header: header}); len(a.body) != 1024 {
+							if a := ask(request{method: "GET", target: target, header: header}); len(a.body) != 1024 {
 								b.Fatalf("%d %s", a.status, a.body)
 							}
 						}
