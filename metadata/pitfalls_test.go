@@ -64,7 +64,7 @@ func TestPitfallsAreNotUsed(t *testing.T) {
 func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 	ways := map[string][]string{ // by what is called: who may
 		"Apply":       {"proposePack"},
-		"proposePack": {"RaiseVersion", "becomeReady", "flushToLog", "leadWhileElected"}, // two make empty packs
+		"proposePack": {"RaiseVersion", "advanceTime", "becomeReady", "flushToLog"}, // two make empty packs
 	}
 	set := token.NewFileSet()
 	packages, err := parser.ParseDir(set, ".", func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)
