@@ -44,7 +44,7 @@ func (o operator) Scheme(ctx context.Context) (admin.Scheme, error) {
 	tallies, err := o.registry.PartTallies(ctx)
 	eachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
 		of := &s.Groups[in[g.Scheme]]
-		of.Parts, of.Bytes = of.Parts+share.Parts, of.Bytes+share.Bytes
+		of.Parts, of.Bytes = of.Parts+share.Parts, of.Bytes+share.Bytes-share.Overhead
 	})
 	slices.SortFunc(s.Groups, func(a, b admin.SchemeGroups) int {
 		return cmp.Or(cmp.Compare(first(b, s), first(a, s)), strings.Compare(a.Scheme.String(), b.Scheme.String()))

@@ -11,9 +11,10 @@ type Tally struct {
 	Parts      int64
 	Bytes      int64 // the sum of their sizes
 	ChunkBytes int64 // what they take up in each of their slots
+	Overhead   int64 // how much of Bytes was added by encryption
 }
 
-// TallyOf returns the tally of one part.
+// TallyOf returns the tally of one part, without its Overhead.
 func TallyOf(l Layout) Tally {
 	t := Tally{Layout: l, Parts: 1, Bytes: l.Size, ChunkBytes: l.Scheme.ChunkSize(l.Size)}
 	t.Layout.Attempt, t.Layout.Size = AttemptID{}, 0
@@ -36,8 +37,8 @@ func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 		}
 		return
 	}
-	first := Tally{t.Layout, t.Parts / 2, t.Bytes / 2, t.ChunkBytes / 2}
-	second := Tally{t.Layout, t.Parts - first.Parts, t.Bytes - first.Bytes, t.ChunkBytes - first.ChunkBytes}
+	first := Tally{t.Layout, t.Parts / 2, t.Bytes / 2, t.ChunkBytes / 2, t.Overhead / 2}
+	second := Tally{t.Layout, t.Parts - first.Parts, t.Bytes - first.Bytes, t.ChunkBytes - first.ChunkBytes, t.Overhead - first.Overhead}
 	first.Layout.Group, second.Layout.Group = g.Halves, g.Halves+1
 	first.Current(groups, visit)
 	second.Current(groups, visit)

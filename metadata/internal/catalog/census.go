@@ -71,7 +71,7 @@ func (c shapeCounts) list() (tallies []layout.Tally, err error) {
 		}
 		if t := c[key]; t.Count > 0 && len(s.Slots) > 0 {
 			l := layout.Layout{Scheme: s.Scheme, Group: s.Group, Slots: s.Slots, Durable: s.Durable}
-			tallies = append(tallies, layout.Tally{Layout: l, Parts: t.Count, Bytes: t.Bytes, ChunkBytes: t.ChunkBytes})
+			tallies = append(tallies, layout.Tally{Layout: l, Parts: t.Count, Bytes: t.Bytes, ChunkBytes: t.ChunkBytes, Overhead: t.Overhead})
 		}
 	}
 	return tallies, nil
@@ -96,9 +96,9 @@ func indexedShapes(rows pebble.Reader) (shapeCounts, error) {
 	if err := eachShape(rows, func(s shape, t tally) { *counts.of(s) = t }); err != nil {
 		return nil, err
 	}
-	return counts, sampleGarbage(rows, func(l layout.Layout) error {
-		t := counts.of(shapeOf(l))
-		if t.subtract(tallyOf(l)); t.Count < 0 || t.Bytes < 0 || t.ChunkBytes < 0 || t.Count == 0 && *t != (tally{}) {
+	return counts, sampleGarbage(rows, func(p *Part) error {
+		t := counts.of(shapeOf(p.Layout))
+		if t.subtract(tallyOf(p)); t.Count < 0 || t.Bytes < 0 || t.ChunkBytes < 0 || t.Count == 0 && *t != (tally{}) {
 			return errIndexDamaged
 		}
 		return nil
@@ -106,7 +106,7 @@ func indexedShapes(rows pebble.Reader) (shapeCounts, error) {
 }
 
 // sampleGarbage visits the part rows that the oldest entries of the queue give up, each at most once.
-func sampleGarbage(rows pebble.Reader, visit func(layout.Layout) error) error {
+func sampleGarbage(rows pebble.Reader, visit func(*Part) error) error {
 	entries, parts := 0, 0
 	seen := map[layout.UploadID]bool{}
 	return scan(rows, []byte{rowGarbage}, func(key, value []byte) error {
@@ -124,7 +124,7 @@ func sampleGarbage(rows pebble.Reader, visit func(layout.Layout) error) error {
 				return false, err
 			}
 			parts++
-			return parts < garbageSample, visit(p.Layout)
+			return parts < garbageSample, visit(&p)
 		})
 	})
 }
@@ -157,7 +157,7 @@ func scanShapes(ctx context.Context, rows pebble.Reader) (shapeCounts, error) {
 			return err
 		}
 		if kept, found := discarded[id]; !found || kept.Has(p.Number) {
-			counts.of(shapeOf(p.Layout)).add(tallyOf(p.Layout))
+			counts.of(shapeOf(p.Layout)).add(tallyOf(&p))
 		}
 		return ctx.Err()
 	})

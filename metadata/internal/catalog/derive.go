@@ -93,7 +93,7 @@ func derivePart(key, value []byte, schemeOf func(layout.GroupID) layout.Scheme) 
 		return derived{}, err
 	}
 	l := p.Layout
-	d := derived{counter: shapeOf(l).key(), tally: tallyOf(l)}
+	d := derived{counter: shapeOf(l).key(), tally: tallyOf(&p)}
 	for i, slot := range l.Slots {
 		if !l.IsDurable(i) || i == 0 && l.Narrow(schemeOf(l.Group)) {
 			d.rows = append(d.rows, derivedRow{key: pendingKey(l.Group, slot, id, p.Number)})

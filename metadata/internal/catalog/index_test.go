@@ -141,7 +141,7 @@ func TestPartsInAnyOrderShareACounter(t *testing.T) {
 	}
 	groups := layout.GroupID(0)
 	err := eachShape(b.db, func(s shape, n tally) {
-		if want := (tally{50, 50 * 5 << 20, 50 * 5 << 18}); s.Group != groups || s.Durable != 0x3f || s.Small || n != want {
+		if want := (tally{50, 50 * 5 << 20, 50 * 5 << 18, 0}); s.Group != groups || s.Durable != 0x3f || s.Small || n != want {
 			t.Errorf("shape %+v has %+v, want %+v", s, n, want)
 		}
 		groups++

@@ -15,12 +15,12 @@ import (
 // audit cannot find.
 type recount struct {
 	rows     map[string]string
-	counters map[string][3]int64
+	counters map[string][4]int64
 }
 
-func (r *recount) count(key string, bytes, chunk int64) {
+func (r *recount) count(key string, bytes, chunk, overhead int64) {
 	n := r.counters[key]
-	r.counters[key] = [3]int64{n[0] + 1, n[1] + bytes, n[2] + chunk}
+	r.counters[key] = [4]int64{n[0] + 1, n[1] + bytes, n[2] + chunk, n[3] + overhead}
 }
 
 func varints(numbers ...int64) string {
@@ -33,9 +33,9 @@ func varints(numbers ...int64) string {
 
 func bigEndian(n uint32) string { return string(binary.BigEndian.AppendUint32(nil, n)) }
 
-func (r *recount) part(key string, l layout.Layout, groups []layout.Group) {
+func (r *recount) part(key string, size int64, l layout.Layout, groups []layout.Group) {
 	if l.Size == 0 {
-		r.count("Y\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00", 0, 0)
+		r.count("Y\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00", 0, 0, 0)
 		return
 	}
 	group, full, small := bigEndian(uint32(l.Group)), groups[l.Group].Scheme, byte(0)
@@ -60,7 +60,7 @@ func (r *recount) part(key string, l layout.Layout, groups []layout.Group) {
 		}
 		slots = append(slots, byte(slot))
 	}
-	r.count("Y"+group+string([]byte{l.Scheme.Data, l.Scheme.Parity, small})+bigEndian(durable)+string(slots), l.Size, l.Scheme.ChunkSize(l.Size))
+	r.count("Y"+group+string([]byte{l.Scheme.Data, l.Scheme.Parity, small})+bigEndian(durable)+string(slots), l.Size, l.Scheme.ChunkSize(l.Size), l.Size-size)
 }
 
 func (r *recount) row(key string, value []byte, groups []layout.Group) (err error) {
@@ -68,7 +68,7 @@ func (r *recount) row(key string, value []byte, groups []layout.Group) (err erro
 	case 'g':
 		var g Garbage
 		err = codec.Decode(value, g.code)
-		if r.count("Y", 0, 0); g.Part == nil {
+		if r.count("Y", 0, 0, 0); g.Part == nil {
 			r.rows["j"+string(g.Upload[:])+key] = ""
 		}
 	case 'o', 'v':
@@ -79,7 +79,7 @@ func (r *recount) row(key string, value []byte, groups []layout.Group) (err erro
 	case 'p':
 		var p Part
 		err = codec.Decode(value, p.code)
-		r.part(key, p.Layout, groups)
+		r.part(key, p.Size, p.Layout, groups)
 	}
 	return err
 }
@@ -91,7 +91,7 @@ func (b *bench) indexDifferences() (differences []string) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	want, got := recount{map[string]string{}, map[string][3]int64{}}, map[string]string{}
+	want, got := recount{map[string]string{}, map[string][4]int64{}}, map[string]string{}
 	err = scan(b.db, nil, func(key, value []byte) error {
 		if key[0] == 'j' || key[0] == 'y' || key[0] == 'Y' {
 			got[string(key)] = string(value)

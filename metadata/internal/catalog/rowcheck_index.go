@@ -90,7 +90,8 @@ func (k *rowCheck) finishIndex() {
 	for key, lacks := range k.index.sums.named() {
 		switch row := describeIndexRow([]byte(key)); {
 		case key[0] == rowTally:
-			k.indexProblem("index row %s is off by %+d rows, %+d bytes and %+d chunk bytes", row, -lacks.Count, -lacks.Bytes, -lacks.ChunkBytes)
+			k.indexProblem("index row %s is off by %+d rows, %+d bytes, %+d chunk bytes and %+d bytes of overhead",
+				row, -lacks.Count, -lacks.Bytes, -lacks.ChunkBytes, -lacks.Overhead)
 		case lacks.Count > 0:
 			k.indexProblem("index row %s is missing", row)
 		case lacks.Count < 0:

@@ -40,7 +40,7 @@ func (l *ledger) add(key []byte, amount tally) {
 	bucket := bucketOfHash(h)
 	if !l.focus[bucket] {
 		// An odd factor never turns an amount into zero.
-		for i, n := range [...]int64{amount.Count, amount.Bytes, amount.ChunkBytes} {
+		for i, n := range [...]int64{amount.Count, amount.Bytes, amount.ChunkBytes, amount.Overhead} {
 			if n != 0 {
 				l.sums[bucket] += uint64(n) * (maphash.Comparable(ledgerSeed, h+uint64(i)) | 1)
 			}

@@ -80,21 +80,26 @@ type tally struct {
 	Count      int64 // primary rows
 	Bytes      int64 // the sum of Layout.Size
 	ChunkBytes int64 // the sum of the size of one chunk of each part, so the bytes in each slot
+	Overhead   int64 // how much of Bytes was added by encryption
 }
 
-func tallyOf(l layout.Layout) tally { return tally{1, l.Size, l.Scheme.ChunkSize(l.Size)} }
+func tallyOf(p *Part) tally {
+	l := &p.Layout
+	return tally{1, l.Size, l.Scheme.ChunkSize(l.Size), l.Size - p.Size}
+}
 
 func (t *tally) add(u tally) {
 	t.Count += u.Count
 	t.Bytes += u.Bytes
 	t.ChunkBytes += u.ChunkBytes
+	t.Overhead += u.Overhead
 }
 
-func (t *tally) subtract(u tally) { t.add(tally{-u.Count, -u.Bytes, -u.ChunkBytes}) }
+func (t *tally) subtract(u tally) { t.add(tally{-u.Count, -u.Bytes, -u.ChunkBytes, -u.Overhead}) }
 
 // code codes each number as its two's complement.
 func (t *tally) code(c *codec.Coder) {
-	for _, n := range [...]*int64{&t.Count, &t.Bytes, &t.ChunkBytes} {
+	for _, n := range [...]*int64{&t.Count, &t.Bytes, &t.ChunkBytes, &t.Overhead} {
 		u := uint64(*n)
 		if c.Uint(&u); c.Decoding {
 			*n = int64(u)

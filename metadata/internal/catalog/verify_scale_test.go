@@ -50,7 +50,7 @@ func syntheticRows(t testing.TB, n int, versioned bool, visit func(key, value []
 		usage.Seq, usage.NoncurrentObjects, usage.NoncurrentBytes = 2, usage.Objects, usage.Bytes
 	}
 	b.plant(usageKey("b"), encodeRow(t, usage.code))
-	b.plant(shapeOf(part.Layout).key(), encodeRow(t, (&tally{int64(n), usage.Bytes, int64(n) * tallyOf(part.Layout).ChunkBytes}).code))
+	b.plant(shapeOf(part.Layout).key(), encodeRow(t, (&tally{int64(n), usage.Bytes, int64(n) * tallyOf(&part).ChunkBytes, 0}).code))
 	ref := reference{1, part.Size}
 	rows := map[byte]func(o *Object, i int){
 		rowDone:   func(o *Object, _ int) { put(doneKey(o.ID), (&doneRow{object: o}).code) },
