@@ -194,7 +194,7 @@ func (r objectsReport) measureScans(objects int) {
 // verifyStdin verifies a backup in a process of its own, which shows its memory.
 func verifyStdin(t *testing.T) {
 	report, err := VerifyBackup(bufio.NewReaderSize(os.Stdin, 64<<10), func(int) {})
-	if err := expect("objects", int(report.Rows.Objects), *fillObjects, err); err != nil {
+	if err := expect("objects", report.Rows.Objects, *fillObjects, err); err != nil {
 		t.Fatal(err)
 	}
 	fmt.Printf("%-44s %15s %12.3f CPU-ms   peak %d MiB\n", "backup verification", "", milliseconds(cpuTime()), statusMiB(t, "VmHWM:"))
