@@ -49,11 +49,13 @@ func (r *Catalog) ScanPartTallies(ctx context.Context) (tallies []layout.Tally, 
 	return tallies, err
 }
 
-// shapeCounts has tallies by the keys of their shapes.
-type shapeCounts map[string]*tally
+// tallySet has tallies by the keys of their rows.
+type tallySet map[string]*tally
 
-func (c shapeCounts) of(s shape) *tally {
-	key := s.key()
+func (c tallySet) of(s shape) *tally { return c.at(s.key()) }
+
+// at returns the tally with a key, and adds an empty one if there is none.
+func (c tallySet) at(key []byte) *tally {
 	t := c[string(key)]
 	if t == nil {
 		t = &tally{}
@@ -63,7 +65,7 @@ func (c shapeCounts) of(s shape) *tally {
 }
 
 // list returns the tallies of parts with chunks, in the order of their keys.
-func (c shapeCounts) list() (tallies []layout.Tally, err error) {
+func (c tallySet) list() (tallies []layout.Tally, err error) {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
 		s, err := decodeShape([]byte(key))
 		if err != nil {
@@ -88,11 +90,11 @@ func countersUsable(rows pebble.Reader) (bool, error) {
 }
 
 // indexedShapes returns the counters without the sample of garbage, or nil if they are not usable.
-func indexedShapes(rows pebble.Reader) (shapeCounts, error) {
+func indexedShapes(rows pebble.Reader) (tallySet, error) {
 	if usable, err := countersUsable(rows); !usable || err != nil {
 		return nil, err
 	}
-	counts := shapeCounts{}
+	counts := tallySet{}
 	if err := eachShape(rows, func(s shape, t tally) { *counts.of(s) = t }); err != nil {
 		return nil, err
 	}
@@ -130,7 +132,7 @@ func sampleGarbage(rows pebble.Reader, visit func(*Part) error) error {
 }
 
 // scanShapes counts the part rows that are not garbage.
-func scanShapes(ctx context.Context, rows pebble.Reader) (shapeCounts, error) {
+func scanShapes(ctx context.Context, rows pebble.Reader) (tallySet, error) {
 	discarded := map[layout.UploadID]PartSet{} // with the parts that are kept
 	err := scan(rows, []byte{rowGarbage}, func(key, value []byte) error {
 		var g Garbage
@@ -145,7 +147,7 @@ func scanShapes(ctx context.Context, rows pebble.Reader) (shapeCounts, error) {
 	if err != nil {
 		return nil, err
 	}
-	counts := shapeCounts{}
+	counts := tallySet{}
 	return counts, scan(rows, []byte{rowPart}, func(key, value []byte) error {
 		var id layout.UploadID
 		var p Part

@@ -49,10 +49,10 @@ type Machine struct {
 
 	limitedUsers map[string]bool // those with a rowQuota, so that writes of the others need not look for one
 
-	indexState    indexState        // a copy of the rowIndex
-	indexStepRows int               // indexStepRows, except in tests
-	tallies       map[string]*tally // by key: what the open batch adds to each rowTally
-	absent        []byte            // the key of a primary row that the open batch is known to lack; see noteAbsent
+	indexState    indexState // a copy of the rowIndex
+	indexStepRows int        // indexStepRows, except in tests
+	tallies       tallySet   // by key: what the open batch adds to each rowTally
+	absent        []byte     // the key of a primary row that the open batch is known to lack; see noteAbsent
 
 	touched [tables]bool // cached tables that were written since the last Publish
 
@@ -74,7 +74,7 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		duties:  map[layout.StoreID]Duty{},
 		classes: map[string]layout.Class{},
 		live:    map[layout.Incarnation]bool{},
-		tallies: map[string]*tally{},
+		tallies: tallySet{},
 
 		indexStepRows: indexStepRows,
 	}

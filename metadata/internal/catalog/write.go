@@ -112,22 +112,12 @@ func (m *Machine) changeIndex(before, after derived) (err error) {
 		err = errors.Join(err, m.batch.Set(r.key, r.value, nil))
 	}
 	if before.counter != nil {
-		m.tallyChange(before.counter).subtract(before.tally)
+		m.tallies.at(before.counter).subtract(before.tally)
 	}
 	if after.counter != nil {
-		m.tallyChange(after.counter).add(after.tally)
+		m.tallies.at(after.counter).add(after.tally)
 	}
 	return err
-}
-
-// tallyChange returns what the open batch adds to a rowTally.
-func (m *Machine) tallyChange(key []byte) *tally {
-	t := m.tallies[string(key)]
-	if t == nil {
-		t = &tally{}
-		m.tallies[string(key)] = t
-	}
-	return t
 }
 
 // flushTallies writes each counter that the open batch has changed. No command reads counters, and
