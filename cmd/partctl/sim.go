@@ -79,16 +79,23 @@ and compares the bytes moved with the new drives' share of the data.`,
 }
 
 func (e *env) sim(ctx context.Context, in simulation.Input) error {
+	return runSimulation(ctx, e, in, simulation.Run, simTable)
+}
+
+// runSimulation validates the input, runs a simulation with progress, and prints its result.
+func runSimulation[In interface{ Validate() error }, Out any](ctx context.Context, e *env, in In,
+	run func(context.Context, In, func(string)) (Out, error), table func(io.Writer, Out),
+) error {
 	if err := in.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
 	p := e.newProgress("sim")
-	r, err := simulation.Run(ctx, in, func(doing string) { p.say("%-60s", doing) })
+	r, err := run(ctx, in, func(doing string) { p.say("%-60s", doing) })
 	p.end()
 	if err != nil {
 		return err
 	}
-	return e.print(r, func(w io.Writer) { simTable(w, r) })
+	return e.print(r, func(w io.Writer) { table(w, r) })
 }
 
 func simTable(w io.Writer, r simulation.Result) {

@@ -17,16 +17,7 @@ func (e *env) simGrowth(ctx context.Context, cmd *cobra.Command, in simulation.G
 			return fmt.Errorf("%w: --%s cannot be used with --grow-to", errUsage, name)
 		}
 	}
-	if err := in.Validate(); err != nil {
-		return fmt.Errorf("%w: %w", errUsage, err)
-	}
-	p := e.newProgress("sim")
-	r, err := simulation.Grow(ctx, in, func(doing string) { p.say("%-60s", doing) })
-	p.end()
-	if err != nil {
-		return err
-	}
-	return e.print(r, func(w io.Writer) { growthTable(w, r) })
+	return runSimulation(ctx, e, in, simulation.Grow, growthTable)
 }
 
 // growthTable shows the first and last step, and those that change the groups.
