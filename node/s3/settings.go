@@ -143,11 +143,22 @@ func (c *call) deleteSetting(ctx context.Context) error {
 	return dialect.Empty(c.w, http.StatusNoContent, c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: documents[c.route.params]}))
 }
 
+// FormatHeader warns a client that putting back the setting that it reads can change its meaning.
+// The value is "qingstor" for a setting of that API, or "legacy" for a policy from before cluster version 7.
+const FormatHeader = "X-Partstore-Setting-Format"
+
 // kept is the document of a setting as it is kept.
 func (c *call) kept(ctx context.Context) ([]byte, error) {
 	document, err := c.Registry.Setting(ctx, c.bucket.Name, documents[c.route.params])
 	if err == nil && len(document) == 0 {
 		err = unset[c.route.params]
+	}
+	switch {
+	case err != nil:
+	case !Wrote(document):
+		c.w.Header().Set(FormatHeader, "qingstor")
+	case c.route.params == "policy" && document[0] == metadata.LaterForm:
+		c.w.Header().Set(FormatHeader, "legacy")
 	}
 	return document, err
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/node/s3"
 )
 
 // setting is a request to change a setting of /mybucket.
@@ -239,4 +240,22 @@ func TestLifecycleSetting(t *testing.T) {
 	}
 	s.must(request{method: "DELETE", target: "/mybucket?lifecycle"}, 204)
 	s.refuses(request{target: "/mybucket?lifecycle"}, 404, "NoSuchLifecycleConfiguration")
+}
+
+func TestSettingFormatHeader(t *testing.T) {
+	s := newBucket(t)
+	for name, op := range map[string]string{"policy": "PutBucketPolicy", "cors": "PutBucketCors", "lifecycle": "PutBucketLifecycleConfiguration"} {
+		put := operationNamed(t, op)
+		check := func(want string) {
+			t.Helper()
+			if got := s.do(request{target: "/mybucket?" + name}).header.Get(s3.FormatHeader); got != want {
+				t.Errorf("the format of %s is %q, want %q", name, got, want)
+			}
+		}
+		check("")
+		s.askQingStor(put.qingstor.request)
+		check("qingstor")
+		s.must(put.s3.request, put.s3.want)
+		check("")
+	}
 }
