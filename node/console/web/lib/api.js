@@ -1,0 +1,91 @@
+// Requests to the console's server. The session token stays in this tab's sessionStorage.
+
+import {crc32, crc32Header} from './crc32.js';
+import {text} from './xml.js';
+
+const tokenKey = 'partstore.session';
+const defaultTimeout = 60_000;
+
+export const hasToken = () => sessionStorage.getItem(tokenKey) !== null;
+export const setToken = token => sessionStorage.setItem(tokenKey, token);
+export const forgetToken = () => sessionStorage.removeItem(tokenKey);
+
+// APIError is a failed request. Its status is 0 if there was no response.
+export class APIError extends Error {
+  constructor(status, code, message) {
+    super(message);
+    Object.assign(this, {status, code});
+  }
+}
+
+export const isAbort = error => error?.name === 'AbortError';
+
+function withQuery(path, query = {}) {
+  const pairs = Object.entries(query).filter(([, value]) => value != null)
+    .flatMap(([name, values]) => [values].flat().map(value => `${name}=${encodeURIComponent(value)}`));
+  return pairs.length ? `${path}?${pairs.join('&')}` : path;
+}
+
+function parseJSON(source) {
+  try {
+    return JSON.parse(source);
+  } catch {
+    return undefined;
+  }
+}
+
+// failure reads S3's XML errors, the console's JSON errors, and the pages of a proxy.
+function failure({status, responseXML, responseText}) {
+  const xml = responseXML?.documentElement, json = parseJSON(responseText);
+  const fallback = {403: 'Access denied.', 404: 'Not found.', 413: 'The request is too large for the server or its proxy.'}[status];
+  return new APIError(status, text(xml, 'Code') || json?.code || '',
+    text(xml, 'Message') || json?.message || fallback || `The server responded with status ${status}.`);
+}
+
+// send resolves to {status, text, xml, header(name), headers()}, where xml is the root element. It uses
+// XMLHttpRequest for its upload progress and XML parser. A 401 dispatches "signedout" on window.
+function send(method, url, {headers = {}, body, signal, onProgress, timeout = defaultTimeout}) {
+  return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    const request = new XMLHttpRequest(), token = sessionStorage.getItem(tokenKey), abort = () => request.abort();
+    request.open(method, url);
+    request.timeout = timeout;
+    if (token) request.setRequestHeader('Authorization', `Bearer ${token}`);
+    for (const [name, value] of Object.entries(headers)) if (value != null) request.setRequestHeader(name, value);
+    if (onProgress) request.upload.onprogress = event => onProgress(event.loaded);
+    signal?.addEventListener('abort', abort);
+    request.onloadend = () => signal?.removeEventListener('abort', abort);
+    request.onabort = () => reject(signal?.reason ?? new DOMException('The request was cancelled.', 'AbortError'));
+    request.onerror = () => reject(new APIError(0, 'NetworkError', 'Cannot reach the server. Check your connection and try again.'));
+    request.ontimeout = () => reject(new APIError(0, 'Timeout', 'The server did not respond in time.'));
+    request.onload = () => {
+      const {status} = request, xml = request.responseXML?.documentElement;
+      if (status === 401 && token && token === sessionStorage.getItem(tokenKey)) dispatchEvent(new Event('signedout'));
+      // A slow copy or completion reports its error after status 200.
+      if (status >= 300 || xml?.localName === 'Error') return reject(failure(request));
+      const headers = () => request.getAllResponseHeaders().split('\r\n').filter(Boolean).map(line => line.split(/: (.*)/s, 2));
+      resolve({status, xml, text: request.responseText, header: name => request.getResponseHeader(name), headers});
+    };
+    request.send(body);
+  });
+}
+
+// api calls a JSON route, such as api('POST', 'ticket', {body: {bucket, key}}), and resolves to the parsed response.
+export async function api(method, path, {query, body, ...options} = {}) {
+  if (body !== undefined) Object.assign(options, {body: JSON.stringify(body), headers: {'Content-Type': 'application/json'}});
+  const response = await send(method, withQuery(`api/${path}`, query), options);
+  return parseJSON(response.text);
+}
+
+// admin calls the admin API, such as admin('GET', 'v1/keys').
+export const admin = (method, path, options) => api(method, `admin/${path}`, options);
+
+// s3 makes an S3 request, such as s3('GET', {bucket, query: {versioning: ''}, signal}). See send for the other options
+// and the result. A Blob or typed array is sent unchanged. Any other body is sent as text, with its checksum.
+export function s3(method, {bucket, key, query, headers, body, ...options} = {}) {
+  if (body != null && !(body instanceof Blob) && !ArrayBuffer.isView(body)) {
+    body = new TextEncoder().encode(String(body));
+    headers = {'x-amz-checksum-crc32': crc32Header(crc32(body)), ...headers};
+  }
+  return send(method, withQuery('api/s3', {bucket, key, ...query}), {headers, body, ...options});
+}
