@@ -1,19 +1,35 @@
-// Package console tests the status page in Chromium. The real handler serves it with simulated
-// cluster data.
+// Package console tests the console and the status page in Chromium. The console runs on real nodes.
+// The status page is served by its real handler with simulated cluster data.
 package console
 
 import (
 	"bufio"
+	_ "embed"
 	"encoding/json"
+	"flag"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 )
 
-const patience = 3 * time.Minute // bounds every wait; no claim about speed
+// patience bounds every wait; it is no claim about speed.
+var patience = 3 * time.Minute
+
+func init() {
+	flag.DurationVar(&patience, "patience", patience, "fail a wait after this `duration`")
+}
+
+// consoleHost resolves to loopback in the browser. Unlike localhost, it is not a secure context.
+const consoleHost = "console.test"
+
+//go:embed testdata/probe.js
+var probe string
 
 // browser is one tab of a Chromium that reaches nothing but loopback. It speaks the DevTools
 // protocol over two pipes: messages of JSON that end with a zero byte.
@@ -27,16 +43,25 @@ type browser struct {
 
 	requests   []string // URLs that the page asked for
 	complaints []string // exceptions, and breaches of the page's policy
+
+	chooser   int    // the file input that last opened a file chooser
+	downloads string // directory
+	saved     savedFile
 }
+
+// savedFile is the latest download.
+type savedFile struct{ guid, name, state string }
 
 type object = map[string]any
 
+// startBrowser starts a browser that ends with the test. The test fails if a page throws an exception,
+// breaks its content security policy or requests anything from another host.
 func startBrowser(t *testing.T) *browser {
 	program, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("SKIPPED: there is no chromium; Debian has it in the package of that name")
 	}
-	b := &browser{t: t}
+	b := &browser{t: t, downloads: t.TempDir()}
 	reads, to, err := os.Pipe()
 	b.must(err)
 	from, writes, err := os.Pipe()
@@ -46,7 +71,8 @@ func startBrowser(t *testing.T) *browser {
 	b.must(err)
 	cmd := exec.Command(program, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars",
 		"--remote-debugging-pipe", "--user-data-dir="+profile, "--no-first-run", "--no-proxy-server",
-		"--disable-background-networking", "--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank")
+		"--disable-background-networking", "--disable-component-update",
+		"--host-resolver-rules=MAP "+consoleHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank")
 	cmd.Env = append(os.Environ(), "HOME="+profile, "TMPDIR="+profile)
 	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{reads, writes}, &syscall.SysProcAttr{Setpgid: true}
 	b.must(cmd.Start())
@@ -59,15 +85,47 @@ func startBrowser(t *testing.T) *browser {
 		from.Close()
 		os.RemoveAll(profile)
 	})
+	t.Cleanup(func() {
+		b.t = t
+		b.checkConduct()
+	})
+	b.call("Browser.setDownloadBehavior", object{"behavior": "allowAndName", "downloadPath": b.downloads, "eventsEnabled": true}, nil)
 	var tab struct{ TargetID, SessionID string }
 	b.call("Target.createTarget", object{"url": "about:blank"}, &tab)
 	b.call("Target.attachToTarget", object{"targetId": tab.TargetID, "flatten": true}, &tab)
 	b.session = tab.SessionID
-	for _, domain := range []string{"Runtime", "Log", "Network"} {
+	for _, domain := range []string{"Runtime", "Log", "Network", "Page"} {
 		b.call(domain+".enable", object{}, nil)
 	}
 	b.call("Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil)
+	b.call("Page.setInterceptFileChooserDialog", object{"enabled": true}, nil)
+	b.call("Page.addScriptToEvaluateOnNewDocument", object{"source": probe, "runImmediately": true}, nil)
+	b.resize(desktopWidth, screenHeight, "light")
 	return b
+}
+
+// checkConduct reports the complaints and the requests to other hosts since it was last called.
+func (b *browser) checkConduct() {
+	b.t.Helper()
+	foreign := slices.DeleteFunc(b.requests, func(address string) bool {
+		u, err := url.Parse(address)
+		return err == nil && (u.Scheme == "data" || u.Hostname() == "127.0.0.1" || u.Hostname() == consoleHost)
+	})
+	if len(foreign)+len(b.complaints) > 0 {
+		b.t.Errorf("requests elsewhere: %q; complaints: %q", foreign, b.complaints)
+	}
+	b.requests, b.complaints = nil, nil
+}
+
+// run runs a subtest in this browser.
+func (b *browser) run(name string, test func(*browser)) bool {
+	parent := b.t
+	defer func() { b.t = parent }()
+	return parent.Run(name, func(t *testing.T) {
+		b.t = t
+		defer b.checkConduct()
+		test(b)
+	})
 }
 
 func (b *browser) must(err error) {
@@ -82,39 +140,74 @@ func (b *browser) call(method string, params object, result any) {
 	b.must(b.try(method, params, result))
 }
 
-// try makes a call, and notes what the browser reports before its answer.
-func (b *browser) try(method string, params object, result any) error {
+// send makes a call without waiting for its result, and returns its ID.
+func (b *browser) send(method string, params object) int {
 	b.t.Helper()
 	b.calls++
 	request, _ := json.Marshal(object{"id": b.calls, "sessionId": b.session, "method": method, "params": params})
 	_, err := b.to.Write(append(request, 0))
 	b.must(err)
-	b.from.SetReadDeadline(time.Now().Add(patience))
+	return b.calls
+}
+
+// try makes a call, and notes what the browser reports before its answer.
+func (b *browser) try(method string, params object, result any) error {
+	b.t.Helper()
+	id := b.send(method, params)
+	b.from.SetReadDeadline(time.Now().Add(max(patience, time.Minute)))
 	for {
 		text, err := b.answers.ReadBytes(0)
 		b.must(err)
 		var m struct {
-			ID            int
-			Method        string
-			Result, Error json.RawMessage
-			Params        struct {
-				Request struct{ URL string }
-				Entry   struct{ Source string }
-			}
+			ID                    int
+			Method                string
+			Params, Result, Error json.RawMessage
 		}
 		b.must(json.Unmarshal(text[:len(text)-1], &m))
 		switch {
-		case m.Method == "Network.requestWillBeSent":
-			b.requests = append(b.requests, m.Params.Request.URL)
-		case m.Method == "Runtime.exceptionThrown", m.Params.Entry.Source == "security":
-			b.complaints = append(b.complaints, string(text))
-		case m.ID != b.calls:
+		case m.ID != id:
+			b.note(m.Method, m.Params)
 		case m.Error != nil:
 			return fmt.Errorf("%s: %s", method, m.Error)
 		case result == nil:
 			return nil
 		default:
 			return json.Unmarshal(m.Result, result)
+		}
+	}
+}
+
+// note handles an event.
+func (b *browser) note(event string, params json.RawMessage) {
+	var p struct {
+		Request                              struct{ URL string }
+		Entry                                struct{ Source, Text string }
+		Type, GUID, SuggestedFilename, State string
+		BackendNodeID                        int
+	}
+	json.Unmarshal(params, &p) // other events use some of these names for other types
+	switch event {
+	case "Network.requestWillBeSent":
+		b.requests = append(b.requests, p.Request.URL)
+	case "Runtime.exceptionThrown":
+		b.complaints = append(b.complaints, string(params))
+	case "Log.entryAdded":
+		// Chromium warns about every download over plain HTTP.
+		if p.Entry.Source == "security" && !strings.Contains(p.Entry.Text, "over an insecure connection") {
+			b.complaints = append(b.complaints, p.Entry.Text)
+		}
+	case "Page.javascriptDialogOpening":
+		if p.Type != "beforeunload" {
+			b.complaints = append(b.complaints, string(params))
+		}
+		b.send("Page.handleJavaScriptDialog", object{"accept": true})
+	case "Page.fileChooserOpened":
+		b.chooser = p.BackendNodeID
+	case "Browser.downloadWillBegin":
+		b.saved = savedFile{guid: p.GUID, name: p.SuggestedFilename}
+	case "Browser.downloadProgress":
+		if p.GUID == b.saved.guid {
+			b.saved.state = p.State
 		}
 	}
 }
@@ -136,78 +229,68 @@ func (b *browser) eval(script string) string {
 	return fmt.Sprint(r.Result.Value)
 }
 
+// js formats a script. Each %s becomes a JavaScript literal.
+func js(format string, values ...any) string {
+	literals := make([]any, len(values))
+	for i, v := range values {
+		literals[i], _ = json.Marshal(v)
+	}
+	return fmt.Sprintf(format, literals...)
+}
+
+// until waits until a condition holds. A failure shows what was expected and the text of the page.
+func (b *browser) until(done func() bool, expected func() string) {
+	b.t.Helper()
+	for end := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) || len(b.complaints) > 0 {
+			b.screenshot("failed-" + strings.ReplaceAll(b.t.Name(), "/", "-"))
+			b.t.Fatalf("%s; complaints: %q; the page at %s:\n%s", expected(), b.complaints, b.eval("location.href"), b.text())
+		}
+	}
+}
+
 // await waits until a script is true.
 func (b *browser) await(script string) {
 	b.t.Helper()
-	for end := time.Now().Add(patience); b.eval(script) != "true"; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) || len(b.complaints) > 0 {
-			b.t.Fatalf("%s is %s; complaints: %q; the page:\n%s", script, b.eval(script), b.complaints, b.text())
-		}
-	}
+	b.until(func() bool { return b.eval(script) == "true" }, func() string { return script + " is " + b.eval(script) })
 }
 
 func (b *browser) text() string { return b.eval("document.body.innerText") }
 
-func (b *browser) awaitText(text string) {
+// awaitText waits until the page shows all the texts. Any run of white space matches any other.
+func (b *browser) awaitText(texts ...string) {
 	b.t.Helper()
-	b.await(fmt.Sprintf("document.body.innerText.includes(%q)", text))
+	for _, text := range texts {
+		b.await(js("probe.shows(%s)", text))
+	}
 }
 
-func (b *browser) open(url string) {
+func (b *browser) awaitNoText(text string) {
+	b.t.Helper()
+	b.await(js("!probe.shows(%s)", text))
+}
+
+// open loads a page, even if only the fragment of its URL differs from the current one.
+func (b *browser) open(address string) {
 	b.t.Helper()
 	b.eval("window.left = true")
-	b.call("Page.navigate", object{"url": url}, nil)
+	var loaded struct{ LoaderID string }
+	b.call("Page.navigate", object{"url": address}, &loaded)
+	if loaded.LoaderID == "" {
+		b.call("Page.reload", object{}, nil)
+	}
 	b.await("!window.left && document.title.includes('·')")
 }
 
+func (b *browser) reload() {
+	b.t.Helper()
+	b.eval("window.left = true")
+	b.call("Page.reload", object{}, nil)
+	b.await("!window.left && document.title.includes('·')")
+}
+
+// goTo changes the route without loading the page again: b.goTo("#/cluster").
+func (b *browser) goTo(route string) { b.eval(js("location.hash = %s", route)) }
+
 // refresh has the page ask now, as it does when its tab is looked at again.
 func (b *browser) refresh() { b.eval("document.dispatchEvent(new Event('visibilitychange'))") }
-
-func (b *browser) resize(width, height int, colours string) {
-	b.call("Emulation.setDeviceMetricsOverride", object{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
-	b.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": colours}}}, nil)
-}
-
-// press presses Tab or Enter.
-func (b *browser) press(key string) {
-	event := object{"key": key, "windowsVirtualKeyCode": 9}
-	if key == "Enter" {
-		event["windowsVirtualKeyCode"], event["text"] = 13, "\r"
-	}
-	for _, event["type"] = range []string{"keyDown", "keyUp"} {
-		b.call("Input.dispatchKeyEvent", event, nil)
-	}
-}
-
-// spoken is what a screen reader is given, in order: "role: name".
-func (b *browser) spoken() (all []string) {
-	type node struct {
-		NodeID     string
-		ChildIDs   []string
-		Ignored    bool
-		Role, Name struct{ Value string }
-	}
-	var tree struct{ Nodes []node }
-	b.call("Accessibility.getFullAXTree", object{}, &tree)
-	byID := map[string]node{}
-	for _, n := range tree.Nodes {
-		byID[n.NodeID] = n
-	}
-	var walk func(node)
-	walk = func(n node) {
-		if !n.Ignored {
-			all = append(all, n.Role.Value+": "+n.Name.Value)
-		}
-		for _, child := range n.ChildIDs {
-			walk(byID[child])
-		}
-	}
-	walk(tree.Nodes[0])
-	return all
-}
-
-func (b *browser) screenshot(file string) {
-	var shot struct{ Data []byte }
-	b.call("Page.captureScreenshot", object{"captureBeyondViewport": true}, &shot)
-	b.must(os.WriteFile(file, shot.Data, 0o644))
-}

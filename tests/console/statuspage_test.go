@@ -1,7 +1,6 @@
 package console
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -15,10 +14,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-var screenshots = flag.String("screenshots", "", "write a picture of every page into this `directory`")
-
 // One browser serves all: its start takes longer than they do.
-func TestTheConsole(t *testing.T) {
+func TestStatusPage(t *testing.T) {
 	b := startBrowser(t)
 	for name, try := range map[string]func(*browser){
 		"shows every cluster on every screen": showsEveryCluster,
@@ -29,18 +26,11 @@ func TestTheConsole(t *testing.T) {
 		"takes no markup":                     takesNoMarkup,
 		"uploads from another origin":         uploadsFromAnotherOrigin,
 	} {
-		t.Run(name, func(t *testing.T) {
-			b.t, b.requests, b.complaints = t, nil, nil
-			try(b)
-			foreign := slices.DeleteFunc(b.requests, func(url string) bool { return strings.HasPrefix(url, "http://127.0.0.1:") || url == "data:," })
-			if len(foreign)+len(b.complaints) > 0 {
-				t.Errorf("requests elsewhere: %q; complaints: %q", foreign, b.complaints)
-			}
-		})
+		b.run(name, try)
 	}
 }
 
-// visit opens the console of a cluster.
+// visit opens the status page of a cluster.
 func (b *browser) visit(c *cluster, access admin.Access) (*service, *httptest.Server) {
 	s := &service{now: c}
 	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: s, Metrics: http.NotFoundHandler(), Access: access}))
@@ -48,20 +38,6 @@ func (b *browser) visit(c *cluster, access admin.Access) (*service, *httptest.Se
 	b.open(server.URL)
 	return s, server
 }
-
-// flaws lists what is wider than the screen, and text with a contrast below 4.5 by WCAG 2.
-const flaws = `(() => {
-	const luminance = colour => colour.match(/\d+/g).slice(0, 3).map(v => v / 255)
-		.map(v => v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4).reduce((sum, v, i) => sum + v * [0.2126, 0.7152, 0.0722][i], 0.05);
-	const behind = e => (colour => colour.startsWith('rgba') ? behind(e.parentElement) : colour)(getComputedStyle(e).backgroundColor);
-	const faint = [...document.body.querySelectorAll('*')].filter(e => {
-		if (!e.checkVisibility() || ![...e.childNodes].some(n => n.data?.trim())) return false;
-		const ratio = luminance(getComputedStyle(e).color) / luminance(behind(e));
-		return Math.max(ratio, 1 / ratio) < 4.5;
-	}).map(e => 'faint: ' + e.textContent);
-	const wide = document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : [];
-	return [...faint, ...wide, ...document.body.innerText.match(/NaN|undefined|null|Infinity/g) ?? []].join('; ');
-})()`
 
 func showsEveryCluster(b *browser) {
 	for _, tc := range []struct {
@@ -83,18 +59,7 @@ func showsEveryCluster(b *browser) {
 				b.t.Errorf("%s: the page lacks %q:\n%s", tc.name, want, text)
 			}
 		}
-		for screen, width := range map[string]int{"desk": 1280, "phone": 390} {
-			for _, colours := range []string{"light", "dark"} {
-				name := fmt.Sprintf("%s-%s-%s", tc.name, screen, colours)
-				b.resize(width, 800, colours)
-				if found := b.eval(flaws); found != "" {
-					b.t.Errorf("%s: %s", name, found)
-				}
-				if *screenshots != "" {
-					b.screenshot(filepath.Join(*screenshots, name+".png"))
-				}
-			}
-		}
+		b.checkView("status-" + tc.name)
 	}
 }
 

@@ -1,0 +1,137 @@
+package console
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+// accessKey is an access key with its secret.
+type accessKey struct{ id, secret string }
+
+var rootKey = accessKey{"test-key", "test-secret"}
+
+// site is a real cluster, with clients of node 1 to set up and verify what the browser does.
+type site struct {
+	*testcluster.Cluster
+	admin *admin.Client
+}
+
+// startSite starts a cluster that ends with the test. Six nodes use 4+2.
+func startSite(t *testing.T, nodes int, configure ...func(*node.Config)) *site {
+	t.Helper()
+	var scheme layout.Scheme
+	if nodes == 6 {
+		scheme = layout.Scheme{Data: 4, Parity: 2}
+	}
+	c := testcluster.Start(t, nodes, scheme, configure...)
+	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
+	c.Must(err)
+	return &site{Cluster: c, admin: client}
+}
+
+// newUser creates a user with these policies, and returns its key.
+func (s *site) newUser(name string, policies ...string) accessKey {
+	s.T.Helper()
+	user, err := s.admin.AddUser(s.T.Context(), admin.UserRequest{ID: "usr-" + name, Name: name, Policies: policies})
+	s.Must(err, "create user", name)
+	return s.newKey(admin.KeyRequest{User: user.ID})
+}
+
+func (s *site) newKey(request admin.KeyRequest) accessKey {
+	s.T.Helper()
+	key, err := s.admin.AddKey(s.T.Context(), request)
+	s.Must(err, "create key")
+	return accessKey{key.ID, key.Secret}
+}
+
+// response is an HTTP response that has been read.
+type response struct {
+	status int
+	header http.Header
+	body   string
+}
+
+// objectPath returns the escaped path of an object.
+func objectPath(bucket, key string) string {
+	return (&url.URL{Path: "/" + bucket + "/" + key}).EscapedPath()
+}
+
+// s3 sends a request that the root key signs, and returns the body of its successful response.
+// The target is an escaped path with its query. Headers alternate between names and values.
+func (s *site) s3(method, target, body string, headers ...string) string {
+	s.T.Helper()
+	r := s.s3As(rootKey, method, target, body, headers...)
+	if r.status >= 300 {
+		s.T.Fatalf("%s %s: %d %s", method, target, r.status, r.body)
+	}
+	return r.body
+}
+
+// s3As is s3 for any key and any result. The zero key is anonymous.
+func (s *site) s3As(key accessKey, method, target, body string, headers ...string) response {
+	s.T.Helper()
+	r := s.request(method, "http://"+s.Addrs(1).S3+target, body, headers)
+	if key != (accessKey{}) {
+		signature.Signer{AccessKeyID: key.id, Secret: key.secret, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
+	}
+	return s.do(r)
+}
+
+// fetch sends an unsigned request to a URL, which may use consoleHost.
+func (s *site) fetch(method, address, body string, headers ...string) response {
+	s.T.Helper()
+	r := s.request(method, address, body, headers)
+	r.URL.Host = strings.Replace(r.URL.Host, consoleHost, "127.0.0.1", 1) // r.Host keeps the name
+	return s.do(r)
+}
+
+func (s *site) request(method, address, body string, headers []string) *http.Request {
+	s.T.Helper()
+	r, err := http.NewRequestWithContext(s.T.Context(), method, address, strings.NewReader(body))
+	s.Must(err)
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Add(headers[i], headers[i+1])
+	}
+	return r
+}
+
+func (s *site) do(r *http.Request) response {
+	s.T.Helper()
+	resp, err := s.Client(1).HTTP.Do(r)
+	s.Must(err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	s.Must(err)
+	return response{resp.StatusCode, resp.Header, string(body)}
+}
+
+// signIn opens a console URL, which may have a route, and signs in through the form. It replaces any
+// session that the tab has there.
+func (b *browser) signIn(address string, key accessKey) {
+	b.t.Helper()
+	b.open(address)
+	if b.eval("sessionStorage.length") != "0" {
+		b.eval("sessionStorage.clear()")
+		b.open(address)
+	}
+	b.submitKey(key)
+	b.await("sessionStorage.length > 0 && !document.querySelector('input[type=password]') && !!document.querySelector('nav')")
+}
+
+// submitKey fills in the sign-in form and submits it.
+func (b *browser) submitKey(key accessKey) {
+	b.t.Helper()
+	b.fill("Access key", key.id)
+	b.fill("Secret", key.secret)
+	b.press("Enter")
+}
