@@ -1,1 +1,141 @@
-export default function objects() {}
+// The object browser. The address holds its state: bucket, prefix (the folder and the filter), after (the page),
+// deleted, and key (the object whose details are open).
+
+import {el, fill} from '../../lib/dom.js';
+import {choice, input, searchBox} from '../../lib/form.js';
+import {count, number} from '../../lib/format.js';
+import {href, remember} from '../../lib/router.js';
+import {bucketHeader, button, empty, linkButton, notice, region} from '../../lib/ui.js';
+import {acceptDrops, pickFiles, pickFolder} from '../../upload/index.js';
+import {showDetails} from './details.js';
+import {createFolder, folderPath, listingDenied} from './folders.js';
+import {folderOf, listPage, versioningOf} from './listing.js';
+import {download} from './object.js';
+import {deleteEntries} from './remove.js';
+import {undelete} from './restore.js';
+import {entryTable} from './rows.js';
+import {share} from './share.js';
+
+const filterDelay = 200, uploadRefreshDelay = 700;
+
+// S3 lists only forwards, so this maps the address of each page that was reached to that of the page before it.
+const previousPages = new Map();
+
+function pager({bucket, prefix, deleted, after}, entries, next) {
+  const page = after => href('objects', {bucket, prefix, deleted, after}), previous = previousPages.get(page(after));
+  if (next) previousPages.set(page(next), page(after));
+  const folders = entries.filter(e => e.folder).length, objects = entries.length - folders;
+  const counts = [folders > 0 && count(folders, 'folder'), objects > 0 && count(objects, 'object')].filter(Boolean).join(' and ');
+  return el('div.toolbar.pager', el('p.muted', counts, counts && (after || next) && ' on this page'),
+    (after || next) && el('nav.actions', {'aria-label': 'Pages'},
+      after && previous !== page() && linkButton('First page', page()),
+      previous && linkButton('Previous', previous, {icon: 'left'}),
+      next && linkButton('Next', page(next), {icon: 'right', kind: 'next'})));
+}
+
+function nothingHere({prefix, after}, folder) {
+  if (after) return empty({icon: 'folder', title: 'No more objects'});
+  if (prefix !== folder) {
+    return empty({icon: 'search', title: 'No matching objects', text: 'The filter matches the start of a name, and is case-sensitive.'});
+  }
+  return empty({icon: 'upload', title: `This ${folder ? 'folder' : 'bucket'} is empty`, text: 'Drop files or folders here to upload them.'});
+}
+
+const noBucket = () => empty({
+  icon: 'bucket', title: 'Bucket not found', text: 'Check the name. The bucket may have been deleted.',
+  actions: linkButton('Go to buckets', href('buckets')),
+});
+
+const versioningOff = bucket => notice('info', 'This bucket does not keep deleted objects. To keep them, enable versioning in its ',
+  el('a', {href: href('settings', {bucket})}, 'settings'), '.');
+
+export default function objects({root, params, signal, setTitle}) {
+  const state = Object.fromEntries(['bucket', 'prefix', 'after', 'deleted', 'key'].map(name => [name, params.get(name) ?? '']));
+  const {bucket} = state, folder = folderOf(state.prefix), target = {bucket, prefix: folder};
+  if (!bucket) return fill(root, noBucket());
+  const selected = new Set(), path = el('div'), selection = el('div.actions.selection'), listing = region(render);
+  let shown = [], renders = 0, filterTimer, uploadTimer;
+
+  function update(changes) {
+    if (!signal.aborted) remember('objects', Object.assign(state, changes));
+  }
+
+  function search(changes) {
+    update({...changes, after: ''});
+    selected.clear();
+    showSelection();
+    listing.reload();
+  }
+
+  async function open({key}) {
+    update({key});
+    await showDetails(bucket, key, listing.reload).closed;
+    update({key: ''});
+  }
+
+  async function change(operation, entries) {
+    if (await operation(bucket, entries, signal) > 0) for (const {key} of entries) selected.delete(key);
+    await listing.reload();
+  }
+
+  function showSelection() {
+    const entries = shown.filter(e => selected.has(e.key));
+    fill(selection, entries.length > 0 && [
+      el('span', `${number(entries.length)} selected`),
+      state.deleted && entries.some(e => e.deleted || e.folder) && button('Undelete', () => change(undelete, entries), {icon: 'undo'}),
+      button('Delete', () => change(deleteEntries, entries), {kind: 'danger', icon: 'trash'}),
+    ]);
+  }
+
+  const actions = {
+    open, select: showSelection, link: ({key}) => href('objects', {bucket, prefix: key, deleted: state.deleted}),
+    download: ({key}) => download({bucket, key}), share: ({key}) => share({bucket, key}),
+    remove: entry => change(deleteEntries, [entry]), undelete: entry => change(undelete, [entry]),
+  };
+
+  async function render() {
+    const call = ++renders;
+    fill(path, folderPath(bucket, folder, state.deleted));
+    const [page, versioning] = await Promise.all([listPage(state, signal).catch(error => error), state.deleted && versioningOf(bucket, signal)]);
+    if (call !== renders) return; // a later call owns the selection
+    // An empty object with the folder's own key only marks the folder.
+    shown = page.entries?.filter(e => e.key !== folder || e.size > 0 || e.deleted) ?? [];
+    showSelection();
+    if (page.code === 'NoSuchBucket') return noBucket();
+    if (page.status === 403 && !state.deleted) return listingDenied(bucket, folder, signal);
+    if (page instanceof Error) throw page;
+    return [
+      versioning === 'Off' && versioningOff(bucket),
+      shown.length > 0 ? entryTable(shown, folder, selected, actions) : nothingHere(state, folder),
+      (shown.length > 0 || state.after) && pager(state, shown, page.next),
+    ];
+  }
+
+  const filter = searchBox('Filter by prefix', {value: state.prefix.slice(folder.length), oninput() {
+    clearTimeout(filterTimer);
+    filterTimer = setTimeout(() => search({prefix: folder + filter.value}), filterDelay);
+  }});
+  const deleted = input({type: 'checkbox', checked: state.deleted !== '', onchange: () => search({deleted: deleted.checked ? '1' : ''})});
+
+  addEventListener('uploaded', ({detail}) => {
+    if (detail.bucket !== bucket || !detail.key.startsWith(state.prefix)) return;
+    uploadTimer ??= setTimeout(() => {
+      uploadTimer = undefined;
+      listing.reload();
+    }, uploadRefreshDelay);
+  }, {signal});
+
+  setTitle(folder ? `${bucket}/${folder}` : bucket);
+  fill(root,
+    bucketHeader(bucket, 'objects', [
+      button('New folder', () => createFolder(bucket, folder), {icon: 'newFolder'}),
+      button('Upload folder', () => pickFolder(target), {icon: 'folder'}),
+      button('Upload files', () => pickFiles(target), {kind: 'primary', icon: 'upload'}),
+    ]),
+    el('section.card.flush.object-browser',
+      el('div.toolbar.path', path, button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true})),
+      el('div.toolbar.filters', filter, choice('Show deleted', deleted), selection),
+      listing));
+  acceptDrops(root, target, signal);
+  if (state.key) open(state);
+}

@@ -1,0 +1,101 @@
+// The panel that shows one object: preview, properties, metadata, tags and versions.
+
+import {openDialog} from '../../lib/dialog.js';
+import {el, userText} from '../../lib/dom.js';
+import {count, size} from '../../lib/format.js';
+import {badge, button, copyButton, facts, notice, region, time} from '../../lib/ui.js';
+import {nameOf, versioningOf} from './listing.js';
+import {download, head} from './object.js';
+import {preview} from './preview.js';
+import {deleteEntries} from './remove.js';
+import {undelete} from './restore.js';
+import {section} from './section.js';
+import {share} from './share.js';
+import {tagSection} from './tags.js';
+import {versionSection} from './versions.js';
+
+// headerText shows a header value, which the browser reads as Latin-1 although clients usually send UTF-8.
+function headerText(value) {
+  const decoded = new TextDecoder().decode(Uint8Array.from(value, c => c.charCodeAt(0)));
+  return userText(decoded.includes('\ufffd') ? value : decoded);
+}
+
+const isoTime = date => time(new Date(date).toISOString());
+
+function properties({key}, {size: bytes, header, stored}) {
+  const optional = (label, name, show = userText) => header(name) && [label, show(header(name))];
+  const expiry = header('x-amz-expiration')?.match(/expiry-date="([^"]+)"/)?.[1];
+  return facts([
+    ['Key', el('div.object-key', userText(key), copyButton(key, 'Copy key'))],
+    ['Size', bytes < 1024 ? count(bytes, 'byte') : `${size(bytes)} (${count(bytes, 'byte')})`],
+    optional('Modified', 'Last-Modified', isoTime),
+    ...stored.map(([name, value]) => [name === 'Content-Type' ? 'Type' : name, headerText(value)]),
+    optional('ETag', 'ETag', etag => el('code', userText(etag.replaceAll('"', '')))),
+    optional('Version ID', 'x-amz-version-id', id => el('code', id)),
+    optional('Storage class', 'x-amz-storage-class'),
+    ['Encryption', header('x-amz-server-side-encryption') ? 'SSE-S3 (AES-256)' : 'None'],
+    optional('Retention', 'x-amz-object-lock-mode', mode =>
+      [mode === 'COMPLIANCE' ? 'Compliance' : 'Governance', ' mode until ', isoTime(header('x-amz-object-lock-retain-until-date'))]),
+    optional('Legal hold', 'x-amz-object-lock-legal-hold', hold => hold === 'ON' ? badge('On', 'warn') : 'Off'),
+    expiry && ['Lifecycle', ['Expires on ', isoTime(expiry)]],
+  ]);
+}
+
+// showDetails opens the panel and returns its dialog. onChange follows anything that may have changed the listing.
+export function showDetails(bucket, key, onChange) {
+  let versionId;
+  const content = region(render), dialog = openDialog({title: userText(nameOf(key)), kind: 'drawer'}, content), {signal} = dialog;
+
+  async function show(id) {
+    versionId = id;
+    await content.reload();
+    dialog.scrollTo(0, 0);
+  }
+
+  function changed() {
+    onChange();
+    return show(undefined);
+  }
+
+  async function remove(bytes) {
+    const deleted = await deleteEntries(bucket, [{key, size: bytes}], signal);
+    onChange();
+    if (deleted) dialog.close();
+  }
+
+  // unreadable explains why HeadObject failed, and offers what may still work.
+  const unreadable = (object, error, versioned) => [
+    notice(error.status === 403 ? 'warn' : 'info', error.message),
+    !versionId && el('div.actions', error.status === 404
+      ? versioned && button('Undelete', () => undelete(bucket, [{key}], signal).then(changed), {kind: 'primary', icon: 'undo'})
+      : button('Delete', () => remove(), {icon: 'trash'})),
+    error.code === 'CustomerKey' && tagSection(object, signal),
+  ];
+
+  const readable = (object, info) => [
+    el('div.actions',
+      button('Download', () => download(object), {kind: 'primary', icon: 'download'}),
+      button('Share', () => share(object), {icon: 'link'}),
+      !versionId && button('Delete', () => remove(info.size), {icon: 'trash'})),
+    region(() => preview(object, info, signal)),
+    properties(object, info),
+    info.metadata.length > 0 && section('Metadata', () =>
+      facts(info.metadata.map(([name, value]) => [userText(name.slice('x-amz-meta-'.length)), headerText(value)]))),
+    tagSection(object, signal),
+  ];
+
+  async function render() {
+    const object = {bucket, key, versionId};
+    const [info, versioning] = await Promise.all([head(object, signal).catch(error => error), versioningOf(bucket, signal)]);
+    const failed = info instanceof Error;
+    if (failed && ![400, 403, 404].includes(info.status)) throw info;
+    const versioned = versioning === 'Unknown' ? failed || info.header('x-amz-version-id') !== null : versioning !== 'Off';
+    return [
+      versionId && notice('info', el('div.object-key', 'This is an older version.', button('Show current', () => show(), {kind: 'small'}))),
+      failed ? unreadable(object, info, versioned) : readable(object, info),
+      versioned && versionSection(object, {show, changed, signal}),
+    ];
+  }
+
+  return dialog;
+}
