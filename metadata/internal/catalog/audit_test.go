@@ -149,23 +149,6 @@ func TestLedgerNamesOnlyWhatFits(t *testing.T) {
 	}
 }
 
-func TestTapeReturnsWhatWasAdded(t *testing.T) {
-	var recorded tape
-	key := func(i int) []byte { return fmt.Appendf(nil, "%06d%s", i, strings.Repeat("x", i%100)) }
-	const n = 20_000 // several pages
-	for i := range n {
-		recorded.add(key(i), uint64(i)<<20)
-	}
-	c := cursors{tapes: map[byte]*tape{rowObject: &recorded}}
-	defer c.close()
-	at := c.open(rowObject)
-	for i := range n {
-		if !at.seek(key(i)) || at.summary() != uint64(i)<<20 {
-			t.Fatalf("key %d: at %q", i, at.key)
-		}
-	}
-}
-
 // A reader that cannot seek gives the same report, if the backup is small.
 func TestSmallStreamNamesBadRows(t *testing.T) {
 	b, _ := newAuditBench(t)

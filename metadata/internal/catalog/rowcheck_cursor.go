@@ -18,7 +18,7 @@ type cursors struct {
 	source rowSource      // nil: the rows are a stream, which cannot be read again
 	tapes  map[byte]*tape // by kind: what is remembered of a stream instead
 	stops  []func()
-	err    error // of the source
+	err    error // of the source or a tape
 }
 
 // A cursor is at one row of a kind.
@@ -57,7 +57,10 @@ func (c *cursors) remember(kind byte, key []byte, summary uint64) {
 // open returns a cursor at the first row of a kind that the check has passed.
 func (c *cursors) open(kind byte) *cursor {
 	at := &cursor{}
-	rows := c.tapes[kind].all
+	rows := func(yield func(key, value []byte) bool) {
+		err := c.tapes[kind].each(yield)
+		c.err = errors.Join(c.err, err)
+	}
 	at.summary = func() uint64 {
 		summary, _ := binary.Uvarint(at.value)
 		return summary
@@ -87,6 +90,9 @@ func (c *cursors) close() error {
 	for _, stop := range c.stops {
 		stop()
 	}
+	for _, t := range c.tapes {
+		t.close()
+	}
 	return c.err
 }
 
@@ -106,48 +112,4 @@ func (at *cursor) seek(key []byte) bool {
 		at.advance()
 	}
 	return at.valid && bytes.Equal(at.key, key)
-}
-
-// A tape holds ascending keys with a number each. A key takes only the bytes in which it differs
-// from the one before.
-type tape struct {
-	pages [][]byte // records: shared bytes, length of the rest, the rest, the number
-	last  []byte
-}
-
-const tapePageSize = 256 << 10
-
-func (t *tape) add(key []byte, n uint64) {
-	if len(t.pages) == 0 || len(t.pages[len(t.pages)-1])+len(key)+3*binary.MaxVarintLen64 > tapePageSize {
-		t.pages = append(t.pages, make([]byte, 0, tapePageSize))
-	}
-	shared := 0
-	for shared < min(len(key), len(t.last)) && key[shared] == t.last[shared] {
-		shared++
-	}
-	page := &t.pages[len(t.pages)-1]
-	*page = binary.AppendUvarint(binary.AppendUvarint(*page, uint64(shared)), uint64(len(key)-shared))
-	*page = binary.AppendUvarint(append(*page, key[shared:]...), n)
-	t.last = append(t.last[:0], key...)
-}
-
-// all yields each key, and its number as a varint. A nil tape is empty.
-func (t *tape) all(yield func(key, number []byte) bool) {
-	if t == nil {
-		return
-	}
-	var key []byte
-	for _, page := range t.pages {
-		for len(page) > 0 {
-			shared, i := binary.Uvarint(page)
-			rest, j := binary.Uvarint(page[i:])
-			page = page[i+j:]
-			key, page = append(key[:shared], page[:rest]...), page[rest:]
-			_, size := binary.Uvarint(page)
-			if !yield(key, page[:size]) {
-				return
-			}
-			page = page[size:]
-		}
-	}
 }

@@ -30,8 +30,9 @@ type BackupReport struct {
 // needs no registry. Damage is an error that wraps ErrDamaged; sound rows that contradict each other
 // are Problems. progress hears of every row, counted from 1.
 //
-// Pass a file, or another io.ReaderAt and io.Seeker, if you can: some rows are read twice. Any other
-// reader needs memory for the keys of versioned buckets, and some bad rows are only counted.
+// Pass a file, or another io.ReaderAt and io.Seeker, if you can: some rows are read twice. With any
+// other reader, the keys of versioned buckets go to a temporary file, or stay in memory if none can
+// be written, and some bad rows are only counted.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	if report.BackupInfo, err = ReadBackupHeader(r); err != nil {
 		return report, err

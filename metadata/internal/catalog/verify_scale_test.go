@@ -130,19 +130,31 @@ func memoryMetric(name string) int64 {
 
 // Not parallel: it measures the heap of the process.
 func TestVerifyKeepsNothingForAnObject(t *testing.T) {
-	live := func(n int) (most int64) {
-		f := writeSyntheticBackup(t, n, true)
+	live := func(f *os.File, n int, stream bool) (most int64) {
 		runtime.GC()
-		before := memoryMetric("/gc/heap/live:bytes")
-		verifySynthetic(t, f, n, false, func() {
-			runtime.GC()
-			most = max(most, memoryMetric("/gc/heap/live:bytes")-before)
-		})
+		before, rows := memoryMetric("/gc/heap/live:bytes"), 0
+		check := checker{source: backupSource(f, backupHeaderSize), index: 4, visit: func(_, _ []byte) error {
+			if rows++; rows%(n/2) == 0 {
+				runtime.GC()
+				most = max(most, memoryMetric("/gc/heap/live:bytes")-before)
+			}
+			return nil
+		}}
+		if stream { // VerifyBackup would buffer a stream this small
+			check.source, check.stream = nil, io.NewSectionReader(f, backupHeaderSize, 1<<50)
+		}
+		k, err := check.run()
+		if err != nil || k.counts.Objects != n || len(k.problems)+len(k.indexProblems) > 0 {
+			t.Fatalf("%+v, %q, %q, %v", k.counts, k.problems, k.indexProblems, err)
+		}
 		return most
 	}
 	const few, many = 5000, 55_000
-	if small, large := live(few), live(many); large-small > 8*(many-few) {
-		t.Errorf("%d objects take %d bytes, and %d take %d", few, small, many, large)
+	fewFile, manyFile := writeSyntheticBackup(t, few, true), writeSyntheticBackup(t, many, true)
+	for _, stream := range []bool{false, true} {
+		if small, large := live(fewFile, few, stream), live(manyFile, many, stream); large-small > 8*(many-few) {
+			t.Errorf("stream %t: %d objects take %d bytes, and %d take %d", stream, few, small, many, large)
+		}
 	}
 }
 
