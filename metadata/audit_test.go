@@ -17,7 +17,9 @@ import (
 )
 
 // plantIndexRow gives every copy a row j that no object has, as a bug in the state machine would.
-func plantIndexRow(c *cluster) {
+func plantIndexRow(c *cluster) { plantRow(c, "j0123456789abcdefob\x00ghost", nil) }
+
+func plantRow(c *cluster, key string, value []byte) {
 	c.t.Helper()
 	c.eventually("version 7", func() bool { return c.leader().RaiseVersion(c.t.Context(), Version7) == nil })
 	for _, n := range c.nodes {
@@ -29,7 +31,7 @@ func plantIndexRow(c *cluster) {
 		if !ok {
 			c.t.Fatal("state is closed")
 		}
-		err := g.DB.Set([]byte("j0123456789abcdefob\x00ghost"), nil, pebble.NoSync)
+		err := g.DB.Set([]byte(key), value, pebble.NoSync)
 		err = errors.Join(err, g.DB.Flush())
 		if n.state.Release(g); err != nil {
 			c.t.Fatal(err)
@@ -79,6 +81,28 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 					recorded, err := n.RecordedAudit()
 					return err == nil && !recorded.Failed() && !n.Status().Audit.Failed() && mayFree(n) == nil
 				})
+			}
+		})
+	}
+}
+
+func TestReindexCorrectsAReferenceCount(t *testing.T) {
+	t.Parallel()
+	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = willing{} })
+			stock(t, c.nodes[0])
+			plantRow(c, "N0123456789abcdef", []byte{2})
+			c.takeDigest()
+			for _, n := range c.nodes {
+				c.eventually("a refusal", func() bool { return errors.Is(mayFree(n), errAuditFailed) })
+			}
+			if err := c.nodes[nodes-1].Reindex(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			for _, n := range c.nodes {
+				c.eventually("a clean audit", func() bool { return !n.Status().Audit.Failed() && mayFree(n) == nil })
 			}
 		})
 	}

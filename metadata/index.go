@@ -42,7 +42,23 @@ func (r *Raft) stepIndex() (more bool) {
 	}
 	if complete {
 		r.log.Info("the registry index is complete")
+		r.recount()
 		r.fsm.digests.audits.want(true)
 	}
 	return !complete
+}
+
+// recount corrects reference counts, if the audit has stopped garbage collection because of primary
+// rows. Collection resumes only if the next audit passes.
+func (r *Raft) recount() {
+	if audit := r.fsm.digests.audits.status(); !audit.Unsafe || len(audit.Problems) == 0 {
+		return
+	}
+	r.log.Info("recounting the references to uploads, because the registry audit failed")
+	corrected, err := r.Recount(r.ctx)
+	if err != nil {
+		r.log.Warn("cannot finish the recount; run partctl registry reindex again", "corrected", corrected, "err", err)
+		return
+	}
+	r.log.Info("the recount is complete", "corrected", corrected)
 }

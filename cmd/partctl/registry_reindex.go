@@ -13,8 +13,9 @@ func newRegistryReindex(e *env) *cobra.Command {
 		Use:   "reindex",
 		Short: "Rebuild the registry's index",
 		Long: `Delete the index that background tasks use, and build it again from the objects
-and parts in the registry. Run this if "partctl health" reports a damaged index.
-No object is changed, and clients are served as usual.
+and parts in the registry. Run this if "partctl health" reports a failed registry
+audit. Wrong reference counts that the audit found are then corrected too. No
+object is changed, and clients are served as usual.
 
 The command returns at once, and "partctl status" shows the progress. Until the
 index is complete, garbage collection and healing scan the registry, which is

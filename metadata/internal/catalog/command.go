@@ -111,6 +111,7 @@ const (
 	kindSplitGroups commandKind = 116
 
 	kindRecordAudit commandKind = 118
+	kindRecount     commandKind = 119
 )
 
 // kinds is what there is to know of each kind of command.
@@ -204,6 +205,7 @@ var kinds = [256]struct {
 	kindClearIndex: {empty: func() Command { return &clearIndex{} }, since: Version7, mends: true},
 
 	kindRecordAudit: {empty: func() Command { return &recordAudit{} }, since: Version7, mends: true},
+	kindRecount:     {empty: func() Command { return &correctCount{} }, since: Version7, mends: true},
 }
 
 // since is never for a kind that nobody gave a version.

@@ -133,6 +133,7 @@ func samples() []Command {
 		&buildIndex{From: objectKey("photos", "k")},
 		&clearIndex{Request: testRequest(115)},
 		&recordAudit{AuditResult{Index: 118, Problems: []string{"a"}, IndexProblems: []string{"b", "c"}, Unsafe: true}},
+		&correctCount{Upload: testUpload(1), Objects: 300},
 		&changeRepair{Request: testRequest(16), Change: RepairChange{Verb: RepairThrottle, Limit: 64 << 20, Node: testNodeID(1)}},
 		&recordDurable{[]DurableChunk{{
 			PartRef: PartRef{Upload: testUpload(1), Number: 7, Attempt: layout.NewAttemptID(3, 1000, 9)}, Epoch: 300, Index: 5,

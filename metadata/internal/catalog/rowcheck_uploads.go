@@ -263,7 +263,7 @@ func (k *rowCheck) finishUploads() {
 			k.unsafeProblem("upload %s is listed and not open", id)
 		case u.open && u.count.Parts != u.parts, !u.open && u.count.Parts != 0:
 			k.unsafeProblem("upload %s has a part count of %d but %d parts (open: %t)", id, u.count.Parts, u.parts, u.open)
-		case u.objects != u.names && (u.objects != 1 || u.names != 0):
+		case u.miscounted():
 			k.unsafeProblem("upload %s is referenced by %d objects, but its reference count is %d%s", id, u.objects, u.names, u.example())
 		case u.rest != nil && (u.left == nil || u.object == nil), u.left != nil && u.left.left != u.more:
 			k.unsafeProblem("upload %s left parts to the garbage queue; there are %d, an object: %t", id, u.more, u.object != nil)
@@ -278,6 +278,11 @@ func (k *rowCheck) finishUploads() {
 	if n := k.uploads.sums.unnamed(); n > 0 {
 		k.unsafeProblem("at least %d uploads do not match their objects or reference counts%s", n, k.cursors.namingHint())
 	}
+}
+
+// miscounted reports whether row N disagrees with the objects. A single object needs no row.
+func (u *uploadCheck) miscounted() bool {
+	return u.objects != u.names && (u.objects != 1 || u.names != 0)
 }
 
 // example names an object that references the upload, at the end of a message.

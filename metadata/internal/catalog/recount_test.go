@@ -1,0 +1,112 @@
+package catalog
+
+import "testing"
+
+// recountAll applies each correction twice, and returns how many there were.
+func (b *bench) recountAll() int {
+	b.t.Helper()
+	wrong, err := findMiscounts(b.t.Context(), b.db)
+	noErrors(b.t, err)
+	for i := range wrong {
+		b.must(&wrong[i])
+		once := b.queuedUploads()
+		if b.must(&wrong[i]); b.queuedUploads() != once {
+			b.t.Errorf("a duplicate of %+v changed the garbage queue", wrong[i])
+		}
+	}
+	return len(wrong)
+}
+
+// queuedUploads counts the garbage entries that give up all parts of an upload.
+func (b *bench) queuedUploads() (n int) {
+	noErrors(b.t, each(b.db, rowGarbage, (*Garbage).code, func(g Garbage) {
+		if g.extent() == garbageWhole {
+			n++
+		}
+	}))
+	return n
+}
+
+func (b *bench) deleteKeys(keys []string) {
+	for _, key := range keys {
+		b.requests++
+		b.must(&deleteObject{Request: testRequest(1<<41 + b.requests), Bucket: "b", Key: key})
+	}
+}
+
+// newSharedBench has the objects "degraded", "x" and "y", which share upload 90.
+func newSharedBench(t *testing.T) *bench {
+	b, _ := newAuditBench(t)
+	b.must(b.copyOf("degraded", "x"))
+	b.must(b.copyOf("degraded", "y"))
+	return b
+}
+
+func TestRecountCorrectsCountsAndTheGarbageQueue(t *testing.T) {
+	keys := []string{"degraded", "x", "y"}
+	for name, tc := range map[string]struct {
+		count   []byte
+		deleted int // objects, while the count is wrong
+	}{
+		"too low":                   {[]byte{2}, 0},
+		"too high":                  {[]byte{9}, 0},
+		"missing":                   {nil, 0},
+		"live parts queued twice":   {nil, 2},
+		"too high for one object":   {[]byte{9}, 2},
+		"leaked parts":              {[]byte{4}, 3},
+		"leaked parts with a count": {[]byte{9}, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newSharedBench(t)
+			before := b.queuedUploads()
+			b.plant(namesKey(testUpload(90)), tc.count)
+			b.deleteKeys(keys[:tc.deleted])
+			if !b.audit().Unsafe || b.recountAll() != 1 {
+				t.Fatalf("the fault was not found: %+v", b.audit())
+			}
+			for deleted := tc.deleted; ; deleted++ { // the parts are queued with the last object, and only then
+				if found, queued := b.audit(), b.queuedUploads()-before; found.Failed() || queued != deleted/len(keys) {
+					t.Fatalf("after %d deletes: %d entries, %+v", deleted, queued, found)
+				}
+				if deleted == len(keys) {
+					break
+				}
+				b.deleteKeys(keys[deleted : deleted+1])
+			}
+		})
+	}
+}
+
+func TestRecountFreesNothingInDoubt(t *testing.T) {
+	id := testUpload(90)
+	t.Run("sound rows", func(t *testing.T) {
+		if n := newSharedBench(t).recountAll(); n != 0 {
+			t.Errorf("%d corrections", n)
+		}
+	})
+	t.Run("a lost object row", func(t *testing.T) {
+		b, _ := newAuditBench(t)
+		b.plant(objectKey("b", "degraded"), nil)
+		b.plant(referenceKey(id, objectKey("b", "degraded")), nil)
+		if n := b.recountAll(); n != 0 || !b.audit().Unsafe {
+			t.Errorf("%d corrections, %+v", n, b.audit())
+		}
+	})
+	t.Run("a lost index row", func(t *testing.T) {
+		b := newSharedBench(t)
+		b.plant(namesKey(id), nil)
+		b.plant(referenceKey(id, objectKey("b", "x")), nil)
+		wrong, err := findMiscounts(t.Context(), b.db)
+		if err != nil || len(wrong) != 1 || wrong[0] != (correctCount{id, 3}) {
+			t.Fatalf("findMiscounts = %+v, %v", wrong, err)
+		}
+		b.want(&wrong[0], ErrInvalid)
+	})
+	t.Run("an outdated count, an open upload, no index", func(t *testing.T) {
+		b := newSharedBench(t)
+		b.want(&correctCount{id, 2}, ErrInvalid)
+		b.want(&correctCount{testUpload(2), 0}, ErrInvalid)
+		b.must(&clearIndex{testRequest(119)})
+		b.want(&correctCount{id, 0}, ErrInvalid)
+	})
+}
