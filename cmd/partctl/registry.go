@@ -137,7 +137,7 @@ func (c *counted) Write(p []byte) (int, error) {
 }
 
 // saveBackup writes a backup to an empty file and then verifies the file. Unlike a stream, a file
-// needs no memory for versioned keys, and has its bad rows named.
+// needs no temporary copy of versioned keys, and has its bad rows named.
 func (e *env) saveBackup(ctx context.Context, c *admin.Client, f *os.File) (report metadata.BackupReport, err error) {
 	if err := c.RegistryBackup(ctx, f); err != nil {
 		return report, err
