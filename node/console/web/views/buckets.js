@@ -1,33 +1,63 @@
 // The list of buckets.
 
-import {s3} from '../lib/api.js';
+import {api, isAbort, s3} from '../lib/api.js';
 import {formDialog, openDialog} from '../lib/dialog.js';
 import {el, fill, userText} from '../lib/dom.js';
 import {choice, field, input, searchBox} from '../lib/form.js';
-import {count, shellWord} from '../lib/format.js';
+import {count, number, shellWord, size} from '../lib/format.js';
 import {icon} from '../lib/icons.js';
 import {href, navigate} from '../lib/router.js';
-import {button, empty, linkButton, pageHeader, region, snippet, table, time, toast} from '../lib/ui.js';
-import {child, children, tag, text} from '../lib/xml.js';
+import {badge, button, empty, linkButton, pageHeader, region, snippet, table, time, toast} from '../lib/ui.js';
+import {child, children, text} from '../lib/xml.js';
+import {setVersioning} from './settings/protection.js';
+
+const pageSize = 50;
+
+const creationErrors = {
+  InvalidBucketName: 'A bucket name has 3 to 63 lowercase letters, digits, hyphens and dots. '
+    + 'It and each part between dots must start and end with a letter or digit, and it cannot be an IP address.',
+  BucketAlreadyOwnedByYou: 'A bucket with this name already exists.',
+  BucketAlreadyExists: 'Another user has a bucket with this name. Choose a different name.',
+};
 
 async function createBucket() {
-  const name = input({required: true, minlength: 3, maxlength: 63}), versioning = input({type: 'checkbox'});
-  const created = await formDialog({title: 'Create bucket', submit: 'Create bucket', onSubmit: () => s3('PUT', {bucket: name.value})},
-    field('Bucket name', name, '3 to 63 lowercase letters, digits, hyphens and dots.'),
-    choice('Versioning', versioning, 'Keep overwritten and deleted objects, so that you can restore them.'));
-  if (!created) return;
-  navigate('objects', {bucket: name.value});
-  if (versioning.checked) {
-    await s3('PUT', {bucket: name.value, query: {versioning: ''}, body: tag('VersioningConfiguration', tag('Status', 'Enabled'))});
+  const name = input({required: true}), versioning = input({type: 'checkbox'});
+  const lock = input({type: 'checkbox', onchange: () => { versioning.checked ||= lock.checked; versioning.disabled = lock.checked; }});
+  async function onSubmit() {
+    const bucket = name.value.trim();
+    if (!/^[a-z0-9.-]+$/.test(bucket)) throw new Error(creationErrors.InvalidBucketName);
+    await s3('PUT', {bucket, headers: {'x-amz-bucket-object-lock-enabled': lock.checked || null}}).catch(error => {
+      throw creationErrors[error.code] ? new Error(creationErrors[error.code]) : error;
+    });
+    try {
+      if (versioning.checked && !lock.checked) await setVersioning(bucket, 'Enabled');
+      toast('Bucket created');
+    } catch (error) {
+      toast(`The bucket was created, but versioning is off. ${error.message}`, 'bad');
+    }
+    return bucket;
   }
-  toast('Bucket created');
+  const bucket = await formDialog({title: 'Create bucket', submit: 'Create bucket', onSubmit},
+    field('Bucket name', name, '3 to 63 lowercase letters, digits, hyphens and dots.'),
+    choice('Versioning', versioning, 'Keep overwritten and deleted objects, so that you can restore them.'),
+    choice('Object Lock', lock, 'Allow versions to be protected from deletion. This needs versioning, and cannot be turned off.'));
+  if (bucket) navigate('objects', {bucket});
 }
 
 async function openByName() {
   const name = input({required: true});
-  if (await formDialog({title: 'Open a bucket', submit: 'Open'}, field('Bucket name', name, 'Use this for a bucket that is shared with you but not listed.'))) {
-    navigate('objects', {bucket: name.value.trim()});
+  async function onSubmit(signal) {
+    const bucket = name.value.trim(), missing = new Error('No bucket has this name.');
+    if (!/^[a-z0-9.-]+$/.test(bucket)) throw missing;
+    // A user who may list only a prefix gets 403 here, and can still open the bucket.
+    await s3('HEAD', {bucket, signal}).catch(error => {
+      if (error.status !== 403) throw error.status === 404 ? missing : error;
+    });
+    return bucket;
   }
+  const bucket = await formDialog({title: 'Open a bucket', submit: 'Open', onSubmit},
+    field('Bucket name', name, 'Use this for a bucket that is shared with you but not listed.'));
+  if (bucket) navigate('objects', {bucket});
 }
 
 function showClientSettings(session) {
@@ -36,28 +66,68 @@ function showClientSettings(session) {
     el('h3', 'AWS CLI and SDKs'), snippet([
       `export AWS_ENDPOINT_URL=${shellWord(session.s3_url)}`, `export AWS_REGION=${shellWord(session.region)}`,
       `export AWS_ACCESS_KEY_ID=${shellWord(session.access_key || 'YOUR_ACCESS_KEY')}`, 'export AWS_SECRET_ACCESS_KEY=YOUR_SECRET_KEY',
-    ].join('\n'), 'Copy variables'));
+      'aws s3 ls',
+    ].join('\n'), 'Copy commands'),
+    el('p.muted', 'In other clients, turn on path-style addressing. Your keys are on the ', el('a', {href: href('access')}, 'Access page'), '.'));
+}
+
+// row is a bucket with the cells that its summary fills in later, so that the list does not wait for them.
+const row = element => ({
+  name: text(element, 'Name'), created: text(element, 'CreationDate'), badges: el('span'), objects: el('span'), size: el('span'),
+});
+
+async function summarize(rows, signal) {
+  const missing = rows.filter(b => !b.summarized);
+  if (missing.length === 0) return;
+  const {buckets} = await api('GET', 'buckets', {query: {bucket: missing.map(b => b.name)}, signal});
+  for (const b of missing) {
+    const {usage, public: open} = buckets.find(summary => summary.name === b.name) ?? {};
+    b.summarized = true;
+    fill(b.badges, open && badge('Public', 'warn'));
+    fill(b.objects, usage ? number(usage.objects) : '–');
+    fill(b.size, usage ? size(usage.bytes) : '–');
+  }
 }
 
 const columns = [
-  {title: 'Name', kind: 'main', cell: b => el('a.named', {href: href('objects', {bucket: b.name})}, icon('bucket'), userText(b.name))},
+  {title: 'Name', kind: 'main', cell: b => el('div.actions', el('a.named', {href: href('objects', {bucket: b.name})}, icon('bucket'), userText(b.name)), b.badges)},
+  {title: 'Objects', kind: 'number.wide', cell: b => b.objects},
+  {title: 'Size', kind: 'number', cell: b => b.size},
   {title: 'Created', kind: 'wide', cell: b => time(b.created)},
-  {kind: 'actions', cell: b => linkButton('Settings', href('settings', {bucket: b.name}), {kind: 'quiet.small', icon: 'settings'})},
+  {kind: 'actions', cell: b => linkButton('', href('settings', {bucket: b.name}),
+    {kind: 'quiet.small.square', icon: 'settings', title: 'Settings', 'aria-label': `Settings of ${b.name}`})},
 ];
 
-async function bucketList(signal) {
-  const {xml} = await s3('GET', {signal});
-  const buckets = children(child(xml, 'Buckets'), 'Bucket').map(b => ({name: text(b, 'Name'), created: text(b, 'CreationDate')}));
-  if (buckets.length === 0) {
-    return el('section.card', empty({icon: 'bucket', title: 'No buckets yet', text: 'A bucket holds your objects. Create one to start uploading.'}));
-  }
-  const rows = el('div'), filter = searchBox('Filter buckets', {oninput: show});
-  function show() {
+function pagedList(buckets, signal) {
+  const rows = el('div'), status = el('p.muted', {role: 'status'}), filter = searchBox('Filter buckets', {oninput: () => show(0, 200)});
+  const turn = (label, name, step) => button(label, () => show(first + step, 0), {kind: 'quiet.small', icon: name, iconOnly: true});
+  const previous = turn('Previous page', 'left', -pageSize), next = turn('Next page', 'right', pageSize);
+  let first, timer;
+  function show(from, delay) {
     const matching = buckets.filter(b => b.name.includes(filter.value.trim().toLowerCase()));
-    fill(rows, matching.length ? table('Buckets', columns, matching) : empty({icon: 'search', title: 'No matching buckets'}));
+    const page = matching.slice(first = from, from + pageSize), paged = matching.length > pageSize;
+    fill(rows, page.length ? table('Buckets', columns, page) : empty({icon: 'search', title: 'No matching buckets'}));
+    fill(status, paged && `${number(from + 1)}–${number(from + page.length)} of `, count(matching.length, 'bucket'));
+    Object.assign(previous, {hidden: !paged, disabled: from === 0});
+    Object.assign(next, {hidden: !paged, disabled: from + pageSize >= matching.length});
+    clearTimeout(timer);
+    timer = setTimeout(() => summarize(page, signal).catch(error =>
+      isAbort(error) || toast(`Cannot show the sizes, or which buckets are public. ${error.message}`, 'bad')), delay);
   }
-  show();
-  return el('section.card.flush', el('div.toolbar', filter, el('p.muted', count(buckets.length, 'bucket'))), rows);
+  show(0, 0);
+  return el('section.card.flush', el('div.toolbar', filter, el('div.actions', status, previous, next)), rows);
+}
+
+async function bucketList(signal) {
+  const instead = state => el('section.card', empty(state));
+  try {
+    const buckets = children(child((await s3('GET', {signal})).xml, 'Buckets'), 'Bucket').map(row);
+    if (buckets.length > 0) return pagedList(buckets, signal);
+    return instead({icon: 'bucket', title: 'No buckets yet', text: 'A bucket holds your objects. Create one to start uploading.'});
+  } catch (error) {
+    if (error.status !== 403) throw error;
+    return instead({icon: 'lock', title: 'You cannot list buckets', text: 'If you know the name of a bucket that you may use, choose “Open by name”.'});
+  }
 }
 
 export default function buckets({root, session, signal}) {

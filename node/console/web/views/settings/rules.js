@@ -1,0 +1,70 @@
+// Edits an XML document that is a list of rules. A change to one rule copies all others as they are.
+
+import {formDialog} from '../../lib/dialog.js';
+import {el, visible} from '../../lib/dom.js';
+import {field, textarea} from '../../lib/form.js';
+import {button, empty, table, toast} from '../../lib/ui.js';
+import {text} from '../../lib/xml.js';
+import {indented, loadDocument, qingstorNotice} from './document.js';
+import {section} from './section.js';
+
+// leaves returns the [path, text] pairs of the elements without children.
+const leaves = (parent, prefix = '') => [...parent.children].flatMap(e =>
+  e.children.length ? leaves(e, `${prefix}${e.localName}/`) : [[prefix + e.localName, e.textContent]]);
+
+// A kind of document has:
+//   name, root            its query parameter and root element
+//   title, subtitle, none the texts of the section, and its empty state
+//   paths                 a pattern for each element that the form can hold; a rule with anything else is edited as XML
+//   describe(rule)        a summary of a rule that fits the form
+//   fields(rule)          {content, build()}: the form for a rule, which is undefined if it is new
+async function ruleList(view, kind, reload) {
+  const setting = await loadDocument(view, kind.name), rules = [...setting.xml?.children ?? []];
+  const fits = rule => leaves(rule).every(([path, value]) => kind.paths[path]?.test(value));
+  const nameOf = rule => visible(text(rule, 'ID')) || `Rule ${rules.indexOf(rule) + 1}`;
+
+  // replace writes the document with other XML in the place of a rule, or at the end.
+  function replace(rule, xml) {
+    const all = [...rules.map(r => r === rule ? xml : indented(r)), !rule && xml].filter(Boolean);
+    return setting.save(all.length ? `<${kind.root}>${all.join('')}</${kind.root}>` : '');
+  }
+  async function change(done, dialog, ...content) {
+    if (!await formDialog(dialog, content)) return;
+    toast(done);
+    await reload();
+  }
+  function editXML() {
+    const editor = textarea({rows: 20, required: true, value: setting.text || `<${kind.root}>\n</${kind.root}>`});
+    return change('Rules saved', {title: `${kind.title} as XML`, kind: 'large', submit: 'Save rules', onSubmit: () => setting.save(editor.value)},
+      field('Rules (XML)', editor, 'The document of the S3 API. It replaces all rules.'));
+  }
+  function edit(rule) {
+    if (rule && !fits(rule)) return editXML();
+    const {content, build} = kind.fields(rule);
+    return change('Rule saved', {title: rule ? 'Edit rule' : 'Add rule', kind: 'large', submit: 'Save rule', onSubmit: () => replace(rule, build())}, content);
+  }
+  const remove = rule => change('Rule deleted', {title: 'Delete this rule?', submit: 'Delete rule', danger: true, onSubmit: () => replace(rule, '')},
+    summary(rule));
+
+  const summary = rule => el('div.rule', el('h3', el('bdi', nameOf(rule))), fits(rule) ? kind.describe(rule)
+    : [el('p.muted', 'This rule has options that the form lacks, so it is edited as XML.'), el('pre.document', {tabindex: 0}, indented(rule))]);
+  const actions = [button('Add rule', () => edit(), {kind: 'primary', icon: 'plus'}), button('Edit as XML', editXML)];
+  return [
+    setting.format === 'qingstor' && qingstorNotice('These rules are shown as their closest S3 equivalent. A change here converts all of them.'),
+    rules.length === 0 ? empty({...kind.none, actions}) : [
+      table(kind.title, [
+        {title: 'Rule', kind: 'main', cell: summary},
+        {kind: 'actions', cell: rule => [
+          button(`Edit ${nameOf(rule)}`, () => edit(rule), {kind: 'quiet', icon: 'edit', iconOnly: true}),
+          button(`Delete ${nameOf(rule)}`, () => remove(rule), {kind: 'quiet', icon: 'trash', iconOnly: true}),
+        ]},
+      ], rules),
+      el('div.actions', actions),
+    ],
+  ];
+}
+
+export const rulesSection = kind => view => section(kind.title, kind.subtitle, reload => ruleList(view, kind, reload));
+
+// oneLine matches text that an input keeps unchanged.
+export const oneLine = /^\P{Cc}*$/u;
