@@ -59,6 +59,12 @@ func (n *Node) createGroups(ctx context.Context, t metadata.Topology) error {
 	if again := n.raiseNow(ctx); again {
 		return nil
 	}
+	// Only a new cluster has no groups, so an upgrade never gives the root key more permissions.
+	if n.registry.Knows(metadata.Version7) {
+		if err := n.iam.MakeRootAdmin(ctx); err != nil {
+			return fmt.Errorf("attach the admin policy to the root user: %w", err)
+		}
+	}
 	if class.Auto || len(nodes) < class.Scheme.Total() {
 		return n.provide(ctx, t, class)
 	}

@@ -150,7 +150,7 @@ func (c *Client) Keys(ctx context.Context) (KeyList, error) {
 }
 
 func (h *handler) keys(r *http.Request) (any, error) {
-	keys, err := h.service.Keys(r.Context())
+	keys, err := h.visibleKeys(r.Context())
 	l := KeyList{Keys: []Key{}}
 	for _, k := range keys {
 		if k.Configured {
@@ -186,6 +186,9 @@ func (h *handler) setKey(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := h.checkKeyVisible(r.Context(), id); err != nil {
+		return nil, err
+	}
 	return nil, h.service.SetKey(r.Context(), id, disabled)
 }
 
@@ -208,6 +211,9 @@ func (c *Client) DeleteKey(ctx context.Context, id string) error {
 func (h *handler) deleteKey(r *http.Request) (any, error) {
 	id, err := parseID(r)
 	if err != nil {
+		return nil, err
+	}
+	if err := h.checkKeyVisible(r.Context(), id); err != nil {
 		return nil, err
 	}
 	return nil, h.service.DeleteKey(r.Context(), id)

@@ -18,12 +18,18 @@ type Actor struct {
 	Address string
 	Account string // on the actor's machine, as the actor claims
 	Right   Right
+
+	// User is set in place of Token if the request comes from the web console; see AsConsoleUser.
+	User ConsoleUser
 }
 
 // accountHeader carries Actor.Account.
 const accountHeader = "Partstore-Account"
 
 func (a Actor) String() string {
+	if a.User.ID != "" {
+		return a.User.String() + ", from " + a.Address
+	}
 	text := "no token"
 	if a.Token != "" {
 		text = "token " + strconv.Quote(a.Token)

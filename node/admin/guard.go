@@ -58,6 +58,10 @@ func (a Access) own() (token, file string) {
 // guard lets only those through who may use a route.
 func (h *handler) guard(to route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if ActorOf(r.Context()).User.ID != "" { // set in process, by AsConsoleUser
+			to.serve.ServeHTTP(w, r)
+			return
+		}
 		actor, err := h.identify(r)
 		if err == nil && actor.Token == "" && to.needs > RightRead {
 			err = h.admitWithoutToken(r)

@@ -78,6 +78,9 @@ func (c *Client) AddKey(ctx context.Context, k KeyRequest) (NewKey, error) {
 }
 
 func (h *handler) addKey(r *http.Request, k KeyRequest) (any, error) {
+	if err := h.limitToOwnKeys(r.Context(), &k); err != nil {
+		return nil, err
+	}
 	made, err := h.identities.AddKey(r.Context(), k)
 	auditDetail(r, "user", made.User)
 	auditDetail(r, "bucket", made.Bucket)

@@ -8,7 +8,7 @@ var builtIn = map[string][]byte{
 	"readonly":  document(allow("", arnPrefix+"*", listBuckets, reading.bucket, reading.totals, reading.listing, reading.objects)),
 	"writeonly": document(allow("", arnPrefix+"*", []policy.S3Action{policy.S3GetBucketLocation}, writing.objects)),
 	"readwrite": document(statement{Effect: "Allow", Action: []string{"s3:*"}, Resource: arnPrefix + "*"}),
-	"admin":     document(statement{Effect: "Allow", Action: []string{"admin:*"}, Resource: "*"}),
+	AdminPolicy: document(statement{Effect: "Allow", Action: []string{"admin:*"}, Resource: "*"}),
 }
 
 // IsBuiltIn reports whether name is a built-in policy, which cannot be changed or deleted.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -42,6 +43,8 @@ type Principal struct {
 	Key      metadata.AccessKey // zero if it was looked up by user ID
 	Secret   string             // of Key
 	Identity *policy.Identity   // nil for an ordinary key or user
+
+	hasAdminPolicy bool // Identity leaves that policy out; see identityOf
 }
 
 // Credential returns p in the form that the S3 and QingStor APIs use.
@@ -105,6 +108,8 @@ type resolved struct {
 	rows     *metadata.Principal
 	secret   string
 	identity *policy.Identity
+
+	hasAdminPolicy bool
 }
 
 func (s *Service) principal(id principalID, rows *metadata.Principal) (Principal, error) {
@@ -119,7 +124,7 @@ func (s *Service) principal(id principalID, rows *metadata.Principal) (Principal
 		}
 		s.principals.put(id, r, documentBytes(rows))
 	}
-	p := Principal{User: rows.User, Secret: r.secret, Identity: r.identity}
+	p := Principal{User: rows.User, Secret: r.secret, Identity: r.identity, hasAdminPolicy: r.hasAdminPolicy}
 	if rows.Key != nil {
 		p.Key = *rows.Key
 	}
@@ -137,7 +142,7 @@ func documentBytes(rows *metadata.Principal) (n int) {
 }
 
 func (s *Service) resolve(rows *metadata.Principal) (r resolved, err error) {
-	r.rows = rows
+	r.rows, r.hasAdminPolicy = rows, slices.ContainsFunc(rows.Policies, isAdminPolicy)
 	if rows.Key != nil {
 		if r.secret, err = s.secretOf(*rows.Key); err != nil {
 			return r, err
@@ -161,16 +166,20 @@ func (s *Service) secretOf(k metadata.AccessKey) (string, error) {
 
 // identityOf fails if any document cannot be parsed, because it might have denied the request. The
 // error does not wrap the parser's, which an API would report as the client's mistake.
+//
+// It leaves out the built-in admin policy, which matches no S3 or QingStor request. Root thus
+// keeps the nil Identity of an ordinary key, and its requests evaluate no identity policy.
 func (s *Service) identityOf(rows *metadata.Principal) (*policy.Identity, error) {
 	scoped := rows.Key != nil && len(rows.Key.Scope) > 0
-	if !scoped && !rows.User.Restricted && len(rows.Policies) == 0 {
+	policies := slices.DeleteFunc(slices.Clone(rows.Policies), isAdminPolicy)
+	if !scoped && !rows.User.Restricted && len(policies) == 0 {
 		return nil, nil
 	}
 	id := &policy.Identity{Restricted: rows.User.Restricted}
 	if id.Restricted {
 		id.Name = rows.User.Name // only these names are unique
 	}
-	for _, named := range rows.Policies {
+	for _, named := range policies {
 		doc, isBuiltIn := builtIn[named.Name]
 		if !isBuiltIn {
 			doc = named.Document

@@ -21,9 +21,6 @@ func ParseIdentity(doc []byte) (Policy, error) {
 	return p.policy(statements)
 }
 
-// adminNames are the actions of the console, in lower case and sorted. No S3 or QingStor request needs them.
-var adminNames = []string{"admin:manageaccess", "admin:manageownkeys", "admin:viewcluster"}
-
 // Action names that MinIO has and Amazon does not, in lower case.
 var (
 	// minioAbsent are about features that do not exist here.
@@ -43,6 +40,7 @@ func (p *parser) identityStatement(written statement) (s Statement, err error) {
 		return s, err
 	}
 	written.Principal = principals{Everybody}
+	applies, ignored := written.adminActions()
 	switch {
 	case len(written.NotAction) > 0 && len(actions) == 0:
 		written.Action, written.NotAction = list[text]{"s3:*"}, nil
@@ -52,6 +50,7 @@ func (p *parser) identityStatement(written statement) (s Statement, err error) {
 		// The resources belong to another service, and so may the condition keys.
 		written.Resource, written.NotResource = list[text]{"*"}, nil
 		s = Statement{Sid: written.Sid, Allow: written.Effect == "Allow", format: currentFormat, ofHolder: true}
+		s.admin, s.adminIgnored = applies, ignored
 		if err := written.checkFields(); err != nil || !admin {
 			return s, err
 		}
@@ -61,6 +60,7 @@ func (p *parser) identityStatement(written statement) (s Statement, err error) {
 	}
 	s, err = p.statement(written)
 	s.Users, s.ofHolder = nil, true
+	s.admin, s.adminIgnored = applies, ignored
 	return s, err
 }
 
@@ -96,10 +96,14 @@ func identityResource(resource text) (_ text, ok bool) {
 }
 
 // Warnings describes the statements of an identity policy that name bucket actions and "b/*" but
-// not the bucket "b". MinIO applies these to the bucket; Amazon and Partstore do not.
+// not the bucket "b". MinIO applies these to the bucket; Amazon and Partstore do not. It also
+// describes those that allow admin: actions on some buckets only, which grants nothing.
 func (p Policy) Warnings() (warnings []string) {
 	e := NewEffort()
 	for _, s := range slices.SortedFunc(slices.Values(p), func(a, b Statement) int { return a.Index - b.Index }) {
+		if s.adminIgnored {
+			warnings = append(warnings, fmt.Sprintf(`statement %d: admin: actions cannot be limited to some buckets, so it does not grant them; use the Resource "*"`, s.Index+1))
+		}
 		if s.Beyond || s.names.without(objectActions).without(S3(S3ListAllMyBuckets)).empty() {
 			continue
 		}

@@ -32,6 +32,9 @@ type Statement struct {
 	ofHolder  bool       // it has no Users, and applies to the caller whose Identity has it
 	names     S3Actions  // of an S3 policy
 	templates []template // one for each resource of an S3 policy; nil for a resource without variables
+
+	admin        AdminActions // that it allows or denies
+	adminIgnored bool         // it would allow some, but its resources are not all buckets
 }
 
 // format is the kind of document that a statement comes from.
