@@ -80,6 +80,10 @@ export async function api(method, path, {query, body, ...options} = {}) {
 // admin calls the admin API, such as admin('GET', 'v1/keys').
 export const admin = (method, path, options) => api(method, `admin/${path}`, options);
 
+// adminText is admin with JSON text as the body and the result, for documents that parsing could change.
+export const adminText = async (method, path, {query, ...options}) =>
+  (await send(method, withQuery(`api/admin/${path}`, query), {headers: {'Content-Type': 'application/json'}, ...options})).text;
+
 // s3 makes an S3 request, such as s3('GET', {bucket, query: {versioning: ''}, signal}). See send for the other options
 // and the result. A Blob or typed array is sent unchanged. Any other body is sent as text, with its checksum.
 export function s3(method, {bucket, key, query, headers, body, ...options} = {}) {
