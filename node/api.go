@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/console"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/qingstor"
@@ -63,6 +64,8 @@ func (n *Node) openAPIs() {
 	n.s3.speak(sts.Route(http.HandlerFunc(sts.ServeStarting), http.HandlerFunc(s3.ServeStarting)))
 	n.qingstor.unencrypted = qingstor.ServeUnencrypted
 	n.s3.unencrypted = sts.Route(http.HandlerFunc(sts.ServeUnencrypted), http.HandlerFunc(s3.ServeUnencrypted))
+	n.console.speak(http.HandlerFunc(console.ServeStarting))
+	n.console.unencrypted = console.ServeUnencrypted
 	n.requests.ctx, n.requests.cancel = context.WithCancel(context.Background()) // until Close
 	minio := n.minioPaths()
 	n.client = &http.Server{
@@ -73,11 +76,15 @@ func (n *Node) openAPIs() {
 			if listener == &n.s3 && !front.Unencrypted(r) && minio.Serve(w, r) {
 				return // a health check is no client load
 			}
-			if !n.requests.begin(r.Context()) {
-				panic(http.ErrAbortHandler) // Close was called while this one was on its way in
+			if listener != &n.console {
+				n.serveAsLoad(listener, w, r)
+				return
 			}
-			defer n.requests.end(r.Context())
-			defer n.served.own.track(r.Context())()
+			// Only the console's S3 requests are client load: an open page must not slow down healing.
+			if !n.requests.hold() {
+				panic(http.ErrAbortHandler)
+			}
+			defer n.requests.flying.Done()
 			listener.ServeHTTP(w, r)
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -101,6 +108,16 @@ func (n *Node) openAPIs() {
 	n.onClose(closeNetwork, n.admin.Close)
 }
 
+// serveAsLoad serves a request that background work yields to.
+func (n *Node) serveAsLoad(h http.Handler, w http.ResponseWriter, r *http.Request) {
+	if !n.requests.begin(r.Context()) {
+		panic(http.ErrAbortHandler) // Close was called while this one was on its way in
+	}
+	defer n.requests.end(r.Context())
+	defer n.served.own.track(r.Context())()
+	h.ServeHTTP(w, r)
+}
+
 // requests counts the client requests in flight, so that Close can wait until
 // none is left that could touch what is closed next, and healing knows of them.
 type requests struct {
@@ -112,6 +129,16 @@ type requests struct {
 	flying sync.WaitGroup
 	all    map[context.Context]bool // of those that fly
 	last   time.Time                // when the last one landed
+}
+
+// hold makes close wait for a request that does not count as load, until flying.Done is called.
+func (q *requests) hold() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.closed {
+		q.flying.Add(1)
+	}
+	return !q.closed
 }
 
 func (q *requests) begin(ctx context.Context) bool {

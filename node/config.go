@@ -54,6 +54,15 @@ type Config struct {
 	// "off" if that port is taken.
 	S3Listen string
 
+	// ConsoleListen is the same for the web console. "auto" is "127.0.0.1:9001", or "off" if that
+	// port is taken.
+	ConsoleListen string
+
+	// ConsoleURL and S3URL are the addresses at which browsers reach the console and the S3 API, such
+	// as "https://s3.example.com". They must differ. Default for S3URL: the console's host name with
+	// the port of S3Listen.
+	ConsoleURL, S3URL string
+
 	// ClientTLSCert and ClientTLSKey are PEM files, read again when they change. With them
 	// clients must speak TLS, and so must operators on other machines. Default: plain HTTP.
 	ClientTLSCert, ClientTLSKey string
@@ -262,6 +271,7 @@ func (c Config) WithDefaults() Config {
 	c.Zone = cmp.Or(c.Zone, "default")
 	c.ClientListen = cmp.Or(c.ClientListen, ":7070")
 	c.S3Listen = cmp.Or(c.S3Listen, "auto")
+	c.ConsoleListen = cmp.Or(c.ConsoleListen, "auto")
 	c.PeerListen = cmp.Or(c.PeerListen, ":7071")
 	c.GossipListen = cmp.Or(c.GossipListen, ":7072")
 	c.AdminListen = cmp.Or(c.AdminListen, "127.0.0.1:7073")
@@ -340,6 +350,9 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("trusted %w", err))
 	}
 	if _, err := c.loadCertificate(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, _, err := c.publicURLs(); err != nil {
 		errs = append(errs, err)
 	}
 	if err := s3.CheckCORSOrigins(c.CORSOrigins); err != nil {

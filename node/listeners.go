@@ -15,7 +15,7 @@ import (
 // Addrs are the addresses a node is bound to, host:port.
 type Addrs struct {
 	Client, Peer, Gossip, Admin string
-	S3                          string // "" if it is off
+	S3, Console                 string // "" if it is off
 }
 
 // Addrs returns the addresses the node is bound to.
@@ -24,16 +24,19 @@ func (n *Node) Addrs() Addrs {
 	if err != nil {
 		host = "" // cannot be: a TCP address has a port
 	}
-	s3 := ""
-	if n.listeners.s3 != nil {
-		s3 = n.listeners.s3.Addr().String()
+	optional := func(ln net.Listener) string {
+		if ln == nil {
+			return ""
+		}
+		return ln.Addr().String()
 	}
 	return Addrs{
-		S3:     s3,
-		Client: n.listeners.client.Addr().String(),
-		Peer:   n.listeners.peer.Addr().String(),
-		Gossip: net.JoinHostPort(host, strconv.Itoa(n.gossip.Port())),
-		Admin:  n.listeners.admin.Addr().String(),
+		S3:      optional(n.listeners.s3),
+		Console: optional(n.listeners.console),
+		Client:  n.listeners.client.Addr().String(),
+		Peer:    n.listeners.peer.Addr().String(),
+		Gossip:  net.JoinHostPort(host, strconv.Itoa(n.gossip.Port())),
+		Admin:   n.listeners.admin.Addr().String(),
 	}
 }
 
@@ -49,8 +52,8 @@ func (n *Node) logStart() {
 		return "http://" + n.shownAddr(ln)
 	}
 	l := n.listeners
-	n.log.Info("starting Partstore", "version", version.String(), "s3", url(l.s3), "qingstor", url(l.client), "admin", url(l.admin),
-		"peer_addr", n.shownAddr(l.peer), "peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir)
+	n.log.Info("starting Partstore", "version", version.String(), "s3", url(l.s3), "qingstor", url(l.client), "console", url(l.console),
+		"admin", url(l.admin), "peer_addr", n.shownAddr(l.peer), "peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir)
 }
 
 // shownAddr returns the address of a listener. For one on all interfaces, the host is the advertised
@@ -66,7 +69,7 @@ func (n *Node) shownAddr(ln net.Listener) string {
 // listeners are the node's TCP listeners; gossip has its own.
 type listeners struct {
 	client, peer, admin net.Listener
-	s3                  net.Listener // nil if it is off
+	s3, console         net.Listener // nil if it is off
 }
 
 func (l *listeners) bind(cfg Config) (err error) {
@@ -109,7 +112,7 @@ func (l *listeners) bindS3(listen, byDefault string, log *slog.Logger) (err erro
 
 func (l *listeners) Close() error {
 	var errs []error
-	for _, ln := range []net.Listener{l.client, l.s3, l.peer, l.admin} {
+	for _, ln := range []net.Listener{l.client, l.s3, l.console, l.peer, l.admin} {
 		if ln != nil {
 			if err := ln.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 				errs = append(errs, err)

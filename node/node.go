@@ -67,6 +67,8 @@ type Node struct {
 	clock      clock
 	lifecycle  object.Lifecycle
 
+	consoleRing sealing.Ring // lets the root user sign in to the console if ring is empty
+
 	keysMissing atomic.Pointer[[]string] // IDs of key-encryption keys that are in use and not in ring
 
 	provisionFinding atomic.Pointer[string] // how Config.Provision differs from the registry
@@ -77,6 +79,7 @@ type Node struct {
 	client    *http.Server // all that clients speak
 	qingstor  clientListener
 	s3        clientListener
+	console   clientListener
 	requests  requests
 	admin     *http.Server
 	token     ownToken // of the admin API
@@ -176,6 +179,9 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 	if n.ring, err = sealing.ParseRing(cfg.SealingKeys); err != nil {
 		return nil, err
 	}
+	if n.consoleRing, err = sealing.DeriveRing(cfg.ClusterSecret); err != nil {
+		return nil, err
+	}
 	if n.proxies, err = front.ParseProxies(cfg.TrustedProxies); err != nil {
 		return nil, err
 	}
@@ -219,6 +225,10 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.formation.gossip = n.gossip
+	// Last, so that the default does not take a port that another setting names.
+	if err := n.listeners.bindConsole(cfg.ConsoleListen, defaultConsoleListen, n.log); err != nil {
+		return nil, err
+	}
 	n.openAPIs()
 	return n, nil
 }
@@ -327,6 +337,9 @@ func (n *Node) Run(ctx context.Context) error {
 	serve("client listener", func(context.Context) error { return n.serveDialect(&n.qingstor, n.listeners.client, places) })
 	if ln := n.listeners.s3; ln != nil {
 		serve("S3 listener", func(context.Context) error { return n.serveDialect(&n.s3, ln, places) })
+	}
+	if ln := n.listeners.console; ln != nil {
+		serve("console listener", func(context.Context) error { return n.serveDialect(&n.console, ln, places) })
 	}
 	if n.access != nil {
 		serve("access log", func(ctx context.Context) error { return n.access.Run(ctx, n.cfg.AccessLogPath) })

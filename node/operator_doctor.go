@@ -172,6 +172,9 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	} else if c.S3Listen != "off" {
 		listens = append(listens, c.S3Listen)
 	}
+	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // the node does not need the default port
+		listens = append(listens, c.ConsoleListen)
+	}
 	var described *admin.Certificate
 	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports one that does not load
 		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))

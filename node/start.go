@@ -206,11 +206,13 @@ func (n *Node) serveClients() {
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
 	sessions, stsAPI := n.newSTS()
-	n.s3.speak(sts.Route(stsAPI, s3.NewHandler(s3.Config{
+	s3API := s3.NewHandler(s3.Config{
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
-	})))
+	})
+	n.s3.speak(sts.Route(stsAPI, s3API))
+	n.console.speak(n.newConsole(sessions, s3API))
 	n.objects = objects
 	n.servesClients.Store(true)
 }

@@ -117,6 +117,7 @@ func (c *devConsole) report() devReport {
 			Name:     fmt.Sprintf("node%d", i+1),
 			Endpoint: "http://" + addrs.Client,
 			S3:       "http://" + addrs.S3,
+			Console:  "http://" + addrs.Console,
 			Admin:    "http://" + addrs.Admin,
 			State:    runState(running),
 		})

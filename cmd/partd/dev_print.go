@@ -18,6 +18,7 @@ type devNode struct {
 	Name     string `json:"name"`
 	Endpoint string `json:"endpoint"`
 	S3       string `json:"s3"`
+	Console  string `json:"console"`
 	Admin    string `json:"admin"`
 	State    string `json:"state"` // running or stopped
 }
@@ -58,7 +59,8 @@ func (p devText) ready(r devReport, dir string, kept bool) {
 		fmt.Fprintf(p.w, "  %s\n", command)
 	}
 	fmt.Fprintf(p.w, "\nSample S3 request:\n\n  %s\n", r.firstS3Request())
-	fmt.Fprintln(p.w, "\nOpen any admin address in a browser to see the console.\nCommands: stop N, kill N, start N, status, help. Ctrl-C stops the cluster.")
+	fmt.Fprintf(p.w, "\nOpen the console at %s and sign in with the access key.\n", r.Nodes[0].Console)
+	fmt.Fprintln(p.w, "Each admin address has a status page.\nCommands: stop N, kill N, start N, status, help. Ctrl-C stops the cluster.")
 }
 
 func (p devText) status(r devReport) {

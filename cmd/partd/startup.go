@@ -68,9 +68,9 @@ func checkListeners(c node.Config) error {
 	taken := map[int]map[string]net.IP{} // by port and setting
 	for _, l := range []struct{ key, address string }{
 		{"client_listen", c.ClientListen}, {"s3_listen", c.S3Listen}, {"peer_listen", c.PeerListen},
-		{"gossip_listen", c.GossipListen}, {"admin_listen", c.AdminListen},
+		{"gossip_listen", c.GossipListen}, {"admin_listen", c.AdminListen}, {"console_listen", c.ConsoleListen},
 	} {
-		if l.key == "s3_listen" && (l.address == "auto" || l.address == "off") {
+		if (l.key == "s3_listen" || l.key == "console_listen") && (l.address == "auto" || l.address == "off") {
 			continue
 		}
 		addr, err := net.ResolveTCPAddr("tcp", l.address)

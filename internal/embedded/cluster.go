@@ -184,6 +184,7 @@ func (c *Cluster) nodeConfig(i int) node.Config {
 		Name:            name,
 		ClientListen:    loopback(p.Client),
 		S3Listen:        loopback(p.S3),
+		ConsoleListen:   loopback(p.Console),
 		PeerListen:      loopback(p.Peer),
 		GossipListen:    loopback(p.Gossip),
 		AdminListen:     loopback(p.Admin),
@@ -227,7 +228,10 @@ func (c *Cluster) Addrs(i int) node.Addrs {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.ports[i-1]
-	return node.Addrs{Client: loopback(p.Client), Peer: loopback(p.Peer), Gossip: loopback(p.Gossip), Admin: loopback(p.Admin), S3: loopback(p.S3)}
+	return node.Addrs{
+		Client: loopback(p.Client), Peer: loopback(p.Peer), Gossip: loopback(p.Gossip), Admin: loopback(p.Admin),
+		S3: loopback(p.S3), Console: loopback(p.Console),
+	}
 }
 
 // Dir returns the data directory of node i.

@@ -15,11 +15,12 @@ import (
 
 // ports are those of one node.
 type ports struct {
-	Client int `json:"client"`
-	Peer   int `json:"peer"`
-	Gossip int `json:"gossip"`
-	Admin  int `json:"admin"`
-	S3     int `json:"s3"` // 0 in directories of earlier releases
+	Client  int `json:"client"`
+	Peer    int `json:"peer"`
+	Gossip  int `json:"gossip"`
+	Admin   int `json:"admin"`
+	S3      int `json:"s3"`      // 0 in directories of earlier releases
+	Console int `json:"console"` // likewise
 }
 
 // Ports are picked below the range the kernel gives to outgoing connections,
@@ -46,10 +47,7 @@ func loadPorts(dir string, nodes int) ([]ports, error) {
 			return nil, fmt.Errorf("directory %s holds a cluster of %d nodes, not %d", dir, len(ps), nodes)
 		}
 		for i := range ps {
-			if ps[i].S3 != 0 {
-				continue
-			}
-			if ps[i].S3, err = freePort(); err != nil {
+			if err := ps[i].fill(); err != nil {
 				return nil, err
 			}
 		}
@@ -79,12 +77,21 @@ func savePorts(dir string, ps []ports) error {
 }
 
 func freePorts() (p ports, err error) {
-	for _, port := range []*int{&p.Client, &p.Peer, &p.Gossip, &p.Admin, &p.S3} {
+	err = p.fill()
+	return p, err
+}
+
+// fill picks the ports that are not set.
+func (p *ports) fill() (err error) {
+	for _, port := range []*int{&p.Client, &p.Peer, &p.Gossip, &p.Admin, &p.S3, &p.Console} {
+		if *port != 0 {
+			continue
+		}
 		if *port, err = freePort(); err != nil {
-			return ports{}, err
+			return err
 		}
 	}
-	return p, nil
+	return nil
 }
 
 // given are the ports that this process has had. A node that was stopped wants its own

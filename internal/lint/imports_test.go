@@ -67,6 +67,7 @@ var mayImport = map[string][]string{
 	"node/backups":               {"internal/layout", "internal/vfs", "metadata"},
 	"node/admin":                 {"internal/layout", "internal/textfile", "metadata", "node/admin/console", "node/traffic"},
 	"node/admin/console":         {},
+	"node/console":               {"internal/identity", "metadata", "node/dialect", "node/front", "node/iam", "node/s3", "node/s3/signature", "node/sealing", "node/sts"},
 	"node/doctor":                {"internal/fanout", "internal/vfs", "node/admin"},
 	"node/support":               {},
 	"node/control":               {"internal/fanout", "internal/layout", "internal/tick", "metadata"},
@@ -74,7 +75,7 @@ var mayImport = map[string][]string{
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
-		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/front", "node/holders", "node/iam", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/traffic",
+		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/front", "node/holders", "node/iam", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
 	"internal/fanout":      {},

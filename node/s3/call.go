@@ -26,6 +26,8 @@ type call struct {
 	sent   *http.Request // as it arrived
 	signed *http.Request // as the verifier reads it
 
+	console *consoleCaller // nil unless the console makes the request
+
 	addr   address
 	query  query
 	route  *route
@@ -185,6 +187,7 @@ func (c *call) Describe(a *dialect.Access) {
 	a.VersionID, a.Upload, a.Part = string(c.version()), c.query["uploadId"], c.query["partNumber"]
 	a.SetClient(c.r, c.caller, c.TrustedProxies)
 	a.SetDecision(c.judge)
+	a.Console = c.console != nil
 	a.Sets = c.route != nil && c.route.sets()
 }
 

@@ -113,6 +113,7 @@ func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
 		w:       front.NewAnswer(w, r),
 		r:       r,
 		sent:    r,
+		console: consoleCallerOf(r),
 		id:      newRequestID(),
 		body:    &body{Body: front.NewBody(r, math.MaxInt64)},
 		judge:   h.Objects.NewJudge(r.Context()),

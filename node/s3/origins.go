@@ -49,7 +49,7 @@ func (c *call) preflight() bool { return c.r.Method == http.MethodOptions }
 // allowOrigin adds the CORS headers to the response. refused is the error of the checks so
 // far, if any: scripts need the headers to read it.
 func (c *call) allowOrigin(ctx context.Context, refused error) error {
-	if c.addr.level == serviceLevel {
+	if c.addr.level == serviceLevel || c.console != nil {
 		return nil
 	}
 	rules, err := c.Objects.CORSRules(ctx, c.r, c.addr.bucket, c.bucket, refused != nil && rowOf(refused).status >= http.StatusInternalServerError)

@@ -55,6 +55,9 @@ func (c *call) readParameters(plus string) (err error) {
 // authenticateReading authenticates the request, and keeps the reading of its query that
 // the signature is valid for.
 func (c *call) authenticateReading(ctx context.Context) error {
+	if c.console != nil {
+		return c.admitConsoleUser()
+	}
 	if c.preflight() {
 		return nil
 	}

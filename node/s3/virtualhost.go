@@ -17,6 +17,9 @@ import (
 // domain, one that the host is bound to, or one in front of localhost. Any other host
 // is the service.
 func (c *call) hostBucket(ctx context.Context) (string, error) {
+	if c.console != nil {
+		return "", nil
+	}
 	host := front.NormalHost(c.r.Host)
 	if bucket, err := c.Objects.BoundBucket(ctx, host, c.bases); bucket != "" || err != nil {
 		return bucket, err

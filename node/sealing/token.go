@@ -4,14 +4,29 @@ import (
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
+	"encoding/base64"
 )
 
 // A Purpose separates the kinds of tokens: one that is sealed for a purpose does not open for
 // another. Its text is part of the format.
 type Purpose string
 
-// SessionToken is the purpose of STS session tokens.
-const SessionToken Purpose = "partstore session token 1"
+// The purposes of STS session tokens, and of the console's sessions and download tickets.
+const (
+	SessionToken   Purpose = "partstore session token 1"
+	ConsoleSession Purpose = "partstore console session 1"
+	ConsoleTicket  Purpose = "partstore console ticket 1"
+)
+
+// DeriveRing returns a ring with one key that is derived from another secret. It is only for tokens:
+// stored data must not depend on that secret.
+func DeriveRing(secret string) (Ring, error) {
+	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore derived token key 1", keySize)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRing(base64.StdEncoding.EncodeToString(key))
+}
 
 // SealToken encrypts the content of a token, and authenticates binding with it. Each token has
 // its own key, derived from its random ID, so the number of tokens is not limited by nonces.

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/node/sealing"
 )
 
 // Refusals of a session, as the S3 API reports them.
@@ -68,7 +69,7 @@ func (s *Service) session(keyID, token string) (*session, error) {
 	default:
 		return x, nil
 	}
-	x, err := s.open(strings.Clone(keyID), token, now)
+	x, err := s.open(sealing.SessionToken, strings.Clone(keyID), token, now)
 	if err == nil {
 		s.opened.add(token, x)
 	}
@@ -88,21 +89,25 @@ type parent struct {
 	identity *policy.Identity
 }
 
-// resolve checks a session against its current user and parent key, or returns errRevokedToken.
-func (s *Service) resolve(ctx context.Context, x *session, f iam.Freshness) (_ *resolved, err error) {
-	var p iam.Principal
+// principal returns the current user and parent key of a session, or errRevokedToken. The caller
+// must still compare the key's digest.
+func (s *Service) principal(ctx context.Context, x *session, f iam.Freshness) (p iam.Principal, err error) {
 	if x.ParentKey == "" {
 		p, err = s.Principals.UserPrincipal(ctx, x.User, f)
 	} else {
 		p, err = s.Principals.KeyPrincipal(ctx, x.ParentKey, f)
 	}
-	switch {
-	case err != nil && iam.Inactive(err):
-		return nil, errRevokedToken
-	case err != nil:
+	if err != nil && iam.Inactive(err) || err == nil && (p.User.ID != x.User || !bytes.Equal(p.User.Epoch[:], x.Epoch)) {
+		err = errRevokedToken
+	}
+	return p, err
+}
+
+// resolve checks a session against its current user and parent key, or returns errRevokedToken.
+func (s *Service) resolve(ctx context.Context, x *session, f iam.Freshness) (*resolved, error) {
+	p, err := s.principal(ctx, x, f)
+	if err != nil {
 		return nil, err
-	case p.User.ID != x.User, !bytes.Equal(p.User.Epoch[:], x.Epoch):
-		return nil, errRevokedToken
 	}
 	from := parent{p.Secret, p.Key.Created, p.Identity}
 	if r := x.last.Load(); r != nil && r.from == from {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/node/sealing"
 )
 
 // No input opens as a session, except the token that was issued. The checksum is corrected, so
@@ -24,7 +25,7 @@ func FuzzToken(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		summed := binary.BigEndian.AppendUint32(bytes.Clone(raw), node.service.checksum(c.AccessKeyID, raw))
 		for _, token := range []string{string(raw), tokenEncoding.EncodeToString(summed)} {
-			x, err := node.service.open(c.AccessKeyID, token, node.now)
+			x, err := node.service.open(sealing.SessionToken, c.AccessKeyID, token, node.now)
 			// Each fuzzing process issues its own token.
 			if err == nil && x.Secret != c.SecretAccessKey || (err == nil) != (token == c.SessionToken) {
 				t.Errorf("open(%q): %v", token, err)
@@ -62,11 +63,11 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		token, err := node.service.seal(x)
+		token, err := node.service.seal(sealing.SessionToken, x)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := node.service.open(x.keyID, token, node.now)
+		got, err := node.service.open(sealing.SessionToken, x.keyID, token, node.now)
 		if _, limited := p["Policy"]; err != nil || limited != (got.limit != nil) || !bytes.Equal(got.Policy, r.policy) || got.Name != x.Name {
 			t.Fatalf("opened %+v, %v; sealed %+v", got, err, x)
 		}

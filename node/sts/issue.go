@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/sealing"
 )
 
 // grant is a new session and its token.
@@ -37,10 +38,8 @@ func (s *Service) assumeRole(ctx context.Context, parent iam.Principal, r reques
 		return grant{}, err
 	}
 	x.ParentKey, x.ParentDigest = parent.Key.ID, keyDigest(parent)
-	if end := parent.Key.Expires; !end.IsZero() && end.Before(x.expires) {
-		x.expires = end.Truncate(time.Second)
-	}
-	token, err := s.seal(x)
+	x.endBy(parent.Key.Expires)
+	token, err := s.seal(sealing.SessionToken, x)
 	return grant{x, token}, err
 }
 
@@ -88,7 +87,7 @@ func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (gra
 	if err != nil {
 		return grant{}, who, err
 	}
-	token, err := s.seal(x)
+	token, err := s.seal(sealing.SessionToken, x)
 	return grant{x, token}, who, err
 }
 

@@ -31,8 +31,18 @@ type Service struct {
 	Ring       sealing.Ring     // encrypts the tokens
 	Cluster    layout.ClusterID // tokens of other clusters are refused, also after a restore
 
+	// ConsoleRing encrypts the console's sessions and tickets if Ring is empty.
+	ConsoleRing sealing.Ring
+
 	// WebIdentity verifies web identity tokens. If it is nil, all of them are refused.
 	WebIdentity Verifier
 
 	opened cache
+}
+
+func (s *Service) ringFor(purpose sealing.Purpose) sealing.Ring {
+	if len(s.Ring) == 0 && purpose != sealing.SessionToken {
+		return s.ConsoleRing
+	}
+	return s.Ring
 }

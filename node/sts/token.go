@@ -46,10 +46,11 @@ type session struct {
 	Subject      string            `json:"b,omitempty"`
 	Claims       map[string]string `json:"c,omitempty"`
 	Policy       json.RawMessage   `json:"p,omitempty"`
+	Ticket       Ticket            `json:"t,omitzero"` // only in a ticket of the console
 }
 
 // seal returns the token of a session.
-func (s *Service) seal(x *session) (string, error) {
+func (s *Service) seal(purpose sealing.Purpose, x *session) (string, error) {
 	var content bytes.Buffer
 	encoder := json.NewEncoder(&content)
 	encoder.SetEscapeHTML(false)
@@ -57,14 +58,15 @@ func (s *Service) seal(x *session) (string, error) {
 		return "", err
 	}
 	header := binary.BigEndian.AppendUint64([]byte{tokenVersion}, uint64(x.expires.Unix()))
-	sealed, err := s.Ring.SealToken(sealing.SessionToken, x.keyID, content.Bytes(), slices.Concat(s.Cluster[:], header))
+	sealed, err := s.ringFor(purpose).SealToken(purpose, x.keyID, content.Bytes(), slices.Concat(s.Cluster[:], header))
 	if err != nil {
 		return "", err
 	}
 	raw := slices.Concat(header, sealed)
 	token := tokenEncoding.EncodeToString(binary.BigEndian.AppendUint32(raw, s.checksum(x.keyID, raw)))
 	if len(token) > maxToken {
-		return "", refuse(packedPolicyTooLarge, "The session policy and claims need a token of %d bytes, and the limit is %d. Use a shorter policy.", len(token), maxToken)
+		return "", fmt.Errorf("%w: %w", ErrTokenTooLarge, refuse(packedPolicyTooLarge,
+			"The session policy and claims need a token of %d bytes, and the limit is %d. Use a shorter policy.", len(token), maxToken))
 	}
 	return token, nil
 }
@@ -76,7 +78,7 @@ func (s *Service) checksum(keyID string, raw []byte) uint32 {
 }
 
 // open returns the session of a token that has not expired.
-func (s *Service) open(keyID, token string, now time.Time) (*session, error) {
+func (s *Service) open(purpose sealing.Purpose, keyID, token string, now time.Time) (*session, error) {
 	if len(token) > maxToken {
 		return nil, errInvalidToken
 	}
@@ -93,7 +95,7 @@ func (s *Service) open(keyID, token string, now time.Time) (*session, error) {
 	if x.expired(now) {
 		return nil, errExpiredToken
 	}
-	content, err := s.Ring.OpenToken(sealing.SessionToken, keyID, raw[headerSize:end], slices.Concat(s.Cluster[:], raw[:headerSize]))
+	content, err := s.ringFor(purpose).OpenToken(purpose, keyID, raw[headerSize:end], slices.Concat(s.Cluster[:], raw[:headerSize]))
 	if errors.Is(err, sealing.ErrNoKey) {
 		return nil, fmt.Errorf("%w: session token: %w", metadata.ErrUnavailable, err)
 	}
@@ -112,6 +114,13 @@ func (x *session) decode(content []byte) error {
 		x.limit, err = policy.ParseIdentity(x.Policy)
 	}
 	return err
+}
+
+// endBy shortens the session to end no later than a time, unless that is zero.
+func (x *session) endBy(end time.Time) {
+	if !end.IsZero() && end.Before(x.expires) {
+		x.expires = end.Truncate(time.Second)
+	}
 }
 
 func (x *session) expired(now time.Time) bool { return !now.Before(x.expires) }

@@ -34,6 +34,7 @@ type Request struct {
 	ParentKey string `json:"parent_key,omitempty"` // that requested the temporary credentials
 	Session   string `json:"session,omitempty"`    // the name of their session
 	Subject   string `json:"subject,omitempty"`    // of their web identity
+	Console   bool   `json:"console,omitempty"`    // the request came through the web console
 
 	Reads bool `json:"-"` // it is to change nothing
 	Sets  bool `json:"-"` // it is to change a setting of a bucket

@@ -24,7 +24,7 @@ func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
 
 	twin, err := node.Open(t.Context(), node.Config{
 		DataDir: copied, Name: "node3", Seeds: []string{c.Addrs(1).Gossip, c.Addrs(2).Gossip, c.Addrs(3).Gossip}, Scheme: smallScheme,
-		ClientListen: "127.0.0.1:0", S3Listen: "off", PeerListen: "127.0.0.1:0", GossipListen: "127.0.0.1:0", AdminListen: "127.0.0.1:0",
+		ClientListen: "127.0.0.1:0", S3Listen: "off", ConsoleListen: "off", PeerListen: "127.0.0.1:0", GossipListen: "127.0.0.1:0", AdminListen: "127.0.0.1:0",
 		AccessKeyID: "test-key", SecretAccessKey: "test-secret", ClusterSecret: c.Secret,
 	})
 	c.Must(err)

@@ -1,0 +1,77 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/node/console"
+	"github.com/partstore/partstore/node/sts"
+)
+
+const defaultConsoleListen = "127.0.0.1:9001"
+
+// bindConsole binds the console's port. If the default port is in use, the node runs without a console.
+func (l *listeners) bindConsole(listen, byDefault string, log *slog.Logger) (err error) {
+	switch listen {
+	case "off":
+	case "auto":
+		if l.console, err = net.Listen("tcp", byDefault); err != nil {
+			log.Warn("the console is disabled because its default port is in use; set console_listen to another port, or to off", "addr", byDefault, "err", err)
+		}
+	default:
+		if l.console, err = net.Listen("tcp", listen); err != nil {
+			return fmt.Errorf("listen for console: %w", err)
+		}
+	}
+	return nil
+}
+
+// newConsole returns the web console, which calls the given S3 handler in process.
+func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
+	cfg := console.Config{
+		Sessions: sessions, IAM: n.iam,
+		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.serveAsLoad(s3API, w, r) }),
+		TLS: n.certificate != nil, BaseDomains: n.cfg.BaseDomains, TrustedProxies: n.proxies,
+		Node: n.cfg.Name, Version: version.String(), Logger: n.log,
+	}
+	cfg.URL, cfg.S3URL, _ = n.cfg.publicURLs() // Validate has checked them
+	if n.listeners.s3 != nil {
+		cfg.S3Port = n.listeners.port(n.listeners.s3)
+	}
+	return console.NewHandler(cfg)
+}
+
+// publicURLs returns ConsoleURL and S3URL in the form in which browsers send an origin.
+func (c Config) publicURLs() (consoleURL, s3URL string, err error) {
+	consoleURL, errConsole := parseOrigin("console_url", c.ConsoleURL)
+	s3URL, errS3 := parseOrigin("s3_url", c.S3URL)
+	if consoleURL != "" && consoleURL == s3URL {
+		return "", "", fmt.Errorf("console_url and s3_url are both %s, so uploaded pages could steal console sessions; give the console its own host name or port", s3URL)
+	}
+	return consoleURL, s3URL, errors.Join(errConsole, errS3)
+}
+
+func parseOrigin(setting, text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	invalid := fmt.Errorf("%s must be http:// or https:// with a host name, an optional port and no path, such as https://storage.example.com", setting)
+	u, err := url.Parse(strings.ToLower(text))
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(strings.ToLower(text), "/") != u.Scheme+"://"+u.Host {
+		return "", invalid
+	}
+	defaultPort, known := map[string]string{"http": "80", "https": "443"}[u.Scheme]
+	port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16)
+	if !known || err != nil || port == 0 {
+		return "", invalid
+	}
+	return u.Scheme + "://" + strings.TrimSuffix(net.JoinHostPort(u.Hostname(), strconv.FormatUint(port, 10)), ":"+defaultPort), nil
+}

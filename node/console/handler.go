@@ -1,0 +1,125 @@
+// Package console serves the web console: its static files, sign-in, and an API that passes requests
+// to the S3 and admin handlers in process. The console has no permissions of its own. It uses bearer
+// tokens and neither cookies nor CORS, so other sites cannot send requests as the user.
+package console
+
+import (
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/sts"
+)
+
+// Config configures the console. Sessions, IAM, S3 and Logger are required.
+type Config struct {
+	Sessions *sts.Service
+	IAM      *iam.Service
+	S3       http.Handler // from s3.NewHandler
+
+	// URL is the address of the console as browsers see it, without a trailing slash; "" if it is not set.
+	URL string
+
+	// S3URL is the same for the S3 API. If it is "", the console's host name is used with S3Port.
+	S3URL  string
+	S3Port uint16 // 0 if the S3 API is off
+	TLS    bool   // the node has a certificate
+
+	BaseDomains    []string // of the S3 API
+	TrustedProxies front.Proxies
+
+	Node, Version string // shown to users who are signed in
+	Logger        *slog.Logger
+}
+
+type handler struct {
+	Config
+	mux     *http.ServeMux
+	signIns limiter
+}
+
+// NewHandler returns the console.
+func NewHandler(cfg Config) http.Handler {
+	h := &handler{Config: cfg, mux: http.NewServeMux()}
+	h.mux.HandleFunc("/", h.serveFile)
+	h.public("/api/", func(http.ResponseWriter, *http.Request) error { return errNoRoute })
+	h.public("GET /api/config", h.getConfig)
+	h.public("POST /api/session", h.signIn)
+	h.public("GET /content", h.getContent)
+	h.private("GET /api/session", h.getSession)
+	h.private("/api/s3", h.callS3)
+	h.private("POST /api/ticket", h.issueTicket)
+	h.private("POST /api/share", h.share)
+	return h
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	protect(w.Header())
+	h.mux.ServeHTTP(w, r)
+}
+
+// protect sets the headers that keep a response from running, being cached or being embedded by
+// another site. Only the console's own files relax them.
+func protect(header http.Header) {
+	header.Set("Content-Security-Policy", "sandbox; default-src 'none'")
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("X-Frame-Options", "DENY")
+	header.Set("Cross-Origin-Resource-Policy", "same-origin")
+	header.Set("Referrer-Policy", "no-referrer")
+	header.Set("Cache-Control", "no-store")
+}
+
+// public adds a route that needs no session. If serve returns an error, it must not have responded.
+func (h *handler) public(pattern string, serve func(http.ResponseWriter, *http.Request) error) {
+	h.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		if err := serve(w, r); err != nil {
+			h.fail(w, r, err)
+		}
+	})
+}
+
+// private adds a route that needs a session.
+func (h *handler) private(pattern string, serve func(http.ResponseWriter, *http.Request, *sts.ConsoleSession) error) {
+	h.public(pattern, func(w http.ResponseWriter, r *http.Request) error {
+		token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+		if !ok {
+			return sts.ErrSessionEnded
+		}
+		session, err := h.Sessions.OpenConsoleSession(r.Context(), token)
+		if err != nil {
+			return err
+		}
+		return serve(w, r, session)
+	})
+}
+
+// client is the address that a request comes from.
+func (h *handler) client(r *http.Request) netip.Addr {
+	return h.TrustedProxies.Source(r.RemoteAddr, r.Header["X-Forwarded-For"])
+}
+
+// ServeStarting responds for a node that has not found its cluster yet.
+func ServeStarting(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Retry-After", "1")
+	w.Header().Set("Refresh", "3")
+	turnAway(w, r, refuse(http.StatusServiceUnavailable, "Starting", "The node is starting. %s", statusPageHint))
+}
+
+// ServeUnencrypted responds to a plain HTTP request on a TLS port.
+func ServeUnencrypted(w http.ResponseWriter, r *http.Request) {
+	turnAway(w, r, invalid("%s", front.TLSRequired))
+}
+
+// turnAway responds with JSON to the page's script, and with plain text to a person.
+func turnAway(w http.ResponseWriter, r *http.Request, why *refusal) {
+	protect(w.Header())
+	w.Header().Set("Connection", "close")
+	if strings.HasPrefix(r.URL.Path, "/api/") {
+		why.write(w)
+	} else {
+		http.Error(w, why.Message, why.status)
+	}
+}

@@ -1,0 +1,88 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/identity"
+	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/sts"
+)
+
+type provider struct {
+	Name string `json:"name"`
+}
+
+// getConfig tells the sign-in page what it can offer besides access keys.
+func (h *handler) getConfig(w http.ResponseWriter, _ *http.Request) error {
+	return writeJSON(w, http.StatusOK, map[string][]provider{"providers": {}})
+}
+
+// signIn exchanges an access key for a session.
+func (h *handler) signIn(w http.ResponseWriter, r *http.Request) error {
+	var sent struct {
+		AccessKey string `json:"access_key"`
+		SecretKey string `json:"secret_key"`
+	}
+	if err := readJSON(w, r, &sent); err != nil {
+		return err
+	}
+	if sent.AccessKey == "" || sent.SecretKey == "" {
+		return invalid("Enter an access key ID and its secret key.")
+	}
+	client := h.client(r)
+	if wait := h.signIns.take(client, time.Now()); wait > 0 {
+		seconds := int(wait/time.Second) + 1
+		w.Header().Set("Retry-After", strconv.Itoa(seconds))
+		return refuse(http.StatusTooManyRequests, "TooManyAttempts", "Too many failed sign-ins from your address. Try again in %d s.", seconds)
+	}
+	token, err := h.Sessions.SignIn(r.Context(), sent.AccessKey, sent.SecretKey)
+	switch {
+	case errors.Is(err, sts.ErrWrongSecret):
+		h.Logger.Warn("console sign-in failed", "client", client, "access_key", sent.AccessKey, "err", err)
+		return wrongCredentials(sent.AccessKey)
+	case errors.Is(err, sts.ErrUnknownKey): // the ID is not logged: it may be a secret in the wrong field
+		h.Logger.Warn("console sign-in failed", "client", client, "err", err)
+		return wrongCredentials(sent.AccessKey)
+	}
+	h.signIns.refund(client)
+	if err != nil {
+		return err
+	}
+	h.Logger.Info("console sign-in", "client", client, "access_key", sent.AccessKey)
+	return writeJSON(w, http.StatusOK, map[string]string{"token": token})
+}
+
+// wrongCredentials does not reveal whether the key exists.
+func wrongCredentials(keyID string) error {
+	message := "The access key ID or secret key is wrong, or the key is disabled or expired."
+	if strings.HasPrefix(keyID, identity.SessionKeyPrefix) {
+		message += " Temporary credentials cannot sign in."
+	}
+	return refuse(http.StatusForbidden, "InvalidCredentials", "%s", message)
+}
+
+// sessionInfo is what the page needs to know about its user and its node.
+type sessionInfo struct {
+	UserID    string    `json:"user_id"`
+	UserName  string    `json:"user_name"`
+	AccessKey string    `json:"access_key"` // empty for a web identity
+	Expires   time.Time `json:"expires"`
+	S3URL     string    `json:"s3_url"` // empty if the S3 API is off
+	Region    string    `json:"region"`
+	Node      string    `json:"node"`
+	Version   string    `json:"version"`
+
+	Can struct{} `json:"can"`
+}
+
+func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
+	return writeJSON(w, http.StatusOK, sessionInfo{
+		UserID: s.User.ID, UserName: cmp.Or(s.User.Name, s.User.ID), AccessKey: s.Key.ID, Expires: s.Expires.UTC(),
+		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version,
+	})
+}

@@ -1,0 +1,197 @@
+package sts
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/sealing"
+)
+
+// The console's sessions and tickets are sealed like session tokens, each for its own purpose.
+// Their text is the random ID, a dot and the token.
+
+const (
+	consoleDuration = 12 * time.Hour
+	ticketDuration  = 15 * time.Minute
+	consoleName     = "console" // the session name in the access log
+)
+
+// Errors of the console's sessions. Any other error means that this node cannot tell.
+var (
+	ErrUnknownKey    = errors.New("the access key is unknown or inactive")
+	ErrWrongSecret   = errors.New("wrong secret")
+	ErrSessionEnded  = errors.New("the token is invalid, expired or revoked")
+	ErrTokenTooLarge = errors.New("the token would be too large")
+)
+
+// ConsoleSession is a user who is signed in to the console, with their current permissions.
+type ConsoleSession struct {
+	// Credential has no secret. For an access key, it has exactly the permissions of that key.
+	Credential object.Credential
+	User       metadata.User
+	Key        metadata.AccessKey // zero for a web identity
+	Expires    time.Time
+
+	content *session
+}
+
+// Ticket names the object that a download URL is for.
+type Ticket struct {
+	Bucket    string `json:"b"`
+	Key       string `json:"k"`
+	VersionID string `json:"v,omitempty"`
+	ETag      string `json:"e"`
+}
+
+// Temporary is a set of temporary credentials for the S3 API.
+type Temporary struct {
+	AccessKeyID, Secret, Token string
+	Issued, Expires            time.Time
+}
+
+// SignIn returns the token of a console session for a permanent access key.
+func (s *Service) SignIn(ctx context.Context, keyID, secret string) (string, error) {
+	p, err := s.Principals.KeyPrincipal(ctx, keyID, iam.Linearizable)
+	sent, stored := sha256.Sum256([]byte(secret)), sha256.Sum256([]byte(p.Secret))
+	matches := subtle.ConstantTimeCompare(sent[:], stored[:]) == 1
+	switch {
+	case iam.Inactive(err):
+		return "", ErrUnknownKey
+	case err != nil:
+		return "", err
+	case !matches:
+		return "", ErrWrongSecret
+	}
+	x, err := s.newSession(p.User, request{sessionName: consoleName}, consoleDuration)
+	if err != nil {
+		return "", err
+	}
+	x.ParentKey, x.ParentDigest = p.Key.ID, keyDigest(p)
+	x.endBy(p.Key.Expires)
+	return s.sealForConsole(sealing.ConsoleSession, x)
+}
+
+// SignInWebIdentity returns the token of a console session for a verified web identity. The session
+// ends at the given time, unless that is zero, and after 12 hours or the role's maximum at the latest.
+func (s *Service) SignInWebIdentity(ctx context.Context, who WebIdentity, end time.Time) (string, error) {
+	x, err := s.newSession(who.Role, request{sessionName: consoleName}, min(consoleDuration, who.MaxDuration))
+	if err != nil {
+		return "", err
+	}
+	x.Subject, x.Claims = who.Subject, who.Claims
+	x.endBy(end)
+	if _, err = s.principal(ctx, x, iam.Linearizable); errors.Is(err, errRevokedToken) {
+		err = fmt.Errorf("%w: it is disabled or has just been changed", ErrAccessDenied)
+	}
+	if err != nil {
+		return "", err
+	}
+	return s.sealForConsole(sealing.ConsoleSession, x)
+}
+
+// OpenConsoleSession returns the session of a token from SignIn or SignInWebIdentity.
+func (s *Service) OpenConsoleSession(ctx context.Context, token string) (*ConsoleSession, error) {
+	return s.openForConsole(ctx, sealing.ConsoleSession, token)
+}
+
+// IssueTicket returns a token that stands for a session, but only for reading one object.
+func (s *Service) IssueTicket(c *ConsoleSession, t Ticket) (token string, expires time.Time, err error) {
+	x, err := s.derive(c, ticketDuration)
+	if err != nil {
+		return "", time.Time{}, err
+	}
+	x.endBy(c.Expires)
+	x.Ticket = t
+	token, err = s.sealForConsole(sealing.ConsoleTicket, x)
+	return token, x.expires, err
+}
+
+// OpenTicket returns the object of a ticket, and the session to authorize the download as.
+func (s *Service) OpenTicket(ctx context.Context, token string) (*ConsoleSession, Ticket, error) {
+	c, err := s.openForConsole(ctx, sealing.ConsoleTicket, token)
+	if err != nil {
+		return nil, Ticket{}, err
+	}
+	return c, c.content.Ticket, nil
+}
+
+// Delegate returns temporary credentials with the permissions of a console session, narrowed by a
+// policy. They expire no later than the session's access key or, for a web identity, the session.
+// The error is sealing.ErrNoKey if this node has no key-encryption key.
+func (s *Service) Delegate(c *ConsoleSession, name string, policy []byte, d time.Duration) (Temporary, error) {
+	x, err := s.derive(c, d)
+	if err != nil {
+		return Temporary{}, err
+	}
+	issued := x.expires.Add(-d)
+	x.Name, x.Policy = name, policy
+	if x.endBy(c.Key.Expires); x.ParentKey == "" {
+		x.endBy(c.Expires)
+	}
+	token, err := s.seal(sealing.SessionToken, x)
+	return Temporary{AccessKeyID: x.keyID, Secret: x.Secret, Token: token, Issued: issued, Expires: x.expires}, err
+}
+
+// derive returns a new session that is revoked together with c.
+func (s *Service) derive(c *ConsoleSession, d time.Duration) (*session, error) {
+	x, err := s.newSession(c.User, request{sessionName: consoleName}, d)
+	if err != nil {
+		return nil, err
+	}
+	from := c.content
+	x.ParentKey, x.ParentDigest, x.Subject, x.Claims = from.ParentKey, from.ParentDigest, from.Subject, from.Claims
+	return x, nil
+}
+
+func (s *Service) sealForConsole(purpose sealing.Purpose, x *session) (string, error) {
+	if err := s.Registry.Require(metadata.Version7); err != nil {
+		return "", err
+	}
+	x.Secret = "" // nothing is signed with it
+	token, err := s.seal(purpose, x)
+	if err != nil {
+		return "", err
+	}
+	return x.keyID + "." + token, nil
+}
+
+func (s *Service) openForConsole(ctx context.Context, purpose sealing.Purpose, text string) (*ConsoleSession, error) {
+	now, err := s.Principals.Now()
+	if err != nil {
+		return nil, err
+	}
+	id, token, _ := strings.Cut(text, ".")
+	x, err := s.open(purpose, id, token, now)
+	if err != nil { // also if the key has left the ring, because signing in again solves that
+		return nil, ErrSessionEnded
+	}
+	p, err := s.consolePrincipal(ctx, x, iam.Recent)
+	if errors.Is(err, ErrSessionEnded) { // the session may be newer than this node's copy of the registry
+		p, err = s.consolePrincipal(ctx, x, iam.Linearizable)
+	}
+	if err != nil {
+		return nil, err
+	}
+	credential := object.Credential{ID: x.ParentKey, Owner: x.User, Identity: p.Identity}
+	if x.ParentKey == "" {
+		credential = object.Credential{ID: x.keyID, Owner: x.User, Identity: p.Identity.ForSession(nil, x.Claims), Session: x.origin()}
+	}
+	return &ConsoleSession{Credential: credential, User: p.User, Key: p.Key, Expires: x.expires, content: x}, nil
+}
+
+func (s *Service) consolePrincipal(ctx context.Context, x *session, f iam.Freshness) (iam.Principal, error) {
+	p, err := s.principal(ctx, x, f)
+	if errors.Is(err, errRevokedToken) || err == nil && x.ParentKey != "" && !bytes.Equal(keyDigest(p), x.ParentDigest) {
+		err = ErrSessionEnded
+	}
+	return p, err
+}
