@@ -135,3 +135,8 @@ func (b *browser) submitKey(key accessKey) {
 	b.fill("Secret", key.secret)
 	b.press("Enter")
 }
+
+// console returns the URL of a node's console, ending in a slash.
+func (s *site) console(node int) string {
+	return "http://" + strings.Replace(s.Addrs(node).Console, "127.0.0.1", consoleHost, 1) + "/"
+}
