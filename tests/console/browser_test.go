@@ -34,7 +34,7 @@ var probe string
 // browser is one tab of a Chromium that reaches nothing but loopback. It speaks the DevTools
 // protocol over two pipes: messages of JSON that end with a zero byte.
 type browser struct {
-	t       *testing.T
+	t       testing.TB
 	to      *os.File
 	from    *os.File
 	answers *bufio.Reader
@@ -56,7 +56,7 @@ type object = map[string]any
 
 // startBrowser starts a browser that ends with the test. The test fails if a page throws an exception,
 // breaks its content security policy or requests anything from another host.
-func startBrowser(t *testing.T) *browser {
+func startBrowser(t testing.TB) *browser {
 	program, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("SKIPPED: there is no chromium; Debian has it in the package of that name")
@@ -119,7 +119,7 @@ func (b *browser) checkConduct() {
 
 // run runs a subtest in this browser.
 func (b *browser) run(name string, test func(*browser)) bool {
-	parent := b.t
+	parent := b.t.(*testing.T)
 	defer func() { b.t = parent }()
 	return parent.Run(name, func(t *testing.T) {
 		b.t = t

@@ -27,7 +27,7 @@ type site struct {
 }
 
 // startSite starts a cluster that ends with the test. Six nodes use 4+2.
-func startSite(t *testing.T, nodes int, configure ...func(*node.Config)) *site {
+func startSite(t testing.TB, nodes int, configure ...func(*node.Config)) *site {
 	t.Helper()
 	var scheme layout.Scheme
 	if nodes == 6 {
