@@ -14,11 +14,12 @@ import (
 	"github.com/partstore/partstore/node/sts"
 )
 
-// Config configures the console. Sessions, IAM, S3 and Logger are required.
+// Config configures the console. Sessions, IAM, S3, Admin and Logger are required.
 type Config struct {
 	Sessions *sts.Service
 	IAM      *iam.Service
 	S3       http.Handler // from s3.NewHandler
+	Admin    http.Handler // from admin.NewHandler
 
 	// URL is the address of the console as browsers see it, without a trailing slash; "" if it is not set.
 	URL string
@@ -53,6 +54,7 @@ func NewHandler(cfg Config) http.Handler {
 	h.private("/api/s3", h.callS3)
 	h.private("POST /api/ticket", h.issueTicket)
 	h.private("POST /api/share", h.share)
+	h.addAdminRoutes()
 	return h
 }
 

@@ -77,12 +77,18 @@ type sessionInfo struct {
 	Node      string    `json:"node"`
 	Version   string    `json:"version"`
 
-	Can struct{} `json:"can"`
+	Can        permissions `json:"can"`
+	LimitedKey bool        `json:"limited_key"` // it has a scope or an expiry
 }
 
 func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
+	actions, err := h.adminActions(r, s)
+	if err != nil {
+		return err
+	}
 	return writeJSON(w, http.StatusOK, sessionInfo{
 		UserID: s.User.ID, UserName: cmp.Or(s.User.Name, s.User.ID), AccessKey: s.Key.ID, Expires: s.Expires.UTC(),
 		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version,
+		Can: permissionsOf(actions), LimitedKey: len(s.Key.Scope) > 0 || !s.Key.Expires.IsZero(),
 	})
 }
