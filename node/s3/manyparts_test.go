@@ -82,16 +82,25 @@ func BenchmarkRange(b *testing.B) {
 	}
 	for api, ask := range map[string]func(request) answer{"S3": s.do, "QingStor": s.askQingStor} {
 		b.Run(api, func(b *testing.B) {
+			read := func(i, object, part int) {
+				header := []string{fmt.Sprintf("Range: bytes=%d-%d", part*size, part*size+1023)}
+				if a := ask(request{method: "GET", target: fmt.Sprintf("/bucket/%d-%d", i, object), header: header}); len(a.body) != 1024 {
+					b.Fatalf("%d %s", a.status, a.body)
+				}
+			}
+			// Writes bypass the page cache. Without this pass, most reads of the large object would
+			// go to the drive, and few reads of the small ones.
+			for i := range parts {
+				for n := range objects[i] * parts[i] {
+					read(i, n/parts[i], n%parts[i])
+				}
+			}
 			var spent [2]time.Duration
 			for b.Loop() {
 				for _, i := range []int{0, 1, 1, 0} {
 					spent[i] += cpuTime(b, func() {
 						for range 25 {
-							target, from := fmt.Sprintf("/bucket/%d-%d", i, rand.IntN(objects[i])), rand.IntN(parts[i])*size
-							header := []string{fmt.Sprintf("Range: bytes=%d-%d", from, from+1023)}
-							if a := ask(request{method: "GET", target: target, header: header}); len(a.body) != 1024 {
-								b.Fatalf("%d %s", a.status, a.body)
-							}
+							read(i, rand.IntN(objects[i]), rand.IntN(parts[i]))
 						}
 					})
 				}
