@@ -16,7 +16,7 @@ import (
 var errAuditFailed = errors.New("the registry audit found inconsistent rows; run partctl health")
 
 // auditPause is how many times its working time must pass from the start of one audit to the next.
-const auditPause = 100
+const auditPause = 200
 
 // Audit describes the latest check of all rows.
 type Audit struct {

@@ -141,8 +141,8 @@ func TestAuditsAreSpacedByTheirWork(t *testing.T) {
 	}{
 		{interval - 1, 0, false},
 		{interval, time.Second, true},
-		{99 * time.Minute, time.Minute, false},
-		{100 * time.Minute, time.Minute, true},
+		{199 * time.Minute, time.Minute, false},
+		{200 * time.Minute, time.Minute, true},
 	} {
 		if got := auditDue(tc.since, interval, tc.work); got != tc.due {
 			t.Errorf("%s after an audit that worked for %s: due is %t", tc.since, tc.work, got)

@@ -17,7 +17,7 @@ import (
 
 const (
 	lifecycleInterval = time.Hour // the shortest time between the starts of two passes
-	lifecycleSpacing  = 100       // a pass starts at most every so many times its working time
+	lifecycleSpacing  = 200       // a pass starts at most every so many times its working time
 	lifecyclePage     = 1000
 )
 
@@ -135,7 +135,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 }
 
 // passPeriod is the time from the start of a pass to the start of the next. It limits scanning to
-// 1% of a core, unless that would leave more than a day between passes.
+// 0.5% of a core, unless that would leave more than a day between passes.
 func passPeriod(worked time.Duration) time.Duration {
 	return min(max(lifecycleInterval, lifecycleSpacing*worked), day)
 }

@@ -327,7 +327,7 @@ func TestObjectsExpireDuringAnUpgrade(t *testing.T) {
 }
 
 func TestPassPeriod(t *testing.T) {
-	for worked, want := range map[time.Duration]time.Duration{0: time.Hour, 36 * time.Second: time.Hour, 3 * time.Minute: 5 * time.Hour, time.Hour: day} {
+	for worked, want := range map[time.Duration]time.Duration{0: time.Hour, 18 * time.Second: time.Hour, 3 * time.Minute: 10 * time.Hour, time.Hour: day} {
 		if got := passPeriod(worked); got != want {
 			t.Errorf("after %v of work: %v, want %v", worked, got, want)
 		}

@@ -68,9 +68,9 @@ type orphanRequest struct {
 
 const (
 	// idleFactor is how many times its working time passes between the starts of routine scans.
-	idleFactor = 100
+	idleFactor = 200
 	// maxRowTime bounds the working time that counts for a row or chunk. Without it, a stall of the
-	// machine during a short scan would delay the next by 100 times the stall.
+	// machine during a short scan would delay the next by 200 times the stall.
 	maxRowTime = 20 * time.Microsecond
 	// firstWalk is how long after the start the first walk begins at the latest. It gives the
 	// registry time to catch up, and the other nodes time to start.
