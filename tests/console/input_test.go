@@ -132,7 +132,7 @@ func (b *browser) download(action func()) (name string, content []byte) {
 // copied returns the text that an action copies. Plain HTTP has no clipboard API, so pages copy a selection.
 func (b *browser) copied(action func()) string {
 	b.t.Helper()
-	b.eval(`probe.copied = null; document.addEventListener('copy', event => setTimeout(text => probe.copied = text, 0,
+	b.eval(`probe.copied = null; window.addEventListener('copy', event => setTimeout(text => probe.copied = text, 0,
 		event.clipboardData.getData('text/plain') || getSelection().toString()), {once: true})`)
 	action()
 	b.await("probe.copied !== null")

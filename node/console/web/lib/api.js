@@ -34,9 +34,12 @@ function parseJSON(source) {
   }
 }
 
+// Parsing an empty response would make the browser build an error page, whose inline style violates the CSP.
+const xmlOf = request => request.responseText ? request.responseXML?.documentElement : undefined;
+
 // failure reads S3's XML errors, the console's JSON errors, and the pages of a proxy.
-function failure({status, responseXML, responseText}) {
-  const xml = responseXML?.documentElement, json = parseJSON(responseText);
+function failure(request) {
+  const {status} = request, xml = xmlOf(request), json = parseJSON(request.responseText);
   const fallback = {403: 'Access denied.', 404: 'Not found.', 413: 'The request is too large for the server or its proxy.'}[status];
   return new APIError(status, text(xml, 'Code') || json?.code || '',
     text(xml, 'Message') || json?.message || fallback || `The server responded with status ${status}.`);
@@ -59,7 +62,7 @@ function send(method, url, {headers = {}, body, signal, onProgress, timeout = de
     request.onerror = () => reject(new APIError(0, 'NetworkError', 'Cannot reach the server. Check your connection and try again.'));
     request.ontimeout = () => reject(new APIError(0, 'Timeout', 'The server did not respond in time.'));
     request.onload = () => {
-      const {status} = request, xml = request.responseXML?.documentElement;
+      const {status} = request, xml = xmlOf(request);
       if (status === 401 && token && token === sessionStorage.getItem(tokenKey)) dispatchEvent(new Event('signedout'));
       // A slow copy or completion reports its error after status 200.
       if (status >= 300 || xml?.localName === 'Error') return reject(failure(request));
