@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,7 +52,15 @@ func TestBackupOlderThanASplitLosesNothing(t *testing.T) {
 	c.WaitReady()
 	changeRepair(c, 1, metadata.RepairHurry)
 	awaitGroups(c, smallScheme, 64)
-	awaitSettled(c, func(s admin.Store) bool { return s.Slots >= 18 })
+	// Otherwise the restored cluster would plan the same moves again, and find every chunk in place.
+	isOld := func(s admin.Store) bool { return !strings.Contains(s.Dir, driveOf("")) }
+	for i := 1; i <= c.Nodes; i++ {
+		drives := nodeNamed(c, i, i).Stores
+		old := drives[slices.IndexFunc(drives, isOld)]
+		_, err := adminOf(c, i).DecideStore(t.Context(), admin.StoreDecision{Store: old.ID, Version: old.Version, Duty: "draining", Reason: "test", NoRoom: true})
+		c.Must(err)
+	}
+	awaitSettled(c, func(s admin.Store) bool { return isOld(s) == (s.Slots == 0) })
 	uploadWhole(t, c, others(3), "later", 99, 70_000) // its group is not in the backup
 	awaitChunks(c, smallScheme.Total()*(len(objects)+1))
 	for i := 1; i <= c.Nodes; i++ {
