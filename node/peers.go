@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net/url"
 	"os"
 	"slices"
 	"time"
@@ -112,6 +113,11 @@ func (n *Node) lookAtPeers(known []datadir.Peer) (peers []datadir.Peer) {
 func (n *Node) ownNames() []string {
 	c := n.cfg
 	names := append([]string{c.Name, c.Advertise, c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}, c.Seeds...)
+	for _, address := range []string{c.ConsoleURL, c.S3URL} {
+		if u, err := url.Parse(address); err == nil {
+			names = append(names, u.Host)
+		}
+	}
 	if host, err := os.Hostname(); err == nil {
 		names = append(names, host)
 	}

@@ -20,3 +20,26 @@ func (c serveConfig) warnOfMinIOKeys(log *slog.Logger, environ []string) {
 		}
 	}
 }
+
+// warnOfMinIOConsole warns about each of MinIO's console variables whose counterpart is not set.
+func (c serveConfig) warnOfMinIOConsole(log *slog.Logger, environ []string) {
+	listenSet := c.node.WithDefaults().ConsoleListen != "auto"
+	counterparts := map[string]struct {
+		key string
+		set bool
+	}{
+		"MINIO_BROWSER":              {"console_listen", listenSet},
+		"MINIO_CONSOLE_ADDRESS":      {"console_listen", listenSet},
+		"MINIO_BROWSER_REDIRECT_URL": {"console_url", c.node.ConsoleURL != ""},
+		"MINIO_SERVER_URL":           {"s3_url", c.node.S3URL != ""},
+	}
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		ours, known := counterparts[name]
+		// The image always sets console_listen, so being set is not enough here.
+		stillOn := name == "MINIO_BROWSER" && value == "off" && c.node.ConsoleListen != "off"
+		if known && value != "" && (!ours.set || stillOn) {
+			log.Warn(name + " is ignored; set " + envName(ours.key) + " instead")
+		}
+	}
+}

@@ -54,3 +54,24 @@ func TestBucketsAreValidated(t *testing.T) {
 		}
 	}
 }
+
+func TestMinIOConsoleVariablesAreNotIgnoredSilently(t *testing.T) {
+	for _, tc := range []struct {
+		variable string
+		ours     node.Config
+		advice   string
+	}{
+		{"MINIO_BROWSER=off", node.Config{ConsoleListen: ":9001"}, "PARTSTORE_CONSOLE_LISTEN"},
+		{"MINIO_BROWSER=off", node.Config{ConsoleListen: "off"}, ""},
+		{"MINIO_CONSOLE_ADDRESS=:9090", node.Config{}, "PARTSTORE_CONSOLE_LISTEN"},
+		{"MINIO_BROWSER_REDIRECT_URL=https://console.example.com", node.Config{}, "PARTSTORE_CONSOLE_URL"},
+		{"MINIO_SERVER_URL=https://s3.example.com", node.Config{}, "PARTSTORE_S3_URL"},
+		{"MINIO_SERVER_URL=https://s3.example.com", node.Config{S3URL: "https://s3.example.com"}, ""},
+	} {
+		var log strings.Builder
+		serveConfig{node: tc.ours}.warnOfMinIOConsole(slog.New(slog.NewTextHandler(&log, nil)), []string{tc.variable})
+		if !strings.Contains(log.String(), tc.advice) || tc.advice == "" && log.Len() > 0 {
+			t.Errorf("%s: log %q, want %q", tc.variable, log.String(), tc.advice)
+		}
+	}
+}

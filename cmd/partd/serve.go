@@ -55,6 +55,7 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 		cfg.Logger.Warn("check this setting: " + warning)
 	}
 	c.warnOfMinIOKeys(cfg.Logger, environ)
+	c.warnOfMinIOConsole(cfg.Logger, environ)
 	cfg.Greet = newGreeter(cmd.OutOrStdout(), environ).greet
 	var current atomic.Pointer[node.Node]
 	open := func(ctx context.Context) (*node.Node, error) {

@@ -192,10 +192,15 @@ func (c *Cluster) Start(i int) error {
 	}
 	cmd := exec.Command(p.partd, "serve", "--name", p.name, "--data-dir", c.DataDir(i),
 		"--client-listen", p.client, "--peer-listen", p.peer, "--gossip-listen", p.gossip, "--admin-listen", p.admin)
-	if speaksS3(p.partd) {
+	cmd.Env, cmd.Stdout, cmd.Stderr = c.envOf(i), log, log
+	// Earlier releases refuse these settings, and later ones would take the default ports without them.
+	help, _ := exec.Command(p.partd, "serve", "--help").Output() // a program without help has neither
+	if bytes.Contains(help, []byte("--s3-listen")) {
 		cmd.Args = append(cmd.Args, "--s3-listen", p.s3)
 	}
-	cmd.Env, cmd.Stdout, cmd.Stderr = c.envOf(i), log, log
+	if bytes.Contains(help, []byte("--console-listen")) {
+		cmd.Env = slices.Insert(cmd.Env, 0, "PARTSTORE_CONSOLE_LISTEN=off") // first, so that Env and Own override it
+	}
 	start := cmd.Start
 	if c.cfg.Network != nil {
 		start = func() error { return c.cfg.Network.Start(i, cmd) }
@@ -220,13 +225,6 @@ func (c *Cluster) envOf(i int) []string {
 		env = append(env, c.cfg.Own(i)...)
 	}
 	return env
-}
-
-// speaksS3 reports whether a program has that setting: those of earlier releases do not,
-// and one that has it would take a port of everybody's.
-func speaksS3(partd string) bool {
-	help, _ := exec.Command(partd, "serve", "--help").Output() // who has no help has no setting
-	return bytes.Contains(help, []byte("--s3-listen"))
 }
 
 // Use has node i run another program from its next start on.

@@ -1,0 +1,4 @@
+package console
+
+// Operations lets the tests check that they cover every allowed operation.
+var Operations = operations
