@@ -80,12 +80,22 @@ export async function api(method, path, {query, body, ...options} = {}) {
   return parseJSON(response.text);
 }
 
+// The admin API words its errors for a terminal, as in "refused: the root user cannot be deleted".
+function rethrowAsSentence(error) {
+  if (error instanceof APIError) {
+    const message = error.message.replace(/^(invalid request|refused|forbidden): (the policy was rejected: )?/, '');
+    error.message = message.replace(/^[a-z]+ /, word => word[0].toUpperCase() + word.slice(1)).replace(/\.?$/, '.');
+  }
+  throw error;
+}
+
 // admin calls the admin API, such as admin('GET', 'v1/keys').
-export const admin = (method, path, options) => api(method, `admin/${path}`, options);
+export const admin = (method, path, options) => api(method, `admin/${path}`, options).catch(rethrowAsSentence);
 
 // adminText is admin with JSON text as the body and the result, for documents that parsing could change.
-export const adminText = async (method, path, {query, ...options}) =>
-  (await send(method, withQuery(`api/admin/${path}`, query), {headers: {'Content-Type': 'application/json'}, ...options})).text;
+export const adminText = (method, path, {query, ...options}) =>
+  send(method, withQuery(`api/admin/${path}`, query), {headers: {'Content-Type': 'application/json'}, ...options})
+    .then(response => response.text, rethrowAsSentence);
 
 // s3 makes an S3 request, such as s3('GET', {bucket, query: {versioning: ''}, signal}). See send for the other options
 // and the result. A Blob or typed array is sent unchanged. Any other body is sent as text, with its checksum.

@@ -11,7 +11,7 @@ import policies from './policies.js';
 import users from './users.js';
 
 const parts = new Map([
-  ['keys', ['Access keys', keys]],
+  ['keys', ['Keys', keys]],
   ['users', ['Users', users]],
   ['groups', ['Groups', groups]],
   ['policies', ['Policies', policies]],
@@ -43,6 +43,7 @@ export default function access(view) {
   const links = [...parts].filter(([id]) => permitted(id)).map(([id, [label]]) => [id, label, href('access', {tab: id})]);
   const [label, render] = parts.get(tab);
   view.setTitle(label);
+  view.root.classList.add('access');
   fill(view.root,
     pageHeader({title: 'Access'}),
     links.length > 0 && tabs('Access', links, tab),

@@ -11,11 +11,11 @@ import {confirmChange, filteredList, loadUsers, nameOf, userHref} from './shared
 
 const status = key => key.disabled ? badge('Disabled', 'warn') : key.expired ? badge('Expired', 'bad') : badge('Active', 'good');
 const expiry = key => key.expires ? time(key.expires) : el('span.muted', 'Never');
-const description = key => key.configured ? 'Root key from the node settings' : key.description;
+const description = key => key.configured ? 'From the node settings' : key.description;
 
 function permissions(key) {
   if (!key.bucket) return key.scope ? 'Custom scope' : 'Same as the user';
-  return [accessLabels.get(key.access), el('p.muted', userText(key.prefix ? `${key.bucket}/${key.prefix}` : key.bucket))];
+  return [accessLabels.get(key.access), el('p.muted.scope', userText(key.prefix ? `${key.bucket}/${key.prefix}` : key.bucket))];
 }
 
 const ownKeyWarning = (key, session) => key.id === session.access_key && notice('warn', 'You signed in with this key, so you will be signed out.');

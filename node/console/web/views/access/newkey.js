@@ -32,6 +32,7 @@ function showSecret(key, session) {
       `export AWS_ACCESS_KEY_ID=${shellWord(key.id)}`, `export AWS_SECRET_ACCESS_KEY=${shellWord(key.secret)}`,
     ].join('\n'), 'Copy settings'),
     el('div.actions.end', button('Done', () => dialog.close(), {kind: 'primary'})));
+  return dialog.closed;
 }
 
 // createKey asks for the user only if it has users and no owner.
@@ -69,6 +70,6 @@ export async function createKey({users, owner, session, signal, reload}) {
     el('div.fields', field('Expires', lifetime), dateField));
   const key = await sent?.catch(() => undefined); // the form showed the error
   if (!key || signal.aborted) return;
+  await showSecret(key, session);
   await reload();
-  showSecret(key, session);
 }
