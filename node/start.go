@@ -212,7 +212,7 @@ func (n *Node) serveClients() {
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	})
 	n.s3.speak(sts.Route(stsAPI, s3API))
-	n.console.speak(n.newConsole(sessions, s3API))
 	n.objects = objects
+	n.console.speak(n.newConsole(sessions, s3API))
 	n.servesClients.Store(true)
 }

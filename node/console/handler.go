@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -20,6 +21,10 @@ type Config struct {
 	IAM      *iam.Service
 	S3       http.Handler // from s3.NewHandler
 	Admin    http.Handler // from admin.NewHandler
+
+	// Objects and Usage summarize buckets. Both are required.
+	Objects *object.Service
+	Usage   UsageRegistry
 
 	// URL is the address of the console as browsers see it, without a trailing slash; "" if it is not set.
 	URL string
@@ -52,6 +57,7 @@ func NewHandler(cfg Config) http.Handler {
 	h.public("GET /content", h.getContent)
 	h.private("GET /api/session", h.getSession)
 	h.private("/api/s3", h.callS3)
+	h.private("GET /api/buckets", h.getBuckets)
 	h.private("POST /api/ticket", h.issueTicket)
 	h.private("POST /api/share", h.share)
 	h.addAdminRoutes()
