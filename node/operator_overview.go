@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -41,10 +42,12 @@ func (o operator) Look(ctx context.Context) (look admin.Look, err error) {
 	asked.Go(func() { // who is silent shows in Nodes
 		figures, _ = question[struct{}, nodeFigures]{serviceFigures, o.handleFigures, statusTimeout}.askAll(ctx, o.Node, o.everybody(), struct{}{})
 	})
+	asked.Go(func() { look.Stored = o.totalUsage(ctx) })
 	topology, _ := o.registry.LocalTopology()
 	look.Nodes = o.nodesIn(ctx, topology)
 	asked.Wait()
 	look.Status = o.status(topology, look.Nodes)
+	look.S3URL = o.s3Endpoint()
 	var chunks int64
 	for _, f := range figures {
 		chunks += f.Chunks
@@ -59,6 +62,43 @@ func (o operator) Look(ctx context.Context) (look admin.Look, err error) {
 		}
 	}
 	return look, nil
+}
+
+// s3Endpoint returns the URL at which clients reach this node's S3 API, or "" if that is off.
+func (n *Node) s3Endpoint() string {
+	host, port, err := net.SplitHostPort(n.Addrs().S3)
+	if err != nil {
+		return ""
+	}
+	if _, public, _ := n.cfg.publicURLs(); public != "" {
+		return public
+	}
+	if self, ok := n.gossip.Member(n.id); ok && net.ParseIP(host).IsUnspecified() {
+		host = self.Host
+	}
+	if n.certificate != nil {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return "http://" + net.JoinHostPort(host, port)
+}
+
+// totalUsage adds up the counters of the buckets. It returns nil if the registry does not respond soon.
+func (n *Node) totalUsage(ctx context.Context) *admin.Stored {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	buckets, err := n.registry.Usages(ctx)
+	if err != nil {
+		return nil
+	}
+	var all admin.Stored
+	for _, b := range buckets {
+		all.Objects += b.Objects
+		all.Bytes += b.Bytes
+		all.NoncurrentObjects += b.NoncurrentObjects
+		all.NoncurrentBytes += b.NoncurrentBytes
+		all.UploadBytes += b.UploadBytes
+	}
+	return &all
 }
 
 // growth expects new objects to take as many bytes of chunks as those there are: between one

@@ -15,10 +15,10 @@ func newOverview(e *env) *cobra.Command {
 	return e.watched(&cobra.Command{
 		Use:   "overview",
 		Short: "Show health, space, background work and latency at a glance",
-		Long: `Show the same summary as the web console: health, fault tolerance, parts by the
+		Long: `Show the same summary as the status page: health, fault tolerance, parts by the
 number of chunks they can lose, when the drives will be full, the progress of
-background work, and request latency. To open the console, point a browser at
-the admin API address.`,
+background work, and request latency. To open the status page, point a browser
+at the admin API address.`,
 		Example: `  partctl overview
   partctl overview --watch`,
 		Args: exactly(),
@@ -43,7 +43,11 @@ func printOverview(w io.Writer, o admin.Overview) {
 			t.AppendRow(row("parts", fmt.Sprintf("%d can lose %d of their chunks", c.Parts, c.Spare)))
 		}
 	}
-	t.AppendRow(row("space", fmt.Sprintf("%s of %s free; %s", size(o.Space.FreeBytes), size(o.Space.CapacityBytes), forecast(o.Space))))
+	if o.Stored != nil {
+		t.AppendRow(row("objects", fmt.Sprintf("%d, %s in total", o.Stored.Objects, size(o.Stored.Bytes))))
+	}
+	t.AppendRow(row("space", fmt.Sprintf("%s of %s free", size(o.Space.FreeBytes), size(o.Space.CapacityBytes))))
+	t.AppendRow(row("forecast", o.Space.Forecast()))
 	if o.Status.Usable != nil {
 		t.AppendRow(row("usable", usable(o.Status.Usable)))
 	}
@@ -51,21 +55,13 @@ func printOverview(w io.Writer, o admin.Overview) {
 		t.AppendRow(row("work", howFar(work)))
 	}
 	a := o.Answers
+	if load := o.Throughput; len(load.ByMinute) > 0 { // earlier releases do not report it
+		t.AppendRow(row("throughput", fmt.Sprintf("%s/s in, %s/s out", size(int64(load.BytesIn)), size(int64(load.BytesOut)))))
+	}
 	t.AppendRow(row("reads", answerTimes(a.Reads, a.Minutes)))
 	t.AppendRow(row("writes", answerTimes(a.Writes, a.Minutes)))
 	t.AppendRow(row("failed", fmt.Sprintf("%d in %d minutes", a.Failed, a.Minutes)))
 	t.Render()
-}
-
-func forecast(s admin.Space) string {
-	lately := age(time.Duration(s.Seconds) * time.Second)
-	switch {
-	case s.Seconds == 0:
-		return "growth is not known yet"
-	case s.DaysToFull == nil:
-		return "no growth in the last " + lately
-	}
-	return fmt.Sprintf("full in %.1f days, at %s a day (measured over the last %s)", *s.DaysToFull, size(s.BytesPerDay), lately)
 }
 
 func howFar(w admin.Work) string {

@@ -23,6 +23,8 @@ tests:
       - {expr: 'count(ALERTS{alertname="PartstoreClientsFail",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="PartstoreAnswersSlow",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="PartstoreLeaderChanges",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
+      # A forecast of a week needs hours of history.
+      - {expr: 'count(ALERTS{alertname="PartstoreFullInAWeek",alertstate="firing"}) or vector(0)', eval_time: 5h40m, exp_samples: [{value: 0}]}
       - {expr: 'count(ALERTS{alertname="PartstoreFullInAWeek",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="PartstoreNotHealed",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="PartstoreNotRead",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}

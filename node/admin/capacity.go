@@ -83,9 +83,9 @@ func (s *Status) capacityLimit() string {
 }
 
 func byteSize(n int64) string {
-	size, unit := float64(n)/(1<<20), 0
-	for ; size >= 1024 && unit < len("MGTP")-1; unit++ {
+	size, unit := float64(n)/(1<<10), 0
+	for ; size >= 1024 && unit < len("KMGTP")-1; unit++ {
 		size /= 1024
 	}
-	return fmt.Sprintf("%.1f %ciB", size, "MGTP"[unit])
+	return fmt.Sprintf("%.1f %ciB", size, "KMGTP"[unit])
 }

@@ -52,12 +52,13 @@ type Space struct {
 	CapacityBytes int64 `json:"capacity_bytes"`
 	FreeBytes     int64 `json:"free_bytes"`
 	Growth
-	DaysToFull     *float64  `json:"days_to_full"` // null: it does not grow, or that is not known
+	DaysToFull     *float64  `json:"days_to_full"` // null: it does not grow, or the history is too short to tell
 	Fullest        *StoreRef `json:"fullest"`
 	FullestPercent int       `json:"fullest_percent"`
 }
 
-func space(nodes []Node, growth Growth) Space {
+// space bases the forecast on the free space that the scheme can use, if that is known.
+func space(nodes []Node, growth Growth, usable *Usable) Space {
 	all := Space{Growth: growth}
 	for _, n := range nodes {
 		for _, s := range n.Stores {
@@ -70,19 +71,12 @@ func space(nodes []Node, growth Growth) Space {
 			}
 		}
 	}
-	if growth.BytesPerDay > 0 {
-		days := float64(all.FreeBytes) / float64(growth.BytesPerDay)
-		all.DaysToFull = &days
+	free := all.FreeBytes
+	if usable != nil {
+		free = usable.RawFreeBytes
 	}
+	all.DaysToFull = growth.daysToFill(free)
 	return all
-}
-
-// within bases the forecast on the free space that the scheme can use.
-func (s Space) within(u *Usable) Space {
-	if u != nil && s.DaysToFull != nil {
-		s.DaysToFull = new(float64(u.RawFreeBytes) / float64(s.BytesPerDay))
-	}
-	return s
 }
 
 // Answers is how clients were served in the last minutes, by the nodes that answer now.

@@ -26,14 +26,20 @@ type Look struct {
 	Work    []Work // but for the scrub, of which Nodes tell
 	Minutes traffic.Minutes
 	Growth  Growth
+	Stored  *Stored // nil if the registry did not respond
+	S3URL   string
 }
 
-// Overview is the cluster at a glance: what the console shows.
+// Overview is the cluster at a glance: what the console and the status page show.
 type Overview struct {
 	Time    time.Time `json:"time"`
 	Summary string    `json:"summary"` // one sentence
 	// FaultTolerance is what Status.FaultTolerance returns.
 	FaultTolerance string `json:"fault_tolerance,omitempty"`
+	// Forecast is what Space.Forecast returns.
+	Forecast string `json:"forecast,omitempty"`
+	// S3URL is the S3 endpoint of the responding node; "" if its S3 API is off.
+	S3URL string `json:"s3_url,omitempty"`
 
 	Status  Status  `json:"status"`
 	Zones   []Zone  `json:"zones"`
@@ -41,6 +47,10 @@ type Overview struct {
 	Space   Space   `json:"space"`
 	Answers Answers `json:"answers"`
 	Events  []Event `json:"events"` // the last ones, oldest first
+
+	Nodes      []NodeSummary `json:"nodes"`
+	Stored     *Stored       `json:"stored"` // null without quorum
+	Throughput Throughput    `json:"throughput"`
 }
 
 // Zone is the nodes of a zone, or of a rack in one.
@@ -96,10 +106,12 @@ func (l Look) overview(events []Event, now time.Time) Overview {
 	l.Status.Assess()
 	l.Status.date(events)
 	nodes := Present(l.Nodes)
+	summaries, drives := summarize(nodes, l.Status.Reasons), space(nodes, l.Growth, l.Status.Usable)
 	return Overview{
-		Time: now.UTC(), Summary: l.Status.summary(), Status: l.Status, Zones: zones(nodes, l.Status.Reasons),
-		Work: list(slices.Concat(l.Work, scrubbing(nodes, now))), Space: space(nodes, l.Growth).within(l.Status.Usable), Answers: answers(&l.Minutes),
-		Events: list(events[max(0, len(events)-overviewEvents):]), FaultTolerance: l.Status.FaultTolerance(),
+		Time: now.UTC(), Summary: l.Status.summary(), Status: l.Status, Zones: zones(summaries),
+		Work: list(slices.Concat(l.Work, scrubbing(nodes, now))), Space: drives, Answers: answers(&l.Minutes),
+		Events: list(events[max(0, len(events)-overviewEvents):]), FaultTolerance: l.Status.FaultTolerance(), Forecast: drives.Forecast(),
+		S3URL: l.S3URL, Nodes: summaries, Stored: l.Stored, Throughput: throughput(&l.Minutes, now),
 	}
 }
 
@@ -133,7 +145,7 @@ func (s *Status) consequence() string {
 	return "all data can be read"
 }
 
-func zones(nodes []Node, reasons []Reason) []Zone {
+func summarize(nodes []Node, reasons []Reason) []NodeSummary {
 	named := map[NodeRef]string{} // by the worst finding about it
 	for _, r := range slices.Backward(reasons) {
 		for _, n := range r.Nodes {
@@ -142,9 +154,17 @@ func zones(nodes []Node, reasons []Reason) []Zone {
 			}
 		}
 	}
+	all := make([]NodeSummary, len(nodes))
+	for i, n := range nodes {
+		all[i] = n.summary(named[n.Ref()])
+	}
+	return all
+}
+
+func zones(nodes []NodeSummary) []Zone {
 	in := map[string][]NodeBrief{}
 	for _, n := range nodes {
-		in[n.Zone] = append(in[n.Zone], n.brief(named[n.Ref()]))
+		in[n.Zone] = append(in[n.Zone], n.NodeBrief)
 	}
 	all := make([]Zone, 0, len(in))
 	for _, name := range slices.Sorted(maps.Keys(in)) {

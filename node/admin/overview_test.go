@@ -1,6 +1,12 @@
 package admin
 
-import "testing"
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/node/traffic"
+)
 
 // The sentence must never promise more than the worst part has.
 func TestTheSummary(t *testing.T) {
@@ -32,10 +38,65 @@ func TestOnlyDrivesThatTakeChunksHaveSpace(t *testing.T) {
 		{Name: "node1", Stores: []Store{store(StoreUp, "in", 750), store(StoreUp, "draining", 900), store(StoreFenced, "in", 900)}},
 		{Name: "node2", Stores: []Store{store(StoreUp, "in", 250), store(StoreUp, "in", -1)}},
 	}
-	if s := space(nodes, Growth{BytesPerDay: 100}); s.CapacityBytes != 2000 || *s.DaysToFull != 10 || s.Fullest.Node.Name != "node2" || s.FullestPercent != 75 {
+	if s := space(nodes, Growth{BytesPerDay: 100, Seconds: daySeconds}, nil); s.CapacityBytes != 2000 || *s.DaysToFull != 10 || s.Fullest.Node.Name != "node2" || s.FullestPercent != 75 {
 		t.Errorf("%+v", s)
 	}
-	if s := space(nodes, Growth{BytesPerDay: -100}); s.DaysToFull != nil {
+	if s := space(nodes, Growth{BytesPerDay: -100, Seconds: daySeconds}, nil); s.DaysToFull != nil {
 		t.Errorf("what shrinks is full in %v days", *s.DaysToFull)
+	}
+}
+
+func TestAForecastNeedsHistoryInProportion(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, tc := range []struct {
+		history        time.Duration
+		perDay, free   int64 // GiB
+		want           string
+		wantDaysToFull bool
+	}{
+		{0, 0, 30, "No forecast yet: it needs an hour of history.", false},
+		{8 * time.Minute, 1, 30, "No forecast yet: it needs an hour of history.", false},
+		{8 * time.Minute, 1000, 1, "No forecast yet: it needs an hour of history.", false},
+		{time.Hour, 24, 6, "Full in 6 hours at 24.0 GiB a day, measured over the last 60 minutes.", true},
+		{8 * time.Hour, 1, 30, "Not full within 10 days at 1.0 GiB a day, measured over the last 8 hours.", false},
+		{day, 1, 30, "Full in 30 days at 1.0 GiB a day, measured over the last 24 hours.", true},
+		{14 * day, 1, 5000, "Not full within 420 days at 1.0 GiB a day, measured over the last 14 days.", false},
+		{3 * day, -1, 30, "Usage has not grown in the last 3 days.", false},
+	} {
+		s := space(nil, Growth{BytesPerDay: tc.perDay << 30, Seconds: tc.history.Seconds()}, &Usable{RawFreeBytes: tc.free << 30})
+		if got := s.Forecast(); got != tc.want || (s.DaysToFull != nil) != tc.wantDaysToFull {
+			t.Errorf("%+v: %q, days_to_full %v", tc, got, s.DaysToFull)
+		}
+		if tc.perDay > 0 {
+			s.DaysToFull = new(float64(tc.free) / float64(tc.perDay))
+			if got := s.Forecast(); got != tc.want {
+				t.Errorf("%+v from an earlier release: %q", tc, got)
+			}
+		}
+	}
+}
+
+func TestThroughputCountsOnlyTheTimeThatHasPassed(t *testing.T) {
+	var hour traffic.Minutes
+	for i := range hour {
+		hour[i] = traffic.Minute{Requests: 120, BytesIn: 6000, BytesOut: 600}
+	}
+	hour[0].Requests, hour[59] = 6000, traffic.Minute{Requests: 60, BytesIn: 3000, BytesOut: 300}
+	got := throughput(&hour, time.Date(2026, 1, 1, 12, 0, 29, 0, time.UTC))
+	if got.Load != (Load{Requests: 2, BytesIn: 100, BytesOut: 10}) || len(got.ByMinute) != 60 || got.ByMinute[0].Requests != 100 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestADriveHasOneState(t *testing.T) {
+	var got []string
+	for _, d := range (Node{Stores: []Store{
+		{State: StoreUp, Duty: "in"}, {State: StoreUp, Duty: "in", Full: true}, {State: StoreUp, Duty: "draining", Full: true},
+		{State: StoreDown, Duty: "draining"}, {State: StoreFenced, Duty: "in"}, {State: StoreDown, Duty: "out"},
+	}}).summary("").Drives {
+		got = append(got, d.State)
+	}
+	if want := []string{"up", "full", "draining", "down", "fenced", "out"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -11,6 +11,11 @@ type Minute struct {
 	Reads  Times `json:"reads,omitempty"` // Request.Answer of those that went well
 	Writes Times `json:"writes,omitempty"`
 	Failed int64 `json:"failed,omitempty"` // by the cluster's fault
+
+	// These count every request that ended in the minute, whatever its result.
+	Requests int64 `json:"requests,omitempty"`
+	BytesIn  int64 `json:"bytes_in,omitempty"`
+	BytesOut int64 `json:"bytes_out,omitempty"`
 }
 
 // Merge adds another minute.
@@ -18,6 +23,9 @@ func (m *Minute) Merge(other Minute) {
 	m.Reads.Merge(other.Reads)
 	m.Writes.Merge(other.Writes)
 	m.Failed += other.Failed
+	m.Requests += other.Requests
+	m.BytesIn += other.BytesIn
+	m.BytesOut += other.BytesOut
 }
 
 // Minutes are an hour, oldest first. The last one is not over.
@@ -35,7 +43,11 @@ func (h *Hour) Add(r *Request) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.advance()
-	switch m := &h.minutes[len(h.minutes)-1]; {
+	m := &h.minutes[len(h.minutes)-1]
+	m.Requests++
+	m.BytesIn += r.BytesIn
+	m.BytesOut += r.BytesOut
+	switch {
 	case r.failed():
 		m.Failed++
 	case r.Code != "" || r.Answer == 0: // a refusal is quick, and says nothing of the cluster

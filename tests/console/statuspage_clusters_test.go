@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -57,8 +58,9 @@ func well(nodes, zones int) *cluster {
 		}
 		c.look.Nodes = append(c.look.Nodes, admin.Node{
 			ID: layout.NewNodeID(), Name: fmt.Sprintf("node%d", i+1), Zone: zone, Alive: true, AppliedIndex: new(uint64), Role: admin.RoleVoter,
+			Addresses: admin.Addresses{Peer: fmt.Sprintf("10.0.%d.%d:7071", (i+1)/256, (i+1)%256)},
 			Stores: []admin.Store{{
-				State: admin.StoreUp, Duty: "in", Slots: 32, CapacityBytes: 16 << 40, FreeBytes: 5 << 40,
+				State: admin.StoreUp, Duty: "in", Dir: "/mnt/drive1", Slots: 32, CapacityBytes: 16 << 40, FreeBytes: 5 << 40,
 				Scrub: &admin.Scrub{Began: time.Now().Add(-48 * time.Hour), Read: 2000, Total: 7000},
 			}},
 		})
@@ -72,11 +74,14 @@ func well(nodes, zones int) *cluster {
 		Margins: admin.Margins{BySpare: []admin.SpareCount{{Spare: -1}, {Spare: 0}, {Spare: 1}, {Spare: 2, Parts: parts}}},
 	}
 	c.look.Growth = admin.Growth{BytesPerDay: int64(nodes) * (5 << 40) / 210, Seconds: 14 * 86400}
+	c.look.Stored, c.look.S3URL = &admin.Stored{Objects: 803_112, Bytes: 44 << 40}, "https://s3.example.com"
 	rnd := rand.New(rand.NewPCG(1, 1))
 	for minute := range c.look.Minutes {
+		m := &c.look.Minutes[minute]
+		m.Requests, m.BytesIn, m.BytesOut = 200, rnd.Int64N(1<<30), rnd.Int64N(4<<30)
 		for range 100 {
-			c.look.Minutes[minute].Reads.Add(0.004 * rnd.ExpFloat64())
-			c.look.Minutes[minute].Writes.Add(0.005 + 0.01*rnd.ExpFloat64())
+			m.Reads.Add(0.004 * rnd.ExpFloat64())
+			m.Writes.Add(0.005 + 0.01*rnd.ExpFloat64())
 		}
 	}
 	c.happened(26*time.Hour, "key-changed", `create key user="usr-backup" id="PK7Q2M" (token "on-call", from 192.0.2.7)`)
@@ -106,10 +111,17 @@ func (c *cluster) without(down ...int) *cluster {
 	return c
 }
 
+// young has grown for eight minutes, at a rate that would fill it in 30 days.
+func young() *cluster {
+	c := well(6, 3)
+	c.look.Growth = admin.Growth{BytesPerDay: 1 << 40, Seconds: 8 * 60}
+	return c
+}
+
 func leaderless() *cluster {
 	c := well(6, 3).without(1, 2, 3)
 	c.look.Nodes[0].Role = admin.RoleVoter
-	c.look.Status.Survives = "nothing"
+	c.look.Status.Survives, c.look.Stored = "nothing", nil
 	c.look.Status.Leader, c.look.Minutes[59].Failed = nil, 812
 	return c
 }
@@ -117,6 +129,7 @@ func leaderless() *cluster {
 func thousand() *cluster {
 	c := well(1000, 24).without(217, 640, 641)
 	c.look.Nodes[99].Stores[0].Duty = "draining"
+	c.look.Nodes[99].Stores = slices.Repeat(c.look.Nodes[99].Stores, 8)
 	c.look.Status.Slow = []admin.NodeRef{c.look.Nodes[899].Ref()}
 	return c
 }
@@ -126,6 +139,7 @@ const markup = `<img/src="x"/onerror="document.title='taken'"><script>alert(1)</
 func hostile() *cluster {
 	c := well(6, 3)
 	c.look.Nodes[3].Name, c.look.Nodes[3].Zone = markup, markup
+	c.look.Nodes[2].Stores[0].Dir = markup
 	c.happened(time.Hour, markup, markup)
 	return c.without(4)
 }

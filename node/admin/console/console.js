@@ -118,19 +118,16 @@ function parts({status}) {
     el('li', pair(name(step.spare), el(step.parts ? 'strong' : 'span', number(step.parts))), bar(tone(step.spare), step.parts / total))));
 }
 
-function space({space, status}) {
+function space({space, status, stored, forecast}) {
   const shown = status.usable ?? space; // usable is absent while the cluster forms
   const used = shown.capacity_bytes - shown.free_bytes, share = used / shown.capacity_bytes || 0;
-  const days = space.days_to_full, lately = `the last ${span(space.growth_seconds)}`;
-  let forecast = el('p.aside', space.growth_seconds ? `Usage has not grown in ${lately}.` : 'The growth rate is not known yet.');
-  if (days !== null) {
-    forecast = el('p', el(days < 14 ? 'strong.warn' : 'strong', `Full in ${days > 3650 ? 'more than 10 years' : span(86400 * days)}`),
-      el('span.aside', ` at ${size(space.growth_bytes_per_day)} a day, measured over ${lately}`));
-  }
+  const days = space.days_to_full;
   return el('div.rows',
     el('div', pair([el('strong.figure', percent(share)), ` of ${size(shown.capacity_bytes)}${status.usable ? ' usable' : ''}`], `${size(shown.free_bytes)} free`),
       bar(share >= 0.9 ? 'bad' : share >= 0.8 ? 'warn' : 'good', share)),
-    forecast,
+    stored && el('p', el('strong', number(stored.objects)), stored.objects === 1 ? ' object, ' : ' objects, ',
+      el('strong', size(stored.bytes + stored.noncurrent_bytes)), ' stored'),
+    days === null ? el('p.aside', forecast) : el('p', el(days < 14 ? 'strong.warn' : 'strong', forecast)),
     status.usable && el('p.aside', `The drives have ${size(space.free_bytes)} of ${size(space.capacity_bytes)} free before redundancy.`),
     space.fullest && el('p.aside', `The fullest drive is on ${space.fullest.node.name}: ${space.fullest_percent}%.`));
 }
@@ -174,7 +171,12 @@ function offline({name, last_address: address, last_seen: seen, drives}) {
     drives.length > 0 && `, drives ${drives.map(drive => drive.dir ?? drive.id).join(', ')}`);
 }
 
-function nodes({zones, status}) {
+function locate({name, address, drives}) {
+  const drive = d => `${d.name} (${d.state === 'up' && d.free_bytes >= 0 ? `${size(d.free_bytes)} free` : d.state}, ${size(d.capacity_bytes)} in total)`;
+  return el('li', el('strong', name), ` ${address || 'address unknown'} `, el('span.aside', drives.map(drive).join(', ')));
+}
+
+function nodes({zones, status, nodes}) {
   const all = zones.flatMap(zone => zone.nodes), few = all.length <= namedNodes;
   const worst = few ? [] : all.filter(node => node.state !== 'up').sort((a, b) => rank(a) - rank(b));
   const more = worst.length > worstNodes && el('li', `and ${number(worst.length - worstNodes)} more`);
@@ -183,6 +185,7 @@ function nodes({zones, status}) {
     el('div', worst.length > 0 && el('ul.names', worst.slice(0, worstNodes).map(nodeName), more)),
     el('ul.aside', (status.offline ?? []).slice(0, worstNodes).map(offline)),
     el('div.zones', zones.map(one => zone(one, few))),
+    few ? el('ul.locations', nodes.map(locate)) : el('details.locations', el('summary', 'Addresses and drives'), el('ul', nodes.map(locate))),
   ];
 }
 
@@ -194,8 +197,10 @@ function answerTimes(name, {requests, p50, p99, p99_by_minute: minutes}) {
     peak > 0 && [graphic('chart busy', minutes.length, minutes.map(column)), el('p.aside', `p99 over the last hour, peak ${latency(peak)}`)]);
 }
 
-function answers({answers: {reads, writes, failed, minutes}}) {
-  return el('ul.rows', answerTimes('Reads', reads), answerTimes('Writes', writes),
+function answers({answers: {reads, writes, failed, minutes}, throughput}) {
+  return el('ul.rows',
+    el('li', pair('Throughput', [el('strong', `${size(throughput.bytes_in)}/s`), ' in · ', el('strong', `${size(throughput.bytes_out)}/s`), ' out'])),
+    answerTimes('Reads', reads), answerTimes('Writes', writes),
     el('li', `Last ${minutes} min: ${number(reads.requests + writes.requests)} served, `, el(failed ? 'strong.bad' : 'span', `${number(failed)} failed`)));
 }
 
@@ -218,6 +223,7 @@ function show(overview) {
   fill('tolerance', overview.fault_tolerance && `Fault tolerance: ${overview.fault_tolerance}`);
   fill('findings', status.reasons.length > 0 && el('ul', status.reasons.map((reason, i) => finding(reason, time, i === 0))));
   for (const [id, card] of Object.entries({parts, space, work, nodes, answers, events})) fill(id, card(overview));
+  fill('endpoint', overview.s3_url && ['S3 endpoint: ', el('code', overview.s3_url)]);
   fill('origin', `cluster ${status.cluster_id} · scheme ${status.scheme} · version ${status.version} · seen by ${status.node.name} at ${clock(time)}`);
   $('cards').className = '';
   $('cards').hidden = false;
@@ -241,6 +247,7 @@ function askForToken(sentence) {
   say('idle', 'Locked', sentence);
   fill('tolerance');
   fill('findings');
+  fill('endpoint');
   fill('origin');
   $('cards').hidden = $('logout').hidden = true;
   $('login').hidden = false;

@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// Stored is what all buckets hold. Sizes are those of the objects, without redundancy.
+type Stored struct {
+	Objects           int64 `json:"objects"` // current versions
+	Bytes             int64 `json:"bytes"`
+	NoncurrentObjects int64 `json:"noncurrent_objects"`
+	NoncurrentBytes   int64 `json:"noncurrent_bytes"`
+	UploadBytes       int64 `json:"upload_bytes"` // in incomplete multipart uploads
+}
+
+// Load is the client traffic of the nodes that respond now, per second. A request counts when it ends.
+type Load struct {
+	Requests float64 `json:"requests"`
+	BytesIn  float64 `json:"bytes_in"`
+	BytesOut float64 `json:"bytes_out"`
+}
+
+// Throughput is the recent Load.
+type Throughput struct {
+	Load            // the mean of the last Answers.Minutes minutes
+	ByMinute []Load `json:"by_minute"` // of an hour, oldest first; the last minute is still being counted
+}
+
+func throughput(hour *traffic.Minutes, now time.Time) Throughput {
+	perSecond := func(m traffic.Minute, seconds float64) Load {
+		return Load{Requests: float64(m.Requests) / seconds, BytesIn: float64(m.BytesIn) / seconds, BytesOut: float64(m.BytesOut) / seconds}
+	}
+	var t Throughput
+	var recent traffic.Minute
+	for i, m := range hour {
+		t.ByMinute = append(t.ByMinute, perSecond(m, 60))
+		if i >= len(hour)-answerMinutes {
+			recent.Merge(m)
+		}
+	}
+	t.Load = perSecond(recent, float64(60*(answerMinutes-1)+now.Second()+1))
+	return t
+}
+
+// NodeSummary is a node with its address and drives.
+type NodeSummary struct {
+	NodeBrief
+	Zone     string         `json:"zone"`
+	Address  string         `json:"address"`            // of its peer listener; the last known one if it is down
+	LastSeen time.Time      `json:"last_seen,omitzero"` // only if it is down
+	Version  string         `json:"version"`            // "" if it could not be asked
+	Drives   []DriveSummary `json:"drives"`
+}
+
+// DriveSummary is a drive's state and size.
+type DriveSummary struct {
+	Name          string `json:"name"`  // its directory, or its ID if that is not known
+	State         string `json:"state"` // up, full, fenced, down, draining, out or dead
+	CapacityBytes int64  `json:"capacity_bytes"`
+	FreeBytes     int64  `json:"free_bytes"` // -1 if unknown
+}
+
+func (n Node) summary(finding string) NodeSummary {
+	sum := NodeSummary{
+		NodeBrief: n.brief(finding), Zone: n.Zone, Address: cmp.Or(n.Addresses.Peer, n.LastAddress),
+		LastSeen: n.LastSeen, Version: n.Version, Drives: []DriveSummary{},
+	}
+	for _, s := range n.Stores {
+		state := cmp.Or(
+			when(s.Duty == "out" || s.Duty == "dead", s.Duty),
+			when(s.State != StoreUp, string(s.State)),
+			when(s.Duty == "draining", s.Duty),
+			when(s.Full, "full"),
+			string(StoreUp),
+		)
+		sum.Drives = append(sum.Drives, DriveSummary{
+			Name: cmp.Or(s.Dir, s.ID.String()), State: state, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes,
+		})
+	}
+	return sum
+}
