@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo prepare up down smoke generate ci help
+.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci help
 
 ## build: build everything into bin/
 build:
@@ -77,6 +77,10 @@ down:
 ## smoke: up, one upload of three parts, kill a node, read it back
 smoke:
 	@scripts/smoke
+
+## screenshot: retake the README's screenshot on six nodes, after TRAFFIC (default 10m) of uploads and downloads
+screenshot:
+	@go test ./tests/console -count=1 -timeout 0 -run TestReadmeScreenshot -readme-traffic $(or $(TRAFFIC),10m)
 
 ## generate: everything in the repository that is generated
 generate:

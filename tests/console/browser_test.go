@@ -273,11 +273,10 @@ func (b *browser) awaitNoText(text string) {
 // open loads a page, even if only the fragment of its URL differs from the current one.
 func (b *browser) open(address string) {
 	b.t.Helper()
-	b.eval("window.left = true")
-	var loaded struct{ LoaderID string }
-	b.call("Page.navigate", object{"url": address}, &loaded)
-	if loaded.LoaderID == "" {
-		b.call("Page.reload", object{}, nil)
+	if b.eval(js("window.left = true; new URL(%s).href.split('#')[0] === location.href.split('#')[0]", address)) == "true" {
+		b.eval(js("history.pushState(null, '', %s); location.reload()", address))
+	} else {
+		b.call("Page.navigate", object{"url": address}, nil)
 	}
 	b.await("!window.left && document.title.includes('·')")
 }

@@ -1,0 +1,67 @@
+// The figures of the cluster view. Each function takes the overview.
+
+import {el, userText, visible} from '../../lib/dom.js';
+import {count, dateTime, duration, number, size} from '../../lib/format.js';
+import {badge, facts, meter, notice, stat} from '../../lib/ui.js';
+
+export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+export const shorten = text => visible(text.length > 240 ? `${text.slice(0, 240)}…` : text);
+
+const percent = share => `${Math.floor(100 * share)}%`;
+const pair = (left, right) => el('p.pair', el('span', left), ' ', el('span', right));
+const usedShare = space => 1 - space.free_bytes / space.capacity_bytes || 0;
+
+export function spaceMeter(label, space) {
+  const share = usedShare(space);
+  return meter(label, share, share >= 0.9 ? 'bad' : share >= 0.8 ? 'warn' : 'info');
+}
+
+export function headline({stored, status, space, nodes}) {
+  const usable = status.usable ?? space; // usable is absent while the cluster forms
+  const active = nodes.filter(node => node.state !== 'retired');
+  const drives = active.flatMap(node => node.drives).filter(drive => !['out', 'dead'].includes(drive.state));
+  const up = items => number(items.filter(item => item.state !== 'down').length);
+  const unknown = label => stat(label, '–', el('p.hint', 'The registry did not respond'));
+  return [
+    stored ? stat('Objects', number(stored.objects), el('p.hint', count(stored.noncurrent_objects, 'older version'))) : unknown('Objects'),
+    stored ? stat('Data stored', size(stored.bytes + stored.noncurrent_bytes), el('p.hint', 'Before redundancy')) : unknown('Data stored'),
+    stat('Usable capacity', size(usable.capacity_bytes), el('p.hint', `${size(usable.free_bytes)} free`)),
+    stat('Nodes up', `${up(active)} of ${number(active.length)}`, el('p.hint', `${up(drives)} of ${count(drives.length, 'drive')} up`)),
+  ];
+}
+
+export function capacity({space, status, stored, forecast}) {
+  const usable = status.usable ?? space, [data, parity] = status.scheme.split('+').map(Number);
+  const used = status.stores.down + status.stores.fenced > 0 ? 'used or offline' : 'used';
+  return [
+    el('div', pair(el('strong', `${percent(usedShare(usable))} ${used}`), `${size(usable.free_bytes)} free`),
+      spaceMeter('Usable capacity that is not free', usable)),
+    space.days_to_full !== null && space.days_to_full < 14 ? notice('warn', forecast) : el('p', forecast),
+    facts([
+      data > 0 && ['Scheme', `${status.scheme}: ${number(data)} data and ${count(parity, 'parity chunk')}`],
+      ['Raw space', `${size(space.free_bytes)} free of ${size(space.capacity_bytes)}`],
+      space.fullest && ['Fullest drive', [`${space.fullest_percent}%, on `, userText(space.fullest.node.name)]],
+      stored && ['Older versions', size(stored.noncurrent_bytes)],
+      stored && ['Incomplete uploads', size(stored.upload_bytes)],
+    ]),
+  ];
+}
+
+function job({what, unit, done, left, seconds_left: seconds, paused}) {
+  const share = done / (done + left) || 0, end = seconds === null ? '' : `, about ${duration(seconds)}`;
+  return el('div', pair([capital(what), ' ', paused && badge('Paused', 'warn')], el('strong', percent(share))),
+    meter(capital(what), share, paused ? 'warn' : 'info'),
+    el('p.hint', `${unit === 'bytes' ? size(left) : `${number(left)} ${unit}`} left${paused ? '' : end}`));
+}
+
+export const work = overview => [
+  overview.work.every(({kind}) => kind === 'scrub') && el('p.muted', 'Nothing is being healed or moved.'),
+  overview.work.map(job),
+];
+
+const event = ({time, age_seconds: age, kind, node, reason}) => el('li',
+  el('time.muted', {datetime: time, title: dateTime(time)}, `${duration(age)} ago`), ' ',
+  el('p', el('strong', capital(visible(kind).replaceAll('-', ' '))), ' ', node && [userText(node.name), ' '], el('span.muted', shorten(reason))));
+
+export const events = overview =>
+  overview.events.length > 0 ? el('ul.events', overview.events.toReversed().map(event)) : el('p.muted', 'No events yet.');
