@@ -90,7 +90,7 @@ export class Transfer {
     }
   }
 
-  // refuseExisting finds a conflict before the bytes are sent. It only saves time: If-None-Match decides.
+  // refuseExisting finds a conflict before the bytes are sent. If-None-Match covers an object that appears later.
   async refuseExisting() {
     if (!this.job.replace && await this.head()) throw new APIError(412, 'PreconditionFailed', 'The object already exists.');
   }
@@ -128,12 +128,10 @@ export class Transfer {
   async sendWhole() {
     const {job, signal} = this;
     try {
-      if (job.size > MiB) await this.refuseExisting();
+      await this.refuseExisting();
       const headers = {...this.contentType, ...this.condition, [checksumHeader]: await checksum(job.file, signal)};
-      await this.retry(() => this.sendBody({body: job.file, headers, signal}).catch(error => {
-        job.maybeStored ||= signal.aborted || isTransient(error);
-        throw error;
-      }));
+      job.maybeStored = true; // even without a visible failure: browsers silently repeat a request on a broken connection
+      await this.retry(() => this.sendBody({body: job.file, headers, signal}));
     } catch (error) {
       if (error.status !== 412 || !job.maybeStored || !await this.isStored()) throw error;
     }
