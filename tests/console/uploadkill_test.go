@@ -1,0 +1,106 @@
+package console
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/partstore/partstore/internal/load/processes"
+)
+
+var uploadMiB = flag.Int("upload-mib", 1024, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")
+
+// startPartdProcesses starts six partd processes with 4+2, and returns them with the console URL of node 1.
+func startPartdProcesses(b *browser) (*processes.Cluster, string) {
+	t := b.t
+	partd := filepath.Join(t.TempDir(), "partd")
+	if out, err := exec.Command("go", "build", "-o", partd, "github.com/partstore/partstore/cmd/partd").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	// The port must stay free while its node restarts, so it is below the range of outgoing connections.
+	var port int
+	for port = 21000; ; port++ {
+		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			l.Close()
+			break
+		} else if port == 22000 {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	cluster, err := processes.Start(ctx, processes.Config{
+		Partd: partd, Dir: t.TempDir(), Env: []string{"PARTSTORE_SCHEME=4+2"},
+		Own: func(i int) []string {
+			if i > 1 {
+				return []string{"PARTSTORE_CONSOLE_LISTEN=off"}
+			}
+			return []string{fmt.Sprintf("PARTSTORE_CONSOLE_LISTEN=127.0.0.1:%d", port)}
+		},
+	})
+	b.must(err)
+	t.Cleanup(func() { cluster.Close() })
+	return cluster, fmt.Sprintf("http://%s:%d/", consoleHost, port)
+}
+
+func TestUploadSurvivesReloadAndKilledNodes(t *testing.T) {
+	b := startBrowser(t)
+	cluster, console := startPartdProcesses(b)
+	key := accessKey{cluster.AccessKeyID, cluster.SecretAccessKey}
+	store := uploadTarget{b, cluster.S3(1), key, ""}
+	store.do("PUT", "/files", io.Discard)
+	size := int64(*uploadMiB) << 20
+	file, quarter := b.randomFile("big.bin", size), int(size/uploadPartSize/4)
+	stopAfter := func(n int) { b.blockParts(n+1, n+2, n+3) }
+
+	stopAfter(quarter)
+	b.signIn(console+"#/objects?bucket=files", key)
+	b.pickFiles("Upload files", file)
+	id, before := store.awaitParts("big.bin", quarter)
+	b.reload()
+	b.awaitText("1 file interrupted")
+	reloaded := len(b.requests)
+
+	// Each kill comes when the next part has been stored, while the parts after it are being sent.
+	stopAfter(2 * quarter)
+	b.pickFiles("Resume", file)
+	store.awaitParts("big.bin", quarter+1)
+	b.must(cluster.Kill(1))
+	b.awaitText("Retrying")
+	b.must(cluster.Start(1))
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	b.must(cluster.WaitReady(ctx))
+	store.awaitParts("big.bin", 2*quarter)
+
+	// The second node stays down. It is the leader, unless that serves the console.
+	client, err := cluster.Admin(1)
+	b.must(err)
+	status, err := client.Status(t.Context())
+	b.must(err)
+	victim := 2
+	for i := 3; i <= cluster.Nodes(); i++ {
+		if status.Leader != nil && status.Leader.Name == fmt.Sprintf("node%d", i) {
+			victim = i
+		}
+	}
+	stopAfter(3 * quarter)
+	if sameID, _ := store.awaitParts("big.bin", 2*quarter+1); sameID != id {
+		t.Errorf("upload %s was replaced by %s", id, sameID)
+	}
+	b.must(cluster.Kill(victim))
+	b.blockParts()
+
+	b.awaitText("1 file uploaded", fmt.Sprintf("%d MiB reused", len(before)*uploadPartSize>>20))
+	if sent := b.partsRequested(reloaded); slices.ContainsFunc(before, func(n int) bool { return slices.Contains(sent, n) }) {
+		t.Errorf("parts %v were stored before the reload, and parts %v were sent after it", before, sent)
+	}
+	store.expectFile("big.bin", file)
+	store.awaitNoUploads()
+}
