@@ -35,7 +35,7 @@ func TestUpload(t *testing.T) {
 	}{
 		{"folders", uploadTest.folders}, {"conflicts", uploadTest.conflicts}, {"cancel", uploadTest.cancelling},
 		{"changed", uploadTest.changedFile}, {"vanished", uploadTest.vanishedUpload}, {"refusals", uploadTest.refusals},
-		{"session", uploadTest.endedSession}, {"lost", uploadTest.lostResponses},
+		{"session", uploadTest.endedSession}, {"lost", uploadTest.lostResponses}, {"tabs", uploadTest.twoTabs},
 	} {
 		b.run(test.name, func(b *browser) {
 			u := uploadTest{b, s, uploadTarget{b, "http://" + s.Addrs(1).S3, rootKey, test.name + "/"}}
@@ -106,7 +106,7 @@ func (u uploadTest) folders() {
 		u.t.Errorf("index.html has the type %q", got)
 	}
 
-	u.click("Clear finished")
+	u.click("Close uploads")
 	u.awaitNoText("124 files uploaded")
 	u.pickFiles("Upload folder", filepath.Join(root, "a"))
 	u.awaitText("1 file uploaded")
@@ -139,7 +139,7 @@ func (u uploadTest) conflicts() {
 	u.store.expectFile("conflicts/big.bin", big)
 
 	// An object that appears during the upload is kept too.
-	u.click("Clear finished")
+	u.click("Close uploads")
 	u.blockParts(2)
 	u.pickFiles("Upload files", u.randomFile("late.bin", uploadPartSize+1), files[0])
 	u.store.awaitParts("conflicts/late.bin", 1)
@@ -228,6 +228,19 @@ func (u uploadTest) vanishedUpload() {
 	u.pickFiles("Upload files", file) // this resumes too
 	u.awaitText("1 file uploaded", "no longer has the earlier parts")
 	u.store.expectFile("vanished/big.bin", file)
+}
+
+func (u uploadTest) twoTabs() {
+	const offered = "other.document.body.textContent.includes('1 file interrupted')"
+	file := u.randomFile("big.bin", 2*uploadPartSize+1)
+	u.interrupt(file)
+	u.call("Runtime.evaluate", object{"expression": "void (window.other = open(location.href))", "userGesture": true}, nil)
+	defer u.eval("other.close()")
+	u.await(offered)
+	u.call("Page.bringToFront", object{}, nil)
+	u.pickFiles("Resume", file)
+	u.await("!" + offered)
+	u.awaitText("1 file uploaded", "32 MiB reused")
 }
 
 func (u uploadTest) refusals() {

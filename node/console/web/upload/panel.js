@@ -28,11 +28,13 @@ const title = el('h2'), totals = el('div.upload-totals'), question = el('div.upl
 const list = el('ul'), more = el('p.upload-more.muted'), announcer = el('p.sr-only', {role: 'status'});
 const retryAll = button('Retry failed', () => [...queue.jobs].filter(canRetry).forEach(queue.restart), {kind: 'small'});
 const cancelAll = button('Cancel all', queue.cancelAll, {kind: 'small'});
-const clear = button('Clear finished', () => [...queue.jobs].filter(queue.isFinished).forEach(queue.remove), {kind: 'small'});
+const clearFinished = () => [...queue.jobs].filter(queue.isFinished).forEach(queue.remove);
+const clear = button('Clear finished', clearFinished, {kind: 'small'});
+const close = button('Close uploads', clearFinished, {kind: 'quiet', icon: 'close', iconOnly: true});
 const footer = el('footer.actions', retryAll, cancelAll, clear);
 const details = el('div.upload-details', question, el('div.upload-list', list, more), footer);
 const toggle = button('Upload details', () => expand(details.hidden), {kind: 'quiet', icon: 'down', iconOnly: true});
-const panel = el('section.uploads', {'aria-label': 'Uploads', hidden: true}, el('header', title, toggle), totals, details);
+const panel = el('section.uploads', {'aria-label': 'Uploads', hidden: true}, el('header', title, toggle, close), totals, details);
 
 const rows = new Map(); // by job, so that a row keeps the focus
 let samples = []; // of [time, bytesSent]
@@ -161,7 +163,9 @@ function paint() {
   paintRows(by);
   retryAll.hidden = !by.failed.some(canRetry);
   cancelAll.hidden = active.length === 0;
-  clear.hidden = by.done.length + by.skipped.length + by.cancelled.length === 0;
+  const finished = by.done.length + by.skipped.length + by.cancelled.length;
+  close.hidden = finished < queue.jobs.size;
+  clear.hidden = finished === 0 || !close.hidden;
   footer.hidden = retryAll.hidden && cancelAll.hidden && clear.hidden;
   toggle.classList.toggle('attention', trouble.length > 0);
 

@@ -72,7 +72,9 @@ export class Transfer {
   }
 
   async retry(attempt, signal = this.signal) {
-    const result = await retry(attempt, signal, error => { this.job.retrying = error.message; });
+    const result = await retry(attempt, signal, error => {
+      this.job.retrying = error.code === 'NetworkError' ? 'Cannot reach the server.' : error.message;
+    });
     this.job.retrying = '';
     return result;
   }
@@ -113,6 +115,7 @@ export class Transfer {
       bytesSent += Math.max(bytes - counted, 0);
       job.sent += bytes - counted;
       counted = bytes;
+      if (bytes > 0) job.retrying = '';
     };
     try {
       const response = await put({...this.target, ...request, onProgress: count});
