@@ -260,6 +260,8 @@ func (u uploadTest) refusals() {
 	u.signIn(u.site.console(1)+u.route(), u.site.newUser("reader", "readonly"))
 	u.pickFiles("Upload files", small, big)
 	u.awaitText("2 files failed", "You do not have permission to upload")
+	u.click("Discard failed")
+	u.awaitNoText("2 files failed")
 }
 
 func (u uploadTest) endedSession() {

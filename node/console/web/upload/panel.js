@@ -26,12 +26,14 @@ const canRetry = job => job.state === 'failed' && job.file;
 
 const title = el('h2'), totals = el('div.upload-totals'), question = el('div.upload-question');
 const list = el('ul'), more = el('p.upload-more.muted'), announcer = el('p.sr-only', {role: 'status'});
-const retryAll = button('Retry failed', () => [...queue.jobs].filter(canRetry).forEach(queue.restart), {kind: 'small'});
+const forAll = (test, action) => () => [...queue.jobs].filter(test).forEach(action);
+const retryAll = button('Retry failed', forAll(canRetry, queue.restart), {kind: 'small'});
+const discardAll = button('Discard failed', forAll(job => job.state === 'failed', queue.remove), {kind: 'small'});
 const cancelAll = button('Cancel all', queue.cancelAll, {kind: 'small'});
-const clearFinished = () => [...queue.jobs].filter(queue.isFinished).forEach(queue.remove);
+const clearFinished = forAll(queue.isFinished, queue.remove);
 const clear = button('Clear finished', clearFinished, {kind: 'small'});
 const close = button('Close uploads', clearFinished, {kind: 'quiet', icon: 'close', iconOnly: true});
-const footer = el('footer.actions', retryAll, cancelAll, clear);
+const footer = el('footer.actions', retryAll, discardAll, cancelAll, clear);
 const details = el('div.upload-details', question, el('div.upload-list', list, more), footer);
 const toggle = button('Upload details', () => expand(details.hidden), {kind: 'quiet', icon: 'down', iconOnly: true});
 const panel = el('section.uploads', {'aria-label': 'Uploads', hidden: true}, el('header', title, toggle, close), totals, details);
@@ -74,7 +76,7 @@ function status(job) {
     case 'queued': return `Waiting · ${size(job.size)}`;
     case 'running': return job.retrying ? `Retrying: ${job.retrying}` : `${size(job.sent)} of ${size(job.size)}${reused}`;
     case 'conflict': return 'An object with this name already exists.';
-    case 'interrupted': return `Interrupted · ${size(job.size)}. To resume, choose the same file again.`;
+    case 'interrupted': return `${size(job.size)} · To resume, choose the same file again.`;
     case 'failed': return job.error;
     case 'done': return `Uploaded · ${size(job.size)}${reused}`;
     case 'skipped': return 'Skipped. The existing object was kept.';
@@ -162,11 +164,12 @@ function paint() {
   paintQuestion(by);
   paintRows(by);
   retryAll.hidden = !by.failed.some(canRetry);
+  discardAll.hidden = by.failed.length < 2;
   cancelAll.hidden = active.length === 0;
   const finished = by.done.length + by.skipped.length + by.cancelled.length;
   close.hidden = finished < queue.jobs.size;
   clear.hidden = finished === 0 || !close.hidden;
-  footer.hidden = retryAll.hidden && cancelAll.hidden && clear.hidden;
+  footer.hidden = [...footer.children].every(control => control.hidden);
   toggle.classList.toggle('attention', trouble.length > 0);
 
   const focused = document.activeElement;
