@@ -46,7 +46,7 @@ func TestClusterView(t *testing.T) {
 	b, s := startBrowser(t), startSite(t, 1)
 	b.run("one node", func(b *browser) {
 		b.signIn(s.console(1)+"#/cluster", rootKey)
-		b.awaitText("The node is up", "Objects 0", "Nodes up 1 of 1", "A drive failure will lose data.")
+		b.awaitText("The node is up", "Objects 0", "Nodes up 1 of 1", "A drive failure will lose data.", "Scheme One copy")
 		b.checkView("cluster-single")
 	})
 	b.run("without permission", func(b *browser) {
@@ -103,7 +103,7 @@ func TestClusterView(t *testing.T) {
 	})
 	b.run("marks stale figures", func(b *browser) {
 		show(&cluster{err: fmt.Errorf("node is starting: %w", admin.ErrUnavailable)})
-		b.awaitText("Out of date", "node is starting", "Nodes up 5 of 6")
+		b.awaitText("Out of date", "Node is starting", "Nodes up 5 of 6")
 		b.checkView("cluster-stale")
 		b.reload()
 		b.awaitText("Temporarily unavailable")

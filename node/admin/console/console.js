@@ -185,7 +185,8 @@ function nodes({zones, status, nodes}) {
     el('div', worst.length > 0 && el('ul.names', worst.slice(0, worstNodes).map(nodeName), more)),
     el('ul.aside', (status.offline ?? []).slice(0, worstNodes).map(offline)),
     el('div.zones', zones.map(one => zone(one, few))),
-    few ? el('ul.locations', nodes.map(locate)) : el('details.locations', el('summary', 'Addresses and drives'), el('ul', nodes.map(locate))),
+    nodes.flatMap(node => node.drives).length <= namedNodes ? el('ul.locations', nodes.map(locate))
+      : el('details.locations', el('summary', 'Addresses and drives'), el('ul', nodes.map(locate))),
   ];
 }
 

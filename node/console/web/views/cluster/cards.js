@@ -32,13 +32,14 @@ export function headline({stored, status, space, nodes}) {
 
 export function capacity({space, status, stored, forecast}) {
   const usable = status.usable ?? space, [data, parity] = status.scheme.split('+').map(Number);
+  const oneCopy = status.reasons.some(reason => reason.code === 'no_redundancy') && status.stores.total === 1;
   const used = status.stores.down + status.stores.fenced > 0 ? 'used or offline' : 'used';
   return [
     el('div', pair(el('strong', `${percent(usedShare(usable))} ${used}`), `${size(usable.free_bytes)} free`),
       spaceMeter('Usable capacity that is not free', usable)),
     space.days_to_full !== null && space.days_to_full < 14 ? notice('warn', forecast) : el('p', forecast),
     facts([
-      data > 0 && ['Scheme', `${status.scheme}: ${number(data)} data and ${count(parity, 'parity chunk')}`],
+      data > 0 && ['Scheme', oneCopy ? 'One copy, until you add a drive' : `${status.scheme} (${data} data, ${parity} parity)`],
       ['Raw space', `${size(space.free_bytes)} free of ${size(space.capacity_bytes)}`],
       space.fullest && ['Fullest drive', [`${space.fullest_percent}%, on `, userText(space.fullest.node.name)]],
       stored && ['Older versions', size(stored.noncurrent_bytes)],
