@@ -21,8 +21,9 @@ import (
 // patience bounds every wait; it is no claim about speed.
 var patience = 3 * time.Minute
 
-func init() {
+func TestMain(m *testing.M) {
 	flag.DurationVar(&patience, "patience", patience, "fail a wait after this `duration`")
+	m.Run()
 }
 
 // consoleHost resolves to loopback in the browser. Unlike localhost, it is not a secure context.
@@ -270,7 +271,7 @@ func (b *browser) awaitNoText(text string) {
 	b.await(js("!probe.shows(%s)", text))
 }
 
-// open loads a page, even if only the fragment of its URL differs from the current one.
+// open loads a page, even if only the route in its URL differs from the current one.
 func (b *browser) open(address string) {
 	b.t.Helper()
 	if b.eval(js("window.left = true; new URL(%s).href.split('#')[0] === location.href.split('#')[0]", address)) == "true" {

@@ -42,6 +42,6 @@ func TestReadmeScreenshot(t *testing.T) {
 	b := startBrowser(t)
 	b.signIn(s.console(1)+"#/cluster", rootKey)
 	b.awaitText("Healthy", "Nodes up 6 of 6")
-	b.resize(desktopWidth, 960, "light")
+	b.resize(desktopWidth, 936, "light")
 	b.capture(file, false)
 }
