@@ -33,11 +33,20 @@ export async function tagsOf(object, signal) {
   return children(child(xml, 'TagSet'), 'Tag').map(t => [text(t, 'Key'), text(t, 'Value')]);
 }
 
-export async function contentURL({bucket, key, versionId}, signal) {
-  return (await api('POST', 'ticket', {body: {bucket, key, version_id: versionId}, signal})).url;
+// explainCustomerKey throws a clearer error than S3's if a request failed because the object has SSE-C.
+export async function explainCustomerKey(object, error) {
+  if (error.status === 400) await head(object);
 }
 
-export async function download(object) {
-  await head(object); // the browser would not say why a download failed
-  el('a', {href: await contentURL(object), download: ''}).click();
+// linkTo resolves to the {url, expires} of a 'ticket' or a 'share'. Only the latter has seconds.
+export function linkTo(route, object, {seconds, signal} = {}) {
+  const body = {bucket: object.bucket, key: object.key, version_id: object.versionId, seconds};
+  return api('POST', route, {body, signal}).catch(async error => {
+    await explainCustomerKey(object, error);
+    throw error;
+  });
 }
+
+export const contentURL = async (object, signal) => (await linkTo('ticket', object, {signal})).url;
+
+export const download = async object => el('a', {href: await contentURL(object), download: ''}).click();

@@ -8,7 +8,7 @@ import {meter, notice, time, toast} from '../../lib/ui.js';
 import {tag, text} from '../../lib/xml.js';
 import {bulkDialog, describe} from './bulk.js';
 import {versioningOf, versionsOf} from './listing.js';
-import {head, tagsOf} from './object.js';
+import {explainCustomerKey, head, tagsOf} from './object.js';
 
 const maxSingleCopy = 5 * 2 ** 30, minPartSize = 256 * 2 ** 20, maxParts = 10_000;
 
@@ -48,7 +48,7 @@ async function makeCurrent(version, current, options) {
     if (size > maxSingleCopy) await copyInParts(version, Math.max(minPartSize, Math.ceil(size / maxParts)), {condition, ...options});
     else await s3('PUT', {bucket, key, headers: {...copySource(version), ...condition}, timeout: 0});
   } catch (error) {
-    if (error.status === 400) await head(version); // explains SSE-C
+    await explainCustomerKey(version, error);
     if (error.status !== 412 && error.code !== 'NoSuchKey') throw error;
     throw new APIError(412, error.code, 'The object has changed in the meantime, so it was not replaced. Refresh to see it.');
   }
