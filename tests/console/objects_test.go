@@ -77,7 +77,8 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 			b.fill("Bucket name", "photos")
 			b.click("Versioning")
 			b.click("Create bucket")
-			b.awaitText("This bucket is empty", "Bucket created")
+			b.awaitText("This bucket is empty")
+			s.Eventually("versioning is enabled", func() bool { return strings.Contains(s.s3("GET", "/photos?versioning", ""), "Enabled") })
 
 			b.pickFiles("Upload files", file)
 			b.awaitRows(1)
@@ -93,6 +94,7 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 				b.t.Errorf("%s: status %d, %d bytes", link, got.status, len(got.body))
 			}
 			b.click("Done")
+			b.awaitDialogs(1)
 
 			b.click("Delete")
 			b.awaitText("You can undo this")
@@ -105,6 +107,7 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 
 			b.click("Show deleted")
 			b.click("Undelete")
+			b.awaitNoText(name + " Deleted")
 			saved, content := b.download(func() { b.click("Download " + name) })
 			if saved != name || string(content) != picture {
 				b.t.Errorf("downloaded %q with %d bytes, want %q with %d", saved, len(content), name, len(picture))

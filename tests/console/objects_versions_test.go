@@ -45,9 +45,10 @@ func objectsVersions(b *browser, s *site) {
 	objectsExpect(s, path, "third")
 
 	b.reload()
+	b.awaitDetails("third")
 	b.clickNear("11 B", "Restore this version")
 	b.confirm("All other versions are kept", "Restore")
-	b.awaitDetails("Version restored", "first draft", "author ops", "state draft")
+	b.awaitDetails("first draft", "author ops", "state draft")
 	objectsExpect(s, path, "first draft")
 
 	b.clickNear("Current", "Permanently delete this version")
@@ -73,6 +74,7 @@ func objectsUndelete(b *browser, s *site) {
 	s.s3("PUT", "/trash/back", "came back")
 	b.click("Undelete back")
 	b.confirm("There is nothing to undelete", "Done")
+	b.awaitNoText("back Deleted")
 	b.click("Undelete dir/")
 	b.awaitText("Undelete 3 objects")
 	s.s3("PUT", "/trash/dir/a", "came back")

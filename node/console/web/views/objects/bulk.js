@@ -67,7 +67,7 @@ const failureList = ({failed, failures}) => failed > 0 && el('ul.object-failures
 // A plan is {verb, done, unit, danger, note, nothing, batchSize, find(signal), apply(batch, signal)}. find yields arrays
 // of {key, size}, and apply may resolve to an array of {key, message} for those that failed.
 export async function bulkDialog({title, intro, option, plan: makePlan}) {
-  const body = el('div.stack'), dialog = openDialog({title}, intro, option, body);
+  const body = el('div.stack'), dialog = openDialog({title, kind: 'bulk'}, intro, option, body);
   const actions = (...buttons) => el('div.actions.end', buttons), close = label => button(label, () => dialog.close());
   let counting, work;
 

@@ -54,10 +54,12 @@ export default function objects({root, params, signal, setTitle}) {
   const {bucket} = state, folder = folderOf(state.prefix), target = {bucket, prefix: folder};
   if (!bucket) return fill(root, noBucket());
   const selected = new Set(), path = el('div'), selection = el('div.actions.selection'), listing = region(render);
-  let shown = [], renders = 0, filterTimer, uploadTimer;
+  let address = location.hash, shown = [], renders = 0, filterTimer, uploadTimer;
 
   function update(changes) {
-    if (!signal.aborted) remember('objects', Object.assign(state, changes));
+    if (signal.aborted || location.hash !== address) return; // the address changes before the view is left
+    remember('objects', Object.assign(state, changes));
+    address = location.hash;
   }
 
   function search(changes) {
@@ -125,6 +127,7 @@ export default function objects({root, params, signal, setTitle}) {
     }, uploadRefreshDelay);
   }, {signal});
 
+  root.classList.add('objects-view');
   setTitle(folder ? `${bucket}/${folder}` : bucket);
   fill(root,
     bucketHeader(bucket, 'objects', [

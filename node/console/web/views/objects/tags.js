@@ -33,7 +33,7 @@ function editTags(object, tags) {
   }
   for (const pair of tags.length ? tags : [undefined]) addRow(pair);
   return formDialog({title: 'Edit tags', submit: 'Save tags', onSubmit}, rows, el('div.actions', add),
-    el('p.hint', `Up to ${maxTags} tags. A key has up to 128 and a value up to 256 letters, digits, spaces and + - = . _ : / @`));
+    el('p.hint', `Use letters, digits, spaces and +-=._:/@. Limits: ${maxTags} tags, 128 characters per key, 256 per value.`));
 }
 
 export function tagSection(object, signal) {

@@ -2,7 +2,7 @@
 
 import {el, fill} from '../../lib/dom.js';
 import {size} from '../../lib/format.js';
-import {badge, button, table, time} from '../../lib/ui.js';
+import {badge, button, table} from '../../lib/ui.js';
 import {versionsOf} from './listing.js';
 import {download} from './object.js';
 import {deleteVersion} from './remove.js';
@@ -11,6 +11,10 @@ import {section} from './section.js';
 
 const pageSize = 50;
 
+// Versions are often less than a minute apart.
+const withSeconds = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
+const exactTime = value => el('time', {datetime: value}, withSeconds.format(new Date(value)));
+
 // versionSection lists the versions. show(versionId) displays one, and changed() follows a restore or a delete.
 export function versionSection({bucket, key, versionId: shownID}, {show, changed, signal}) {
   const versions = [], action = (label, icon, run) => button(label, run, {kind: 'quiet.small', icon, iconOnly: true});
@@ -18,15 +22,16 @@ export function versionSection({bucket, key, versionId: shownID}, {show, changed
   const columns = [
     {title: 'Version', kind: 'main', cell: v => [
       el('div.actions',
-        v.deleted ? time(v.modified) : el('button.named', {
+        v.deleted ? exactTime(v.modified) : el('button.named', {
           type: 'button', title: 'Show this version', 'aria-current': shownID ? v.versionId === shownID : v.latest,
           onclick: () => show(v.latest ? undefined : v.versionId),
-        }, time(v.modified)),
+        }, exactTime(v.modified)),
         v.deleted ? badge('Delete marker', 'warn') : v.latest && badge('Current', 'good')),
       el('p.hint', !v.deleted && `${size(v.size)} · `, el('code', {title: v.versionId}, v.versionId)),
     ]},
     {kind: 'actions', cell: v => [
-      !v.deleted && !v.latest && action('Restore this version', 'undo', async () => await restoreVersion(v, current(), signal) && changed()),
+      !v.deleted && !v.latest && button('Restore', async () => await restoreVersion(v, current(), signal) && changed(),
+        {kind: 'small', title: 'Restore this version'}),
       !v.deleted && action('Download this version', 'download', () => download(v)),
       action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash', async () => await deleteVersion(v) && changed()),
     ]},
