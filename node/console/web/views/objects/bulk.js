@@ -110,7 +110,8 @@ export async function bulkDialog({title, intro, option, plan: makePlan}) {
       dialog.close();
       toast(`${plan.done} ${count(result.succeeded, plan.unit)}`);
     } else if (dialog.open) {
-      show(notice(result.failed || !isAbort(result.error) ? 'bad' : 'warn', summary(plan, result)), failureList(result), actions(close('Done')));
+      const tone = result.failed || !isAbort(result.error) ? 'bad' : 'warn';
+      show(notice(tone, summary(plan, result)), failureList(result), actions(close('Done')));
     } else {
       toast(summary(plan, result), 'warn');
     }

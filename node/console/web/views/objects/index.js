@@ -98,7 +98,9 @@ export default function objects({root, params, signal, setTitle}) {
   async function render() {
     const call = ++renders;
     fill(path, folderPath(bucket, folder, state.deleted));
-    const [page, versioning] = await Promise.all([listPage(state, signal).catch(error => error), state.deleted && versioningOf(bucket, signal)]);
+    const [page, versioning] = await Promise.all([
+      listPage(state, signal).catch(error => error), state.deleted && versioningOf(bucket, signal),
+    ]);
     if (call !== renders) return; // a later call owns the selection
     // An empty object with the folder's own key only marks the folder.
     shown = page.entries?.filter(e => e.key !== folder || e.size > 0 || e.deleted) ?? [];

@@ -46,16 +46,18 @@ async function* allVersions(bucket, entries, signal) {
 // deleteEntries deletes objects and the contents of folders after confirmation, and resolves to their number.
 export async function deleteEntries(bucket, entries, signal) {
   const versioning = await versioningOf(bucket, signal), permanently = input({type: 'checkbox'});
+  const versioned = ['Enabled', 'Suspended'].includes(versioning);
   const common = {done: 'Deleted', danger: true, batchSize, apply: items => deleteBatch(bucket, items)};
   return bulkDialog({
     title: entries.length > 1 ? 'Delete objects' : `Delete ${entries[0].folder ? 'folder' : 'object'}`, intro: describe(entries),
-    option: ['Enabled', 'Suspended'].includes(versioning) ? choice('Delete all versions permanently', permanently) : undefined,
+    option: versioned ? choice('Delete all versions permanently', permanently) : undefined,
     plan: () => permanently.checked ? {
       ...common, verb: 'Permanently delete', unit: 'version', nothing: 'There are no versions to delete.',
       note: notice('warn', 'This cannot be undone. It removes the current versions, all old versions and all delete markers.'),
       find: signal => allVersions(bucket, entries, signal),
     } : {
-      ...common, verb: 'Delete', unit: 'object', nothing: 'These objects are already deleted.', note: notice(...consequences[versioning]),
+      ...common, verb: 'Delete', unit: 'object', note: notice(...consequences[versioning]),
+      nothing: ['These objects are already deleted.', versioned && ' To remove their old versions too, select the option above.'],
       find: signal => currentObjects(bucket, entries, signal),
     },
   });

@@ -39,7 +39,9 @@ export function entryTable(entries, folder, selected, actions) {
     {kind: 'actions', cell: entry => [
       entry.deleted && button('Undelete', () => actions.undelete(entry),
         {kind: 'small.wide', icon: 'undo', 'aria-label': `Undelete ${visible(name(entry))}`}),
-      !entry.deleted && !entry.folder && [action(entry, 'Download', 'download', actions.download), action(entry, 'Share', 'link', actions.share)],
+      !entry.deleted && !entry.folder && [
+        action(entry, 'Download', 'download', actions.download), action(entry, 'Share', 'link', actions.share),
+      ],
       action(entry, 'Delete', 'trash', actions.remove),
     ]},
   ];

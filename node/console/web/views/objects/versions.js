@@ -33,7 +33,8 @@ export function versionSection({bucket, key, versionId: shownID}, {show, changed
       !v.deleted && !v.latest && button('Restore', async () => await restoreVersion(v, current(), signal) && changed(),
         {kind: 'small', title: 'Restore this version'}),
       !v.deleted && action('Download this version', 'download', () => download(v)),
-      action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash', async () => await deleteVersion(v) && changed()),
+      action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash',
+        async () => await deleteVersion(v) && changed()),
     ]},
   ];
   return section('Versions', async () => {
