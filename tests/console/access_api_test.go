@@ -124,7 +124,7 @@ func TestAccessRoutesNeedTheirAction(t *testing.T) {
 }
 
 func TestAccessToOwnKeysOnly(t *testing.T) {
-	s := startSite(t, 1)
+	s := startSite(t, 6)
 	s.s3("PUT", "/photos", "")
 	first, other := s.accessUser("alice", "admin:ManageOwnKeys"), s.newUser("bob")
 	alice := s.accessSignIn(first)

@@ -11,7 +11,8 @@ import {loadUsers, nameOf, policyHref, userOptions} from './shared.js';
 
 const commonActions = [
   'GetObject', 'PutObject', 'DeleteObject', 'ListBucket', 'ListAllMyBuckets', 'CreateBucket', 'DeleteBucket', 'GetObjectVersion',
-  'DeleteObjectVersion', 'ListBucketVersions', 'GetObjectTagging', 'PutObjectTagging', 'AbortMultipartUpload', 'GetBucketPolicy', 'PutBucketPolicy',
+  'DeleteObjectVersion', 'ListBucketVersions', 'GetObjectTagging', 'PutObjectTagging', 'AbortMultipartUpload',
+  'GetBucketPolicy', 'PutBucketPolicy',
 ];
 const layers = {
   credentials: 'Credentials', bucket_policy: 'Bucket policy', key_scope: 'Key scope', session_policy: 'Session policy', acl: 'Bucket ACL',
@@ -45,7 +46,7 @@ function parseConditions(text) {
 function stepItem(step, users, bucket) {
   const title = {
     identity_policy: () => ['Policy ', el('a', {href: policyHref(step.name)}, userText(step.name))],
-    bucket_policy: () => el('a', {href: href('settings', {bucket})}, layers.bucket_policy),
+    bucket_policy: () => el('a', {href: href('settings', {bucket, tab: 'policy'})}, layers.bucket_policy),
     ownership: () => ['Bucket owner: ', userText(nameOf(users, step.name))],
   }[step.layer]?.() ?? layers[step.layer] ?? step.layer;
   return el('li',
@@ -64,16 +65,19 @@ const explanation = ({allowed, reason, steps, missing_keys: missing}, users, buc
 function explainPage(users, {params, session, signal}) {
   const options = [[byKey, 'An access key…'], [anonymous, 'Anonymous'], ...userOptions([...users.values()])];
   const named = params.get('user'), matches = [...users.values()].filter(u => u.name === named);
-  const initial = params.get('access_key') ? byKey : !users.has(named) && matches.length === 1 ? matches[0].id : named || session.user_id;
+  const userID = !users.has(named) && matches.length === 1 ? matches[0].id : named || session.user_id;
+  const initial = params.get('access_key') ? byKey : userID;
   if (!options.some(([value]) => value === initial)) options.push([initial, visible(initial)]); // the server says that it is unknown
 
   const caller = select(options, {value: initial, onchange: showKey});
   const accessKey = input({value: params.get('access_key')}), keyField = field('Access key ID', accessKey);
-  const actions = el('datalist', {id: newID()}, commonActions.map(name => el('option', {value: `s3:${name}`}))), buckets = bucketSuggestions(signal);
+  const actions = el('datalist', {id: newID()}, commonActions.map(name => el('option', {value: `s3:${name}`})));
+  const buckets = bucketSuggestions(signal);
   const action = input({value: params.get('action'), list: actions.id, placeholder: 's3:GetObject'});
   const bucket = input({value: params.get('bucket'), list: buckets.id}), key = input({value: params.get('key')});
   const conditions = textarea({rows: 3, placeholder: 'aws:SourceIp=192.0.2.7\naws:SecureTransport=true'});
-  const intro = () => card({}, empty({icon: 'shield', title: 'Check a request', text: 'See whether it is allowed, and which policy decides.'}));
+  const intro = () => card({},
+    empty({icon: 'shield', title: 'Check a request', text: 'See whether it is allowed, and which policy decides.'}));
   const result = el('div', {'aria-live': 'polite'}, intro());
   function showKey() {
     accessKey.required = caller.value === byKey;
@@ -85,9 +89,12 @@ function explainPage(users, {params, session, signal}) {
     fill(result, intro());
     const who = accessKey.required ? {key: accessKey.value.trim()} : caller.value === anonymous ? {anonymous: true} : {user: caller.value};
     const body = {
-      ...who, action: action.value.trim() || action.placeholder, bucket: bucket.value.trim(), object: key.value, context: parseConditions(conditions.value),
+      ...who, action: action.value.trim() || action.placeholder, bucket: bucket.value.trim(), object: key.value,
+      context: parseConditions(conditions.value),
     };
-    remember('access', {tab: 'explain', user: !who.key && caller.value, access_key: who.key, action: body.action, bucket: body.bucket, key: body.object});
+    remember('access', {
+      tab: 'explain', user: !who.key && caller.value, access_key: who.key, action: body.action, bucket: body.bucket, key: body.object,
+    });
     fill(result, explanation(await admin('POST', 'v1/policy/explain', {body, signal}), users, body.bucket));
     result.scrollIntoView({block: 'nearest'});
   }
@@ -96,16 +103,12 @@ function explainPage(users, {params, session, signal}) {
     el('div.fields', field('Action', action), field('Bucket', bucket)), actions, buckets,
     field('Object key', key, 'For s3:ListBucket, enter the prefix. Leave it empty for other bucket actions.'),
     el('details', el('summary', 'Condition values'), field('One NAME=VALUE per line', conditions)));
-  return {question, page: el('div.columns.top', card({title: 'Request', subtitle: 'The request is only evaluated. Nothing is changed.'}, question), result)};
+  const subtitle = 'The request is only evaluated. Nothing is changed.';
+  return el('div.columns.top', card({title: 'Request', subtitle}, question), result);
 }
 
 export default function explainTab(view) {
-  let question;
-  const content = region(async () => {
-    const built = explainPage(await loadUsers(view.signal), view);
-    ({question} = built);
-    return built.page;
-  });
-  if (view.params.get('action')) content.ready.then(() => view.signal.aborted || question?.requestSubmit());
-  return content;
+  const page = region(async () => explainPage(await loadUsers(view.signal), view));
+  if (view.params.get('action')) page.ready.then(() => view.signal.aborted || page.querySelector('form')?.requestSubmit());
+  return page;
 }

@@ -18,7 +18,8 @@ function permissions(key) {
   return [accessLabels.get(key.access), el('p.muted.scope', userText(key.prefix ? `${key.bucket}/${key.prefix}` : key.bucket))];
 }
 
-const ownKeyWarning = (key, session) => key.id === session.access_key && notice('warn', 'You signed in with this key, so you will be signed out.');
+const ownKeyWarning = (key, session) =>
+  key.id === session.access_key && notice('warn', 'You signed in with this key, so you will be signed out.');
 
 async function setDisabled(key, disabled, session) {
   const change = () => admin('POST', 'v1/key', {query: {id: key.id, disabled}});
@@ -53,8 +54,9 @@ export function keyList({keys, users, owner, session, signal, reload, state}) {
     const dialog = openDialog({title: 'Access key', kind: 'drawer'},
       snippet(key.id, 'Copy access key ID'),
       facts([
-        description(key) && ['Description', userText(description(key))], users && ['User', user(key)], ['Status', status(key)],
-        ['Permissions', permissions(key)], !key.configured && ['Created', time(key.created)], ['Expires', expiry(key)],
+        description(key) && ['Description', userText(description(key))], users && ['User', user(key)],
+        ['Status', status(key)], ['Permissions', permissions(key)],
+        !key.configured && ['Created', time(key.created)], ['Expires', expiry(key)],
       ]),
       el('div.actions',
         button(key.disabled ? 'Enable' : 'Disable', closing(toggle(key))),

@@ -11,7 +11,9 @@ import {userOptions} from './shared.js';
 
 export const accessLabels = new Map([['read-write', 'Read and write'], ['read-only', 'Read-only'], ['write-only', 'Write-only']]);
 
-const lifetimes = [['', 'Never'], [1, 'In 1 day'], [7, 'In 7 days'], [30, 'In 30 days'], [90, 'In 90 days'], [365, 'In 1 year'], ['date', 'On a date…']];
+const lifetimes = [
+  ['', 'Never'], [1, 'In 1 day'], [7, 'In 7 days'], [30, 'In 30 days'], [90, 'In 90 days'], [365, 'In 1 year'], ['date', 'On a date…'],
+];
 
 // bucketSuggestions is a <datalist> of the user's buckets. It stays empty if they cannot be listed: any name can be typed.
 export function bucketSuggestions(signal) {
@@ -62,7 +64,8 @@ export async function createKey({users, owner, session, signal, reload}) {
   }
 
   let sent; // closing the dialog does not cancel the request, and the secret must still be shown
-  await formDialog({title: 'Create access key', submit: 'Create key', onSubmit: () => (sent = admin('POST', 'v1/keys/create', {body: request()}))},
+  const onSubmit = () => (sent = admin('POST', 'v1/keys/create', {body: request()}));
+  await formDialog({title: 'Create access key', submit: 'Create key', onSubmit},
     field('Description', description, 'Optional. Say who or what uses the key.'),
     el('div.fields', field('Bucket', bucket), field('Prefix', prefix)), suggestions,
     field('Permissions', access, 'A key never has more permissions than its user.'),

@@ -81,7 +81,8 @@ function policyPage(policy, {users, groups, session, signal, reload}) {
       ],
     ]),
     el('div.columns.top',
-      card({title: 'Document', subtitle: policy.built_in && 'This policy is built in and cannot be changed.'}, snippet(policy.document, 'Copy document')),
+      card({title: 'Document', subtitle: policy.built_in && 'This policy is built in and cannot be changed.'},
+        snippet(policy.document, 'Copy document')),
       el('div.stack',
         attachmentCard({
           title: 'Users', noun: 'user', addLabel: 'Attach to user', linked: policy.users, all: userOptions([...users.values()]),
@@ -89,7 +90,8 @@ function policyPage(policy, {users, groups, session, signal, reload}) {
         }),
         attachmentCard({
           title: 'Groups', noun: 'group', addLabel: 'Attach to group', linked: policy.groups, all: nameOptions(groups), link: groupLink,
-          body: group => ({policy: name, group}), locksOut: group => groups.find(g => g.name === group)?.members.includes(session.user_id), reload,
+          body: group => ({policy: name, group}),
+          locksOut: group => groups.find(g => g.name === group)?.members.includes(session.user_id), reload,
         }))),
   ];
 }

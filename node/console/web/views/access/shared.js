@@ -67,7 +67,8 @@ export function filteredList({label, nouns, columns, items, words, actions, when
     const matching = items.filter(item => words(item).some(word => word?.toLowerCase().includes(wanted)));
     total.textContent = (wanted ? `${number(matching.length)} of ` : '') + count(items.length, ...nouns);
     fill(rows,
-      matching.length ? table(label, columns, matching.slice(0, limit)) : empty({icon: 'search', title: `No matching ${label.toLowerCase()}`}),
+      matching.length ? table(label, columns, matching.slice(0, limit))
+        : empty({icon: 'search', title: `No matching ${label.toLowerCase()}`}),
       matching.length > limit && el('div.more', button('Show more', showMore)));
   }
   show();
@@ -95,7 +96,8 @@ const attachment = {
   effect: 'The policy’s Allow and Deny statements stop applying within a second.',
 };
 const membership = {
-  add: 'Add', remove: 'Remove', added: 'Added to the group', removed: 'Removed from the group', paths: ['v1/user-group/add', 'v1/user-group/remove'],
+  add: 'Add', remove: 'Remove', added: 'Added to the group', removed: 'Removed from the group',
+  paths: ['v1/user-group/add', 'v1/user-group/remove'],
   effect: 'The group’s policies stop applying to the user within a second.',
 };
 
@@ -115,7 +117,8 @@ const linkCard = kind => ({title, noun, addLabel = `${kind.add} ${noun}`, linked
     const question = el('p', `${kind.remove} `, el('strong', userText(names.get(id) ?? id)), `? ${kind.effect}`);
     const warning = locksOut?.(id) && el('p', el('strong', 'This affects your own permissions. You may lose access to this page.'));
     const change = () => send(kind.paths[1], id);
-    if (await confirmChange({title: `${kind.remove} ${noun}`, submit: kind.remove, change, done: kind.removed}, question, warning)) await reload();
+    const options = {title: `${kind.remove} ${noun}`, submit: kind.remove, change, done: kind.removed};
+    if (await confirmChange(options, question, warning)) await reload();
   }
   const row = id => el('li', link(id),
     button(kind.remove, () => remove(id), {kind: 'quiet.small', 'aria-label': `${kind.remove} ${names.get(id) ?? id}`}));

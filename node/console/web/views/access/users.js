@@ -32,7 +32,8 @@ async function createUser({policies, groups}) {
   }});
   const user = await formDialog({title: 'Create user', submit: 'Create user', onSubmit},
     field('Name', name),
-    el('fieldset', el('legend', 'Kind'), choice('Restricted', restricted, kinds.Restricted), choice('Ordinary', radio(false), kinds.Ordinary)),
+    el('fieldset', el('legend', 'Kind'),
+      choice('Restricted', restricted, kinds.Restricted), choice('Ordinary', radio(false), kinds.Ordinary)),
     grants);
   if (!user) return;
   toast('User created');
@@ -78,7 +79,8 @@ function userActions(user, {session, reload}) {
     {title: 'Revoke sessions', change: () => admin('POST', 'v1/user/revoke-sessions', {query}), done: 'Sessions revoked'},
     el('p', 'End all console sessions, temporary credentials and shared links of ', name(), '? Access keys keep working.'),
     ownWarning()) && reload();
-  const remove = async () => await confirmChange({title: 'Delete user', change: () => admin('DELETE', 'v1/user', {query}), done: 'User deleted'},
+  const remove = async () => await confirmChange(
+    {title: 'Delete user', change: () => admin('DELETE', 'v1/user', {query}), done: 'User deleted'},
     el('p', 'Delete ', name(), '? You cannot undo this. A user who still has access keys or buckets cannot be deleted.'),
     ownWarning()) && navigate('access', {tab: 'users'});
   return [
