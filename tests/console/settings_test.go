@@ -40,15 +40,22 @@ func TestBucketSettings(t *testing.T) {
 }
 
 func (p settingsPage) show(tab string) {
-	p.eval(js("location.hash = %s", "#/settings?bucket="+p.bucket+"&tab="+tab))
-	p.reload()
+	p.t.Helper()
+	p.open(p.s.console(1) + "#/settings?bucket=" + p.bucket + "&tab=" + tab)
+	p.settle()
 }
 
-// submit clicks a button of a dialog, and waits until the dialog has closed.
+// settle waits until nothing is loading or saving, so that no control is about to move.
+func (p settingsPage) settle() {
+	p.t.Helper()
+	p.await("!!document.querySelector('main h1') && !document.querySelector('dialog, .loading, [aria-busy=true]')")
+}
+
+// submit clicks a button, and waits for the result.
 func (p settingsPage) submit(name string) {
 	p.t.Helper()
 	p.click(name)
-	p.await("!document.querySelector('dialog')")
+	p.settle()
 }
 
 func (p settingsPage) stored(setting string) string {
@@ -209,7 +216,7 @@ func (p settingsPage) testPublic() {
 
 	p.click("Ignore public policies")
 	p.click("Refuse new public policies")
-	p.click("Save")
+	p.submit("Save")
 	p.awaitText("public prefixes have no effect", "Private")
 	p.expect("publicAccessBlock", "<BlockPublicAcls>false", "<IgnorePublicAcls>false", "<BlockPublicPolicy>true", "<RestrictPublicBuckets>true")
 	p.anonymous(keys)
@@ -221,8 +228,7 @@ func (p settingsPage) testPublic() {
 	p.s.s3("DELETE", "/public?publicAccessBlock", "")
 
 	for _, name := range []string{"the whole bucket", odd, "img/"} {
-		p.click("Remove public access to " + name)
-		p.await(js("![...document.querySelectorAll('button')].some(b => b.title === %s)", "Remove public access to "+name))
+		p.submit("Remove public access to " + name)
 	}
 	p.expect("policy", `"Id":"mine","Statement":[`+deny+`]}`)
 
@@ -267,8 +273,7 @@ func (p settingsPage) testPolicy() {
 	p.submit("Cancel")
 	p.expect("policy", "s3:PutObject")
 	p.click("Save policy")
-	p.click("Overwrite")
-	p.awaitText("Policy saved", "Remove policy")
+	p.submit("Overwrite")
 	if got := p.stored("policy"); got != document("s3:DeleteObject") {
 		p.t.Errorf("the stored policy is %s", got)
 	}
@@ -303,7 +308,6 @@ func (p settingsPage) testCORS() {
 	p.click("Edit " + settingsMarkup)
 	p.submit("Save rule")
 	p.expect("cors", before, "<MaxAgeSeconds>0<")
-	p.reload()
 	p.click("Delete " + settingsMarkup)
 	p.submit("Delete rule")
 	p.expect("cors", "NoSuchCORSConfiguration")

@@ -68,7 +68,8 @@ function showClientSettings(session) {
       `export AWS_ACCESS_KEY_ID=${shellWord(session.access_key || 'YOUR_ACCESS_KEY')}`, 'export AWS_SECRET_ACCESS_KEY=YOUR_SECRET_KEY',
       'aws s3 ls',
     ].join('\n'), 'Copy commands'),
-    el('p.muted', 'In other clients, turn on path-style addressing. Your keys are on the ', el('a', {href: href('access')}, 'Access page'), '.'));
+    el('p.muted', 'In other clients, turn on path-style addressing. Your keys are on the ',
+      el('a', {href: href('access')}, 'Access page'), '.'));
 }
 
 // row is a bucket with the cells that its summary fills in later, so that the list does not wait for them.
@@ -90,7 +91,8 @@ async function summarize(rows, signal) {
 }
 
 const columns = [
-  {title: 'Name', kind: 'main', cell: b => el('div.actions', el('a.named', {href: href('objects', {bucket: b.name})}, icon('bucket'), userText(b.name)), b.badges)},
+  {title: 'Name', kind: 'main', cell: b => el('div.actions',
+    el('a.named', {href: href('objects', {bucket: b.name})}, icon('bucket'), userText(b.name)), b.badges)},
   {title: 'Objects', kind: 'number.wide', cell: b => b.objects},
   {title: 'Size', kind: 'number', cell: b => b.size},
   {title: 'Created', kind: 'wide', cell: b => time(b.created)},
@@ -126,7 +128,8 @@ async function bucketList(signal) {
     return instead({icon: 'bucket', title: 'No buckets yet', text: 'A bucket holds your objects. Create one to start uploading.'});
   } catch (error) {
     if (error.status !== 403) throw error;
-    return instead({icon: 'lock', title: 'You cannot list buckets', text: 'If you know the name of a bucket that you may use, choose “Open by name”.'});
+    return instead({icon: 'lock', title: 'You cannot list buckets',
+      text: 'If you know the name of a bucket that you may use, choose “Open by name”.'});
   }
 }
 

@@ -34,7 +34,8 @@ async function ask(title, submit, ...content) {
 async function confirmReplacing(loaded, current, text) {
   if (current.text !== loaded.text || current.format !== loaded.format) {
     await ask('This setting has changed', 'Overwrite',
-      el('p', 'It was changed elsewhere after this page loaded it. Overwriting discards that change. To keep it, cancel and reload the page.'),
+      el('p', 'It was changed elsewhere after this page loaded it. Overwriting discards that change. '
+        + 'To keep it, cancel and reload the page.'),
       current.text ? el('pre.document', {tabindex: 0}, current.text) : !current.format && el('p', 'It was removed.'));
   }
   if (current.format === 'qingstor') {

@@ -42,15 +42,18 @@ function fields(rule) {
   prefix.oninput = expire.oninput = () => { warning.hidden = prefix.value !== '' || expire.value === ''; };
   prefix.oninput();
   function build() {
-    if (markers.checked && expire.value) throw new Error('A rule that deletes objects already removes their delete markers. Choose one of the two.');
+    if (markers.checked && expire.value) {
+      throw new Error('A rule that deletes objects already removes their delete markers. Choose one of the two.');
+    }
     const optional = (name, control) => control.value !== '' && tag(name, numberIn(control));
     const actions = [
       ['Expiration', optional('Days', expire), markers.checked && tag('ExpiredObjectDeleteMarker', 'true')],
       ['NoncurrentVersionExpiration', optional('NoncurrentDays', noncurrent), optional('NewerNoncurrentVersions', keep)],
       ['AbortIncompleteMultipartUpload', optional('DaysAfterInitiation', abort)],
     ].filter(([, ...parts]) => parts.some(Boolean)).map(action => tag(...action));
-    if (actions.length === 0) throw new Error('The rule does nothing yet. Enter at least one number of days, or choose to remove delete markers.');
-    return tag('Rule', tag('ID', id.value), tag('Filter', tag('Prefix', prefix.value)), tag('Status', enabled.checked ? 'Enabled' : 'Disabled'), actions);
+    if (actions.length === 0) throw new Error('The rule does nothing yet. Enter a number of days, or remove delete markers.');
+    return tag('Rule', tag('ID', id.value), tag('Filter', tag('Prefix', prefix.value)),
+      tag('Status', enabled.checked ? 'Enabled' : 'Disabled'), actions);
   }
   return {build, content: [
     el('div.fields', field('Rule name', id, 'Optional.'), field('Prefix', prefix, 'The start of the keys, such as logs/.')),

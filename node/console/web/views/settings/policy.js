@@ -24,7 +24,7 @@ function checkSyntax(text) {
   }
 }
 
-export const policySection = view => section('Bucket policy', 'Allow or deny access for other users and anonymous clients.', async reload => {
+async function policyEditor(view, reload) {
   const policy = await loadDocument(view, 'policy'), foreign = policy.format === 'qingstor';
   const editor = textarea({rows: 20, required: true, value: readablePolicy(policy.text)});
   async function onSubmit() {
@@ -45,10 +45,14 @@ export const policySection = view => section('Bucket policy', 'Allow or deny acc
     editor.value = example(view.bucket);
     editor.focus();
   }
+  const buttons = policy.text || foreign ? button('Remove policy', remove) : button('Insert example', insertExample);
   return [
     foreign && qingstorNotice('This policy is in effect, but only that API can show it. Saving a policy here replaces it.'),
     !foreign && !policy.text && el('p', 'This bucket has no policy.'),
-    form({submit: 'Save policy', onSubmit, buttons: policy.text || foreign ? button('Remove policy', remove) : button('Insert example', insertExample)},
+    form({submit: 'Save policy', onSubmit, buttons},
       field('Policy (JSON)', editor, 'The AWS bucket policy format, up to 20 KiB.')),
   ];
-});
+}
+
+export const policySection = view =>
+  section('Bucket policy', 'Allow or deny access for other users and anonymous clients.', reload => policyEditor(view, reload));

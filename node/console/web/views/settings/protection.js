@@ -28,18 +28,21 @@ async function versioning(view, reload) {
   if (status === 'Enabled') {
     return row(state('Enabled', 'good', lock.xml && 'Object Lock keeps it enabled.'), !lock.xml && change('Suspend versioning', reload, {
       done: 'Versioning suspended', danger: true, onSubmit: () => setVersioning(view.bucket, 'Suspended'),
-      content: () => el('p', 'Existing versions are kept. Objects that you write from now on cannot be restored after an overwrite or delete.'),
+      content: () => el('p', 'Existing versions are kept. '
+        + 'Objects that you write from now on cannot be restored after an overwrite or delete.'),
     }));
   }
   return row(status ? state('Suspended', 'warn', 'Existing versions are kept.') : state('Off'), change('Enable versioning', reload, {
     done: 'Versioning enabled', onSubmit: () => setVersioning(view.bucket, 'Enabled'),
-    content: () => el('p', 'Old versions use storage until you or a lifecycle rule delete them. You can suspend versioning later, but not turn it off.'),
+    content: () => el('p', 'Old versions use storage until you or a lifecycle rule delete them. '
+      + 'You can suspend versioning later, but not turn it off.'),
   }));
 }
 
 function editRetention(lock, {mode, unit, period}) {
   const modes = select([['', 'None'], ['GOVERNANCE', 'Governance'], ['COMPLIANCE', 'Compliance']], {value: mode, onchange: update});
-  const units = select([['Days', 'Days'], ['Years', 'Years']], {value: unit, onchange: update}), length = wholeNumber(period, {required: true});
+  const units = select([['Days', 'Days'], ['Years', 'Years']], {value: unit, onchange: update});
+  const length = wholeNumber(period, {required: true});
   const periodFields = el('div.fields', field('Retention period', length), field('Unit', units));
   const warning = notice('warn', 'No user can delete a version in compliance mode before its retention ends, not even an administrator.');
   function update() {
@@ -53,7 +56,8 @@ function editRetention(lock, {mode, unit, period}) {
   return formDialog(lock.xml ? {title: 'Default retention', submit: 'Save retention', onSubmit}
     : {title: 'Enable Object Lock', submit: 'Enable permanently', danger: true, onSubmit},
   !lock.xml && notice('warn', 'You cannot turn Object Lock off again, or suspend versioning afterwards.'),
-  field('Default retention', modes, 'Applies to new versions. Users with a special permission can bypass governance mode.'), periodFields, warning);
+  field('Default retention', modes, 'Applies to new versions. Users with a special permission can bypass governance mode.'),
+  periodFields, warning);
 }
 
 async function objectLock(view, reload) {
@@ -67,8 +71,8 @@ async function objectLock(view, reload) {
   }
   if (lock.xml) {
     const period = count(Number(retention.period), unit === 'Days' ? 'day' : 'year');
-    return row(state('Enabled', 'good', rule ? `New versions are locked for ${period} in ${retention.mode.toLowerCase()} mode.` : 'No default retention.'),
-      button('Edit retention', edit));
+    const explanation = rule ? `New versions are locked for ${period} in ${retention.mode.toLowerCase()} mode.` : 'No default retention.';
+    return row(state('Enabled', 'good', explanation), button('Edit retention', edit));
   }
   if (versions && text(versions.xml, 'Status') !== 'Enabled') return row(state('Off', 'neutral', 'It needs versioning.'));
   return row(state('Off'), button('Enable Object Lock', edit));
@@ -83,7 +87,7 @@ export function versioningSections(view) {
   return sections;
 }
 
-export const encryptionSection = view => section('Default encryption', 'Encrypt new objects with keys that the server manages (SSE-S3).', async reload => {
+async function encryption(view, reload) {
   const setting = await loadDocument(view, 'encryption');
   if (setting.xml) {
     return row(state('Enabled', 'good'), change('Disable encryption', reload, {
@@ -97,4 +101,7 @@ export const encryptionSection = view => section('Default encryption', 'Encrypt 
     content: () => el('p', 'Existing objects stay as they are, and unfinished unencrypted uploads must start again. '
       + 'Back up the server’s key-encryption key: without it, encrypted objects cannot be read.'),
   }));
-});
+}
+
+export const encryptionSection = view =>
+  section('Default encryption', 'Encrypt new objects with keys that the server manages (SSE-S3).', reload => encryption(view, reload));

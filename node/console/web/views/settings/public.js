@@ -5,11 +5,11 @@ import {el, userText, visible} from '../../lib/dom.js';
 import {choice, field, form, input} from '../../lib/form.js';
 import {count} from '../../lib/format.js';
 import {href} from '../../lib/router.js';
-import {badge, button, notice, snippet, table, toast} from '../../lib/ui.js';
+import {badge, button, notice, snippet, toast} from '../../lib/ui.js';
 import {child, children, tag, text} from '../../lib/xml.js';
 import {loadDocument, qingstorNotice} from './document.js';
 import {addPrefix, readPrefixes, removePrefix} from './prefixes.js';
-import {row, section} from './section.js';
+import {entry, row, section} from './section.js';
 
 const blocks = [
   ['BlockPublicPolicy', 'Refuse new public policies', 'An existing public policy keeps working.'],
@@ -38,12 +38,15 @@ function makePublic(view) {
   const prefixField = field('Prefix', prefix, 'The start of the keys, taken literally. End it with / to select one folder.');
   const onSubmit = () => changePolicy(view, addPrefix, all.checked ? '' : prefix.value);
   return formDialog({title: 'Allow public downloads', submit: 'Make public', danger: true, onSubmit},
-    notice('warn', 'Anyone who can reach this server can download these objects without signing in, including those that you upload later.'),
-    el('fieldset', el('legend', 'What to make public'), choice('Objects with a prefix', some), choice('The whole bucket', all)), prefixField);
+    notice('warn', 'Anyone who can reach this server can download these objects without signing in, '
+      + 'including those that you upload later.'),
+    el('fieldset', el('legend', 'What to make public'),
+      choice('Objects with a prefix', some), choice('The whole bucket', all)),
+    prefixField);
 }
 
 // otherAccess explains what else opens or closes the bucket. It leaves out what the user may not read.
-async function otherAccess(view, hasPrefixes) {
+async function otherAccess(view, hasPrefixes, hasOthers) {
   const [block, status, acl, ownership] = await Promise.all(['publicAccessBlock', 'policyStatus', 'acl', 'ownershipControls']
     .map(name => loadDocument(view, name).then(setting => setting.xml, () => undefined)));
   const blocked = name => text(block, name) === 'true', usesACLs = !blocked('IgnorePublicAcls');
@@ -52,11 +55,15 @@ async function otherAccess(view, hasPrefixes) {
     .filter(grant => usesACLs && text(grant, 'Grantee', 'URI').endsWith('/AllUsers')).map(grant => text(grant, 'Permission'));
   return {
     open: publicPolicy && !restricted || grants.length > 0,
+    unknown: !acl || hasOthers && !status,
     notices: [
       restricted && notice('info', 'Block Public Access ignores public policies, so public prefixes have no effect.'),
-      !restricted && blocked('BlockPublicPolicy') && notice('info', 'Block Public Access refuses new public policies, so you cannot add a prefix.'),
-      !restricted && publicPolicy && !hasPrefixes && notice('warn', 'The bucket policy gives anonymous clients access that is not listed here.'),
-      grants.length > 0 && notice('warn', `The bucket’s ACL grants ${grants.join(' and ')} to everyone. To stop that, turn on “Ignore public ACLs”.`),
+      !restricted && blocked('BlockPublicPolicy')
+        && notice('info', 'Block Public Access refuses new public policies, so you cannot add a prefix.'),
+      !restricted && publicPolicy && !hasPrefixes
+        && notice('warn', 'The bucket policy gives anonymous clients access that is not listed here.'),
+      grants.length > 0
+        && notice('warn', `The bucket’s ACL grants ${grants.join(' and ')} to everyone. To stop that, turn on “Ignore public ACLs”.`),
       usesACLs && /ObjectWriter|Preferred/.test(text(ownership, 'Rule', 'ObjectOwnership'))
         && notice('info', 'ACLs are enabled, so single objects can also be public through their own ACL.'),
     ],
@@ -66,7 +73,7 @@ async function otherAccess(view, hasPrefixes) {
 async function downloads(view, reload) {
   const policy = await loadDocument(view, 'policy'), foreign = policy.format === 'qingstor';
   const {prefixes, others, editable} = readPrefixes(policy.text, view.bucket);
-  const {open, notices} = await otherAccess(view, prefixes.length > 0);
+  const {open, unknown, notices} = await otherAccess(view, prefixes.length > 0, others > 0);
   const policyTab = el('a', {href: href('settings', {bucket: view.bucket, tab: 'policy'})}, 'Policy tab');
   if (foreign) return [qingstorNotice('This form cannot edit the bucket policy. You can replace it on the ', policyTab, '.'), notices];
   if (!editable) return [notice('info', 'This form cannot edit the bucket policy without rewriting it. Use the ', policyTab, '.'), notices];
@@ -81,17 +88,19 @@ async function downloads(view, reload) {
     toast('Public access removed');
     await reload();
   }
-  const name = prefix => visible(prefix) || 'the whole bucket';
+  function show(prefix) {
+    const name = visible(prefix) || 'the whole bucket';
+    return entry(prefix ? userText(prefix) : 'The whole bucket',
+      button(`Remove public access to ${name}`, () => remove(prefix), {kind: 'quiet.small', icon: 'trash', iconOnly: true}),
+      snippet(publicURL(view, prefix), `Copy the URL of ${name}`));
+  }
   return [
-    row(open ? badge('Public', 'warn') : [badge('Private'), prefixes.length === 0 && ' Nothing is shared for anonymous download here.'],
+    row(open ? badge('Public', 'warn') : unknown ? 'No prefix is public.' : badge('Private'),
       button('Add public access', add, {icon: 'globe'})),
     notices,
-    prefixes.length > 0 && table('Public prefixes', [
-      {title: 'Objects and their public URL', kind: 'main', cell: prefix => el('div.field',
-        el('strong', prefix ? userText(prefix) : 'The whole bucket'), snippet(publicURL(view, prefix), `Copy the URL of ${name(prefix)}`))},
-      {kind: 'actions', cell: prefix => button(`Remove public access to ${name(prefix)}`, () => remove(prefix), {kind: 'quiet', icon: 'trash', iconOnly: true})},
-    ], prefixes),
-    others > 0 && el('p.muted', `The policy has ${count(others, 'other statement')}, which this form keeps and which may allow or deny more. See the `, policyTab, '.'),
+    prefixes.map(show),
+    others > 0 && el('p.muted', `The policy has ${count(others, 'other statement')}, which may allow or deny more. See the `,
+      policyTab, '.'),
   ];
 }
 
@@ -109,7 +118,8 @@ async function blockPublicAccess(view, reload) {
 export function publicSections(view) {
   const reload = () => Promise.all(sections.map(s => s.reload()));
   const sections = [
-    section('Public downloads', 'Let anyone download objects by URL. They cannot list, upload or delete.', reloadOwn => downloads(view, reloadOwn)),
+    section('Public downloads', 'Let anyone download objects by URL. They cannot list, upload or delete.',
+      reloadOwn => downloads(view, reloadOwn)),
     section('Block Public Access', 'Guard against making this bucket public by accident.', () => blockPublicAccess(view, reload)),
   ];
   return sections;

@@ -1,12 +1,12 @@
 // Edits an XML document that is a list of rules. A change to one rule copies all others as they are.
 
 import {formDialog} from '../../lib/dialog.js';
-import {el, visible} from '../../lib/dom.js';
+import {el, userText, visible} from '../../lib/dom.js';
 import {field, textarea} from '../../lib/form.js';
-import {button, empty, table, toast} from '../../lib/ui.js';
+import {button, empty, toast} from '../../lib/ui.js';
 import {text} from '../../lib/xml.js';
 import {indented, loadDocument, qingstorNotice} from './document.js';
-import {section} from './section.js';
+import {entry, section} from './section.js';
 
 // leaves returns the [path, text] pairs of the elements without children.
 const leaves = (parent, prefix = '') => [...parent.children].flatMap(e =>
@@ -35,32 +35,29 @@ async function ruleList(view, kind, reload) {
   }
   function editXML() {
     const editor = textarea({rows: 20, required: true, value: setting.text || `<${kind.root}>\n</${kind.root}>`});
-    return change('Rules saved', {title: `${kind.title} as XML`, kind: 'large', submit: 'Save rules', onSubmit: () => setting.save(editor.value)},
+    const onSubmit = () => setting.save(editor.value);
+    return change('Rules saved', {title: `${kind.title} as XML`, kind: 'large', submit: 'Save rules', onSubmit},
       field('Rules (XML)', editor, 'The document of the S3 API. It replaces all rules.'));
   }
   function edit(rule) {
     if (rule && !fits(rule)) return editXML();
-    const {content, build} = kind.fields(rule);
-    return change('Rule saved', {title: rule ? 'Edit rule' : 'Add rule', kind: 'large', submit: 'Save rule', onSubmit: () => replace(rule, build())}, content);
+    const {content, build} = kind.fields(rule), onSubmit = () => replace(rule, build());
+    return change('Rule saved', {title: rule ? 'Edit rule' : 'Add rule', kind: 'large', submit: 'Save rule', onSubmit}, content);
   }
-  const remove = rule => change('Rule deleted', {title: 'Delete this rule?', submit: 'Delete rule', danger: true, onSubmit: () => replace(rule, '')},
-    summary(rule));
+  const remove = rule => change('Rule deleted',
+    {title: 'Delete this rule?', submit: 'Delete rule', danger: true, onSubmit: () => replace(rule, '')}, show(rule));
 
-  const summary = rule => el('div.rule', el('h3', el('bdi', nameOf(rule))), fits(rule) ? kind.describe(rule)
-    : [el('p.muted', 'This rule has options that the form lacks, so it is edited as XML.'), el('pre.document', {tabindex: 0}, indented(rule))]);
+  const show = (rule, ...buttons) => entry(userText(nameOf(rule)), buttons, fits(rule) ? kind.describe(rule) : [
+    el('p.muted', 'This rule has options that the form lacks, so it is edited as XML.'),
+    el('pre.document', {tabindex: 0}, indented(rule)),
+  ]);
   const actions = [button('Add rule', () => edit(), {kind: 'primary', icon: 'plus'}), button('Edit as XML', editXML)];
   return [
-    setting.format === 'qingstor' && qingstorNotice('These rules are shown as their closest S3 equivalent. A change here converts all of them.'),
-    rules.length === 0 ? empty({...kind.none, actions}) : [
-      table(kind.title, [
-        {title: 'Rule', kind: 'main', cell: summary},
-        {kind: 'actions', cell: rule => [
-          button(`Edit ${nameOf(rule)}`, () => edit(rule), {kind: 'quiet', icon: 'edit', iconOnly: true}),
-          button(`Delete ${nameOf(rule)}`, () => remove(rule), {kind: 'quiet', icon: 'trash', iconOnly: true}),
-        ]},
-      ], rules),
-      el('div.actions', actions),
-    ],
+    setting.format === 'qingstor' && qingstorNotice('These are the closest S3 rules. A change here converts all of them.'),
+    rules.map(rule => show(rule,
+      button(`Edit ${nameOf(rule)}`, () => edit(rule), {kind: 'quiet.small', icon: 'edit', iconOnly: true}),
+      button(`Delete ${nameOf(rule)}`, () => remove(rule), {kind: 'quiet.small', icon: 'trash', iconOnly: true}))),
+    rules.length === 0 ? empty({...kind.none, actions}) : el('div.actions', actions),
   ];
 }
 

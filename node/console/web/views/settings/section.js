@@ -13,7 +13,10 @@ export function section(title, subtitle, render) {
 // row shows the state of a setting beside the buttons that change it.
 export const row = (state, ...buttons) => el('div.setting', el('p', state), el('div.actions', buttons));
 
-// wholeNumber is an input whose value is '' or, through numberIn, a whole number.
+// entry is one rule or prefix of a list, with its buttons.
+export const entry = (name, buttons, ...content) =>
+  el('div.settings-entry', el('header', el('h3', name), el('div.actions', buttons)), content);
+
 export const wholeNumber = (value, attributes) => input({type: 'number', min: 1, step: 1, value: value ?? '', ...attributes});
 
 // numberIn returns the digits of a valid wholeNumber input, even if it was typed as 1e3, or null if it is empty.

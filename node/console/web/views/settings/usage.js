@@ -64,6 +64,7 @@ export const usageSection = view => section('Usage and quota', null, async reloa
     await reload();
   }
   return [figures(usage), row(
-    el('span.muted', limited ? 'Writes beyond the quota are refused.' : 'This bucket has no quota.', !mayEdit && ' Only an administrator can change that.'),
+    el('span.muted', limited ? 'Writes beyond the quota are refused.' : 'This bucket has no quota.',
+      !mayEdit && ' Only an administrator can change the quota.'),
     mayEdit && button(limited ? 'Edit quota' : 'Set quota', edit))];
 });
