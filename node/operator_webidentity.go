@@ -22,7 +22,7 @@ func (o operator) Providers(ctx context.Context) (list []admin.Provider, _ error
 	}
 	roles, err := o.webIdentities().Roles(ctx)
 	for _, p := range providers {
-		list = append(list, describeProvider(p, roles))
+		list = append(list, o.describeProvider(p, roles))
 	}
 	return list, err
 }
@@ -34,13 +34,14 @@ func (o operator) Provider(ctx context.Context, name string) (admin.Provider, er
 		return admin.Provider{}, err
 	}
 	roles, err := o.webIdentities().Roles(ctx)
-	return describeProvider(p, roles), err
+	return o.describeProvider(p, roles), err
 }
 
-func describeProvider(p metadata.Provider, roles []metadata.User) admin.Provider {
-	described := admin.Provider{Roles: []string{}, ProviderSettings: admin.ProviderSettings{
-		Name: p.Name, Issuer: p.Issuer, Audiences: p.Audiences, Claims: p.Claims,
+func (o operator) describeProvider(p metadata.Provider, roles []metadata.User) admin.Provider {
+	described := admin.Provider{Roles: []string{}, RedirectURI: o.redirectURI(p.Name, p.ClientID), ProviderSettings: admin.ProviderSettings{
+		Name: p.Name, Issuer: p.Issuer, Audiences: append([]string{}, p.Audiences...), Claims: p.Claims,
 		AllowHTTP: p.AllowHTTP, CAFile: p.CAFile, TokenFile: p.TokenFile, JWKSURL: p.JWKSURL, JWKS: p.JWKS,
+		ClientID: p.ClientID, ClientSecretFile: p.ClientSecretFile, Scopes: p.Scopes,
 	}}
 	for _, role := range roles {
 		if role.Trust.Provider == p.Name {
@@ -55,8 +56,19 @@ func (o operator) PutProvider(ctx context.Context, s admin.ProviderSettings) (ad
 	outcome, err := o.webIdentities().PutProvider(ctx, metadata.Provider{
 		Name: s.Name, Issuer: s.Issuer, Audiences: s.Audiences, Claims: s.Claims,
 		AllowHTTP: s.AllowHTTP, CAFile: s.CAFile, TokenFile: s.TokenFile, JWKSURL: s.JWKSURL, JWKS: s.JWKS,
+		ClientID: s.ClientID, ClientSecretFile: s.ClientSecretFile, Scopes: s.Scopes,
 	})
-	return describePut(s.Name, outcome), fromOIDC(err)
+	result := describePut(s.Name, outcome)
+	result.RedirectURI = o.redirectURI(s.Name, s.ClientID)
+	return result, fromOIDC(err)
+}
+
+func (o operator) redirectURI(provider, clientID string) string {
+	consoleURL, _, _ := o.cfg.publicURLs() // Validate has checked them
+	if consoleURL == "" || clientID == "" {
+		return ""
+	}
+	return oidc.RedirectURI(consoleURL, provider)
 }
 
 func describePut(name string, outcome oidc.Outcome) admin.PutResult {

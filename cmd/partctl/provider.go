@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -27,16 +28,20 @@ flags return to their defaults. Any change revokes the sessions of all roles
 that trust the provider. Run "partctl role put" next.
 
 Each node fetches the provider's signing keys when it first receives a token, and
-logs a warning if it cannot. The files of --issuer-ca-file and --issuer-token-file
-must exist on every node.`,
-		Example: "  partctl provider put sso --issuer https://login.example.com/realms/staff --audience partstore",
-		Args:    exactly("NAME"),
+logs a warning if it cannot. The files of --issuer-ca-file, --issuer-token-file
+and --client-secret-file must exist on every node.
+
+With --client-id, users can sign in to the console through the provider. Set
+console_url on the nodes, and register the redirect URI that this command prints.`,
+		Example: "  partctl provider put sso --issuer https://login.example.com/realms/staff --audience partstore\n" +
+			"  partctl provider put sso --issuer https://login.example.com/realms/staff --client-id partstore-console",
+		Args: exactly("NAME"),
 	}
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
-		if settings.Issuer == "" || len(settings.Audiences) == 0 {
-			return fmt.Errorf("%w: --issuer and --audience are required", errUsage)
+		if settings.Issuer == "" || len(settings.Audiences) == 0 && settings.ClientID == "" {
+			return fmt.Errorf("%w: --issuer is required, with --audience, --client-id or both", errUsage)
 		}
-		if err := refuseEmpty(cmd, "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks"); err != nil {
+		if err := refuseEmpty(cmd, "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file"); err != nil {
 			return err
 		}
 		if jwksFile != "" {
@@ -49,18 +54,24 @@ must exist on every node.`,
 		if err != nil {
 			return err
 		}
+		if settings.ClientID != "" && result.RedirectURI == "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), "The console will not offer this provider until you set console_url on the nodes.")
+		}
 		return e.printPutResult("provider", result)
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&settings.Issuer, "issuer", "", "issuer `URL`, exactly as in the iss claim of the tokens (required)")
-	flags.StringArrayVar(&settings.Audiences, "audience", nil, "`value` that the aud claim must contain (required; repeat to accept any of several)")
+	flags.StringArrayVar(&settings.Audiences, "audience", nil, "`value` that the aud claim must contain for STS (required without --client-id; repeat to accept any of several)")
 	flags.StringArrayVar(&settings.Claims, "claim", nil, "`name` of a claim to make available as ${jwt:NAME} in policies; list only claims that users cannot edit (repeatable)")
 	flags.BoolVar(&settings.AllowHTTP, "allow-http", false, "allow plain HTTP; anyone who can intercept it can then forge tokens")
 	flags.StringVar(&settings.CAFile, "issuer-ca-file", "", "`path` on the nodes of a PEM file with the provider's CA certificates")
 	flags.StringVar(&settings.TokenFile, "issuer-token-file", "", "`path` on the nodes of a JWT to send to the provider when fetching its keys")
 	flags.StringVar(&settings.JWKSURL, "jwks-url", "", "`URL` of the signing keys (default: found by OIDC discovery)")
 	flags.StringVar(&jwksFile, "jwks", "", "local `file` with the signing keys as a JSON Web Key Set, or - for standard input; nothing is fetched")
-	refuseRepeats(cmd, "issuer", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks")
+	flags.StringVar(&settings.ClientID, "client-id", "", "client `ID` of the console at the provider; enables single sign-on")
+	flags.StringVar(&settings.ClientSecretFile, "client-secret-file", "", "`path` on the nodes of a file with the client secret; its name must end in client-secret")
+	flags.StringArrayVar(&settings.Scopes, "scope", nil, "`name` of a scope that the console requests besides openid, profile and email (repeatable)")
+	refuseRepeats(cmd, "issuer", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file")
 	return cmd
 }
 
@@ -78,6 +89,9 @@ func (e *env) printPutResult(kind string, r admin.PutResult) error {
 		}
 		if r.ARN != "" {
 			fmt.Fprintf(w, "AWS_ROLE_ARN=%s\n", r.ARN)
+		}
+		if r.RedirectURI != "" {
+			fmt.Fprintf(w, "Redirect URI: %s\n", r.RedirectURI)
 		}
 	})
 }
@@ -103,6 +117,12 @@ func newProviderShow(e *env) *cobra.Command {
 				t.AppendRow(row("allow_http", yesNo(p.AllowHTTP)))
 				t.AppendRow(row("ca_file", or(p.CAFile)))
 				t.AppendRow(row("token_file", or(p.TokenFile)))
+				if p.ClientID != "" {
+					t.AppendRow(row("client_id", p.ClientID))
+					t.AppendRow(row("client_secret_file", or(p.ClientSecretFile)))
+					t.AppendRow(row("scopes", wordList(p.Scopes)))
+					t.AppendRow(row("redirect_uri", cmp.Or(p.RedirectURI, "none: set console_url on the nodes")))
+				}
 				t.AppendRow(row("roles", wordList(p.Roles)))
 				t.Render()
 			})

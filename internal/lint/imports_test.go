@@ -67,7 +67,7 @@ var mayImport = map[string][]string{
 	"node/backups":               {"internal/layout", "internal/vfs", "metadata"},
 	"node/admin":                 {"internal/layout", "internal/textfile", "metadata", "node/admin/console", "node/traffic"},
 	"node/admin/console":         {},
-	"node/console":               {"internal/identity", "metadata", "node/admin", "node/dialect", "node/front", "node/iam", "node/object", "node/policy", "node/s3", "node/s3/signature", "node/sealing", "node/sts"},
+	"node/console":               {"internal/identity", "metadata", "node/admin", "node/dialect", "node/front", "node/iam", "node/object", "node/oidc", "node/policy", "node/s3", "node/s3/signature", "node/sealing", "node/sts"},
 	"node/doctor":                {"internal/fanout", "internal/vfs", "node/admin"},
 	"node/support":               {},
 	"node/control":               {"internal/fanout", "internal/layout", "internal/tick", "metadata"},

@@ -39,12 +39,19 @@ type ProviderSettings struct {
 	TokenFile string          `json:"token_file,omitempty"` // a path on every node
 	JWKSURL   string          `json:"jwks_url,omitempty"`
 	JWKS      json.RawMessage `json:"jwks,omitempty"`
+
+	// For signing in to the console.
+	ClientID         string   `json:"client_id,omitempty"`
+	ClientSecretFile string   `json:"client_secret_file,omitempty"` // a path on every node
+	Scopes           []string `json:"scopes,omitempty"`             // besides openid, profile and email
 }
 
 // Provider describes an OIDC provider.
 type Provider struct {
 	ProviderSettings
 	Roles []string `json:"roles"` // that trust it
+	// RedirectURI is empty unless the provider has a client ID and this node has console_url.
+	RedirectURI string `json:"redirect_uri,omitempty"`
 }
 
 // ProviderList is the response to "provider list".
@@ -80,7 +87,8 @@ type RoleList struct {
 // PutResult says what putting a provider or role did.
 type PutResult struct {
 	Name            string `json:"name"`
-	ARN             string `json:"arn,omitempty"` // of a role
+	ARN             string `json:"arn,omitempty"`          // of a role
+	RedirectURI     string `json:"redirect_uri,omitempty"` // as in Provider
 	Created         bool   `json:"created"`
 	Changed         bool   `json:"changed"` // also true if it was created
 	SessionsRevoked bool   `json:"sessions_revoked"`

@@ -12,13 +12,15 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/sts"
 )
 
-// Config configures the console. Sessions, IAM, S3, Admin and Logger are required.
+// Config configures the console. Sessions, IAM, OIDC, S3, Admin and Logger are required.
 type Config struct {
 	Sessions *sts.Service
 	IAM      *iam.Service
+	OIDC     *oidc.Verifier
 	S3       http.Handler // from s3.NewHandler
 	Admin    http.Handler // from admin.NewHandler
 
@@ -45,6 +47,8 @@ type handler struct {
 	Config
 	mux     *http.ServeMux
 	signIns limiter
+
+	oidcSignIns limiter // separate, so that an outage of a provider does not block access keys
 }
 
 // NewHandler returns the console.
@@ -61,6 +65,7 @@ func NewHandler(cfg Config) http.Handler {
 	h.private("POST /api/ticket", h.issueTicket)
 	h.private("POST /api/share", h.share)
 	h.addAdminRoutes()
+	h.addOIDCRoutes()
 	return h
 }
 

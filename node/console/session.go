@@ -13,15 +13,6 @@ import (
 	"github.com/partstore/partstore/node/sts"
 )
 
-type provider struct {
-	Name string `json:"name"`
-}
-
-// getConfig tells the sign-in page what it can offer besides access keys.
-func (h *handler) getConfig(w http.ResponseWriter, _ *http.Request) error {
-	return writeJSON(w, http.StatusOK, map[string][]provider{"providers": {}})
-}
-
 // signIn exchanges an access key for a session.
 func (h *handler) signIn(w http.ResponseWriter, r *http.Request) error {
 	var sent struct {
@@ -36,9 +27,7 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) error {
 	}
 	client := h.client(r)
 	if wait := h.signIns.take(client, time.Now()); wait > 0 {
-		seconds := int(wait/time.Second) + 1
-		w.Header().Set("Retry-After", strconv.Itoa(seconds))
-		return refuse(http.StatusTooManyRequests, "TooManyAttempts", "Too many failed sign-ins from your address. Try again in %d s.", seconds)
+		return tooManyAttempts(w, wait)
 	}
 	token, err := h.Sessions.SignIn(r.Context(), sent.AccessKey, sent.SecretKey)
 	switch {
@@ -55,6 +44,12 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) error {
 	}
 	h.Logger.Info("console sign-in", "client", client, "access_key", sent.AccessKey)
 	return writeJSON(w, http.StatusOK, map[string]string{"token": token})
+}
+
+func tooManyAttempts(w http.ResponseWriter, wait time.Duration) error {
+	seconds := int(wait/time.Second) + 1
+	w.Header().Set("Retry-After", strconv.Itoa(seconds))
+	return refuse(http.StatusTooManyRequests, "TooManyAttempts", "Too many failed sign-ins from your address. Try again in %d s.", seconds)
 }
 
 // wrongCredentials does not reveal whether the key exists.
@@ -79,6 +74,9 @@ type sessionInfo struct {
 
 	Can        permissions `json:"can"`
 	LimitedKey bool        `json:"limited_key"` // it has a scope or an expiry
+
+	// DisplayName names the person of a web identity, whose user is a role.
+	DisplayName string `json:"display_name,omitempty"`
 }
 
 func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
@@ -88,7 +86,7 @@ func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.Cons
 	}
 	return writeJSON(w, http.StatusOK, sessionInfo{
 		UserID: s.User.ID, UserName: cmp.Or(s.User.Name, s.User.ID), AccessKey: s.Key.ID, Expires: s.Expires.UTC(),
-		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version,
+		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version, DisplayName: s.DisplayName,
 		Can: permissionsOf(actions), LimitedKey: len(s.Key.Scope) > 0 || !s.Key.Expires.IsZero(),
 	})
 }

@@ -27,7 +27,7 @@ const (
 	fetchTimeout    = 10 * time.Second // for discovery and the keys together
 	maxResponseSize = 1 << 20
 	maxHeaderSize   = 64 << 10
-	maxFileSize     = 1 << 20 // of ca_file and token_file
+	maxFileSize     = 1 << 20 // of ca_file, token_file and client_secret_file
 )
 
 // jwtForm matches a signed JWT. A token_file must hold one, so that the setting cannot be used to
@@ -53,9 +53,14 @@ func fetchKeys(ctx context.Context, p metadata.Provider) (signingKeys, error) {
 	defer f.client.CloseIdleConnections()
 	address := p.JWKSURL
 	if address == "" {
-		if address, err = f.discover(ctx, p); err != nil {
+		found, err := f.discover(ctx, p)
+		if err != nil {
 			return nil, err
 		}
+		if err := checkURL(found.JWKSURI, p.AllowHTTP); err != nil {
+			return nil, fmt.Errorf("the jwks_uri in %s %w", discoveryURL(p), err)
+		}
+		address = found.JWKSURI
 	}
 	document, err := f.get(ctx, address)
 	if err != nil {
@@ -125,28 +130,36 @@ func readFile(path string) (string, error) {
 	return textfile.Read(path)
 }
 
-// discover returns the URL of the provider's keys. go-oidc's discovery is not used, because it reads
+// discovery is a provider's discovery document. Check each URL before you use it.
+type discovery struct {
+	Issuer                string   `json:"issuer"`
+	JWKSURI               string   `json:"jwks_uri"`
+	AuthorizationEndpoint string   `json:"authorization_endpoint"`
+	TokenEndpoint         string   `json:"token_endpoint"`
+	AuthMethods           []string `json:"token_endpoint_auth_methods_supported"`
+	SendsIssuer           bool     `json:"authorization_response_iss_parameter_supported"`
+}
+
+func discoveryURL(p metadata.Provider) string {
+	return strings.TrimSuffix(p.Issuer, "/") + discoveryPath
+}
+
+// discover fetches the discovery document. go-oidc's discovery is not used, because it reads
 // responses of any size and copies them into its errors.
-func (f *fetcher) discover(ctx context.Context, p metadata.Provider) (string, error) {
-	address := strings.TrimSuffix(p.Issuer, "/") + discoveryPath
+func (f *fetcher) discover(ctx context.Context, p metadata.Provider) (discovery, error) {
+	address := discoveryURL(p)
 	document, err := f.get(ctx, address)
 	if err != nil {
-		return "", err
+		return discovery{}, err
 	}
-	var found struct {
-		Issuer  string `json:"issuer"`
-		JWKSURI string `json:"jwks_uri"`
-	}
+	var found discovery
 	if json.Unmarshal(document, &found) != nil {
-		return "", fmt.Errorf("%s did not return an OIDC discovery document", address)
+		return discovery{}, fmt.Errorf("%s did not return an OIDC discovery document", address)
 	}
 	if found.Issuer != p.Issuer {
-		return "", fmt.Errorf("%s names the issuer %.200q instead of %q", address, found.Issuer, p.Issuer)
+		return discovery{}, fmt.Errorf("%s names the issuer %.200q instead of %q", address, found.Issuer, p.Issuer)
 	}
-	if err := checkURL(found.JWKSURI, p.AllowHTTP); err != nil {
-		return "", fmt.Errorf("the jwks_uri in %s %w", address, err)
-	}
-	return found.JWKSURI, nil
+	return found, nil
 }
 
 func (f *fetcher) get(ctx context.Context, address string) ([]byte, error) {

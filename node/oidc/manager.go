@@ -16,6 +16,7 @@ type Registry interface {
 	Require(v metadata.Version) error
 
 	Provider(ctx context.Context, name string) (metadata.Provider, error)
+	Providers(ctx context.Context) ([]metadata.Provider, error)
 	CreateProvider(ctx context.Context, p metadata.Provider) error
 	ChangeProvider(ctx context.Context, was, p metadata.Provider) error
 	DeleteProvider(ctx context.Context, name string) error

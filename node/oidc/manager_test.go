@@ -30,7 +30,7 @@ func TestInvalidProviders(t *testing.T) {
 	type provider = metadata.Provider
 	for text, change := range map[string]func(*provider){
 		"provider name":           func(p *provider) { p.Name = "a b" },
-		"an issuer and an":        func(p *provider) { p.Audiences = nil },
+		"an audience or a client": func(p *provider) { p.Audiences = nil },
 		"invalid audience":        func(p *provider) { p.Audiences = []string{""} },
 		"issuer must be a URL":    func(p *provider) { p.Issuer = "idp.invalid" },
 		"must be a URL such as":   func(p *provider) { p.Issuer += "\r" },
@@ -39,6 +39,11 @@ func TestInvalidProviders(t *testing.T) {
 		"without a query":         func(p *provider) { p.Issuer += discoveryPath },
 		"jwks_url must use HTTPS": func(p *provider) { p.JWKSURL = "http://idp.invalid/keys" },
 		"token_file needs HTTPS":  func(p *provider) { p.JWKSURL, p.AllowHTTP, p.TokenFile = "http://idp.invalid/keys", true, "/token" },
+		"need client_id":          func(p *provider) { p.Scopes = []string{"groups"} },
+		"client_id must not":      func(p *provider) { p.ClientID = "a\n" },
+		"client_id cannot":        func(p *provider) { p.ClientID, p.JWKS = "a", keySet(t, s) },
+		"ends in client-secret":   func(p *provider) { p.ClientID, p.ClientSecretFile = "a", "/client-secret/../hunter2" },
+		"invalid scope":           func(p *provider) { p.ClientID, p.Scopes = "a", []string{"groups,roles"} },
 		"absolute paths":          func(p *provider) { p.CAFile = "ca.crt" },
 		"invalid claim name":      func(p *provider) { p.Claims = []string{" email"} },
 		"policy variable":         func(p *provider) { p.Claims = []string{"a/b"} },

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -26,6 +27,7 @@ func BuildProvider(p metadata.Provider) (metadata.Provider, error) {
 	}
 	p.Audiences = slices.Compact(slices.Sorted(slices.Values(p.Audiences)))
 	p.Claims = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(p.Claims))), func(name string) bool { return name == subjectClaim })
+	p.Scopes = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(p.Scopes))), func(s string) bool { return slices.Contains(baseScopes, s) })
 	if len(p.JWKS) > 0 {
 		var compact bytes.Buffer
 		if err := json.Compact(&compact, p.JWKS); err != nil {
@@ -33,7 +35,7 @@ func BuildProvider(p metadata.Provider) (metadata.Provider, error) {
 		}
 		p.JWKS = compact.Bytes()
 	}
-	for _, check := range []func(*metadata.Provider) error{(*metadata.Provider).Validate, checkTokenSettings, checkKeySource} {
+	for _, check := range []func(*metadata.Provider) error{(*metadata.Provider).Validate, checkTokenSettings, checkKeySource, checkClient} {
 		if err := check(&p); err != nil {
 			return metadata.Provider{}, err
 		}
@@ -83,6 +85,35 @@ func checkKeySource(p *metadata.Provider) error {
 	}
 	if p.TokenFile != "" && !strings.HasPrefix(tokenOrigin(*p), "https:") {
 		return invalid("token_file needs HTTPS, because the token is a secret")
+	}
+	return nil
+}
+
+// secretFileName limits client_secret_file, so that the setting cannot be used to send another file of
+// the node, such as its key-encryption key, to a server.
+var secretFileName = regexp.MustCompile(`^/.*client[-_]secret$`)
+
+// scopeName is a scope-token of RFC 6749, without the comma, which is almost always a mistaken list.
+var scopeName = regexp.MustCompile(`^[!#-+\--\[\]-~]+$`)
+
+func checkClient(p *metadata.Provider) error {
+	switch {
+	case p.ClientID == "" && (p.ClientSecretFile != "" || len(p.Scopes) > 0):
+		return invalid("client_secret_file and scopes need client_id")
+	case p.ClientID == "":
+		return nil
+	case !printable(p.ClientID):
+		return invalid("client_id %s", printableRule)
+	case len(p.JWKS) > 0:
+		return invalid("client_id cannot be combined with jwks, because signing in needs a provider that the nodes can reach")
+	case p.ClientSecretFile != "" && (!secretFileName.MatchString(p.ClientSecretFile) || !printable(p.ClientSecretFile)):
+		// The value is not repeated, because it may be the secret itself.
+		return invalid("client_secret_file must be an absolute path on the nodes that ends in client-secret, such as /etc/partstore/sso-client-secret")
+	}
+	for _, scope := range p.Scopes {
+		if !scopeName.MatchString(scope) {
+			return invalid("invalid scope %.100q: give each scope separately, in ASCII without spaces, commas, quotes or backslashes", scope)
+		}
 	}
 	return nil
 }

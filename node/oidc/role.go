@@ -69,6 +69,16 @@ func BuildTrust(provider string, rules []metadata.TrustRule, maxDuration time.Du
 	return metadata.Trust{Provider: provider, Rules: metadata.NewTrustRules(rules...), MaxDuration: maxDuration}, nil
 }
 
+// trusting returns the enabled roles that trust the claims.
+func trusting(effort *policy.Effort, roles []metadata.User, c claims) (matching []metadata.User) {
+	for _, role := range roles {
+		if !role.Disabled && trusts(effort, role, c) {
+			matching = append(matching, role)
+		}
+	}
+	return matching
+}
+
 // trusts reports whether the claims match all patterns of one of the role's rules.
 func trusts(effort *policy.Effort, role metadata.User, c claims) bool {
 	return slices.ContainsFunc(role.Trust.Rules.List(), func(rule metadata.TrustRule) bool {

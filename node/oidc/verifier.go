@@ -41,30 +41,32 @@ type Verifier struct {
 	log      *slog.Logger
 	elapsed  func() time.Time // for the age of cached keys
 
+	exchanges chan struct{} // holds a value for each request to a token endpoint
+
 	mu     sync.Mutex
 	caches map[string]providerCache // by provider name
 }
 
-// providerCache is the keys that were fetched with particular settings.
+// providerCache is the keys and endpoints that were fetched with particular settings.
 type providerCache struct {
-	settings metadata.Provider
-	keys     *keyCache
+	settings  metadata.Provider
+	keys      *keyCache
+	endpoints *endpointCache
 }
 
 // NewVerifier returns a Verifier that checks the times in tokens against clock.
 func NewVerifier(registry Registry, clock func() (time.Time, error), log *slog.Logger) *Verifier {
-	return &Verifier{registry: registry, clock: clock, log: log, elapsed: time.Now, caches: map[string]providerCache{}}
+	return &Verifier{
+		registry: registry, clock: clock, log: log, elapsed: time.Now,
+		exchanges: make(chan struct{}, maxExchanges), caches: map[string]providerCache{},
+	}
 }
 
 // Verify implements sts.Verifier.
 func (v *Verifier) Verify(ctx context.Context, token, roleName string) (sts.WebIdentity, error) {
-	signed, err := jose.ParseSignedCompact(token, algorithms)
+	signed, c, err := parseToken(token) // until authenticate succeeds, the claims only select the provider
 	if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, "", syntaxCause(err))
-	}
-	c, err := parseClaims(signed.UnsafePayloadWithoutVerification()) // until authenticate succeeds, only to select the provider
-	if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, "", "the payload is not a JSON object")
+		return sts.WebIdentity{}, v.invalid(ctx, "", err.Error())
 	}
 	issuer, _ := c["iss"].(string)
 	found, err := v.registry.ProviderRoles(ctx, issuer, metadata.ReadCurrent)
@@ -73,7 +75,7 @@ func (v *Verifier) Verify(ctx context.Context, token, roleName string) (sts.WebI
 	} else if err != nil {
 		return sts.WebIdentity{}, err
 	}
-	who, err := v.authenticate(ctx, found.Provider, token, signed, c)
+	who, err := v.authenticate(ctx, found.Provider, found.Provider.Audiences, token, signed, c)
 	if err != nil {
 		return sts.WebIdentity{}, err
 	}
@@ -86,12 +88,19 @@ func (v *Verifier) Verify(ctx context.Context, token, roleName string) (sts.WebI
 	return who, nil
 }
 
-// syntaxCause describes a parse error without quoting the token.
-func syntaxCause(err error) string {
+// parseToken returns a token and its unverified claims. Its errors do not quote the token.
+func parseToken(token string) (*jose.JSONWebSignature, claims, error) {
+	signed, err := jose.ParseSignedCompact(token, algorithms)
 	if unexpected := new(jose.ErrUnexpectedSignatureAlgorithm); errors.As(err, &unexpected) {
-		return fmt.Sprintf("the signature algorithm %.16q is not accepted", unexpected.Got)
+		return nil, nil, fmt.Errorf("the signature algorithm %.16q is not accepted", unexpected.Got)
+	} else if err != nil {
+		return nil, nil, errors.New("it is not a signed JWT")
 	}
-	return "it is not a signed JWT"
+	c, err := parseClaims(signed.UnsafePayloadWithoutVerification())
+	if err != nil {
+		return nil, nil, errors.New("the payload is not a JSON object")
+	}
+	return signed, c, nil
 }
 
 // invalid logs why a token is invalid, and returns the error for the caller.
@@ -111,8 +120,8 @@ type verifiedPayload []byte
 func (p verifiedPayload) VerifySignature(context.Context, string) ([]byte, error) { return p, nil }
 
 // authenticate checks the signature and the standard claims. It leaves the role empty.
-func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, token string, signed *jose.JSONWebSignature, c claims) (sts.WebIdentity, error) {
-	payload, err := v.keysOf(p).verify(ctx, signed)
+func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, accepted []string, token string, signed *jose.JSONWebSignature, c claims) (sts.WebIdentity, error) {
+	payload, err := v.cacheOf(p).keys.verify(ctx, signed)
 	switch {
 	case errors.Is(err, errNoKeys):
 		return sts.WebIdentity{}, errUnreachable // the fetch has logged why
@@ -139,7 +148,7 @@ func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, token 
 	} else if err != nil {
 		return sts.WebIdentity{}, v.invalid(ctx, p.Name, fmt.Sprintf("%.300s", err))
 	}
-	who, err := identify(p, id.Audience, c)
+	who, err := identify(p, accepted, id.Audience, c)
 	if err != nil {
 		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
 	}
@@ -147,10 +156,10 @@ func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, token 
 }
 
 // identify checks the audience and subject of a verified token, and collects its policy variables.
-func identify(p metadata.Provider, audiences []string, c claims) (sts.WebIdentity, error) {
-	i := slices.IndexFunc(audiences, func(audience string) bool { return slices.Contains(p.Audiences, audience) })
+func identify(p metadata.Provider, accepted, audiences []string, c claims) (sts.WebIdentity, error) {
+	i := slices.IndexFunc(audiences, func(audience string) bool { return slices.Contains(accepted, audience) })
 	if i < 0 {
-		return sts.WebIdentity{}, fmt.Errorf("its audience is %.100q, but the provider accepts %q", audiences[:min(len(audiences), 4)], p.Audiences)
+		return sts.WebIdentity{}, fmt.Errorf("its audience is %.100q, but the provider accepts %q", audiences[:min(len(audiences), 4)], accepted)
 	}
 	subject, _ := c[subjectClaim].(string)
 	if subject == "" {
@@ -184,12 +193,7 @@ func selectRole(roles []metadata.User, name string, c claims) (_ metadata.User, 
 		}
 		return roles[i], "", nil
 	}
-	var matching []metadata.User
-	for _, role := range roles {
-		if !role.Disabled && trusts(effort, role, c) {
-			matching = append(matching, role)
-		}
-	}
+	matching := trusting(effort, roles, c)
 	switch {
 	case effort.Err() != nil: // a second matching role may have been missed
 		return metadata.User{}, "too many patterns to compare without RoleArn", errNotTrusted
@@ -201,18 +205,18 @@ func selectRole(roles []metadata.User, name string, c claims) (_ metadata.User, 
 	return matching[0], "", nil
 }
 
-// keysOf returns the key cache of a provider. A change of its settings starts an empty one.
-func (v *Verifier) keysOf(p metadata.Provider) *keyCache {
+// cacheOf returns the caches of a provider. A change of its settings starts empty ones.
+func (v *Verifier) cacheOf(p metadata.Provider) providerCache {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if cached, ok := v.caches[p.Name]; ok && cached.settings.Equal(&p) {
-		return cached.keys
+		return cached
 	}
 	// Forget providers that were deleted or are no longer used.
 	maps.DeleteFunc(v.caches, func(_ string, cached providerCache) bool { return cached.keys.abandoned() })
 	keys := newKeyCache(func(ctx context.Context) (signingKeys, error) { return v.loadKeys(ctx, p) }, v.elapsed)
-	v.caches[p.Name] = providerCache{p, keys}
-	return keys
+	v.caches[p.Name] = providerCache{p, keys, &endpointCache{turn: make(chan struct{}, 1)}}
+	return v.caches[p.Name]
 }
 
 func (v *Verifier) loadKeys(ctx context.Context, p metadata.Provider) (keys signingKeys, err error) {

@@ -186,6 +186,15 @@ func TestOmittedFieldsAreLeftAlone(t *testing.T) {
 	}
 }
 
+func TestConsoleClientOfAProvider(t *testing.T) {
+	f := newFixture(t, metadata.Known)
+	f.start(first)
+	const provider = "providers: {k8s: {issuer: 'https://issuer.example', "
+	f.apply(provider+"client_id: console, client_secret_file: /client-secret, scopes: [groups]}}", "provider k8s changed client_id,client_secret_file,scopes")
+	f.apply(provider+"audience: partstore}}", "")
+	f.apply(provider+"client_id: console, audience: []}}", "provider k8s changed audience")
+}
+
 func TestRevisionRule(t *testing.T) {
 	f, ctx := newFixture(t, metadata.Known), t.Context()
 	// An item that already matches gets a record too.

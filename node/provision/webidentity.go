@@ -16,18 +16,24 @@ func (c *compiler) provider(p manifest.Provider) (item, error) {
 	it.merge = func(e *edit) (metadata.ProvisionItem, error) {
 		old, _ := current(e, e.id, metadata.Provider{Name: p.Name})
 		row := old
-		row.Audiences, row.Claims, row.JWKS = p.Audiences, *cmp.Or(p.Claims, &old.Claims), *cmp.Or(p.JWKS, &old.JWKS)
+		if p.Audiences != nil {
+			row.Audiences = p.Audiences
+		}
+		row.Claims, row.Scopes, row.JWKS = *cmp.Or(p.Claims, &old.Claims), *cmp.Or(p.Scopes, &old.Scopes), *cmp.Or(p.JWKS, &old.JWKS)
 		set(e, "issuer", &row.Issuer, &p.Issuer)
 		set(e, "allow_http", &row.AllowHTTP, p.AllowHTTP)
 		set(e, "ca_file", &row.CAFile, p.CAFile)
 		set(e, "token_file", &row.TokenFile, p.TokenFile)
 		set(e, "jwks_url", &row.JWKSURL, p.JWKSURL)
+		set(e, "client_id", &row.ClientID, p.ClientID)
+		set(e, "client_secret_file", &row.ClientSecretFile, p.ClientSecretFile)
 		row, err := oidc.BuildProvider(row)
 		if err != nil {
 			return nil, err
 		}
 		e.differs("audience", !slices.Equal(row.Audiences, old.Audiences))
 		e.differs("claims", !slices.Equal(row.Claims, old.Claims))
+		e.differs("scopes", !slices.Equal(row.Scopes, old.Scopes))
 		if !e.differs("jwks", !sameJSON(row.JWKS, old.JWKS)) {
 			row.JWKS = old.JWKS // any change would revoke the sessions
 		}

@@ -11,11 +11,13 @@ import (
 // another. Its text is part of the format.
 type Purpose string
 
-// The purposes of STS session tokens, and of the console's sessions and download tickets.
+// The purposes of STS session tokens, and of the console's sessions, download tickets and single sign-on.
 const (
-	SessionToken   Purpose = "partstore session token 1"
-	ConsoleSession Purpose = "partstore console session 1"
-	ConsoleTicket  Purpose = "partstore console ticket 1"
+	SessionToken      Purpose = "partstore session token 1"
+	ConsoleSession    Purpose = "partstore console session 1"
+	ConsoleTicket     Purpose = "partstore console ticket 1"
+	ConsoleSignIn     Purpose = "partstore console sign-in 1"
+	ConsoleRoleChoice Purpose = "partstore console role choice 1"
 )
 
 // DeriveRing returns a ring with one key that is derived from another secret. It is only for tokens:

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -36,10 +35,11 @@ var (
 // ConsoleSession is a user who is signed in to the console, with their current permissions.
 type ConsoleSession struct {
 	// Credential has no secret. For an access key, it has exactly the permissions of that key.
-	Credential object.Credential
-	User       metadata.User
-	Key        metadata.AccessKey // zero for a web identity
-	Expires    time.Time
+	Credential  object.Credential
+	User        metadata.User
+	Key         metadata.AccessKey // zero for a web identity
+	Expires     time.Time
+	DisplayName string // of a web identity
 
 	content *session
 }
@@ -77,24 +77,6 @@ func (s *Service) SignIn(ctx context.Context, keyID, secret string) (string, err
 	}
 	x.ParentKey, x.ParentDigest = p.Key.ID, keyDigest(p)
 	x.endBy(p.Key.Expires)
-	return s.sealForConsole(sealing.ConsoleSession, x)
-}
-
-// SignInWebIdentity returns the token of a console session for a verified web identity. The session
-// ends at the given time, unless that is zero, and after 12 hours or the role's maximum at the latest.
-func (s *Service) SignInWebIdentity(ctx context.Context, who WebIdentity, end time.Time) (string, error) {
-	x, err := s.newSession(who.Role, request{sessionName: consoleName}, min(consoleDuration, who.MaxDuration))
-	if err != nil {
-		return "", err
-	}
-	x.Subject, x.Claims = who.Subject, who.Claims
-	x.endBy(end)
-	if _, err = s.principal(ctx, x, iam.Linearizable); errors.Is(err, errRevokedToken) {
-		err = fmt.Errorf("%w: it is disabled or has just been changed", ErrAccessDenied)
-	}
-	if err != nil {
-		return "", err
-	}
 	return s.sealForConsole(sealing.ConsoleSession, x)
 }
 
@@ -185,7 +167,7 @@ func (s *Service) openForConsole(ctx context.Context, purpose sealing.Purpose, t
 	if x.ParentKey == "" {
 		credential = object.Credential{ID: x.keyID, Owner: x.User, Identity: p.Identity.ForSession(nil, x.Claims), Session: x.origin()}
 	}
-	return &ConsoleSession{Credential: credential, User: p.User, Key: p.Key, Expires: x.expires, content: x}, nil
+	return &ConsoleSession{Credential: credential, User: p.User, Key: p.Key, Expires: x.expires, DisplayName: x.DisplayName, content: x}, nil
 }
 
 func (s *Service) consolePrincipal(ctx context.Context, x *session, f iam.Freshness) (iam.Principal, error) {

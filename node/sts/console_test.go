@@ -62,11 +62,12 @@ func TestNothingOutlivesTheConsoleSessionOfAWebIdentity(t *testing.T) {
 	f.addRole(map[string]string{"sub": "pod"})
 	who, err := f.service.WebIdentity.Verify(ctx, "good", "")
 	f.must(err)
-	if _, c := f.openConsole(f.service.SignInWebIdentity(ctx, who, time.Time{})); !c.Expires.Equal(f.now.Add(who.MaxDuration)) {
+	if _, c := f.openConsole(f.service.SignInWebIdentity(ctx, who)); !c.Expires.Equal(f.now.Add(who.MaxDuration)) {
 		t.Errorf("the session ends at %v, not after the role's maximum", c.Expires)
 	}
-	end := f.now.Add(5 * time.Minute)
-	_, c := f.openConsole(f.service.SignInWebIdentity(ctx, who, end))
+	who.MaxDuration = 5 * time.Minute
+	end := f.now.Add(who.MaxDuration)
+	_, c := f.openConsole(f.service.SignInWebIdentity(ctx, who))
 	_, ticketEnd, err := f.service.IssueTicket(c, Ticket{Bucket: "lake", Key: "a"})
 	f.must(err)
 	link, err := f.service.Delegate(c, "link", []byte(readPolicy), time.Hour)
@@ -78,6 +79,33 @@ func TestNothingOutlivesTheConsoleSessionOfAWebIdentity(t *testing.T) {
 	f.must(err)
 	if got.Identity.Session == nil || got.Identity.Claims["sub"] != "pod" || c.Credential.Identity.Claims["sub"] != "pod" {
 		t.Errorf("the link has %+v, and the session %+v", got.Identity, c.Credential.Identity)
+	}
+}
+
+func TestSingleSignOnTokensAreShortLivedAndNotSessions(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	f.addRole(map[string]string{"sub": "pod"})
+	who, err := f.service.WebIdentity.Verify(ctx, "good", "")
+	f.must(err)
+	session, _ := f.openConsole(f.service.SignInWebIdentity(ctx, who))
+	pending, err := f.service.SealSignIn(PendingSignIn{State: "state"})
+	f.must(err)
+	offer, err := f.service.OfferRole(who)
+	f.must(err)
+	began := f.now
+	for _, age := range []time.Duration{10*time.Minute - time.Second, 10 * time.Minute} {
+		f.now = began.Add(age)
+		for purpose, text := range map[string]string{"session": session, "pending": pending, "offer": offer} {
+			errs := map[string]error{}
+			_, errs["session"] = f.service.OpenConsoleSession(ctx, text)
+			_, errs["pending"] = f.service.OpenSignIn(text)
+			_, errs["offer"] = f.service.OpenRoleOffer(ctx, text)
+			for use, err := range errs {
+				if (err == nil) != (use == purpose && (purpose == "session" || age < 10*time.Minute)) {
+					t.Errorf("%s token used for %s after %v: %v", purpose, use, age, err)
+				}
+			}
+		}
 	}
 }
 

@@ -46,7 +46,9 @@ type session struct {
 	Subject      string            `json:"b,omitempty"`
 	Claims       map[string]string `json:"c,omitempty"`
 	Policy       json.RawMessage   `json:"p,omitempty"`
-	Ticket       Ticket            `json:"t,omitzero"` // only in a ticket of the console
+	Ticket       Ticket            `json:"t,omitzero"`  // only in a ticket of the console
+	DisplayName  string            `json:"w,omitempty"` // only in the console
+	SignIn       PendingSignIn     `json:"o,omitzero"`  // only while the user is at the provider
 }
 
 // seal returns the token of a session.

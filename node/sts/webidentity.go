@@ -20,6 +20,7 @@ type Verifier interface {
 type WebIdentity struct {
 	Role        metadata.User // the row whose trust rules matched; its epoch goes into the session
 	Subject     string
+	DisplayName string // only for the console's page: users can often edit it
 	Audience    string
 	Provider    string            // the issuer
 	Claims      map[string]string // values of the ${jwt:NAME} policy variables

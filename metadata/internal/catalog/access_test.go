@@ -31,6 +31,7 @@ func sampleProvider() *Provider {
 	return &Provider{
 		Name: "k8s", Issuer: "https://issuer.example", Audiences: []string{"partstore", "b"}, Claims: []string{"email"},
 		CAFile: "/ca", TokenFile: "/token", JWKSURL: "https://keys.example", JWKS: []byte("{}"), AllowHTTP: true,
+		ClientID: "console", ClientSecretFile: "/client-secret", Scopes: []string{"groups"},
 	}
 }
 
@@ -250,7 +251,10 @@ func TestAccessLimits(t *testing.T) {
 	// The largest valid values fit in a command.
 	long, longs := text(MaxProviderText), slices.Repeat([]string{text(MaxProviderText)}, MaxProviderValues)
 	keys := make([]byte, MaxProviderKeys)
-	noErrors(t, c.CreateProvider(ctx, Provider{Name: "o", Issuer: long, Audiences: longs, Claims: longs, JWKSURL: long, CAFile: long, TokenFile: long, JWKS: keys}))
+	noErrors(t, c.CreateProvider(ctx, Provider{
+		Name: "o", Issuer: long, Audiences: longs, Claims: longs, JWKSURL: long, CAFile: long, TokenFile: long, JWKS: keys,
+		ClientID: long, ClientSecretFile: long, Scopes: longs,
+	}))
 	for _, name := range names(MaxAttached).List() {
 		noErrors(t, c.CreatePolicy(ctx, NamedPolicy{Name: name, Document: make([]byte, MaxPolicySize)}), c.CreateUserGroup(ctx, UserGroup{Name: name}))
 	}

@@ -22,6 +22,10 @@ type Provider struct {
 	JWKSURL   string   // where to fetch the keys, instead of using discovery
 	JWKS      []byte   // static keys, used instead of discovery
 	AllowHTTP bool
+
+	ClientID         string   // of the console; if it is empty, the console does not offer the provider
+	ClientSecretFile string   // a file on every node; empty for a public client
+	Scopes           []string // requested in addition to openid, profile and email
 }
 
 func (p *Provider) id() (itemKind, string) { return itemProvider, p.Name }
@@ -35,18 +39,21 @@ func (p *Provider) code(c *codec.Coder) {
 	c.String(&p.JWKSURL, MaxProviderText)
 	c.Bytes(&p.JWKS, MaxProviderKeys)
 	c.Bool(&p.AllowHTTP)
+	c.String(&p.ClientID, MaxProviderText)
+	c.String(&p.ClientSecretFile, MaxProviderText)
+	codeStrings(c, &p.Scopes, MaxProviderValues, MaxProviderText)
 }
 
 // Validate returns an InvalidAccessError if the registry cannot store the provider.
 func (p *Provider) Validate() error {
-	texts := slices.Concat([]string{p.Issuer, p.CAFile, p.TokenFile, p.JWKSURL}, p.Audiences, p.Claims)
+	texts := slices.Concat([]string{p.Issuer, p.CAFile, p.TokenFile, p.JWKSURL, p.ClientID, p.ClientSecretFile}, p.Audiences, p.Claims, p.Scopes)
 	switch {
-	case p.Issuer == "" || len(p.Audiences) == 0:
-		return invalid("a provider needs an issuer and an audience")
-	case len(p.Audiences) > MaxProviderValues || len(p.Claims) > MaxProviderValues:
-		return invalid("a provider can have at most %d audiences and %d claims", MaxProviderValues, MaxProviderValues)
+	case p.Issuer == "" || len(p.Audiences) == 0 && p.ClientID == "":
+		return invalid("a provider needs an issuer, and an audience or a client ID")
+	case max(len(p.Audiences), len(p.Claims), len(p.Scopes)) > MaxProviderValues:
+		return invalid("a provider can have at most %d audiences, %[1]d claims and %[1]d scopes", MaxProviderValues)
 	case slices.ContainsFunc(texts, func(s string) bool { return len(s) > MaxProviderText }):
-		return invalid("a URL, audience, claim or file name can have at most %d bytes", MaxProviderText)
+		return invalid("a URL, audience, claim, client ID, scope or file name can have at most %d bytes", MaxProviderText)
 	case len(p.JWKS) > MaxProviderKeys:
 		return invalid("a provider's JWKS can have at most %d bytes", MaxProviderKeys)
 	}
@@ -65,7 +72,8 @@ func (p *Provider) check(rows pebble.Reader) (r Result, err error) {
 // Equal reports whether two providers have the same name and settings.
 func (p *Provider) Equal(q *Provider) bool {
 	return p.Name == q.Name && p.Issuer == q.Issuer && slices.Equal(p.Audiences, q.Audiences) && slices.Equal(p.Claims, q.Claims) &&
-		p.CAFile == q.CAFile && p.TokenFile == q.TokenFile && p.JWKSURL == q.JWKSURL && bytes.Equal(p.JWKS, q.JWKS) && p.AllowHTTP == q.AllowHTTP
+		p.CAFile == q.CAFile && p.TokenFile == q.TokenFile && p.JWKSURL == q.JWKSURL && bytes.Equal(p.JWKS, q.JWKS) && p.AllowHTTP == q.AllowHTTP &&
+		p.ClientID == q.ClientID && p.ClientSecretFile == q.ClientSecretFile && slices.Equal(p.Scopes, q.Scopes)
 }
 
 // revokeIfChanged gives the roles of a provider new epochs if p differs from the stored row. Their

@@ -56,12 +56,15 @@ type Group struct {
 type Provider struct {
 	Item
 	Issuer            string
-	Audiences         []string
+	Audiences         []string // nil if the field is absent
 	Claims            *[]string
 	AllowHTTP         *bool
 	CAFile, TokenFile *string // paths on the nodes
 	JWKSURL           *string
 	JWKS              *[]byte // compact JSON; empty to remove it
+
+	ClientID, ClientSecretFile *string
+	Scopes                     *[]string
 }
 
 // User is a user.

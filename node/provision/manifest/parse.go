@@ -112,16 +112,24 @@ func readGroup(item Item, v value) Group {
 
 func readProvider(item Item, v value) Provider {
 	p := Provider{Item: item}
-	v.require(v.read(fields{
+	given := v.read(fields{
 		"issuer":     into(&p.Issuer, value.text),
-		"audience":   func(v value) { p.Audiences = *v.list() },
+		"audience":   func(v value) { p.Audiences = append([]string{}, *v.list()...) },
 		"claims":     into(&p.Claims, value.list),
 		"allow_http": optional(&p.AllowHTTP, value.boolean),
 		"ca_file":    into(&p.CAFile, value.optionalText),
 		"token_file": into(&p.TokenFile, value.optionalText),
 		"jwks_url":   into(&p.JWKSURL, value.optionalText),
 		"jwks":       optional(&p.JWKS, value.jwks),
-	}), "issuer", "audience")
+
+		"client_id":          into(&p.ClientID, value.optionalText),
+		"client_secret_file": into(&p.ClientSecretFile, value.optionalText),
+		"scopes":             into(&p.Scopes, value.list),
+	})
+	v.require(given, "issuer")
+	if !given["client_id"] {
+		v.require(given, "audience")
+	}
 	return p
 }
 

@@ -1,0 +1,194 @@
+package oidc
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/sts"
+)
+
+// CallbackPath, followed by a provider's name, is where the provider sends the browser back to.
+const CallbackPath = "/oidc/callback/"
+
+// baseScopes are always requested. profile and email give the name that the console shows.
+var baseScopes = []string{"openid", "profile", "email"}
+
+// RedirectURI returns the console's redirect URI for a provider. Each provider has its own, so that
+// the code of one is never sent to another (RFC 9700, section 4.4.2).
+func RedirectURI(consoleURL, provider string) string { return consoleURL + CallbackPath + provider }
+
+// SignInError is a failed sign-in. Its text is for the user, who is not authenticated.
+type SignInError struct {
+	Message string
+	Outage  bool // the provider is at fault, or cannot be reached
+}
+
+func (e *SignInError) Error() string { return e.Message }
+
+func refused(format string, args ...any) error {
+	return &SignInError{Message: fmt.Sprintf(format, args...)}
+}
+
+const askAdministrator = "An administrator can find the cause in the node's log."
+
+func unreachable(p metadata.Provider) error {
+	return &SignInError{Outage: true, Message: fmt.Sprintf("The identity provider %s is unreachable or misconfigured. %s", p.Name, askAdministrator)}
+}
+
+var errNoSuchProvider = refused("This identity provider is no longer offered. Reload the page.")
+
+// Callback is what the browser brought back from the provider.
+type Callback struct {
+	Provider         string `json:"provider"` // from the path of the redirect URI
+	State            string `json:"state"`
+	Code             string `json:"code"`
+	Issuer           string `json:"iss"`
+	Error            string `json:"error"`
+	ErrorDescription string `json:"error_description"`
+}
+
+// SignInProviders returns the names of the providers that have a client ID.
+func (v *Verifier) SignInProviders(ctx context.Context) (names []string, _ error) {
+	providers, err := v.registry.Providers(ctx)
+	for _, p := range providers {
+		if p.ClientID != "" {
+			names = append(names, p.Name)
+		}
+	}
+	return names, err
+}
+
+// StartSignIn begins the authorization code flow with PKCE, and returns the URL to send the browser to.
+func (v *Verifier) StartSignIn(ctx context.Context, consoleURL, provider string) (string, sts.PendingSignIn, error) {
+	p, err := v.registry.Provider(ctx, provider)
+	if errors.Is(err, metadata.ErrProviderNotFound) || err == nil && p.ClientID == "" {
+		err = errNoSuchProvider
+	}
+	if err != nil {
+		return "", sts.PendingSignIn{}, err
+	}
+	endpoints, err := v.endpointsOf(ctx, p)
+	if err != nil {
+		return "", sts.PendingSignIn{}, err
+	}
+	address, err := url.Parse(endpoints.AuthorizationEndpoint)
+	if err != nil {
+		return "", sts.PendingSignIn{}, err
+	}
+	pending := sts.PendingSignIn{Provider: p.Name, Issuer: p.Issuer, State: rand.Text(), Nonce: rand.Text(), Verifier: rand.Text() + rand.Text()}
+	challenge := sha256.Sum256([]byte(pending.Verifier))
+	query := address.Query()
+	query.Set("response_type", "code")
+	query.Set("client_id", p.ClientID)
+	query.Set("redirect_uri", RedirectURI(consoleURL, p.Name))
+	query.Set("scope", strings.Join(slices.Concat(baseScopes, p.Scopes), " "))
+	query.Set("state", pending.State)
+	query.Set("nonce", pending.Nonce)
+	query.Set("code_challenge", base64.RawURLEncoding.EncodeToString(challenge[:]))
+	query.Set("code_challenge_method", "S256")
+	address.RawQuery = query.Encode()
+	return address.String(), pending, nil
+}
+
+// FinishSignIn exchanges the code for an ID token, and returns its identity once for each role that
+// trusts it. If the error is nil, there is at least one.
+func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending sts.PendingSignIn, back Callback) ([]sts.WebIdentity, error) {
+	if err := back.check(pending); err != nil {
+		return nil, err
+	}
+	found, err := v.registry.ProviderRoles(ctx, pending.Issuer, metadata.ReadCurrent)
+	if errors.Is(err, metadata.ErrProviderNotFound) || err == nil && (found.Provider.Name != pending.Provider || found.Provider.ClientID == "") {
+		err = errNoSuchProvider
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := found.Provider
+	endpoints, err := v.endpointsOf(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if endpoints.SendsIssuer && back.Issuer == "" {
+		return nil, refused("The response does not name its issuer, although %s always does. Sign in again.", p.Name)
+	}
+	token, err := v.exchange(ctx, p, endpoints, url.Values{
+		"grant_type": {"authorization_code"}, "code": {back.Code}, "code_verifier": {pending.Verifier},
+		"redirect_uri": {RedirectURI(consoleURL, p.Name)},
+	})
+	if err != nil {
+		return nil, err
+	}
+	who, c, err := v.verifyIDToken(ctx, p, token, pending.Nonce)
+	switch {
+	case errors.Is(err, sts.ErrProviderUnreachable):
+		return nil, unreachable(p)
+	case errors.Is(err, sts.ErrInvalidIdentityToken), errors.Is(err, sts.ErrExpiredIdentityToken):
+		return nil, refused("The ID token from %s is invalid or has expired. %s", p.Name, askAdministrator)
+	case err != nil:
+		return nil, err
+	}
+	return assumable(who, found.Roles, c)
+}
+
+// check compares the state first, so that a crafted link cannot put its own text on the page.
+func (back Callback) check(pending sts.PendingSignIn) error {
+	switch {
+	case subtle.ConstantTimeCompare([]byte(back.State), []byte(pending.State)) != 1:
+		return refused("The response does not belong to the sign-in that this tab started. Sign in again.")
+	case back.Provider != pending.Provider || back.Issuer != "" && back.Issuer != pending.Issuer:
+		return refused("The response comes from another identity provider than %s. Sign in again.", pending.Provider)
+	case back.Error != "" && back.ErrorDescription != "":
+		return refused("%s did not sign you in: %.300s (%.64s)", pending.Provider, back.ErrorDescription, back.Error)
+	case back.Error != "":
+		return refused("%s did not sign you in: %.64s", pending.Provider, back.Error)
+	case back.Code == "":
+		return refused("The response from %s has no authorization code.", pending.Provider)
+	}
+	return nil
+}
+
+// verifyIDToken adds the checks of OpenID Connect Core, section 3.1.3.7, to those for STS.
+func (v *Verifier) verifyIDToken(ctx context.Context, p metadata.Provider, token, nonce string) (sts.WebIdentity, claims, error) {
+	signed, c, err := parseToken(token)
+	if err != nil {
+		return sts.WebIdentity{}, nil, v.invalid(ctx, p.Name, err.Error())
+	}
+	who, err := v.authenticate(ctx, p, []string{p.ClientID}, token, signed, c)
+	if err != nil {
+		return sts.WebIdentity{}, nil, err
+	}
+	if audiences, _ := c["aud"].([]any); (c["azp"] != nil || len(audiences) > 1) && c["azp"] != p.ClientID {
+		return sts.WebIdentity{}, nil, v.invalid(ctx, p.Name, fmt.Sprintf("its azp claim is %.100q instead of the client ID", scalar(c["azp"])))
+	}
+	if c["nonce"] != nonce {
+		return sts.WebIdentity{}, nil, v.invalid(ctx, p.Name, "its nonce is not that of the sign-in")
+	}
+	who.DisplayName = fmt.Sprintf("%.128s", cmp.Or(scalar(c["preferred_username"]), scalar(c["email"]), scalar(c["name"]), who.Subject))
+	return who, c, nil
+}
+
+func assumable(who sts.WebIdentity, roles []metadata.User, c claims) (choices []sts.WebIdentity, _ error) {
+	effort := policy.NewEffort()
+	for _, role := range trusting(effort, roles, c) {
+		who.Role, who.MaxDuration = role, cmp.Or(role.Trust.MaxDuration, defaultMaxDuration)
+		choices = append(choices, who)
+	}
+	switch {
+	case effort.Err() != nil:
+		return nil, refused("Your account has too many claims to compare with the trust rules of the roles.")
+	case len(choices) == 0:
+		return nil, refused("No role allows the account %s to use this console. Ask an administrator for access; your subject is %s.", who.DisplayName, who.Subject)
+	}
+	return choices, nil
+}
