@@ -83,8 +83,8 @@ func TestSingleSignOn(t *testing.T) {
 	if err != nil || put.RedirectURI != consoleURL+"/oidc/callback/sso" {
 		t.Fatalf("put provider: %+v, %v", put, err)
 	}
-	for role, policy := range map[string]string{"admins": "admin", "viewers": "readonly"} {
-		_, err := s.admin.PutRole(t.Context(), admin.RoleSettings{Name: role, Provider: "sso", Trust: []map[string]string{{"groups": role}}, Policies: []string{policy}})
+	for role, policies := range map[string][]string{"admins": {"admin", "readwrite"}, "viewers": {"readonly"}} {
+		_, err := s.admin.PutRole(t.Context(), admin.RoleSettings{Name: role, Provider: "sso", Trust: []map[string]string{{"groups": role}}, Policies: policies})
 		s.Must(err)
 	}
 	s.s3("PUT", "/docs", "")
