@@ -10,8 +10,8 @@ USER 65532:65532
 ENV PATH=/ PARTSTORE_DATA_DIR=/data
 VOLUME /data
 WORKDIR /data
-# S3 and QingStor.
-EXPOSE 9000 7070
+# S3, the console and QingStor. In this image, console_listen defaults to :9001.
+EXPOSE 9000 9001 7070
 HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=5 CMD ["/partprobe"]
 ENTRYPOINT ["/partd"]
 CMD ["serve"]

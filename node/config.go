@@ -58,6 +58,10 @@ type Config struct {
 	// port is taken.
 	ConsoleListen string
 
+	// InContainer changes the address of "auto" in ConsoleListen to ":9001", because a container's
+	// loopback address cannot be published.
+	InContainer bool
+
 	// ConsoleURL and S3URL are the addresses at which browsers reach the console and the S3 API, such
 	// as "https://s3.example.com". They must differ. Default for S3URL: the console's host name with
 	// the port of S3Listen.
@@ -412,4 +416,12 @@ func (c Config) guessable() (names []string) {
 // peerTLS is what PeerTLS comes to.
 func (c Config) peerTLS() bool {
 	return c.PeerTLS == "on" || c.PeerTLS == "auto" && !isLoopback(c.PeerListen)
+}
+
+// autoConsoleListen is the address that "auto" in ConsoleListen stands for.
+func (c Config) autoConsoleListen() string {
+	if c.InContainer {
+		return ":9001"
+	}
+	return defaultConsoleListen
 }

@@ -226,7 +226,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.formation.gossip = n.gossip
 	// Last, so that the default does not take a port that another setting names.
-	if err := n.listeners.bindConsole(cfg.ConsoleListen, defaultConsoleListen, n.log); err != nil {
+	if err := n.listeners.bindConsole(cfg.ConsoleListen, cfg.autoConsoleListen(), n.log); err != nil {
 		return nil, err
 	}
 	n.openAPIs()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -23,11 +24,13 @@ type greeter struct {
 	journal   bool   // what is printed is kept for others to read: the secrets stay in their file
 	terminal  bool   // out is a terminal
 	container string // that the node is in, by its host name; "" for a machine
+
+	consoleURL string // the setting console_url
 }
 
 func newGreeter(out io.Writer, environ []string) greeter {
 	g := greeter{out: out, journal: slices.ContainsFunc(environ, isJournal), terminal: isTerminal(os.Stdout)}
-	if path, err := os.Executable(); err == nil && path == imagePath {
+	if inImage() {
 		g.container, _ = os.Hostname() // engines give it the ID, unless somebody says otherwise
 	}
 	return g
@@ -44,6 +47,11 @@ func (g greeter) showsToken() bool { return g.terminal && g.container == "" }
 
 // imagePath is where the program is in the project's image, and nowhere else.
 const imagePath = "/partd"
+
+func inImage() bool {
+	path, err := os.Executable()
+	return err == nil && path == imagePath
+}
 
 // isJournal reports whether a variable of the environment says that systemd keeps what
 // this process prints.
@@ -116,8 +124,11 @@ func (g greeter) facts(about node.Greeting) (lines [][2]string) {
 		lines = append(lines, [2]string{"S3", g.url(about.Addrs.S3, about)})
 	}
 	lines = append(lines, [2]string{"QingStor", g.url(about.Addrs.Client, about)})
+	if about.Addrs.Console != "" {
+		lines = append(lines, [2]string{"console", cmp.Or(g.consoleURL, g.url(about.Addrs.Console, about))})
+	}
 	if g.container == "" { // a container's operator port is its own, unless a setting opens it
-		lines = append(lines, [2]string{"console", g.url(about.Addrs.Admin, about)})
+		lines = append(lines, [2]string{"status page", g.url(about.Addrs.Admin, about)})
 	}
 	if about.AccessKeyID != "" {
 		lines = append(lines, [2]string{"access key", about.AccessKeyID})

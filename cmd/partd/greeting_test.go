@@ -13,7 +13,7 @@ import (
 func newGreeting() node.Greeting {
 	return node.Greeting{
 		Node: "node1", Founded: true, DataDir: "/my data", SecretsFile: "/my data/secrets.json", AccessKeyID: "ID", SecretAccessKey: "SECRET", Host: "10.0.0.1",
-		Addrs:  node.Addrs{Client: "[::]:7070", S3: "[::]:9000", Admin: "127.0.0.1:7073"},
+		Addrs:  node.Addrs{Client: "[::]:7070", S3: "[::]:9000", Console: "[::]:9001", Admin: "127.0.0.1:7073"},
 		Invite: &admin.Invitation{Address: "10.0.0.1", Token: "jointoken", Until: time.Unix(1700000000, 0)},
 	}
 }
@@ -29,8 +29,11 @@ func TestWhatANewNodePrints(t *testing.T) {
 		says, silent []string
 	}{
 		{"a machine", func(*greeter, *node.Greeting) {}, []string{"Created cluster", "http://127.0.0.1:7070\n", s3, "  partctl status", invite, "/my data/secrets.json"}, []string{"not serving"}},
+		{"both web pages", func(*greeter, *node.Greeting) {}, []string{"console     http://127.0.0.1:9001\n", "status page http://127.0.0.1:7073\n"}, nil},
+		{"no console", func(_ *greeter, a *node.Greeting) { a.Addrs.Console = "" }, []string{"status page"}, []string{"console"}},
+		{"console_url", func(g *greeter, _ *node.Greeting) { g.consoleURL = "https://c.example.com" }, []string{"console     https://c.example.com\n"}, []string{"9001"}},
 		{"one drive", func(_ *greeter, a *node.Greeting) { a.OneCopy = true }, []string{"It has one drive, so a drive failure will lose data.\n"}, nil},
-		{"a container", func(g *greeter, _ *node.Greeting) { g.container = "c1" }, []string{"http://10.0.0.1:9000", "docker exec c1 /partctl status", "docker exec c1 /partctl node invite"}, []string{"127.0.0.1", "jointoken"}},
+		{"a container", func(g *greeter, _ *node.Greeting) { g.container = "c1" }, []string{"http://10.0.0.1:9000", "http://10.0.0.1:9001", "docker exec c1 /partctl status", "docker exec c1 /partctl node invite"}, []string{"127.0.0.1", "jointoken"}},
 		{"a pipe or a file", func(g *greeter, _ *node.Greeting) { g.terminal = false }, []string{s3, "  partctl node invite"}, []string{"jointoken"}},
 		{"a service of systemd", func(g *greeter, _ *node.Greeting) { g.journal, g.terminal = true, false }, []string{"/my data/secrets.json", "partctl node invite"}, []string{"SECRET", "jointoken"}},
 		{"secrets of settings", func(_ *greeter, a *node.Greeting) { a.AccessKeyID, a.SecretAccessKey = "", "" }, []string{invite}, []string{"access key", "AWS_"}},

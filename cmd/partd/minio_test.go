@@ -62,6 +62,7 @@ func TestMinIOConsoleVariablesAreNotIgnoredSilently(t *testing.T) {
 		advice   string
 	}{
 		{"MINIO_BROWSER=off", node.Config{ConsoleListen: ":9001"}, "PARTSTORE_CONSOLE_LISTEN"},
+		{"MINIO_BROWSER=false", node.Config{ConsoleListen: ":9001"}, "PARTSTORE_CONSOLE_LISTEN"},
 		{"MINIO_BROWSER=off", node.Config{ConsoleListen: "off"}, ""},
 		{"MINIO_CONSOLE_ADDRESS=:9090", node.Config{}, "PARTSTORE_CONSOLE_LISTEN"},
 		{"MINIO_BROWSER_REDIRECT_URL=https://console.example.com", node.Config{}, "PARTSTORE_CONSOLE_URL"},
@@ -72,6 +73,14 @@ func TestMinIOConsoleVariablesAreNotIgnoredSilently(t *testing.T) {
 		serveConfig{node: tc.ours}.warnOfMinIOConsole(slog.New(slog.NewTextHandler(&log, nil)), []string{tc.variable})
 		if !strings.Contains(log.String(), tc.advice) || tc.advice == "" && log.Len() > 0 {
 			t.Errorf("%s: log %q, want %q", tc.variable, log.String(), tc.advice)
+		}
+	}
+}
+
+func TestAMinIOCommandIsRefused(t *testing.T) {
+	for _, command := range []string{"server /data", "server /data --console-address :9001", "minio server /data"} {
+		if status, _, stderr := partd(t, nil, strings.Fields(command)...); status != exitUsage || !strings.Contains(stderr, "remove the command") {
+			t.Errorf("%s: %d, %q", command, status, stderr)
 		}
 	}
 }

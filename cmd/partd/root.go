@@ -41,7 +41,11 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	root := newRoot(std, environ)
 	cliflag.Extend(root, homeOf(environ))
 	root.SetArgs(args)
-	switch err := root.ExecuteContext(ctx); {
+	err := refuseMinIOCommand(args)
+	if err == nil {
+		err = root.ExecuteContext(ctx)
+	}
+	switch {
 	case err == nil:
 		return exitDone
 	case errors.Is(err, errUsage):

@@ -56,7 +56,9 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	}
 	c.warnOfMinIOKeys(cfg.Logger, environ)
 	c.warnOfMinIOConsole(cfg.Logger, environ)
-	cfg.Greet = newGreeter(cmd.OutOrStdout(), environ).greet
+	greeter := newGreeter(cmd.OutOrStdout(), environ)
+	greeter.consoleURL = cfg.ConsoleURL
+	cfg.Greet, cfg.InContainer = greeter.greet, inImage()
 	var current atomic.Pointer[node.Node]
 	open := func(ctx context.Context) (*node.Node, error) {
 		n, err := node.Open(ctx, cfg)

@@ -63,7 +63,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.S3Listen })},
 	{key: "s3_url", kind: "URL", help: "address at which browsers reach the S3 API, such as https://s3.example.com; the console uses it in shared links and client settings; default: the console's host name with the port of s3_listen",
 		field: text(func(c *serveConfig) *string { return &c.node.S3URL })},
-	{key: "console_listen", kind: "host:port, auto or off", help: "listen address of the web console; auto means 127.0.0.1:9001, or off if that port is in use",
+	{key: "console_listen", kind: "host:port, auto or off", help: "listen address of the web console; auto means 127.0.0.1:9001 (:9001 in the container image), or off if that port is in use",
 		field: text(func(c *serveConfig) *string { return &c.node.ConsoleListen })},
 	{key: "console_url", kind: "URL", help: "address at which browsers reach the console, such as https://console.example.com; required for OIDC sign-in; its host name or port must differ from that of s3_url; default: none",
 		field: text(func(c *serveConfig) *string { return &c.node.ConsoleURL })},
