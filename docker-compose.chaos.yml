@@ -14,6 +14,7 @@ x-environment: &environment
   PARTSTORE_SEEDS: ${CHAOS_NET}.11:7072,${CHAOS_NET}.12:7072,${CHAOS_NET}.13:7072
   PARTSTORE_HEAL_INTERVAL: 5s
   PARTSTORE_GC_GRACE: 30s
+  PARTSTORE_S3_URL: "" # an earlier release would refuse it
   PARTSTORE_ADMIN_TOKEN_FILE: /secrets/admin_token
 
 x-drive: &drive

@@ -49,53 +49,84 @@ x-monitoring: &monitoring
   security_opt: ["no-new-privileges:true"]
   logging: *logging
 
+# PARTSTORE_S3_URL is the published S3 port, for the console's shared links.
 services:
   node1:
     <<: *node
-    environment: {<<: *environment, PARTSTORE_NAME: node1, PARTSTORE_ADVERTISE: node1}
+    environment:
+      <<: *environment
+      PARTSTORE_NAME: node1
+      PARTSTORE_ADVERTISE: node1
+      PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_1:-7101}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}:9000"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_1:-}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_1:-}:7073"
     volumes: ["node1:/data", *secrets]
   node2:
     <<: *node
-    environment: {<<: *environment, PARTSTORE_NAME: node2, PARTSTORE_ADVERTISE: node2}
+    environment:
+      <<: *environment
+      PARTSTORE_NAME: node2
+      PARTSTORE_ADVERTISE: node2
+      PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_2:-9102}
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_2:-7102}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_2:-9102}:9000"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_2:-}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_2:-}:7073"
     volumes: ["node2:/data", *secrets]
   node3:
     <<: *node
-    environment: {<<: *environment, PARTSTORE_NAME: node3, PARTSTORE_ADVERTISE: node3}
+    environment:
+      <<: *environment
+      PARTSTORE_NAME: node3
+      PARTSTORE_ADVERTISE: node3
+      PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_3:-9103}
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_3:-7103}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_3:-9103}:9000"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_3:-}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_3:-}:7073"
     volumes: ["node3:/data", *secrets]
   node4:
     <<: *node
-    environment: {<<: *environment, PARTSTORE_NAME: node4, PARTSTORE_ADVERTISE: node4}
+    environment:
+      <<: *environment
+      PARTSTORE_NAME: node4
+      PARTSTORE_ADVERTISE: node4
+      PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_4:-9104}
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_4:-7104}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_4:-9104}:9000"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_4:-}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_4:-}:7073"
     volumes: ["node4:/data", *secrets]
   node5:
     <<: *node
-    environment: {<<: *environment, PARTSTORE_NAME: node5, PARTSTORE_ADVERTISE: node5}
+    environment:
+      <<: *environment
+      PARTSTORE_NAME: node5
+      PARTSTORE_ADVERTISE: node5
+      PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_5:-9105}
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_5:-7105}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_5:-9105}:9000"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_5:-}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_5:-}:7073"
     volumes: ["node5:/data", *secrets]
   node6:
     <<: *node
-    environment: {<<: *environment, PARTSTORE_NAME: node6, PARTSTORE_ADVERTISE: node6}
+    environment:
+      <<: *environment
+      PARTSTORE_NAME: node6
+      PARTSTORE_ADVERTISE: node6
+      PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_6:-9106}
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_6:-7106}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_6:-9106}:9000"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_6:-}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_6:-}:7073"
     volumes: ["node6:/data", *secrets]
 

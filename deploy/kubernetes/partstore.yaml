@@ -52,6 +52,10 @@ spec:
             # The replicas that the cluster begins with. Remove this before you add more.
             - {name: PARTSTORE_BOOTSTRAP_EXPECT, value: "6"}
             - {name: PARTSTORE_S3_LISTEN, value: ":9000"}
+            - {name: PARTSTORE_CONSOLE_LISTEN, value: ":9001"}
+            # Behind an Ingress, set the addresses that browsers use.
+            #- {name: PARTSTORE_CONSOLE_URL, value: "https://console.example.com"}
+            #- {name: PARTSTORE_S3_URL, value: "https://store.example.com"}
             # Probes and Prometheus come from outside the pod.
             - {name: PARTSTORE_ADMIN_LISTEN, value: ":7073"}
             - {name: PARTSTORE_LOG_FORMAT, value: json}
@@ -63,6 +67,7 @@ spec:
           ports:
             - {name: qingstor, containerPort: 7070}
             - {name: s3, containerPort: 9000}
+            - {name: console, containerPort: 9001}
             - {name: peer, containerPort: 7071}
             - {name: gossip, containerPort: 7072}
             - {name: gossip-udp, containerPort: 7072, protocol: UDP}
@@ -113,7 +118,7 @@ spec:
     - {name: peer, port: 7071, targetPort: peer}
     - {name: admin, port: 7073, targetPort: admin}
 ---
-# For clients.
+# For clients and browsers.
 apiVersion: v1
 kind: Service
 metadata:
@@ -124,6 +129,7 @@ spec:
   ports:
     - {name: s3, port: 9000, targetPort: s3}
     - {name: qingstor, port: 7070, targetPort: qingstor}
+    - {name: console, port: 9001, targetPort: console}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -20,6 +20,14 @@ data_dir: /var/lib/partstore/data
 #client_tls_cert: /etc/partstore/tls.crt
 #client_tls_key: /etc/partstore/tls.key
 
+# The console is at http://127.0.0.1:9001. Before you open it to other machines, set the
+# certificate above or use a proxy: see docs/guides/console.md.
+#console_listen: 0.0.0.0:9001
+
+# The addresses that browsers use, if a proxy changes them.
+#console_url: https://console.example.com
+#s3_url: https://store.example.com
+
 # Back up the registry (the metadata) here every day. Prefer a drive of another machine.
 #backup_dir: /var/lib/partstore/backups
 

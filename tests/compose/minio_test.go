@@ -41,13 +41,13 @@ func composeProject(t *testing.T, file string) func(args ...string) string {
 	return compose
 }
 
-// The block runs as written, except that Docker chooses the host port.
+// The block runs as written, except that Docker chooses the host ports.
 func TestTheGuideReplacesMinIO(t *testing.T) {
 	if !*smoke {
 		t.Skip("needs the image: scripts/smoke")
 	}
 	block := manual.Read(t, "guides/replace-minio.md#after").Blocks[0].Text
-	compose := composeProject(t, strings.ReplaceAll(block, ":9000:9000", "::9000"))
+	compose := composeProject(t, strings.NewReplacer(":9000:9000", "::9000", ":9001:9001", "::9001").Replace(block))
 	var endpoint string
 	up := func(args ...string) {
 		compose(append([]string{"up", "--detach"}, args...)...)
@@ -96,6 +96,11 @@ func TestTheGuideReplacesMinIO(t *testing.T) {
 	send(http.MethodGet, "/uploads/a.txt", "", http.StatusForbidden)
 
 	up("--force-recreate")
+	console := "http://" + compose("port", "minio", "9001")
+	token := signIn(t, console, signer.AccessKeyID, signer.Secret)
+	if buckets := fetch(t, http.MethodGet, console+"/api/s3", token, ""); !strings.Contains(string(buckets), "avatars") {
+		t.Errorf("the console lists %s", buckets)
+	}
 	if _, got := send(http.MethodGet, "/avatars/a.txt", "", http.StatusOK); got != "hello" {
 		t.Errorf("the recreated container serves %q", got)
 	}

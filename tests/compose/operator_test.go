@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestTheHostReachesTheConsoleWithItsTokens(t *testing.T) {
+func TestTheHostReachesTheAdminAPIWithItsTokens(t *testing.T) {
 	if !*smoke {
 		t.Skip("needs the compose cluster: scripts/smoke")
 	}

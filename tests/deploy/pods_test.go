@@ -106,6 +106,11 @@ func curl(args ...string) []string {
 	return append([]string{"curl", "--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--max-time", "20"}, args...)
 }
 
+// signIn is a command that fails unless the console accepts the key.
+func signIn(console, keyID, secret string) []string {
+	return curl("--json", fmt.Sprintf(`{"access_key": %q, "secret_key": %q}`, keyID, secret), console+"/api/session")
+}
+
 // The pods form a cluster, and find each other again when all come back with other addresses.
 func TestThePodsFormACluster(t *testing.T) {
 	secrets, rootSecret := secret(t)
@@ -122,6 +127,7 @@ func TestThePodsFormACluster(t *testing.T) {
 	if got := await(t, s3(25, "/in-pods/k")...); got != "kept" {
 		t.Errorf("read %q", got)
 	}
+	await(t, signIn(fmt.Sprintf("http://%s25:%d", k.subnet, k.port(k.clients.Spec.Ports[2].TargetPort)), "root", rootSecret)...)
 	if status := await(t, "docker", "exec", k.running[0], "partctl", "status"); !strings.Contains(status, "4+2") || !strings.Contains(status, version) {
 		t.Errorf("status:\n%s", status)
 	}

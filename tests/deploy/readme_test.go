@@ -116,6 +116,9 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 	if got := c.run(upload); got != want {
 		t.Errorf("the upload and download print %q, want %q", got, want)
 	}
+	if got := c.run("curl -fsS http://127.0.0.1:9001/api/config"); !strings.Contains(got, "providers") {
+		t.Errorf("the console's port returns %q", got)
+	}
 	if got := c.run("git status --porcelain -- 'data*'"); got != "" {
 		t.Errorf("Git does not ignore the store's files: %s", got)
 	}
@@ -149,7 +152,8 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 		t.Errorf("docs/guides/install.md runs %q, and the README %q", other, script)
 	}
 	for written, unique := range map[string]string{
-		"--name partstore": "--name " + name, "-v partstore:": "-v " + name + ":", "-p 9000:": "-p 127.0.0.1::", "-p 7070:": "-p 127.0.0.1::",
+		"--name partstore": "--name " + name, "-v partstore:": "-v " + name + ":",
+		"-p 9000:": "-p 127.0.0.1::", "-p 9001:": "-p 127.0.0.1::", "-p 7070:": "-p 127.0.0.1::",
 	} {
 		if !strings.Contains(script, written) {
 			t.Fatalf("the README's command has no %q", written)
@@ -167,6 +171,11 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 	keys := run(t, "docker", "exec", name, "partd", "config", "keys")
 	run(t, "bash", "-ec", keys+`
 		curl -fsS -X PUT --aws-sigv4 aws:amz:us-east-1:s3 --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" "$0/photos"`, s3)
+	key := regexp.MustCompile(`ID=(\S+)\s+AWS_SECRET_ACCESS_KEY=(\S+)`).FindStringSubmatch(keys)
+	if key == nil {
+		t.Fatalf("partd config keys prints %q", keys)
+	}
+	run(t, signIn("http://"+run(t, "docker", "port", name, "9001"), key[1], key[2])...)
 	qingstor := "http://" + run(t, "docker", "port", name, "7070")
 	if got := run(t, "curl", "-sS", qingstor+"/photos"); !strings.Contains(got, "permission_denied") {
 		t.Errorf("the QingStor port answers %q to an anonymous listing of the new bucket", got)

@@ -52,7 +52,7 @@ func demo(ctx context.Context, opts options, s *story) (err error) {
 	}
 	defer func() {
 		if opts.keep {
-			s.say("The cluster's data is in %s; start it again with: partd dev --data %s", dir, dir)
+			s.say("The cluster's data is in %s; to browse it in the console, run: partd dev --data %s", dir, dir)
 			return
 		}
 		err = errors.Join(err, os.RemoveAll(dir))
