@@ -156,8 +156,8 @@ func TestTroubleshootingQuotesRealMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, anchor := range []string{"the-process-exits", "the-node-waits-for-a-cluster", "a-drive-is-not-opened"} {
-		table := messageTable.FindString(manual.Read(t, "guides/troubleshooting.md#"+anchor).Prose)
+	for _, anchor := range []string{"a-node-exits-at-startup", "a-node-waits-for-a-cluster", "a-drive-is-not-opened"} {
+		table := messageTable.FindString(manual.Read(t, "reference/errors.md#"+anchor).Prose)
 		if table == "" {
 			t.Errorf("%s has no table of messages", anchor)
 		}
