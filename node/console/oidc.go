@@ -66,7 +66,7 @@ func (h *handler) startOIDC(w http.ResponseWriter, r *http.Request) error {
 
 var errNoConsoleURL = refuse(http.StatusConflict, "NotConfigured", "Single sign-on needs console_url on every node.")
 
-// returnToPage passes the provider's response to the page in the fragment, which browsers send nowhere.
+// returnToPage passes the provider's response to the page after the #, which browsers do not send.
 func returnToPage(w http.ResponseWriter, r *http.Request) error {
 	sent, passed := r.URL.Query(), url.Values{"provider": {r.PathValue("provider")}}
 	for _, name := range []string{"state", "code", "iss", "error", "error_description"} {
