@@ -233,7 +233,7 @@ func TestAccessLimits(t *testing.T) {
 		"deleted built-in":   c.DeletePolicy(ctx, "admin"),
 		"long name":          c.CreateUserGroup(ctx, UserGroup{Name: text(MaxAccessNameSize + 1)}),
 		"no issuer":          provider(func(p *Provider) { p.Issuer = "" }),
-		"no audience":        provider(func(p *Provider) { p.Audiences = nil }),
+		"no audience":        provider(func(p *Provider) { p.Audiences, p.ClientID = nil, "" }),
 		"too many audiences": provider(func(p *Provider) { p.Audiences = names(MaxProviderValues + 1).List() }),
 		"long claim":         provider(func(p *Provider) { p.Claims = []string{text(MaxProviderText + 1)} }),
 		"large JWKS":         provider(func(p *Provider) { p.JWKS = make([]byte, MaxProviderKeys+1) }),
