@@ -1,6 +1,9 @@
 package console
 
 import (
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
 	"net/http"
 	"strings"
 	"time"
@@ -100,6 +103,7 @@ func objectsCopyInParts(b *browser, s *site) {
 	kept := []string{
 		"Content-Type", "text/csv", "Cache-Control", "max-age=60", "Content-Disposition", "inline", "Content-Language", "de",
 		"X-Amz-Meta-City", "Zürich", "X-Amz-Storage-Class", "STANDARD_IA", "X-Amz-Server-Side-Encryption", "AES256",
+		"X-Amz-Checksum-Crc32", base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE([]byte(content)))),
 	}
 	id := s.s3As(rootKey, "PUT", "/large/data", content, append(kept, "X-Amz-Tagging", "a=b%20%2Bc")...).header.Get("X-Amz-Version-Id")
 	s.s3("DELETE", "/large/data", "")
@@ -110,7 +114,7 @@ func objectsCopyInParts(b *browser, s *site) {
 			b.t.Fatalf("got %q, want %q", got, want)
 		}
 	}
-	got := s.s3As(rootKey, "GET", "/large/data", "")
+	got := s.s3As(rootKey, "GET", "/large/data", "", "X-Amz-Checksum-Mode", "ENABLED")
 	if got.body != content || !strings.HasSuffix(got.header.Get("ETag"), `-2"`) {
 		b.t.Errorf("the copy has %d bytes and the ETag %s", len(got.body), got.header.Get("ETag"))
 	}

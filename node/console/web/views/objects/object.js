@@ -16,7 +16,7 @@ const headErrors = {
 
 // head resolves to {size, type, header(name), stored, metadata}. stored and metadata are [header, value] pairs.
 export async function head(object, signal) {
-  const {header, headers} = await request('HEAD', object, {signal}).catch(error => {
+  const {header, headers} = await request('HEAD', object, {headers: {'x-amz-checksum-mode': 'ENABLED'}, signal}).catch(error => {
     throw error.status in headErrors ? new APIError(error.status, ...headErrors[error.status]) : error;
   });
   const stored = ['Content-Type', 'Content-Encoding', 'Content-Disposition', 'Content-Language', 'Cache-Control', 'Expires']

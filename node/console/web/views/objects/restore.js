@@ -11,14 +11,17 @@ import {versioningOf, versionsOf} from './listing.js';
 import {explainCustomerKey, head, tagsOf} from './object.js';
 
 const maxSingleCopy = 5 * 2 ** 30, minPartSize = 256 * 2 ** 20, maxParts = 10_000;
+const checksums = ['CRC32', 'CRC32C', 'CRC64NVME', 'MD5', 'SHA1', 'SHA256', 'SHA512'];
 
 const copySource = ({bucket, key, versionId}) => ({'x-amz-copy-source': `${bucket}/${encodeURIComponent(key)}?versionId=${versionId}`});
 
 // copyInParts copies a version of any size. Unlike CopyObject, it must carry over the attributes itself.
 export async function copyInParts(version, partSize, {condition, signal, onProgress}) {
   const {bucket, key} = version, [info, tags] = await Promise.all([head(version, signal), tagsOf(version, signal)]);
+  const algorithm = checksums.find(name => info.header(`x-amz-checksum-${name}`)), checksum = `Checksum${algorithm}`;
   const headers = Object.fromEntries([
     ...info.stored, ...info.metadata, ...['x-amz-storage-class', 'x-amz-server-side-encryption'].map(name => [name, info.header(name)]),
+    ['x-amz-checksum-algorithm', algorithm], ['x-amz-checksum-type', algorithm && info.header('x-amz-checksum-type')],
     ['x-amz-tagging', String(new URLSearchParams(tags)) || null],
   ]);
   const uploadId = text((await s3('POST', {bucket, key, query: {uploads: ''}, headers})).xml, 'UploadId'), parts = [];
@@ -29,7 +32,8 @@ export async function copyInParts(version, partSize, {condition, signal, onProgr
         bucket, key, query: {uploadId, partNumber}, signal, timeout: 0,
         headers: {...copySource(version), 'x-amz-copy-source-range': `bytes=${start}-${end - 1}`},
       });
-      parts.push(tag('Part', tag('PartNumber', partNumber), tag('ETag', text(xml, 'ETag'))));
+      parts.push(tag('Part', tag('PartNumber', partNumber), tag('ETag', text(xml, 'ETag')),
+        algorithm && tag(checksum, text(xml, checksum))));
       onProgress?.(end / info.size);
     }
     // As bytes, because a checksum header on this request would describe the object.
