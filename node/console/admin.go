@@ -65,10 +65,7 @@ func (h *handler) callAdmin(w http.ResponseWriter, r *http.Request, s *sts.Conso
 	if err != nil {
 		return err
 	}
-	user := admin.ConsoleUser{ID: s.User.ID, Name: s.User.Name, Key: s.Key.ID, OwnKeysOnly: !actions.HasAny(policy.ManageAccess)}
-	if s.Credential.Session != nil {
-		user.Subject = s.Credential.Session.Subject
-	}
+	user := admin.ConsoleUser{ID: s.User.ID, Name: s.User.Name, Key: s.Key.ID, Subject: subjectOf(s), OwnKeysOnly: !actions.HasAny(policy.ManageAccess)}
 	ctx := admin.AsConsoleUser(r.Context(), user, h.client(r).String())
 	if !actions.HasAny(needs) {
 		if r.Method != http.MethodGet {

@@ -75,7 +75,8 @@ type sessionInfo struct {
 	Can        permissions `json:"can"`
 	LimitedKey bool        `json:"limited_key"` // it has a scope or an expiry
 
-	// DisplayName names the person of a web identity, whose user is a role.
+	// Subject and DisplayName name the person of a web identity, whose user is a role.
+	Subject     string `json:"subject,omitempty"`
 	DisplayName string `json:"display_name,omitempty"`
 }
 
@@ -86,7 +87,15 @@ func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.Cons
 	}
 	return writeJSON(w, http.StatusOK, sessionInfo{
 		UserID: s.User.ID, UserName: cmp.Or(s.User.Name, s.User.ID), AccessKey: s.Key.ID, Expires: s.Expires.UTC(),
-		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version, DisplayName: s.DisplayName,
+		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version, Subject: subjectOf(s), DisplayName: s.DisplayName,
 		Can: permissionsOf(actions), LimitedKey: len(s.Key.Scope) > 0 || !s.Key.Expires.IsZero(),
 	})
+}
+
+// subjectOf returns the subject of a web identity, or "" for an access key.
+func subjectOf(s *sts.ConsoleSession) string {
+	if s.Credential.Session == nil {
+		return ""
+	}
+	return s.Credential.Session.Subject
 }

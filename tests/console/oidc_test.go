@@ -142,6 +142,25 @@ func TestSingleSignOn(t *testing.T) {
 		})
 		b.click("Sign out")
 	})
+	b.run("people with one role do not share uploads", func(b *browser) {
+		uploadsOf := func(subject string) string {
+			idp.person.Store(&object{"sub": subject, "name": "Carol", "groups": "admins"})
+			b.click("Sign in with sso")
+			b.awaitText("report.txt")
+			return b.eval("import('./upload/queue.js').then(queue => queue.jobs.size)")
+		}
+		uploadsOf("u-3")
+		b.blockParts(1, 2)
+		b.pickFiles("Upload files", b.randomFile("private.bin", uploadPartSize+1))
+		b.await("localStorage.length === 1")
+		for _, next := range [][2]string{{"u-4", "0"}, {"u-3", "1"}} {
+			b.click("Sign out")
+			if got := uploadsOf(next[0]); got != next[1] {
+				b.t.Errorf("%s is offered %s uploads, want %s", next[0], got, next[1])
+			}
+		}
+		b.click("Sign out")
+	})
 	b.run("unreachable provider", func(b *browser) {
 		idp.Close()
 		_, err := s.admin.PutProvider(b.t.Context(), admin.ProviderSettings{Name: "sso", Issuer: idp.URL, ClientID: "other", AllowHTTP: true})

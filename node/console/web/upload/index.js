@@ -9,7 +9,7 @@ import * as panel from './panel.js';
 import * as queue from './queue.js';
 
 export function start(session) {
-  queue.start(JSON.stringify([session.user_id, session.user_name]));
+  queue.start(JSON.stringify([session.user_id, session.user_name, session.subject])); // several people can have one role
   panel.mount();
 }
 
