@@ -102,6 +102,27 @@ func TestShell(t *testing.T) {
 		b.await(signInPage)
 	})
 
+	b.run("works with blocked storage", func(b *browser) {
+		var script struct{ Identifier string }
+		b.call("Page.addScriptToEvaluateOnNewDocument", object{"source": `for (const name of ['localStorage', 'sessionStorage', 'BroadcastChannel'])
+			Object.defineProperty(window, name, {get() { throw new DOMException('Blocked', 'SecurityError') }})`}, &script)
+		defer b.reload()
+		defer b.call("Page.removeScriptToEvaluateOnNewDocument", object{"identifier": script.Identifier}, nil)
+		b.open(s.console(1))
+		b.submitKey(rootKey)
+		b.awaitText("Open by name")
+		b.click("Switch theme")
+		b.await("document.documentElement.dataset.theme === 'dark'")
+
+		b.click("Connect a client") // Safari copies only while something is selected
+		b.eval("addEventListener('copy', () => window.selected = String(getSelection()))")
+		b.click("Copy endpoint")
+		b.await("window.selected?.startsWith('http://') && document.activeElement === probe.find('button', 'Copy endpoint')")
+		b.press("Escape")
+		b.click("Sign out")
+		b.awaitText("Secret key")
+	})
+
 	b.run("ends the session when the key is disabled", func(b *browser) {
 		key := s.newUser("leaver")
 		b.signIn(s.console(1), key)

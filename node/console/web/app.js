@@ -5,6 +5,7 @@ import {closeDialogs} from './lib/dialog.js';
 import {el, fill, userText, visible} from './lib/dom.js';
 import {icon} from './lib/icons.js';
 import {currentRoute, href, refresh} from './lib/router.js';
+import {browserStore} from './lib/storage.js';
 import {button, empty, errorState, linkButton, loading} from './lib/ui.js';
 import * as uploads from './upload/index.js';
 import access from './views/access/index.js';
@@ -36,10 +37,10 @@ function toggleTheme() {
   const next = (root.dataset.theme ?? system) === 'dark' ? 'light' : 'dark';
   if (next === system) {
     delete root.dataset.theme;
-    localStorage.removeItem(themeKey);
+    browserStore.remove(themeKey);
   } else {
     root.dataset.theme = next;
-    localStorage.setItem(themeKey, next);
+    browserStore.set(themeKey, next);
   }
 }
 
@@ -109,7 +110,7 @@ async function start() {
   await showView();
 }
 
-const theme = localStorage.getItem(themeKey);
+const theme = browserStore.get(themeKey);
 if (theme) document.documentElement.dataset.theme = theme;
 addEventListener('hashchange', showView);
 addEventListener('signedout', () => signOut('Your session has ended. Sign in again to continue.'));

@@ -1,14 +1,15 @@
 // Requests to the console's server. The session token stays in this tab's sessionStorage.
 
 import {crc32, crc32Header} from './crc32.js';
+import {tabStore} from './storage.js';
 import {text} from './xml.js';
 
 const tokenKey = 'partstore.session';
 const defaultTimeout = 60_000;
 
-export const hasToken = () => sessionStorage.getItem(tokenKey) !== null;
-export const setToken = token => sessionStorage.setItem(tokenKey, token);
-export const forgetToken = () => sessionStorage.removeItem(tokenKey);
+export const hasToken = () => tabStore.get(tokenKey) !== null;
+export const setToken = token => tabStore.set(tokenKey, token);
+export const forgetToken = () => tabStore.remove(tokenKey);
 
 // APIError is a failed request. Its status is 0 if there was no response.
 export class APIError extends Error {
@@ -50,7 +51,7 @@ function failure(request) {
 function send(method, url, {headers = {}, body, signal, onProgress, timeout = defaultTimeout}) {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
-    const request = new XMLHttpRequest(), token = sessionStorage.getItem(tokenKey), abort = () => request.abort();
+    const request = new XMLHttpRequest(), token = tabStore.get(tokenKey), abort = () => request.abort();
     request.open(method, url);
     request.timeout = timeout;
     if (token) request.setRequestHeader('Authorization', `Bearer ${token}`);
@@ -63,7 +64,7 @@ function send(method, url, {headers = {}, body, signal, onProgress, timeout = de
     request.ontimeout = () => reject(new APIError(0, 'Timeout', 'The server did not respond in time.'));
     request.onload = () => {
       const {status} = request, xml = xmlOf(request);
-      if (status === 401 && token && token === sessionStorage.getItem(tokenKey)) dispatchEvent(new Event('signedout'));
+      if (status === 401 && token && token === tabStore.get(tokenKey)) dispatchEvent(new Event('signedout'));
       // A slow copy or completion reports its error after status 200.
       if (status >= 300 || xml?.localName === 'Error') return reject(failure(request));
       const headers = () => request.getAllResponseHeaders().split('\r\n').filter(Boolean).map(line => line.split(/: (.*)/s, 2));

@@ -132,14 +132,18 @@ export function toast(content, tone = 'good') {
 }
 
 // copyButton copies text. It uses execCommand, because navigator.clipboard is missing on plain HTTP.
-export const copyButton = (text, label = 'Copy') => button(label, () => {
+export const copyButton = (text, label = 'Copy') => button(label, ({currentTarget}) => {
   const copy = event => {
     event.clipboardData.setData('text/plain', text);
     event.preventDefault();
   };
+  const selected = el('span.sr-only', text); // Safari copies only while something is selected
+  currentTarget.after(selected);
+  getSelection().selectAllChildren(selected);
   document.addEventListener('copy', copy);
   const copied = document.execCommand('copy');
   document.removeEventListener('copy', copy);
+  selected.remove();
   if (copied) toast('Copied');
   else toast('The browser did not allow copying. Select the text and copy it yourself.', 'warn');
 }, {kind: 'quiet.small', icon: 'copy', iconOnly: true});

@@ -28,7 +28,13 @@ const large = {waiting: new Set(), running: new Set(), limit: () => 1};
 const laneOf = job => isMultipart(job) ? large : small;
 
 // Tabs tell each other which saved uploads they have taken, so that only one offers or continues each.
-const tabs = new BroadcastChannel('partstore.uploads');
+const tabs = (() => {
+  try {
+    return new BroadcastChannel('partstore.uploads');
+  } catch {
+    return {postMessage() {}}; // Firefox refuses a channel if storage is blocked, and then nothing is saved
+  }
+})();
 const cancelled = new DOMException('The upload was cancelled.', 'AbortError');
 
 let user;

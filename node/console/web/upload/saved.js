@@ -1,6 +1,8 @@
 // Unfinished multipart uploads, kept in localStorage so that they can be resumed after a reload. Each has its own
 // entry, so tabs never overwrite each other's. Without storage, uploads work but cannot be resumed.
 
+import {browserStore} from '../lib/storage.js';
+
 const PREFIX = 'partstore.upload.';
 
 /** @typedef {{user: string, bucket: string, key: string, id: string, size: number, modified: number}} Upload */
@@ -17,29 +19,10 @@ function parse(text) {
 }
 
 /** @returns {Upload[]} */
-export function load(user) {
-  try {
-    return Object.keys(localStorage).filter(name => name.startsWith(PREFIX)).sort()
-      .map(name => parse(localStorage.getItem(name))).filter(upload => upload?.user === user);
-  } catch {
-    return [];
-  }
-}
+export const load = user => browserStore.keys().filter(name => name.startsWith(PREFIX)).sort()
+  .map(name => parse(browserStore.get(name))).filter(upload => upload?.user === user);
 
 /** Returns false if storage is full or turned off. */
-export function save(upload) {
-  try {
-    localStorage.setItem(PREFIX + upload.id, JSON.stringify(upload));
-    return true;
-  } catch {
-    return false;
-  }
-}
+export const save = upload => browserStore.set(PREFIX + upload.id, JSON.stringify(upload));
 
-export function forget(upload) {
-  try {
-    localStorage.removeItem(PREFIX + upload.id);
-  } catch {
-    // Storage is turned off, so nothing was saved.
-  }
-}
+export const forget = upload => browserStore.remove(PREFIX + upload.id);

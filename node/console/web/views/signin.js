@@ -4,6 +4,7 @@ import {api, hasToken, setToken} from '../lib/api.js';
 import {el, fill, userText, visible} from '../lib/dom.js';
 import {choice, field, form, input} from '../lib/form.js';
 import {currentRoute} from '../lib/router.js';
+import {tabStore} from '../lib/storage.js';
 import {button, loading, notice} from '../lib/ui.js';
 
 const pendingKey = 'partstore.signin';
@@ -11,9 +12,9 @@ const pendingKey = 'partstore.signin';
 // takeCallback returns what a provider sent the browser back with, if anything. It replaces the
 // address, which contains the authorization code, with the route that the user had asked for.
 function takeCallback() {
-  const {name, params} = currentRoute(), {pending, route} = JSON.parse(sessionStorage.getItem(pendingKey)) ?? {};
+  const {name, params} = currentRoute(), {pending, route} = JSON.parse(tabStore.get(pendingKey)) ?? {};
   if (name !== 'signin') return undefined;
-  sessionStorage.removeItem(pendingKey);
+  tabStore.remove(pendingKey);
   history.replaceState(null, '', route || '#/buckets');
   return params.has('provider') && !hasToken() ? {pending, callback: Object.fromEntries(params)} : undefined;
 }
@@ -32,7 +33,9 @@ async function enter({onSignedIn}, {token}) {
 
 async function leaveFor(provider) {
   const {url, pending} = await api('POST', 'oidc/start', {body: {provider}});
-  sessionStorage.setItem(pendingKey, JSON.stringify({pending, route: location.hash}));
+  if (!tabStore.set(pendingKey, JSON.stringify({pending, route: location.hash}))) {
+    throw new Error('Single sign-on needs browser storage. Allow cookies and site data for this address, and try again.');
+  }
   location.assign(url);
 }
 
