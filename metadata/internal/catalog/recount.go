@@ -119,9 +119,14 @@ func findMiscounts(ctx context.Context, rows pebble.Reader) (wrong []correctCoun
 	return wrong, nil
 }
 
-// mayLackObjects reports whether a bucket's counters disagree with its objects. Parts that nothing
-// references may then be those of an object whose row was lost, which a backup can bring back.
+// mayLackObjects reports whether an object lacks parts, or a bucket's counters disagree with its objects.
+// Parts that nothing references may then belong to a damaged or lost object row, which a backup can restore.
 func (k *rowCheck) mayLackObjects() bool {
+	for _, u := range k.uploads.tracked {
+		if u.object != nil && u.object.Parts > u.parts {
+			return true
+		}
+	}
 	for bucket, said := range k.said {
 		if held := k.held[bucket]; said.Objects != held.Objects || said.NoncurrentObjects != held.NoncurrentObjects {
 			return true

@@ -1,6 +1,9 @@
 package catalog
 
-import "testing"
+import (
+	"bytes"
+	"testing"
+)
 
 // recountAll applies each correction twice, and returns how many there were.
 func (b *bench) recountAll() int {
@@ -90,6 +93,19 @@ func TestRecountFreesNothingInDoubt(t *testing.T) {
 		b.plant(referenceKey(id, objectKey("b", "degraded")), nil)
 		if n := b.recountAll(); n != 0 || !b.audit().Unsafe {
 			t.Errorf("%d corrections, %+v", n, b.audit())
+		}
+	})
+	t.Run("an object row with a damaged upload ID", func(t *testing.T) {
+		b, _ := newAuditBench(t)
+		key, other := objectKey("b", "degraded"), testUpload(91)
+		row, closer, err := b.db.Get(key)
+		noErrors(t, err)
+		damaged := bytes.Replace(row, id[:], other[:], 1)
+		noErrors(t, closer.Close())
+		b.plant(key, damaged)
+		b.plant(referenceKey(id, key), nil) // as after a reindex
+		if wrong, err := findMiscounts(t.Context(), b.db); err != nil || len(wrong) != 0 || !b.audit().Unsafe {
+			t.Errorf("findMiscounts = %+v, %v; audit: %+v", wrong, err, b.audit())
 		}
 	})
 	t.Run("a lost index row", func(t *testing.T) {
