@@ -18,7 +18,7 @@ import (
 	"github.com/partstore/partstore/node/sts"
 )
 
-// CallbackPath, followed by a provider's name, is where the provider sends the browser back to.
+// CallbackPath is followed by a provider's name. The provider sends the browser back to it.
 const CallbackPath = "/oidc/callback/"
 
 // baseScopes are always requested. profile and email give the name that the console shows.
