@@ -124,6 +124,7 @@ export function region(render) {
 // toast reports the result of an action for a few seconds. Errors stay longer.
 export function toast(content, tone = 'good') {
   const toasts = document.getElementById('toasts'), item = el(`div.toast.${tone}`, icon(toneIcons[tone]), el('div', content));
+  toasts.querySelector('.toast.good')?.remove(); // a stack of them would cover the navigation on a phone
   toasts.append(item);
   if (toasts.children.length > 3) toasts.firstChild.remove();
   toasts.togglePopover(false); // showing it again puts it above any open dialog
