@@ -8,7 +8,7 @@ import (
 
 // MaxParts is what one registry was measured to hold within its bounds of
 // memory, restart and listing (docs/reference/benchmarks.md). It works beyond, slower.
-const MaxParts = 10_000_000
+const MaxParts = 100_000_000
 
 // Capacity is how full this node's copy of the registry is.
 type Capacity struct {
