@@ -105,6 +105,7 @@ func (n *Node) openAPIs() {
 		IdleTimeout:       idleTimeout,
 		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
 	}
+	n.adminAPI = n.admin.Handler
 	n.onClose(closeNetwork, n.admin.Close)
 }
 

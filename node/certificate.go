@@ -66,7 +66,7 @@ func (n *Node) serveOperators(context.Context) error {
 	if n.certificate == nil {
 		return serveHTTP(n.admin, n.listeners.admin)
 	}
-	n.admin.Handler = requireTLS(n.admin.Handler)
+	n.admin.Handler = requireTLS(n.adminAPI)
 	return serveHTTP(n.admin, front.OfferTLS(n.listeners.admin, n.certificate))
 }
 

@@ -82,8 +82,9 @@ type Node struct {
 	console   clientListener
 	requests  requests
 	admin     *http.Server
-	token     ownToken // of the admin API
-	mirror    mirror   // of the data directory
+	adminAPI  http.Handler // of admin, without its TLS check; the console calls it too
+	token     ownToken     // of the admin API
+	mirror    mirror       // of the data directory
 
 	objects       *object.Service // set before servesClients
 	servesClients atomic.Bool     // the client ports no longer answer that the node is starting
