@@ -24,6 +24,7 @@ type Bucket struct {
 	DefaultRetention DefaultRetention
 	Quota            Quota
 	Restoring        bool // a point-in-time restore is running: objects can be neither read nor written
+	BucketSync
 }
 
 func (b *Bucket) code(c *codec.Coder) {
@@ -51,6 +52,7 @@ func (b *Bucket) codeTail(c *codec.Coder) {
 	b.DefaultRetention.code(c)
 	b.Quota.code(c)
 	c.Bool(&b.Restoring)
+	b.BucketSync.codeEnd(c)
 	if *b == b.bare() {
 		c.Fail("the bucket has an empty tail")
 	}
@@ -83,7 +85,7 @@ func (x *createBucket) apply(m *Machine) (Result, error) {
 
 func (x *createBucket) create(m *Machine) (Result, error) {
 	want := &x.Bucket
-	if want.Name == "" || strings.IndexByte(want.Name, 0) >= 0 || want.Restoring {
+	if want.Name == "" || strings.IndexByte(want.Name, 0) >= 0 || want.Restoring || want.BucketSync != (BucketSync{}) {
 		return refuse(ErrInvalid), nil
 	}
 	if found, err := m.has(bucketKey(want.Name)); err != nil || found {

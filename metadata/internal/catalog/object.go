@@ -33,6 +33,7 @@ type Object struct {
 	VersionID    VersionID // "" for the null version; see Version
 	Seq          uint64    // the bucket's change number; 0 if written before the bucket was versioned
 	DeleteMarker bool      // it has no payload, and hides the older versions of its key
+	ObjectSync
 }
 
 // Headers are what a client gave to be kept with an object, as it gave them.
@@ -48,9 +49,18 @@ func (o *Object) code(c *codec.Coder) {
 	codec.Uint(c, &o.Parts, maxParts)
 	c.Time(&o.Modified)
 	codeHeaders(c, &o.Headers)
-	versioned := o.hasVersion()
-	if o.Optional.code(c, &o.Appendable, &versioned); versioned {
+	var flags uint16
+	if o.hasVersion() {
+		flags |= flagVersion
+	}
+	if o.ObjectSync != (ObjectSync{}) {
+		flags |= flagSecondByte | flagSync
+	}
+	if o.Optional.code(c, &o.Appendable, &flags); flags&flagVersion != 0 {
 		o.codeVersion(c)
+	}
+	if flags&flagSync != 0 {
+		o.ObjectSync.code(c)
 	}
 }
 

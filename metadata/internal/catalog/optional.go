@@ -53,6 +53,7 @@ const (
 	flagSecondByte
 	flagPublicRead // 0x01 of the second byte
 	flagUploadACL
+	flagSync // of an Object, which codes it last
 
 	flagsKnown = 1<<iota - 1
 )
@@ -67,16 +68,17 @@ func codeFlags(c *codec.Coder, flags *uint16) {
 	*flags = uint16(first) | uint16(second)<<8
 }
 
-// code codes a byte of flags, and the fields it announces. own and versioned are flags of the caller.
-func (o *Optional) code(c *codec.Coder, own, versioned *bool) {
+// code codes a byte of flags, and the fields it announces. own and ofObject are flags of the caller.
+func (o *Optional) code(c *codec.Coder, own *bool, ofObject *uint16) {
 	var flags uint16
 	if !c.Decoding {
-		if flags = o.flags(*own); *versioned {
-			flags |= flagVersion
-		}
+		flags = o.flags(*own) | *ofObject
 	}
 	codeFlags(c, &flags)
-	*versioned, flags = flags&flagVersion != 0, flags&^flagVersion
+	*ofObject = flags & (flagVersion | flagSync)
+	if flags &^= *ofObject; *ofObject&flagSync != 0 && flags < flagPublicRead {
+		flags &^= flagSecondByte // only the caller needs it
+	}
 	if flags&^flagsKnown != 0 {
 		c.Fail("optional fields %#x; this release reads %#x", flags, flagsKnown)
 		return
@@ -135,9 +137,9 @@ func (o *Optional) codeEnd(c *codec.Coder, own *bool) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && o.flags(*own) == 0 {
 		return
 	}
-	versioned := false
-	if o.code(c, own, &versioned); versioned {
-		c.Fail("only an object has a version")
+	var ofObject uint16
+	if o.code(c, own, &ofObject); ofObject != 0 {
+		c.Fail("only an object has a version or a sync state")
 	} else if o.flags(*own) == 0 {
 		c.Fail("nothing is announced")
 	}

@@ -111,7 +111,7 @@ func (b *bucketState) planWrite(o *Object) (p pushPlan, r Result, err error) {
 // push makes o the current version of its key. In a versioned bucket it sets the ID, number, time
 // and default retention of o. The caller has counted o among the objects that share its parts.
 func (b *bucketState) push(p pushPlan, o *Object, command [16]byte) error {
-	o.Seq, o.VersionID = 0, ""
+	o.Seq, o.VersionID, o.ObjectSync = 0, "", ObjectSync{}
 	if b.Versioning != Unversioned {
 		if err := b.tick(); err != nil {
 			return err

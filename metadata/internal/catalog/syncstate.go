@@ -1,0 +1,56 @@
+package catalog
+
+import "github.com/partstore/partstore/metadata/internal/codec"
+
+// BucketSync is a bucket's part in change feeds, migration and replication. It needs Version7.
+type BucketSync struct {
+	Feed       FeedID // set while the bucket has consumers
+	FeedFull   bool   // a blocking consumer is at the limit: object writes are refused
+	Replicated bool   // it has a replication consumer, so its versions store Changed
+	Migrating  bool   // a migration is not finished, so it may have stubs
+	Replica    bool   // only replication may write to it
+	Source     FeedID // the feed that a replica is bound to; 0 until its first write
+}
+
+// codeEnd codes s at the end of a row. The zero value takes no byte.
+func (s *BucketSync) codeEnd(c *codec.Coder) {
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *s == (BucketSync{}) {
+		return
+	}
+	c.Uint((*uint64)(&s.Feed))
+	c.Bool(&s.FeedFull)
+	c.Bool(&s.Replicated)
+	c.Bool(&s.Migrating)
+	c.Bool(&s.Replica)
+	c.Uint((*uint64)(&s.Source))
+	if *s == (BucketSync{}) {
+		c.Fail("the bucket has an empty sync state")
+	}
+}
+
+// StubState says whether the bytes of a version are still at the source of a migration. The values
+// are part of the formats.
+type StubState uint8
+
+// The states of a version, in the order in which a migration passes them.
+const (
+	NoStub        StubState = iota
+	StubListed              // only the size, ETag, time and version ID are known
+	StubDescribed           // the headers, tags and lock are known too
+)
+
+// ObjectSync is a version's part in migration and replication. It needs Version7.
+type ObjectSync struct {
+	Changed uint64 // in a replicated bucket or a replica: the change number of its last write, tag or lock change
+	Stub    StubState
+	Replica bool // replication wrote it
+}
+
+func (s *ObjectSync) code(c *codec.Coder) {
+	c.Uint(&s.Changed)
+	codec.Uint(c, &s.Stub, StubDescribed)
+	c.Bool(&s.Replica)
+	if *s == (ObjectSync{}) {
+		c.Fail("a sync state is announced and empty")
+	}
+}
