@@ -232,6 +232,17 @@ type Config struct {
 	// byte.
 	ScrubPeriod time.Duration
 
+	// FeedBucketLimit and FeedTotalLimit bound the change feed of one bucket and of all buckets, in
+	// bytes. The leader's values apply.
+	FeedBucketLimit, FeedTotalLimit int
+
+	// ReplicationScanInterval is the time between two comparisons of a bucket with its destination.
+	ReplicationScanInterval time.Duration
+
+	// FeedInterval is how often consumers of the change feed store their progress. Their other
+	// delays are multiples of it. Tests shorten it.
+	FeedInterval time.Duration
+
 	// StallTimeout is how long a client may send nothing of a body it announced, or take
 	// nothing of an answer, before its connection is cut. A client that is merely slow
 	// never is.
@@ -300,6 +311,10 @@ func (c Config) WithDefaults() Config {
 	c.Rebalance = cmp.Or(c.Rebalance, "on")
 	c.S3SignatureV2 = cmp.Or(c.S3SignatureV2, "on")
 	c.ScrubPeriod = cmp.Or(c.ScrubPeriod, 7*24*time.Hour)
+	c.FeedBucketLimit = cmp.Or(c.FeedBucketLimit, 256<<20)
+	c.FeedTotalLimit = cmp.Or(c.FeedTotalLimit, 1<<30)
+	c.ReplicationScanInterval = cmp.Or(c.ReplicationScanInterval, 24*time.Hour)
+	c.FeedInterval = cmp.Or(c.FeedInterval, time.Second)
 	c.AccessLog = cmp.Or(c.AccessLog, "off")
 	c.AccessLogPath = cmp.Or(c.AccessLogPath, "-")
 	c.StallTimeout = cmp.Or(c.StallTimeout, time.Minute)

@@ -448,6 +448,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
 	serve("lifecycle", n.lifecycle.Run)
+	serve("change feed", n.runFeeds)
 	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
 		serve("buckets", n.provideBuckets)
 	} else {

@@ -72,10 +72,11 @@ var mayImport = map[string][]string{
 	"node/support":               {},
 	"node/control":               {"internal/fanout", "internal/layout", "internal/tick", "metadata"},
 	"node/repair":                {"internal/fanout", "internal/layout", "internal/tick", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
+	"node/feed":                  {"internal/tick", "metadata"},
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
-		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/front", "node/holders", "node/iam", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/traffic",
+		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/front", "node/holders", "node/iam", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
 	"internal/fanout":      {},
