@@ -73,6 +73,7 @@ var mayImport = map[string][]string{
 	"node/control":               {"internal/fanout", "internal/layout", "internal/tick", "metadata"},
 	"node/repair":                {"internal/fanout", "internal/layout", "internal/tick", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node/feed":                  {"internal/tick", "metadata"},
+	"node/remote":                {"internal/authorities", "node/s3/signature"},
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",

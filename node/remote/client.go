@@ -1,0 +1,210 @@
+// Package remote is a small client for one bucket of another S3 store. It contacts only the
+// configured endpoint: it follows no redirects and takes no proxy or credentials from the
+// environment. Keys and bodies reach the wire unchanged, and no request waits for ever.
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/authorities"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+const (
+	defaultRegion = "us-east-1"
+	defaultStall  = time.Minute
+	maxDocument   = 16 << 20 // 1,000 keys of 1,024 bytes take 3 MiB when encoded
+	maxHeaders    = 256 << 10
+	askFirstAbove = 1 << 20 // larger bodies are sent after "100 Continue"
+	hashHeader    = "X-Amz-Content-Sha256"
+	hashOfNothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+)
+
+// Config identifies a bucket and the credentials for it.
+type Config struct {
+	Endpoint            string // http(s)://host[:port]; the bucket is addressed in the path
+	Bucket              string
+	Region              string // default us-east-1
+	AccessKeyID, Secret string
+	RootCAs             *x509.CertPool // nil: the public CAs
+	Bandwidth           int64          // bytes per second for all bodies together; 0: no limit
+	Stall               time.Duration  // how long the store may make no progress; default one minute
+}
+
+// Client sends requests to one bucket. It is safe for concurrent use.
+type Client struct {
+	endpoint  url.URL
+	bucket    string
+	signer    signature.Signer
+	transport *http.Transport
+	pacer     *pacer
+	stall     time.Duration
+}
+
+// New validates c. It does not contact the store.
+func New(c Config) (*Client, error) {
+	u, err := url.Parse(c.Endpoint)
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+		return nil, errors.New("the URL of an S3 store must have the form https://HOST[:PORT] or http://HOST[:PORT]")
+	case u.User != nil || u.Path != "" && u.Path != "/" || strings.ContainsAny(c.Endpoint, "?#"):
+		return nil, errors.New("the URL of an S3 store must not contain credentials, a path or a query; give the bucket separately")
+	case c.Bucket == "" || c.Bucket == "." || c.Bucket == ".." || strings.Contains(c.Bucket, "/"):
+		return nil, fmt.Errorf("invalid bucket name %q", c.Bucket)
+	case c.AccessKeyID == "" || c.Secret == "":
+		return nil, errors.New("an S3 store needs an access key ID and a secret")
+	case c.Bandwidth < 0:
+		return nil, errors.New("the bandwidth must not be negative")
+	}
+	if c.RootCAs == nil && u.Scheme == "https" {
+		c.RootCAs = authorities.Public()
+	}
+	return &Client{
+		endpoint: url.URL{Scheme: u.Scheme, Host: u.Host},
+		bucket:   c.Bucket,
+		signer:   signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.Secret, Region: cmp.Or(c.Region, defaultRegion)},
+		pacer:    newPacer(c.Bandwidth),
+		stall:    cmp.Or(c.Stall, defaultStall),
+		transport: &http.Transport{
+			TLSClientConfig:        &tls.Config{RootCAs: c.RootCAs, MinVersion: tls.VersionTLS12},
+			TLSHandshakeTimeout:    10 * time.Second,
+			DisableCompression:     true, // an object with Content-Encoding: gzip must arrive as it is stored
+			MaxIdleConnsPerHost:    32,
+			IdleConnTimeout:        15 * time.Second, // Amazon closes idle connections after about 20 s
+			ExpectContinueTimeout:  time.Second,
+			MaxResponseHeaderBytes: maxHeaders,
+		},
+	}, nil
+}
+
+// Close closes idle connections. Running requests continue.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }
+
+// Secure reports whether requests use TLS.
+func (c *Client) Secure() bool { return c.endpoint.Scheme == "https" }
+
+// Bucket returns the name of the bucket.
+func (c *Client) Bucket() string { return c.bucket }
+
+// Request is one S3 request.
+type Request struct {
+	Method string
+	Key    string // "" addresses the bucket
+	Query  url.Values
+	// Header is signed as a whole. The body is unsigned unless it has X-Amz-Content-Sha256.
+	Header http.Header
+	// Body must yield Size bytes. It is not closed, and it is not read after Do has failed or the
+	// response has been closed.
+	Body io.Reader
+	Size int64
+	// Unpaced exempts the request from the bandwidth limit, because a client is waiting for it.
+	Unpaced bool
+}
+
+// Do sends r once. A status of 300 or more is an *Error. The caller closes the response's body.
+func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
+	x := newExchange(ctx, c.stall)
+	if !r.Unpaced {
+		x.pacer = c.pacer
+	}
+	req := &http.Request{Method: r.Method, URL: c.address(r), Header: make(http.Header, len(r.Header)+5)}
+	for name, values := range r.Header {
+		for _, v := range values {
+			req.Header.Add(name, v) // the signer needs canonical names
+		}
+	}
+	hash := hashOfNothing
+	if r.Size > 0 {
+		if r.Body == nil {
+			x.end()
+			return nil, errors.New("the request has a size but no body")
+		}
+		req.Body, req.ContentLength, hash = io.NopCloser(&upload{x, r.Body}), r.Size, signature.UnsignedPayload
+	}
+	c.signer.Sign(req, cmp.Or(req.Header.Get(hashHeader), hash), time.Now())
+	req.Header.Set("User-Agent", "Partstore")
+	if r.Size > askFirstAbove {
+		req.Header.Set("Expect", "100-continue")
+	}
+	resp, err := c.transport.RoundTrip(req.WithContext(x.ctx))
+	if err != nil {
+		err = x.explain(err)
+		x.end()
+		return nil, err
+	}
+	x.watchdog.Stop()
+	resp.Body = &download{x, resp.Body}
+	if resp.StatusCode >= http.StatusMultipleChoices {
+		defer resp.Body.Close()
+		document, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorDocument)) // the status is enough
+		return nil, newError(resp, document)
+	}
+	return resp, nil
+}
+
+// XML sends r and decodes the response into into, unless that is nil. An error document in a
+// response with status 200, which CompleteMultipartUpload may send, is an *Error.
+func (c *Client) XML(ctx context.Context, r Request, into any) error {
+	r.Unpaced = true
+	resp, err := c.Do(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	document, err := io.ReadAll(io.LimitReader(resp.Body, maxDocument+1))
+	if err != nil {
+		return err
+	}
+	if len(document) > maxDocument {
+		return fmt.Errorf("the response is larger than %d MiB", maxDocument>>20)
+	}
+	document = bytes.TrimSpace(document)
+	if rootOf(document) == "Error" {
+		return newError(resp, document)
+	}
+	if into == nil {
+		return nil
+	}
+	if err := xml.Unmarshal(document, into); err != nil {
+		return fmt.Errorf("%w: %w", ErrMalformed, err)
+	}
+	return nil
+}
+
+// rootOf returns the name of a document's first element, or "".
+func rootOf(document []byte) string {
+	d := xml.NewDecoder(bytes.NewReader(document))
+	for {
+		token, err := d.Token()
+		if err != nil {
+			return ""
+		}
+		if start, ok := token.(xml.StartElement); ok {
+			return start.Name.Local
+		}
+	}
+}
+
+// address escapes the path as signature version 4 does, and never cleans it: "a//b" and "../x" are keys.
+func (c *Client) address(r Request) *url.URL {
+	u := c.endpoint
+	u.Path = "/" + c.bucket
+	if r.Key != "" {
+		u.Path += "/" + r.Key
+	}
+	u.RawPath = strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(u.Path))
+	u.RawQuery = strings.ReplaceAll(r.Query.Encode(), "+", "%20")
+	return &u
+}
