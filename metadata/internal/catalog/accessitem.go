@@ -34,9 +34,10 @@ const (
 	itemGroup    itemKind = 'g'
 	itemProvider itemKind = 'o'
 	itemPolicy   itemKind = 'p'
+	itemTarget   itemKind = 't'
 )
 
-// item is a named policy, a user group or a provider.
+// item is a named policy, a user group, a provider or a target.
 type item interface {
 	id() (itemKind, string)
 	code(*codec.Coder)
@@ -54,6 +55,7 @@ var itemKinds = map[itemKind]struct {
 	itemGroup:    {"group", func() item { return &UserGroup{} }, ErrUserGroupNotFound, ErrUserGroupExists, ErrUserGroupInUse},
 	itemProvider: {"provider", func() item { return &Provider{} }, ErrProviderNotFound, ErrProviderExists, ErrProviderInUse},
 	itemPolicy:   {"policy", func() item { return &NamedPolicy{} }, ErrPolicyNotFound, ErrPolicyExists, ErrPolicyInUse},
+	itemTarget:   {"target", func() item { return &Target{} }, ErrTargetNotFound, ErrTargetExists, nil}, // usedBy finds nothing
 }
 
 func itemKey(kind itemKind, name string) []byte { return append([]byte{rowItem, byte(kind)}, name...) }

@@ -77,6 +77,8 @@ var resultErrors = []struct {
 	{75, ErrIssuerTaken},
 	{76, ErrRoleWithKeys},
 	{77, ErrRestrictedFixed},
+	{130, ErrTargetNotFound},
+	{131, ErrTargetExists},
 
 	{80, ErrVersionNotFound},
 	{81, ErrInvalidVersionID},

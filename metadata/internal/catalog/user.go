@@ -225,7 +225,7 @@ func (x *deleteUser) apply(m *Machine) (Result, error) {
 			return refuse(ErrUserInUse), err
 		}
 		if x.ID != RootUser { // root exists without a row, and keeps its quota
-			err = m.deleteUserQuota(x.ID)
+			err = errors.Join(m.deleteUserQuota(x.ID), m.revokeTargets(x.ID))
 		}
 		return Result{}, errors.Join(err, m.delete(userKey(x.ID)))
 	})
