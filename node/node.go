@@ -29,6 +29,7 @@ import (
 	"github.com/partstore/partstore/node/repair"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/target"
 	"github.com/partstore/partstore/node/traffic"
 )
 
@@ -100,6 +101,7 @@ type Node struct {
 	stored   chan struct{}
 	registry *metadata.Raft
 	iam      *iam.Service
+	targets  *target.Directory
 	stores   []*localStore
 	lost     []datadir.Store // that could not be opened
 	garbage  *repair.Collector

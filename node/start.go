@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/sts"
+	"github.com/partstore/partstore/node/target"
 )
 
 // openCore opens the stores and the registry of a node that knows its cluster.
@@ -53,6 +54,8 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		Registry: n.registry, Ring: n.ring, RootKeyID: n.cfg.AccessKeyID, RootSecret: n.cfg.SecretAccessKey,
 		AllowShortSecrets: n.cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return n.clock.corrected(n.cfg.Now()) },
 	}
+	n.targets = &target.Directory{Registry: n.registry, Ring: n.ring}
+	n.onClose(closeData, func() error { n.targets.Close(); return nil })
 	if v := n.registry.Version(); v > id.Version { // it was made of a backup
 		if err := n.formation.update(func(id *datadir.Identity) { id.Version = v }); err != nil {
 			return err

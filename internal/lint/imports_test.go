@@ -54,6 +54,7 @@ var mayImport = map[string][]string{
 	"node/sts":                   {"internal/identity", "internal/layout", "metadata", "node/dialect", "node/front", "node/iam", "node/object", "node/policy", "node/s3/signature", "node/sealing", "node/shares"},
 	"node/provision":             {"internal/identity", "internal/jsondoc", "metadata", "node/admin", "node/iam", "node/object", "node/oidc", "node/provision/manifest", "node/s3", "node/sealing"},
 	"node/provision/manifest":    {"internal/jsondoc", "internal/textfile", "internal/units"},
+	"node/target":                {"internal/authorities", "metadata", "node/remote", "node/sealing"},
 	"node/sealing":               {"internal/layout"},
 	"node/policy":                {"internal/jsondoc", "metadata", "node/front"},
 	"node/object":                {"chunkstore", "internal/checksum", "internal/digest", "internal/identity", "internal/layout", "metadata", "node/erasure", "node/front", "node/holders", "node/policy", "node/sealing", "node/shares"},
@@ -77,7 +78,7 @@ var mayImport = map[string][]string{
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
-		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/front", "node/holders", "node/iam", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/traffic",
+		"node/accesslog", "node/admin", "node/backups", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/front", "node/holders", "node/iam", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/target", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
 	"internal/fanout":      {},

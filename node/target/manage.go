@@ -1,0 +1,118 @@
+package target
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/sealing"
+)
+
+// Add creates a target. It does not contact it.
+func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetType, s Settings) (t metadata.Target, err error) {
+	if err := checkIdentity(name, kind); err != nil {
+		return t, err
+	}
+	t = metadata.Target{Name: name, Type: kind}
+	var c credentials
+	if err := s.apply(&t, &c); err != nil {
+		return t, err
+	}
+	if t.Sealed, err = d.seal(name, c); err != nil {
+		return t, err
+	}
+	return t, d.Registry.CreateTarget(ctx, t)
+}
+
+// Update changes some settings of a target. Buckets keep their backlog for it.
+func (d *Directory) Update(ctx context.Context, name string, s Settings) (metadata.Target, error) {
+	return d.change(ctx, name, func(t *metadata.Target) error {
+		c, err := d.open(*t)
+		if errors.Is(err, sealing.ErrNoKey) && s.URL != nil && s.Secret != nil {
+			err = nil // the way to replace credentials whose key is lost
+		}
+		if err != nil {
+			return err
+		}
+		was := c
+		if err = s.apply(t, &c); err == nil && (c != was || s.Secret != nil) {
+			t.Sealed, err = d.seal(name, c)
+		}
+		return err
+	})
+}
+
+// change edits a target, and starts again if another request changed it meanwhile.
+func (d *Directory) change(ctx context.Context, name string, edit func(*metadata.Target) error) (metadata.Target, error) {
+	for {
+		was, err := d.Registry.Target(ctx, name)
+		t := was
+		if err == nil {
+			err = edit(&t)
+		}
+		if err == nil {
+			err = d.Registry.ChangeTarget(ctx, was, t)
+		}
+		if !errors.Is(err, metadata.ErrAccessChanged) {
+			return t, err
+		}
+	}
+}
+
+// Stale reports whether the credentials of a target are encrypted with another key than the first.
+func (d *Directory) Stale(t metadata.Target) bool {
+	return len(t.Sealed) > 0 && !d.Ring.SealedByFirst(t.Sealed)
+}
+
+// Reseal encrypts with the first key-encryption key all credentials that use another one, and returns
+// their number. It continues after a target that it cannot decrypt.
+func (d *Directory) Reseal(ctx context.Context) (n int, err error) {
+	targets, err := d.Registry.Targets(ctx)
+	for _, t := range targets {
+		if !d.Stale(t) {
+			continue
+		}
+		_, failed := d.change(ctx, t.Name, func(t *metadata.Target) error {
+			c, err := d.open(*t)
+			if err == nil {
+				t.Sealed, err = d.seal(t.Name, c)
+			}
+			return err
+		})
+		if failed == nil {
+			n++
+		} else if !errors.Is(failed, metadata.ErrTargetNotFound) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return n, err
+}
+
+// Test contacts a target over a new connection. It sends a test message to a notification target, and
+// lists one key of an S3 target, which may be a source that must not be written to.
+func (d *Directory) Test(ctx context.Context, t metadata.Target) error {
+	c, err := d.newClient(t)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	if c.s3 != nil {
+		ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+		defer cancel()
+		var listing struct {
+			XMLName struct{} `xml:"ListBucketResult"`
+		}
+		list := remote.Request{Method: http.MethodGet, Query: url.Values{"list-type": {"2"}, "max-keys": {"1"}, "encoding-type": {"url"}}}
+		return c.credentials.redact(c.s3.XML(ctx, list, &listing))
+	}
+	body, err := json.Marshal(struct{ Service, Event, Time, Target string }{"Partstore", "s3:TestEvent", time.Now().UTC().Format(time.RFC3339), t.Name})
+	if err != nil {
+		return err
+	}
+	return c.send(ctx, Message{Key: t.Name, Body: body})
+}
