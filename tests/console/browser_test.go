@@ -19,7 +19,7 @@ import (
 )
 
 // patience bounds every wait; it is no claim about speed.
-var patience = 3 * time.Minute
+var patience = time.Minute
 
 func TestMain(m *testing.M) {
 	flag.DurationVar(&patience, "patience", patience, "fail a wait after this `duration`")
@@ -289,8 +289,19 @@ func (b *browser) reload() {
 	b.await("!window.left && document.title.includes('·')")
 }
 
-// goTo changes the route without loading the page again: b.goTo("#/cluster").
-func (b *browser) goTo(route string) { b.eval(js("location.hash = %s", route)) }
+// goTo changes the route without loading the page again: b.goTo("#/cluster"). It returns once the
+// page has left the previous view.
+func (b *browser) goTo(route string) {
+	b.t.Helper()
+	b.eval(js("probe.goTo(%s)", route))
+	b.awaitRoute()
+}
+
+// awaitRoute waits until the page has handled a change of route, which the browser reports in a later task.
+func (b *browser) awaitRoute() {
+	b.t.Helper()
+	b.await("!window.probe?.leaving")
+}
 
 // refresh has the page ask now, as it does when its tab is looked at again.
 func (b *browser) refresh() { b.eval("document.dispatchEvent(new Event('visibilitychange'))") }

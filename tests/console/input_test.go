@@ -9,7 +9,7 @@ import (
 
 // These methods find a control by its text or label: an exact match if there is one, otherwise the first
 // whose name contains the text. They look only in the open modal dialog, if there is one, and wait until the
-// control is visible and enabled.
+// control is visible, enabled and not busy.
 
 // click clicks a button, link, tab, checkbox or radio button with the mouse.
 func (b *browser) click(name string) {
@@ -20,13 +20,17 @@ func (b *browser) click(name string) {
 // clickNear clicks the control with this name that is nearest to a text, such as the one in a table row.
 func (b *browser) clickNear(text, name string) {
 	b.t.Helper()
-	b.await(js("probe.aim(%s, %s)", name, text))
-	var x, y float64
-	_, err := fmt.Sscan(b.eval("probe.point"), &x, &y)
-	b.must(err)
-	for _, kind := range []string{"mousePressed", "mouseReleased"} {
-		b.call("Input.dispatchMouseEvent", object{"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1}, nil)
-	}
+	b.until(func() bool {
+		b.await(js("probe.aim(%s, %s)", name, text))
+		var x, y float64
+		_, err := fmt.Sscan(b.eval("probe.point"), &x, &y)
+		b.must(err)
+		for _, kind := range []string{"mousePressed", "mouseReleased"} {
+			b.call("Input.dispatchMouseEvent", object{"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1}, nil)
+		}
+		return b.eval("!!probe.target") != "true" // it is still set if the control moved or was replaced meanwhile
+	}, func() string { return "every click misses " + name })
+	b.awaitRoute()
 }
 
 // fill replaces the text of a field.

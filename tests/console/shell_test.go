@@ -79,6 +79,22 @@ func TestShell(t *testing.T) {
 		b.checkView("buckets")
 	})
 
+	// The browser may deliver input before the close event of a dialog. Here, that event never arrives.
+	b.run("reopens a dialog immediately", func(b *browser) {
+		b.signIn(s.console(1), rootKey)
+		b.eval("addEventListener('close', event => event.stopImmediatePropagation(), true)")
+		b.click("Create bucket")
+		for how, dismiss := range map[string]func(string){"Escape": b.press, "Cancel": b.click, "Close": b.click} {
+			b.fill("Bucket name", "abandoned")
+			dismiss(how)
+			b.await("!document.querySelector('dialog:modal') && document.activeElement === probe.find('button', 'Create bucket')")
+			b.press("Enter")
+			if got := b.eval("[...document.querySelectorAll('dialog')].map(d => d.open).join()"); got != "true" {
+				b.t.Fatalf("after %s and Enter, want one dialog that is open, got [%s]", how, got)
+			}
+		}
+	})
+
 	b.run("remembers the theme", func(b *browser) {
 		const background = "getComputedStyle(document.body).backgroundColor"
 		b.signIn(s.console(1), rootKey)

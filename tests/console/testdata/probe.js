@@ -33,6 +33,7 @@ window.probe = (() => {
 	function usable(kind, name, near) {
 		const e = find(kind, name, near);
 		if (e.matches(':disabled, [aria-disabled=true]')) throw `"${name}" is disabled`;
+		if (e.ariaBusy === 'true') throw `"${name}" is busy`;
 		return e;
 	}
 
@@ -44,7 +45,33 @@ window.probe = (() => {
 		const box = e.getClientRects()[0], x = box.x + box.width / 2, y = box.y + box.height / 2, top = document.elementFromPoint(x, y);
 		if (![e, ...e.labels ?? []].some(part => part.contains(top))) throw `"${name}" is covered by ${top?.outerHTML.slice(0, 200)}`;
 		probe.point = `${x} ${y}`;
+		probe.target = e;
 		return true;
+	}
+
+	// A click that reaches probe.target clears it. One that lands elsewhere, because the page changed, has no effect.
+	addEventListener('click', event => {
+		const e = probe.target;
+		if (!e || !event.isTrusted) return;
+		if ([e, ...e.labels ?? []].some(part => part.contains(event.target))) {
+			probe.target = null;
+		} else {
+			event.preventDefault();
+			event.stopImmediatePropagation();
+		}
+	}, true);
+
+	// probe.leaving is true from a click on a link to another route, or from goTo, until the hashchange event.
+	addEventListener('click', ({target, defaultPrevented}) => {
+		const link = target.closest('a[href^="#"]:not([target])');
+		if (link && !defaultPrevented && link.href !== location.href) probe.leaving = true;
+	});
+	addEventListener('hashchange', () => { probe.leaving = false; });
+
+	function goTo(route) {
+		const before = location.href;
+		location.hash = route;
+		probe.leaving = location.href !== before;
 	}
 
 	function focus(name, near) {
@@ -108,5 +135,5 @@ window.probe = (() => {
 	}
 
 	const shows = text => squeeze(document.body.innerText).includes(squeeze(text));
-	return {find, aim, focus, set, flaws, shows};
+	return {find, aim, goTo, focus, set, flaws, shows};
 })();

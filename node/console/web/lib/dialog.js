@@ -11,13 +11,15 @@ export function openDialog({title, kind = ''}, ...content) {
   const close = button('Close', () => dialog.close(), {kind: 'quiet', icon: 'close', iconOnly: true});
   const dialog = el(`dialog.${kind}`, {'aria-labelledby': id}, el('header', el('h2', {id}, title), close), body);
   dialog.signal = open.signal;
-  dialog.closed = new Promise(resolve => dialog.addEventListener('close', () => {
+  document.body.append(dialog);
+  dialog.showModal();
+  // The close event waits for the next frame. Until then, the button that opened the dialog would have the
+  // focus but still be busy, and ignore a key press or click. An observer runs before any further input.
+  dialog.closed = new Promise(resolve => new MutationObserver(() => {
     dialog.remove();
     open.abort();
     resolve();
-  }));
-  document.body.append(dialog);
-  dialog.showModal();
+  }).observe(dialog, {attributeFilter: ['open']}));
   (body.querySelector('[autofocus]') ?? body.querySelector('input, select, textarea'))?.focus();
   return dialog;
 }
