@@ -15,6 +15,9 @@ import (
 
 // TestIndexFollowsTheModel does random things to an index and to a map.
 func TestIndexFollowsTheModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	rng := testrand.New(t)
 	var x index
 	model := map[layout.ChunkID]foundChunk{}

@@ -360,6 +360,9 @@ func TestAFullDiskCanBeLeftAtAnySize(t *testing.T) {
 	t.Parallel()
 	for _, parts := range []int{0, 60_000} {
 		t.Run(fmt.Sprintf("parts=%d", parts), func(t *testing.T) {
+			if parts > 0 && testing.Short() {
+				t.Skip("mostly work of one goroutine")
+			}
 			t.Parallel()
 			dir := mountSmall(t, 512<<20)
 			c := newCluster(t, 1, func(cfg *Config) {

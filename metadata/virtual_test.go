@@ -33,7 +33,10 @@ var mustHit = []string{
 // leader, every node reads and writes, all copies are equal, and no goroutine is
 // left behind.
 func TestRegistryInVirtualTime(t *testing.T) {
-	const least = 2 // lives
+	least := 2 // lives
+	if testing.Short() {
+		least = 1
+	}
 	rng, more := testrand.New(t), testrand.More(t)
 	hits := map[string]int{}
 	var done time.Duration

@@ -121,6 +121,9 @@ func (w *formWorld) clusters() map[layout.ClusterID]int {
 // partial sight. At no moment may two clusters exist; when everything works at
 // last, all nodes must end up in one.
 func TestFormationMakesOneCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	rnd := testrand.New(t)
 	for run := range 2000 {
 		n := 1 + rnd.IntN(9)

@@ -192,6 +192,9 @@ func TestTwoClustersAreToldApart(t *testing.T) {
 // TestAnyOrderMakesOneCluster starts nodes of every kind, and empties, adds and
 // stops some, before, while and after a cluster is founded. There must never be two.
 func TestAnyOrderMakesOneCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	rnd := testrand.New(t)
 	founded := 0
 	for run := range 1000 {

@@ -23,6 +23,9 @@ var routineObjects = flag.Int("routine-objects", 100_000, "objects in the larger
 // Each routine task reads the same number of rows in a small registry and in a large one with a
 // longer garbage queue. With -v, the test prints the rows and the time of each task.
 func TestRoutineWorkDoesNotGrow(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	t.Parallel()
 	r := newRoutineRegistry(t)
 	small := r.measure(10_000, 4200)

@@ -215,6 +215,9 @@ func TestCompleteRefuses(t *testing.T) {
 }
 
 func TestCompleteTakesEveryPart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	s := newServer(t)
 	id := s.initiate(t, "key")
 	var entries []string

@@ -467,6 +467,9 @@ func TestWalksArePacedByTheirWorkingTime(t *testing.T) {
 }
 
 func TestMarksHideFewChunksAndNoneTwice(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	const chunks = 100_000
 	filters := []marks{newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks)}
 	for n := range chunks {

@@ -79,6 +79,9 @@ func (v versionItem) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
 }
 
 func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	r := testrand.New(t)
 	for range 1000 {
 		for _, l := range []listing{new(objectList), new(versionList)} {
@@ -96,6 +99,9 @@ func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
 }
 
 func TestEveryPairOfBytesIsEscapedAsByEncodingXML(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	for pair := range 1 << 16 {
 		text := []byte{'a', byte(pair >> 8), byte(pair), 'z'}
 		var want bytes.Buffer

@@ -14,6 +14,7 @@ import (
 
 // Six nodes start together with the same list of buckets.
 func TestBucketsFromSettingsAndOperators(t *testing.T) {
+	t.Parallel()
 	buckets := []string{"private", "public:download"}
 	c := testcluster.Start(t, 6, layout.Scheme{Data: 4, Parity: 2}, func(cfg *node.Config) {
 		cfg.Buckets = buckets

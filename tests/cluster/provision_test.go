@@ -29,6 +29,7 @@ func provisioning(revision int) admin.Provisioning {
 }
 
 func TestProvisioningConvergesOnSixNodes(t *testing.T) {
+	t.Parallel()
 	random := testrand.New(t)
 	revisions := map[string]int{"node1": 1, "node2": 2, "node3": 1, "node4": 1, "node5": 2, "node6": 1}
 	c := testcluster.Start(t, 6, layout.Scheme{Data: 4, Parity: 2}, func(cfg *node.Config) {

@@ -47,17 +47,22 @@ func (r *rolling) try(rnd *rand.Rand, what string, op func(*qsclient.Client) err
 	return true
 }
 
-// client stores objects and reads them back until ctx ends or one fails.
+// client stores objects and reads them back until ctx ends or one fails. It runs at full speed after
+// each settle, which is when a node stops. It then slows down, because the next settle waits for
+// every object to be re-encoded.
 func (r *rolling) client(ctx context.Context, rnd *rand.Rand, name string) {
+	const unhurried = 20 // objects
 	for i, ok := 0, true; ok && ctx.Err() == nil; i++ {
 		r.calm.RLock()
-		key := fmt.Sprintf("%s-%d", name, i)
+		key, unsettled := fmt.Sprintf("%s-%d", name, i), 0
 		if ok = r.store(rnd, key); ok {
 			r.mu.Lock()
 			r.objects = append(r.objects, key)
+			unsettled = len(r.objects)
 			r.mu.Unlock()
 		}
 		r.calm.RUnlock()
+		time.Sleep(min(time.Duration(unsettled-unhurried)*50*time.Millisecond, time.Second))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 // A copy of a node's directory is refused while the node runs, and the node goes on.
 func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
+	t.Parallel()
 	rnd := testrand.New(t)
 	c := testcluster.Start(t, 3, smallScheme)
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
@@ -48,6 +49,7 @@ func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
 
 // An operator's word makes a new cluster of nodes that all miss their drives.
 func TestAClusterIsFoundedByHand(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)
 	before, err := adminOf(c, 1).Status(t.Context())
 	c.Must(err)

@@ -21,6 +21,7 @@ import (
 // an older one, stays up, serves its stores and says what it needs; with the right
 // program it goes on with the copy it had.
 func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
+	t.Parallel()
 	rnd := testrand.New(t)
 	c := testcluster.Start(t, 3, smallScheme)
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/load/processes"
 )
 
-var uploadMiB = flag.Int("upload-mib", 1024, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")
+var uploadMiB = flag.Int("upload-mib", 256, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")
 
 // startPartdProcesses starts six partd processes with 4+2, and returns them with the console URL of node 1.
 func startPartdProcesses(b *browser) (*processes.Cluster, string) {

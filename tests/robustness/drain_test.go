@@ -22,6 +22,7 @@ var drains = flag.Int("drains", 1, "how often TestADrainGoesOnWhateverIsKilled d
 // that it is done, the node's drive may be destroyed, and the node is taken out of
 // the cluster.
 func TestADrainGoesOnWhateverIsKilled(t *testing.T) {
+	t.Parallel()
 	rnd := testrand.New(t)
 	for run := range *drains {
 		own := rand.New(rand.NewPCG(rnd.Uint64(), 0))

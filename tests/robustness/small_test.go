@@ -199,6 +199,7 @@ func startGrown(t *testing.T, own func(i int) []string, env ...string) *small {
 const singleCopy = "partctl scheme set 1+0 --override no-margin"
 
 func TestGoBackToOneNode(t *testing.T) {
+	t.Parallel()
 	steps := procedure(t, "guides/nodes.md#go-back-to-one-node", 3)
 	t.Run("the second node runs", func(t *testing.T) {
 		s := startGrown(t, nil)
@@ -244,6 +245,7 @@ func TestGoBackToOneNode(t *testing.T) {
 }
 
 func TestReplaceOneOfTwoNodes(t *testing.T) {
+	t.Parallel()
 	steps := procedure(t, "guides/nodes.md#replace-one-of-two-nodes", 6)
 	for _, voterLost := range []bool{true, false} {
 		t.Run(fmt.Sprint("the voter is lost: ", voterLost), func(t *testing.T) {

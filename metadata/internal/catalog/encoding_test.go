@@ -286,6 +286,9 @@ func TestOversizedValuesAreInvalid(t *testing.T) {
 }
 
 func TestCompleteOfAllPartsFitsAnEntry(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	c := CompleteUpload{UploadRef: UploadRef{Bucket: "b", Key: string(bytes.Repeat([]byte("k"), 1024))}}
 	for n := range maxParts {
 		c.Parts = append(c.Parts, CompletePart{Number: layout.PartNumber(n), ETag: &ETag{byte(n)}})

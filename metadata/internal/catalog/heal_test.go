@@ -94,6 +94,9 @@ func TestAllPartsAreListedOnce(t *testing.T) {
 // Healing while everything else goes on changes no answer of the state machine,
 // and nothing but which chunks are durable.
 func TestHealingMinglesWithEverythingElse(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	r := testrand.New(t)
 	plain, healed := newStockedBench(t), newStockedBench(t)
 	g := &generator{Rand: r}

@@ -267,6 +267,9 @@ func (m *identityModel) compare(t *testing.T) {
 
 // Earlier commands arrive again at random. They must get their first result and change nothing.
 func TestAccessRowsFollowTheModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	random := testrand.New(t)
 	for round := range 6 {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {

@@ -13,6 +13,9 @@ import (
 // Callers with stale reads and mixed revisions write a bucket, a key and a policy, which are also
 // deleted at random. Earlier commands arrive again, and must get their first result.
 func TestProvisioningFollowsTheModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	random, ctx := testrand.New(t), t.Context()
 	c, r := newCatalog(t, Version7)
 	created := time.Unix(1700000000, 0).UTC()

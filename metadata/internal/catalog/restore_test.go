@@ -250,6 +250,9 @@ func TestRestoreRefusals(t *testing.T) {
 }
 
 func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	x, ctx := newRestoreBench(t), t.Context()
 	x.versioning(VersioningEnabled)
 	key := func(i int) string { return fmt.Sprintf("%0*d", maxKeySize, i) }

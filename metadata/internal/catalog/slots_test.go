@@ -262,6 +262,9 @@ func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 // Whatever moves while everything else goes on, no commit makes a record name a
 // chunk that was placed before its slot moved, and the rows agree with each other.
 func TestMovesMingleWithEverythingElse(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	r := testrand.New(t)
 	b := newSpareBench(t)
 	g := &generator{Rand: r}

@@ -130,6 +130,9 @@ func memoryMetric(name string) int64 {
 
 // Not parallel: it measures the heap of the process.
 func TestVerifyKeepsNothingForAnObject(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares no memory")
+	}
 	live := func(f *os.File, n int, stream bool) (most int64) {
 		runtime.GC()
 		before, rows := memoryMetric("/gc/heap/live:bytes"), 0
