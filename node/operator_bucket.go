@@ -69,7 +69,7 @@ func (o operator) DeleteBucket(ctx context.Context, name string) error {
 		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
 	}
 	err := o.registry.DeleteBucket(ctx, name)
-	if errors.Is(err, metadata.ErrBucketRestoring) {
+	if errors.Is(err, metadata.ErrBucketRestoring) || errors.Is(err, metadata.ErrBucketIndexing) {
 		return o.explainRestore(ctx, name, err)
 	}
 	if errors.Is(err, metadata.ErrBucketNotEmpty) {

@@ -87,6 +87,8 @@ func (o operator) explainRestore(ctx context.Context, bucket string, err error) 
 		return fmt.Errorf("%w: %w; check its time zone and your clock", admin.ErrInvalid, err)
 	case errors.Is(err, metadata.ErrBucketRestoring):
 		return fmt.Errorf("%w: a restore of %q is running; see \"partctl bucket restore %[2]s --status\"", admin.ErrRefused, bucket)
+	case errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrBucketIndexing):
+		return fmt.Errorf("%w: the migration of %q is not finished; see \"partctl migrate status\"", admin.ErrRefused, bucket)
 	case errors.Is(err, metadata.ErrBucketState):
 		return fmt.Errorf("%w: versioning is not enabled on %q. If it is suspended, enable it with \"partctl bucket set %[2]s --versioning enabled\". "+
 			"A bucket that never had it has no history to restore", admin.ErrRefused, bucket)

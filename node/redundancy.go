@@ -110,6 +110,12 @@ func (r clientRegistry) commit(ctx context.Context, upload layout.UploadID, p me
 	return nil
 }
 
+// CommitContent implements object.ContentCommitter.
+func (r clientRegistry) CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error {
+	c.Part.Number = layout.MinPartNumber
+	return r.commit(ctx, c.ID, c.Part, adopt)
+}
+
 // confirm reinforces a part that was just recorded, if a slot of it got a drive before that.
 func (r clientRegistry) confirm(ctx context.Context, upload layout.UploadID, p metadata.Part) error {
 	if !r.Leads() { // the leader has applied the command already

@@ -80,7 +80,7 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 				return source, cmp.Or(err, c.If.Judge(&source)) // nothing would change
 			}
 		}
-		if source.Appendable || encrypt || c.Encryption != nil || c.SourceKey != nil || !summed {
+		if source.Appendable || source.Stub != metadata.NoStub || encrypt || c.Encryption != nil || c.SourceKey != nil || !summed {
 			return s.copyBytes(ctx, source, Draft{Bucket: c.Bucket, Key: c.Key, Attributes: a, Optional: optional, If: c.If, Encrypt: encrypt || len(source.DataKey) > 0}, c)
 		}
 		if optional.DataKey, err = s.renewSeal(source); err != nil {
@@ -118,6 +118,9 @@ func (s *Service) Move(ctx context.Context, bucket, key string, source func(cont
 				return source, err
 			}
 		}
+		if source.Stub != metadata.NoStub {
+			return source, s.fill(ctx, source)
+		}
 		if err := s.admitPlain(ctx, bucket, source.Headers, source.DataKey, plainSource); err != nil {
 			return source, err
 		}
@@ -148,7 +151,7 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 }
 
 // copyBytes copies an object whose parts cannot be shared, because they will be
-// more by the next append, or because a copy has another key.
+// more by the next append, because a copy has another key, or because it is a stub.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
 	from := Target{Bucket: source.Bucket, Key: source.Key, Judge: s.NewJudge(ctx)}
 	if c.SourceByID {

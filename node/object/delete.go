@@ -54,7 +54,7 @@ func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (
 	if d.VersionID == "" {
 		return s.versions().DeleteCurrent(ctx, d.Bucket, d.Key, seen)
 	}
-	outcomes, err := s.versionWriter().DeleteVersions(ctx, d.Bucket, []metadata.VersionDelete{{Key: d.Key, ID: d.VersionID, Seen: seen}}, d.Bypass)
+	outcomes, err := s.deleteVersions(ctx, d.Bucket, []metadata.VersionDelete{{Key: d.Key, ID: d.VersionID, Seen: seen}}, d.Bypass)
 	switch {
 	case err != nil:
 		return metadata.Deleted{}, err
@@ -104,7 +104,7 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 		}
 	}
 	for key, b := range batches {
-		outcomes, err := s.versionWriter().DeleteVersions(ctx, key.bucket, b.list, key.bypass)
+		outcomes, err := s.deleteVersions(ctx, key.bucket, b.list, key.bypass)
 		for j, i := range b.positions {
 			if errs[i] = s.Doubt(err); j < len(outcomes) {
 				deleted[i], errs[i] = outcomes[j].Deleted, s.Doubt(outcomes[j].Err)
@@ -117,8 +117,20 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 
 // AllRestoring reports whether a running restore refused every delete of DeleteMany. The request
 // should then fail as a whole: clients retry a 503, but not the errors inside a 200.
-func AllRestoring(errs []error) bool {
-	return len(errs) > 0 && !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, metadata.ErrBucketRestoring) })
+func AllRestoring(errs []error) bool { return all(errs, metadata.ErrBucketRestoring) }
+
+// AllClosed is AllRestoring for any reason that closes a bucket. It returns that reason, or nil.
+func AllClosed(errs []error) error {
+	for _, closed := range []error{metadata.ErrBucketRestoring, metadata.ErrBucketIndexing} {
+		if all(errs, closed) {
+			return closed
+		}
+	}
+	return nil
+}
+
+func all(errs []error, target error) bool {
+	return len(errs) > 0 && !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, target) })
 }
 
 // deletesAtOnce is how many deletes of one request run concurrently and share log entries.

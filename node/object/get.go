@@ -32,6 +32,9 @@ func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 // OpenParts opens the object that consists of the given parts. They may belong to an upload
 // that is not complete yet.
 func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reader, error) {
+	if info.Stub != metadata.NoStub {
+		return &Reader{service: s, info: info}, nil
+	}
 	var size int64
 	for i := range parts {
 		size += parts[i].Size

@@ -171,7 +171,7 @@ func (p *lifecyclePass) run(ctx context.Context) (err error) {
 		return err
 	}
 	p.note(func(s *LifecycleStatus) { s.Locked = p.locked })
-	if err := p.abortForgotten(ctx); err != nil {
+	if err := errors.Join(p.abortForgotten(ctx), p.abortIdleContent(ctx)); err != nil {
 		p.failed = append(p.failed, err)
 	}
 	if err := errors.Join(p.failed...); err != nil {
@@ -201,7 +201,7 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 		switch more, err := scan.turn(ctx); {
 		case ctx.Err() != nil, errors.Is(err, errNotLeading):
 			return errors.Join(err, ctx.Err())
-		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, errRulesChanged):
+		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, metadata.ErrMigrating), errors.Is(err, errRulesChanged):
 			// The next pass looks at the bucket again.
 		case err != nil:
 			p.failed = append(p.failed, fmt.Errorf("bucket %q: %w", scan.bucket, err))

@@ -20,9 +20,9 @@ type Target struct {
 	Judge       *Judge             // that authorized the request; required for lookups
 }
 
-// checkVersion refuses a malformed version ID.
+// checkVersion refuses a version ID that is malformed in every bucket. The registry checks the rest.
 func (t Target) checkVersion() error {
-	if t.VersionID != "" && !t.VersionID.Valid() {
+	if t.VersionID != "" && !t.VersionID.Importable() {
 		return metadata.ErrInvalidVersionID
 	}
 	return nil
@@ -39,16 +39,20 @@ func (t Target) markerError(o metadata.Object, lookup error) error {
 // Stat looks up an object. It returns ErrDenied if the request is not allowed for that row, and
 // otherwise a *MarkerError if the row is a delete marker.
 func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
-	o, err := s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID)
+	o, err := s.lookup(ctx, t)
 	if err := t.authorize(o, err); err != nil {
 		return metadata.Object{}, err
 	}
 	return o, nil
 }
 
-// StatParts is Stat for an object and its parts, as of one instant.
+// StatParts is Stat for an object and its parts, as of one instant. A stub has no parts.
 func (s *Service) StatParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
-	o, parts, err := s.versions().VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
+	var parts []metadata.Part
+	o, err := s.described(ctx, func() (o metadata.Object, err error) {
+		o, parts, err = s.versions().VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
+		return o, err
+	})
 	if err := t.authorize(o, err); err != nil {
 		return metadata.Object{}, nil, err
 	}
@@ -121,5 +125,5 @@ func (j *Judge) facts(t Target) (rowFacts, error) {
 	if j.served.isOf(t.Bucket, t.Key) && j.served.version == t.VersionID {
 		return j.served, nil
 	}
-	return t.facts(versionsOf(j.registry).ObjectVersion(j.ctx, t.Bucket, t.Key, t.VersionID))
+	return t.facts(j.service.lookup(j.ctx, t))
 }

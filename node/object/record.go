@@ -91,7 +91,7 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	final := func(refusal error) bool { return errors.Is(err, refusal) }
 	if !slices.ContainsFunc([]error{
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
-		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded,
+		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
 		// Only PutObject and AppendObject are refused for these, and the registry remembers their refusals.
 		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring,
 	}, final) {

@@ -78,6 +78,7 @@ type Judge struct {
 	cors     *policyCache[CORS]
 	ctx      context.Context // of the request
 	registry Registry
+	service  *Service
 	grants   []rowGrant // see lookup.go
 	served   rowFacts   // of the last lookup
 
@@ -87,7 +88,7 @@ type Judge struct {
 
 // NewJudge returns a Judge for one request, whose context it gets.
 func (s *Service) NewJudge(ctx context.Context) *Judge {
-	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry}
+	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
 }
 
 // May is Check for the plainest request for an action.

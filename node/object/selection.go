@@ -29,9 +29,16 @@ func (s *Service) ReadSelected(ctx context.Context, t Target, w Selection) (*Rea
 	if w.Range == "" && w.Part <= 0 {
 		return s.Read(ctx, t)
 	}
-	info, run, err := s.versions().VersionRun(ctx, t.Bucket, t.Key, t.VersionID, w.parts)
+	var run metadata.PartRun
+	info, err := s.described(ctx, func() (o metadata.Object, err error) {
+		o, run, err = s.versions().VersionRun(ctx, t.Bucket, t.Key, t.VersionID, w.parts)
+		return o, err
+	})
 	if err := t.authorize(info, err); err != nil {
 		return nil, err
+	}
+	if info.Stub != metadata.NoStub {
+		return s.openStub(ctx, t, info, w.Part)
 	}
 	if len(run.Parts) == info.Parts {
 		return s.OpenParts(info, run.Parts)

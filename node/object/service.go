@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -19,6 +20,7 @@ type Service struct {
 	policies   readPolicies
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
+	source     atomic.Pointer[Source]
 }
 
 // New returns a Service.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -29,6 +30,9 @@ const (
 func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	if length == 0 {
 		return http.NoBody, nil
+	}
+	if o.info.Stub != metadata.NoStub {
+		return o.stubRange(ctx, offset, length)
 	}
 	if !o.holds(offset, length) {
 		return nil, fmt.Errorf("%d bytes at offset %d are outside the parts that were opened", length, offset)

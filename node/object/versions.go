@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,12 +76,9 @@ func (s *Service) checkNotRestoring(ctx context.Context, bucket string) error {
 	if !ok {
 		return nil
 	}
-	if cached, err := editor.BucketRights(ctx, bucket); err != nil || !cached.Restoring {
+	if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil {
 		return err
 	}
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
-	if err == nil && b.Restoring {
-		return metadata.ErrBucketRestoring
-	}
-	return err
+	return cmp.Or(err, b.Closed())
 }

@@ -56,6 +56,7 @@ var passedOn = []error{
 	metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull, metadata.ErrNotYet, metadata.ErrSlotsMoved, metadata.ErrAttemptFenced,
 	metadata.ErrVersionNotFound, metadata.ErrInvalidVersionID, metadata.ErrObjectLocked, metadata.ErrLockNotEnabled, metadata.ErrBucketState,
 	metadata.ErrVersioned, metadata.ErrRetentionPast, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
+	metadata.ErrBucketIndexing, metadata.ErrStub,
 	layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, shares.ErrBusy,
 	context.DeadlineExceeded, context.Canceled,
 }

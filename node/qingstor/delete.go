@@ -106,8 +106,8 @@ func (c *call) deleteKeys(ctx context.Context, keys []object.Target) (deleteList
 		t.Bucket = c.bucket.Name
 		return object.Delete{Target: t}, check(t)
 	})
-	if object.AllRestoring(errs) {
-		return deleteList{}, metadata.ErrBucketRestoring
+	if err := object.AllClosed(errs); err != nil {
+		return deleteList{}, err
 	}
 	c.exchange().LogFirstFailure(c, errs)
 	list := deleteList{Deleted: []deletedItem{}, Errors: []deleteError{}}

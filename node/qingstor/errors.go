@@ -100,6 +100,8 @@ var errorTable = []errorRow{
 	// Nothing is known or nothing can be done now; the client may try again.
 	{metadata.ErrFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{metadata.ErrOneCopy, 503, "service_unavailable", "One of two nodes is offline. Writes are refused until it is back or replaced."},
+	{metadata.ErrBucketIndexing, 503, "service_unavailable", "The bucket is being migrated, and its index is not complete yet. Try again later."},
+	{metadata.ErrStub, 503, "service_unavailable", "The object has not been migrated yet, and its source cannot be read. Try again later."},
 	{metadata.ErrBucketRestoring, 503, "service_unavailable", "The bucket is being restored to an earlier time. Please try again later."},
 	{metadata.ErrUnavailable, 503, "service_unavailable", "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, "service_unavailable", "This feature is not available until every node is upgraded"},

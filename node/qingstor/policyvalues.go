@@ -96,7 +96,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		}
 	}
 	if c.route.header == copySource || c.route.header == moveSource {
-		if names, err := sourceNames(h.Get(c.route.header)); err == nil {
+		if names, err := c.sources(h.Get(c.route.header)); err == nil {
 			op.SetSource(names[0])
 		}
 	}

@@ -34,27 +34,48 @@ func (c *call) checkSources() error {
 // cutVersion splits a source into its name and version ID. Clients send keys without encoding
 // them, so anything but a well-formed ID is part of the key.
 func cutVersion(header string) (name string, id metadata.VersionID) {
-	const separator = "?version_id="
-	if i := strings.LastIndex(header, separator); i >= 0 {
-		if id := metadata.VersionID(header[i+len(separator):]); id != "" && id.Valid() {
-			return header[:i], id
-		}
+	if name, id := splitVersion(header); id.Valid() {
+		return name, id
 	}
 	return header, ""
 }
 
+func splitVersion(header string) (name string, id metadata.VersionID) {
+	const separator = "?version_id="
+	if i := strings.LastIndex(header, separator); i >= 0 {
+		return header[:i], metadata.VersionID(header[i+len(separator):])
+	}
+	return header, ""
+}
+
+// sources is sourceNames, but also knows the version IDs that a bucket has from another store.
+func (c *call) sources(header string) ([]object.Target, error) {
+	if name, id := splitVersion(header); id.Importable() && !id.Valid() {
+		if names, err := readingsOf(name, id); err == nil {
+			if b, err := c.Objects.BucketRights(c.r.Context(), names[0].Bucket); err == nil && b.Imported {
+				return names, nil
+			}
+		}
+	}
+	return sourceNames(header)
+}
+
 // sourceVersion is the ID that the source of a copy or move names, or "".
 func (c *call) sourceVersion() metadata.VersionID {
-	_, id := cutVersion(c.r.Header.Get(c.route.header))
-	return id
+	names, err := c.sources(c.r.Header.Get(c.route.header))
+	if err != nil {
+		return ""
+	}
+	return names[0].VersionID
 }
 
 // sourceNames reads the name of a source. It should be percent-encoded, but
 // clients send it raw too, or as a form would; so there are several readings,
 // the likeliest first.
-func sourceNames(header string) ([]object.Target, error) {
+func sourceNames(header string) ([]object.Target, error) { return readingsOf(cutVersion(header)) }
+
+func readingsOf(header string, version metadata.VersionID) ([]object.Target, error) {
 	var names []object.Target
-	header, version := cutVersion(header)
 	for _, text := range []string{
 		decodeLeniently(header),
 		header,
@@ -91,7 +112,7 @@ func decodeLeniently(s string) string {
 
 // findSource opens the object that a header names, if the caller may read it.
 func findSource[T any](ctx context.Context, c *call, header string, open func(context.Context, object.Target) (T, error)) (found T, err error) {
-	names, err := sourceNames(c.r.Header.Get(header))
+	names, err := c.sources(c.r.Header.Get(header))
 	if err != nil {
 		return found, err
 	}

@@ -154,7 +154,7 @@ func readVersionQuery(params query) (q metadata.VersionQuery, err error) {
 	case id == "" || err != nil:
 	case q.Marker == "":
 		err = object.Refuse(object.ErrInvalid, "The parameter version_id_marker needs a key_marker")
-	case !q.VersionMarker.Valid():
+	case !q.VersionMarker.Importable(): // the registry knows which IDs the bucket can have
 		err = metadata.ErrInvalidVersionID
 	}
 	return q, err

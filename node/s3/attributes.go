@@ -43,7 +43,7 @@ func (c *call) getAttributes(ctx context.Context) error {
 	var parts []metadata.Part
 	o, err := c.Objects.Stat(ctx, c.target())
 	if err == nil && inParts(o) && strings.Contains(strings.Join(wanted, ","), "ObjectParts") {
-		o, parts, err = c.Objects.StatParts(ctx, c.target())
+		o, parts, err = c.Objects.StatStoredParts(ctx, c.target())
 	}
 	if err != nil {
 		return err

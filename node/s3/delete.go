@@ -85,8 +85,8 @@ func (c *call) deleteObjects(ctx context.Context) error {
 		return object.Refuse(errMalformedXML, "The request lists %d objects; it must list 1 to %d", len(req.Objects), maxDeletes)
 	}
 	deleted, outcomes := c.deleteAll(ctx, req.Objects)
-	if object.AllRestoring(outcomes) {
-		return metadata.ErrBucketRestoring
+	if err := object.AllClosed(outcomes); err != nil {
+		return err
 	}
 	var result deleteResult
 	for i, o := range req.Objects {

@@ -150,6 +150,8 @@ var errorTable = []errorRow{
 	{errOwnClock, 503, unavailable, "The clock of this node is wrong. Try another node."},
 	{object.ErrTooManyUploads, 503, slowDown, "The bucket has too many unfinished uploads; complete or abort some"},
 	{metadata.ErrOneCopy, 503, unavailable, "One of two nodes is offline. Writes are refused until it is back or replaced."},
+	{metadata.ErrBucketIndexing, 503, unavailable, "The bucket is being migrated, and its index is not complete yet. Try again later."},
+	{metadata.ErrStub, 503, unavailable, "The object has not been migrated yet, and its source cannot be read. Try again later."},
 	{metadata.ErrBucketRestoring, 503, unavailable, "The bucket is being restored to an earlier time. Try again when the restore has finished."},
 	{metadata.ErrUnavailable, 503, unavailable, "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, unavailable, "This feature is not available until every node is upgraded"},

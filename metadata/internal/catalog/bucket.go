@@ -60,10 +60,21 @@ func (b *Bucket) codeTail(c *codec.Coder) {
 
 func bucketKey(name string) []byte { return rowKey(rowBucket, []byte(name)) }
 
+// Closed returns why the objects of the bucket can be neither read nor written at present, or nil.
+func (b Bucket) Closed() error {
+	switch {
+	case b.Restoring:
+		return ErrBucketRestoring
+	case b.Indexing:
+		return ErrBucketIndexing
+	}
+	return nil
+}
+
 // readableBucket returns a bucket whose objects may be read.
 func readableBucket(rows pebble.Reader, name string) (b Bucket, err error) {
-	if err = find(rows, bucketKey(name), b.code, ErrBucketNotFound); err == nil && b.Restoring {
-		err = ErrBucketRestoring
+	if err = find(rows, bucketKey(name), b.code, ErrBucketNotFound); err == nil {
+		err = b.Closed()
 	}
 	return b, err
 }
@@ -123,7 +134,7 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 				return refuse(ErrBucketNotEmpty), err
 			}
 		}
-		return Result{}, errors.Join(m.forgetSettings(x.Name), m.delete(restoreKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
+		return Result{}, errors.Join(m.forgetSettings(x.Name), m.delete(restoreKey(x.Name)), m.delete(migrationKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
 	})
 }
 

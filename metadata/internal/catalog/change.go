@@ -61,6 +61,9 @@ func (x *changeVersion) change(m *Machine) (Result, error) {
 	if err != nil || v == nil {
 		return refuse(ErrObjectChanged), err
 	}
+	if v.Stub == StubListed { // its description would undo the change
+		return refuse(ErrStub), nil
+	}
 	if x.Retention != nil {
 		if r, err := b.changeRetention(&v.Lock, *x.Retention, x.Bypass); refused(r, err) {
 			return r, err

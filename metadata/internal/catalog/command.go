@@ -105,6 +105,16 @@ const (
 	kindStepRestore  commandKind = 110
 	kindHaltRestore  commandKind = 111
 
+	kindStartMigration     commandKind = 131
+	kindChangeMigration    commandKind = 132
+	kindIndexStubs         commandKind = 133
+	kindCancelMigration    commandKind = 134
+	kindDescribeStub       commandKind = 135
+	kindFillStub           commandKind = 136
+	kindFailStub           commandKind = 137
+	kindDropStub           commandKind = 138
+	kindCreateHiddenUpload commandKind = 139
+
 	kindBuildIndex commandKind = 114
 	kindClearIndex commandKind = 115
 
@@ -199,6 +209,17 @@ var kinds = [256]struct {
 	kindBeginRestore: {empty: func() Command { return &beginRestore{} }, since: Version7, grows: true},
 	kindStepRestore:  {empty: func() Command { return &stepRestore{} }, since: Version7, grows: true},
 	kindHaltRestore:  {empty: func() Command { return &haltRestore{} }, since: Version7, mends: true},
+
+	// A migration closes its bucket too. Reading a stub describes it, which must work in a full registry.
+	kindStartMigration:     {empty: func() Command { return &startMigration{} }, since: Version7, grows: true},
+	kindChangeMigration:    {empty: func() Command { return &changeMigration{} }, since: Version7, mends: true},
+	kindIndexStubs:         {empty: func() Command { return &indexStubs{} }, since: Version7, grows: true},
+	kindCancelMigration:    {empty: func() Command { return &cancelMigration{} }, since: Version7, mends: true},
+	kindDescribeStub:       {empty: func() Command { return &describeStub{} }, since: Version7},
+	kindFillStub:           {empty: func() Command { return &fillStub{} }, since: Version7, grows: true},
+	kindFailStub:           {empty: func() Command { return &failStub{} }, since: Version7},
+	kindDropStub:           {empty: func() Command { return &dropStub{} }, since: Version7},
+	kindCreateHiddenUpload: {empty: func() Command { return &createHiddenUpload{} }, since: Version7, grows: true},
 
 	// A damaged index stops garbage collection, so a full registry must be able to clear it.
 	kindBuildIndex: {empty: func() Command { return &buildIndex{} }, since: Version7, grows: true, mends: true},

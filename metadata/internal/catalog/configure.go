@@ -107,8 +107,8 @@ func (b *bucketState) configure(change BucketChange) (Result, error) {
 	next.Versioning = cmp.Or(change.Versioning, b.Versioning)
 	next.ObjectLock = b.ObjectLock || change.EnableLock
 	switch {
-	case b.Restoring && next.Versioning != b.Versioning:
-		return refuse(ErrBucketRestoring), nil
+	case b.Closed() != nil && next.Versioning != b.Versioning:
+		return refuse(b.Closed()), nil
 	case next.ObjectLock && next.Versioning != VersioningEnabled:
 		return refuse(ErrBucketState), nil
 	case change.DefaultRetention != nil && !next.ObjectLock:

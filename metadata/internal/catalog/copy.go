@@ -88,6 +88,9 @@ func (x *copyObject) copy(m *Machine) (Result, error) {
 	if err != nil || source == nil {
 		return refuse(ErrObjectChanged), err
 	}
+	if source.Stub != NoStub { // it has no parts to share
+		return refuse(ErrStub), nil
+	}
 	if source.Appendable && !x.Move {
 		return refuse(ErrInvalid), nil // its parts would be more than the copy's by the next append
 	}

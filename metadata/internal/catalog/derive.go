@@ -71,12 +71,18 @@ func deriveObject(key, value []byte) (derived, error) {
 	if c.Err != nil {
 		return derived{}, c.Err
 	}
+	if ref.Parts == 0 && id == (layout.UploadID{}) { // only then can it be a stub
+		var o Object
+		if err := codec.Decode(value, o.code); err != nil || o.Stub != NoStub {
+			return derived{}, err
+		}
+	}
 	return ref.derived(id, key)
 }
 
 func deriveVersion(key, value []byte) (derived, error) {
 	var v versionRow
-	if err := codec.Decode(value, v.code); err != nil || v.DeleteMarker {
+	if err := codec.Decode(value, v.code); err != nil || v.DeleteMarker || v.Stub != NoStub {
 		return derived{}, err
 	}
 	return reference{v.Parts, v.Size}.derived(v.ID, key)

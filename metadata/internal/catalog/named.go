@@ -145,7 +145,7 @@ func eachStoredVersion(rows pebble.Reader, visit func(*Object)) error {
 		return func(_, value []byte) error {
 			v = versionRow{}
 			err := codec.Decode(value, code)
-			if !v.DeleteMarker {
+			if !v.DeleteMarker && v.Stub == NoStub {
 				visit(&v.Object)
 			}
 			return err

@@ -183,7 +183,7 @@ func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (Result, 
 		return Result{}, err
 	}
 	if count.Parts == 0 {
-		count.Counted = m.meta.version() >= Version7
+		count.Counted = m.meta.version() >= Version7 && !ref.hidden()
 	}
 	if !replaces {
 		count.Parts++

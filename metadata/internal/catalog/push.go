@@ -147,6 +147,9 @@ func (b *bucketState) mayDestroy(v *versionRow, bypass bool) (Result, error) {
 		if held, err := b.m.has(holdKey()); held || err != nil {
 			return refuse(ErrRegistryHold), err
 		}
+		if v.Stub == StubListed { // its lock is not known
+			return refuse(ErrStub), nil
+		}
 	}
 	return b.checkLock(v.Lock, bypass)
 }
@@ -188,6 +191,9 @@ func (b *bucketState) release(v *versionRow) error {
 	if v.DeleteMarker {
 		return nil
 	}
+	if v.Stub != NoStub {
+		return b.m.releaseStub(&v.Object)
+	}
 	return b.m.dropName(v.ID)
 }
 
@@ -195,8 +201,8 @@ func (b *bucketState) release(v *versionRow) error {
 func (b *bucketState) insert(v *versionRow) error {
 	b.use(v.usage())
 	err := b.m.putVersion(v)
-	if !v.current && v.VersionID == "" {
-		err = errors.Join(err, b.m.put(versionIDKey(v.Bucket, v.Key, NullVersion), codeSeq(&v.Seq)))
+	if v.needsIDRow() {
+		err = errors.Join(err, b.m.put(versionIDKey(v.Bucket, v.Key, v.Version()), codeSeq(&v.Seq)))
 	}
 	return err
 }
@@ -208,8 +214,8 @@ func (b *bucketState) remove(v *versionRow, overwritten bool) error {
 		return nil
 	}
 	err := b.m.delete(v.key())
-	if !v.current && v.VersionID == "" {
-		err = errors.Join(err, b.m.delete(versionIDKey(v.Bucket, v.Key, NullVersion)))
+	if v.needsIDRow() {
+		err = errors.Join(err, b.m.delete(versionIDKey(v.Bucket, v.Key, v.Version())))
 	}
 	return err
 }

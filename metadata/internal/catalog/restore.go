@@ -99,6 +99,8 @@ func (q *RestoreRequest) refusal(b *Bucket, u *usageRow, now time.Time) error {
 	switch {
 	case b.Restoring:
 		return ErrBucketRestoring
+	case b.Migrating:
+		return ErrMigrating
 	case b.Versioning != VersioningEnabled:
 		return ErrBucketState
 	case !q.To.Before(restoreStamp(u, now)):

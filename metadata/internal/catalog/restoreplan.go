@@ -64,7 +64,7 @@ func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan Res
 		return plan, err
 	}
 	defer func() { err = errors.Join(err, cursor.close()) }()
-	past, size, last := pastState{req.To, u.Base}, 0, ""
+	past, size, last := pastState{req.To, u.Base, req.To.Before(u.Horizon)}, 0, ""
 	for ok := cursor.seek(after + "\x00"); ok; ok = cursor.nextKey() {
 		if plan.Checked == maxRestoreChecks || len(plan.Changes)+len(plan.Skipped) == maxRestoreChanges || size >= maxRestoreBytes {
 			plan.Next = last
@@ -116,10 +116,16 @@ func sameContent(a, b *Object) bool {
 type pastState struct {
 	to   time.Time
 	base uint64
+
+	inexact bool // to is before the horizon, and so possibly before the end of a migration's index
 }
 
 // includes reports whether a version existed at the time. If so, all older versions of its key did.
-func (s *pastState) includes(o *Object) bool { return o.Seq <= s.base || !o.Modified.After(s.to) }
+// The times of imported versions are by another store's clock, so only an inexact restore uses them.
+func (s *pastState) includes(o *Object) bool {
+	dated := o.Seq > s.base || s.inexact && o.imported()
+	return !dated || !o.Modified.After(s.to)
+}
 
 // linearProbes is how many of the newest versions are tried before bisecting.
 const linearProbes = 8

@@ -91,6 +91,13 @@ var resultErrors = []struct {
 	{88, ErrBucketRestoring},
 	{89, ErrRegistryHold},
 
+	{140, ErrBucketIndexing},
+	{141, ErrStub},
+	{142, ErrMigrating},
+	{143, ErrMigrationChanged},
+	{144, ErrStubGone},
+	{145, ErrStubsLeft},
+
 	{96, ErrBeforeHorizon},
 	{97, ErrFutureRestore},
 	{98, ErrRestoreChanged},

@@ -89,6 +89,7 @@ type rowCheck struct {
 	users     map[string]bool
 	access    accessCheck
 	versions  versionCheck
+	stubs     stubCheck
 	said      map[string]Usage // what is said to be in buckets
 	held      map[string]Usage // by the objects there are
 	quotas    map[string]UserQuota
@@ -101,7 +102,7 @@ type rowCheck struct {
 
 func newRowCheck(source rowSource) *rowCheck {
 	return &rowCheck{
-		cursors: cursors{source: source}, index: indexCheck{sums: newLedger()},
+		cursors: cursors{source: source}, index: indexCheck{sums: newLedger()}, stubs: newStubCheck(),
 		buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]Usage{}, held: map[string]Usage{}, members: map[layout.NodeID]bool{},
 		stores: map[layout.StoreID]bool{}, uploads: newUploadsCheck(), quotas: map[string]UserQuota{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, issuers: map[string]bool{}, roles: map[string]bool{}},
@@ -226,6 +227,8 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowVersionID: (*rowCheck).versionID,
 	rowVersion:   (*rowCheck).noncurrent,
 	rowRestore:   (*rowCheck).restore,
+	rowMigration: (*rowCheck).migration,
+	rowStub:      (*rowCheck).stubRow,
 
 	rowIndex:     (*rowCheck).indexRow,
 	rowTally:     (*rowCheck).tallyRow,
@@ -339,6 +342,7 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishUploads()
 	k.finishIndex()
 	k.finishVersions()
+	k.finishStubs()
 	k.finishQuotas()
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())

@@ -157,7 +157,7 @@ func (k *rowCheck) openUpload(_, value []byte) error {
 	if u.open = true; u.listed == nil || *u.listed != row.UploadRef {
 		k.unsafeProblem("open upload %s is not listed as one of %q in bucket %q", row.ID, row.Key, row.Bucket)
 	}
-	if !k.buckets[row.Bucket] {
+	if !k.buckets[row.Bucket] && !row.hidden() {
 		k.unsafeProblem("upload %s is in bucket %q, which does not exist", row.ID, row.Bucket)
 	}
 	return err

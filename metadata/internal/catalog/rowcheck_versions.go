@@ -139,7 +139,7 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	case null:
 		of.hasNull = true
 	}
-	if _, inID := v.VersionID.seq(); !inID {
+	if v.needsIDRow() {
 		k.versions.byID.add(versionIDKey(v.Bucket, v.Key, v.Version())[1:], tally{Count: 1, Bytes: int64(v.Seq)})
 	}
 	k.version(&v.Object, false)
@@ -165,12 +165,15 @@ func (k *rowCheck) version(o *Object, current bool) {
 	found.versioned = found.versioned || !current || o.hasVersion()
 	found.locked = found.locked || o.Lock != Lock{}
 	k.held[o.Bucket] = k.held[o.Bucket].plus((&versionRow{Object: *o, current: current}).usage())
-	if seq, inID := o.VersionID.seq(); inID && seq != o.Seq {
+	if seq, inID := o.VersionID.seq(); inID && seq != o.Seq && !o.imported() {
 		k.problem("the ID of version %s of %q in bucket %q does not match its change number %d", o.VersionID, o.Key, o.Bucket, o.Seq)
 	}
-	if !o.DeleteMarker {
+	switch {
+	case o.Stub != NoStub:
+		k.stub(o)
+	case !o.DeleteMarker:
 		k.object(o)
-	} else if o.Parts != 0 || o.Size != 0 || o.Lock != (Lock{}) {
+	case o.Parts != 0 || o.Size != 0 || o.Lock != (Lock{}):
 		k.problem("delete marker %s of %q in bucket %q has data or a lock", o.Version(), o.Key, o.Bucket)
 	}
 }

@@ -60,7 +60,7 @@ func (n *RowCounts) addKind(db Database, rows pebble.Reader, kind byte) (estimat
 	switch kind {
 	case rowGarbage, rowPart, rowObject, rowMarker, rowVersion:
 		return false, nil
-	case rowAttempt, rowDone, rowRequest, rowExpiry, rowNames, rowRest, rowVersionID, rowReference, rowPending:
+	case rowAttempt, rowDone, rowRequest, rowExpiry, rowNames, rowRest, rowVersionID, rowStub, rowReference, rowPending:
 		limit = countedRows
 	}
 	first, count := []byte{kind}, 0

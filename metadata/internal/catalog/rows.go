@@ -50,7 +50,10 @@ const (
 	rowHold      = 'H' // one row, after a registry restore: no version in a lock bucket may be destroyed
 	rowMarker    = 'O' // bucket, key: the current version, if it is a delete marker
 	rowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
-	rowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null version
+	rowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null or imported version
+
+	rowMigration = 'J' // bucket: its running or most recent migration
+	rowStub      = 'L' // bucket, key, inverted change number: a stub, and its last failure
 
 	rowAudit = 'A' // one row: the last failed audit, or the clean one that followed it
 

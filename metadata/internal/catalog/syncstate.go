@@ -10,6 +10,8 @@ type BucketSync struct {
 	Migrating  bool   // a migration is not finished, so it may have stubs
 	Replica    bool   // only replication may write to it
 	Source     FeedID // the feed that a replica is bound to; 0 until its first write
+	Indexing   bool   // its migration's index is incomplete: objects can be neither read nor written
+	Imported   bool   // it may have versions with the IDs of another store
 }
 
 // codeEnd codes s at the end of a row. The zero value takes no byte.
@@ -23,6 +25,8 @@ func (s *BucketSync) codeEnd(c *codec.Coder) {
 	c.Bool(&s.Migrating)
 	c.Bool(&s.Replica)
 	c.Uint((*uint64)(&s.Source))
+	c.Bool(&s.Indexing)
+	c.Bool(&s.Imported)
 	if *s == (BucketSync{}) {
 		c.Fail("the bucket has an empty sync state")
 	}

@@ -132,6 +132,9 @@ func (x *createUpload) create(m *Machine) (Result, error) {
 	if refused(r, err) {
 		return r, err
 	}
+	if b.Indexing {
+		return refuse(ErrBucketIndexing), nil
+	}
 	row := uploadRow{Upload: x.Upload}
 	if r := b.acceptLock(&row.Lock); r.Code != codeOK { // Complete keeps it, even if its date has passed by then
 		return r, nil
@@ -155,6 +158,9 @@ func (x *abortUpload) apply(m *Machine) (Result, error) {
 	} else if !open || u.UploadRef != x.Ref {
 		return m.abortNothing(x.Ref)
 	}
+	if u.hidden() {
+		return Result{}, errors.Join(m.endUpload(&u, doneRow{seq: u.seq}), m.discardUpload(u.ID))
+	}
 	count, err := m.uploadCount(u.ID)
 	if err != nil {
 		return Result{}, err
@@ -174,7 +180,7 @@ func (x *abortUpload) apply(m *Machine) (Result, error) {
 // abortNothing answers the abort of an upload that is not open: done, if it
 // ended or never was, unless there is no bucket either.
 func (m *Machine) abortNothing(ref UploadRef) (Result, error) {
-	if ended, err := m.has(doneKey(ref.ID)); ended || err != nil {
+	if ended, err := m.has(doneKey(ref.ID)); ended || err != nil || ref.hidden() {
 		return Result{}, err
 	}
 	if found, err := m.has(bucketKey(ref.Bucket)); err != nil || !found {

@@ -91,11 +91,11 @@ func (m *Machine) openBucket(name string) (*bucketState, Result, error) {
 	return b, Result{}, err
 }
 
-// writableBucket is openBucket for a command that must wait for the end of a restore.
+// writableBucket is openBucket for a command that must wait for the end of a restore, or of a migration's index.
 func (m *Machine) writableBucket(name string) (*bucketState, Result, error) {
 	b, r, err := m.openBucket(name)
-	if !refused(r, err) && b.Restoring {
-		return nil, refuse(ErrBucketRestoring), nil
+	if !refused(r, err) && b.Closed() != nil {
+		return nil, refuse(b.Closed()), nil
 	}
 	return b, r, err
 }

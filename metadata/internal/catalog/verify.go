@@ -143,7 +143,7 @@ func (c checker) run() (*rowCheck, error) {
 }
 
 func (k *rowCheck) ledgers() []*ledger {
-	return []*ledger{k.uploads.sums, k.versions.byID, k.index.sums}
+	return []*ledger{k.uploads.sums, k.versions.byID, k.index.sums, k.stubs.rows}
 }
 
 func (c checker) pass(k *rowCheck) (rows int, err error) {

@@ -35,14 +35,18 @@ type VersionPage struct {
 // ObjectVersions lists the versions and delete markers of a bucket. In a bucket that was never
 // versioned, each object is its null version.
 func (r *Catalog) ObjectVersions(ctx context.Context, bucket string, q VersionQuery) (VersionPage, error) {
-	if q.VersionMarker != "" && (q.Marker == "" || !q.VersionMarker.Valid()) {
+	if q.VersionMarker != "" && (q.Marker == "" || !q.VersionMarker.Importable()) {
 		return VersionPage{}, ErrInvalidVersionID
 	}
 	return query(ctx, r, func(rows pebble.Reader) (VersionPage, error) { return listVersions(rows, bucket, q) })
 }
 
 func listVersions(rows pebble.Reader, bucket string, q VersionQuery) (page VersionPage, err error) {
-	if _, err := readableBucket(rows, bucket); err != nil || q.Limit <= 0 {
+	b, err := readableBucket(rows, bucket)
+	if q.VersionMarker != "" && (err == nil || errors.Is(err, ErrBucketNotFound)) && !b.Recognizes(q.VersionMarker) {
+		return page, ErrInvalidVersionID
+	}
+	if err != nil || q.Limit <= 0 {
 		return page, err
 	}
 	c, err := newVersionCursor(rows, bucket, q.Prefix)
@@ -88,6 +92,7 @@ func resumeVersions(rows pebble.Reader, c *versionCursor, q VersionQuery) (ok bo
 		return false, err
 	}
 	seq, known := q.VersionMarker.seq()
+	known = known && seq >= firstSeq // an imported ID may contain any number; only a lower one could skip versions
 	if marker != nil {
 		seq, known = marker.Seq, true
 	}

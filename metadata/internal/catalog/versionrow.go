@@ -18,8 +18,8 @@ import (
 // delete marker, so that plain listings never step over markers. The others are rowVersions, newest
 // first, and exist only while the key has a current version. At most one version is the null version.
 
-// VersionID identifies a version of a key: 32 hex digits, or NullVersion. In a request, "" means
-// the current version.
+// VersionID identifies a version of a key: 32 hex digits, or NullVersion. An imported version
+// keeps the ID that another store gave it. In a request, "" means the current version.
 type VersionID string
 
 // NullVersion is the ID of a version that was written while versioning was not enabled.
@@ -39,6 +39,14 @@ func (id VersionID) Valid() bool {
 	return ok || id == NullVersion
 }
 
+// Importable reports whether an imported version could have this ID.
+func (id VersionID) Importable() bool { return id != "" && printable(string(id)) }
+
+// printable reports whether a text from another store fits a row, and is safe in an HTTP header.
+func printable(s string) bool {
+	return len(s) <= maxNameSize && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
+}
+
 // seq returns the change number that the ID contains, if it has one.
 func (id VersionID) seq() (uint64, bool) {
 	if len(id) != versionIDSize || strings.Trim(string(id), "0123456789abcdef") != "" {
@@ -52,6 +60,9 @@ func (id *VersionID) code(c *codec.Coder) { c.String((*string)(id), maxNameSize)
 
 // Version returns the ID of the object as clients see it.
 func (o Object) Version() VersionID { return cmp.Or(o.VersionID, NullVersion) }
+
+// imported reports whether a migration gave the version its change number.
+func (o *Object) imported() bool { return o.Seq > 0 && o.Seq < firstSeq }
 
 func (o *Object) hasVersion() bool { return o.Seq != 0 || o.VersionID != "" || o.DeleteMarker }
 
@@ -78,7 +89,7 @@ func versionKey(bucket, key string, seq uint64) []byte {
 	return be64(keyVersionsPrefix(bucket, key), ^seq)
 }
 
-// versionIDKey is the row that locates a noncurrent version whose ID contains no change number.
+// versionIDKey is the row that locates a noncurrent version whose ID does not contain its change number.
 func versionIDKey(bucket, key string, id VersionID) []byte {
 	b := append(keyVersionsPrefix(bucket, key), id...)
 	b[0] = rowVersionID
@@ -110,6 +121,13 @@ func (v *versionRow) key() []byte {
 		return markerKey(v.Bucket, v.Key)
 	}
 	return objectKey(v.Bucket, v.Key)
+}
+
+// needsIDRow reports whether only a rowVersionID leads from the version's ID to its row. An imported
+// ID may look like one of ours, and contain another number.
+func (v *versionRow) needsIDRow() bool {
+	seq, inID := v.VersionID.seq()
+	return !v.current && (!inID || seq != v.Seq)
 }
 
 // usage returns what the version adds to the counters of its bucket.
@@ -146,12 +164,20 @@ func currentVersion(rows pebble.Reader, bucket, key string) (*versionRow, error)
 
 // noncurrentVersion returns the noncurrent version with an ID, or nil.
 func noncurrentVersion(rows pebble.Reader, bucket, key string, id VersionID) (*versionRow, error) {
-	seq, ok := id.seq()
-	if !ok {
-		if found, err := getRow(rows, versionIDKey(bucket, key, id), codeSeq(&seq)); !found || err != nil {
-			return nil, err
+	seq, inID := id.seq()
+	if inID {
+		if v, err := versionAt(rows, bucket, key, seq, id); v != nil || err != nil {
+			return v, err
 		}
 	}
+	if found, err := getRow(rows, versionIDKey(bucket, key, id), codeSeq(&seq)); !found || err != nil {
+		return nil, err
+	}
+	return versionAt(rows, bucket, key, seq, id)
+}
+
+// versionAt returns the noncurrent version with a change number, or nil unless it has the ID.
+func versionAt(rows pebble.Reader, bucket, key string, seq uint64, id VersionID) (*versionRow, error) {
 	v, err := getVersion(rows, bucket, versionKey(bucket, key, seq))
 	if v == nil || v.Version() != id {
 		return nil, err
@@ -182,9 +208,12 @@ func versionBelow(rows pebble.Reader, v *versionRow) (below *versionRow, err err
 	return below, err
 }
 
+// Recognizes reports whether id is well-formed for the bucket, which may have imported versions.
+func (b Bucket) Recognizes(id VersionID) bool { return id.Valid() || b.Imported && id.Importable() }
+
 // checkVersionID returns ErrInvalidVersionID if no version in the bucket can have the ID.
 func (b *Bucket) checkVersionID(id VersionID) error {
-	if id == "" || id == NullVersion || id.Valid() && b.Versioning != Unversioned {
+	if id == "" || id == NullVersion || b.Recognizes(id) && b.Versioning != Unversioned {
 		return nil
 	}
 	return ErrInvalidVersionID
@@ -202,7 +231,7 @@ func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id Vers
 			return o, err
 		}
 		if found && o.Bucket == bucket {
-			return o, r.checkNotRestoring(&o)
+			return o, r.checkOpen(&o)
 		}
 	}
 	err = View(r.replica, func(rows pebble.Reader) error {
@@ -239,7 +268,7 @@ func (r *Catalog) versionWith(ctx context.Context, bucket, key string, id Versio
 		return more(rows, &o)
 	})
 	if err == nil && !checked {
-		err = r.checkNotRestoring(&o)
+		err = r.checkOpen(&o)
 	}
 	return o, err
 }
@@ -261,9 +290,9 @@ func readVersion(rows pebble.Reader, bucket, key string, id VersionID) (Object, 
 	return Object{}, ErrVersionNotFound
 }
 
-// checkNotRestoring returns ErrBucketRestoring if the bucket of an object that was just read is
-// being restored. It uses the cached bucket, which is as new as the last Sync.
-func (r *Catalog) checkNotRestoring(o *Object) error {
+// checkOpen returns an error if the bucket of an object that was just read is closed to
+// clients. It uses the cached bucket, which is as new as the last Sync.
+func (r *Catalog) checkOpen(o *Object) error {
 	if !r.replica.Knows(Version7) {
 		return nil
 	}
@@ -271,8 +300,8 @@ func (r *Catalog) checkNotRestoring(o *Object) error {
 	switch {
 	case errors.Is(err, ErrBucketNotFound): // emptied and deleted since the read
 		return nil
-	case err == nil && b.Restoring:
-		return ErrBucketRestoring
+	case err == nil:
+		return b.Closed()
 	}
 	return err
 }

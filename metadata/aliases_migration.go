@@ -1,0 +1,50 @@
+package metadata
+
+import (
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog"
+)
+
+// Types of migrations.
+//
+//nolint:revive // each is documented at its declaration
+type (
+	Amount           = catalog.Amount
+	Content          = catalog.Content
+	Description      = catalog.Description
+	Fill             = catalog.Fill
+	ListPosition     = catalog.ListPosition
+	Migration        = catalog.Migration
+	MigrationRequest = catalog.MigrationRequest
+	MigrationState   = catalog.MigrationState
+	SourceVersion    = catalog.SourceVersion
+	Stub             = catalog.Stub
+	StubQuery        = catalog.StubQuery
+)
+
+// Constants of migrations.
+//
+//nolint:revive // each is documented at its declaration
+const (
+	EventMigration     = catalog.EventMigration
+	MigrationIndexing  = catalog.MigrationIndexing
+	MigrationCopying   = catalog.MigrationCopying
+	MigrationFinished  = catalog.MigrationFinished
+	MigrationCanceling = catalog.MigrationCanceling
+)
+
+// Errors of migrations.
+var (
+	ErrBucketIndexing   = catalog.ErrBucketIndexing
+	ErrMigrating        = catalog.ErrMigrating
+	ErrMigrationChanged = catalog.ErrMigrationChanged
+	ErrNoMigration      = catalog.ErrNoMigration
+	ErrStub             = catalog.ErrStub
+	ErrStubGone         = catalog.ErrStubGone
+	ErrStubsLeft        = catalog.ErrStubsLeft
+)
+
+// HiddenUpload returns the name of a hidden upload for a key. See Content.
+func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
+	return catalog.HiddenUpload(bucket, key, id)
+}
