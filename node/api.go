@@ -96,7 +96,7 @@ func (n *Node) openAPIs() {
 	n.onClose(closeNetwork, n.client.Close)
 	n.admin = &http.Server{
 		Handler: admin.NewHandler(admin.Config{
-			Service: operator{n}, WebIdentities: operator{n}, Quotas: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
+			Service: operator{n}, WebIdentities: operator{n}, Targets: operator{n}, Quotas: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
 			Access:     admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
 			Versioning: operator{n}, Restores: operator{n}, Index: operator{n},
 			Record: n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: operator{n}, Buckets: operator{n}, Provisioner: operator{n}, Identities: operator{n}, Logger: n.log,

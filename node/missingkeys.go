@@ -59,6 +59,13 @@ func (n *Node) findMissingKeys(ctx context.Context) (ids []string, work time.Dur
 	for _, k := range accessKeys {
 		check(k.Sealed)
 	}
+	targets, err := n.registry.Targets(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, t := range targets {
+		check(t.Sealed)
+	}
 	for after := []byte(nil); ; {
 		began := time.Now()
 		held, rows, next, err := n.registry.DataKeys(ctx, after, keyScanRows)

@@ -236,8 +236,9 @@ func newKeyReseal(e *env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "reseal",
 		Short: "Re-encrypt stored keys with the current key-encryption key",
-		Long: `Re-encrypt the secrets of access keys, and the data keys of SSE-S3 objects and
-uploads, with the first key in sealing_keys. Object data is not rewritten.
+		Long: `Re-encrypt the secrets of access keys and targets, and the data keys of SSE-S3
+objects and uploads, with the first key in sealing_keys. Object data is not
+rewritten.
 
 To rotate the key-encryption key:
   1. Put the new key first in sealing_keys on every node, and restart the nodes.
@@ -287,6 +288,9 @@ func (e *env) keyReseal(ctx context.Context, c *admin.Client) error {
 
 func printResealed(w io.Writer, r resealed) {
 	fmt.Fprintf(w, "Re-encrypted %d access keys and the data keys of %d objects and uploads.\n", r.Keys, r.DataKeys)
+	if r.Targets > 0 {
+		fmt.Fprintf(w, "Re-encrypted the credentials of %d targets.\n", r.Targets)
+	}
 	for _, n := range r.Others {
 		fmt.Fprintf(w, "Node %s uses a different key-encryption key or is unreachable. Give it the same sealing_keys, restart it and run this command again.\n", n.Name)
 	}

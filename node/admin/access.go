@@ -129,7 +129,8 @@ type KeyList struct {
 
 // Resealed is the answer to "key reseal".
 type Resealed struct {
-	Keys int `json:"keys"` // that were sealed anew
+	Keys    int `json:"keys"`              // that were sealed anew
+	Targets int `json:"targets,omitempty"` // whose credentials were re-encrypted
 }
 
 // ResealedData is one step of "key reseal" through the objects and uploads.
@@ -226,7 +227,11 @@ func (c *Client) ResealKeys(ctx context.Context) (Resealed, error) {
 
 func (h *handler) resealKeys(r *http.Request) (any, error) {
 	n, err := h.service.ResealKeys(r.Context())
-	return Resealed{Keys: n}, err
+	done := Resealed{Keys: n}
+	if err == nil && h.targets != nil {
+		done.Targets, err = h.targets.ResealTargets(r.Context())
+	}
+	return done, err
 }
 
 // ResealDataKeys takes one step through the data keys of objects and uploads.

@@ -83,6 +83,9 @@ type Config struct {
 	// WebIdentities serves the routes for OIDC providers and roles. Default: there are no such routes.
 	WebIdentities WebIdentityService
 
+	// Targets serves the routes for targets. Default: there are no such routes.
+	Targets TargetService
+
 	// Quotas serves the routes for quotas. Default: there are no such routes.
 	Quotas QuotaService
 
@@ -98,7 +101,7 @@ func NewHandler(cfg Config) http.Handler {
 	h := &handler{
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
 		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
-		versioning: cfg.Versioning, restorer: cfg.Restores, index: cfg.Index,
+		versioning: cfg.Versioning, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -132,6 +135,7 @@ type handler struct {
 	versioning    VersioningService
 	restorer      BucketRestorer
 	webIdentities WebIdentityService
+	targets       TargetService
 	provisioner   Provisioner
 	identities    IdentityService
 	quotas        QuotaService

@@ -107,6 +107,12 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/role":       h.changes(h.webIdentity(withBody(h.putRole)), user, "put role"),
 		"DELETE /v1/role":     h.changes(h.webIdentity(h.deleteRole), user, "delete role", "name"),
 
+		"GET /v1/targets":      h.shows(h.needsTargets(h.listTargets)),
+		"POST /v1/targets":     h.changes(h.needsTargets(withBody(h.addTarget)), settings, "add target"),
+		"POST /v1/target":      h.changes(h.needsTargets(withBody(h.updateTarget)), settings, "update target"),
+		"POST /v1/target/test": h.changes(h.needsTargets(h.testTarget), logged, "test target", "name"),
+		"DELETE /v1/target":    h.changes(h.needsTargets(h.removeTarget), settings, "remove target", "name", "force"),
+
 		"POST /v1/buckets/create":       h.changes(withBody(h.addBucket), settings, "create bucket"),
 		"GET /v1/bucket/versioning":     h.shows(h.bucketVersioning),
 		"POST /v1/bucket/versioning":    h.changes(withBody(h.setBucketVersioning), settings, "set bucket versioning"),

@@ -1,0 +1,181 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+)
+
+// ErrTargetFailed reports that the test of a target failed.
+var ErrTargetFailed = errors.New("the target test failed")
+
+// TargetService manages the servers that nodes may contact.
+type TargetService interface {
+	// Targets lists the targets by name.
+	Targets(ctx context.Context) ([]Target, error)
+	// AddTarget creates a target without contacting it.
+	AddTarget(ctx context.Context, request TargetRequest) (Target, error)
+	// UpdateTarget changes the settings that the request has.
+	UpdateTarget(ctx context.Context, request TargetRequest) (Target, error)
+	// TestTarget contacts a target from this node.
+	TestTarget(ctx context.Context, name string) (TargetTest, error)
+	// RemoveTarget removes a target and returns it. Without force, no bucket may use it.
+	RemoveTarget(ctx context.Context, name string, force bool) (Target, error)
+	// ResealTargets is AccessService.ResealKeys for the credentials of targets.
+	ResealTargets(ctx context.Context) (int, error)
+}
+
+// TargetRequest adds or updates a target. An absent setting keeps its value, and an empty one clears it.
+type TargetRequest struct {
+	Name string `json:"name"`
+	Type string `json:"type,omitempty"` // webhook, nats, kafka or s3; it cannot change
+
+	URL      *string   `json:"url,omitempty"`
+	Users    *[]string `json:"users,omitempty"`   // IDs
+	OnFull   *string   `json:"on_full,omitempty"` // drop or block
+	CA       *string   `json:"ca,omitempty"`      // PEM
+	Username *string   `json:"username,omitempty"`
+	Secret   *string   `json:"secret,omitempty"` // a password, a token or a secret access key
+
+	Subject   *string `json:"subject,omitempty"`
+	JetStream *bool   `json:"jetstream,omitempty"`
+
+	Topic *string `json:"topic,omitempty"`
+	SASL  *string `json:"sasl,omitempty"`
+
+	Bucket      *string `json:"bucket,omitempty"`
+	Region      *string `json:"region,omitempty"`
+	AccessKeyID *string `json:"access_key_id,omitempty"`
+	Bandwidth   *int64  `json:"bandwidth,omitempty"` // bytes per second
+}
+
+// Target describes a target, without its credentials.
+type Target struct {
+	Name   string   `json:"name"`
+	Type   string   `json:"type"`
+	URL    string   `json:"url"` // without user, password and query
+	ARN    string   `json:"arn"` // for bucket settings
+	Users  []string `json:"users"`
+	UsedBy []string `json:"used_by"` // buckets
+	OnFull string   `json:"on_full,omitempty"`
+	CA     string   `json:"ca,omitempty"`
+
+	HasCredentials bool `json:"has_credentials"`
+	// Stale credentials are not encrypted with the first key-encryption key of the responding node.
+	Stale bool `json:"stale"`
+
+	Subject   string `json:"subject,omitempty"`
+	JetStream bool   `json:"jetstream,omitempty"`
+
+	Topic string `json:"topic,omitempty"`
+	SASL  string `json:"sasl,omitempty"`
+
+	Bucket      string `json:"bucket,omitempty"`
+	Region      string `json:"region,omitempty"`
+	AccessKeyID string `json:"access_key_id,omitempty"`
+	Bandwidth   int64  `json:"bandwidth,omitempty"`
+}
+
+// TargetList is the response to "target list".
+type TargetList struct {
+	Targets []Target `json:"targets"`
+}
+
+// TargetTest is the response to a successful "target test".
+type TargetTest struct {
+	Name    string  `json:"name"`
+	Type    string  `json:"type"`
+	Node    NodeRef `json:"node"` // that contacted the target
+	Seconds float64 `json:"seconds"`
+}
+
+// needsTargets refuses a route if the handler has no TargetService.
+func (h *handler) needsTargets(f answerFunc) answerFunc {
+	if h.targets == nil {
+		return noRoute
+	}
+	return f
+}
+
+// Targets lists the targets.
+func (c *Client) Targets(ctx context.Context) (TargetList, error) {
+	return ask[TargetList](ctx, c, "GET /v1/targets", nil)
+}
+
+func (h *handler) listTargets(r *http.Request) (any, error) {
+	targets, err := h.targets.Targets(r.Context())
+	return TargetList{Targets: list(targets)}, err
+}
+
+// AddTarget creates a target.
+func (c *Client) AddTarget(ctx context.Context, request TargetRequest) (Target, error) {
+	return askWith[Target](ctx, c, "POST /v1/targets", request)
+}
+
+func (h *handler) addTarget(r *http.Request, request TargetRequest) (any, error) {
+	t, err := h.targets.AddTarget(r.Context(), request)
+	auditTarget(r, t, request)
+	return t, err
+}
+
+// UpdateTarget changes the settings of a target that the request has.
+func (c *Client) UpdateTarget(ctx context.Context, request TargetRequest) (Target, error) {
+	return askWith[Target](ctx, c, "POST /v1/target", request)
+}
+
+func (h *handler) updateTarget(r *http.Request, request TargetRequest) (any, error) {
+	t, err := h.targets.UpdateTarget(r.Context(), request)
+	auditTarget(r, t, request)
+	return t, err
+}
+
+// auditTarget takes its values from the result, since the URL in the request may contain credentials.
+func auditTarget(r *http.Request, t Target, request TargetRequest) {
+	auditDetail(r, "name", t.Name)
+	auditDetail(r, "type", t.Type)
+	auditDetail(r, "url", t.URL)
+	auditDetail(r, "bucket", t.Bucket)
+	auditDetail(r, "users", strings.Join(t.Users, ","))
+	if request.Secret != nil || request.Username != nil {
+		auditDetail(r, "credentials", "changed")
+	}
+}
+
+// TestTarget has the node contact a target. The error has the code target_failed if that fails.
+func (c *Client) TestTarget(ctx context.Context, name string) (TargetTest, error) {
+	return ask[TargetTest](ctx, c, "POST /v1/target/test", nameParams(name))
+}
+
+func (h *handler) testTarget(r *http.Request) (any, error) {
+	name, err := required(r, "name")
+	if err != nil {
+		return nil, err
+	}
+	return h.targets.TestTarget(r.Context(), name)
+}
+
+// RemoveTarget removes a target and returns it. Without force, no bucket may use it.
+func (c *Client) RemoveTarget(ctx context.Context, name string, force bool) (Target, error) {
+	params := nameParams(name)
+	if force {
+		params.Set("force", "true")
+	}
+	return ask[Target](ctx, c, "DELETE /v1/target", params)
+}
+
+func (h *handler) removeTarget(r *http.Request) (any, error) {
+	name, err := required(r, "name")
+	if err != nil {
+		return nil, err
+	}
+	var force bool
+	if text := r.URL.Query().Get("force"); text != "" {
+		if force, err = strconv.ParseBool(text); err != nil {
+			return nil, fmt.Errorf("%w: force must be true or false", ErrInvalid)
+		}
+	}
+	return h.targets.RemoveTarget(r.Context(), name, force)
+}

@@ -1,0 +1,135 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/target"
+)
+
+// Targets implements admin.TargetService.
+func (o operator) Targets(ctx context.Context) (list []admin.Target, _ error) {
+	targets, err := o.registry.Targets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	usedBy, err := o.targetUse()
+	for _, t := range targets {
+		list = append(list, o.describeTarget(t, usedBy[t.Name]))
+	}
+	return list, err
+}
+
+// targetUse returns the buckets that use each target, from the local rows.
+func (o operator) targetUse() (map[string][]string, error) {
+	usedBy := map[string][]string{}
+	for name, buckets := range usedBy {
+		usedBy[name] = slices.Compact(slices.Sorted(slices.Values(buckets)))
+	}
+	return usedBy, nil
+}
+
+func (o operator) describeTarget(t metadata.Target, usedBy []string) admin.Target {
+	described := admin.Target{
+		Name: t.Name, Type: string(t.Type), URL: t.URL, ARN: "arn:minio:sqs::" + t.Name + ":" + string(t.Type),
+		Users: append([]string{}, t.Users...), UsedBy: append([]string{}, usedBy...), OnFull: string(t.OnFull), CA: t.CA,
+		HasCredentials: len(t.Sealed) > 0, Stale: o.targets.Stale(t), JetStream: t.JetStream, SASL: t.SASL,
+		Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Bandwidth: t.Bandwidth,
+	}
+	switch t.Type {
+	case metadata.TargetNATS:
+		described.Subject = t.Topic
+	case metadata.TargetKafka:
+		described.Topic = t.Topic
+	case metadata.TargetS3:
+		described.ARN = "arn:aws:s3:::" + t.Name
+	}
+	return described
+}
+
+func targetSettings(r admin.TargetRequest) target.Settings {
+	return target.Settings{
+		URL: r.URL, Users: r.Users, OnFull: r.OnFull, CA: r.CA, Username: r.Username, Secret: r.Secret,
+		Subject: r.Subject, JetStream: r.JetStream, Topic: r.Topic, SASL: r.SASL,
+		Bucket: r.Bucket, Region: r.Region, AccessKeyID: r.AccessKeyID, Bandwidth: r.Bandwidth,
+	}
+}
+
+// AddTarget implements admin.TargetService.
+func (o operator) AddTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
+	return o.targetResult(o.targets.Add(ctx, r.Name, metadata.TargetType(r.Type), targetSettings(r)))
+}
+
+// UpdateTarget implements admin.TargetService.
+func (o operator) UpdateTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
+	t, err := o.registry.Target(ctx, r.Name)
+	if err != nil {
+		return admin.Target{}, err
+	}
+	if r.Type != "" && r.Type != string(t.Type) {
+		return admin.Target{}, fmt.Errorf("%w: the type of a target cannot change; add another target", admin.ErrInvalid)
+	}
+	return o.targetResult(o.targets.Update(ctx, r.Name, targetSettings(r)))
+}
+
+func (o operator) targetResult(t metadata.Target, err error) (admin.Target, error) {
+	if err != nil {
+		return admin.Target{}, fromTarget(err)
+	}
+	usedBy, err := o.targetUse()
+	return o.describeTarget(t, usedBy[t.Name]), err
+}
+
+// TestTarget implements admin.TargetService.
+func (o operator) TestTarget(ctx context.Context, name string) (admin.TargetTest, error) {
+	t, err := o.registry.Target(ctx, name)
+	if err != nil {
+		return admin.TargetTest{}, err
+	}
+	began := time.Now()
+	if err := o.targets.Test(ctx, t); err != nil {
+		return admin.TargetTest{}, fmt.Errorf("%w on node %s: %w", admin.ErrTargetFailed, o.cfg.Name, err)
+	}
+	return admin.TargetTest{Name: name, Type: string(t.Type), Node: o.ref(o.id), Seconds: time.Since(began).Seconds()}, nil
+}
+
+// RemoveTarget implements admin.TargetService. A bucket that starts to use the target at the same
+// moment is left as with force: its deliveries fail visibly, and its backlog is kept.
+func (o operator) RemoveTarget(ctx context.Context, name string, force bool) (admin.Target, error) {
+	t, err := o.targetResult(o.registry.Target(ctx, name))
+	if err != nil {
+		return t, err
+	}
+	if n := len(t.UsedBy); n > 0 && !force {
+		buckets := strings.Join(t.UsedBy[:min(n, 10)], ", ")
+		if n > 10 {
+			buckets += fmt.Sprintf(" and %d more", n-10)
+		}
+		return t, fmt.Errorf("%w: target %s is in use by these buckets: %s; remove their rules or finish their migration first, or use --force", admin.ErrRefused, name, buckets)
+	}
+	return t, o.registry.DeleteTarget(ctx, name)
+}
+
+// ResealTargets implements admin.TargetService.
+func (o operator) ResealTargets(ctx context.Context) (int, error) {
+	n, err := o.targets.Reseal(ctx)
+	return n, fromTarget(err)
+}
+
+// fromTarget converts an error of package target to the error of the admin API.
+func fromTarget(err error) error {
+	switch {
+	case errors.As(err, new(target.InvalidError)):
+		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	case errors.Is(err, sealing.ErrNoKey):
+		return fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	}
+	return err
+}
