@@ -95,7 +95,11 @@ func (r *Raft) backers() (backers []codec.Server) {
 // It gives up after a while, and at once if somebody has just done so: then the mirror will
 // do, and without one it is ErrOneCopy.
 func (r *Raft) awaitOther(ctx context.Context) error {
-	index := r.fsm.applied.load()
+	return r.awaitOtherAt(ctx, r.fsm.applied.load())
+}
+
+// awaitOtherAt is awaitOther for the log up to an index.
+func (r *Raft) awaitOtherAt(ctx context.Context, index uint64) error {
 	patience := time.NewTimer(r.cfg.Timeout / 2)
 	defer patience.Stop()
 	for {

@@ -29,6 +29,7 @@ type fsm struct {
 	stopped   func() bool              // true once the registry is out of service; nil: never
 	note      func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
 	displaced func(Displaced)          // see Config
+	hub       *catalog.Hub             // gets the changes for listeners; nil: nobody does
 	archiver  *archiver                // nil: the registry keeps no archive
 
 	changes   atomic.Uint64 // see Raft.Changes
@@ -61,7 +62,9 @@ func (f *fsm) reload() error {
 	if err != nil {
 		return err
 	}
-	f.machine = m
+	if f.machine = m; f.hub != nil {
+		f.hub.Attach(m)
+	}
 	f.publish()
 	return nil
 }

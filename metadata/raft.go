@@ -120,7 +120,8 @@ func (r *Raft) openCopy() (err error) {
 	if r.fsm, err = openFSM(r.ctx, r.state, cfg.Cluster, r.fail); err != nil {
 		return err
 	}
-	r.fsm.displaced = cfg.Displaced
+	r.fsm.displaced, r.fsm.hub = cfg.Displaced, catalog.HubOf(r.Catalog)
+	r.fsm.hub.Attach(r.fsm.machine)
 	r.fsm.stopped = func() bool { return r.ctx.Err() != nil && r.failure() != nil }
 	if r.marks, err = openMarks(cfg.fs, cfg.Dir, cfg.Cluster); err != nil {
 		return err
@@ -255,6 +256,7 @@ func (r *Raft) work() {
 	r.workers.Go(r.digestWhileOpen)
 	r.workers.Go(r.watchSpace)
 	r.workers.Go(r.leaveWhenFailed)
+	r.workers.Go(r.closeListeners)
 	r.workers.Go(r.replaceDamagedSnapshots)
 }
 
@@ -306,6 +308,12 @@ func (r *Raft) leaveWhenFailed() {
 		r.drainFutures()
 		r.raft.Shutdown() // Close waits for it
 	}
+}
+
+// closeListeners ends all listeners when the registry closes or fails.
+func (r *Raft) closeListeners() {
+	<-r.ctx.Done()
+	r.fsm.hub.Close()
 }
 
 // drainFutures lets Raft answer what it was asked, for it does not once it is

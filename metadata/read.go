@@ -19,12 +19,20 @@ type replica struct{ *Raft }
 
 func (r replica) Propose(ctx context.Context, cmd catalog.Command) ([]byte, error) {
 	if r.Knows(Version7) {
-		cmd = catalog.Clocked(cmd, r.cfg.Now())
+		cmd = catalog.Envelope(ctx, cmd, r.cfg.Now())
 	}
 	return r.propose(ctx, cmd)
 }
 func (r replica) Freeable(ctx context.Context) error { return r.freeable(ctx) }
 func (r replica) InService() error                   { return r.inService() }
+
+// AwaitCopy has nothing to wait for on a follower, which got its entries from another node.
+func (r replica) AwaitCopy(ctx context.Context, index uint64) error {
+	if !r.Leads() {
+		return nil
+	}
+	return r.awaitOtherAt(ctx, index)
+}
 
 func (r replica) Generations() *catalog.Generations { return &r.fsm.generations }
 

@@ -48,6 +48,7 @@ func New(t testing.TB, v metadata.Version) *Registry {
 		r.mu.Lock()
 		r.closed = true
 		r.mu.Unlock()
+		catalog.HubOf(r.Catalog).Close()
 		r.readers.Wait()
 		if err := db.Close(); err != nil {
 			t.Error(err)
@@ -59,6 +60,7 @@ func New(t testing.TB, v metadata.Version) *Registry {
 	if err != nil {
 		t.Fatal(err)
 	}
+	catalog.HubOf(r.Catalog).Attach(r.machine)
 	return r
 }
 
@@ -175,13 +177,13 @@ func (r replica) Acquire() (catalog.Database, error) {
 	return r.db, nil
 }
 
-func (r replica) Propose(_ context.Context, cmd catalog.Command) ([]byte, error) {
+func (r replica) Propose(ctx context.Context, cmd catalog.Command) ([]byte, error) {
 	_, raises := cmd.(*catalog.RaiseVersion)
 	if r.Knows(metadata.Version7) {
 		r.mu.Lock()
 		clock := r.clock
 		r.mu.Unlock()
-		cmd = catalog.Clocked(cmd, clock())
+		cmd = catalog.Envelope(ctx, cmd, clock())
 	}
 	p, err := catalog.EncodeCommand(cmd)
 	if err == nil && !raises {

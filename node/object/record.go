@@ -93,7 +93,7 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
 		// Only PutObject and AppendObject are refused for these, and the registry remembers their refusals.
-		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring,
+		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
 	}, final) {
 		return
 	}

@@ -53,7 +53,7 @@ var passedOn = []error{
 	metadata.ErrBucketNotFound, metadata.ErrBucketExists, metadata.ErrBucketNotEmpty,
 	metadata.ErrObjectNotFound, metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrNotAppendable, metadata.ErrPosition,
 	metadata.ErrUploadNotFound, metadata.ErrPartNotFound, metadata.ErrPartMismatch, metadata.ErrPartTooSmall,
-	metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull, metadata.ErrNotYet, metadata.ErrSlotsMoved, metadata.ErrAttemptFenced,
+	metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull, metadata.ErrFeedFull, metadata.ErrNotYet, metadata.ErrSlotsMoved, metadata.ErrAttemptFenced,
 	metadata.ErrVersionNotFound, metadata.ErrInvalidVersionID, metadata.ErrObjectLocked, metadata.ErrLockNotEnabled, metadata.ErrBucketState,
 	metadata.ErrVersioned, metadata.ErrRetentionPast, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub,

@@ -99,6 +99,7 @@ var errorTable = []errorRow{
 	{errNotImplemented, 501, "not_implemented", "This operation is not supported"},
 	// Nothing is known or nothing can be done now; the client may try again.
 	{metadata.ErrFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
+	{metadata.ErrFeedFull, 503, "service_unavailable", "The bucket has too many undelivered notifications. Writes resume when the receiver catches up."},
 	{metadata.ErrOneCopy, 503, "service_unavailable", "One of two nodes is offline. Writes are refused until it is back or replaced."},
 	{metadata.ErrBucketIndexing, 503, "service_unavailable", "The bucket is being migrated, and its index is not complete yet. Try again later."},
 	{metadata.ErrStub, 503, "service_unavailable", "The object has not been migrated yet, and its source cannot be read. Try again later."},

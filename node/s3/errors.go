@@ -149,6 +149,7 @@ var errorTable = []errorRow{
 	{object.ErrMayExist, 503, unavailable, "The resource was not found, but a node with diverged metadata may have it. Ask the operator to run partctl health."},
 	{errOwnClock, 503, unavailable, "The clock of this node is wrong. Try another node."},
 	{object.ErrTooManyUploads, 503, slowDown, "The bucket has too many unfinished uploads; complete or abort some"},
+	{metadata.ErrFeedFull, 503, slowDown, "The bucket has too many undelivered notifications. Writes resume when the receiver catches up."},
 	{metadata.ErrOneCopy, 503, unavailable, "One of two nodes is offline. Writes are refused until it is back or replaced."},
 	{metadata.ErrBucketIndexing, 503, unavailable, "The bucket is being migrated, and its index is not complete yet. Try again later."},
 	{metadata.ErrStub, 503, unavailable, "The object has not been migrated yet, and its source cannot be read. Try again later."},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/md5" // the protocol's ETag; nothing rests on it being hard to collide
 	"encoding/hex"
+	"errors"
 	"fmt"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -79,7 +80,7 @@ func (x *appendObject) append(m *Machine) (Result, error) {
 		return r, err
 	}
 	if delta != (Usage{}) {
-		if err := x.extend(m, &o); err != nil {
+		if err := errors.Join(x.extend(m, &o), b.recordChange(ChangePut, &o)); err != nil {
 			return Result{}, err
 		}
 	}

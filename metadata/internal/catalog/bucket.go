@@ -125,7 +125,8 @@ func (x *deleteBucket) code(c *codec.Coder) {
 
 func (x *deleteBucket) apply(m *Machine) (Result, error) {
 	return m.once(x.Request, func() (Result, error) {
-		if _, r, err := m.writableBucket(x.Name); refused(r, err) {
+		b, r, err := m.availableBucket(x.Name)
+		if refused(r, err) {
 			return r, err
 		}
 		// A key with noncurrent versions also has a current object or marker.
@@ -134,7 +135,8 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 				return refuse(ErrBucketNotEmpty), err
 			}
 		}
-		return Result{}, errors.Join(m.forgetSettings(x.Name), m.delete(restoreKey(x.Name)), m.delete(migrationKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
+		return Result{}, errors.Join(b.orphanFeed(), m.forgetSettings(x.Name),
+			m.delete(restoreKey(x.Name)), m.delete(migrationKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
 	})
 }
 

@@ -28,17 +28,21 @@ func (m *Machine) touch(key []byte) {
 		m.touched[accessTable] = true
 	case rowBucket, rowSetting:
 		m.touched[bucketTable] = true
+	case rowFeed, rowConsumer:
+		m.feedsTouched = true
 	}
 }
 
 // Publish raises the generation of each table that has changed since the last call. Call it after
-// OpenMachine and Commit, and before a Sync or Propose can return because of the new rows.
+// OpenMachine and Commit, and before a Sync or Propose can return because of the new rows. It also
+// passes the changes to the attached Hub.
 func (m *Machine) Publish(g *Generations) {
 	for t, touched := range m.touched {
 		if touched {
 			g[t].Add(1)
 		}
 	}
+	m.publishFeeds()
 	m.touched = [tables]bool{}
 }
 

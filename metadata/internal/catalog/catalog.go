@@ -22,10 +22,14 @@ type Catalog struct {
 	rights                cache[*BucketRights]
 	encrypts, limited     cache[bool]
 	offsets               cache[partOffsets] // always of generation 0
+
+	hub Hub
 }
 
 // New returns the Catalog of a replica.
-func New(r Replica) *Catalog { return &Catalog{replica: r} }
+func New(r Replica) *Catalog {
+	return &Catalog{replica: r, hub: Hub{signal: make(chan struct{}, 1), listeners: map[string]map[*Listener]struct{}{}}}
+}
 
 // Replica orders commands and holds the rows that result from them.
 //

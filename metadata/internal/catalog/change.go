@@ -64,6 +64,7 @@ func (x *changeVersion) change(m *Machine) (Result, error) {
 	if v.Stub == StubListed { // its description would undo the change
 		return refuse(ErrStub), nil
 	}
+	before := v.Optional
 	if x.Retention != nil {
 		if r, err := b.changeRetention(&v.Lock, *x.Retention, x.Bypass); refused(r, err) {
 			return r, err
@@ -76,7 +77,7 @@ func (x *changeVersion) change(m *Machine) (Result, error) {
 		v.PublicRead = *x.PublicRead
 	}
 	v.Lock.Hold = cmp.Or(x.Hold, v.Lock.Hold)
-	return Result{}, m.putVersion(v)
+	return Result{}, b.rewrite(v, &before)
 }
 
 // ChangeVersion changes the tags, ACL, retention or legal hold of a version, all or nothing. It

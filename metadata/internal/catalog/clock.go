@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"context"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -10,15 +11,35 @@ import (
 // the cluster is down, so it cannot date a version or be compared with a retain-until date.
 type clocked struct {
 	Command
-	now time.Time
+	now    time.Time
+	origin *Origin // nil if the command has none
 }
 
 // Clocked attaches the proposer's wall clock to a command. The result needs Version7.
-func Clocked(cmd Command, now time.Time) Command { return &clocked{cmd, now} }
+func Clocked(cmd Command, now time.Time) Command { return &clocked{Command: cmd, now: now} }
+
+// Envelope is Clocked, and also attaches the origin of ctx. Parts are frequent and never appear in
+// a feed, so they get none.
+func Envelope(ctx context.Context, cmd Command, now time.Time) Command {
+	x := &clocked{Command: cmd, now: now}
+	if origin := OriginOf(ctx); origin != (Origin{}) && cmd.kind() != kindCommitPart {
+		x.origin = &origin
+	}
+	return x
+}
+
+func (x *clocked) version() byte {
+	if x.origin != nil {
+		return originCommandVersion
+	}
+	return clockedCommandVersion
+}
 
 func (x *clocked) code(c *codec.Coder) {
 	needs(c, Version7)
-	c.Time(&x.now)
+	if c.Time(&x.now); x.origin != nil {
+		x.origin.code(c)
+	}
 	x.Command.code(c)
 }
 
@@ -26,6 +47,10 @@ func (x *clocked) apply(m *Machine) (Result, error) {
 	if validDate(x.now) {
 		m.now = x.now.Truncate(time.Millisecond)
 		defer func() { m.now = time.Time{} }()
+	}
+	if x.origin != nil {
+		m.origin = *x.origin
+		defer func() { m.origin = Origin{} }()
 	}
 	return x.Command.apply(m)
 }

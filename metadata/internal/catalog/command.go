@@ -9,9 +9,10 @@ import (
 // A Command is one change to the registry. On the log and between nodes it is
 //
 //	offset  size  field
-//	0       1     command version: 1, or 2 since Version7
+//	0       1     command version: 1, or since Version7 2 or 3
 //	1       1     kind
-//	2       8     only in version 2: the proposer's wall clock, microseconds since 1970
+//	2       8     in versions 2 and 3: the proposer's wall clock, microseconds since 1970
+//	        ...   in version 3: the Origin
 //	        ...   fields of the kind, in the order its code method visits them
 //
 // A node that meets a version or a kind it does not know must not guess: it
@@ -28,6 +29,7 @@ type commandKind uint8
 const (
 	commandVersion        = 1
 	clockedCommandVersion = 2
+	originCommandVersion  = 3
 
 	kindCreateBucket   commandKind = 1
 	kindDeleteBucket   commandKind = 2
@@ -100,6 +102,12 @@ const (
 	kindSetUserQuota commandKind = 107
 
 	kindSetHold commandKind = 112
+
+	kindSubscribe    commandKind = 120
+	kindAdvance      commandKind = 121
+	kindTrimFeed     commandKind = 122
+	kindSetFeedFull  commandKind = 123
+	kindControlFeeds commandKind = 124
 
 	kindBeginRestore commandKind = 109
 	kindStepRestore  commandKind = 110
@@ -221,6 +229,13 @@ var kinds = [256]struct {
 	kindDropStub:           {empty: func() Command { return &dropStub{} }, since: Version7},
 	kindCreateHiddenUpload: {empty: func() Command { return &createHiddenUpload{} }, since: Version7, grows: true},
 
+	// A full registry must still let feeds drain.
+	kindSubscribe:    {empty: func() Command { return &subscribe{} }, since: Version7, grows: true},
+	kindAdvance:      {empty: func() Command { return &advance{} }, since: Version7},
+	kindTrimFeed:     {empty: func() Command { return &trimFeed{} }, since: Version7},
+	kindSetFeedFull:  {empty: func() Command { return &setFeedFull{} }, since: Version7},
+	kindControlFeeds: {empty: func() Command { return &controlFeeds{} }, since: Version7, mends: true},
+
 	// A damaged index stops garbage collection, so a full registry must be able to clear it.
 	kindBuildIndex: {empty: func() Command { return &buildIndex{} }, since: Version7, grows: true, mends: true},
 	kindClearIndex: {empty: func() Command { return &clearIndex{} }, since: Version7, mends: true},
@@ -253,8 +268,8 @@ type Proposal struct {
 // are refused here, with ErrInvalid.
 func EncodeCommand(cmd Command) (Proposal, error) {
 	c := &codec.Coder{Buf: []byte{commandVersion, byte(cmd.kind())}, Needs: uint8(cmd.kind().since())}
-	if _, ok := cmd.(*clocked); ok {
-		c.Buf[0] = clockedCommandVersion
+	if x, ok := cmd.(*clocked); ok {
+		c.Buf[0] = x.version()
 	}
 	cmd.code(c)
 	if c.Err == nil && len(c.Buf) > MaxCommandSize {
@@ -271,16 +286,19 @@ func DecodeCommand(b []byte) (Command, Version, error) {
 	if len(b) < 2 || len(b) > MaxCommandSize {
 		return nil, never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))
 	}
-	if b[0] != commandVersion && b[0] != clockedCommandVersion {
-		return nil, never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], clockedCommandVersion)
+	if b[0] < commandVersion || b[0] > originCommandVersion {
+		return nil, never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], originCommandVersion)
 	}
 	empty := kinds[b[1]].empty
 	if empty == nil {
 		return nil, never, fmt.Errorf("%w: command kind %d is unknown", codec.ErrMalformed, b[1])
 	}
 	cmd := empty()
-	if b[0] == clockedCommandVersion {
+	switch b[0] {
+	case clockedCommandVersion:
 		cmd = &clocked{Command: cmd}
+	case originCommandVersion:
+		cmd = &clocked{Command: cmd, origin: &Origin{}}
 	}
 	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(cmd.kind().since())}
 	if err := c.DecodeAll(cmd.code); err != nil {

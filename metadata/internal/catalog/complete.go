@@ -136,7 +136,7 @@ func (x *completeUpload) commit(b *bucketState, u *uploadRow, o *Object, named P
 	b.use(released)
 	return objectResult(o,
 		m.leaveParts(x, named, count.Parts-len(x.Parts)),
-		b.push(plan, o, x.Request),
+		b.push(plan, o, x.Request, ChangeComplete),
 		b.save(),
 		m.endUpload(u, doneRow{seq: u.seq, wish: wish, object: o}), // after push, so that a repeat gets the version ID
 	)

@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -124,7 +123,7 @@ func (b *bucketState) configure(change BucketChange) (Result, error) {
 		b.beginVersions()
 	}
 	b.Bucket = next
-	return Result{}, errors.Join(b.m.put(bucketKey(b.Name), b.Bucket.code), b.save())
+	return Result{}, b.saveBucket()
 }
 
 // ConfigureBucket changes the versioning state, object lock settings or quota of a bucket, all or nothing.

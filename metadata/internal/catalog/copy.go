@@ -96,15 +96,17 @@ func (x *copyObject) copy(m *Machine) (Result, error) {
 	}
 	from := to
 	if source.Bucket != x.Bucket {
-		if from, r, err = m.writableBucket(source.Bucket); refused(r, err) {
+		open := m.availableBucket
+		if x.Move {
+			open = m.writableBucket
+		}
+		if from, r, err = open(source.Bucket); refused(r, err) {
 			return r, err
 		}
 	}
 	sameKey := from == to && source.Key == x.Key
-	if x.Move && sameKey && to.Versioning != Unversioned && x.Modified.Equal(source.Modified) && maps.Equal(x.Headers, source.Headers) {
-		// This is how tags and ACLs are changed without changeVersion. It must not add a version.
-		source.Tags, source.PublicRead = x.Tags, x.PublicRead
-		return objectResult(&source.Object, m.putVersion(source))
+	if x.Move && sameKey && x.Modified.Equal(source.Modified) && maps.Equal(x.Headers, source.Headers) {
+		return x.inPlace(to, source)
 	}
 	o := source.Object
 	o.Bucket, o.Key, o.Headers, o.Modified = x.Bucket, x.Key, x.Headers, x.Modified
@@ -120,7 +122,21 @@ func (x *copyObject) copy(m *Machine) (Result, error) {
 		return r, err
 	}
 	// addName comes first: the version that push destroys may be the only one with these parts.
-	return objectResult(&o, m.addName(o.ID), to.push(plan, &o, x.Request), to.save())
+	return objectResult(&o, m.addName(o.ID), to.push(plan, &o, x.Request, ChangeCopy), to.save())
+}
+
+// inPlace is how tags and ACLs are changed without changeVersion. It must not add a version.
+func (x *copyObject) inPlace(b *bucketState, v *versionRow) (Result, error) {
+	before := v.Optional
+	if b.Versioning != Unversioned {
+		v.Tags, v.PublicRead = x.Tags, x.PublicRead
+	} else {
+		v.Optional = x.over(before)
+		if r := b.acceptLock(&v.Lock); r.Code != codeOK {
+			return r, nil
+		}
+	}
+	return objectResult(&v.Object, b.rewrite(v, &before))
 }
 
 // move writes o and deletes its source, which has another key. from and to may be the same state.
@@ -146,7 +162,8 @@ func (x *copyObject) move(from, to *bucketState, source *versionRow, o *Object) 
 	if r, err := to.m.admit(usageChange{to, write.delta}, usageChange{from, hide.delta}); refused(r, err) {
 		return r, err
 	}
-	return objectResult(o, to.m.addName(o.ID), to.push(write, o, x.Request), from.push(hide, marker, x.Request), to.save(), from.save())
+	return objectResult(o, to.m.addName(o.ID),
+		to.push(write, o, x.Request, ChangeCopy), from.push(hide, marker, x.Request, ChangeMarker), to.save(), from.save())
 }
 
 // over is what a copy of an object has that is said to have o.

@@ -40,7 +40,7 @@ func (b *bucketState) deleteCurrent(key string, command [16]byte) (Deleted, Resu
 	if refused(r, err) {
 		return Deleted{}, r, err
 	}
-	if err := b.push(p, marker, command); err != nil || !b.keeps(marker) {
+	if err := b.push(p, marker, command, ChangeMarker); err != nil || !b.keeps(marker) {
 		return Deleted{}, Result{}, err
 	}
 	return Deleted{marker.Version(), true}, Result{}, nil

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -69,7 +70,7 @@ func (x *changeSetting) code(c *codec.Coder) {
 	if len(x.Document) > 0 && x.Document[0] == LaterForm {
 		needs(c, Version2)
 	}
-	if len(x.Document) > 0 && x.Document[0] == PolicyForm {
+	if len(x.Document) > 0 && (x.Document[0] == PolicyForm || x.Document[0] == SubscriptionForm) {
 		needs(c, Version7)
 	}
 }
@@ -79,15 +80,21 @@ func (x *changeSetting) apply(m *Machine) (Result, error) {
 		if x.Setting == "" {
 			return refuse(ErrInvalid), nil
 		}
+		if kind := slices.Index(subscribedSettings[:], x.Setting); kind > 0 { // its consumers must not outlive their document
+			return (&subscribe{Bucket: x.Bucket, Kind: ConsumerKind(kind), Document: x.Document}).store(m)
+		}
 		if found, err := m.has(bucketKey(x.Bucket)); err != nil || !found {
 			return refuse(ErrBucketNotFound), err
 		}
-		key := settingKey(x.Bucket, x.Setting)
-		if len(x.Document) == 0 {
-			return Result{}, m.delete(key)
-		}
-		return Result{}, m.put(key, codeSetting(&x.Document))
+		return Result{}, m.putSetting(x.Bucket, x.Setting, x.Document)
 	})
+}
+
+func (m *Machine) putSetting(bucket string, s Setting, document []byte) error {
+	if len(document) == 0 {
+		return m.delete(settingKey(bucket, s))
+	}
+	return m.put(settingKey(bucket, s), codeSetting(&document))
 }
 
 // forgetSettings deletes what a bucket that ends was given.
@@ -108,7 +115,8 @@ func (m *Machine) forgetSettings(bucket string) error {
 	return err
 }
 
-// ChangeSetting sets a document of a bucket, or removes it if it is empty.
+// ChangeSetting sets a document of a bucket, or removes it if it is empty. For the notification and
+// replication settings it also removes their consumers; see Subscribe.
 func (r *Catalog) ChangeSetting(ctx context.Context, bucket string, s Setting, document []byte) error {
 	return r.do(ctx, &changeSetting{Request: layout.NewRequestID(), Bucket: bucket, Setting: s, Document: document})
 }

@@ -129,6 +129,15 @@ func samples() []Command {
 		&stepRestore{restorePosition{"photos", testRequest(109), "a"}, []RestoreChange{{Key: "b", Delete: true}, {Key: "k", Seq: 1 << 50, DataKey: []byte{7, 8}}}, 300, 1, "z"},
 		&haltRestore{restorePosition{"photos", testRequest(109), "a"}, "no key"},
 		&splitGroups{testRequest(116), layout.StandardClass, 300, 96},
+		&subscribe{testRequest(120), "photos", ConsumerNotification, []byte{SubscriptionForm, 'x'}, []Subscription{{"site-2", []byte{1}}, {"ü", nil}}},
+		&advance{testRequest(121), testRequest(120), Advance{
+			ID: ConsumerID{"photos", 1 << 63, "site-2"}, Epoch: 3, From: 1 << 50, To: 1<<50 + 300, Lost: 2, Error: "refused",
+			Put: []Retry{{Key: "k", Seq: 1<<50 + 1, Since: created, Error: "403"}}, Done: []string{"ü"},
+			Scan: &Scan{Running: true, CatchUp: true, Since: 7, After: "j", Began: created, Finished: created},
+		}},
+		&trimFeed{feedRef{"photos", 1 << 63}, 1 << 50},
+		&setFeedFull{testRequest(123), "photos", true},
+		&controlFeeds{testRequest(124), "photos", feedResume},
 		&setHold{Request: testRequest(16), Held: true},
 		&buildIndex{From: objectKey("photos", "k")},
 		&clearIndex{Request: testRequest(115)},
@@ -358,6 +367,10 @@ func FuzzRows(f *testing.F) {
 		func() func(*codec.Coder) { return new(RepairPolicy).code },
 		func() func(*codec.Coder) { return new(Duty).code },
 		func() func(*codec.Coder) { return codeMoves(new(layout.Group)) },
+		func() func(*codec.Coder) { return new(feedRow).code },
+		func() func(*codec.Coder) { return new(entryRow).code },
+		func() func(*codec.Coder) { return new(consumerRow).code },
+		func() func(*codec.Coder) { return new(Retry).code },
 		func() func(*codec.Coder) { g := new(layout.Group); return func(c *codec.Coder) { codeGroup(g, c) } },
 	}
 	f.Fuzz(func(t *testing.T, which uint8, b []byte) {

@@ -2,8 +2,8 @@ package catalog
 
 import "time"
 
-// FeedID identifies the change feed of a bucket. It is random, so a bucket that is created again
-// never sees the feed of its predecessor. Zero means none.
+// FeedID identifies the change feed of a bucket. It stays the same for the life of the bucket, and
+// differs from that of a deleted bucket with the same name. Zero means none.
 type FeedID uint64
 
 // ChangeType says what a feed entry reports. The values are part of the formats.
@@ -88,6 +88,10 @@ type Consumer struct {
 	Lost   uint64 // notifications that were dropped
 	Error  string // the last failure, or "" after a success
 	Scan   Scan
+
+	Epoch    uint64    // changes when new rules, an overflow or a pause make work in progress obsolete
+	LostSeen uint64    // Lost when an operator last cleared it
+	Deleted  time.Time // when the bucket was deleted; a bucket that has its name now is another one
 }
 
 // Scan is the state of a replication consumer's comparison of both buckets.

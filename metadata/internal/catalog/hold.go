@@ -16,8 +16,8 @@ import (
 
 func holdKey() []byte { return []byte{rowHold} }
 
-// seqGap is how far a restore advances the change number of each versioned bucket, so that no
-// number of a lost version is used again.
+// seqGap is how far a restore advances the change number of each bucket that has one, so that
+// no number of a lost version or feed entry is used again.
 const seqGap = 1 << 32
 
 // skipLostVersions advances the change numbers by seqGap, and starts the hold if any bucket has

@@ -37,6 +37,12 @@ type Machine struct {
 	meta  meta
 	now   time.Time // the proposer's wall clock, from the command being applied; zero if it has none
 
+	origin       Origin      // of the command being applied
+	hub          *Hub        // nil: nobody listens
+	announced    []FeedEntry // for the hub, at the next Publish
+	committed    int         // how many of them are from committed batches
+	feedsTouched bool        // since the last Publish
+
 	encoder codec.Coder // reused by put; the batch copies each value
 
 	// Copies of rows, rebuilt by load.
@@ -111,6 +117,7 @@ func (m *Machine) Commit(index, term uint64) error {
 	if err := errors.Join(m.flushTallies(), m.put(metaKey(), m.meta.code)); err != nil {
 		return err
 	}
+	m.committed = len(m.announced)
 	// Not synced: the log replays what a crash takes.
 	return m.batch.Commit(pebble.NoSync)
 }
@@ -118,6 +125,7 @@ func (m *Machine) Commit(index, term uint64) error {
 // Abandon discards the batch.
 func (m *Machine) Abandon() error {
 	clear(m.tallies)
+	m.announced = m.announced[:m.committed]
 	return m.batch.Close()
 }
 

@@ -198,7 +198,7 @@ func (x *putObject) put(m *Machine) (Result, error) {
 	if refused(r, err) {
 		return r, err
 	}
-	err = errors.Join(m.putNewPart(x.ID, &part), b.push(plan, &o, x.ID), b.save())
+	err = errors.Join(m.putNewPart(x.ID, &part), b.push(plan, &o, x.ID, ChangePut), b.save())
 	done := m.donePut(wish, &o) // after push, so that a repeat gets the version ID
 	return objectResult(&o, err, m.putFor(AttemptLifetime, doneKey(x.ID), done.code))
 }

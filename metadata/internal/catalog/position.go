@@ -68,7 +68,8 @@ const incarnationGap = 1 << 20
 const firstTerm = 1
 
 // BeginHistory changes the rows that are of the old history alone: who the
-// servers are, what was wished of them, and how far incarnations and versions went.
+// servers are, what was wished of them, and how far incarnations and versions went. It also
+// pauses the consumers of all feeds.
 func BeginHistory(db *pebble.DB, servers []byte) (Position, error) {
 	m, err := OpenMachine(db)
 	if err != nil {
@@ -76,7 +77,7 @@ func BeginHistory(db *pebble.DB, servers []byte) (Position, error) {
 	}
 	m.Begin()
 	m.meta.incarnation += layout.Incarnation(incarnationGap)
-	err = errors.Join(m.deleteKind(rowWish), m.SetServers(servers), m.skipLostVersions())
+	err = errors.Join(m.deleteKind(rowWish), m.SetServers(servers), m.skipLostVersions(), m.controlFeeds("", feedPause))
 	if err != nil {
 		return Position{}, errors.Join(err, m.Abandon())
 	}

@@ -28,7 +28,7 @@ func (b *bucketState) now() time.Time {
 // beginVersions starts the change numbers and stamps of a bucket that becomes versioned.
 func (b *bucketState) beginVersions() {
 	b.Stamp = later(b.m.now, time.Unix(0, 0).UTC())
-	b.Seq = max(firstSeq, uint64(b.Stamp.UnixMicro()))
+	b.Seq = max(b.Seq, firstSeq, uint64(b.Stamp.UnixMicro()))
 	b.Base, b.Horizon = b.Seq, b.Stamp
 }
 
@@ -110,7 +110,8 @@ func (b *bucketState) planWrite(o *Object) (p pushPlan, r Result, err error) {
 
 // push makes o the current version of its key. In a versioned bucket it sets the ID, number, time
 // and default retention of o. The caller has counted o among the objects that share its parts.
-func (b *bucketState) push(p pushPlan, o *Object, command [16]byte) error {
+// The feed gets one entry; change is its type, unless o is a delete marker.
+func (b *bucketState) push(p pushPlan, o *Object, command [16]byte, change ChangeType) error {
 	o.Seq, o.VersionID, o.ObjectSync = 0, "", ObjectSync{}
 	if b.Versioning != Unversioned {
 		if err := b.tick(); err != nil {
@@ -123,11 +124,11 @@ func (b *bucketState) push(p pushPlan, o *Object, command [16]byte) error {
 		}
 		b.applyDefaultRetention(o)
 	}
+	err := b.recordPush(p, o, change)
 	next := &versionRow{Object: *o, current: true}
-	var err error
 	if v := p.destroyed; v != nil {
 		b.raiseHorizon(v)
-		err = errors.Join(b.release(v), b.remove(v, v.current && !v.DeleteMarker && !o.DeleteMarker))
+		err = errors.Join(err, b.release(v), b.remove(v, v.current && !v.DeleteMarker && !o.DeleteMarker))
 	}
 	if v := p.demoted; v != nil {
 		err = errors.Join(err, b.remove(v, v.DeleteMarker == o.DeleteMarker))
@@ -139,6 +140,27 @@ func (b *bucketState) push(p pushPlan, o *Object, command [16]byte) error {
 		return err
 	}
 	return errors.Join(err, b.insert(next))
+}
+
+// recordPush reports a push, and sets o.Changed. Deleting an absent key changes nothing.
+func (b *bucketState) recordPush(p pushPlan, o *Object, change ChangeType) error {
+	switch {
+	case !b.keeps(o) && p.destroyed == nil:
+		return nil
+	case !b.keeps(o):
+		return b.record(entryOf(ChangeDelete, &p.destroyed.Object))
+	case o.DeleteMarker:
+		change = ChangeMarker
+	}
+	if b.Versioning == Unversioned {
+		return b.recordChange(change, o)
+	}
+	if b.Replicated {
+		o.Changed = o.Seq
+	}
+	e := entryOf(change, o)
+	e.Seq = o.Seq
+	return b.record(e)
 }
 
 // mayDestroy decides whether a version may be removed permanently.
@@ -156,10 +178,14 @@ func (b *bucketState) mayDestroy(v *versionRow, bypass bool) (Result, error) {
 
 // destroy removes a version permanently. If it was current, the next older one takes its place.
 func (b *bucketState) destroy(v *versionRow) error {
-	if err := errors.Join(b.release(v), b.remove(v, false)); err != nil || b.Versioning == Unversioned {
+	e := entryOf(ChangeDelete, &v.Object)
+	if b.Versioning != Unversioned {
+		b.Seq++
+		e.Seq = b.Seq
+	}
+	if err := errors.Join(b.release(v), b.remove(v, false), b.record(e)); err != nil || b.Versioning == Unversioned {
 		return err
 	}
-	b.Seq++
 	if !v.current {
 		b.raiseHorizon(v)
 		return nil

@@ -101,6 +101,8 @@ func (q *RestoreRequest) refusal(b *Bucket, u *usageRow, now time.Time) error {
 		return ErrBucketRestoring
 	case b.Migrating:
 		return ErrMigrating
+	case b.FeedFull: // the steps of a running restore go on, because it keeps the bucket closed
+		return ErrFeedFull
 	case b.Versioning != VersioningEnabled:
 		return ErrBucketState
 	case !q.To.Before(restoreStamp(u, now)):
@@ -135,7 +137,7 @@ func (x *beginRestore) apply(m *Machine) (Result, error) {
 		b.Stamp, b.Restoring = restoreStamp(&b.usageRow, m.now), true
 		r := BucketRestore{ID: x.Request, RestoreRequest: x.RestoreRequest, Stamp: b.Stamp, Advanced: m.meta.time}
 		res.Payload, err = codec.Encode(r.code)
-		return res, errors.Join(err, b.save(), m.put(bucketKey(b.Name), b.Bucket.code), m.put(restoreKey(b.Name), r.code))
+		return res, errors.Join(err, b.saveBucket(), m.put(restoreKey(b.Name), r.code))
 	})
 }
 
@@ -258,7 +260,7 @@ func (r *BucketRestore) push(m *Machine, b *bucketState, o *Object) error {
 		r.Restored++
 		err = m.addName(o.ID)
 	}
-	return errors.Join(err, b.push(p, o, r.ID))
+	return errors.Join(err, b.push(p, o, r.ID, ChangeCopy))
 }
 
 // haltRestore records why a restore cannot advance from a position. Without a problem, it aborts

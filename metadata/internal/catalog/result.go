@@ -98,6 +98,9 @@ var resultErrors = []struct {
 	{144, ErrStubGone},
 	{145, ErrStubsLeft},
 
+	{120, ErrFeedFull},
+	{121, ErrConsumerChanged},
+
 	{96, ErrBeforeHorizon},
 	{97, ErrFutureRestore},
 	{98, ErrRestoreChanged},

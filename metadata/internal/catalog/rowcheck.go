@@ -22,13 +22,14 @@ type RowCounts struct {
 	Uploads  int `json:"uploads"`                // open ones
 	Parts    int `json:"parts"`                  // of open uploads and of objects
 	Objects  int `json:"objects"`
-	Versions int `json:"versions,omitempty"` // noncurrent versions and delete markers
-	Garbage  int `json:"garbage"`            // entries of the garbage queue
-	Members  int `json:"members"`            // nodes that registered
-	Stores   int `json:"stores"`             // of those
-	Groups   int `json:"groups"`             // placement groups
-	Memory   int `json:"memory"`             // what is remembered of commands, until it expires
-	Internal int `json:"internal"`           // orders, queues and counters beside those
+	Versions int `json:"versions,omitempty"`     // noncurrent versions and delete markers
+	Feed     int `json:"feed_entries,omitempty"` // entries of change feeds, and keys that wait for a retry
+	Garbage  int `json:"garbage"`                // entries of the garbage queue
+	Members  int `json:"members"`                // nodes that registered
+	Stores   int `json:"stores"`                 // of those
+	Groups   int `json:"groups"`                 // placement groups
+	Memory   int `json:"memory"`                 // what is remembered of commands, until it expires
+	Internal int `json:"internal"`               // orders, queues and counters beside those
 }
 
 // add counts a row by its key.
@@ -53,6 +54,8 @@ func (n *RowCounts) add(key []byte) {
 		at = &n.Objects
 	case rowMarker, rowVersion:
 		at = &n.Versions
+	case rowEntry, rowRetry:
+		at = &n.Feed
 	case rowGarbage:
 		at = &n.Garbage
 	case rowMember:
@@ -97,6 +100,7 @@ type rowCheck struct {
 	stores    map[layout.StoreID]bool
 	groups    []layout.Group
 	uploads   uploadsCheck
+	feeds     map[feedRef]*feedCheck
 	restores  []BucketRestore // whose bucket has not come yet
 }
 
@@ -230,6 +234,12 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowMigration: (*rowCheck).migration,
 	rowStub:      (*rowCheck).stubRow,
 
+	rowFeed:     (*rowCheck).feed,
+	rowConsumer: (*rowCheck).consumer,
+	rowRules:    (*rowCheck).rules,
+	rowEntry:    (*rowCheck).entry,
+	rowRetry:    (*rowCheck).retry,
+
 	rowIndex:     (*rowCheck).indexRow,
 	rowTally:     (*rowCheck).tallyRow,
 	rowReference: func(k *rowCheck, key, value []byte) error { return k.derivedRow(rowReference, key, value) },
@@ -344,6 +354,7 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishVersions()
 	k.finishStubs()
 	k.finishQuotas()
+	k.finishFeeds()
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())
 	}

@@ -13,7 +13,7 @@ import (
 const countedRows = 4096
 
 // RowCounts counts the rows of this node's copy, at a cost that does not depend on the number of
-// objects. Objects, versions, parts and garbage come from counters. If estimated is true, Memory
+// objects. Objects, versions, parts, garbage and feeds come from counters. If estimated is true, Memory
 // and Internal were extrapolated from the size of their rows on disk.
 //
 // While the index is incomplete or damaged, it reads every row.
@@ -46,7 +46,7 @@ func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, e
 func (n *RowCounts) addCounters(rows pebble.Reader) error {
 	garbage, err := garbageCount(rows)
 	n.Garbage += int(garbage)
-	return errors.Join(err,
+	return errors.Join(err, n.addFeeds(rows),
 		eachShape(rows, func(_ shape, t tally) { n.Parts += int(t.Count) }),
 		each(rows, rowUsage, (*usageRow).code, func(u usageRow) {
 			n.Objects += int(u.Objects)
@@ -54,11 +54,24 @@ func (n *RowCounts) addCounters(rows pebble.Reader) error {
 		}))
 }
 
+func (n *RowCounts) addFeeds(rows pebble.Reader) error {
+	consumers, err := readConsumers(rows, []byte{rowConsumer})
+	for i := 0; i < len(consumers) && err == nil; i++ {
+		c := &consumers[i]
+		if n.Feed += int(c.retries.count); i == 0 || c.feedRef() != consumers[i-1].feedRef() {
+			var feed feedRow
+			feed, err = readFeed(rows, c.feedRef())
+			n.Feed += int(feed.End.Entries - feed.Start.Entries)
+		}
+	}
+	return err
+}
+
 // addKind adds the rows of a kind, unless it has a counter.
 func (n *RowCounts) addKind(db Database, rows pebble.Reader, kind byte) (estimated bool, err error) {
 	limit := math.MaxInt
 	switch kind {
-	case rowGarbage, rowPart, rowObject, rowMarker, rowVersion:
+	case rowGarbage, rowPart, rowObject, rowMarker, rowVersion, rowEntry, rowRetry:
 		return false, nil
 	case rowAttempt, rowDone, rowRequest, rowExpiry, rowNames, rowRest, rowVersionID, rowStub, rowReference, rowPending:
 		limit = countedRows

@@ -55,6 +55,13 @@ const (
 	rowMigration = 'J' // bucket: its running or most recent migration
 	rowStub      = 'L' // bucket, key, inverted change number: a stub, and its last failure
 
+	// Change feeds; see feed.go.
+	rowFeed     = 'E' // bucket, feed ID: its state; one row without a bucket: see lastFeedSeqKey
+	rowEntry    = 'f' // bucket, feed ID, change number
+	rowConsumer = 'F' // bucket, feed ID, target
+	rowRules    = 'K' // bucket, feed ID, target: the consumer's rules
+	rowRetry    = 'q' // bucket, feed ID, target, key
+
 	rowAudit = 'A' // one row: the last failed audit, or the clean one that followed it
 
 	// The index; see derive.go.

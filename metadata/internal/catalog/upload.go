@@ -135,6 +135,9 @@ func (x *createUpload) create(m *Machine) (Result, error) {
 	if b.Indexing {
 		return refuse(ErrBucketIndexing), nil
 	}
+	if b.FeedFull { // an abort is always accepted, and adds an entry
+		return refuse(ErrFeedFull), nil
+	}
 	row := uploadRow{Upload: x.Upload}
 	if r := b.acceptLock(&row.Lock); r.Code != codeOK { // Complete keeps it, even if its date has passed by then
 		return r, nil
@@ -171,6 +174,7 @@ func (x *abortUpload) apply(m *Machine) (Result, error) {
 	}
 	b.use(Usage{UploadBytes: -count.Bytes})
 	return Result{}, errors.Join(
+		b.record(FeedEntry{Type: ChangeAbort, Key: u.Key}),
 		b.save(),
 		m.endUpload(&u, doneRow{seq: u.seq}),
 		m.discardUpload(u.ID),

@@ -36,7 +36,7 @@ func (u Usage) minus(d Usage) Usage {
 type usageRow struct {
 	Usage
 
-	// The rest is zero until the bucket is versioned.
+	// Seq is zero until the bucket is versioned or has a feed, and the rest until it is versioned.
 	Seq     uint64    // the number of the last change
 	Stamp   time.Time // the time of the last change, in whole milliseconds
 	Base    uint64    // versions up to this number have no usable stamp
@@ -91,8 +91,17 @@ func (m *Machine) openBucket(name string) (*bucketState, Result, error) {
 	return b, Result{}, err
 }
 
-// writableBucket is openBucket for a command that must wait for the end of a restore, or of a migration's index.
+// writableBucket is availableBucket for a command that changes objects.
 func (m *Machine) writableBucket(name string) (*bucketState, Result, error) {
+	b, r, err := m.availableBucket(name)
+	if !refused(r, err) && b.FeedFull {
+		return nil, refuse(ErrFeedFull), nil
+	}
+	return b, r, err
+}
+
+// availableBucket is openBucket for a command that must wait for the end of a restore, or of a migration's index.
+func (m *Machine) availableBucket(name string) (*bucketState, Result, error) {
 	b, r, err := m.openBucket(name)
 	if !refused(r, err) && b.Closed() != nil {
 		return nil, refuse(b.Closed()), nil
@@ -111,6 +120,11 @@ func (b *bucketState) save() error {
 	net := b.minus(b.saved.Usage).charge()
 	b.saved = b.usageRow
 	return errors.Join(b.m.put(usageKey(b.Name), b.usageRow.code), b.m.chargeOwner(b.Owner, net))
+}
+
+// saveBucket is save for a command that has also changed the bucket's settings.
+func (b *bucketState) saveBucket() error {
+	return errors.Join(b.m.put(bucketKey(b.Name), b.Bucket.code), b.save())
 }
 
 // Usage returns how much a bucket holds.

@@ -61,13 +61,15 @@ func (m *Machine) delete(key []byte) error {
 }
 
 // deleteKind deletes all rows of a kind, which must not be a primary one.
-func (m *Machine) deleteKind(kind byte) error {
-	from := []byte{kind}
+func (m *Machine) deleteKind(kind byte) error { return m.deleteSpan([]byte{kind}, []byte{kind + 1}) }
+
+// deleteSpan deletes a range of rows of one such kind with a single tombstone.
+func (m *Machine) deleteSpan(from, to []byte) error {
 	if indexed(from) {
-		return fmt.Errorf("rows %q are indexed and must be deleted one by one", kind)
+		return fmt.Errorf("rows %q are indexed and must be deleted one by one", from[0])
 	}
 	m.touch(from)
-	return m.batch.DeleteRange(from, []byte{kind + 1}, nil)
+	return m.batch.DeleteRange(from, to, nil)
 }
 
 // noteAbsent remembers that a read has just found no row with a key. Most commands look for a row

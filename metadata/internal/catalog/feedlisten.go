@@ -1,0 +1,149 @@
+package catalog
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// listenerBuffer is how many entries a listener may fall behind. It holds several of the largest
+// requests, which delete 1,000 objects.
+const listenerBuffer = 4096
+
+// A Listener receives changes as this node applies them. It needs no consumer and stores nothing.
+type Listener struct {
+	// C is closed when entries would be missed: the buffer is full, the node installs a snapshot, or
+	// the registry closes. In a bucket without a feed, Seq comes from this node and only rises.
+	C <-chan FeedEntry
+
+	c      chan FeedEntry
+	bucket string
+	hub    *Hub
+}
+
+// Close stops the listener and closes C. It may be called more than once.
+func (l *Listener) Close() {
+	l.hub.mu.Lock()
+	defer l.hub.mu.Unlock()
+	l.hub.remove(l)
+}
+
+// A Hub passes committed changes from a Machine to the listeners and the feed worker of its node.
+// It never waits for them.
+type Hub struct {
+	signal    chan struct{}
+	listening atomic.Bool // there are listeners; otherwise the machine collects no entries
+
+	mu        sync.Mutex
+	listeners map[string]map[*Listener]struct{} // by bucket
+	lastSeq   uint64                            // given to an entry without one
+	closed    bool
+}
+
+// HubOf returns the Hub that serves r's Listen and FeedSignal.
+func HubOf(r *Catalog) *Hub { return &r.hub }
+
+// Attach makes Publish pass m's changes to h. It closes the current listeners, because the rows of
+// m may include changes that they have not seen.
+func (h *Hub) Attach(m *Machine) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.removeAll()
+	m.hub = h
+}
+
+// Close closes all current and future listeners.
+func (h *Hub) Close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.removeAll()
+	h.closed = true
+}
+
+func (h *Hub) removeAll() {
+	for _, set := range h.listeners {
+		for l := range set {
+			h.remove(l)
+		}
+	}
+}
+
+func (h *Hub) remove(l *Listener) {
+	set := h.listeners[l.bucket]
+	if _, open := set[l]; !open {
+		return
+	}
+	if delete(set, l); len(set) == 0 {
+		delete(h.listeners, l.bucket)
+	}
+	h.listening.Store(len(h.listeners) > 0)
+	close(l.c)
+}
+
+// announce keeps an entry until its batch is committed, if anybody listens.
+func (m *Machine) announce(e FeedEntry) {
+	if m.hub != nil && m.hub.listening.Load() {
+		m.announced = append(m.announced, e)
+	}
+}
+
+// publishFeeds passes on what the committed batches have changed.
+func (m *Machine) publishFeeds() {
+	entries, wake := m.announced, m.feedsTouched || m.touched[bucketTable]
+	m.announced, m.committed, m.feedsTouched = nil, 0, false
+	if len(entries) > 0 {
+		m.hub.deliver(entries)
+	}
+	if wake && m.hub != nil {
+		select {
+		case m.hub.signal <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (h *Hub) deliver(entries []FeedEntry) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range entries {
+		if e.Time.IsZero() { // the command has no clock
+			e.Time = time.Now().UTC()
+		}
+		if e.Seq == 0 {
+			h.lastSeq = max(h.lastSeq+1, uint64(e.Time.UnixMicro()))
+			e.Seq = h.lastSeq
+		}
+		for _, bucket := range [...]string{e.Bucket, ""} {
+			for l := range h.listeners[bucket] {
+				select {
+				case l.c <- e:
+				default:
+					h.remove(l)
+				}
+			}
+		}
+	}
+}
+
+// Listen returns a listener for the changes of a bucket, or of all buckets for "". It matches by
+// name, so it also sees a bucket that is deleted and created again. The caller must close it.
+func (r *Catalog) Listen(bucket string) *Listener {
+	h, c := &r.hub, make(chan FeedEntry, listenerBuffer)
+	l := &Listener{C: c, c: c, bucket: bucket, hub: h}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		close(c)
+		return l
+	}
+	if h.listeners[bucket] == nil {
+		h.listeners[bucket] = map[*Listener]struct{}{}
+	}
+	h.listeners[bucket][l] = struct{}{}
+	h.listening.Store(true)
+	return l
+}
+
+// FeedSignal returns a channel that has a token after this node has applied a change to a feed, a
+// consumer, a bucket or a bucket setting. Only one goroutine may receive from it.
+func (r *Catalog) FeedSignal() <-chan struct{} { return r.hub.signal }
