@@ -90,7 +90,7 @@ func (n *Node) holdVersions(ctx context.Context) error {
 		return len(servers) > 0 && !slices.ContainsFunc(servers, otherVoter)
 	}
 	for n.formation.identity().RestoreHold && soleVoter() {
-		err := n.registry.HoldVersions(ctx)
+		err := errors.Join(n.registry.HoldVersions(ctx), n.pauseFeeds(ctx))
 		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
 			return err
 		}
@@ -101,6 +101,18 @@ func (n *Node) holdVersions(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// pauseFeeds pauses the change feeds once after a recovery from the mirror, so that a restart does
+// not undo "partctl feed resume".
+func (n *Node) pauseFeeds(ctx context.Context) error {
+	if !n.formation.identity().PauseFeeds {
+		return nil
+	}
+	if err := n.registry.PauseFeeds(ctx); err != nil {
+		return err
+	}
+	return n.formation.update(func(id *datadir.Identity) { id.PauseFeeds = false })
 }
 
 // versionsHeld reports whether the registry's hold is in effect. It outlasts the holds of the

@@ -66,7 +66,7 @@ func printRows(w io.Writer, n metadata.RowCounts) {
 		{"buckets", n.Buckets}, {"settings", n.Settings}, {"users", n.Users}, {"access keys", n.Keys},
 		{"policies, user groups, providers", n.Access},
 		{"incomplete uploads", n.Uploads}, {"parts", n.Parts}, {"objects", n.Objects},
-		{"noncurrent versions, delete markers", n.Versions},
+		{"noncurrent versions, delete markers", n.Versions}, {"change feed entries", n.Feed},
 		{"garbage", n.Garbage}, {"members", n.Members}, {"drives", n.Stores}, {"groups", n.Groups},
 		{"recent commands", n.Memory}, {"internal", n.Internal},
 	} {

@@ -65,6 +65,8 @@ type Identity struct {
 	// The node frees no chunk meanwhile, nor before GCPausedUntil.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
+	// PauseFeeds is true from a recovery from the mirror until the node has paused the change feeds.
+	PauseFeeds bool `json:"pause_feeds,omitempty"`
 	// Gossip is the address at which others reached the node last. Another of them may have it
 	// by now.
 	Gossip string `json:"gossip,omitempty"`

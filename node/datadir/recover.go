@@ -163,7 +163,7 @@ func (m Mirror) restore(ctx context.Context, part string) (metadata.SurvivorRepo
 // stale, so the node frees no chunks until an operator releases the hold.
 func (m Mirror) owns(id Identity) Identity {
 	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
-	id.RestoreHold = true
+	id.RestoreHold, id.PauseFeeds = true, true
 	return id
 }
 

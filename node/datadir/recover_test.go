@@ -63,7 +63,7 @@ func checkRecovered(t *testing.T, dir string, old Identity) Identity {
 	if err != nil || id.Node != old.Node || id.Cluster != old.Cluster || !id.Made() {
 		t.Fatalf("identity %+v, %v; want %+v", id, err, old)
 	}
-	if !id.RestoreHold {
+	if !id.RestoreHold || !id.PauseFeeds {
 		t.Error("the recovered node would free the chunks that its mirror does not reference")
 	}
 	if s, err := LoadSecrets(dir); err != nil || s.ClusterSecret != "of the node" {

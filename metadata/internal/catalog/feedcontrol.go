@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -58,6 +59,18 @@ func (m *Machine) controlFeeds(bucket string, action feedAction) error {
 				c.Scan.catchUp(c.Cursor, m.now) // the destination may have changes that the restore undid
 			}
 			err = m.resetConsumer(c)
+		}
+	}
+	return err
+}
+
+// rescan starts a catch-up scan for each replication consumer, after changes that have no entries.
+func (b *bucketState) rescan() error {
+	consumers, err := readConsumers(b.m.batch, b.feedRef().key(rowConsumer))
+	for i := range consumers {
+		if c := &consumers[i]; c.Kind == ConsumerReplication {
+			c.Scan.catchUp(c.Cursor, b.m.now)
+			err = errors.Join(err, b.m.resetConsumer(c))
 		}
 	}
 	return err

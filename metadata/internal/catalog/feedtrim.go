@@ -151,12 +151,12 @@ func (f *feedRow) excess(rows pebble.Reader, ref feedRef, keep int64) (uint64, e
 }
 
 // TrimFeed deletes the entries that every consumer has passed. Unless keepBytes is negative, it also
-// drops the oldest entries until the rest takes at most keepBytes: a notification consumer counts
-// them as Lost, and a replication consumer gets a catch-up scan.
+// drops the oldest entries until the rest takes at most keepBytes, but none above notAfter. A
+// notification consumer counts them as Lost, and a replication consumer gets a catch-up scan.
 //
 // It removes the feed of a deleted bucket once that is drained, or after 24 hours. It proposes
 // nothing if there is nothing to do.
-func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id FeedID, keepBytes int64) error {
+func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id FeedID, keepBytes int64, notAfter uint64) error {
 	x := &trimFeed{Feed: feedRef{bucket, id}}
 	due, err := query(ctx, r, func(rows pebble.Reader) (bool, error) {
 		var feed feedRow
@@ -167,6 +167,7 @@ func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id FeedID, keepBy
 		if err == nil {
 			x.Through, err = feed.excess(rows, x.Feed, keepBytes)
 		}
+		x.Through = min(x.Through, notAfter)
 		return feed.Expires != 0 || max(x.Through, lowestCursor(consumers, &feed)) > feed.Trimmed, err
 	})
 	if err != nil || !due {

@@ -267,7 +267,7 @@ func (b *bucketState) finishMigration(j *Migration) (Result, error) {
 	}
 	b.Migrating = false
 	j.State, j.Finished, j.Paused, j.Error = MigrationFinished, b.m.now, false, ""
-	return b.m.saveMigration(j, b.m.put(bucketKey(b.Name), b.Bucket.code),
+	return b.m.saveMigration(j, b.saveBucket(), b.rescan(),
 		b.m.noteMigration(j, "finished; %d versions copied, %d replaced by clients, %d dropped", j.Copied.Versions, j.Replaced.Versions, j.Dropped.Versions))
 }
 
