@@ -41,7 +41,7 @@ func describeBucket(b metadata.Bucket, u metadata.Usage) admin.Bucket {
 	return admin.Bucket{
 		Name: b.Name, Owner: b.Owner, Created: b.Created, Objects: u.Objects, Bytes: u.Bytes,
 		UploadBytes: u.UploadBytes, NoncurrentObjects: u.NoncurrentObjects, NoncurrentBytes: u.NoncurrentBytes, DeleteMarkers: u.DeleteMarkers,
-		Versioning: nameOf(versioningStates, b.Versioning), ObjectLock: b.ObjectLock, Restoring: b.Restoring, Quota: admin.Quota(b.Quota),
+		Versioning: nameOf(versioningStates, b.Versioning), ObjectLock: b.ObjectLock, Restoring: b.Restoring, Replica: b.Replica, Quota: admin.Quota(b.Quota),
 		DefaultRetention: admin.Retention{Mode: nameOf(retentionModes, retention.Mode), Days: retention.Days, Years: retention.Years},
 	}
 }

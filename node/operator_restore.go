@@ -89,6 +89,8 @@ func (o operator) explainRestore(ctx context.Context, bucket string, err error) 
 		return fmt.Errorf("%w: a restore of %q is running; see \"partctl bucket restore %[2]s --status\"", admin.ErrRefused, bucket)
 	case errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrBucketIndexing):
 		return fmt.Errorf("%w: the migration of %q is not finished; see \"partctl migrate status\"", admin.ErrRefused, bucket)
+	case errors.Is(err, metadata.ErrReplicaBucket):
+		return fmt.Errorf("%w: %q is a replica; restore its source, or run \"partctl bucket promote %[2]s\" first", admin.ErrRefused, bucket)
 	case errors.Is(err, metadata.ErrBucketState):
 		return fmt.Errorf("%w: versioning is not enabled on %q. If it is suspended, enable it with \"partctl bucket set %[2]s --versioning enabled\". "+
 			"A bucket that never had it has no history to restore", admin.ErrRefused, bucket)

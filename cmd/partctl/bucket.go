@@ -14,7 +14,8 @@ import (
 )
 
 func newBucket(e *env) *cobra.Command {
-	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e), newBucketDelete(e))
+	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e),
+		newBucketReplica(e), newBucketPromote(e), newBucketDelete(e))
 }
 
 // bucketOrders are by what buckets can be listed; what there is most of comes first.
@@ -78,6 +79,7 @@ var bucketColumns = []bucketColumn{
 	{"NONCURRENT SIZE", isVersioned, func(b admin.Bucket) any { return size(b.NoncurrentBytes) }},
 	{"DELETE MARKERS", isVersioned, func(b admin.Bucket) any { return b.DeleteMarkers }},
 	{"LOCK", func(b admin.Bucket) bool { return b.ObjectLock }, func(b admin.Bucket) any { return lockSummary(b) }},
+	{"REPLICA", func(b admin.Bucket) bool { return b.Replica }, func(b admin.Bucket) any { return yesNo(b.Replica) }},
 	{"QUOTA", func(b admin.Bucket) bool { return b.Quota != admin.Quota{} }, func(b admin.Bucket) any { return quotaSummary(b.QuotaStatus()) }},
 }
 
@@ -123,17 +125,21 @@ func newBucketShow(e *env) *cobra.Command {
 		Example: "  partctl bucket show photos",
 		Args:    exactly("NAME"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			l, err := c.Buckets(ctx)
-			if err != nil {
-				return err
-			}
-			i := slices.IndexFunc(l.Buckets, func(b admin.Bucket) bool { return b.Name == args[0] })
-			if i < 0 {
-				return &admin.Error{Code: "bucket_not_found", Message: fmt.Sprintf(`bucket not found: %q; see "partctl bucket list"`, args[0])}
-			}
-			return e.print(l.Buckets[i], func(w io.Writer) { printBucket(w, l.Buckets[i]) })
+			return e.showBucket(ctx, c, args[0])
 		}),
 	}
+}
+
+func (e *env) showBucket(ctx context.Context, c *admin.Client, name string) error {
+	l, err := c.Buckets(ctx)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(l.Buckets, func(b admin.Bucket) bool { return b.Name == name })
+	if i < 0 {
+		return &admin.Error{Code: "bucket_not_found", Message: fmt.Sprintf(`bucket not found: %q; see "partctl bucket list"`, name)}
+	}
+	return e.print(l.Buckets[i], func(w io.Writer) { printBucket(w, l.Buckets[i]) })
 }
 
 func printBucket(w io.Writer, b admin.Bucket) {
@@ -148,6 +154,9 @@ func printBucket(w io.Writer, b admin.Bucket) {
 	t.AppendRow(row("incomplete uploads", amount(int64(b.Uploads), b.UploadBytes)))
 	t.AppendRow(row("versioning", versioningSummary(b)))
 	t.AppendRow(row("object lock", lockSummary(b)))
+	if b.Replica {
+		t.AppendRow(row("mode", "replica (read-only for clients)"))
+	}
 	t.AppendRow(row("quota", quotaSummary(b.QuotaStatus())))
 	t.Render()
 }

@@ -61,7 +61,7 @@ var mayImport = map[string][]string{
 	"node/object/objecttest":     {"internal/checksum", "internal/layout", "chunkstore", "metadata", "node/erasure", "node/holders", "node/object", "node/sealing"},
 	"node/qingstor":              {"internal/authorities", "internal/jsondoc", "internal/layout", "metadata", "node/dialect", "node/erasure", "node/front", "node/object", "node/policy", "node/qingstor/picture", "node/shares"},
 	"node/qingstor/picture":      {},
-	"node/s3":                    {"internal/checksum", "internal/digest", "internal/jsondoc", "internal/layout", "metadata", "node/dialect", "node/erasure", "node/front", "node/object", "node/policy", "node/s3/chunked", "node/s3/signature", "node/shares"},
+	"node/s3":                    {"internal/checksum", "internal/digest", "internal/jsondoc", "internal/layout", "metadata", "node/dialect", "node/erasure", "node/front", "node/object", "node/policy", "node/replica", "node/s3/chunked", "node/s3/signature", "node/shares"},
 	"node/s3/chunked":            {"internal/digest", "node/s3/signature"},
 	"node/s3/signature":          {},
 	"node/datadir":               {"internal/fanout", "internal/layout", "internal/terminal", "internal/vfs", "chunkstore", "metadata", "node/peer"},
@@ -75,6 +75,7 @@ var mayImport = map[string][]string{
 	"node/repair":                {"internal/fanout", "internal/layout", "internal/tick", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node/feed":                  {"internal/tick", "metadata"},
 	"node/remote":                {"internal/authorities", "node/s3/signature"},
+	"node/replica":               {"internal/checksum", "internal/layout", "metadata", "node/feed", "node/object", "node/remote"},
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",

@@ -30,6 +30,7 @@ type Bucket struct {
 	ObjectLock       bool      `json:"object_lock"`
 	DefaultRetention Retention `json:"default_retention"`
 	Restoring        bool      `json:"restoring,omitempty"` // a point-in-time restore is running
+	Replica          bool      `json:"replica,omitempty"`   // only replication can write to it
 	Quota            Quota     `json:"quota,omitzero"`
 }
 

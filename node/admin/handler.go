@@ -70,6 +70,9 @@ type Config struct {
 	// Versioning serves the routes for versioning and object lock. Default: there are no such routes.
 	Versioning VersioningService
 
+	// Replicas serves the routes for replica mode. Default: there are no such routes.
+	Replicas ReplicaService
+
 	// Restores serves the routes that restore a bucket to an earlier time. Default: there are no such routes.
 	Restores BucketRestorer
 
@@ -101,7 +104,7 @@ func NewHandler(cfg Config) http.Handler {
 	h := &handler{
 		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
 		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
-		versioning: cfg.Versioning, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
+		versioning: cfg.Versioning, replicas: cfg.Replicas, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -133,6 +136,7 @@ type handler struct {
 
 	bucketEditor  BucketEditor
 	versioning    VersioningService
+	replicas      ReplicaService
 	restorer      BucketRestorer
 	webIdentities WebIdentityService
 	targets       TargetService

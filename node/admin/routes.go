@@ -116,6 +116,8 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/buckets/create":       h.changes(withBody(h.addBucket), settings, "create bucket"),
 		"GET /v1/bucket/versioning":     h.shows(h.bucketVersioning),
 		"POST /v1/bucket/versioning":    h.changes(withBody(h.setBucketVersioning), settings, "set bucket versioning"),
+		"POST /v1/bucket/replica":       h.changes(withBody(h.makeReplica), settings, "make bucket a replica"),
+		"POST /v1/bucket/promote":       h.changes(withBody(h.promoteReplica), settings, "promote replica"),
 		"GET /v1/bucket/restore":        h.shows(h.restores(h.bucketRestore)),
 		"GET /v1/bucket/restore/plan":   h.reveals(h.restores(h.planRestore)),
 		"POST /v1/bucket/restore":       h.changes(h.restores(withBody(h.beginRestore)), metadata.EventBucketRestore, "restore bucket"),

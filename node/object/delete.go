@@ -121,7 +121,7 @@ func AllRestoring(errs []error) bool { return all(errs, metadata.ErrBucketRestor
 
 // AllClosed is AllRestoring for any reason that closes a bucket. It returns that reason, or nil.
 func AllClosed(errs []error) error {
-	for _, closed := range []error{metadata.ErrBucketRestoring, metadata.ErrBucketIndexing, metadata.ErrFeedFull} {
+	for _, closed := range []error{metadata.ErrBucketRestoring, metadata.ErrBucketIndexing, metadata.ErrFeedFull, metadata.ErrReplicaBucket} {
 		if all(errs, closed) {
 			return closed
 		}

@@ -85,6 +85,14 @@ func (o *Reader) Part(n int) (s Span, ok bool) {
 	return s, n == 1 && o.count == 0
 }
 
+// PartRecord returns the record of the nth part, if it is among the selected ones.
+func (o *Reader) PartRecord(n int) (metadata.Part, bool) {
+	if i := n - 1 - o.before; i >= 0 && i < len(o.parts) {
+		return o.parts[i], true
+	}
+	return metadata.Part{}, false
+}
+
 // holds reports whether a range lies within the selected parts.
 func (o *Reader) holds(offset, length int64) bool {
 	last := len(o.parts) - 1

@@ -90,6 +90,8 @@ func (s *bucketScan) check(ctx context.Context) error {
 		return err
 	case b.Restoring:
 		return metadata.ErrBucketRestoring
+	case b.Replica:
+		return metadata.ErrReplicaBucket
 	case b.Migrating: // stubs may lack their tags
 		return metadata.ErrMigrating
 	case !bytes.Equal(b.Lifecycle, s.document):

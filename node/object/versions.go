@@ -76,9 +76,9 @@ func (s *Service) checkNotRestoring(ctx context.Context, bucket string) error {
 	if !ok {
 		return nil
 	}
-	if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil {
+	if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
 		return err
 	}
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
-	return cmp.Or(err, b.Closed())
+	return cmp.Or(err, b.Closed(), b.ReadOnly())
 }

@@ -57,6 +57,7 @@ var passedOn = []error{
 	metadata.ErrVersionNotFound, metadata.ErrInvalidVersionID, metadata.ErrObjectLocked, metadata.ErrLockNotEnabled, metadata.ErrBucketState,
 	metadata.ErrVersioned, metadata.ErrRetentionPast, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub,
+	metadata.ErrReplicaBucket,
 	layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, shares.ErrBusy,
 	context.DeadlineExceeded, context.Canceled,
 }

@@ -74,6 +74,7 @@ var errorTable = []errorRow{
 	{errSignatureNotMatched, 401, "signature_not_matched", "The signature does not match the request"},
 	{errRequestExpired, 403, "request_expired", "The request is expired, or the clock of the client differs by more than 15 minutes"},
 	{object.ErrDenied, 403, "permission_denied", "You do not have permission for this request"},
+	{metadata.ErrReplicaBucket, 403, "permission_denied", "The bucket is a replica, so only replication can write to it. To fail over, run partctl bucket promote."},
 	{metadata.ErrRegistryHold, 403, "permission_denied", "Versions in this bucket cannot be deleted until the operator runs partctl registry release"},
 	{metadata.ErrObjectLocked, 403, "permission_denied", "The version is protected by object lock"},
 	{metadata.ErrQuotaExceeded, 403, "quota_exceeded", "The quota of the bucket or its owner would be exceeded"},

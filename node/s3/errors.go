@@ -108,6 +108,7 @@ var errorTable = []errorRow{
 	{object.ErrDenied, 403, signature.AccessDenied, "Access Denied"},
 	{signature.AccessDenied, 403, "", "Access Denied"},
 	{metadata.ErrObjectLocked, 403, signature.AccessDenied, "Access Denied because the version is protected by object lock"},
+	{metadata.ErrReplicaBucket, 403, signature.AccessDenied, "The bucket is a replica, so only replication can write to it. To fail over, run partctl bucket promote."},
 	{metadata.ErrRegistryHold, 403, signature.AccessDenied, "Versions in buckets with object lock cannot be deleted after a metadata restore, until an operator runs partctl registry release"},
 	{metadata.ErrQuotaExceeded, 403, "QuotaExceeded", "The quota of the bucket or its owner is exceeded. Delete objects or old versions, or ask the operator to raise the quota."},
 	{errCORSForbidden, 403, "", "CORSResponse: This CORS request is not allowed."},

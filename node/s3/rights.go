@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/replica"
 )
 
 // authorise checks the permissions of the route. Forms, copy sources and the keys of a batch
@@ -22,6 +23,10 @@ func (c *call) authorise(context.Context) error {
 		return dialect.Checker(c.check).CreateBucket(c, c.need(), c.addr.bucket)
 	case object.ListObjects, object.ListVersions:
 		key = c.query["prefix"]
+	case object.ManageBucket:
+		if c.route.params == replica.Parameter {
+			key = c.query[replica.KeyParameter]
+		}
 	}
 	return c.check(c, c.need(), c.bucket, key)
 }

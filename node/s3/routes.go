@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/replica"
 )
 
 // route is one way to reach one operation.
@@ -82,6 +83,8 @@ var routes = []route{
 	{"GetBucketPolicyStatus", bucketLevel, "GET", "policyStatus", "", object.ManageBucket, policy.S3(policy.S3GetBucketPolicyStatus), (*call).getPolicyStatus},
 	{"GetObjectLockConfiguration", bucketLevel, "GET", "object-lock", "", object.ManageBucket, policy.S3(policy.S3GetBucketObjectLockConfiguration), (*call).getLockConfiguration},
 	{"PutObjectLockConfiguration", bucketLevel, "PUT", "object-lock", "", object.ManageBucket, policy.S3(policy.S3PutBucketObjectLockConfiguration), (*call).putLockConfiguration},
+	{"ListReplica", bucketLevel, "GET", replica.Parameter, "", object.ManageBucket, policy.S3(policy.S3ReplicateObject), (*call).serveReplica},
+	{"WriteReplica", bucketLevel, "POST", replica.Parameter, "", object.ManageBucket, policy.S3(policy.S3ReplicateObject), (*call).serveReplica},
 	{"CreateSession", bucketLevel, "GET", "session", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"BucketAnalytics", bucketLevel, "", "analytics inventory metrics intelligent-tiering abac", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"BucketMetadata", bucketLevel, "", "metadataAnnotationTable metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
@@ -124,7 +127,7 @@ var routes = []route{
 var subResources = strings.Fields(`abac accelerate acl analytics annotation attributes cors delete encryption
 	intelligent-tiering inventory legal-hold lifecycle list-type location logging metadataAnnotationTable
 	metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable metrics notification object-lock
-	ownershipControls partNumber policy policyStatus publicAccessBlock renameObject replication requestPayment
+	ownershipControls partNumber partstore-replica policy policyStatus publicAccessBlock renameObject replication requestPayment
 	restore retention select select-type session tagging torrent uploadId uploads versioning versions website`)
 
 // dispatch finds the route of a request. What S3 has under another method, or not at

@@ -60,6 +60,17 @@ func (b *Bucket) codeTail(c *codec.Coder) {
 
 func bucketKey(name string) []byte { return rowKey(rowBucket, []byte(name)) }
 
+// ReadOnly returns why clients may not change the objects of the bucket at present, or nil.
+func (b Bucket) ReadOnly() error {
+	switch {
+	case b.Replica:
+		return ErrReplicaBucket
+	case b.FeedFull:
+		return ErrFeedFull
+	}
+	return nil
+}
+
 // Closed returns why the objects of the bucket can be neither read nor written at present, or nil.
 func (b Bucket) Closed() error {
 	switch {
@@ -129,15 +140,23 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 		if refused(r, err) {
 			return r, err
 		}
-		// A key with noncurrent versions also has a current object or marker.
-		for _, prefix := range [][]byte{objectsPrefix(x.Name), markersPrefix(x.Name), listingsPrefix(x.Name)} {
-			if none, err := empty(m.batch, prefix); err != nil || !none {
-				return refuse(ErrBucketNotEmpty), err
-			}
+		if none, err := m.bucketIsEmpty(x.Name); err != nil || !none {
+			return refuse(ErrBucketNotEmpty), err
 		}
 		return Result{}, errors.Join(b.orphanFeed(), m.forgetSettings(x.Name),
 			m.delete(restoreKey(x.Name)), m.delete(migrationKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
 	})
+}
+
+// bucketIsEmpty reports whether a bucket has no versions, delete markers or open uploads.
+func (m *Machine) bucketIsEmpty(name string) (bool, error) {
+	// A key with noncurrent versions also has a current object or marker.
+	for _, prefix := range [][]byte{objectsPrefix(name), markersPrefix(name), listingsPrefix(name)} {
+		if none, err := empty(m.batch, prefix); err != nil || !none {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // CreateBucket makes a bucket with all its settings in one step. ObjectLock also enables versioning.

@@ -128,6 +128,9 @@ const (
 
 	kindSplitGroups commandKind = 116
 
+	kindSetReplica   commandKind = 140
+	kindWriteReplica commandKind = 141
+
 	kindRecordAudit commandKind = 118
 	kindRecount     commandKind = 119
 )
@@ -201,6 +204,9 @@ var kinds = [256]struct {
 	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
 
 	kindSplitGroups: {empty: func() Command { return &splitGroups{} }, since: Version7, mends: true},
+
+	kindSetReplica:   {empty: func() Command { return &setReplica{} }, since: Version7, mends: true},
+	kindWriteReplica: {empty: func() Command { return &writeReplica{} }, since: Version7, grows: true},
 
 	kindSetUserQuota: {empty: func() Command { return &setUserQuota{} }, since: Version7, mends: true},
 

@@ -203,10 +203,8 @@ func (x *startMigration) start(m *Machine) (Result, error) {
 	case b.Restoring:
 		return refuse(ErrBucketRestoring), nil
 	}
-	for _, prefix := range [][]byte{objectsPrefix(b.Name), markersPrefix(b.Name), listingsPrefix(b.Name)} {
-		if none, err := empty(m.batch, prefix); err != nil || !none {
-			return refuse(ErrBucketNotEmpty), err
-		}
+	if none, err := m.bucketIsEmpty(b.Name); err != nil || !none {
+		return refuse(ErrBucketNotEmpty), err
 	}
 	change := BucketChange{Versioning: x.Versioning, EnableLock: x.ObjectLock}
 	if b.ObjectLock {

@@ -101,8 +101,8 @@ func (q *RestoreRequest) refusal(b *Bucket, u *usageRow, now time.Time) error {
 		return ErrBucketRestoring
 	case b.Migrating:
 		return ErrMigrating
-	case b.FeedFull: // the steps of a running restore go on, because it keeps the bucket closed
-		return ErrFeedFull
+	case b.ReadOnly() != nil: // the steps of a running restore go on, because it keeps the bucket closed
+		return b.ReadOnly()
 	case b.Versioning != VersioningEnabled:
 		return ErrBucketState
 	case !q.To.Before(restoreStamp(u, now)):

@@ -57,6 +57,11 @@ var resultErrors = []struct {
 	{38, ErrDomainTaken},
 	{39, ErrTooManyDomains},
 
+	{160, ErrReplicaBucket},
+	{161, ErrNotReplica},
+	{162, ErrOtherSource},
+	{163, ErrReplicaDiverged},
+
 	{48, ErrDutyChanged},
 	{49, ErrSlotChanged},
 	{50, ErrSlotsMoved},

@@ -135,8 +135,8 @@ func (x *createUpload) create(m *Machine) (Result, error) {
 	if b.Indexing {
 		return refuse(ErrBucketIndexing), nil
 	}
-	if b.FeedFull { // an abort is always accepted, and adds an entry
-		return refuse(ErrFeedFull), nil
+	if why := b.ReadOnly(); why != nil { // an abort is always accepted, and adds a feed entry
+		return refuse(why), nil
 	}
 	row := uploadRow{Upload: x.Upload}
 	if r := b.acceptLock(&row.Lock); r.Code != codeOK { // Complete keeps it, even if its date has passed by then

@@ -94,8 +94,8 @@ func (m *Machine) openBucket(name string) (*bucketState, Result, error) {
 // writableBucket is availableBucket for a command that changes objects.
 func (m *Machine) writableBucket(name string) (*bucketState, Result, error) {
 	b, r, err := m.availableBucket(name)
-	if !refused(r, err) && b.FeedFull {
-		return nil, refuse(ErrFeedFull), nil
+	if !refused(r, err) && b.ReadOnly() != nil {
+		return nil, refuse(b.ReadOnly()), nil
 	}
 	return b, r, err
 }

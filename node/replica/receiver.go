@@ -1,0 +1,264 @@
+package replica
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
+)
+
+// Registry is the part of the registry that a Receiver uses.
+type Registry interface {
+	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
+	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
+	WriteReplica(ctx context.Context, w metadata.ReplicaWrite) error
+}
+
+// Receiver is the replica's end of the protocol.
+type Receiver struct {
+	Registry Registry
+	Objects  *object.Service
+}
+
+// Request is a request of the protocol that has been authorized for its bucket and key.
+type Request struct {
+	Method  string
+	Bucket  string
+	Query   map[string]string
+	Header  http.Header
+	Payload func() (object.Payload, error)
+	Bypass  bool // the caller may bypass governance retention
+}
+
+// exchange is one request and its response.
+type exchange struct {
+	Receiver
+	Request
+	w      http.ResponseWriter
+	key    string
+	source metadata.FeedID
+}
+
+var operations = map[[2]string]func(*exchange, context.Context) error{
+	{http.MethodGet, opList}: (*exchange).list, {http.MethodGet, opVersions}: (*exchange).versions,
+	{http.MethodPost, opPut}: (*exchange).put, {http.MethodPost, opUpdate}: (*exchange).update, {http.MethodPost, OpDelete}: (*exchange).delete,
+	{http.MethodPost, opBegin}: (*exchange).begin, {http.MethodPost, opPart}: (*exchange).part, {http.MethodPost, opAbort}: (*exchange).abort,
+}
+
+// Serve answers a request. Its errors are those of the object service, for the caller to report.
+func (r Receiver) Serve(ctx context.Context, w http.ResponseWriter, req Request) error {
+	b, err := r.Registry.Bucket(ctx, req.Bucket)
+	if err != nil {
+		return err
+	}
+	if b.Replica {
+		w.Header().Set(modeHeader, "1")
+	}
+	if req.Query[Parameter] == opProbe {
+		w.WriteHeader(http.StatusOK)
+		return nil
+	}
+	source, err := strconv.ParseUint(req.Query["source"], 16, 64)
+	serve := operations[[2]string{req.Method, req.Query[Parameter]}]
+	if err != nil || serve == nil {
+		return object.Refuse(object.ErrInvalid, "This is not a replication request that this release knows")
+	}
+	x := &exchange{r, req, w, req.Query[KeyParameter], metadata.FeedID(source)}
+	if err = b.AcceptsReplication(x.source); err == nil {
+		err = serve(x, ctx)
+	}
+	return explain(err)
+}
+
+// explain gives refusals the text that the source's operator sees in "partctl feed status".
+func explain(err error) error {
+	switch {
+	case errors.Is(err, metadata.ErrNotReplica):
+		return object.Refuse(object.ErrDenied, "The bucket is not a replica, or has been promoted")
+	case errors.Is(err, metadata.ErrOtherSource):
+		return object.Refuse(object.ErrDenied, "The bucket is the replica of another source bucket; use a new, empty replica")
+	case errors.Is(err, metadata.ErrReplicaDiverged):
+		return object.Refuse(object.ErrInvalid, "The replica has a version that the source has lost; enable DeleteReplication to replace it")
+	case errors.Is(err, metadata.ErrLockNotEnabled):
+		return object.Refuse(object.ErrInvalid, "The version is locked, but the replica has no object lock; enable it with partctl bucket set")
+	case errors.Is(err, metadata.ErrInvalid):
+		return object.Refuse(object.ErrInvalid, "The description of the version is not valid")
+	}
+	return err
+}
+
+func (x *exchange) list(ctx context.Context) error {
+	page, err := x.Objects.ListVersions(ctx, x.Bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Marker: x.Query["after"], Limit: pageSize}})
+	if err != nil {
+		return err
+	}
+	lines := bufio.NewWriter(x.w)
+	for i := range page.Versions {
+		fmt.Fprintln(lines, entryOf(&page.Versions[i].Object).encode())
+	}
+	if page.NextKey != "" {
+		return endList(lines, endOfPage)
+	}
+	return endList(lines, endOfList)
+}
+
+func (x *exchange) versions(ctx context.Context) error {
+	lines := bufio.NewWriter(x.w)
+	err := eachVersion(ctx, x.Objects, x.Bucket, x.key, func(v *metadata.ListedVersion) error {
+		_, err := fmt.Fprintln(lines, entryOf(&v.Object).encode())
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return endList(lines, endOfList)
+}
+
+func endList(lines *bufio.Writer, last string) error {
+	_, _ = io.WriteString(lines, last+"\n") // Flush reports the error
+	return lines.Flush()
+}
+
+// described returns the version that the request describes.
+func (x *exchange) described() (version, error) {
+	v, err := parseVersion(x.Header.Get(versionHeader))
+	if err == nil && object.Attributes(v.Headers).Encrypted() {
+		err = errors.New("it is encrypted with SSE-C")
+	}
+	if err != nil {
+		return v, object.Refuse(object.ErrInvalid, "The description of the version is not valid: %v", err)
+	}
+	v.Bucket, v.Key = x.Bucket, x.key
+	return v, nil
+}
+
+// prepare returns the write for a version, if the replica still has what the sender saw.
+func (x *exchange) prepare(ctx context.Context, op metadata.ReplicaOp, v *version) (metadata.ReplicaWrite, error) {
+	w := metadata.ReplicaWrite{Op: op, Source: x.source, Version: v.Object, Bypass: x.Bypass, Superseded: v.Superseded, Versioning: v.Versioning}
+	var has entry
+	switch o, err := x.Registry.ObjectVersion(ctx, x.Bucket, x.key, v.Version()); {
+	case err == nil:
+		has, w.Seen = entryOf(&o), &o
+	case !errors.Is(err, metadata.ErrVersionNotFound) && !errors.Is(err, metadata.ErrInvalidVersionID):
+		return w, err
+	}
+	if has.digest() != x.Query["was"] {
+		return w, metadata.ErrObjectChanged
+	}
+	return w, nil
+}
+
+func (x *exchange) put(ctx context.Context) error {
+	v, err := x.described()
+	if err != nil {
+		return err
+	}
+	w, err := x.prepare(ctx, metadata.ReplicaPut, &v)
+	if err != nil {
+		return err
+	}
+	adopt := func(c metadata.Content) error {
+		w.Content = &c
+		return x.Registry.WriteReplica(ctx, w)
+	}
+	switch {
+	case v.DeleteMarker:
+		return x.done(x.Registry.WriteReplica(ctx, w))
+	case x.Query["upload"] != "":
+		u, err := x.upload(ctx)
+		if err != nil {
+			return err
+		}
+		parts, _ := strconv.Atoi(x.Query["parts"]) // the registry refuses a wrong number
+		return x.done(adopt(metadata.Content{ID: u.ID, Parts: max(1, parts)}))
+	}
+	p, err := x.Payload()
+	if err != nil {
+		return err
+	}
+	return x.done(x.Objects.PutContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt}, p, adopt))
+}
+
+func (x *exchange) update(ctx context.Context) error {
+	v, err := x.described()
+	if err != nil {
+		return err
+	}
+	return x.write(ctx, metadata.ReplicaUpdate, &v)
+}
+
+func (x *exchange) delete(ctx context.Context) error {
+	return x.write(ctx, metadata.ReplicaDelete, &version{Object: metadata.Object{Bucket: x.Bucket, Key: x.key, VersionID: metadata.VersionID(x.Query["id"])}})
+}
+
+func (x *exchange) write(ctx context.Context, op metadata.ReplicaOp, v *version) error {
+	w, err := x.prepare(ctx, op, v)
+	if err != nil {
+		return err
+	}
+	return x.done(x.Registry.WriteReplica(ctx, w))
+}
+
+func (x *exchange) begin(ctx context.Context) error {
+	v, err := x.described()
+	if err != nil {
+		return err
+	}
+	if b, err := x.Registry.Bucket(ctx, x.Bucket); err != nil || v.Lock != (metadata.Lock{}) && !b.ObjectLock {
+		return cmp.Or(err, metadata.ErrLockNotEnabled) // before the transfer, which would be in vain
+	}
+	u, err := x.Objects.BeginContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt})
+	if err == nil {
+		x.w.Header().Set(uploadHeader, u.ID.String())
+	}
+	return x.done(err)
+}
+
+// upload returns the hidden upload that the request names.
+func (x *exchange) upload(ctx context.Context) (metadata.Upload, error) {
+	id, err := layout.ParseUploadID(x.Query["upload"])
+	if err != nil {
+		return metadata.Upload{}, metadata.ErrUploadNotFound
+	}
+	return x.Objects.FindContent(ctx, x.Bucket, x.key, id)
+}
+
+func (x *exchange) part(ctx context.Context) error {
+	number, err := strconv.Atoi(x.Query["part"])
+	if err != nil || number < int(layout.MinPartNumber) || number > int(layout.MaxPartNumber) {
+		return object.Refuse(object.ErrInvalid, "The part number must be from %d to %d", layout.MinPartNumber, layout.MaxPartNumber)
+	}
+	u, err := x.upload(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := x.Payload()
+	if err == nil {
+		_, err = x.Objects.PutContentPart(ctx, u, layout.PartNumber(number), p)
+	}
+	return x.done(err)
+}
+
+func (x *exchange) abort(ctx context.Context) error {
+	u, err := x.upload(ctx)
+	if err != nil {
+		return err
+	}
+	return x.done(x.Objects.Abort(ctx, u.UploadRef))
+}
+
+// done answers a request that has succeeded.
+func (x *exchange) done(err error) error {
+	if err == nil {
+		x.w.WriteHeader(http.StatusOK)
+	}
+	return err
+}

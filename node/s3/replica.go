@@ -1,0 +1,31 @@
+package s3
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/replica"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+// serveReplica serves the requests with which another cluster writes to a bucket in replica mode.
+func (c *call) serveReplica(ctx context.Context) error {
+	registry, ok := c.Registry.(replica.Registry)
+	if !ok {
+		return signature.NotImplemented
+	}
+	key := c.query[replica.KeyParameter]
+	if c.caller == nil {
+		return object.ErrDenied
+	}
+	if c.query[replica.Parameter] == replica.OpDelete {
+		if err := c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key); err != nil {
+			return err
+		}
+	}
+	return replica.Receiver{Registry: registry, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
+		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: c.payload,
+		Bypass: c.check(c, object.BypassNeed, c.bucket, key) == nil,
+	})
+}
