@@ -142,6 +142,8 @@ var owner = map[string][]string{
 	"golang.org/x/text":                       {"node/qingstor", "internal/textfile"},
 	"github.com/pires/go-proxyproto":          {"node/front"},
 	"golang.org/x/crypto/x509roots/fallback":  {"internal/authorities"},
+	"github.com/nats-io/nats.go":              {"node/target"},
+	"github.com/twmb/franz-go":                {"node/target"},
 	"github.com/coreos/go-oidc/v3":            {"node/oidc"},
 	"github.com/go-jose/go-jose/v4":           {"node/oidc"},
 	"golang.org/x/image":                      {"node/qingstor/picture"},

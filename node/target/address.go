@@ -38,6 +38,8 @@ func parseURL(text, example string, schemes ...string) (u *url.URL, c credential
 		return nil, c, invalid("the URL must start with %s://", strings.Join(schemes, ":// or "))
 	case strings.Contains(text, "#"):
 		return nil, c, invalid("the URL cannot have a fragment; write # as %%23")
+	case u.User == nil && u.Port() != "" && strings.Contains(u.EscapedPath(), "@"): // it may be USER:123/PASSWORD@HOST
+		return nil, c, invalid("the URL is ambiguous: write @ in a path as %%40, and / in a password as %%2F")
 	}
 	if port, err := strconv.ParseUint(cmp.Or(u.Port(), "1"), 10, 16); err != nil || port == 0 {
 		return nil, c, invalid("the port in the URL must be between 1 and 65535")
@@ -70,6 +72,9 @@ type brokers struct {
 const (
 	tlsScheme  = "tls"
 	maxBrokers = 64
+
+	maxBrokerResponse = 4 << 20
+	connectTimeout    = sendTimeout / 3 // leaves time to try other servers
 )
 
 var defaultPorts = map[metadata.TargetType]string{metadata.TargetNATS: "4222", metadata.TargetKafka: "9092"}
@@ -108,7 +113,7 @@ func (b brokers) dial(ctx context.Context, address string) (net.Conn, error) {
 	if !slices.Contains(b.addresses, strings.ToLower(address)) {
 		return nil, fmt.Errorf("the server advertises %.260q, which is not in the target's URL; add it if you trust it", address)
 	}
-	return (&net.Dialer{Timeout: sendTimeout / 3}).DialContext(ctx, "tcp", address) // leave time to try others
+	return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", address)
 }
 
 // rootCAs returns the CAs that a target trusts. It accepts only certificates, because the text is

@@ -218,6 +218,10 @@ func (d *Directory) newClient(t metadata.Target) (*client, error) {
 	switch t.Type {
 	case metadata.TargetWebhook:
 		c.sender = newWebhook(t, secrets, roots)
+	case metadata.TargetNATS:
+		c.sender, err = newNATS(t, secrets, roots)
+	case metadata.TargetKafka:
+		c.sender, err = newKafka(t, secrets, roots)
 	case metadata.TargetS3:
 		c.s3, err = remote.New(remote.Config{
 			Endpoint: t.URL, Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Secret: secrets.Secret,

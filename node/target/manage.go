@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/remote"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // Add creates a target. It does not contact it.
@@ -33,11 +33,8 @@ func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetTy
 func (d *Directory) Update(ctx context.Context, name string, s Settings) (metadata.Target, error) {
 	return d.change(ctx, name, func(t *metadata.Target) error {
 		c, err := d.open(*t)
-		if errors.Is(err, sealing.ErrNoKey) && s.URL != nil && s.Secret != nil {
-			err = nil // the way to replace credentials whose key is lost
-		}
-		if err != nil {
-			return err
+		if err != nil && (s.URL == nil || s.Secret == nil) { // both together replace all that was encrypted
+			return fmt.Errorf("%w; if the key is lost, give the URL and the secret again", err)
 		}
 		was := c
 		if err = s.apply(t, &c); err == nil && (c != was || s.Secret != nil) {

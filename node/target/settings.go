@@ -156,7 +156,7 @@ func (s Settings) applyURL(t *metadata.Target, c *credentials) (err error) {
 	if err != nil || in.User == "" && in.Secret == "" {
 		return err
 	}
-	if s.Username != nil || s.Secret != nil {
+	if s.Username != nil && *s.Username != "" || s.Secret != nil && *s.Secret != "" {
 		return invalid("give the credentials either in the URL or separately, not both")
 	}
 	c.User, c.Secret = in.User, in.Secret
