@@ -30,6 +30,22 @@ func (o operator) Targets(ctx context.Context) (list []admin.Target, _ error) {
 // targetUse returns the buckets that use each target, from the local rows.
 func (o operator) targetUse() (map[string][]string, error) {
 	usedBy := map[string][]string{}
+	consumers, err := o.registry.Consumers()
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range consumers {
+		usedBy[c.Target] = append(usedBy[c.Target], c.Bucket)
+	}
+	migrations, err := o.registry.Migrations()
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range migrations {
+		if m.State != metadata.MigrationFinished {
+			usedBy[m.Target] = append(usedBy[m.Target], m.Bucket)
+		}
+	}
 	for name, buckets := range usedBy {
 		usedBy[name] = slices.Compact(slices.Sorted(slices.Values(buckets)))
 	}
