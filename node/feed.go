@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
 )
 
@@ -16,9 +18,17 @@ func (n *Node) runFeeds(ctx context.Context) error {
 		case <-time.After(startRetry):
 		}
 	}
-	return n.newFeedWorker(n.newNotifier(), n.newSyncer()).Run(ctx)
-}
-
-func (n *Node) newFeedWorker(notifier feed.Notifier, syncer feed.Syncer) *feed.Worker {
-	return &feed.Worker{Notifier: notifier, Syncer: syncer}
+	var budget hourlyQuota // clients cause these events, and must not push others out of the registry
+	w := &feed.Worker{
+		Registry: n.registry, Notifier: n.newNotifier(), Syncer: n.newSyncer(), Leads: n.Leading,
+		Limits:   feed.Limits{Bucket: int64(n.cfg.FeedBucketLimit), Total: int64(n.cfg.FeedTotalLimit)},
+		Interval: n.cfg.FeedInterval, ScanInterval: n.cfg.ReplicationScanInterval,
+		Now: n.clusterTime, Logger: n.log.With("component", "feed"),
+		Event: func(kind, reason string) {
+			if budget.take() {
+				n.tellEventAs(slog.LevelWarn, metadata.Event{Kind: kind, Reason: reason})
+			}
+		},
+	}
+	return w.Run(ctx)
 }

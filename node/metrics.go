@@ -59,7 +59,7 @@ func newMetrics(n *Node) *metrics {
 		ConstLabels: prometheus.Labels{"version": version.String(), "go": runtime.Version()},
 	})
 	build.Set(1)
-	m.registry.MustRegister(m.requests, m.duration, m.answer, m.refusals, bytes, build, findingGauge{n}, usageGauges{n},
+	m.registry.MustRegister(m.requests, m.duration, m.answer, m.refusals, bytes, build, findingGauge{n}, usageGauges{n}, feedGauges{n},
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.gauge("partstore_http_in_flight", "Client requests in progress.", func() float64 { return float64(n.requests.count()) })
 	m.counter("partstore_access_log_lost_total", "Access log lines dropped because they arrived faster than they could be written.", n.access.Lost)

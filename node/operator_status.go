@@ -133,6 +133,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	s.CountTolerance(view)
 	s.ExpiringKeys = o.expiringKeys()
 	s.Restores = o.runningRestores()
+	s.Feeds = o.feedHealth()
 	s.UnexpiredVersions = o.unexpiredVersions()
 	s.ClocksDiffer = o.clock.undecided()
 	s.Recovery = o.recovery(s, nodes)

@@ -73,7 +73,7 @@ var mayImport = map[string][]string{
 	"node/support":               {},
 	"node/control":               {"internal/fanout", "internal/layout", "internal/tick", "metadata"},
 	"node/repair":                {"internal/fanout", "internal/layout", "internal/tick", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
-	"node/feed":                  {"internal/tick", "metadata"},
+	"node/feed":                  {"internal/tick", "metadata", "node/target"},
 	"node/remote":                {"internal/authorities", "node/s3/signature"},
 	"node/replica":               {"internal/checksum", "internal/layout", "metadata", "node/feed", "node/object", "node/remote"},
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},

@@ -79,6 +79,12 @@ const (
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
 
+	ReasonFeedBlocked = "feed_blocked"
+	ReasonFeedLost    = "feed_lost"
+	ReasonFeedPaused  = "feed_paused"
+	ReasonFeedLag     = "feed_lag"
+	ReasonFeedFilling = "feed_filling"
+
 	ReasonBucketRestoring      = "bucket_restoring"
 	ReasonBucketRestoreStalled = "bucket_restore_stalled"
 )
@@ -232,6 +238,16 @@ var findings = []finding{
 		found: func(s *Status) string { return s.restoring(true) },
 	},
 	{
+		code: ReasonFeedBlocked, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "the change feed of a bucket is full, and a notification target with `--on-full block` has not accepted its changes",
+		risk:  "writes and deletes in this bucket get 503 until the backlog shrinks. Reads continue",
+		do:    "repair the receiver; `partctl feed status` shows its last error. To accept writes now and lose the oldest notifications, run `partctl target update NAME --on-full drop`",
+		found: func(s *Status) string {
+			return s.Feeds.Blocking.message("writes are refused until notifications are delivered")
+		},
+		cure: showFeeds,
+	},
+	{
 		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
 		means: "nodes have different registry contents at the same log index. A node that differs from the majority stops using its copy automatically",
 		risk:  "nodes may give different responses to the same request",
@@ -247,6 +263,16 @@ var findings = []finding{
 		do:    "if the message names an index row, run `partctl registry reindex`; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and [follow these steps](background-work.md#if-the-audit-fails)",
 		found: func(s *Status) string { return s.Audit.failure() },
 		cure:  func(s *Status) [][]string { return s.Audit.cure() },
+	},
+	{
+		code: ReasonFeedLost, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "notifications were dropped, because a [change feed](change-feed.md#limits) was full or the receiver kept rejecting them",
+		risk:  "applications never learn of these changes. The objects are not affected",
+		do:    "repair the receiver, and have its owner catch up from a listing of the bucket. Then clear this finding with `partctl feed acknowledge`",
+		found: func(s *Status) string {
+			return s.Feeds.Lost.message(count(int(s.Feeds.LostNotifications), "notification") + " lost")
+		},
+		cure: func(*Status) [][]string { return append(showFeeds(nil), []string{"partctl", "feed", "acknowledge"}) },
 	},
 	{
 		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -447,6 +473,30 @@ var findings = []finding{
 		},
 		nodes: func(s *Status) []NodeRef { return s.Unhealed },
 		cure:  func(*Status) [][]string { return commands("partctl", "repair", "status") },
+	},
+	{
+		code: ReasonFeedPaused, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		means: "notifications and replication are paused, because the registry was restored or recovered",
+		risk:  "new changes are not delivered, and the change feeds fill up",
+		do:    "copy back from the replication destinations what the backup lacks, then [resume delivery](change-feed.md#after-a-registry-restore) with `partctl feed resume`",
+		found: func(s *Status) string { return s.Feeds.Paused.message("delivery is paused after a registry restore") },
+		cure:  showFeeds,
+	},
+	{
+		code: ReasonFeedFilling, health: HealthOK, severity: SeverityWarning, patience: 5 * time.Minute,
+		means: "undelivered changes take more than half of `feed_bucket_limit` or `feed_total_limit`",
+		risk:  "at the limit, notifications are dropped or writes are refused, and replication needs a full scan",
+		do:    "repair the target that `partctl feed status` shows as behind, or [raise the limit](change-feed.md#limits)",
+		found: func(s *Status) string { return s.Feeds.filling() },
+		cure:  showFeeds,
+	},
+	{
+		code: ReasonFeedLag, health: HealthOK, severity: SeverityWarning, patience: 5 * time.Minute,
+		means: "a change has waited more than 15 minutes for its notification or replication. This is expected during the first copy of a large bucket",
+		risk:  "applications react late, and the replication destination lacks recent changes",
+		do:    "read the last error in `partctl feed status`, and check the target with `partctl target test NAME`. `partctl feed failures BUCKET` lists the keys that replication cannot copy",
+		found: func(s *Status) string { return s.Feeds.Lagging.message("changes have waited for more than 15 minutes") },
+		cure:  showFeeds,
 	},
 	{
 		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, patience: 12 * time.Hour,

@@ -89,6 +89,9 @@ type Config struct {
 	// Targets serves the routes for targets. Default: there are no such routes.
 	Targets TargetService
 
+	// Feeds serves the routes for change feeds. Default: there are no such routes.
+	Feeds FeedService
+
 	// Quotas serves the routes for quotas. Default: there are no such routes.
 	Quotas QuotaService
 
@@ -102,7 +105,7 @@ type Config struct {
 // NewHandler returns the API of a node.
 func NewHandler(cfg Config) http.Handler {
 	h := &handler{
-		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, starting: cfg.Starting, record: cfg.Record,
+		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, feeds: cfg.Feeds, starting: cfg.Starting, record: cfg.Record,
 		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
 		versioning: cfg.Versioning, replicas: cfg.Replicas, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
@@ -129,6 +132,7 @@ type handler struct {
 	unusable func() *Status
 	holds    HoldService
 	index    IndexService
+	feeds    FeedService
 	record   func(ctx context.Context, kind, reason string)
 	warned   sync.Once
 	last     lastOverview

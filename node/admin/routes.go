@@ -123,6 +123,11 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/bucket/restore":       h.changes(h.restores(withBody(h.beginRestore)), metadata.EventBucketRestore, "restore bucket"),
 		"POST /v1/bucket/restore/abort": h.changes(h.restores(h.abortRestore), metadata.EventBucketRestore, "abort restore", "bucket"),
 
+		"GET /v1/feed":              h.shows(h.needsFeeds(h.feedStatus)),
+		"GET /v1/feed/failures":     h.reveals(h.needsFeeds(h.feedFailures)),
+		"POST /v1/feed/resume":      h.changes(h.needsFeeds(h.resumeFeed), settings, "resume change feeds", "bucket"),
+		"POST /v1/feed/acknowledge": h.changes(h.needsFeeds(h.acknowledgeLost), settings, "acknowledge lost notifications", "bucket"),
+
 		"GET /v1/quotas":   h.shows(h.listQuotas),
 		"POST /v1/quota":   h.changes(h.setQuota, settings, "set quota", "bucket", "user", "bytes", "objects"),
 		"DELETE /v1/quota": h.changes(h.removeQuota, settings, "remove quota", "bucket", "user"),

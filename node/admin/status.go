@@ -92,6 +92,8 @@ type Status struct {
 
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`
 
+	Feeds FeedHealth `json:"change_feeds,omitzero"`
+
 	// Restores are the bucket restores that have not ended.
 	Restores []RunningRestore `json:"bucket_restores,omitempty"`
 

@@ -8,10 +8,21 @@ import (
 	"errors"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/target"
 )
 
-// ErrRejected marks an error of a Notifier that is about one message and not about the receiver.
-var ErrRejected = errors.New("the receiver rejected the message")
+// ErrRejected marks an error that is about one message or key, while the receiver works.
+var ErrRejected = target.ErrRejected
+
+// ErrSkipped is what Sync returns if it had nothing to do and did not contact the destination. It
+// is not a failure, but unlike a success it does not end a back-off.
+var ErrSkipped = errors.New("no rule applies to the key")
+
+// Kinds of operator events.
+const (
+	EventBlocked  = "feed-blocked"  // a full feed closes its bucket to writes, or reopens it
+	EventRejected = "feed-rejected" // notifications that the receiver kept rejecting were dropped
+)
 
 // Notifier delivers notifications. It is never called twice at once for one key of a consumer.
 type Notifier interface {

@@ -1,15 +1,144 @@
 package feed
 
-import "context"
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
 
-// Worker runs all consumers while its node is the leader.
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+)
+
+// Limits of one consumer.
+const (
+	parallel      = 16     // calls at once
+	readPage      = 256    // entries
+	maxWindow     = 10_000 // changes in memory, apart from those set aside
+	maxRetries    = 10_000 // Retry rows
+	maxRejections = 10     // of one notification, before it may be given up
+)
+
+// maxLoaded limits the changes that all consumers hold in memory. Each may always hold one page.
+const maxLoaded = 200_000
+
+// Delays, in units of Worker.Interval.
+const (
+	maxBackOff   = 60
+	longTransfer = 10 // after which a running Sync gets a Retry row
+	trimEvery    = 60
+)
+
+// Registry is the part of the registry that a Worker uses.
+type Registry interface {
+	FeedSignal() <-chan struct{}
+	FeedStatus() ([]metadata.ConsumerStatus, error)
+	FeedEntries(ctx context.Context, id metadata.ConsumerID, after uint64, limit int) ([]metadata.FeedEntry, error)
+	Retries(id metadata.ConsumerID, after string, limit int) ([]metadata.Retry, error)
+	Advance(ctx context.Context, a metadata.Advance) error
+	TrimFeed(ctx context.Context, bucket string, id metadata.FeedID, keepBytes int64, notAfter uint64) error
+	SetFeedFull(ctx context.Context, bucket string, full bool) error
+	RecentTarget(ctx context.Context, name string) (metadata.Target, error)
+}
+
+// Worker runs all consumers while its node is the leader. If two nodes believe that they lead, a
+// change may be delivered twice, but none is skipped. All fields are required.
 type Worker struct {
+	Registry Registry
 	Notifier Notifier
 	Syncer   Syncer
+	Leads    func() bool
+	Limits   Limits
+
+	// Interval is how often a consumer stores its progress and the limits are checked. It is also the
+	// first back-off.
+	Interval time.Duration
+
+	// ScanInterval is the time from the end of a replication scan to the start of the next.
+	ScanInterval time.Duration
+
+	Now    func() time.Time          // the cluster's time
+	Event  func(kind, reason string) // records an operator event, and must not block
+	Logger *slog.Logger
+
+	loaded atomic.Int64 // changes in all windows
 }
 
 // Run works until ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
-	<-ctx.Done()
+	for ctx.Err() == nil {
+		if w.Leads() {
+			w.lead(ctx)
+		}
+		sleep(ctx, tick.Left(w.Interval))
+	}
 	return nil
+}
+
+// lead returns when this node no longer leads and all calls have ended. It reads rows only after
+// the registry has signalled a change.
+func (w *Worker) lead(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	var latest atomic.Pointer[[]metadata.ConsumerStatus]
+	wg.Go(func() { (&keeper{Worker: w}).run(ctx, &latest) })
+
+	consumers := map[consumerKey]*consumer{}
+	for changed := true; ctx.Err() == nil && w.Leads(); {
+		if changed {
+			began := time.Now()
+			if all, err := w.Registry.FeedStatus(); err == nil { // else the node reports its registry
+				changed = false
+				latest.Store(&all)
+				consumers = w.distribute(ctx, &wg, consumers, all)
+			}
+			// However fast clients write, this loop takes at most 5% of a core.
+			sleep(ctx, min(max(w.Interval/20, 20*time.Since(began)), w.Interval))
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.EndOf(w.Interval):
+		case <-w.Registry.FeedSignal():
+			changed = true
+		}
+	}
+}
+
+// consumerKey includes the kind, because a target's name can be used again for another type.
+type consumerKey struct {
+	metadata.ConsumerID
+	kind metadata.ConsumerKind
+}
+
+// distribute gives each consumer its status. It starts new consumers and stops removed ones.
+func (w *Worker) distribute(ctx context.Context, wg *sync.WaitGroup, old map[consumerKey]*consumer, all []metadata.ConsumerStatus) map[consumerKey]*consumer {
+	current := make(map[consumerKey]*consumer, len(all))
+	for _, s := range all {
+		id := consumerKey{s.ConsumerID, s.Kind}
+		c := old[id]
+		if c == nil {
+			ctx, stop := context.WithCancel(ctx)
+			c = newConsumer(w, s, stop)
+			wg.Go(func() { c.run(ctx) })
+		}
+		c.offer(s)
+		current[id] = c
+	}
+	for id, c := range old {
+		if current[id] == nil {
+			c.stop()
+		}
+	}
+	return current
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
 }

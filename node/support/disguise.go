@@ -26,7 +26,7 @@ var (
 	// The end of a text may be cut off.
 	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*(?:"|\\?$)`)
 	// The label with the name of a bucket or user.
-	nameLabel = regexp.MustCompile(`(?m)^(partstore_quota_\w+\{(?:\w+="\w*",)*name=|partstore_bucket_\w+\{bucket=)("(?:[^"\\]|\\.)*")`)
+	nameLabel = regexp.MustCompile(`(?m)^(partstore_quota_\w+\{(?:\w+="\w*",)*name=|partstore_(?:bucket|feed)_\w+\{bucket=)("(?:[^"\\]|\\.)*")`)
 )
 
 // JSON returns documents without names, and else as they were. A nil disguise keeps the names.

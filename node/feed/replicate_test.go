@@ -1,0 +1,157 @@
+package feed
+
+import (
+	"context"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+func (f *fixture) wantReplicated() {
+	f.Helper()
+	if !maps.Equal(f.source, f.replica) {
+		f.Fatalf("the replica differs: it has %d of %d keys", len(f.replica), len(f.source))
+	}
+	f.wantDrained()
+}
+
+func TestReplicationConvergesUnderFaults(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		f.put(numbered("old", 250)...)
+		f.receive(flaky)
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		for round := range 20 {
+			f.put(numbered("k", 30-round)...)
+			if f.pass(700 * time.Millisecond); round%6 == 5 {
+				f.changeLeader()
+			}
+		}
+		f.pass(15 * time.Minute)
+		f.wantReplicated()
+	})
+}
+
+func TestFailingKeysAreSetAsideAndSurviveTheLeader(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.pass(2 * time.Second)
+		f.receive(failKeys("bad", ErrRejected))
+		began := time.Now()
+		f.put(numbered("bad", metadata.MaxAdvanceKeys+50)...)
+		f.put("good")
+		f.pass(5 * time.Second)
+		s := f.status(bucket, hook)
+		if s.BacklogEntries > 0 || s.Failed != metadata.MaxAdvanceKeys+50 || !s.Oldest.Equal(began) || f.replica["good"] != 1 {
+			f.Fatalf("status: %+v", s)
+		}
+		f.put("bad0000")
+		f.pass(2 * time.Second)
+		f.changeLeader()
+		f.receive(nil)
+		f.pass(5 * time.Second)
+		f.wantReplicated()
+	})
+}
+
+func TestALongTransferReleasesTheCursor(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.pass(2 * time.Second)
+		f.receive(func(ctx context.Context, _, key string) error {
+			if key == "large" {
+				sleep(ctx, time.Minute)
+			}
+			return ctx.Err()
+		})
+		f.put("large", "small")
+		f.pass(20 * time.Second)
+		overwritten := time.Now()
+		f.put("large")
+		f.pass(5 * time.Second)
+		if s := f.status(bucket, hook); s.BacklogEntries > 0 || s.Retries != 1 || s.Failed > 0 {
+			f.Fatalf("during the transfer: %+v", s)
+		}
+		f.pass(time.Minute)
+		if s := f.status(bucket, hook); !s.Oldest.Equal(overwritten) {
+			f.Fatalf("the lag should start at the overwrite: %+v", s)
+		}
+		f.pass(time.Minute)
+		f.wantReplicated()
+	})
+}
+
+func TestOverflowFallsBackToAScan(t *testing.T) {
+	test(t, Limits{Bucket: 4 << 10, Total: 1 << 30}, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.pass(2 * time.Second)
+		f.leads.Store(false) // so that the changes are trimmed before they are read
+		f.pass(2 * time.Second)
+		f.down()
+		f.put(numbered("k", 600)...)
+		f.leads.Store(true)
+		f.pass(3 * time.Second)
+		if s := f.status(bucket, hook); s.FeedBytes > 4<<10 || !s.Scan.CatchUp || s.Oldest.IsZero() {
+			f.Fatalf("after the overflow: %+v", s)
+		}
+		f.changeLeader()
+		f.receive(nil)
+		f.pass(time.Minute)
+		f.wantReplicated()
+	})
+}
+
+func TestThePeriodicScanRepairsTheDestination(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.put("k")
+		f.pass(5 * time.Second)
+		f.locked(func() { clear(f.replica) })
+		f.changeLeader()
+		if f.pass(59 * time.Minute); f.compares != 1 {
+			f.Fatalf("%d scans before the interval has passed", f.compares)
+		}
+		f.pass(2 * time.Minute)
+		f.wantReplicated()
+	})
+}
+
+func TestPausedConsumersDeliverNothing(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.subscribe(bucket, metadata.ConsumerNotification, "events")
+		f.pass(2 * time.Second)
+		f.must(f.PauseFeeds(f.Context()))
+		f.put("k")
+		if f.pass(61 * time.Minute); f.attempts > 0 || f.compares > 1 {
+			f.Fatalf("%d attempts and %d scans", f.attempts, f.compares)
+		}
+		f.must(f.ResumeFeed(f.Context(), ""))
+		f.pass(3 * time.Second)
+		f.wantReplicated()
+		f.wantInOrder(1)
+	})
+}
+
+func TestReplicationWaitsForABucketRestore(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		const versioned = "versioned"
+		f.must(f.CreateBucket(f.Context(), metadata.Bucket{Name: versioned, Versioning: metadata.VersioningEnabled}))
+		f.must(f.tryPut(versioned, "k"))
+		f.leads.Store(false)
+		f.pass(2 * time.Second)
+		f.subscribe(versioned, metadata.ConsumerReplication, hook)
+		_, err := f.BeginRestore(f.Context(), metadata.RestoreRequest{Bucket: versioned, To: time.Now().Add(-time.Second)})
+		f.must(err)
+		f.leads.Store(true)
+		if f.pass(time.Minute); f.attempts+f.compares > 0 {
+			f.Fatal("a bucket was replicated during its restore")
+		}
+		_, err = f.AbortRestore(f.Context(), versioned)
+		f.must(err)
+		if f.pass(2 * time.Second); f.replica["k"] != 1 {
+			f.Fatal("replication did not continue")
+		}
+	})
+}

@@ -1,0 +1,111 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// scan is a replication consumer's comparison of both buckets. It takes one page at a time, and
+// moves on when each key of the page is synced or set aside.
+type scan struct {
+	metadata.Scan // may be ahead of the stored one
+
+	pages     chan page
+	restarts  int   // tells the pages of an abandoned scan apart
+	comparing bool  // a Compare is running
+	open      *page // its keys are in the window
+
+	failures int
+	due      time.Time
+	problem  string
+}
+
+// page is the result of a Compare.
+type page struct {
+	restarts int
+	keys     []string
+	after    string
+	done     bool
+	err      error
+}
+
+// restartScan adopts a scan that the registry has requested, as after an overflow or new rules.
+func (c *consumer) restartScan(stored metadata.Scan) {
+	c.scan.Scan, c.scan.open = stored, nil
+	c.scan.restarts++
+	clear(c.window.page)
+}
+
+// stepScan starts the next Compare if one is due, and otherwise returns when it will be.
+func (c *consumer) stepScan(ctx context.Context) (next time.Time) {
+	s := &c.scan
+	if !c.window.replicates || !c.stored.Deleted.IsZero() {
+		s.problem = ""
+		return next
+	}
+	c.finishPage()
+	if !s.Running {
+		now := c.Now()
+		if age := now.Sub(s.Finished); age.Abs() < c.ScanInterval { // it is negative if a clock was wrong
+			return time.Now().Add(c.ScanInterval - max(age, 0))
+		}
+		s.Scan = metadata.Scan{Running: true, Since: c.stored.Cursor, Began: now, Finished: s.Finished}
+	}
+	if s.comparing || s.open != nil || !c.hasRoom() {
+		return next
+	}
+	if time.Now().Before(s.due) {
+		return s.due
+	}
+	s.comparing = true
+	stored, p := c.stored, page{restarts: s.restarts}
+	if stored.Scan = s.Scan; !s.CatchUp {
+		stored.Scan.Since = stored.Cursor // the feed has delivered the rest meanwhile
+	}
+	c.calls.Go(func() {
+		p.keys, p.after, p.done, p.err = c.Syncer.Compare(ctx, stored)
+		if p.err == nil && !p.done && p.after <= stored.Scan.After {
+			p.err = errors.New("the listing does not advance")
+		}
+		s.pages <- p
+	})
+	return next
+}
+
+// takePage queues the keys that a Compare has found.
+func (c *consumer) takePage(p page) {
+	s := &c.scan
+	s.comparing, c.unsaved = false, true
+	if p.err != nil {
+		s.failures++
+		s.due, s.problem = time.Now().Add(backOff(c.Interval, s.failures)), "cannot compare the buckets: "+p.err.Error()
+		return
+	}
+	s.failures, s.problem = 0, ""
+	if p.restarts != s.restarts {
+		return
+	}
+	since := c.Now()
+	if s.CatchUp {
+		since = s.Began
+	}
+	for _, name := range p.keys {
+		c.window.add(change{FeedEntry: metadata.FeedEntry{Key: name, Time: since}, hold: noHold, scanned: true})
+	}
+	p.keys, s.open = nil, &p
+}
+
+// finishPage moves the scan past the open page if it waits for no key.
+func (c *consumer) finishPage() {
+	s := &c.scan
+	if s.open == nil || len(c.window.page) > 0 {
+		return
+	}
+	if s.After = s.open.after; s.open.done {
+		s.Scan = metadata.Scan{Finished: c.Now()}
+	}
+	s.open, c.unsaved = nil, true
+}

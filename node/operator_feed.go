@@ -1,0 +1,122 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// targetsTimeout keeps the status available while the targets cannot be read, as without a leader.
+const targetsTimeout = 200 * time.Millisecond
+
+// FeedStatus implements admin.FeedService.
+func (o operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
+	s := admin.FeedStatus{BucketLimitBytes: int64(o.cfg.FeedBucketLimit), TotalLimitBytes: int64(o.cfg.FeedTotalLimit)}
+	ctx, cancel := context.WithTimeout(ctx, targetsTimeout)
+	defer cancel()
+	all, err := o.registry.FeedStatus()
+	now, backlog := o.clusterTime(), int64(0)
+	for i, c := range all {
+		if i == 0 || c.Bucket != all[i-1].Bucket || c.Feed != all[i-1].Feed { // they are sorted by feed
+			s.Bytes, backlog = s.Bytes+c.FeedBytes, 0
+		}
+		s.BacklogBytes += max(c.BacklogBytes-backlog, 0)
+		backlog = max(backlog, c.BacklogBytes)
+		s.Consumers = append(s.Consumers, describeConsumer(c, o.blocksWrites(ctx, c), now))
+	}
+	return s, err
+}
+
+// blocksWrites reports whether c is a reason why its bucket refuses writes.
+func (n *Node) blocksWrites(ctx context.Context, c metadata.ConsumerStatus) bool {
+	if !c.FeedFull || c.Kind != metadata.ConsumerNotification || c.BacklogEntries == 0 {
+		return false
+	}
+	t, err := n.registry.RecentTarget(ctx, c.Target)
+	return err != nil || t.OnFull == metadata.OnFullBlock
+}
+
+func describeConsumer(c metadata.ConsumerStatus, blocks bool, now time.Time) admin.FeedConsumer {
+	d := admin.FeedConsumer{
+		Bucket: c.Bucket, BucketDeleted: !c.Deleted.IsZero(), Target: c.Target, Kind: admin.FeedNotification,
+		Backlog: c.BacklogEntries + c.Retries, BacklogBytes: c.BacklogBytes, Failed: c.Failed,
+		Lost: c.Lost, LostUnacknowledged: c.Lost - c.LostSeen, LastError: c.Error, LastScan: c.Scan.Finished,
+	}
+	if c.Kind == metadata.ConsumerReplication {
+		d.Kind = admin.FeedReplication
+	}
+	if !c.Oldest.IsZero() {
+		d.LagSeconds = max(now.Sub(c.Oldest), time.Millisecond).Round(time.Millisecond).Seconds() // 0 means that nothing waits
+	}
+	switch {
+	case c.Paused:
+		d.State = admin.FeedPaused
+	case blocks:
+		d.State = admin.FeedBlocking
+	case c.Waiting && c.Kind == metadata.ConsumerReplication:
+		d.State = admin.FeedWaiting
+	case c.Error != "" || c.Failed > 0:
+		d.State = admin.FeedFailing
+	case c.Scan.Running:
+		d.State = admin.FeedScanning
+	case d.Backlog > 0:
+		d.State = admin.FeedDelivering
+	default:
+		d.State = admin.FeedIdle
+	}
+	return d
+}
+
+// feedHealth is empty if the registry is unusable, which other findings report.
+func (o operator) feedHealth() admin.FeedHealth {
+	s, _ := o.FeedStatus(context.Background())
+	return s.Health()
+}
+
+// FeedFailures implements admin.FeedService.
+func (o operator) FeedFailures(ctx context.Context, bucket string, limit int) (l admin.FeedFailures, err error) {
+	if _, err := o.registry.Bucket(ctx, bucket); err != nil {
+		return l, namingBucket(err, bucket)
+	}
+	consumers, err := o.registry.BucketConsumers(bucket)
+	if err != nil {
+		return l, err
+	}
+	for _, c := range consumers {
+		rows, err := o.registry.Retries(c.ConsumerID, "", admin.MaxFeedFailures) // no consumer has more
+		if err != nil {
+			return l, err
+		}
+		for _, r := range rows {
+			if r.Error == "" {
+				continue // a long transfer
+			}
+			if l.Truncated = len(l.Failures) == limit; l.Truncated {
+				return l, nil
+			}
+			l.Failures = append(l.Failures, admin.FeedFailure{Target: c.Target, Key: r.Key, Since: r.Since, Error: r.Error})
+		}
+	}
+	return l, nil
+}
+
+// ResumeFeed implements admin.FeedService.
+func (o operator) ResumeFeed(ctx context.Context, bucket string) error {
+	return namingBucket(o.registry.ResumeFeed(ctx, bucket), bucket)
+}
+
+// AcknowledgeLost implements admin.FeedService.
+func (o operator) AcknowledgeLost(ctx context.Context, bucket string) error {
+	return namingBucket(o.registry.ClearLost(ctx, bucket), bucket)
+}
+
+func namingBucket(err error, bucket string) error {
+	if errors.Is(err, metadata.ErrBucketNotFound) {
+		return fmt.Errorf("%w: %.100q", err, bucket)
+	}
+	return err
+}
