@@ -32,7 +32,7 @@ func TestAccessCommands(t *testing.T) {
 	for name, test := range map[string]func(realNode){
 		"scoped keys": testScopedKeys, "imported keys": testImportedKeys, "users, groups and policies": testUsersGroupsAndPolicies,
 		"policy files": testPolicyFiles, "explain agrees with requests": testExplainAgrees, "explain output": testExplainOutput,
-		"providers and roles": testProvidersAndRoles,
+		"providers and roles": testProvidersAndRoles, "targets": testTargets,
 	} {
 		t.Run(name, func(t *testing.T) { test(realNode{t, cluster}) })
 	}

@@ -119,7 +119,7 @@ func newTargetList(e *env) *cobra.Command {
 					for _, id := range t.Users {
 						users = append(users, userLabel(id, names.of(ctx, id)))
 					}
-					table.AppendRow(row(t.Name, t.Type, t.URL, wordList(targetDetails(t)), or(strings.Join(users, " ")), wordList(t.UsedBy)))
+					table.AppendRow(row(t.Name, t.Type, t.URL, strings.Join(targetDetails(t), " "), or(strings.Join(users, " ")), wordList(t.UsedBy)))
 				}
 				table.Render()
 			})

@@ -106,7 +106,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.SecretAccessKey })},
 	{key: "allow_short_secrets", kind: booleanKind, help: "accept secrets shorter than 16 bytes, for secret_access_key in a new cluster and for imported or provisioned access keys; for development only; every start logs a warning about a short secret_access_key",
 		field: boolean(func(c *serveConfig) *bool { return &c.node.AllowShortSecrets })},
-	{key: "sealing_keys", kind: "secret", secret: true, help: "key-encryption keys that protect the secrets of access keys and the data keys of SSE-S3 objects, which both require one; comma-separated, each 32 bytes in base64, the same on every node; the first key encrypts, and all keys decrypt; default: the ones in secrets.json",
+	{key: "sealing_keys", kind: "secret", secret: true, help: "key-encryption keys that protect the secrets of access keys and targets and the data keys of SSE-S3 objects, which all require one; comma-separated, each 32 bytes in base64, the same on every node; the first key encrypts, and all keys decrypt; default: the ones in secrets.json",
 		field: text(func(c *serveConfig) *string { return &c.node.SealingKeys })},
 	{key: "cluster_secret", kind: "secret", secret: true, help: "secret that nodes use to authenticate each other; at least 16 bytes, the same on every node; default: the one in secrets.json",
 		field: text(func(c *serveConfig) *string { return &c.node.ClusterSecret })},

@@ -76,7 +76,7 @@ func Keys(missing []string) admin.Check {
 	if len(missing) == 0 {
 		return judge("encryption keys", true, "no key-encryption key is missing", "")
 	}
-	return judge("encryption keys", false, "SSE-S3 objects or access keys need missing key-encryption keys: ID "+strings.Join(missing, ", "),
+	return judge("encryption keys", false, "SSE-S3 objects, access keys or targets need missing key-encryption keys: ID "+strings.Join(missing, ", "),
 		"add them to sealing_keys, or restore secrets.json, and restart the node")
 }
 

@@ -357,6 +357,7 @@ func TestVerifyFindsBrokenAccessRows(t *testing.T) {
 		{itemKey(itemProvider, "k8s"), nil, `refers to provider "k8s"`},
 		{itemKey(itemPolicy, "other"), samplePolicy().code, "under a different name"},
 		{itemKey(itemPolicy, "admin"), (&NamedPolicy{Name: "admin"}).code, "is built in"},
+		{itemKey(itemTarget, "t"), (&Target{Name: "t", Users: []string{"usr-gone"}}).code, `granted to user "usr-gone"`},
 		{itemKey(twin.id()), twin.code, "same issuer"},
 		{userKey(RootUser), (&User{ID: RootUser, Restricted: true}).code, "cannot be restricted"},
 		{accessKeyKey("K"), (&AccessKey{ID: "K", User: "usr-loki"}).code, "belongs to role"},

@@ -355,6 +355,7 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishStubs()
 	k.finishQuotas()
 	k.finishFeeds()
+	k.grants()
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())
 	}

@@ -12,6 +12,7 @@ type accessCheck struct {
 	items   map[string]bool // by row key
 	issuers map[string]bool
 	groups  []UserGroup // they sort before their policies, and so are checked last
+	targets []Target    // they sort before their users
 	roles   map[string]bool
 }
 
@@ -35,6 +36,8 @@ func (k *rowCheck) item(key, value []byte) error {
 	switch it := it.(type) {
 	case *UserGroup:
 		k.access.groups = append(k.access.groups, *it)
+	case *Target:
+		k.access.targets = append(k.access.targets, *it)
 	case *Provider:
 		if k.access.issuers[it.Issuer] {
 			k.problem("provider %q has the same issuer as another provider", name)
@@ -53,6 +56,16 @@ func (k *rowCheck) user(u *User) {
 	}
 	for _, kind := range []itemKind{itemPolicy, itemGroup, itemProvider} {
 		k.references("user "+u.ID, kind, u.references(kind))
+	}
+}
+
+func (k *rowCheck) grants() {
+	for _, t := range k.access.targets {
+		for _, user := range t.Users {
+			if user != RootUser && !k.users[user] {
+				k.problem("target %s is granted to user %q, which does not exist", t.Name, user)
+			}
+		}
 	}
 }
 

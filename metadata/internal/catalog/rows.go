@@ -25,7 +25,7 @@ const (
 	rowGarbage = 'g' // registry time, sequence: chunks no record names any more
 	rowGroup   = 'G' // group ID
 	rowRepair  = 'h' // one row: what operators want of healing
-	rowItem    = 'I' // kind, name: a named policy, a user group or an OIDC provider
+	rowItem    = 'I' // kind, name: a named policy, a user group, an OIDC provider or a target
 	rowAccess  = 'k' // access key ID
 	rowListing = 'l' // bucket, key, creation order: an open upload
 	rowMeta    = 'm' // one row: applied index, registry time, counters
