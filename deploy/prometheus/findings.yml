@@ -119,6 +119,15 @@ groups:
           summary: "The restore of a bucket to an earlier time cannot proceed, or has made no progress for a minute. The leader keeps retrying."
           description: "Impact: clients get 503 for the objects of this bucket until the restore ends. Fix: fix the cause that the message names. To reopen the bucket partly restored, run partctl bucket restore BUCKET --abort --yes."
           runbook: docs/reference/health-codes.md#bucket_restore_stalled
+      - alert: PartstoreFeedBlocked
+        expr: max by (job) (max_over_time(partstore_finding{code="feed_blocked",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The change feed of a bucket is full, and a notification target with --on-full block has not accepted its changes."
+          description: "Impact: writes and deletes in this bucket get 503 until the backlog shrinks. Reads continue. Fix: repair the receiver; partctl feed status shows its last error. To accept writes now and lose the oldest notifications, run partctl target update NAME --on-full drop."
+          runbook: docs/reference/health-codes.md#feed_blocked
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
         for: 5m
@@ -137,6 +146,15 @@ groups:
           summary: "The registry audit found rows that contradict each other. This indicates a bug or faulty memory."
           description: "Impact: if the rows concern parts or the index, no chunks are deleted until an audit passes, so drives fill up. The named objects may be unreadable. Fix: if the message names an index row, run partctl registry reindex; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and follow these steps."
           runbook: docs/reference/health-codes.md#registry_inconsistent
+      - alert: PartstoreFeedLost
+        expr: max by (job) (max_over_time(partstore_finding{code="feed_lost",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Notifications were dropped, because a change feed was full or the receiver kept rejecting them."
+          description: "Impact: applications never learn of these changes. The objects are not affected. Fix: repair the receiver, and have its owner catch up from a listing of the bucket. Then clear this finding with partctl feed acknowledge."
+          runbook: docs/reference/health-codes.md#feed_lost
       - alert: PartstoreCertificateExpires
         expr: max by (job) (max_over_time(partstore_finding{code="certificate_expires",severity="critical"}[2m])) > 0
         for: 3m
@@ -290,6 +308,33 @@ groups:
           summary: "Some drives are full. New data goes to the other drives."
           description: "Impact: uploads will be refused when too many drives are full. Fix: delete objects or add drives; see Drives are full."
           runbook: docs/reference/health-codes.md#drives_full
+      - alert: PartstoreFeedPaused
+        expr: max by (job) (max_over_time(partstore_finding{code="feed_paused",severity="warning"}[2m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Notifications and replication are paused, because the registry was restored or recovered."
+          description: "Impact: new changes are not delivered, and the change feeds fill up. Fix: copy back from the replication destinations what the backup lacks, then resume delivery with partctl feed resume."
+          runbook: docs/reference/health-codes.md#feed_paused
+      - alert: PartstoreFeedFilling
+        expr: max by (job) (max_over_time(partstore_finding{code="feed_filling",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Undelivered changes take more than half of feed_bucket_limit or feed_total_limit."
+          description: "Impact: at the limit, notifications are dropped or writes are refused, and replication needs a full scan. Fix: repair the target that partctl feed status shows as behind, or raise the limit."
+          runbook: docs/reference/health-codes.md#feed_filling
+      - alert: PartstoreFeedLag
+        expr: max by (job) (max_over_time(partstore_finding{code="feed_lag",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A change has waited more than 15 minutes for its notification or replication. This is expected during the first copy of a large bucket."
+          description: "Impact: applications react late, and the replication destination lacks recent changes. Fix: read the last error in partctl feed status, and check the target with partctl target test NAME. partctl feed failures BUCKET lists the keys that replication cannot copy."
+          runbook: docs/reference/health-codes.md#feed_lag
       - alert: PartstoreRestoreHold
         expr: max by (job) (max_over_time(partstore_finding{code="restore_hold",severity="warning"}[2m])) > 0
         for: 720m

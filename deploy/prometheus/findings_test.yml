@@ -236,6 +236,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreBucketRestoreStalled",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
+  - name: feed_blocked, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_blocked",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: feed_blocked, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_blocked",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
   - name: registry_differs, critical, lasts
     interval: 1m
     input_series:
@@ -271,6 +289,24 @@ tests:
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
+        exp_samples: [{value: 0}]
+  - name: feed_lost, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_lost",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLost",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: feed_lost, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_lost",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLost",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
         exp_samples: [{value: 0}]
   - name: certificate_expires, critical, lasts
     interval: 1m
@@ -577,6 +613,60 @@ tests:
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
+        exp_samples: [{value: 0}]
+  - name: feed_paused, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_paused",severity="warning",job="partstore",instance="node1"}'
+        values: '1x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedPaused",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 1}]
+  - name: feed_paused, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_paused",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedPaused",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 0}]
+  - name: feed_filling, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_filling",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedFilling",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: feed_filling, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_filling",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedFilling",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
+  - name: feed_lag, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_lag",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: feed_lag, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="feed_lag",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
         exp_samples: [{value: 0}]
   - name: restore_hold, warning, lasts
     interval: 1m

@@ -60,6 +60,9 @@ func TestUsageMetricsAreDisguised(t *testing.T) {
 	if got := d.metrics(`partstore_bucket_usage_bytes{bucket="private",of="current"} 7`); strings.Contains(got, "private") {
 		t.Errorf("the bucket is named: %q", got)
 	}
+	if got := d.metrics(`partstore_feed_lag_seconds{bucket="private",kind="replication",target="t"} 7`); strings.Contains(got, "private") {
+		t.Errorf("the bucket of a feed is named: %q", got)
+	}
 	if got := (*disguise)(nil).metrics(metrics); got != metrics {
 		t.Errorf("with names: %q", got)
 	}

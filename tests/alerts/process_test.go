@@ -92,6 +92,10 @@ var inProcess = []scenario{
 		return func() { x.partctl("key", "disable", key.ID) }
 	}},
 	{"a bucket restore lacks a key-encryption key", "BucketRestoreStalled!", stalledRestore},
+	{"a webhook is down until its feed overflows", "FeedLost! FeedFilling", overflowingFeed},
+	{"a blocking webhook is down", "FeedBlocked!", blockingFeed},
+	{"a webhook is down for 15 minutes", "FeedLag", laggingFeed},
+	{"notifications are not resumed after a recovery", "FeedPaused", pausedFeed},
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 }
@@ -280,8 +284,12 @@ func oneWayFirewall(x *trial) func() {
 // withoutLog is a single node that has lost its log.
 func withoutLog(x *trial) nodes {
 	c := x.nodes(1)
-	x.must(c.Stop(1), os.Truncate(filepath.Join(c.Dir(1), "registry", "raft.db"), 0), c.Start(1))
+	x.must(c.Stop(1), truncateLog(c), c.Start(1))
 	return c
+}
+
+func truncateLog(c nodes) error {
+	return os.Truncate(filepath.Join(c.Dir(1), "registry", "raft.db"), 0)
 }
 
 func damagedLoneRegistry(x *trial) func() {

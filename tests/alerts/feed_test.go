@@ -1,0 +1,73 @@
+package alerts
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+// deadReceiver starts a node with a small feed, and sends the bucket's notifications to a webhook
+// that fails until repair is called.
+func deadReceiver(x *trial, onFull string, configure ...func(*node.Config)) (c nodes, repair func()) {
+	var repaired atomic.Bool
+	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !repaired.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	x.Cleanup(hook.Close)
+	c = x.nodes(1, append(configure, func(cfg *node.Config) { cfg.FeedBucketLimit, cfg.FeedInterval = 4<<10, 100*time.Millisecond })...)
+	x.seed(c.Client(1))
+	x.partctl("target", "add", "hook", "--type", "webhook", "--url", hook.URL, "--on-full", onFull)
+	const rules = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::hook:webhook</Queue>
+		<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`
+	r, err := http.NewRequestWithContext(x.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/"+bucket+"?notification", strings.NewReader(rules))
+	x.must(err)
+	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
+	resp, err := http.DefaultClient.Do(r)
+	x.must(err)
+	resp.Body.Close()
+	x.must(x.put(c.Client(1), "first"))
+	return c, func() { repaired.Store(true) }
+}
+
+func fillFeed(c nodes) {
+	for i := range 100 {
+		_ = c.x.put(c.Client(1), fmt.Sprint(i)) // a blocking target refuses the last ones
+	}
+}
+
+func overflowingFeed(x *trial) func() {
+	c, repair := deadReceiver(x, "drop")
+	fillFeed(c)
+	return func() { repair(); x.follow(admin.ReasonFeedLost) }
+}
+
+func blockingFeed(x *trial) func() {
+	c, repair := deadReceiver(x, "block")
+	fillFeed(c)
+	return repair
+}
+
+func laggingFeed(x *trial) func() {
+	var ahead atomic.Int64
+	_, repair := deadReceiver(x, "drop", func(cfg *node.Config) {
+		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	})
+	ahead.Store(int64(admin.FeedLagWarning))
+	return repair
+}
+
+func pausedFeed(x *trial) func() {
+	c, _ := deadReceiver(x, "drop")
+	x.must(c.Stop(1), truncateLog(c), c.Start(1))
+	recoverAlone(c)
+	return func() { x.partctl("feed", "resume") }
+}
