@@ -24,6 +24,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/repair"
@@ -102,16 +103,18 @@ type Node struct {
 	registry *metadata.Raft
 	iam      *iam.Service
 	targets  *target.Directory
-	stores   []*localStore
-	lost     []datadir.Store // that could not be opened
-	garbage  *repair.Collector
-	walker   *repair.Walker
-	making   repair.Pacer // of what the node makes to heal, however many stores it has
-	census   atomic.Pointer[census]
-	backups  *backups.Schedule // nil: the node makes none
-	lookedAt atomic.Bool       // by an operator, since that was taken
-	usage    atomic.Pointer[usage]
-	served   served
+
+	notifications *notify.Service
+	stores        []*localStore
+	lost          []datadir.Store // that could not be opened
+	garbage       *repair.Collector
+	walker        *repair.Walker
+	making        repair.Pacer // of what the node makes to heal, however many stores it has
+	census        atomic.Pointer[census]
+	backups       *backups.Schedule // nil: the node makes none
+	lookedAt      atomic.Bool       // by an operator, since that was taken
+	usage         atomic.Pointer[usage]
+	served        served
 
 	met      *repair.Suspects // chunks that readers of this node could not read
 	suspects *repair.Suspects // chunks of this node's stores that somebody could not read

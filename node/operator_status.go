@@ -135,6 +135,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	s.Restores = o.runningRestores()
 	s.Feeds = o.feedHealth()
 	s.UnexpiredVersions = o.unexpiredVersions()
+	s.InactiveSettings = o.inactiveSettings()
 	s.ClocksDiffer = o.clock.undecided()
 	s.Recovery = o.recovery(s, nodes)
 	return s

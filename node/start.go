@@ -63,6 +63,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 	}
 	n.attempts.Now = n.registry.Now
 	n.openRepair()
+	n.openNotifications()
 	n.backups = n.scheduleBackups(id.Cluster)
 	if id.Proposer == n.id && !id.Bootstrapped && id.CurrentGeneration() == 1 {
 		if err := n.registry.Bootstrap(firstVoters(id.Promised)); err != nil {
@@ -202,7 +203,7 @@ func (n *Node) serveClients() {
 	})
 	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
 	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
-		FetchHosts: n.cfg.FetchHosts, TrustedProxies: n.proxies,
+		Notifications: n.notifications, FetchHosts: n.cfg.FetchHosts, TrustedProxies: n.proxies,
 		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam,
 		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
 		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Now: n.cfg.Now,
@@ -210,6 +211,7 @@ func (n *Node) serveClients() {
 	}))
 	sessions, stsAPI := n.newSTS()
 	s3API := s3.NewHandler(s3.Config{
+		Notifications:  n.notifications,
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,

@@ -19,6 +19,7 @@ func (n *Node) drain() {
 		n.log.Info("cannot transfer leadership before shutdown", "err", err)
 	}
 	done()
+	n.notifications.EndStreams()
 	if err := n.client.Shutdown(ctx); err != nil {
 		n.log.Warn("shutdown interrupted client requests that were still running", "err", err)
 	}

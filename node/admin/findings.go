@@ -78,6 +78,7 @@ const (
 	ReasonProvisioning        = "provisioning_differs"
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
+	ReasonSettingsInactive    = "settings_inactive"
 
 	ReasonFeedBlocked = "feed_blocked"
 	ReasonFeedLost    = "feed_lost"
@@ -532,6 +533,14 @@ var findings = []finding{
 		risk:  "old versions and delete markers keep filling the drives and the registry",
 		do:    "add a rule that [expires old versions](../guides/lifecycle.md#expire-old-versions). If you want to keep every version, do nothing",
 		found: func(s *Status) string { return s.UnexpiredVersions.message() },
+		cure:  func(*Status) [][]string { return commands("partctl", "bucket", "list") },
+	},
+	{
+		code: ReasonSettingsInactive, health: HealthOK, severity: SeverityInfo,
+		means: "the named buckets have a QingStor notification, replication, mirror or logging setting that an earlier release stored without applying it",
+		risk:  "the bucket's owner may expect events, copies or logs that do not exist",
+		do:    "ask the owner to put the setting again, which validates and activates it, or to delete it",
+		found: func(s *Status) string { return s.InactiveSettings.message() },
 		cure:  func(*Status) [][]string { return commands("partctl", "bucket", "list") },
 	},
 	{

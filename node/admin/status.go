@@ -98,6 +98,7 @@ type Status struct {
 	Restores []RunningRestore `json:"bucket_restores,omitempty"`
 
 	UnexpiredVersions UnexpiredVersions `json:"unexpired_versions,omitzero"`
+	InactiveSettings  InactiveSettings  `json:"inactive_settings,omitzero"`
 
 	// Unhealed are the nodes whose last pass left chunks that it could not heal.
 	Unhealed []NodeRef `json:"unhealed,omitempty"`

@@ -16,6 +16,7 @@ type conn struct {
 	net.Conn
 	stall   time.Duration
 	pace    pace
+	stream  pace          // waits for as long as an endless response lasts; see BeginStream
 	place   *shares.Lease // among all connections
 	owes    bool          // the client owes more of a body; for the one reader at a time
 	closing atomic.Bool   // the last record of TLS does not wait for a client that takes nothing

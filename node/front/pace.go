@@ -99,14 +99,14 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 // so long: for more of a body, or until it takes more of an answer.
 func WaitsForClient(ctx context.Context, d time.Duration) bool {
 	c, ok := ctx.Value(connKey{}).(*conn)
-	return ok && c.pace.waits(d)
+	return ok && (c.pace.waits(d) || c.stream.waits(0))
 }
 
 // WaitedForClient returns how long the node has waited for the client on the connection of a
 // request, in total since the connection was opened.
 func WaitedForClient(ctx context.Context) time.Duration {
 	if c, ok := ctx.Value(connKey{}).(*conn); ok {
-		return c.pace.waited()
+		return c.pace.waited() + c.stream.waited()
 	}
 	return 0
 }

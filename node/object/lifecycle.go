@@ -160,6 +160,7 @@ type lifecyclePass struct {
 }
 
 func (p *lifecyclePass) run(ctx context.Context) (err error) {
+	ctx = metadata.WithOrigin(ctx, metadata.Origin{Cause: metadata.CauseLifecycle})
 	p.note(func(s *LifecycleStatus) { s.Began, s.Next, s.Failed = p.Now(), time.Time{}, 0 })
 	defer func() {
 		p.note(func(s *LifecycleStatus) { s.Began, s.Bucket, s.Failed = time.Time{}, "", len(p.failed) })

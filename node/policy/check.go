@@ -56,7 +56,7 @@ func (s *Statement) check(bucket string) error {
 	c, _ := s.Condition.(condition)
 	switch {
 	case s.names.without(serviceActions).empty():
-		return malformed("A bucket policy cannot deny s3:CreateBucket or s3:ListAllMyBuckets")
+		return malformed("A bucket policy cannot deny s3:CreateBucket or s3:ListAllMyBuckets, or s3:ListenNotification alone")
 	case s.Beyond:
 	case (!ofBucket || !s.names.overlaps(bucketActions)) && (!ofObjects || !s.names.overlaps(objectActions)):
 		return malformed("Action does not apply to any resource(s) in statement: use arn:aws:s3:::%s for bucket actions and arn:aws:s3:::%[1]s/* for object actions", bucket)

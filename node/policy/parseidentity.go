@@ -24,8 +24,7 @@ func ParseIdentity(doc []byte) (Policy, error) {
 // Action names that MinIO has and Amazon does not, in lower case.
 var (
 	// minioAbsent are about features that do not exist here.
-	minioAbsent = strings.Fields(`s3:forcedeletebucket s3:listenbucketnotification s3:listennotification
-		s3:putobjectfanout s3:resetbucketreplicationstate`)
+	minioAbsent = strings.Fields(`s3:forcedeletebucket s3:putobjectfanout s3:resetbucketreplicationstate`)
 	// minioRenamed are about requests that need another action here, so a Deny of them would have no effect.
 	minioRenamed = []string{"s3:deletebucketcors", "s3:headbucket"}
 )
@@ -104,13 +103,13 @@ func (p Policy) Warnings() (warnings []string) {
 		if s.adminIgnored {
 			warnings = append(warnings, fmt.Sprintf(`statement %d: admin: actions cannot be limited to some buckets, so it does not grant them; use the Resource "*"`, s.Index+1))
 		}
-		if s.Beyond || s.names.without(objectActions).without(S3(S3ListAllMyBuckets)).empty() {
+		if s.Beyond || s.names.without(objectActions).without(S3(S3ListAllMyBuckets, S3ListenNotification)).empty() {
 			continue
 		}
 		for _, resource := range s.Resources {
 			bucket, whole := strings.CutSuffix(resource, "/*")
 			covered := func(other Statement) bool {
-				return other.Allow == s.Allow && other.names.overlaps(s.names.without(objectActions).without(S3(S3ListAllMyBuckets))) &&
+				return other.Allow == s.Allow && other.names.overlaps(s.names.without(objectActions).without(S3(S3ListAllMyBuckets, S3ListenNotification))) &&
 					slices.ContainsFunc(other.Resources, func(r string) bool { return !strings.Contains(r, "/") && e.Glob(r, bucket) })
 			}
 			if whole && !strings.Contains(bucket, "/") && !slices.ContainsFunc(p, covered) {

@@ -6,6 +6,7 @@ import "strings"
 type S3Action uint8
 
 // The S3 actions, in four groups. S3GetBucketStats and S3ManageBucket are our own, for QingStor operations.
+// S3ListenBucketNotification and S3ListenNotification are MinIO's.
 //
 //nolint:revive // spelled as in policies
 const (
@@ -82,6 +83,7 @@ const (
 	S3GetMetricsConfiguration
 	S3GetReplicationConfiguration
 	S3ListTagsForResource
+	S3ListenBucketNotification
 	S3ManageBucket
 	S3PauseReplication
 	S3PutAccelerateConfiguration
@@ -113,6 +115,7 @@ const (
 
 	// On the service. Bucket policies do not apply to them.
 	S3CreateBucket
+	S3ListenNotification
 	S3ListAllMyBuckets
 
 	numS3Actions
@@ -124,7 +127,7 @@ var (
 	serviceActions = between(S3CreateBucket, numS3Actions)
 
 	// adminActions are never granted by the principal "*".
-	adminActions = between(S3CreateBucketMetadataTableConfiguration, S3CreateBucket).With(S3BypassGovernanceRetention)
+	adminActions = between(S3CreateBucketMetadataTableConfiguration, S3CreateBucket).With(S3BypassGovernanceRetention, S3ListenNotification)
 
 	// taggedActions are those for which s3:ExistingObjectTag has a value.
 	taggedActions = S3(S3GetObject, S3GetObjectVersion, S3GetObjectAttributes, S3GetObjectVersionAttributes,
@@ -205,6 +208,7 @@ var s3ActionNames = [numS3Actions]string{
 	S3GetMetricsConfiguration:                          "GetMetricsConfiguration",
 	S3GetReplicationConfiguration:                      "GetReplicationConfiguration",
 	S3ListTagsForResource:                              "ListTagsForResource",
+	S3ListenBucketNotification:                         "ListenBucketNotification",
 	S3ManageBucket:                                     "ManageBucket",
 	S3PauseReplication:                                 "PauseReplication",
 	S3PutAccelerateConfiguration:                       "PutAccelerateConfiguration",
@@ -234,6 +238,7 @@ var s3ActionNames = [numS3Actions]string{
 	S3UpdateBucketMetadataInventoryTableConfiguration:  "UpdateBucketMetadataInventoryTableConfiguration",
 	S3UpdateBucketMetadataJournalTableConfiguration:    "UpdateBucketMetadataJournalTableConfiguration",
 	S3CreateBucket:                                     "CreateBucket",
+	S3ListenNotification:                               "ListenNotification",
 	S3ListAllMyBuckets:                                 "ListAllMyBuckets",
 }
 

@@ -19,7 +19,8 @@ type Simulation struct {
 
 // actionOf is the Action of the requests that need an S3 action, unless that is ManageBucket.
 var actionOf = map[S3Action]Action{
-	S3ListAllMyBuckets: ListBuckets, S3CreateBucket: CreateBucket, S3GetBucketStats: ReadStats, S3GetBucketLocation: HeadBucket,
+	S3ListAllMyBuckets: ListBuckets, S3ListenNotification: ListBuckets,
+	S3CreateBucket: CreateBucket, S3GetBucketStats: ReadStats, S3GetBucketLocation: HeadBucket,
 	S3ListBucket: ListObjects, S3ListBucketVersions: ListVersions, S3ListBucketMultipartUploads: ListUploads,
 	S3GetObject: GetObject, S3GetObjectVersion: GetObject, S3PutObject: CreateObject, S3RestoreObject: CreateObject,
 	S3DeleteObject: DeleteObject, S3DeleteObjectVersion: DeleteObject,

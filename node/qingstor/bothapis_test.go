@@ -25,7 +25,7 @@ func newBothAPIs(t *testing.T) *bothAPIs {
 	t.Helper()
 	registry, now := newTestStore(t), func() time.Time { return testNow }
 	objects := registry.service(s3.Settings{}, now, object.Limits{})
-	qs := NewHandler(Config{Registry: registry, Objects: objects, Keys: testKeys, Now: now, BaseDomains: []string{"qs.test"}, FetchHosts: []string{"example.com"}})
+	qs := NewHandler(Config{Registry: registry, Notifications: registry.notifications(), Objects: objects, Keys: testKeys, Now: now, BaseDomains: []string{"qs.test"}, FetchHosts: []string{"example.com"}})
 	qs.(*handler).fetch.client.Transport = otherServers{}
 	return &bothAPIs{t, registry, s3.NewHandler(s3.Config{Registry: registry, Objects: objects, Keys: testKeys, Now: now}), qs}
 }

@@ -56,9 +56,10 @@ func (c *call) run(ctx context.Context) error {
 	return c.route.serve(c, ctx)
 }
 
-// share says to what clients share whose request this is.
+// share tells the node's shared resources and the change feed whose request this is.
 func (c *call) share(ctx context.Context) context.Context {
 	who := c.subject()
+	ctx = dialect.WithOrigin(ctx, c.route.action, &who, c.id)
 	return c.body.Share(ctx, shares.Client{User: who.User, Address: who.From}, c.Memory, c.Logger)
 }
 

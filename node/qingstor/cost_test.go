@@ -65,8 +65,8 @@ func largeSettings(size int) map[string]string {
 		"lifecycle": `{"rule":[` + many(100, size, func(i int) string {
 			return fmt.Sprintf(`{"id":"%d","status":"enabled","filter":{"prefix":"%d%s"},"expiration":{"days":40}}`, i, i, strings.Repeat("a", 1000))
 		}) + `]}`,
-		"notification": `{"notifications":[` + many(1000, size, func(i int) string {
-			return fmt.Sprintf(`{"id":"%d","event_types":["create_object"],"cloudfunc":"notifier"}`, i)
+		"notification": `{"notifications":[` + many(100, size, func(i int) string {
+			return fmt.Sprintf(`{"id":"%d","event_types":["create_object"],"cloudfunc":"notifier","notify_url":"http://hook.test/"}`, i)
 		}) + `]}`,
 		"replication": `{"rules":[` + many(1000, size, func(i int) string {
 			return fmt.Sprintf(`{"id":"%d","filters":{"prefix":"%d/"},"destination":{"bucket":"copy-bucket"}}`, i, i)

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -22,6 +23,9 @@ type Config struct {
 	Registry Registry
 	Objects  *object.Service
 	Keys     object.Keyring
+
+	// Notifications stores notification rules. Default: they are refused with 501.
+	Notifications *notify.Service
 
 	// BaseDomains are the names under which clients reach the service, without
 	// port. A label before one names a bucket or a zone; a host below none of

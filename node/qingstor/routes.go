@@ -47,7 +47,7 @@ var routes = []route{
 	{"put_bucket_lifecycle", bucketLevel, "PUT", "lifecycle", "", object.ManageBucket, policy.S3(policy.S3PutLifecycleConfiguration), (*call).putSetting},
 	{"delete_bucket_lifecycle", bucketLevel, "DELETE", "lifecycle", "", object.ManageBucket, policy.S3(policy.S3PutLifecycleConfiguration), (*call).deleteSetting},
 	{"get_bucket_notification", bucketLevel, "GET", "notification", "", object.ManageBucket, policy.S3(policy.S3GetBucketNotification), (*call).getSetting},
-	{"put_bucket_notification", bucketLevel, "PUT", "notification", "", object.ManageBucket, policy.S3(policy.S3PutBucketNotification), (*call).putSetting},
+	{"put_bucket_notification", bucketLevel, "PUT", "notification", "", object.ManageBucket, policy.S3(policy.S3PutBucketNotification), (*call).putNotification},
 	{"delete_bucket_notification", bucketLevel, "DELETE", "notification", "", object.ManageBucket, policy.S3(policy.S3PutBucketNotification), (*call).deleteSetting},
 	{"get_bucket_mirror", bucketLevel, "GET", "mirror", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).getSetting},
 	{"put_bucket_mirror", bucketLevel, "PUT", "mirror", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).putSetting},

@@ -31,7 +31,7 @@ var samples = map[string]struct {
 	"put_bucket_lifecycle":       {request{method: "PUT", target: "/mybucket?lifecycle", body: `{"rule":[{"id":"1","status":"enabled","expiration":{"days":1}}]}`}, 200},
 	"delete_bucket_lifecycle":    {request{method: "DELETE", target: "/mybucket?lifecycle"}, 204},
 	"get_bucket_notification":    {request{method: "GET", target: "/mybucket?notification"}, 200},
-	"put_bucket_notification":    {request{method: "PUT", target: "/mybucket?notification", body: `{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"notifier"}]}`}, 200},
+	"put_bucket_notification":    {request{method: "PUT", target: "/mybucket?notification", body: `{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"notifier","notify_url":"http://hook.test/"}]}`}, 200},
 	"delete_bucket_notification": {request{method: "DELETE", target: "/mybucket?notification"}, 204},
 	"get_bucket_mirror":          {request{method: "GET", target: "/mybucket?mirror"}, 200},
 	"put_bucket_mirror":          {request{method: "PUT", target: "/mybucket?mirror", body: `{"source_site":"http://example.com"}`}, 200},

@@ -71,10 +71,11 @@ func newLimitedServer(t *testing.T, limits object.Limits) *server {
 	s := &server{testStore: newTestStore(t), observed: make(chan string, 1000)}
 	now := func() time.Time { return testNow.Add(time.Duration(s.later.Load())) }
 	h := NewHandler(Config{
-		Registry:    s.testStore,
-		Objects:     s.service(Settings{}, now, limits),
-		Keys:        testKeys,
-		BaseDomains: []string{"qs.test", "127.0.0.1"},
+		Registry:      s.testStore,
+		Objects:       s.service(Settings{}, now, limits),
+		Keys:          testKeys,
+		Notifications: s.notifications(),
+		BaseDomains:   []string{"qs.test", "127.0.0.1"},
 
 		CustomDomains: []string{"example.com"},
 		OwnNames:      func() []string { return []string{"node1.example.com:7070", "node2"} },

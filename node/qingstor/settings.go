@@ -27,7 +27,7 @@ var settings = map[string]setting{
 	"cors":         {checkCORS, showCORS},
 	"policy":       {checkPolicy, showOr(`{"statement":[]}`)},
 	"lifecycle":    {checkLifecycle, showLifecycle},
-	"notification": {checkNotification, showOr(`{"notifications":[]}`)},
+	"notification": {checkNotification, showNotification},
 	"mirror":       {checkMirror, showOr(`{"source_site":""}`)},
 	"logging":      {checkLogging, showOr(`{"target_bucket":"","target_prefix":""}`)},
 	"replication":  {checkReplication, showOr(`{"rules":[]}`)},

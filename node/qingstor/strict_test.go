@@ -14,7 +14,7 @@ func TestSettingsDropNothing(t *testing.T) {
 		"acl":          `{"owner":{"id":"` + testOwner + `"},"acl":[{"grantee":{"type":"user","id":"usr-1"},"permission":"READ"}]}`,
 		"cors":         `{"cors_rules":[{"allowed_origin":"*","allowed_methods":["GET"]}]}`,
 		"lifecycle":    `{"rule":[{"id":"e","status":"enabled","filter":{"prefix":"a"},"expiration":{"days":3},"state":"ready","created":1}]}`,
-		"notification": `{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"image"}]}`,
+		"notification": `{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"notifier","notify_url":"http://hook.test/"}]}`,
 		"mirror":       `{"source_site":"http://a.example"}`,
 		"logging":      `{"target_bucket":"logs-bucket","target_prefix":""}`,
 		"replication":  `{"rules":[{"id":"1","filters":{"prefix":"a"},"destination":{"bucket":"copy-bucket","zone":"z"}}]}`,

@@ -44,6 +44,8 @@ type call struct {
 	acl       *sentACL // of PutBucketAcl or PutObjectAcl, once it is read
 	publishes bool     // the object that is written gets the ACL public-read
 
+	streams bool // the response is an event stream, and has begun
+
 	lock *sentLock // of PutObjectRetention or PutObjectLegalHold, once it is read
 }
 
@@ -69,9 +71,10 @@ func (c *call) run(ctx context.Context) error {
 	return c.hideKey(c.route.serve(c, ctx))
 }
 
-// share says to what clients share whose request this is.
+// share tells the node's shared resources and the change feed whose request this is.
 func (c *call) share(ctx context.Context) context.Context {
 	who := c.subject()
+	ctx = dialect.WithOrigin(ctx, c.route.action, &who, c.id)
 	if c.body.pending != nil {
 		who.User = "" // not proven yet
 	}
@@ -189,6 +192,9 @@ func (c *call) Describe(a *dialect.Access) {
 	a.SetDecision(c.judge)
 	a.Console = c.console != nil
 	a.Sets = c.route != nil && c.route.sets()
+	if c.streams { // it normally ends when the client leaves, and its length is no latency
+		a.Status, a.Seconds = http.StatusOK, a.Answer
+	}
 }
 
 // Op implements dialect.Call.

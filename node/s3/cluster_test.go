@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
 )
 
 const (
@@ -98,6 +99,9 @@ func newServer(t testing.TB) *server {
 		s.answers("the cluster has its version", request{method: "PUT", target: "/first?tagging", body: emptyTags}, 200)
 		s.answers("the cluster has version 7", request{method: "POST", target: "/first/a?uploads", header: []string{"X-Amz-Checksum-Algorithm: SHA512"}}, 200)
 		s.must(request{method: "DELETE", target: "/first"}, 204)
+		operator, err := admin.NewClient("http://"+cluster.Addrs(1).Admin, testSecret)
+		s.Must(err)
+		s.Must(addUnusedWebhook(t.Context(), operator))
 	})
 	return s
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/chunked"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -71,6 +72,7 @@ var errorTable = []errorRow{
 	{front.ErrIncompleteBody, 400, "IncompleteBody", "You did not provide the number of bytes specified by the Content-Length HTTP header"},
 	{chunked.ErrIncomplete, 400, "IncompleteBody", "The body ends before its last chunk"},
 	{object.ErrInvalid, 400, signature.InvalidArgument, "A parameter of the request is not valid"},
+	{notify.ErrInvalid, 400, signature.InvalidArgument, "The notification configuration is not valid"},
 	{signature.InvalidArgument, 400, "", "A parameter of the request is not valid"},
 	{metadata.ErrInvalidVersionID, 400, signature.InvalidArgument, "Invalid version id specified"},
 	{metadata.ErrRetentionPast, 400, signature.InvalidArgument, "The retain until date must be in the future"},

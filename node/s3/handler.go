@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
@@ -24,6 +25,9 @@ type Config struct {
 
 	// Sessions checks temporary credentials. Default: all are refused.
 	Sessions Sessions
+
+	// Notifications stores notification rules and serves the listen API. Default: both return 501.
+	Notifications *notify.Service
 
 	// BaseDomains are the names under which clients reach the service, without port.
 	// What stands before one names a bucket. Default: none.

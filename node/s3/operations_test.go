@@ -225,7 +225,7 @@ var operations = []operation{
 		qingstor: exchange{request{target: "/mybucket?logging"}, 200, `{"target_bucket":"",`},
 		s3:       exchange{request{target: "/mybucket?logging"}, 200, "></BucketLoggingStatus>"}},
 	{names: "put_bucket_notification", after: "CreateBucket",
-		qingstor: exchange{request{method: "PUT", target: "/mybucket?notification", body: `{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"notifier"}]}`}, 200, ""}},
+		qingstor: exchange{request{method: "PUT", target: "/mybucket?notification", body: qingStorNotification("1")}, 200, ""}},
 	{names: "PutBucketNotificationConfiguration", after: "put_bucket_notification",
 		s3: exchange{request{method: "PUT", target: "/mybucket?notification", body: "<NotificationConfiguration/>"}, 200, ""}},
 	{names: "get_bucket_notification GetBucketNotificationConfiguration", after: "PutBucketNotificationConfiguration",
@@ -247,6 +247,7 @@ const alone = `list_locations process_image fetch_object
 	get_bucket_cname put_bucket_cname delete_bucket_cname
 	get_bucket_mirror put_bucket_mirror delete_bucket_mirror
 	delete_bucket_logging delete_bucket_notification
+	ListenBucketNotification ListenNotification
 	SecurityTokenService GetBucketLocation GetBucketPolicyStatus
 	GetObjectLockConfiguration GetObjectLegalHold PutObjectLegalHold
 	GetBucketRequestPayment PutBucketRequestPayment

@@ -66,6 +66,7 @@ func newPermissionLab(t *testing.T) *permissionLab {
 
 	l.admin, err = admin.NewClient("http://"+one.Addrs(1).Admin, testSecret)
 	l.Must(err)
+	l.Must(addUnusedWebhook(ctx, l.admin))
 	user, err := l.admin.CreateUser(ctx, "", "app")
 	l.Must(err)
 	key, err := l.admin.CreateKey(ctx, user.ID)
@@ -173,7 +174,7 @@ var (
 		"acl":          `{"acl":[{"grantee":{"type":"user","id":"usr-nobody"},"permission":"READ"}]}`,
 		"cors":         `{"cors_rules":[{"allowed_origin":"http://a","allowed_methods":["GET"]}]}`,
 		"lifecycle":    `{"rule":[{"id":"1","status":"enabled","filter":{"prefix":"old/"},"expiration":{"days":1}}]}`,
-		"notification": `{"notifications":[{"id":"1"}]}`,
+		"notification": qingStorNotification("1"),
 		"logging":      `{"target_bucket":"logs","target_prefix":""}`,
 		"replication":  `{"rules":[{"id":"1"}]}`,
 		"mirror":       `{"source_site":"http://old.test"}`,
@@ -217,7 +218,7 @@ func (l *permissionLab) reset(row permissionRow) {
 	if row.request.method == "OPTIONS" {
 		query = "cors"
 	}
-	if document, ok := qingStorSettings[query]; ok {
+	if document, ok := qingStorSettings[query]; ok && row.op != "GetBucketNotificationConfiguration" { // S3 cannot show QingStor's rules
 		l.prepare(viaQingStor, call("PUT", "?"+query, document))
 	}
 	if document, ok := s3Settings[query]; ok {

@@ -156,7 +156,7 @@ func TestIdentityPoliciesOnEveryRoute(t *testing.T) {
 			dirty = row.effect == writes
 			bucket, needs := l.resourceBucket(row), strings.Fields(row.needs)
 			for _, action := range append(strings.Fields(row.notDenied), needs...) {
-				if action != "ListAllMyBuckets" { // a Deny on one bucket only hides it
+				if action != "ListAllMyBuckets" && action != "ListenNotification" { // a Deny on one bucket only hides it
 					scope := identityPolicy(bucket, rule("Allow", "", "*", ""), rule("Deny", "", action, ""))
 					l.mustRefuse("Deny of "+action, l.addKey(admin.KeyRequest{User: root.id, Scope: scope}), row)
 				}

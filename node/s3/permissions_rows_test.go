@@ -33,7 +33,7 @@ func (r permissionRow) byQingStor() bool { return r.op == strings.ToLower(r.op) 
 // outsideBucket reports whether the request is not about an existing bucket, so that no bucket
 // policy applies to it.
 func (r permissionRow) outsideBucket() bool {
-	return r.needs == "ListAllMyBuckets" || r.needs == "CreateBucket"
+	return r.needs == "ListAllMyBuckets" || r.needs == "ListenNotification" || r.needs == "CreateBucket"
 }
 
 // call is a request to a path below /mybucket.
@@ -87,6 +87,8 @@ var permissionRows = []permissionRow{
 	{"PutBucketLogging", call("PUT", "?logging", "<BucketLoggingStatus/>"), 200, writes, "PutBucketLogging", ""},
 	{"GetBucketNotificationConfiguration", call("GET", "?notification", ""), 200, reads, "GetBucketNotification", ""},
 	{"PutBucketNotificationConfiguration", call("PUT", "?notification", "<NotificationConfiguration/>"), 200, writes, "PutBucketNotification", ""},
+	{"ListenBucketNotification", call("GET", "?events=", ""), 200, reads, "ListenBucketNotification", ""},
+	{"ListenNotification", request{method: "GET", target: "/?events="}, 200, reads, "ListenNotification", ""},
 	{"GetBucketOwnershipControls", call("GET", "?ownershipControls", ""), 200, reads, "GetBucketOwnershipControls", ""},
 	{"PutBucketOwnershipControls", call("PUT", "?ownershipControls", ownership("BucketOwnerPreferred")), 200, writes, "PutBucketOwnershipControls", ""},
 	{"DeleteBucketOwnershipControls", call("DELETE", "?ownershipControls", ""), 204, writes, "PutBucketOwnershipControls", ""},
@@ -208,7 +210,7 @@ var permissionRows = []permissionRow{
 	{"put_bucket_lifecycle", call("PUT", "?lifecycle", `{"rule":[{"id":"2","status":"enabled","expiration":{"days":9}}]}`), 200, writes, "PutLifecycleConfiguration", ""},
 	{"delete_bucket_lifecycle", call("DELETE", "?lifecycle", ""), 204, writes, "PutLifecycleConfiguration", ""},
 	{"get_bucket_notification", call("GET", "?notification", ""), 200, reads, "GetBucketNotification", ""},
-	{"put_bucket_notification", call("PUT", "?notification", `{"notifications":[{"id":"2"}]}`), 200, writes, "PutBucketNotification", ""},
+	{"put_bucket_notification", call("PUT", "?notification", qingStorNotification("2")), 200, writes, "PutBucketNotification", ""},
 	{"delete_bucket_notification", call("DELETE", "?notification", ""), 204, writes, "PutBucketNotification", ""},
 	{"get_bucket_logging", call("GET", "?logging", ""), 200, reads, "GetBucketLogging", ""},
 	{"put_bucket_logging", call("PUT", "?logging", `{"target_bucket":"other","target_prefix":""}`), 200, writes, "PutBucketLogging", ""},

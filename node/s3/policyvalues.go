@@ -65,6 +65,8 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		c.describeListing(op, "max-keys")
 	case "ListMultipartUploads":
 		c.describeListing(op, "max-uploads")
+	case "ListenBucketNotification", "ListenNotification":
+		op.Set(policy.KeyPrefix, c.query["prefix"])
 	case "CopyObject":
 		op.SetDirective(h.Get("X-Amz-Metadata-Directive"))
 	case "UploadPart", "UploadPartCopy", "CompleteMultipartUpload":

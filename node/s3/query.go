@@ -15,8 +15,8 @@ const maxParams = 64
 // query is the parameters of a request, decoded.
 type query map[string]string
 
-// parseQuery reads a raw query. A key given twice is refused, whichever it is: who
-// looks at the one may not see the other.
+// parseQuery reads a raw query. A key given twice is refused, because two readers might
+// pick different values. Only the values of eventsParameter are joined, with commas.
 func parseQuery(rawQuery string) (query, error) {
 	if strings.Count(rawQuery, "&") >= maxParams {
 		return nil, object.Refuse(signature.InvalidArgument, "The request has more than %d query parameters", maxParams)
@@ -32,7 +32,9 @@ func parseQuery(rawQuery string) (query, error) {
 		if err1 != nil || err2 != nil {
 			return nil, errInvalidURI
 		}
-		if q.has(key) {
+		if key == eventsParameter && q.has(key) {
+			value = q[key] + "," + value
+		} else if q.has(key) {
 			return nil, object.Refuse(signature.InvalidArgument, "The parameter %q is given more than once", key)
 		}
 		q[key] = value

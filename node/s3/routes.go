@@ -33,6 +33,7 @@ func (r *route) sets() bool {
 // wins. A row matches only a request whose sub-resources it all names, so a PUT of a
 // document that we do not know can never replace an object.
 var routes = []route{
+	{"ListenNotification", serviceLevel, "GET", eventsParameter, "", object.ListBuckets, policy.S3(policy.S3ListenNotification), (*call).listen},
 	{"ListBuckets", serviceLevel, "GET", "", "", object.ListBuckets, policy.S3(policy.S3ListAllMyBuckets), (*call).listBuckets},
 	{"SecurityTokenService", serviceLevel, "POST", "", "", object.Public, policy.S3(), (*call).misdirectedSTS},
 
@@ -51,8 +52,9 @@ var routes = []route{
 	{"PutBucketAccelerateConfiguration", bucketLevel, "PUT", "accelerate", "", object.ManageBucket, policy.S3(policy.S3PutAccelerateConfiguration), (*call).putFixed},
 	{"GetBucketLogging", bucketLevel, "GET", "logging", "", object.ManageBucket, policy.S3(policy.S3GetBucketLogging), (*call).getFixed},
 	{"PutBucketLogging", bucketLevel, "PUT", "logging", "", object.ManageBucket, policy.S3(policy.S3PutBucketLogging), (*call).putFixed},
-	{"GetBucketNotificationConfiguration", bucketLevel, "GET", "notification", "", object.ManageBucket, policy.S3(policy.S3GetBucketNotification), (*call).getFixed},
-	{"PutBucketNotificationConfiguration", bucketLevel, "PUT", "notification", "", object.ManageBucket, policy.S3(policy.S3PutBucketNotification), (*call).putFixed},
+	{"GetBucketNotificationConfiguration", bucketLevel, "GET", "notification", "", object.ManageBucket, policy.S3(policy.S3GetBucketNotification), (*call).getNotification},
+	{"PutBucketNotificationConfiguration", bucketLevel, "PUT", "notification", "", object.ManageBucket, policy.S3(policy.S3PutBucketNotification), (*call).putNotification},
+	{"ListenBucketNotification", bucketLevel, "GET", eventsParameter, "", object.ManageBucket, policy.S3(policy.S3ListenBucketNotification), (*call).listen},
 	{"GetBucketOwnershipControls", bucketLevel, "GET", "ownershipControls", "", object.ManageBucket, policy.S3(policy.S3GetBucketOwnershipControls), (*call).getOwnership},
 	{"PutBucketOwnershipControls", bucketLevel, "PUT", "ownershipControls", "", object.ManageBucket, policy.S3(policy.S3PutBucketOwnershipControls), (*call).putOwnership},
 	{"DeleteBucketOwnershipControls", bucketLevel, "DELETE", "ownershipControls", "", object.ManageBucket, policy.S3(policy.S3PutBucketOwnershipControls), (*call).deleteOwnership},

@@ -44,6 +44,8 @@ var samples = map[string]struct {
 	"PutBucketAccelerateConfiguration":   {request{method: "PUT", target: "/bucket?accelerate", body: "<AccelerateConfiguration/>"}, 200},
 	"PutBucketLogging":                   {request{method: "PUT", target: "/bucket?logging", body: "<BucketLoggingStatus/>"}, 200},
 	"PutBucketNotificationConfiguration": {request{method: "PUT", target: "/bucket?notification", body: "<NotificationConfiguration/>"}, 200},
+	"ListenBucketNotification":           {request{target: "/bucket?events=s3:ObjectCreated:*&events=s3:ObjectRemoved:*"}, 200},
+	"ListenNotification":                 {request{target: "/?events="}, 200},
 	"PutBucketEncryption":                {request{method: "PUT", target: "/bucket?encryption", body: encryptAll}, 200},
 	"PutBucketOwnershipControls":         {request{method: "PUT", target: "/bucket?ownershipControls", body: "<OwnershipControls>\n <Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>"}, 200},
 

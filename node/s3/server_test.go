@@ -87,6 +87,9 @@ func (s *server) do(r request) answer {
 		s.T.Fatalf("%s %s: %v", r.method, r.target, err)
 	}
 	defer resp.Body.Close()
+	if resp.Header.Get("Content-Type") == "text/event-stream" { // it never ends
+		return answer{resp.StatusCode, resp.Header, ""}
+	}
 	var body bytes.Buffer
 	if _, err := io.Copy(&body, resp.Body); err != nil {
 		s.T.Fatalf("%s %s: %v", r.method, r.target, err)

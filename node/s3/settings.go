@@ -23,7 +23,6 @@ const maxSettingElements = 10_000
 var fixed = map[string]struct{ root, element, text string }{
 	"accelerate":     {"AccelerateConfiguration", "", ""},
 	"logging":        {"BucketLoggingStatus", "", ""},
-	"notification":   {"NotificationConfiguration", "", ""},
 	"requestPayment": {"RequestPaymentConfiguration", "Payer", "BucketOwner"},
 }
 
@@ -114,7 +113,7 @@ func words(document []byte) (string, error) {
 var documents = map[string]metadata.Setting{
 	"cors": metadata.SettingCORS, "encryption": metadata.SettingEncryption, "lifecycle": metadata.SettingLifecycle, "policy": metadata.SettingPolicy, "policyStatus": metadata.SettingPolicy,
 	"publicAccessBlock": metadata.SettingPublicAccess, "tagging": metadata.SettingTags, "ownershipControls": metadata.SettingOwnership,
-	"logging": metadata.SettingLogging, "notification": metadata.SettingNotification, "replication": metadata.SettingReplication,
+	"logging": metadata.SettingLogging, "replication": metadata.SettingReplication,
 }
 
 // unset is how S3 says that a setting is not there.

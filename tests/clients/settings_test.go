@@ -54,7 +54,7 @@ var settings = []setting{
 		putter((*service.Bucket).PutLifecycle), getter((*service.Bucket).GetLifecycle), remover((*service.Bucket).DeleteLifecycle),
 	},
 	{
-		"notification", `{"notifications":[{"id":"new","event_types":["create_object"],"object_filters":["*"],"cloudfunc":"notifier","notify_url":"http://example.com/notify"}]}`,
+		"notification", `{"notifications":[{"id":"new","event_types":["create_object"],"object_filters":["*"],"cloudfunc":"notifier","notify_url":"http://127.0.0.1:1/notify"}]}`,
 		putter((*service.Bucket).PutNotification), getter((*service.Bucket).GetNotification), remover((*service.Bucket).DeleteNotification),
 	},
 	{
@@ -74,6 +74,7 @@ var settings = []setting{
 // Every setting is read back through other nodes as it was put, and is gone once
 // it is deleted.
 func (s *officialSDK) settings() {
+	addWebhook(s.T, s.cluster, "sdk-notify", "http://127.0.0.1:1/notify") // nothing is written, so nothing is sent
 	s.fresh("sdk-settings-logs")
 	s.fresh("sdk-settings-copy")
 	b := s.fresh("sdk-settings")

@@ -1,0 +1,171 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/target"
+)
+
+// Registry is what a Service needs of the registry.
+type Registry interface {
+	Require(v metadata.Version) error
+	Subscribe(ctx context.Context, bucket string, kind metadata.ConsumerKind, document []byte, subs []metadata.Subscription) error
+	Listen(bucket string) *metadata.Listener
+	EntryHeaders(e metadata.FeedEntry, owner string) (metadata.Headers, error)
+}
+
+// Targets is what a Service needs of a target.Directory.
+type Targets interface {
+	Granted(ctx context.Context, name, owner string) (metadata.Target, error)
+	WebhookByURL(ctx context.Context, url, owner string) (metadata.Target, error)
+	Send(ctx context.Context, name, owner string, m target.Message) error
+}
+
+// Config configures a Service. Registry and Targets are required.
+type Config struct {
+	Registry Registry
+	Targets  Targets
+	Zone     string        // in QingStor's payloads
+	Recheck  time.Duration // how often a stream's caller is authenticated again; default 10 s
+}
+
+// Service stores the notification rules of buckets, sends their messages, and serves listeners.
+type Service struct {
+	cfg Config
+
+	stopping context.Context // ends with EndStreams
+	stop     context.CancelFunc
+
+	mu      sync.Mutex
+	streams map[string]int // open ones, by user
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	cfg.Recheck = cmp.Or(cfg.Recheck, 10*time.Second)
+	s := &Service{cfg: cfg, streams: map[string]int{}}
+	s.stopping, s.stop = context.WithCancel(context.Background())
+	return s
+}
+
+// Configure validates rules and replaces those of a bucket with them. A target that both the old
+// and the new rules name keeps its backlog. Invalid rules are refused with ErrInvalid.
+func (s *Service) Configure(ctx context.Context, b metadata.Bucket, rules []Rule) error {
+	rules, err := normalize(rules)
+	if err != nil {
+		return err
+	}
+	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
+		return err
+	}
+	document := encode(rules)
+	if len(document) > metadata.MaxSettingSize {
+		return object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxSettingSize)
+	}
+	byTarget := map[string][]Rule{}
+	for _, r := range rules {
+		name, err := s.targetOf(ctx, r, b.Owner)
+		if err != nil {
+			return err
+		}
+		byTarget[name] = append(byTarget[name], r)
+	}
+	if len(byTarget) > metadata.MaxSubscriptions {
+		return object.Refuse(ErrInvalid, "A bucket can use at most %d targets", metadata.MaxSubscriptions)
+	}
+	var subs []metadata.Subscription
+	for _, name := range slices.Sorted(maps.Keys(byTarget)) {
+		subs = append(subs, metadata.Subscription{Target: name, Rules: encode(byTarget[name])})
+	}
+	return s.cfg.Registry.Subscribe(ctx, b.Name, metadata.ConsumerNotification, document, subs)
+}
+
+// targetOf returns the name of a rule's target, which must be granted to the bucket's owner.
+func (s *Service) targetOf(ctx context.Context, r Rule, owner string) (string, error) {
+	if r.Kind == QingStor {
+		t, err := s.cfg.Targets.WebhookByURL(ctx, r.Destination, owner)
+		if errors.Is(err, target.ErrUnknown) {
+			err = object.Refuse(ErrInvalid, "The notify_url is not the URL of a webhook target that the bucket's owner may use. Ask the operator to add one with partctl target add.")
+		}
+		return t.Name, err
+	}
+	name, wanted, err := parseARN(r.Destination)
+	if err != nil {
+		return "", err
+	}
+	if wanted != "" && !slices.Contains(messageTypes, wanted) {
+		return "", object.Refuse(ErrInvalid, "The target type %.100q is not supported for notifications. Use webhook, nats or kafka.", wanted)
+	}
+	t, err := s.cfg.Targets.Granted(ctx, name, owner)
+	switch has := t.Type; {
+	case errors.Is(err, target.ErrUnknown):
+		return "", object.Refuse(ErrInvalid, "The target %.100q does not exist, or the bucket's owner may not use it. Ask the operator to add it with partctl target add.", name)
+	case err != nil:
+		return "", err
+	case !slices.Contains(messageTypes, has):
+		return "", object.Refuse(ErrInvalid, "The target %q has the type %s, and cannot receive notifications", name, has)
+	case wanted != "" && wanted != has:
+		return "", object.Refuse(ErrInvalid, "The target %q has the type %s. Use the ARN arn:minio:sqs::%[1]s:%[2]s.", name, has)
+	}
+	return name, nil
+}
+
+// messageTypes are the types of targets that can receive notifications.
+var messageTypes = []metadata.TargetType{metadata.TargetWebhook, metadata.TargetNATS, metadata.TargetKafka}
+
+// Notify implements feed.Notifier. It sends one message for each rule of the consumer that matches
+// the entry. A message that the receiver rejects does not hold back those of other rules.
+func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.FeedEntry) (sent bool, rejected error) {
+	rules, err := Decode(c.Rules)
+	if err != nil {
+		return false, err
+	}
+	for _, r := range rules {
+		if !r.matches(e) {
+			continue
+		}
+		body, err := s.payload(r, event{e, c.Owner, r.ID})
+		if err == nil {
+			err = s.cfg.Targets.Send(ctx, c.Target, c.Owner, target.Message{Key: e.Bucket + "/" + e.Key, Body: body})
+		}
+		switch {
+		case errors.Is(err, target.ErrRejected):
+			rejected = err
+		case err != nil:
+			return sent, err
+		default:
+			sent = true
+		}
+	}
+	return sent, rejected
+}
+
+// payload returns the message in the form that the rule's destination selects.
+func (s *Service) payload(r Rule, e event) ([]byte, error) {
+	switch {
+	case r.Kind == QingStor:
+		return e.qingStorPayload(s.cfg.Zone), nil
+	case strings.HasPrefix(r.Destination, minioARN):
+		attributes, err := s.attributes(e)
+		return e.minioPayload(attributes), err
+	}
+	return e.amazonPayload(), nil
+}
+
+// attributes returns those of the object that a change created, or nil if that no longer exists.
+func (s *Service) attributes(e event) (object.Attributes, error) {
+	if !creates(e.FeedEntry) {
+		return nil, nil
+	}
+	headers, err := s.cfg.Registry.EntryHeaders(e.FeedEntry, e.owner)
+	return object.Attributes(headers), err
+}

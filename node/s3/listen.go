@@ -1,0 +1,110 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/notify"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+// eventsParameter selects MinIO's listen API. It is the only parameter that may be repeated.
+const eventsParameter = "events"
+
+// maxPing is the longest interval between two keepalives, in seconds.
+const maxPing = 3600
+
+// listen streams the events of a bucket, or of all buckets that the caller may listen to.
+func (c *call) listen(ctx context.Context) error {
+	if c.Notifications == nil {
+		return errNoNotifications
+	}
+	ping, err := c.query.number("ping", 0, maxPing)
+	if err != nil || ping == 0 && c.query["ping"] != "" {
+		return object.Refuse(signature.InvalidArgument, "The parameter ping must be a positive number of seconds")
+	}
+	access := listenAccess{c}
+	if err := access.Recheck(ctx); err != nil {
+		return err
+	}
+	ctx, stream, err := c.Notifications.Open(ctx, notify.Listen{
+		User: c.caller.Owner, Bucket: c.bucket.Name, Prefix: c.query["prefix"], Suffix: c.query["suffix"], Ping: time.Duration(ping) * time.Second,
+		Events: strings.FieldsFunc(c.query[eventsParameter], func(r rune) bool { return r == ',' }),
+	})
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	defer front.BeginStream(ctx)()
+	c.body.Release()
+	c.streams = true
+	h := c.w.Header()
+	h.Set("Content-Type", "text/event-stream")
+	h.Set("Cache-Control", "no-cache")
+	h.Set("X-Accel-Buffering", "no") // for nginx
+	h.Set("Connection", "close")
+	c.w.WriteHeader(http.StatusOK)
+	// After a clean end clients reconnect, and then get the error as a response.
+	if err := stream.Send(ctx, c.w, http.NewResponseController(c.w).Flush, access); err != nil {
+		c.Logger.DebugContext(ctx, "event stream ended", "request_id", c.id, "err", err)
+	}
+	return nil
+}
+
+// listenAccess implements notify.Access. Each check has its own Judge, whose work is limited.
+type listenAccess struct{ *call }
+
+// Recheck ends a stream whose key, session, permission or bucket is gone, or whose node has no quorum.
+func (a listenAccess) Recheck(ctx context.Context) error {
+	if a.caller == nil {
+		return object.ErrDenied
+	}
+	credential, ok, err := a.credential(ctx, a.caller.ID, a.sessionToken())
+	if err != nil {
+		return err
+	}
+	if !ok || credential.Secret != a.caller.Secret || credential.Owner != a.caller.Owner {
+		return object.ErrDenied
+	}
+	a.caller = &credential
+	var bucket metadata.BucketRights
+	switch _, err = a.Registry.Bucket(ctx, a.bucket.Name); { // needs a quorum, even to find nothing
+	case err == nil:
+		bucket, err = a.Objects.BucketRights(ctx, a.bucket.Name)
+	case a.addr.level == serviceLevel && errors.Is(err, metadata.ErrBucketNotFound):
+		err = nil
+	}
+	if err != nil {
+		return err
+	}
+	return a.Objects.NewJudge(ctx).Check(a.subject(), a.need(), bucket, "")
+}
+
+// Sight checks each event against the bucket as it is now: its name may have a new owner.
+func (a listenAccess) Sight(ctx context.Context, e metadata.FeedEntry) (notify.Sight, error) {
+	bucket, err := a.Objects.BucketRights(ctx, e.Bucket)
+	if err == nil {
+		need := a.need()
+		if a.addr.level == serviceLevel {
+			need = policy.Needs(object.ManageBucket).OrAny(policy.S3ListenBucketNotification, policy.S3ListenNotification)
+		}
+		err = a.Objects.NewJudge(ctx).Check(a.subject(), need, bucket, "")
+	}
+	if a.addr.level == serviceLevel && (errors.Is(err, object.ErrDenied) || errors.Is(err, object.ErrTooCostly) || errors.Is(err, metadata.ErrBucketNotFound)) {
+		return notify.Sight{}, nil
+	}
+	if err != nil {
+		return notify.Sight{}, err
+	}
+	reader := a.subject()
+	reader.Values = a.newOperation()
+	reads := a.Objects.NewJudge(ctx).Check(reader, object.HeadObject.Need(), bucket, e.Key) == nil
+	return notify.Sight{Event: true, Metadata: reads, Owner: bucket.Owner}, nil
+}
