@@ -257,4 +257,5 @@ const alone = `list_locations process_image fetch_object
 	GetBucketEncryption PutBucketEncryption DeleteBucketEncryption
 	GetPublicAccessBlock PutPublicAccessBlock DeletePublicAccessBlock
 	GetBucketWebsite DeleteBucketWebsite
+	ListReplica WriteReplica
 	GetObjectAcl PutObjectAcl GetObjectTagging PutObjectTagging DeleteObjectTagging RestoreObject`

@@ -117,6 +117,8 @@ var permissionRows = []permissionRow{
 	{"GetBucketWebsite", call("GET", "?website", ""), 404, reads, "GetBucketWebsite", ""},
 	{"PutBucketWebsite", call("PUT", "?website", ""), 501, accepts, "PutBucketWebsite", ""},
 	{"DeleteBucketWebsite", call("DELETE", "?website", ""), 204, accepts, "DeleteBucketWebsite", ""},
+	{"ListReplica", call("GET", "?partstore-replica=probe&key=object", ""), 200, reads, "ReplicateObject:object", ""},
+	{"WriteReplica", call("POST", "?partstore-replica=probe&key=object", ""), 200, accepts, "ReplicateObject:object", ""},
 	{"GetObjectLockConfiguration", call("GET", "?object-lock", ""), 200, reads, "GetBucketObjectLockConfiguration", ""},
 	{"PutObjectLockConfiguration", call("PUT", "?object-lock", defaultRetention("<Mode>GOVERNANCE</Mode><Days>1</Days>")), 200, writes, "PutBucketObjectLockConfiguration", ""},
 	{"CreateSession", call("GET", "?session", ""), 501, accepts, "ManageBucket", ""},

@@ -1,0 +1,70 @@
+package replica
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/remote"
+)
+
+// Compare returns the keys after c.Scan.After that need a Sync, from one page of each side. rule
+// returns false for a key that is not replicated.
+func (s *Sender) Compare(ctx context.Context, dest *remote.Client, c metadata.Consumer, rule func(key string) (Rule, bool)) (keys []string, after string, done bool, err error) {
+	has, more, err := client{dest, c.Feed}.list(ctx, opList, url.Values{"after": {c.Scan.After}})
+	if err != nil {
+		return nil, "", false, err
+	}
+	var page metadata.VersionPage
+	b, err := s.sourceBucket(ctx, c)
+	if err == nil && b.Name != "" {
+		page, err = s.Objects.ListVersions(ctx, c.Bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Marker: c.Scan.After, Limit: pageSize}})
+	}
+	if err != nil {
+		return nil, "", false, err
+	}
+	keys, after = comparePages(page, has, more, rule)
+	return keys, after, after == "", nil
+}
+
+// comparePages returns the keys that need a Sync up to the end of the shorter page, and that end.
+// It is "" if both pages are the last.
+func comparePages(page metadata.VersionPage, has []entry, more bool, rule func(key string) (Rule, bool)) (keys []string, after string) {
+	after = page.NextKey
+	if more && len(has) > 0 && (after == "" || has[len(has)-1].Key < after) {
+		after = has[len(has)-1].Key
+	}
+	differ := differences(page.Versions, has, rule)
+	if _, replicated := rule(after); after != "" && replicated {
+		differ[after] = true // the pages may end within its versions
+	}
+	keys = slices.DeleteFunc(slices.Sorted(maps.Keys(differ)), func(key string) bool { return after != "" && key > after })
+	return keys, after
+}
+
+// differences returns the keys for which the replica lacks something, or has something to delete.
+func differences(source []metadata.ListedVersion, replica []entry, rule func(key string) (Rule, bool)) map[string]bool {
+	type name struct {
+		key string
+		id  metadata.VersionID
+	}
+	extra, differ := map[name]entry{}, map[string]bool{}
+	for _, e := range replica {
+		extra[name{e.Key, e.ID}] = e
+	}
+	for i := range source {
+		o := &source[i].Object
+		if r, replicated := rule(o.Key); replicated && r.needs(o, extra[name{o.Key, o.Version()}]) {
+			differ[o.Key] = true
+		}
+		delete(extra, name{o.Key, o.Version()})
+	}
+	for n := range extra {
+		if r, replicated := rule(n.key); replicated && r.Deletes {
+			differ[n.key] = true
+		}
+	}
+	return differ
+}
