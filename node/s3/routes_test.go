@@ -34,6 +34,8 @@ var samples = map[string]struct {
 	"GetBucketLocation":    {request{target: "/bucket/?location"}, 200},
 	"ListMultipartUploads": {request{target: "/bucket?uploads="}, 200},
 	"ListObjectVersions":   {request{target: "/bucket?versions"}, 200},
+	"ListReplica":          {request{target: "/bucket?partstore-replica=probe"}, 200},
+	"WriteReplica":         {request{method: "POST", target: "/bucket?partstore-replica=put&source=1"}, 403},
 	"ListObjectsV2":        {request{target: "/bucket?list-type=2"}, 200},
 	"DeleteObjects":        {request{method: "POST", target: "/bucket?delete", body: deleteOne, header: withMD5(deleteOne)}, 200},
 	"PutBucketAcl":         {request{method: "PUT", target: "/bucket?acl", header: []string{"X-Amz-Acl: private"}}, 200},
