@@ -30,7 +30,7 @@ func (o operator) InspectVersion(ctx context.Context, bucket, key string, id met
 	}
 	report := admin.ObjectReport{
 		Bucket: bucket, Key: key, ID: info.ID, Size: info.Size, ETag: info.ETag, Modified: info.Modified,
-		VersionID: cmp.Or(id, info.VersionID), Parts: make([]admin.PartReport, len(parts)),
+		VersionID: cmp.Or(id, info.VersionID), Parts: make([]admin.PartReport, len(parts)), Stub: info.Stub != metadata.NoStub,
 	}
 	slots := make(chan struct{}, inspections)
 	var wg sync.WaitGroup

@@ -63,8 +63,12 @@ func printObject(w io.Writer, r admin.ObjectReport) {
 	if r.VersionID != "" {
 		t.AppendRow(row("version", terminal.Word(string(r.VersionID))))
 	}
-	t.AppendRow(row("id", r.ID))
-	t.AppendRow(row("size", sizeInParts(r.Size, len(r.Parts))))
+	if r.Stub {
+		t.AppendRow(row("size", size(r.Size)+`, still at the source; see "partctl migrate status"`))
+	} else {
+		t.AppendRow(row("id", r.ID))
+		t.AppendRow(row("size", sizeInParts(r.Size, len(r.Parts))))
+	}
 	t.AppendRow(row("etag", r.ETag))
 	t.AppendRow(row("modified", timestamp(r.Modified)))
 	t.AppendRow(row("state", r.State))

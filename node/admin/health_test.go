@@ -197,3 +197,10 @@ func TestObjectIsAsGoodAsItsWorstPart(t *testing.T) {
 		})
 	}
 }
+
+func TestAStubIsNotReportedAsWhole(t *testing.T) {
+	r := ObjectReport{Stub: true}
+	if r.assess(); r.State != PartNotCopied {
+		t.Errorf("state %q", r.State)
+	}
+}

@@ -34,6 +34,8 @@ const (
 	PartWhole      PartState = "whole"      // every chunk is ok, but for those in slots that no store has yet
 	PartDegraded   PartState = "degraded"   // readable, with fewer than k+m good chunks
 	PartUnreadable PartState = "unreadable" // fewer than k good chunks can be had now
+
+	PartNotCopied PartState = "not-copied" // only of an object: its bytes are still at the source of a migration
 )
 
 // ObjectReport is an inspected object.
@@ -46,6 +48,9 @@ type ObjectReport struct {
 	Modified time.Time       `json:"modified"`
 	State    PartState       `json:"state"`
 	Parts    []PartReport    `json:"parts"`
+
+	// Stub is set if a migration has not copied the object yet. It has no ID and no parts.
+	Stub bool `json:"stub,omitempty"`
 
 	// VersionID is empty for the null version, unless that was asked for by its ID.
 	VersionID metadata.VersionID `json:"version_id,omitempty"`
@@ -126,7 +131,9 @@ func (h *handler) inspectObject(r *http.Request) (any, error) {
 
 // assess sets the state of each part and of the object, the worst of them.
 func (r *ObjectReport) assess() {
-	r.State = PartWhole
+	if r.State = PartWhole; r.Stub {
+		r.State = PartNotCopied
+	}
 	for i := range r.Parts {
 		p := &r.Parts[i]
 		p.State = p.assess()
