@@ -357,6 +357,7 @@ func FuzzRows(f *testing.F) {
 		func() func(*codec.Coder) { return new(Bucket).code },
 		func() func(*codec.Coder) { return new(usageRow).code },
 		func() func(*codec.Coder) { return new(Part).code },
+		func() func(*codec.Coder) { return new(Migration).code },
 		func() func(*codec.Coder) { return new(Member).code },
 		func() func(*codec.Coder) { return new(Store).code },
 		func() func(*codec.Coder) { return new(Result).Encode },

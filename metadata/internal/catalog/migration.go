@@ -219,7 +219,7 @@ func (x *startMigration) start(m *Machine) (Result, error) {
 	b.Migrating, b.Indexing = true, true
 	b.Imported = b.Imported || x.Versioning != Unversioned
 	j := &Migration{ID: x.Request, MigrationRequest: x.MigrationRequest, Started: m.now}
-	return m.saveMigration(j, m.put(bucketKey(b.Name), b.Bucket.code), m.noteMigration(j, "started"))
+	return m.saveMigration(j, b.saveBucket(), m.noteMigration(j, "started"))
 }
 
 // changeMigration pauses, resumes or finishes a migration, or records its error.

@@ -159,7 +159,7 @@ func (b *bucketState) completeIndex(j *Migration) (err error) {
 		err = b.tick()
 		b.Horizon = b.Stamp
 	}
-	return errors.Join(err, b.m.put(bucketKey(b.Name), b.Bucket.code),
+	return errors.Join(err, b.saveBucket(),
 		b.m.noteMigration(j, "the index of %d versions is complete, and clients can use the bucket", j.Total.Versions))
 }
 
@@ -222,7 +222,7 @@ func (x *cancelMigration) apply(m *Machine) (Result, error) {
 	}
 	if len(rows) == 0 {
 		b.Migrating, b.Indexing = false, false
-		return Result{}, errors.Join(m.put(bucketKey(b.Name), b.Bucket.code), m.delete(migrationKey(b.Name)), m.noteMigration(j, "canceled"))
+		return Result{}, errors.Join(b.saveBucket(), m.delete(migrationKey(b.Name)), m.noteMigration(j, "canceled"))
 	}
 	for _, v := range rows {
 		if !v.DeleteMarker {

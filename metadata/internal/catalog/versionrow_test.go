@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// versionSamples are the commands, and the fields of older commands, that versions and locks added.
+// versionSamples are the commands, and the fields of older commands, that versions, locks and migrations added.
 func versionSamples() []Command {
 	from := seenObject{Bucket: "photos", Key: "k", Digest: [16]byte{4, 5}}
 	id := newVersionID(1<<50, testRequest(7))
@@ -19,14 +19,14 @@ func versionSamples() []Command {
 		Name: "photos", Owner: "usr-1", Created: testClock, Versioning: VersioningEnabled, ObjectLock: true,
 		DefaultRetention: DefaultRetention{Mode: Governance, Days: 300}, Quota: Quota{Bytes: 1 << 40, Objects: 300},
 	}
-	return []Command{
+	return append(migrationSamples(), []Command{
 		&createBucket{testRequest(30), bucket},
 		&putObject{PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, [16]byte{1}), Optional: Optional{Lock: lock}}},
 		&configureBucket{testRequest(31), BucketChange{"photos", VersioningEnabled, true, &bucket.DefaultRetention, &bucket.Quota}},
 		&deleteVersions{testRequest(32), "photos", true, []versionDelete{{"k", id, &from.Digest, DeleteIfNoncurrent}, {Key: "ü"}}},
 		&changeVersion{testRequest(33), from, id, &Tags{"team": "ü"}, new(true), &lock.Retention, HoldOff, true},
 		&copyObject{Request: testRequest(34), From: from, SourceID: id, Bucket: "copies", Key: "ü", Modified: testClock},
-	}
+	}...)
 }
 
 func TestVersionCommandsNeedVersion7(t *testing.T) {
