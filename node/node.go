@@ -24,6 +24,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/peer"
@@ -88,8 +89,9 @@ type Node struct {
 	token     ownToken     // of the admin API
 	mirror    mirror       // of the data directory
 
-	objects       *object.Service // set before servesClients
-	servesClients atomic.Bool     // the client ports no longer answer that the node is starting
+	objects       *object.Service   // set before servesClients
+	migrator      *migrate.Migrator // likewise
+	servesClients atomic.Bool       // the client ports no longer answer that the node is starting
 
 	view      atomic.Pointer[layout.View]
 	viewStale chan struct{}
@@ -453,6 +455,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
 	serve("lifecycle", n.lifecycle.Run)
+	serve("migration", n.runMigrations)
 	serve("change feed", n.runFeeds)
 	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
 		serve("buckets", n.provideBuckets)

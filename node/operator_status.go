@@ -134,6 +134,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	s.ExpiringKeys = o.expiringKeys()
 	s.Restores = o.runningRestores()
 	s.Feeds = o.feedHealth()
+	s.Migrations = o.openMigrations()
 	s.UnexpiredVersions = o.unexpiredVersions()
 	s.InactiveSettings = o.inactiveSettings()
 	s.ClocksDiffer = o.clock.undecided()

@@ -29,6 +29,7 @@ const (
 	serviceSupport = "support"
 	serviceFigures = "figures"
 	serviceOffline = "offline"
+	serviceMigrate = "migration/hint"
 )
 
 // services are what nodes of the cluster may ask of this one.
@@ -52,6 +53,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceDoctor:         handler(n.handleDoctor),
 		serviceSupport:        handler(n.handleSupport),
 		serviceFigures:        handler(n.handleFigures),
+		serviceMigrate:        handler(n.handleMigrationHint),
 		serviceOffline:        handler(n.handleOffline),
 	}
 }

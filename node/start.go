@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/qingstor"
@@ -201,6 +202,7 @@ func (n *Node) serveClients() {
 		Avoid: n.avoid.Add, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
 		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Now: n.cfg.Now, Logger: n.log,
 	})
+	n.migrator = n.newMigrator(objects)
 	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
 	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
 		Notifications: n.notifications, FetchHosts: n.cfg.FetchHosts, TrustedProxies: n.proxies,
@@ -216,7 +218,7 @@ func (n *Node) serveClients() {
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	})
-	n.s3.speak(sts.Route(stsAPI, s3API))
+	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))
 	n.objects = objects
 	n.console.speak(n.newConsole(sessions, s3API))
 	n.servesClients.Store(true)

@@ -87,7 +87,7 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
 	section(root, "Check the cluster", newStatus(e), newHealth(e), newOverview(e), newEvents(e), newWait(e))
 	section(root, "Manage users and buckets", newUser(e), newKey(e), newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newBucket(e), newQuota(e), newApply(e), newDomain(e), newUpload(e), newLifecycle(e))
-	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e))
+	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
 	section(root, "Manage nodes and drives", newNode(e), newStore(e), newCluster(e), newUpgrade(e))
 	section(root, "Protect data and free space", newScheme(e), newRepair(e), newScrub(e), newGC(e))
 	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newRaft(e))

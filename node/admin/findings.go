@@ -86,6 +86,9 @@ const (
 	ReasonFeedLag     = "feed_lag"
 	ReasonFeedFilling = "feed_filling"
 
+	ReasonMigrating        = "bucket_migrating"
+	ReasonMigrationFailing = "migration_failing"
+
 	ReasonBucketRestoring      = "bucket_restoring"
 	ReasonBucketRestoreStalled = "bucket_restore_stalled"
 )
@@ -500,6 +503,14 @@ var findings = []finding{
 		cure:  showFeeds,
 	},
 	{
+		code: ReasonMigrationFailing, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		means: "a migration cannot read its source or store the data, has stopped, or could not copy some versions",
+		risk:  "clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket",
+		do:    "run `partctl migrate status --bucket BUCKET`, and [fix the cause](migration.md#failures) that it names",
+		found: func(s *Status) string { return s.migrating(true) },
+		cure:  migrationStatusCommands,
+	},
+	{
 		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, patience: 12 * time.Hour,
 		means: "the registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup",
 		risk:  "deleted and overwritten objects keep using space, and drives fill up. No version in a bucket with object lock can be deleted",
@@ -510,6 +521,13 @@ var findings = []finding{
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.RestoreHolds.nodes() },
 		cure:  func(*Status) [][]string { return commands("partctl", "registry", "release") },
+	},
+	{
+		code: ReasonMigrating, health: HealthOK, severity: SeverityInfo,
+		means: "a bucket has a [migration](migration.md) that is not finished",
+		risk:  "what is not copied yet depends on the source. The bucket's lifecycle rules and replication wait",
+		do:    "`partctl migrate status` shows the progress. When everything is copied, run `partctl migrate finish --bucket BUCKET`",
+		found: func(s *Status) string { return s.migrating(false) },
 	},
 	{
 		code: ReasonBucketRestoring, health: HealthOK, severity: SeverityInfo,

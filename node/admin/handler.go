@@ -76,6 +76,9 @@ type Config struct {
 	// Restores serves the routes that restore a bucket to an earlier time. Default: there are no such routes.
 	Restores BucketRestorer
 
+	// Migrations serves the routes that migrate buckets from other stores. Default: there are no such routes.
+	Migrations MigrationService
+
 	// Provisioner serves the route that applies a provisioning document. Default: there is no such route.
 	Provisioner Provisioner
 
@@ -110,6 +113,7 @@ func NewHandler(cfg Config) http.Handler {
 		versioning: cfg.Versioning, replicas: cfg.Replicas, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
+	h.migrations = cfg.Migrations
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
 
 	mux := http.NewServeMux()
@@ -142,6 +146,7 @@ type handler struct {
 	versioning    VersioningService
 	replicas      ReplicaService
 	restorer      BucketRestorer
+	migrations    MigrationService
 	webIdentities WebIdentityService
 	targets       TargetService
 	provisioner   Provisioner

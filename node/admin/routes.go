@@ -128,6 +128,15 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/feed/resume":      h.changes(h.needsFeeds(h.resumeFeed), settings, "resume change feeds", "bucket"),
 		"POST /v1/feed/acknowledge": h.changes(h.needsFeeds(h.acknowledgeLost), settings, "acknowledge lost notifications", "bucket"),
 
+		"GET /v1/migrations":             h.shows(h.migrates(h.listMigrations)),
+		"GET /v1/migration":              h.shows(h.migrates(h.migration)),
+		"GET /v1/migration/source":       h.reveals(h.migrates(h.recheckSource)),
+		"POST /v1/migration":             h.changes(h.migrates(h.startMigration), metadata.EventMigration, "start migration", "bucket", "from"),
+		"POST /v1/migration/pause":       h.changes(h.migrates(h.pauseMigration), metadata.EventMigration, "pause migration", "bucket"),
+		"POST /v1/migration/drop-failed": h.changes(h.migrates(h.dropFailed), metadata.EventMigration, "drop failed versions", "bucket"),
+		"POST /v1/migration/finish":      h.changes(h.migrates(h.finishMigration), metadata.EventMigration, "finish migration", "bucket"),
+		"POST /v1/migration/cancel":      h.changes(h.migrates(h.cancelMigration), metadata.EventMigration, "cancel migration", "bucket"),
+
 		"GET /v1/quotas":   h.shows(h.listQuotas),
 		"POST /v1/quota":   h.changes(h.setQuota, settings, "set quota", "bucket", "user", "bytes", "objects"),
 		"DELETE /v1/quota": h.changes(h.removeQuota, settings, "remove quota", "bucket", "user"),

@@ -97,6 +97,9 @@ type Status struct {
 	// Restores are the bucket restores that have not ended.
 	Restores []RunningRestore `json:"bucket_restores,omitempty"`
 
+	// Migrations are the migrations that are not finished.
+	Migrations []OpenMigration `json:"migrations,omitempty"`
+
 	UnexpiredVersions UnexpiredVersions `json:"unexpired_versions,omitzero"`
 	InactiveSettings  InactiveSettings  `json:"inactive_settings,omitzero"`
 

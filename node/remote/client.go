@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -51,6 +52,7 @@ type Client struct {
 	transport *http.Transport
 	pacer     *pacer
 	stall     time.Duration
+	header    http.Header // of every request
 }
 
 // New validates c. It does not contact the store.
@@ -89,6 +91,16 @@ func New(c Config) (*Client, error) {
 	}, nil
 }
 
+// WithHeader returns a client that adds a header to every request. It shares the connections and the
+// bandwidth limit of c.
+func (c *Client) WithHeader(name, value string) *Client {
+	with := *c
+	with.header = http.Header{}
+	maps.Copy(with.header, c.header)
+	with.header.Set(name, value)
+	return &with
+}
+
 // Close closes idle connections. Running requests continue.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
@@ -120,6 +132,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		x.pacer = c.pacer
 	}
 	req := &http.Request{Method: r.Method, URL: c.address(r), Header: make(http.Header, len(r.Header)+5)}
+	maps.Copy(req.Header, c.header.Clone())
 	for name, values := range r.Header {
 		for _, v := range values {
 			req.Header.Add(name, v) // the signer needs canonical names

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+func newMigrate(e *env) *cobra.Command {
+	return group("migrate", "Move a bucket here from another S3 store",
+		newMigrateStart(e), newMigrateStatus(e), newMigratePause(e), newMigrateFinish(e), newMigrateCancel(e))
+}
+
+// onBucket gives cmd the flag --bucket, and runs f with its value.
+func (e *env) onBucket(cmd *cobra.Command, required bool, f func(ctx context.Context, c *admin.Client, bucket string) error) *cobra.Command {
+	bucket := cmd.Flags().String("bucket", "", "`name` of the bucket in this cluster")
+	refuseRepeats(cmd, "bucket")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return wrongArguments(cmd, "no arguments (name the bucket with --bucket)", args)
+		}
+		return nil
+	}
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+		if err := refuseEmpty(cmd, "bucket"); err != nil {
+			return err
+		}
+		if required && *bucket == "" {
+			return fmt.Errorf("%w: --bucket is required", errUsage)
+		}
+		return f(ctx, c, *bucket)
+	})
+	return cmd
+}
+
+// migrationWait is what the flags --wait and --for ask for.
+type migrationWait struct {
+	patience time.Duration
+	goal     string
+}
+
+const goalIndexed = "indexed"
+
+func (w *migrationWait) addFlags(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&w.patience, "wait", 0, "how long to wait for the state given by --for (default: do not wait)")
+	cmd.Flags().StringVar(&w.goal, "for", admin.MigrationCopied, "`state` to wait for: indexed (clients can switch) or copied")
+}
+
+func (w *migrationWait) check(cmd *cobra.Command) error {
+	switch {
+	case w.goal != goalIndexed && w.goal != admin.MigrationCopied:
+		return fmt.Errorf("%w: invalid --for %q; use indexed or copied", errUsage, w.goal)
+	case w.patience < 0, w.patience == 0 && cmd.Flags().Changed("for"):
+		return fmt.Errorf("%w: give --wait a positive duration, such as 1h", errUsage)
+	}
+	return nil
+}
+
+func (w *migrationWait) reached(m admin.Migration) bool {
+	return !m.Indexed.IsZero() && (w.goal == goalIndexed || m.Left.Versions == 0)
+}
+
+func newMigrateStart(e *env) *cobra.Command {
+	var wait migrationWait
+	cmd := &cobra.Command{
+		Use:   "start --from TARGET --bucket NAME",
+		Short: "Start or resume the migration of a bucket",
+		Long: `Start to copy the bucket of an S3 target into a new or empty bucket, with its
+versions, ETags, modification times, metadata, tags and locks. Stop all writers
+and lifecycle rules at the source first. Partstore never writes there.
+
+Clients get 503 until the source is indexed. From then on they can read and
+write, while the data is copied in the background. The migration continues if
+you press Ctrl-C.
+
+If the bucket already has a migration, the command resumes it and retries the
+versions that failed.`,
+		Example: `  partctl migrate start --from old-photos --bucket photos
+  partctl migrate start --from old-photos --bucket photos --wait 1h --for indexed
+  partctl migrate start --bucket photos`,
+	}
+	from := cmd.Flags().String("from", "", "`name` of the S3 target to copy from; not needed to resume")
+	refuseRepeats(cmd, "from")
+	wait.addFlags(cmd)
+	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
+		if err := errors.Join(refuseEmpty(cmd, "from"), wait.check(cmd)); err != nil {
+			return err
+		}
+		m, err := c.StartMigration(ctx, bucket, *from)
+		if err != nil {
+			return err
+		}
+		if wait.patience > 0 {
+			return e.awaitMigration(ctx, c, bucket, admin.DefaultMigrationFailures, wait)
+		}
+		return e.printMigration(m)
+	})
+}
+
+func newMigrateStatus(e *env) *cobra.Command {
+	var wait migrationWait
+	cmd := &cobra.Command{
+		Use:   "status [--bucket NAME]",
+		Short: "Show the progress and the failures of migrations",
+		Long: `Show all migrations, or one in detail.
+
+The exit status is 3 if a migration has a problem or failed versions. With
+--wait, it is 3 if the state is not reached: the time is over, the migration is
+paused or stopped, or only failed versions are left.`,
+		Example: `  partctl migrate status
+  partctl migrate status --bucket photos --wait 12h
+  partctl migrate status --bucket photos --failures 1000 -o json`,
+	}
+	failures := cmd.Flags().Int("failures", admin.DefaultMigrationFailures, fmt.Sprintf("maximum `number` of failed versions to list, up to %d", admin.MaxMigrationFailures))
+	wait.addFlags(cmd)
+	return e.onBucket(cmd, false, func(ctx context.Context, c *admin.Client, bucket string) error {
+		switch err := wait.check(cmd); {
+		case err != nil:
+			return err
+		case bucket == "" && (wait.patience > 0 || cmd.Flags().Changed("failures")):
+			return fmt.Errorf("%w: --wait and --failures need --bucket", errUsage)
+		case bucket == "":
+			return e.listMigrations(ctx, c)
+		case wait.patience > 0:
+			return e.awaitMigration(ctx, c, bucket, *failures, wait)
+		}
+		m, err := c.Migration(ctx, bucket, *failures)
+		if err != nil {
+			return err
+		}
+		return degradedIf(m.NeedsAttention(), e.printMigration(m))
+	})
+}
+
+// degradedIf adds errDegraded to the outcome of printing.
+func degradedIf(degraded bool, printErr error) error {
+	if degraded && printErr == nil {
+		return errDegraded
+	}
+	return printErr
+}
+
+func (e *env) listMigrations(ctx context.Context, c *admin.Client) error {
+	all, err := c.Migrations(ctx)
+	if err != nil {
+		return err
+	}
+	return degradedIf(slices.ContainsFunc(all, admin.Migration.NeedsAttention), e.print(all, func(w io.Writer) { printMigrations(w, all) }))
+}
+
+// migrationPoll is how often --wait reads the progress.
+const migrationPoll = 250 * time.Millisecond
+
+// awaitMigration outlasts leader changes and restarts.
+func (e *env) awaitMigration(ctx context.Context, c *admin.Client, bucket string, failures int, wait migrationWait) error {
+	progress := e.newProgress("Migrating")
+	polling, stop := context.WithTimeout(ctx, wait.patience)
+	defer stop()
+	for range polls(polling, migrationPoll) {
+		look, cancel := context.WithTimeout(ctx, lookTimeout)
+		m, err := c.Migration(look, bucket, 0)
+		cancel()
+		if errors.Is(err, admin.ErrUnavailable) || errors.Is(err, admin.ErrNotReady) {
+			continue
+		}
+		if err != nil || wait.reached(m) || slices.Contains([]string{admin.MigrationPaused, admin.MigrationStopped, admin.MigrationFailed}, m.State) {
+			break
+		}
+		progress.say("%-78s", m.State+", "+migrationProgress(m))
+	}
+	progress.end()
+	m, err := c.Migration(ctx, bucket, failures)
+	if err != nil {
+		return err
+	}
+	return degradedIf(!wait.reached(m), e.printMigration(m))
+}
+
+func newMigratePause(e *env) *cobra.Command {
+	return e.onBucket(&cobra.Command{
+		Use:   "pause --bucket NAME",
+		Short: "Pause a migration",
+		Long: `Pause indexing and the background copy. Clients still read from the source what
+is not copied yet. Objects that are partly copied start over when you resume
+with "partctl migrate start".`,
+		Example: "  partctl migrate pause --bucket photos",
+	}, true, func(ctx context.Context, c *admin.Client, bucket string) error {
+		m, err := c.PauseMigration(ctx, bucket)
+		if err != nil {
+			return err
+		}
+		return e.printMigration(m)
+	})
+}

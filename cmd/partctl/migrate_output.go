@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+)
+
+func migrateCommand(verb, bucket string) string {
+	return terminal.Command([]string{"partctl", "migrate", verb, "--bucket", bucket})
+}
+
+func volume(a admin.Volume) string {
+	if a.Versions == 1 {
+		return fmt.Sprintf("1 version (%s)", size(a.Bytes))
+	}
+	return fmt.Sprintf("%d versions (%s)", a.Versions, size(a.Bytes))
+}
+
+// migrationPercent rounds down, so that 100% means that nothing is left.
+func migrationPercent(m admin.Migration) int {
+	done := func(left, total int64) int { return 100 - int((100*left+total-1)/max(total, 1)) }
+	if m.Left.Versions == 0 {
+		return 100
+	}
+	if m.Left.Bytes == 0 {
+		return done(m.Left.Versions, m.Total.Versions)
+	}
+	return done(m.Left.Bytes, m.Total.Bytes)
+}
+
+func migrationProgress(m admin.Migration) string {
+	if m.Indexed.IsZero() {
+		text := volume(m.Total) + " indexed so far"
+		if m.VersionsPerSecond > 0 {
+			text += fmt.Sprintf(", %.0f a second", m.VersionsPerSecond)
+		}
+		return text
+	}
+	text := fmt.Sprintf("%d%%", migrationPercent(m))
+	if m.SecondsLeft > 0 {
+		left := max(time.Second, time.Duration(m.SecondsLeft*float64(time.Second)).Round(time.Second))
+		text += fmt.Sprintf(", %s/s, %.1f versions/s, about %s left", size(int64(m.BytesPerSecond)), m.VersionsPerSecond, left)
+	}
+	return text
+}
+
+func printMigrations(w io.Writer, all []admin.Migration) {
+	if len(all) == 0 {
+		fmt.Fprintln(w, "No bucket has a migration.")
+		return
+	}
+	t := newTable(w, "BUCKET", "FROM", "STATE", "VERSIONS", "SIZE", "FAILED", "PROGRESS")
+	for _, m := range all {
+		t.AppendRow(row(m.Bucket, m.Target, m.State, m.Total.Versions, size(m.Total.Bytes), m.Failed, migrationProgress(m)))
+	}
+	t.Render()
+}
+
+func (e *env) printMigration(m admin.Migration) error {
+	return e.print(m, func(w io.Writer) { describeMigration(w, m) })
+}
+
+func describeMigration(w io.Writer, m admin.Migration) {
+	fmt.Fprintf(w, "Migration of %s from %s, started at %s: %s.\n", m.Bucket, m.Target, timestamp(m.Started), m.State)
+	if m.State == admin.MigrationCanceled {
+		fmt.Fprintln(w, "The bucket is empty, and open to clients.")
+		return
+	}
+	line := func(show bool, name, format string, args ...any) {
+		if show {
+			fmt.Fprintf(w, "  %-22s%s\n", name+":", fmt.Sprintf(format, args...))
+		}
+	}
+	indexed := !m.Indexed.IsZero()
+	line(!m.Ended(), "Progress", "%s", migrationProgress(m))
+	line(indexed, "Indexed", "%s, %d delete markers", volume(m.Total), m.DeleteMarkers)
+	line(indexed, "Copied", "%s", volume(m.Copied))
+	line(m.SizeOnly > 0, "Verified by size only", "%d", m.SizeOnly)
+	line(m.Replaced.Versions > 0, "Replaced by clients", "%s", volume(m.Replaced))
+	line(m.Dropped.Versions > 0, "Dropped", "%s", volume(m.Dropped))
+	line(indexed && !m.Ended(), "Left", "%s", volume(m.Left))
+	line(m.Failed > 0, "Failed", "%d", m.Failed)
+	for _, f := range m.Failures {
+		fmt.Fprintf(w, "    %s (version %s): %s\n", terminal.Word(f.Key), terminal.Word(f.VersionID), f.Error)
+	}
+	if more := m.Failed - int64(len(m.Failures)); more > 0 && len(m.Failures) > 0 {
+		fmt.Fprintf(w, "    and %d more; list them with --failures\n", more)
+	}
+	line(len(m.NotCopied) > 0, "Settings not copied", "%s", strings.Join(m.NotCopied, ", "))
+	line(m.Problem != "", "Problem", "%s", m.Problem)
+
+	switch {
+	case !indexed:
+		fmt.Fprintln(w, "Clients get 503 for this bucket until the index is complete.")
+	case m.Left.Versions > 0:
+		fmt.Fprintln(w, "The index is complete, so clients can use this bucket. Keep the source running.")
+	}
+	start, finish := migrateCommand("start", m.Bucket), migrateCommand("finish", m.Bucket)
+	switch m.State {
+	case admin.MigrationRetrying:
+		fmt.Fprintln(w, "The migration continues automatically when the problem is fixed.")
+	case admin.MigrationPaused:
+		fmt.Fprintf(w, "To resume, run:\n  %s\n", start)
+	case admin.MigrationStopped:
+		fmt.Fprintf(w, "Fix the problem, then run:\n  %s\nOr give up with:\n  %s\n", start, migrateCommand("cancel", m.Bucket))
+	case admin.MigrationFailed:
+		fmt.Fprintf(w, "To retry the failed versions now, run:\n  %s\nTo finish without them, run:\n  %s --drop-failed\n", start, finish)
+	case admin.MigrationCopied:
+		fmt.Fprintf(w, "Everything is copied. To end the migration, run:\n  %s\n", finish)
+	}
+}

@@ -1,0 +1,254 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// MigrationService migrates buckets from other S3 stores.
+type MigrationService interface {
+	// Migrations returns the running or most recent migration of each bucket, without its failures.
+	Migrations(ctx context.Context) ([]Migration, error)
+
+	// Migration returns that of one bucket, with up to the given number of failures.
+	Migration(ctx context.Context, bucket string, failures int) (Migration, error)
+
+	// StartMigration starts a migration, and creates the bucket if necessary. If the bucket has one,
+	// it resumes that and retries its failed versions; the target may then be "".
+	StartMigration(ctx context.Context, bucket, target string) (Migration, error)
+
+	// PauseMigration stops the background copy. Clients still read from the source.
+	PauseMigration(ctx context.Context, bucket string) (Migration, error)
+
+	// DropFailed gives up some of the failed versions. Repeat it until none is left.
+	DropFailed(ctx context.Context, bucket string) (Migration, error)
+
+	// RecheckSource lists one page of the source again. after is "" or the Next of the previous page.
+	RecheckSource(ctx context.Context, bucket, after string) (SourceCheck, error)
+
+	// FinishMigration ends a migration that has nothing left to copy.
+	FinishMigration(ctx context.Context, bucket string) (Migration, error)
+
+	// CancelMigration deletes an incomplete index, or gives up some of the versions that are not
+	// copied. Repeat it until the migration has ended.
+	CancelMigration(ctx context.Context, bucket string) (Migration, error)
+}
+
+// The values of Migration.State.
+const (
+	MigrationIndexing = "indexing" // clients get 503
+	MigrationCopying  = "copying"
+	MigrationRetrying = "retrying" // see Problem; the leader keeps trying
+	MigrationPaused   = "paused"
+	MigrationStopped  = "stopped" // see Problem; it waits for the operator
+	MigrationFailed   = "failed"  // only failed versions are left
+	MigrationCopied   = "copied"  // nothing is left, and it can be finished
+	MigrationFinished = "finished"
+	MigrationCanceled = "canceled" // only in the response to a cancellation that deleted the index
+)
+
+// The number of failures in a Migration.
+const (
+	DefaultMigrationFailures = 20
+	MaxMigrationFailures     = 100_000
+)
+
+// Volume counts versions, without delete markers, and their bytes.
+type Volume struct {
+	Versions int64 `json:"versions"`
+	Bytes    int64 `json:"bytes"`
+}
+
+// Migration is the state of the migration of one bucket.
+type Migration struct {
+	Bucket  string `json:"bucket"`
+	Target  string `json:"target"`
+	State   string `json:"state"`
+	Problem string `json:"problem,omitempty"`
+
+	Started  time.Time `json:"started"`
+	Indexed  time.Time `json:"indexed,omitzero"` // since when clients can use the bucket
+	Finished time.Time `json:"finished,omitzero"`
+
+	Total         Volume `json:"total"` // the sum of the next four
+	Copied        Volume `json:"copied"`
+	Left          Volume `json:"left"`
+	Replaced      Volume `json:"replaced"` // deleted or overwritten by clients before they were copied
+	Dropped       Volume `json:"dropped"`
+	DeleteMarkers int64  `json:"delete_markers"`
+	SizeOnly      int64  `json:"size_only"` // copied versions that had no usable ETag or checksum
+	Failed        int64  `json:"failed"`    // versions of Left whose last copy failed
+
+	VersionsPerSecond float64 `json:"versions_per_second"`
+	BytesPerSecond    float64 `json:"bytes_per_second"`
+	SecondsLeft       float64 `json:"seconds_left,omitempty"` // an estimate
+
+	NotCopied []string           `json:"settings_not_copied"`
+	Failures  []MigrationFailure `json:"failures,omitempty"`
+}
+
+// Ended reports whether the bucket no longer depends on the source.
+func (m Migration) Ended() bool { return m.State == MigrationFinished || m.State == MigrationCanceled }
+
+// NeedsAttention reports whether something has failed.
+func (m Migration) NeedsAttention() bool { return m.Problem != "" || m.Failed > 0 }
+
+// SourceVersion names a version at the source of a migration.
+type SourceVersion struct {
+	Key       string `json:"key"`
+	VersionID string `json:"version_id"`
+}
+
+// MigrationFailure is a version that could not be copied.
+type MigrationFailure struct {
+	SourceVersion
+	Error string `json:"error"`
+}
+
+// SourceCheck is a new listing of the source, or one page of it.
+type SourceCheck struct {
+	Listed        Volume          `json:"listed"`
+	DeleteMarkers int64           `json:"delete_markers"`
+	Late          []SourceVersion `json:"late_writes"`    // written after the start, and not migrated
+	Next          string          `json:"next,omitempty"` // the cursor of the next page; "" on the last
+}
+
+func bucketParam(bucket string) url.Values { return url.Values{"bucket": {bucket}} }
+
+// Migrations returns all migrations.
+func (c *Client) Migrations(ctx context.Context) ([]Migration, error) {
+	return ask[[]Migration](ctx, c, "GET /v1/migrations", nil)
+}
+
+func (h *handler) listMigrations(r *http.Request) (any, error) {
+	all, err := h.migrations.Migrations(r.Context())
+	return list(all), err
+}
+
+// Migration returns the migration of a bucket, with up to the given number of failures.
+func (c *Client) Migration(ctx context.Context, bucket string, failures int) (Migration, error) {
+	return ask[Migration](ctx, c, "GET /v1/migration", url.Values{"bucket": {bucket}, "failures": {strconv.Itoa(failures)}})
+}
+
+func (h *handler) migration(r *http.Request) (any, error) {
+	query, failures := r.URL.Query(), DefaultMigrationFailures
+	if query.Has("failures") {
+		var err error
+		if failures, err = strconv.Atoi(query.Get("failures")); err != nil || failures < 0 || failures > MaxMigrationFailures {
+			return nil, fmt.Errorf("%w: failures must be a number from 0 to %d", ErrInvalid, MaxMigrationFailures)
+		}
+	}
+	return h.migrations.Migration(r.Context(), query.Get("bucket"), failures)
+}
+
+// StartMigration starts or resumes a migration, and does not wait for it.
+func (c *Client) StartMigration(ctx context.Context, bucket, target string) (Migration, error) {
+	return ask[Migration](ctx, c, "POST /v1/migration", url.Values{"bucket": {bucket}, "from": {target}})
+}
+
+func (h *handler) startMigration(r *http.Request) (any, error) {
+	return h.migrations.StartMigration(r.Context(), r.URL.Query().Get("bucket"), r.URL.Query().Get("from"))
+}
+
+// PauseMigration stops the background copy.
+func (c *Client) PauseMigration(ctx context.Context, bucket string) (Migration, error) {
+	return ask[Migration](ctx, c, "POST /v1/migration/pause", bucketParam(bucket))
+}
+
+func (h *handler) pauseMigration(r *http.Request) (any, error) {
+	return h.migrations.PauseMigration(r.Context(), r.URL.Query().Get("bucket"))
+}
+
+// DropFailed gives up some of the failed versions.
+func (c *Client) DropFailed(ctx context.Context, bucket string) (Migration, error) {
+	return ask[Migration](ctx, c, "POST /v1/migration/drop-failed", bucketParam(bucket))
+}
+
+func (h *handler) dropFailed(r *http.Request) (any, error) {
+	return h.migrations.DropFailed(r.Context(), r.URL.Query().Get("bucket"))
+}
+
+// RecheckSource lists one page of the source again.
+func (c *Client) RecheckSource(ctx context.Context, bucket, after string) (SourceCheck, error) {
+	return ask[SourceCheck](ctx, c, "GET /v1/migration/source", url.Values{"bucket": {bucket}, "after": {after}})
+}
+
+func (h *handler) recheckSource(r *http.Request) (any, error) {
+	page, err := h.migrations.RecheckSource(r.Context(), r.URL.Query().Get("bucket"), r.URL.Query().Get("after"))
+	page.Late = list(page.Late)
+	return page, err
+}
+
+// FinishMigration ends a migration that has nothing left to copy.
+func (c *Client) FinishMigration(ctx context.Context, bucket string) (Migration, error) {
+	return ask[Migration](ctx, c, "POST /v1/migration/finish", bucketParam(bucket))
+}
+
+func (h *handler) finishMigration(r *http.Request) (any, error) {
+	return h.migrations.FinishMigration(r.Context(), r.URL.Query().Get("bucket"))
+}
+
+// CancelMigration takes one step towards ending a migration without its remaining versions.
+func (c *Client) CancelMigration(ctx context.Context, bucket string) (Migration, error) {
+	return ask[Migration](ctx, c, "POST /v1/migration/cancel", bucketParam(bucket))
+}
+
+func (h *handler) cancelMigration(r *http.Request) (any, error) {
+	return h.migrations.CancelMigration(r.Context(), r.URL.Query().Get("bucket"))
+}
+
+// migrates makes a route depend on Config.Migrations.
+func (h *handler) migrates(f answerFunc) answerFunc {
+	if h.migrations == nil {
+		return noRoute
+	}
+	return f
+}
+
+// OpenMigration is an unfinished migration in a Status. It leaves out the text of errors, which can
+// contain keys that a support bundle would not recognize as names.
+type OpenMigration struct {
+	Bucket  string `json:"bucket"`
+	State   string `json:"state"`
+	Indexed bool   `json:"indexed"`
+	Left    int64  `json:"left"`
+	Failed  int64  `json:"failed"`
+}
+
+func (m OpenMigration) failing() bool {
+	return m.Failed > 0 || m.State == MigrationRetrying || m.State == MigrationStopped
+}
+
+// migrating describes the migrations that are failing, or the others.
+func (s *Status) migrating(failing bool) string {
+	var all []string
+	for _, m := range s.Migrations {
+		if m.failing() != failing {
+			continue
+		}
+		text := fmt.Sprintf("the migration of bucket %q is in state %s, with %s left", m.Bucket, m.State, count(int(m.Left), "version"))
+		if m.Failed > 0 {
+			text += fmt.Sprintf(" (%d failed)", m.Failed)
+		}
+		if !m.Indexed {
+			text += ", and the bucket is closed to clients"
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, "; ")
+}
+
+// migrationStatusCommands show the details of the failing migrations.
+func migrationStatusCommands(s *Status) (all [][]string) {
+	for _, m := range s.Migrations {
+		if m.failing() {
+			all = append(all, []string{"partctl", "migrate", "status", "--bucket", m.Bucket})
+		}
+	}
+	return all
+}

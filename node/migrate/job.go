@@ -1,0 +1,224 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/migrate/source"
+	"github.com/partstore/partstore/node/remote"
+)
+
+// Delays, in units of Config.Interval.
+const (
+	maxBackOff = 30   // after an error of the whole job
+	firstRetry = 60   // until failed versions are tried again
+	lastRetry  = 3600 // that delay doubles up to this
+)
+
+const stubsPerPage = 1000
+
+// place identifies a stub in its bucket.
+type place struct {
+	key string
+	seq uint64
+}
+
+// job carries out one migration on the leader.
+type job struct {
+	m  *Migrator
+	id layout.RequestID
+	metadata.MigrationRequest
+	stop    context.CancelFunc
+	retired bool // it has stopped, and the registry knows; only Run uses this
+	slots   chan struct{}
+	hints   chan place
+	copies  sync.WaitGroup
+
+	mu       sync.Mutex
+	busy     map[place]bool
+	problem  string
+	final    bool // retrying will not help
+	backOff  time.Duration
+	resumeAt time.Time
+}
+
+func (j *job) run(ctx context.Context) {
+	defer j.copies.Wait()
+	retryEvery := firstRetry * j.m.Interval
+	retryAt := time.Now().Add(retryEvery)
+	for j.await(ctx) {
+		row, err := j.m.Registry.Migration(ctx, j.Bucket)
+		switch {
+		case err != nil:
+		case row.ID != j.id:
+			return
+		case row.State == metadata.MigrationCanceling:
+			err = j.m.Registry.CancelMigration(ctx, row)
+		case row.State == metadata.MigrationIndexing:
+			if err = j.index(ctx, row); err == nil {
+				continue
+			}
+			if errors.Is(err, remote.ErrOrder) || errors.Is(err, source.ErrVersionOrder) || errors.Is(err, metadata.ErrInvalid) {
+				j.note(ctx, err, true)
+				return
+			}
+		case row.Failed > 0 && time.Now().After(retryAt):
+			err = j.pass(ctx, true)
+			retryEvery = min(2*retryEvery, lastRetry*j.m.Interval)
+			retryAt = time.Now().Add(retryEvery)
+		case row.Left.Versions-row.Failed > j.copying():
+			err = j.pass(ctx, false)
+		case row.Left.Versions == row.Failed:
+			j.note(ctx, nil, false)
+		}
+		if err != nil && !errors.Is(err, metadata.ErrMigrationChanged) {
+			j.note(ctx, err, false)
+		}
+		sleep(ctx, j.m.Interval)
+	}
+}
+
+// index adds one page of the source's listing.
+func (j *job) index(ctx context.Context, row metadata.Migration) error {
+	from, err := j.m.sourceOf(ctx, j.MigrationRequest)
+	if err != nil {
+		return err
+	}
+	page, err := from.List(ctx, row.Position)
+	if err != nil {
+		return err
+	}
+	if _, err = j.m.Registry.IndexStubs(ctx, row, page.Versions, page.Next, page.Last); err == nil {
+		j.note(ctx, nil, false)
+	}
+	return err
+}
+
+// pass starts a copy of each stub in key order, but first of those that clients have read.
+func (j *job) pass(ctx context.Context, retry bool) error {
+	for q := (metadata.StubQuery{Limit: stubsPerPage}); ; {
+		page, err := j.m.Registry.Stubs(ctx, j.Bucket, q)
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			for range len(j.hints) {
+				j.start(ctx, <-j.hints, false)
+			}
+			if q.After = &page[i].Object; retry || page[i].Failure == "" {
+				j.start(ctx, place{page[i].Key, page[i].Seq}, retry)
+			}
+		}
+		if len(page) < q.Limit || ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+// start waits for a free slot and begins to copy a stub, unless that is under way.
+func (j *job) start(ctx context.Context, at place, retry bool) {
+	if !j.await(ctx) || !j.mark(at, true) {
+		return
+	}
+	select {
+	case <-ctx.Done():
+		return
+	case j.slots <- struct{}{}:
+	}
+	j.copies.Go(func() {
+		defer func() { <-j.slots }()
+		defer j.mark(at, false)
+		// The page may be old, and a copy of a stub that is gone would be wasted.
+		found, err := j.m.Registry.Stubs(ctx, j.Bucket, metadata.StubQuery{After: &metadata.Object{Key: at.key, Seq: at.seq + 1}, Limit: 1})
+		if err != nil {
+			j.note(ctx, err, false)
+		} else if len(found) == 1 && found[0].Key == at.key && found[0].Seq == at.seq && (retry || found[0].Failure == "") {
+			j.note(ctx, j.copy(ctx, found[0]), false)
+		}
+	})
+}
+
+// copy records a failure that is due to this version in its stub, and returns any other. An operator
+// may drop failed versions, so an outage must not mark any.
+func (j *job) copy(ctx context.Context, stub metadata.Stub) error {
+	from, err := j.m.sourceOf(ctx, j.MigrationRequest)
+	if err != nil {
+		return err
+	}
+	err = j.m.fill(ctx, from, stub.Object)
+	_, ofSource := errors.AsType[*source.Error](err)
+	switch {
+	case err == nil, errors.Is(err, metadata.ErrStubGone):
+		return nil
+	case ctx.Err() != nil, remote.Code(err) == "SlowDown", remote.Status(err) == http.StatusTooManyRequests:
+		return err
+	case ofSource:
+		if outage := from.Check(ctx); outage != nil {
+			return outage
+		}
+	case !errors.Is(err, metadata.ErrInvalid): // such as more metadata than the registry takes
+		return err
+	}
+	if err.Error() == stub.Failure {
+		return nil
+	}
+	j.m.Logger.WarnContext(ctx, "cannot copy a version", "bucket", j.Bucket, "key", stub.Key, "version", stub.Version(), "err", err)
+	if err = j.m.Registry.FailStub(ctx, stub.Object, err.Error()); errors.Is(err, metadata.ErrStubGone) {
+		return nil
+	}
+	return err
+}
+
+// mark reports whether it changed anything.
+func (j *job) mark(at place, busy bool) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	was := j.busy[at]
+	if j.busy[at] = true; !busy {
+		delete(j.busy, at)
+	}
+	return was != busy
+}
+
+func (j *job) copying() int64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return int64(len(j.busy))
+}
+
+// note takes the outcome of a step. After an error, the whole job backs off.
+func (j *job) note(ctx context.Context, err error, final bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	switch {
+	case ctx.Err() != nil:
+	case err == nil:
+		j.problem, j.backOff = "", 0
+	case final || time.Now().After(j.resumeAt): // copies that fail together count once
+		if j.problem == "" || final {
+			j.m.Logger.WarnContext(ctx, "a migration cannot proceed", "bucket", j.Bucket, "target", j.Target, "err", err)
+		}
+		j.problem, j.final = err.Error(), final
+		j.backOff = min(max(2*j.backOff, j.m.Interval), maxBackOff*j.m.Interval)
+		j.resumeAt = time.Now().Add(j.backOff)
+	}
+}
+
+func (j *job) trouble() (problem string, final bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.problem, j.final
+}
+
+// await waits for the end of a back-off, and reports whether the job is still wanted.
+func (j *job) await(ctx context.Context) bool {
+	j.mu.Lock()
+	until := j.resumeAt
+	j.mu.Unlock()
+	return sleep(ctx, time.Until(until))
+}

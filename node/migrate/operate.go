@@ -1,0 +1,146 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/migrate/source"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/remote"
+)
+
+// Prepare examines the source, and returns the request that starts its migration. It finds a wrong
+// address and missing permissions before anything is changed.
+func (m *Migrator) Prepare(ctx context.Context, target, bucket string) (q metadata.MigrationRequest, err error) {
+	from, err := m.Source(ctx, target, bucket)
+	if err != nil {
+		return q, err
+	}
+	if err := from.Check(ctx); err != nil {
+		return q, err
+	}
+	s, err := from.Settings(ctx)
+	if err != nil {
+		return q, err
+	}
+	q = metadata.MigrationRequest{Bucket: bucket, Target: target, Versioning: s.Versioning, ObjectLock: s.ObjectLock, DefaultRetention: s.DefaultRetention}
+	if from, err = m.sourceOf(ctx, q); err != nil {
+		return q, err
+	}
+	page, err := from.List(ctx, metadata.ListPosition{})
+	if err != nil {
+		return q, err
+	}
+	q.Notes = strings.Join(from.Uncopied(ctx), "\n")
+	return q, denied(ctx, from, page.Versions)
+}
+
+// denied returns an error if the credentials may read none of the first few versions.
+func denied(ctx context.Context, from source.Bucket, versions []metadata.SourceVersion) (err error) {
+	tries := 0
+	for _, v := range versions {
+		if v.DeleteMarker {
+			continue
+		}
+		_, err = from.Describe(ctx, metadata.Object{Key: v.Key, VersionID: v.VersionID, Size: v.Size, ETag: v.ETag})
+		if remote.Status(err) != http.StatusForbidden || remote.Code(err) == "InvalidObjectState" {
+			return nil
+		}
+		if tries++; tries == maxTries {
+			break
+		}
+	}
+	return err
+}
+
+// Uncopied returns the names of the source's settings that the migration does not copy.
+func Uncopied(row metadata.Migration) []string {
+	return strings.FieldsFunc(row.Notes, func(r rune) bool { return r == '\n' })
+}
+
+// Resume continues a migration, and has its failed versions tried again.
+func (m *Migrator) Resume(ctx context.Context, row metadata.Migration) (err error) {
+	if row, err = m.Registry.ReportMigration(ctx, row, ""); err != nil {
+		return err
+	}
+	if _, err := m.Registry.PauseMigration(ctx, row, false); err != nil {
+		return err
+	}
+	for q := (metadata.StubQuery{Failed: true, Limit: stubsPerPage}); ; {
+		page, err := m.forEach(ctx, row.Bucket, q, func(ctx context.Context, stub metadata.Object) error { return m.Registry.FailStub(ctx, stub, "") })
+		if err != nil || len(page) < q.Limit {
+			return err
+		}
+		q.After = &page[len(page)-1].Object
+	}
+}
+
+// Drop gives up one page of the failed stubs or, with all, of any stubs.
+func (m *Migrator) Drop(ctx context.Context, bucket string, all bool) error {
+	_, err := m.forEach(ctx, bucket, metadata.StubQuery{Failed: !all, Limit: stubsPerPage}, func(ctx context.Context, stub metadata.Object) error {
+		err := m.Registry.DropStub(ctx, stub)
+		if err == nil {
+			m.Logger.WarnContext(ctx, "dropped a version that was not copied", "bucket", bucket, "key", stub.Key, "version", stub.Version())
+		}
+		return err
+	})
+	return err
+}
+
+// forEach changes the stubs of one page concurrently, so that the commands share log writes.
+func (m *Migrator) forEach(ctx context.Context, bucket string, q metadata.StubQuery, change func(context.Context, metadata.Object) error) ([]metadata.Stub, error) {
+	page, err := m.Registry.Stubs(ctx, bucket, q)
+	if err != nil {
+		return nil, err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(copiesPerTarget)
+	for _, stub := range page {
+		g.Go(func() error {
+			if err := change(ctx, stub.Object); !errors.Is(err, metadata.ErrStubGone) {
+				return err
+			}
+			return nil
+		})
+	}
+	return page, g.Wait()
+}
+
+// maxSkew is how far the source's clock can be off before it refuses signed requests.
+const maxSkew = 15 * time.Minute
+
+// Recheck lists a page of the source again. It returns the page, and those of its versions that
+// were written after the migration started and that the bucket lacks.
+func (m *Migrator) Recheck(ctx context.Context, row metadata.Migration, at metadata.ListPosition) (page source.Page, late []metadata.SourceVersion, err error) {
+	from, err := m.sourceOf(ctx, row.MigrationRequest)
+	if err != nil {
+		return page, nil, err
+	}
+	if page, err = from.List(ctx, at); err != nil {
+		return page, nil, err
+	}
+	for _, v := range page.Versions {
+		if v.Modified.Before(row.Started.Add(-maxSkew)) {
+			continue
+		}
+		o, err := m.Registry.ObjectVersion(ctx, row.Bucket, v.Key, metadata.Object{VersionID: v.VersionID}.Version())
+		if err != nil && !object.IsAbsent(err) {
+			return page, nil, err
+		}
+		if err == nil && o.ETag == v.ETag && o.Modified.Equal(v.Modified) {
+			continue
+		}
+		// An older version that the bucket lacks was deleted or overwritten here, unless the bucket
+		// still has its predecessor.
+		if v.Modified.After(row.Started) || err == nil && o.Modified.Before(v.Modified) && o.Modified.Before(row.Started) {
+			late = append(late, v)
+		}
+	}
+	return page, late, nil
+}

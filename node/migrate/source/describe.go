@@ -1,0 +1,153 @@
+package source
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/remote"
+)
+
+// keptClasses are the storage classes that the S3 API accepts besides STANDARD.
+var keptClasses = []string{object.InfrequentAccess, "REDUCED_REDUNDANCY", "ONEZONE_IA", "INTELLIGENT_TIERING"}
+
+// Facts are what the source says about a version beyond its listing.
+type Facts struct {
+	metadata.Description
+	Encrypted bool // at rest, so its ETag need not be an MD5
+}
+
+// Describe returns the facts of a stub. If the stub is described already, it does not ask for its tags and lock.
+func (b Bucket) Describe(ctx context.Context, stub metadata.Object) (f Facts, err error) {
+	h, err := b.headers(ctx, stub)
+	if err != nil {
+		return f, err
+	}
+	f.Headers, f.Checksum, f.Encrypted = attributes(h), checksumOf(h, stub), encrypted(h)
+	if stub.Stub == metadata.StubDescribed {
+		return f, nil
+	}
+	if f.Tags, err = b.tags(ctx, stub, h); err != nil {
+		return f, err
+	}
+	f.Lock, err = b.lock(ctx, stub, h)
+	return f, err
+}
+
+// headers falls back to GET, because the response to HEAD has no error message, and because some
+// stores ignore the version ID of a HEAD.
+func (b Bucket) headers(ctx context.Context, stub metadata.Object) (http.Header, error) {
+	r := b.about(stub)
+	r.head = true
+	r.header.Set("X-Amz-Checksum-Mode", "ENABLED")
+	resp, err := b.read(ctx, r)
+	if err == nil {
+		defer resp.Body.Close()
+		if b.same(resp, stub) == nil {
+			return resp.Header, nil
+		}
+	} else if remote.Status(err) == 0 {
+		return nil, err
+	}
+	r.head = false
+	whole, err := b.get(ctx, stub, r)
+	if err != nil {
+		return nil, err
+	}
+	return whole.Header, whole.Body.Close()
+}
+
+func encrypted(h http.Header) bool { return h.Get("X-Amz-Server-Side-Encryption") != "" }
+
+func attributes(h http.Header) metadata.Headers {
+	kept := object.Attributes{}
+	for _, name := range append(slices.Clone(object.HTTPAttributes), "content-language") {
+		if value := strings.Join(h.Values(name), ","); value != "" {
+			kept[name] = value
+		}
+	}
+	for header, values := range h {
+		if name, ok := strings.CutPrefix(header, "X-Amz-Meta-"); ok && name != "" {
+			kept.SetUser(strings.ToLower(name), strings.Join(values, ","))
+		}
+	}
+	if class := h.Get("X-Amz-Storage-Class"); slices.Contains(keptClasses, class) {
+		kept.SetStorageClass(class)
+	}
+	return metadata.Headers(kept)
+}
+
+// checksumOf leaves out the checksum of a multipart object if the source does not say of which type it is.
+func checksumOf(h http.Header, stub metadata.Object) metadata.Checksum {
+	kind := h.Get("X-Amz-Checksum-Type")
+	for a := checksum.CRC32; a.Known(); a++ {
+		text, _, counted := strings.Cut(h.Get("X-Amz-Checksum-"+a.String()), "-")
+		sum, ok := a.Decode(text)
+		switch {
+		case !ok:
+		case counted || kind == "COMPOSITE":
+			return metadata.Checksum{Algorithm: a, Composite: true, Sum: sum}
+		case kind == "FULL_OBJECT" || PartCount(stub) == 0:
+			return metadata.Checksum{Algorithm: a, Sum: sum}
+		}
+	}
+	return metadata.Checksum{}
+}
+
+// tags always asks, because a source leaves out the tag count if the credentials may not read tags.
+func (b Bucket) tags(ctx context.Context, stub metadata.Object, h http.Header) (metadata.Tags, error) {
+	var document struct {
+		Tags []struct{ Key, Value string } `xml:"TagSet>Tag"`
+	}
+	if err := b.setting(ctx, "tagging", request{key: stub.Key, query: b.about(stub).query}, &document); err != nil {
+		return nil, err
+	}
+	if n, _ := strconv.Atoi(h.Get("X-Amz-Tagging-Count")); n > len(document.Tags) {
+		return nil, failedf("the object has %d tags, but GET ?tagging returned %d", n, len(document.Tags))
+	}
+	tags := metadata.Tags{}
+	for _, t := range document.Tags {
+		tags[t.Key] = t.Value
+	}
+	return tags, nil
+}
+
+// lock asks for what the headers lack, because a source leaves them out if the credentials may not read locks.
+func (b Bucket) lock(ctx context.Context, stub metadata.Object, h http.Header) (l metadata.Lock, err error) {
+	if !b.Locked {
+		return l, nil
+	}
+	retention := struct{ Mode, RetainUntilDate string }{h.Get("X-Amz-Object-Lock-Mode"), h.Get("X-Amz-Object-Lock-Retain-Until-Date")}
+	hold := struct{ Status string }{h.Get("X-Amz-Object-Lock-Legal-Hold")}
+	if retention.Mode == "" {
+		err = b.setting(ctx, "retention", request{key: stub.Key, query: b.about(stub).query}, &retention)
+	}
+	if hold.Status == "" && err == nil {
+		err = b.setting(ctx, "legal-hold", request{key: stub.Key, query: b.about(stub).query}, &hold)
+	}
+	if err != nil {
+		return l, err
+	}
+	if retention.Mode != "" {
+		until, err := time.Parse(time.RFC3339, retention.RetainUntilDate)
+		if l.Mode, l.Until = lockModes[strings.ToUpper(retention.Mode)], until.UTC(); err != nil || !l.Retention.Valid() {
+			return l, failedf("the retention is not valid: %.40q until %.40q", retention.Mode, retention.RetainUntilDate)
+		}
+	}
+	switch strings.ToUpper(hold.Status) {
+	case "":
+	case "ON":
+		l.Hold = metadata.HoldOn
+	case "OFF":
+		l.Hold = metadata.HoldOff
+	default:
+		return l, failedf("the legal hold is not valid: %.40q", hold.Status)
+	}
+	return l, nil
+}

@@ -1,0 +1,137 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/migrate/source"
+	"github.com/partstore/partstore/node/object"
+)
+
+// A Migrator serves clients' reads of stubs from the source, on any node.
+var _ object.Source = (*Migrator)(nil)
+
+const (
+	maxHints    = 256 // further ones are dropped
+	hintTimeout = 5 * time.Second
+)
+
+func (m *Migrator) urgentSource(ctx context.Context, stub metadata.Object) (source.Bucket, error) {
+	row, err := m.Registry.Migration(ctx, stub.Bucket)
+	if err != nil {
+		return source.Bucket{}, err
+	}
+	from, err := m.sourceOf(ctx, row.MigrationRequest)
+	from.Urgent = true
+	return from, err
+}
+
+// Describe implements object.Source.
+func (m *Migrator) Describe(ctx context.Context, stub metadata.Object) (metadata.Description, error) {
+	from, err := m.urgentSource(ctx, stub)
+	if err != nil {
+		return metadata.Description{}, err
+	}
+	facts, err := from.Describe(ctx, stub)
+	if err != nil {
+		m.Queue(stub) // so that the failure shows in the status
+	}
+	return facts.Description, err
+}
+
+// Open implements object.Source. It verifies a whole object whose ETag is an MD5.
+func (m *Migrator) Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error) {
+	from, err := m.urgentSource(ctx, stub)
+	if err != nil {
+		return nil, err
+	}
+	body, err := from.Open(ctx, stub, object.Span{Offset: offset, Length: length})
+	if err != nil {
+		m.Queue(stub)
+		return nil, err
+	}
+	if length < stub.Size || source.PartCount(stub) > 0 {
+		return body, nil
+	}
+	r := newCheckedReader(body, length, func(md5 []byte) error {
+		_, err := evidence{md5: md5}.judge(stub, source.Facts{Encrypted: body.Encrypted})
+		return err
+	})
+	return struct {
+		io.Reader
+		io.Closer
+	}{r, body}, nil
+}
+
+// Part implements object.Source.
+func (m *Migrator) Part(ctx context.Context, stub metadata.Object, n int) (object.Span, int, error) {
+	count := source.PartCount(stub)
+	if count == 0 || n > count {
+		return object.Span{}, count, nil
+	}
+	from, err := m.urgentSource(ctx, stub)
+	if err != nil {
+		return object.Span{}, 0, err
+	}
+	body, span, err := from.OpenPart(ctx, stub, n)
+	if errors.Is(err, source.ErrNoParts) {
+		return object.Span{}, 0, nil
+	}
+	if err != nil {
+		return object.Span{}, 0, err
+	}
+	return span, count, body.Close()
+}
+
+// Fill implements object.Source.
+func (m *Migrator) Fill(ctx context.Context, stub metadata.Object) error {
+	from, err := m.urgentSource(ctx, stub)
+	if err != nil {
+		return err
+	}
+	return m.fill(ctx, from, stub)
+}
+
+// Hint names a stub that a client has read. Only the leader copies, so a stub is copied once and
+// within the target's bandwidth.
+type Hint struct {
+	Bucket string `json:"bucket"`
+	Key    []byte `json:"key"`
+	Seq    uint64 `json:"seq"`
+}
+
+// Queue implements object.Source.
+func (m *Migrator) Queue(stub metadata.Object) {
+	select {
+	case m.hints <- Hint{stub.Bucket, []byte(stub.Key), stub.Seq}:
+	default:
+	}
+}
+
+func (m *Migrator) forwardHints(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case h := <-m.hints:
+			call, cancel := context.WithTimeout(ctx, hintTimeout)
+			_ = m.TellLeader(call, h) // without the hint, the stub is copied in its turn
+			cancel()
+		}
+	}
+}
+
+// Prefer has a stub copied before the others, if this node is copying its bucket.
+func (m *Migrator) Prefer(h Hint) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if j := m.jobs[h.Bucket]; j != nil {
+		select {
+		case j.hints <- place{string(h.Key), h.Seq}:
+		default:
+		}
+	}
+}

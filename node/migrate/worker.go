@@ -1,0 +1,81 @@
+package migrate
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+)
+
+// copiesPerTarget limits the versions that are copied from one target at the same time.
+const copiesPerTarget = 16
+
+// Run measures the progress of all migrations, and carries them out while this node leads. It is safe
+// for two nodes to believe that they lead, because the registry accepts each step only once.
+func (m *Migrator) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { m.forwardHints(ctx) })
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.EndOf(m.Interval):
+		}
+		all, _ := m.Registry.Migrations() // none if this copy of the registry is out of service, which the node reports
+		m.meter.record(time.Now(), all)
+		due := map[string]metadata.Migration{}
+		for _, row := range all {
+			if row.State != metadata.MigrationFinished && !row.Paused && m.Leads() {
+				due[row.Bucket] = row
+			}
+		}
+		for _, j := range m.arrange(ctx, due, &running) {
+			if err := m.publish(ctx, j, due[j.Bucket]); err != nil {
+				m.Logger.DebugContext(ctx, "cannot record the state of a migration", "bucket", j.Bucket, "err", err)
+			}
+		}
+	}
+}
+
+// arrange starts and stops jobs so that exactly the due ones run, and returns them.
+func (m *Migrator) arrange(ctx context.Context, due map[string]metadata.Migration, running *sync.WaitGroup) (jobs []*job) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for bucket, j := range m.jobs {
+		if due[bucket].ID != j.id || j.retired {
+			j.stop()
+			delete(m.jobs, bucket)
+		}
+	}
+	for bucket, row := range due {
+		if m.slots[row.Target] == nil {
+			m.slots[row.Target] = make(chan struct{}, copiesPerTarget)
+		}
+		if m.jobs[bucket] == nil {
+			ctx, stop := context.WithCancel(ctx)
+			j := &job{
+				m: m, id: row.ID, MigrationRequest: row.MigrationRequest, stop: stop,
+				slots: m.slots[row.Target], hints: make(chan place, maxHints), busy: map[place]bool{},
+			}
+			m.jobs[bucket] = j
+			running.Go(func() { j.run(ctx) })
+		}
+		jobs = append(jobs, m.jobs[bucket])
+	}
+	return jobs
+}
+
+// publish stores why a job does not advance, so that every node can show it, and pauses a job that
+// cannot continue.
+func (m *Migrator) publish(ctx context.Context, j *job, row metadata.Migration) error {
+	problem, final := j.trouble()
+	if _, err := m.Registry.ReportMigration(ctx, row, problem); err != nil || !final {
+		return err
+	}
+	_, err := m.Registry.PauseMigration(ctx, row, true)
+	j.retired = err == nil
+	return err
+}

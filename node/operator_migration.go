@@ -1,0 +1,267 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/migrate"
+	"github.com/partstore/partstore/node/migrate/source"
+	"github.com/partstore/partstore/node/target"
+)
+
+// Migrations implements admin.MigrationService.
+func (o operator) Migrations(ctx context.Context) (all []admin.Migration, err error) {
+	if _, err := o.registry.Targets(ctx); err != nil { // a linearizable read brings the local rows up to date
+		return nil, err
+	}
+	rows, err := o.registry.Migrations()
+	for _, row := range rows {
+		all = append(all, o.describeMigration(row))
+	}
+	return all, err
+}
+
+// Migration implements admin.MigrationService.
+func (o operator) Migration(ctx context.Context, bucket string, failures int) (admin.Migration, error) {
+	row, err := o.findMigration(ctx, bucket)
+	if err != nil {
+		return admin.Migration{}, err
+	}
+	m := o.describeMigration(row)
+	if failures == 0 || row.Failed == 0 {
+		return m, nil
+	}
+	stubs, err := o.registry.Stubs(ctx, bucket, metadata.StubQuery{Failed: true, Limit: failures})
+	for _, s := range stubs {
+		m.Failures = append(m.Failures, admin.MigrationFailure{SourceVersion: admin.SourceVersion{Key: s.Key, VersionID: string(s.Version())}, Error: s.Failure})
+	}
+	return m, err
+}
+
+func (o operator) findMigration(ctx context.Context, bucket string) (metadata.Migration, error) {
+	if err := checkBucketName(bucket); err != nil {
+		return metadata.Migration{}, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	}
+	if !o.servesClients.Load() {
+		return metadata.Migration{}, errStarting
+	}
+	row, err := o.registry.Migration(ctx, bucket)
+	if errors.Is(err, metadata.ErrNoMigration) || errors.Is(err, metadata.ErrBucketNotFound) {
+		err = fmt.Errorf("%w: there is no migration into bucket %q", admin.ErrNotFound, bucket)
+	}
+	return row, err
+}
+
+// changeMigration applies change to a migration that is not finished, and returns its new state.
+func (o operator) changeMigration(ctx context.Context, bucket string, change func(metadata.Migration) error) (admin.Migration, error) {
+	row, err := o.findMigration(ctx, bucket)
+	if err != nil {
+		return admin.Migration{}, err
+	}
+	if row.State == metadata.MigrationFinished {
+		return admin.Migration{}, fmt.Errorf("%w: the migration of %q is finished", admin.ErrRefused, bucket)
+	}
+	if err := change(row); err != nil {
+		return admin.Migration{}, explainMigration(row.MigrationRequest, err)
+	}
+	return o.Migration(ctx, bucket, admin.DefaultMigrationFailures)
+}
+
+// explainMigration adds to a refusal what the operator can do about it.
+func explainMigration(q metadata.MigrationRequest, err error) error {
+	_, ofSource := errors.AsType[*source.Error](err)
+	switch {
+	case ofSource:
+		return fmt.Errorf("%w: cannot read target %q: %v", admin.ErrRefused, q.Target, err) //nolint:errorlint // a timeout there is not one of this cluster
+	case errors.Is(err, target.ErrUnknown):
+		return fmt.Errorf("%w: there is no S3 target %.100q; see \"partctl target list\"", admin.ErrNotFound, q.Target)
+	case errors.Is(err, metadata.ErrBucketNotEmpty):
+		return fmt.Errorf("%w: a migration needs a new or empty bucket, but %q has objects, versions or unfinished uploads", err, q.Bucket)
+	case errors.Is(err, metadata.ErrStubsLeft), errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrMigrationChanged):
+		return fmt.Errorf("%w: %w; see \"partctl migrate status --bucket %s\"", admin.ErrRefused, err, q.Bucket)
+	}
+	return err
+}
+
+// StartMigration implements admin.MigrationService.
+func (o operator) StartMigration(ctx context.Context, bucket, from string) (admin.Migration, error) {
+	row, err := o.findMigration(ctx, bucket)
+	switch {
+	case err != nil && !errors.Is(err, admin.ErrNotFound):
+	case err != nil || row.State == metadata.MigrationFinished:
+		err = o.beginMigration(ctx, bucket, from)
+	case from != "" && from != row.Target:
+		err = fmt.Errorf("%w: %q is being migrated from target %q", admin.ErrRefused, bucket, row.Target)
+	default:
+		err = o.migrator.Resume(ctx, row)
+	}
+	if err != nil {
+		return admin.Migration{}, explainMigration(metadata.MigrationRequest{Bucket: bucket, Target: from}, err)
+	}
+	return o.Migration(ctx, bucket, admin.DefaultMigrationFailures)
+}
+
+func (o operator) beginMigration(ctx context.Context, bucket, from string) error {
+	if from == "" {
+		return fmt.Errorf("%w: %q has no migration to resume; to start one, name the target with --from", admin.ErrInvalid, bucket)
+	}
+	if err := o.registry.Require(metadata.Version7); err != nil {
+		return err
+	}
+	if t, err := o.targets.Granted(ctx, from, target.Operator); err != nil {
+		return err
+	} else if t.Type != metadata.TargetS3 {
+		return target.ErrUnknown
+	}
+	q, err := o.migrator.Prepare(ctx, from, bucket)
+	if err != nil {
+		return err
+	}
+	switch b, err := o.registry.Bucket(ctx, bucket); {
+	case errors.Is(err, metadata.ErrBucketNotFound):
+		if err := o.CreateBucket(ctx, admin.NewBucket{Name: bucket}); err != nil {
+			return err
+		}
+	case err != nil:
+		return err
+	case b.Replica:
+		return fmt.Errorf("%w: %q is a replica, so only replication may write to it", admin.ErrRefused, bucket)
+	}
+	_, err = o.registry.StartMigration(ctx, q)
+	return err
+}
+
+// PauseMigration implements admin.MigrationService.
+func (o operator) PauseMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+	return o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
+		if row, err = o.registry.PauseMigration(ctx, row, true); err == nil {
+			_, err = o.registry.ReportMigration(ctx, row, "")
+		}
+		return err
+	})
+}
+
+// DropFailed implements admin.MigrationService.
+func (o operator) DropFailed(ctx context.Context, bucket string) (admin.Migration, error) {
+	return o.changeMigration(ctx, bucket, func(metadata.Migration) error { return o.migrator.Drop(ctx, bucket, false) })
+}
+
+// FinishMigration implements admin.MigrationService.
+func (o operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+	return o.changeMigration(ctx, bucket, func(row metadata.Migration) error {
+		_, err := o.registry.FinishMigration(ctx, row)
+		return err
+	})
+}
+
+// CancelMigration implements admin.MigrationService.
+func (o operator) CancelMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+	row, err := o.findMigration(ctx, bucket)
+	if err != nil {
+		return admin.Migration{}, err
+	}
+	if row.State == metadata.MigrationIndexing || row.State == metadata.MigrationCanceling {
+		m := o.describeMigration(row)
+		m.State, m.Problem = admin.MigrationCanceled, ""
+		return m, explainMigration(row.MigrationRequest, o.registry.CancelMigration(ctx, row))
+	}
+	return o.changeMigration(ctx, bucket, func(row metadata.Migration) error {
+		if err := o.migrator.Drop(ctx, bucket, true); err != nil {
+			return err
+		}
+		if _, err := o.registry.FinishMigration(ctx, row); !errors.Is(err, metadata.ErrStubsLeft) {
+			return err
+		}
+		return nil
+	})
+}
+
+// RecheckSource implements admin.MigrationService.
+func (o operator) RecheckSource(ctx context.Context, bucket, after string) (check admin.SourceCheck, err error) {
+	at, err := url.ParseQuery(after)
+	if err != nil || after != "" && !at.Has("key") {
+		return check, fmt.Errorf("%w: after must be the field next of the previous page", admin.ErrInvalid)
+	}
+	row, err := o.findMigration(ctx, bucket)
+	if err != nil {
+		return check, err
+	}
+	page, late, err := o.migrator.Recheck(ctx, row, metadata.ListPosition{Key: at.Get("key"), Version: at.Get("version")})
+	if err != nil {
+		return check, explainMigration(row.MigrationRequest, err)
+	}
+	for _, v := range page.Versions {
+		if v.DeleteMarker {
+			check.DeleteMarkers++
+		} else {
+			check.Listed = admin.Volume{Versions: check.Listed.Versions + 1, Bytes: check.Listed.Bytes + v.Size}
+		}
+	}
+	for _, v := range late {
+		check.Late = append(check.Late, admin.SourceVersion{Key: v.Key, VersionID: string(metadata.Object{VersionID: v.VersionID}.Version())})
+	}
+	if !page.Last {
+		check.Next = url.Values{"key": {page.Next.Key}, "version": {page.Next.Version}}.Encode()
+	}
+	return check, nil
+}
+
+func migrationState(row metadata.Migration) string {
+	switch {
+	case row.State == metadata.MigrationFinished:
+		return admin.MigrationFinished
+	case row.State == metadata.MigrationCopying && row.Left.Versions == 0:
+		return admin.MigrationCopied
+	case row.Paused && row.Error != "":
+		return admin.MigrationStopped
+	case row.Paused:
+		return admin.MigrationPaused
+	case row.Error != "":
+		return admin.MigrationRetrying
+	case row.State != metadata.MigrationCopying:
+		return admin.MigrationIndexing
+	case row.Left.Versions == row.Failed:
+		return admin.MigrationFailed
+	}
+	return admin.MigrationCopying
+}
+
+func (n *Node) describeMigration(row metadata.Migration) admin.Migration {
+	m := admin.Migration{
+		Bucket: row.Bucket, Target: row.Target, State: migrationState(row),
+		Started: row.Started, Indexed: row.Indexed, Finished: row.Finished,
+		Total: admin.Volume(row.Total), Copied: admin.Volume(row.Copied), Left: admin.Volume(row.Left),
+		Replaced: admin.Volume(row.Replaced), Dropped: admin.Volume(row.Dropped),
+		DeleteMarkers: row.Markers, SizeOnly: row.SizeOnly, Failed: row.Failed, NotCopied: migrate.Uncopied(row),
+	}
+	switch m.State {
+	case admin.MigrationStopped, admin.MigrationRetrying:
+		m.Problem = row.Error
+	case admin.MigrationIndexing, admin.MigrationCopying:
+		if !n.servesClients.Load() {
+			break
+		}
+		rate := n.migrator.Rate(row)
+		if m.VersionsPerSecond, m.BytesPerSecond = rate.Versions, rate.Bytes; m.State == admin.MigrationCopying {
+			m.SecondsLeft = rate.Remaining(row.Left).Seconds()
+		}
+	}
+	return m
+}
+
+// openMigrations returns none if the registry is unusable, which other findings report.
+func (n *Node) openMigrations() (all []admin.OpenMigration) {
+	rows, _ := n.registry.Migrations()
+	for _, row := range rows {
+		if row.State != metadata.MigrationFinished {
+			all = append(all, admin.OpenMigration{
+				Bucket: row.Bucket, State: migrationState(row), Indexed: row.State == metadata.MigrationCopying, Left: row.Left.Versions, Failed: row.Failed,
+			})
+		}
+	}
+	return all
+}
