@@ -11,7 +11,8 @@ import (
 func (n *Node) PassLifecycleAt(ctx context.Context, at time.Time) (object.LifecycleStatus, error) {
 	w := &object.Lifecycle{
 		Registry: n.registry, Settings: documents{}, Leads: func() bool { return true }, Now: time.Now, Pace: lifecyclePace,
-		Agree: func(context.Context) (time.Time, error) { return at, nil },
+		Awaited: n.lifecycle.Awaited,
+		Agree:   func(context.Context) (time.Time, error) { return at, nil },
 	}
 	err := w.Pass(ctx)
 	return w.Status(), err

@@ -431,7 +431,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("growth", n.watchGrowth)
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
-	n.lifecycle.Registry = n.registry
+	n.lifecycle.Registry, n.lifecycle.Awaited = n.registry, n.replicationProgress().Awaited
 	serve("bucket restore", n.newRollback().Run)
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)

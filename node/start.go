@@ -207,6 +207,7 @@ func (n *Node) serveClients() {
 	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
 		Notifications: n.notifications, FetchHosts: n.cfg.FetchHosts, TrustedProxies: n.proxies,
 		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam,
+		Replication:   n.replicationSettings(),
 		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
 		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
@@ -215,6 +216,7 @@ func (n *Node) serveClients() {
 	s3API := s3.NewHandler(s3.Config{
 		Notifications:  n.notifications,
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
+		Replication: n.replicationSettings(), ReplicationProgress: n.replicationProgress(),
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	})

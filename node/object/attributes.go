@@ -66,6 +66,9 @@ func (a Attributes) User() iter.Seq2[string, string] {
 	}
 }
 
+// UserValue returns the value of one name that the client chose, or "".
+func (a Attributes) UserValue(name string) string { return a[userAttribute+name] }
+
 // SetUser keeps a value under a name that the client chose, in lower case.
 func (a Attributes) SetUser(name, value string) { a[userAttribute+name] = value }
 

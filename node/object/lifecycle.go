@@ -59,6 +59,9 @@ type Lifecycle struct {
 	MaxAge   time.Duration                            // that an upload may be open; 0: for ever
 	Logger   *slog.Logger
 
+	// Awaited reports whether replication has yet to deliver a version, which then stays. Optional.
+	Awaited func(*metadata.Object) (bool, error)
+
 	mu     sync.Mutex
 	status LifecycleStatus
 }

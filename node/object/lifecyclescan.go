@@ -25,12 +25,13 @@ type bucketScan struct {
 	bucket   string
 	document []byte
 
-	started   bool
-	versioned bool
-	batches   VersionedLifecycleRegistry // nil: objects expire one at a time
-	objects   []ruleGroup                // that are left to scan, the first from after
-	uploads   []ruleGroup
-	after     string // the last key that is done
+	started    bool
+	versioned  bool
+	replicated bool                       // as of the last check
+	batches    VersionedLifecycleRegistry // nil: objects expire one at a time
+	objects    []ruleGroup                // that are left to scan, the first from after
+	uploads    []ruleGroup
+	after      string // the last key that is done
 
 	key     keyScan
 	pending []metadata.VersionDelete
@@ -96,6 +97,8 @@ func (s *bucketScan) check(ctx context.Context) error {
 		return metadata.ErrMigrating
 	case !bytes.Equal(b.Lifecycle, s.document):
 		return errRulesChanged
+	default:
+		s.replicated = b.Replicated
 	}
 	return nil
 }
@@ -157,6 +160,9 @@ func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 	}
 	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })
 	s.key.purged = s.versioned && g.any(func(r *LifecycleRule) bool { return r.keyDue(o, s.now) })
+	if (s.key.expired || s.key.purged) && s.isAwaited(o) {
+		s.key.expired, s.key.purged = false, false
+	}
 }
 
 // visitNoncurrent counts only the versions that stay as newer ones, so the result does not depend
@@ -170,6 +176,8 @@ func (s *bucketScan) visitNoncurrent(g ruleGroup, v *metadata.ListedVersion) {
 	case s.isLocked(&v.Object):
 		k.kept++
 		s.locked++
+	case s.isAwaited(&v.Object):
+		k.kept++
 	default:
 		s.queue(&v.Object, metadata.DeleteIfNoncurrent)
 	}
@@ -200,6 +208,15 @@ func (s *bucketScan) finishKey() {
 // isLocked saves commands that would be refused. The registry makes the decision that counts.
 func (s *bucketScan) isLocked(o *metadata.Object) bool {
 	return o.Lock.Hold == metadata.HoldOn || o.Lock.Until.After(s.now)
+}
+
+// isAwaited reports whether a version must stay until it is replicated. In doubt it stays.
+func (s *bucketScan) isAwaited(o *metadata.Object) bool {
+	if !s.replicated || s.Awaited == nil {
+		return false
+	}
+	awaited, err := s.Awaited(o)
+	return awaited || err != nil
 }
 
 func (s *bucketScan) queue(o *metadata.Object, when metadata.DeleteWhen) {

@@ -69,7 +69,7 @@ func largeSettings(size int) map[string]string {
 			return fmt.Sprintf(`{"id":"%d","event_types":["create_object"],"cloudfunc":"notifier","notify_url":"http://hook.test/"}`, i)
 		}) + `]}`,
 		"replication": `{"rules":[` + many(1000, size, func(i int) string {
-			return fmt.Sprintf(`{"id":"%d","filters":{"prefix":"%d/"},"destination":{"bucket":"copy-bucket"}}`, i, i)
+			return fmt.Sprintf(`{"id":"%d","status":"disabled","filters":{"prefix":"%d/"},"destination":{"bucket":"copy-bucket"}}`, i, i)
 		}) + `]}`,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -46,6 +47,7 @@ var errorTable = []errorRow{
 	{object.ErrInvalid, 400, "invalid_argument", "A parameter of the request is not valid"},
 	{errInvalidRequest, 400, "invalid_request", "The request is not valid"},
 	{notify.ErrInvalid, 400, "invalid_request", "The notification configuration is not valid"},
+	{replicate.ErrInvalid, 400, "invalid_request", "The replication setting is not valid"},
 	{errInvalidJSON, 400, "invalid_json", "The request body is not valid JSON"},
 	{errInvalidBucketName, 400, "invalid_bucket_name", "The bucket name is not valid"},
 	{errInvalidObjectName, 400, "invalid_object_name", "The object key is not valid"},

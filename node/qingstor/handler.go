@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -39,6 +40,9 @@ type Config struct {
 	// OwnNames are hosts, with port or without, by which clients may reach the
 	// service besides BaseDomains. Nobody binds one. Optional.
 	OwnNames func() []string
+
+	// Replication stores replication settings. Default: no target exists.
+	Replication *replicate.Settings
 
 	// Zone is the zone ID shown to clients. Default DefaultZone.
 	Zone string

@@ -56,7 +56,7 @@ var routes = []route{
 	{"put_bucket_logging", bucketLevel, "PUT", "logging", "", object.ManageBucket, policy.S3(policy.S3PutBucketLogging), (*call).putSetting},
 	{"delete_bucket_logging", bucketLevel, "DELETE", "logging", "", object.ManageBucket, policy.S3(policy.S3PutBucketLogging), (*call).deleteSetting},
 	{"get_bucket_replication", bucketLevel, "GET", "replication", "", object.ManageBucket, policy.S3(policy.S3GetReplicationConfiguration), (*call).getSetting},
-	{"put_bucket_replication", bucketLevel, "PUT", "replication", "", object.ManageBucket, policy.S3(policy.S3PutReplicationConfiguration), (*call).putSetting},
+	{"put_bucket_replication", bucketLevel, "PUT", "replication", "", object.ManageBucket, policy.S3(policy.S3PutReplicationConfiguration), (*call).putReplication},
 	{"delete_bucket_replication", bucketLevel, "DELETE", "replication", "", object.ManageBucket, policy.S3(policy.S3PutReplicationConfiguration), (*call).deleteSetting},
 	{"get_bucket_cname", bucketLevel, "GET", "cname", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).getCNAME},
 	{"put_bucket_cname", bucketLevel, "PUT", "cname", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), (*call).putCNAME},

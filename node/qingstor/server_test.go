@@ -26,6 +26,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 )
 
 const (
@@ -77,6 +78,7 @@ func newLimitedServer(t *testing.T, limits object.Limits) *server {
 		Notifications: s.notifications(),
 		BaseDomains:   []string{"qs.test", "127.0.0.1"},
 
+		Replication:   &replicate.Settings{Registry: s.testStore, Targets: everyS3Target{}},
 		CustomDomains: []string{"example.com"},
 		OwnNames:      func() []string { return []string{"node1.example.com:7070", "node2"} },
 		FetchHosts:    []string{"example.com"},

@@ -30,7 +30,7 @@ var settings = map[string]setting{
 	"notification": {checkNotification, showNotification},
 	"mirror":       {checkMirror, showOr(`{"source_site":""}`)},
 	"logging":      {checkLogging, showOr(`{"target_bucket":"","target_prefix":""}`)},
-	"replication":  {checkReplication, showOr(`{"rules":[]}`)},
+	"replication":  {checkReplication, showReplication},
 }
 
 // showOr shows what was set, or instead of nothing the given answer: a setting

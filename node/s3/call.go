@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -180,6 +181,9 @@ func (c *call) validate(context.Context) error {
 	}
 	if owner := c.r.Header.Get("X-Amz-Expected-Bucket-Owner"); owner != "" && c.bucket.Owner != "" && owner != c.bucket.Owner {
 		return object.ErrDenied
+	}
+	if err := replicate.Admit(c.bucket.Bucket, c.r.Method, c.r.Header); err != nil {
+		return err
 	}
 	return c.checkHeaders()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/chunked"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
@@ -79,6 +80,7 @@ var errorTable = []errorRow{
 	{errIllegalVersioning, 400, "", "The versioning configuration must have a Status"},
 	{errInvalidRetention, 400, "", "The default retention period must be 1 to 36500 days or 1 to 100 years"},
 	{metadata.ErrLockNotEnabled, 400, signature.InvalidRequest, "Bucket is missing Object Lock Configuration"},
+	{replicate.ErrInvalid, 400, signature.InvalidRequest, "The replication request is not valid"},
 	{metadata.ErrVersioned, 400, signature.InvalidRequest, "Objects in a versioned bucket cannot be appended to"},
 	{errBadRequest, 400, "", "The request is not valid"},
 	{errInvalidBucketName, 400, "", "The specified bucket is not valid."},

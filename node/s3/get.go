@@ -99,6 +99,7 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 	}
 	c.tellVersion(info)
 	c.tellLock(info.Lock)
+	c.tellReplication(info)
 	if c.version() == "" || c.bucket.Versioning == metadata.Unversioned { // the header is about the current version
 		c.tellExpiration(info)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -36,6 +37,12 @@ type Config struct {
 	// CORSOrigins may use buckets that have no CORS rules from a browser. See
 	// CheckCORSOrigins. Default: none.
 	CORSOrigins []string
+
+	// Replication stores replication settings. Default: no target exists.
+	Replication *replicate.Settings
+
+	// ReplicationProgress supplies x-amz-replication-status. Optional.
+	ReplicationProgress *replicate.Progress
 
 	// RefuseSignatureV2 turns off Signature Version 2 in headers, presigned URLs and forms.
 	RefuseSignatureV2 bool

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -67,6 +68,9 @@ func readStorageClass(h http.Header) (string, error) {
 // readUserMetadata keeps values as they came, whatever encoding clients gave them.
 func readUserMetadata(kept object.Attributes, h http.Header) error {
 	total := 0
+	if len(h[replicate.Header]) > 0 { // a copy has room for its stamp, however much metadata its source has
+		total -= len(replicate.StampName) + replicate.StampSize
+	}
 	for header, values := range h {
 		name, ok := strings.CutPrefix(header, metaPrefix)
 		if !ok || name == "" {

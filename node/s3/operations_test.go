@@ -231,9 +231,10 @@ var operations = []operation{
 	{names: "get_bucket_notification GetBucketNotificationConfiguration", after: "PutBucketNotificationConfiguration",
 		qingstor: exchange{request{target: "/mybucket?notification"}, 200, `{"notifications":[]}`},
 		s3:       exchange{request{target: "/mybucket?notification"}, 200, "></NotificationConfiguration>"}},
-	{names: "put_bucket_replication", after: "CreateBucket",
-		qingstor: exchange{request{method: "PUT", target: "/mybucket?replication", body: `{"rules":[{"id":"1","destination":{"bucket":"copies"}}]}`}, 200, ""}},
-	{names: "delete_bucket_replication DeleteBucketReplication", after: "put_bucket_replication",
+	{names: "put_bucket_replication PutBucketReplication", after: "CreateBucket", // tests/changes has targets
+		qingstor: exchange{request{method: "PUT", target: "/mybucket?replication", body: `{"rules":[{"id":"1","destination":{"bucket":"copies"}}]}`}, 400, "not an s3 target"},
+		s3:       exchange{request{method: "PUT", target: "/mybucket?replication", body: idleReplication}, 400, "not an s3 target"}},
+	{names: "delete_bucket_replication DeleteBucketReplication", after: "PutBucketReplication",
 		qingstor: exchange{request{method: "DELETE", target: "/mybucket?replication"}, 204, ""},
 		s3:       exchange{request{method: "DELETE", target: "/mybucket?replication"}, 204, ""}},
 	{names: "get_bucket_replication GetBucketReplication", after: "DeleteBucketReplication",

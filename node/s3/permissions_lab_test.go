@@ -72,6 +72,10 @@ func newPermissionLab(t *testing.T) *permissionLab {
 	key, err := l.admin.CreateKey(ctx, user.ID)
 	l.Must(err)
 	l.user = identity{user.ID, key.ID, key.Secret}
+	_, err = l.admin.AddTarget(ctx, admin.TargetRequest{
+		Name: "copies", Type: "s3", URL: &l.endpoint, Bucket: new("first"), AccessKeyID: &key.ID, Secret: &key.Secret, Users: &[]string{user.ID},
+	})
+	l.Must(err)
 	return l
 }
 
@@ -168,6 +172,9 @@ func (l *permissionLab) beginUpload(create request) {
 	l.prepare(viaS3, part)
 }
 
+// idleReplication has a disabled rule, which exports nothing and so needs no permission to read.
+const idleReplication = "<ReplicationConfiguration><Rule><Status>Disabled</Status><Destination><Bucket>arn:aws:s3:::copies</Bucket></Destination></Rule></ReplicationConfiguration>"
+
 // qingStorSettings and s3Settings are the documents that reset stores.
 var (
 	qingStorSettings = map[string]string{
@@ -176,7 +183,7 @@ var (
 		"lifecycle":    `{"rule":[{"id":"1","status":"enabled","filter":{"prefix":"old/"},"expiration":{"days":1}}]}`,
 		"notification": qingStorNotification("1"),
 		"logging":      `{"target_bucket":"logs","target_prefix":""}`,
-		"replication":  `{"rules":[{"id":"1"}]}`,
+		"replication":  `{"rules":[{"id":"1","status":"disabled","destination":{"bucket":"copies"}}]}`,
 		"mirror":       `{"source_site":"http://old.test"}`,
 		"cname":        `{"domain":"mybucket.sites.test"}`,
 	}

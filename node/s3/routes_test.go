@@ -48,6 +48,7 @@ var samples = map[string]struct {
 	"PutBucketNotificationConfiguration": {request{method: "PUT", target: "/bucket?notification", body: "<NotificationConfiguration/>"}, 200},
 	"ListenBucketNotification":           {request{target: "/bucket?events=s3:ObjectCreated:*&events=s3:ObjectRemoved:*"}, 200},
 	"ListenNotification":                 {request{target: "/?events="}, 200},
+	"PutBucketReplication":               {request{method: "PUT", target: "/bucket?replication", body: idleReplication}, 400}, // it has no target
 	"PutBucketEncryption":                {request{method: "PUT", target: "/bucket?encryption", body: encryptAll}, 200},
 	"PutBucketOwnershipControls":         {request{method: "PUT", target: "/bucket?ownershipControls", body: "<OwnershipControls>\n <Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>"}, 200},
 

@@ -77,6 +77,8 @@ func (s *officialSDK) settings() {
 	addWebhook(s.T, s.cluster, "sdk-notify", "http://127.0.0.1:1/notify") // nothing is written, so nothing is sent
 	s.fresh("sdk-settings-logs")
 	s.fresh("sdk-settings-copy")
+	webCluster{Cluster: s.cluster}.partctl(s.T, s.cluster.SecretAccessKey, "target", "add", "sdk-settings-copy", "--type", "s3", "--url", s.cluster.Nodes[0].S3,
+		"--bucket", "sdk-settings-copy", "--access-key-id", s.cluster.AccessKeyID, "--secret-file", "-")
 	b := s.fresh("sdk-settings")
 	for _, c := range settings {
 		want := s.fieldsOf(json.RawMessage(c.document))

@@ -1,0 +1,24 @@
+package object
+
+import (
+	"crypto/rand"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
+)
+
+// CheckPrefix returns nil if the caller has a permission on every key with a prefix, whatever the
+// tags and ACLs of the objects. Policies with complex patterns may be denied needlessly.
+func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
+	r, err := j.RightsFor(who, need, b)
+	if err != nil {
+		return err
+	}
+	r.objectACL = false
+	r.policy.Widen(prefix)
+	for i := range r.caller {
+		r.caller[i].Widen(prefix)
+	}
+	// Only a trailing wildcard matches a key that nobody can guess.
+	return r.decide(prefix+rand.Text(), func() (rowFacts, error) { return rowFacts{}, nil })
+}

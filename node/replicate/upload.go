@@ -1,0 +1,208 @@
+package replicate
+
+import (
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/remote"
+)
+
+const (
+	checksumPrefix = "X-Amz-Checksum-"
+	abortTimeout   = 5 * time.Second
+	maxAbandoned   = 10_000
+)
+
+// upload writes a new copy. If the destination does not know the source's storage class or
+// checksum algorithm, the copy goes without; Content-MD5 still protects the bytes.
+func (l link) upload(ctx context.Context, want goal) error {
+	o := want.object
+	switch {
+	case object.Attributes(o.Headers).Encrypted():
+		return reject("the object is encrypted with a customer-provided key (SSE-C), so it cannot be read")
+	case len(o.DataKey) > 0 && !l.dest.Secure():
+		return reject("the object is encrypted (SSE-S3), so it is sent only to a target with an https URL")
+	}
+	parts, err := l.parts(ctx, o)
+	if err != nil {
+		return err
+	}
+	header := l.creationHeaders(want)
+	pieces, multipart := split(o, parts)
+	for {
+		if multipart {
+			err = l.putMultipart(ctx, o, header, pieces)
+		} else {
+			_, err = l.put(ctx, "write the copy", o, remote.Request{Header: header}, pieces[0])
+		}
+		switch {
+		case remote.Code(err) == "InvalidStorageClass" && want.rule.StorageClass == "" && header.Get(classHeader) != "":
+			header.Del(classHeader)
+		case pieces[0].checksum.Algorithm != 0 && refusesChecksum(err):
+			withoutChecksums(pieces)
+		default:
+			return err
+		}
+	}
+}
+
+// refusesChecksum reports whether an error may mean that a checksum is unsupported. A checksum that
+// does not match has other codes.
+func refusesChecksum(err error) bool {
+	e, ok := errors.AsType[*remote.Error](err)
+	return ok && (e.Status == http.StatusNotImplemented ||
+		(e.Code == "InvalidRequest" || e.Code == "InvalidArgument") && strings.Contains(strings.ToLower(e.Message), "checksum"))
+}
+
+// put sends one piece of an object as the body of r, and returns its ETag at the destination.
+func (l link) put(ctx context.Context, what string, o *metadata.Object, r remote.Request, p piece) (etag string, err error) {
+	if p.md5 == nil {
+		if p.md5, err = l.digest(ctx, o, p); err != nil {
+			return "", err
+		}
+	}
+	header := http.Header{"Content-Md5": {base64.StdEncoding.EncodeToString(p.md5)}}
+	maps.Copy(header, r.Header)
+	if sum := p.checksum; sum.Algorithm != 0 {
+		header.Set(checksumPrefix+sum.Algorithm.String(), checksum.Encode(sum.Sum))
+	}
+	body, err := l.open(ctx, o, p.offset, p.size)
+	if err != nil {
+		return "", err
+	}
+	defer body.Close()
+	r.Method, r.Key, r.Header, r.Body, r.Size = http.MethodPut, o.Key, header, body, p.size
+	response, err := l.do(ctx, what, r)
+	return response.Get("Etag"), err
+}
+
+func (l link) digest(ctx context.Context, o *metadata.Object, p piece) ([]byte, error) {
+	body, err := l.open(ctx, o, p.offset, p.size)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	h := md5.New()
+	if _, err := io.Copy(h, body); err != nil {
+		return nil, fmt.Errorf("cannot read the source: %w", err)
+	}
+	return h.Sum(nil), nil
+}
+
+type completion struct {
+	XMLName xml.Name        `xml:"CompleteMultipartUpload"`
+	Space   string          `xml:"xmlns,attr"`
+	Parts   []completedPart `xml:"Part"`
+}
+
+type completedPart struct {
+	PartNumber int
+	ETag       string
+	Checksum   *checksumElement
+}
+
+type checksumElement struct {
+	XMLName xml.Name
+	Value   string `xml:",chardata"`
+}
+
+func (l link) putMultipart(ctx context.Context, o *metadata.Object, header http.Header, pieces []piece) error {
+	create := subresource(http.MethodPost, o.Key, "uploads")
+	create.Header = header.Clone()
+	finish := http.Header{}
+	if sum := o.Checksum; pieces[0].checksum.Algorithm != 0 {
+		create.Header.Set(checksumPrefix+"Algorithm", sum.Algorithm.String())
+		if !sum.Composite {
+			create.Header.Set(checksumPrefix+"Type", "FULL_OBJECT")
+			finish.Set(checksumPrefix+"Type", "FULL_OBJECT")
+			finish.Set(checksumPrefix+sum.Algorithm.String(), checksum.Encode(sum.Sum))
+		}
+	}
+	var created struct {
+		ID string `xml:"UploadId"`
+	}
+	if err := l.call(ctx, "start the upload", create, &created); err != nil {
+		return err
+	}
+	if created.ID == "" {
+		return fmt.Errorf("cannot start the upload: %w", remote.ErrMalformed)
+	}
+	err := l.putParts(ctx, o, created.ID, finish, pieces)
+	if err != nil {
+		l.abort(ctx, o.Key, created.ID)
+	}
+	return err
+}
+
+func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string, finish http.Header, pieces []piece) error {
+	done := completion{Space: namespace}
+	for i, p := range pieces {
+		query := url.Values{"uploadId": {uploadID}, "partNumber": {strconv.Itoa(i + 1)}}
+		etag, err := l.put(ctx, fmt.Sprintf("write part %d", i+1), o, remote.Request{Query: query}, p)
+		if err != nil {
+			return err
+		}
+		part := completedPart{PartNumber: i + 1, ETag: etag}
+		if sum := p.checksum; sum.Algorithm != 0 {
+			part.Checksum = &checksumElement{xml.Name{Space: namespace, Local: "Checksum" + sum.Algorithm.String()}, checksum.Encode(sum.Sum)}
+		}
+		done.Parts = append(done.Parts, part)
+	}
+	complete := remote.Request{Method: http.MethodPost, Key: o.Key, Query: url.Values{"uploadId": {uploadID}}, Header: finish}
+	return l.send(ctx, "complete the upload", complete, done)
+}
+
+// abandonedUploads are the uploads that could not be aborted, usually because the destination was
+// down. They are kept in memory only.
+type abandonedUploads struct {
+	mu  sync.Mutex
+	ids map[abandonedKey]string
+}
+
+type abandonedKey struct {
+	metadata.ConsumerID
+	key string
+}
+
+// abort ends an upload even if ctx has ended. If that fails, the key's next Sync tries again.
+func (l link) abort(ctx context.Context, key, uploadID string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	err := l.call(ctx, "abort the upload", remote.Request{Method: http.MethodDelete, Key: key, Query: url.Values{"uploadId": {uploadID}}}, nil)
+	if err == nil || remote.Status(err) == http.StatusNotFound {
+		return
+	}
+	a := &l.abandoned
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.ids == nil || len(a.ids) >= maxAbandoned {
+		a.ids = map[abandonedKey]string{}
+	}
+	a.ids[abandonedKey{l.consumer.ConsumerID, key}] = uploadID
+}
+
+func (l link) abortAbandoned(ctx context.Context, key string) {
+	a, k := &l.abandoned, abandonedKey{l.consumer.ConsumerID, key}
+	a.mu.Lock()
+	uploadID := a.ids[k]
+	delete(a.ids, k)
+	a.mu.Unlock()
+	if uploadID != "" {
+		l.abort(ctx, key, uploadID)
+	}
+}
