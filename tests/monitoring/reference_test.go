@@ -3,6 +3,8 @@ package monitoring
 import (
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,6 +17,8 @@ import (
 	"github.com/partstore/partstore/internal/testcert"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/s3/signature"
 )
 
 const metricsFile = "../../docs/reference/metrics.md"
@@ -27,9 +31,10 @@ Every node serves Prometheus metrics at '/metrics' on its admin port. See [Monit
 setup, and [Alerts](alerts.md) for the rules that use them.
 
 - In metric names and labels, 'store' means a drive. The label 'store' is the drive ID.
-- Only the leader exports usage: for the 100 largest buckets and the 250 fullest [quotas](quotas.md#monitoring). No other
-  label contains a bucket, key, user, address or peer.
-- A node exports fewer than 6,000 series, plus about 50 for each additional drive and up to 1,600 for buckets and quotas.
+- Only the leader exports usage: for the 100 largest buckets and the 250 fullest [quotas](quotas.md#monitoring).
+- Every node exports the 100 consumers of [change feeds](change-feed.md#monitoring) with the highest lag. No other label
+  contains a bucket, key, user, address or peer.
+- A node exports fewer than 6,000 series, plus about 50 for each additional drive and up to 2,100 for buckets, quotas and change feeds.
 - Counters restart at 0 with the process, unless noted.
 - The 'code' label of 'partstore_finding' is a [health code](health-codes.md).
 - 'partstore_parts' is recounted every 5 seconds in a small registry, and at least once every 'heal_interval'.
@@ -62,8 +67,31 @@ func declaredMetrics(c *testcluster.Cluster) (names []string) {
 	return names
 }
 
+// subscribe gives a bucket a change feed.
+func subscribe(c *testcluster.Cluster, bucket string) {
+	hook := httptest.NewServer(http.NotFoundHandler())
+	c.T.Cleanup(hook.Close)
+	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
+	c.Must(err)
+	c.Await("a target", func() error {
+		_, err := client.AddTarget(c.T.Context(), admin.TargetRequest{Name: "hook", Type: "webhook", URL: &hook.URL})
+		return err
+	})
+	const rules = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::hook:webhook</Queue>
+		<Event>s3:ObjectRemoved:*</Event></QueueConfiguration></NotificationConfiguration>`
+	r, err := http.NewRequestWithContext(c.T.Context(), "PUT", "http://"+c.Addrs(1).S3+"/"+bucket+"?notification", strings.NewReader(rules))
+	c.Must(err)
+	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
+	resp, err := c.Client(1).HTTP.Do(r)
+	c.Must(err)
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		c.T.Fatalf("notification rules: %s", resp.Status)
+	}
+}
+
 // The reference is made of what a real node exports. Some metrics appear only with a finding, a
-// peer, a certificate, a backup directory, a quota or a failed request.
+// peer, a certificate, a backup directory, a quota, a change feed or a failed request.
 func TestTheMetricsReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
 	cert, key := testcert.New(t, testcert.Life/2).Write(t, t.TempDir())
@@ -78,6 +106,8 @@ func TestTheMetricsReferenceIsCurrent(t *testing.T) {
 	c.Must(c.Client(1).PutObject(t.Context(), "bucket", "key", strings.NewReader(strings.Repeat("x", 1<<20)), 1<<20))
 	fetch(c, "GET", "http://"+c.Addrs(1).S3+"/absent")
 	fetch(c, "POST", "http://"+c.Addrs(1).Admin+"/v1/quota?bucket=bucket&bytes=10000000&objects=10")
+
+	subscribe(c, "bucket")
 
 	rows := map[string]string{}
 	awaitMetrics := func(names ...string) {
