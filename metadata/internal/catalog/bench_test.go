@@ -34,10 +34,15 @@ func BenchmarkApply(b *testing.B) {
 			return &putObject{PutObject{Bucket: "b", Key: fmt.Sprint(i), ID: testUpload(1000 + i), Part: testPart(0, 1, s.attempt(i))}}
 		},
 	}
+	kinds["putObjectWithFeed"] = kinds["putObject"]
 	for name, make := range kinds {
 		b.Run(name, func(b *testing.B) {
 			s := newStockedBench(b)
 			ref := s.open(1, "k")
+			s.must(&RaiseVersion{To: Version7})
+			if name == "putObjectWithFeed" {
+				s.must(&subscribe{testRequest(900), "b", ConsumerNotification, []byte{SubscriptionForm}, []Subscription{{Target: "hook"}}})
+			}
 			before := cpuTime()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += 64 {

@@ -264,7 +264,7 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	}
 	events, _, err := lastEvents(b.db, MaxEvents)
 	for i, e := range events {
-		if e.Kind == EventRepairChanged || e.Kind == EventBucketClock || e.Kind == EventBucketRestore {
+		if e.Kind == EventRepairChanged || e.Kind == EventBucketClock || e.Kind == EventBucketRestore || e.Kind == EventFeedOverflow {
 			events[i].Reason, events[i].At = "", time.Time{} // words
 		}
 	}

@@ -710,6 +710,8 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	largest, upgrade := []int{5, 20, 60}[r.IntN(3)], r.IntN(150)
 	var pending [][]byte // what two has yet to apply, in other batches than one
 	answers, index := map[Command]Result{}, newIndexDisturber(r)
+	feeds := newFeedModel(m, r)
+	feeds.listen(one)
 	for step := range 400 {
 		index.shorten(one, two)
 		g.look(t, one, m)
@@ -723,12 +725,12 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		for range 1 + r.IntN(largest) {
 			commands = append(commands, g.command())
 		}
-		commands = index.mix(one, commands)
+		commands = feeds.mix(t, one, g, index.mix(one, commands))
 		p, clocks := Pack{Time: g.now}, make([]time.Time, len(commands))
 		for i, cmd := range commands {
 			if g.versionGenerator != nil && r.IntN(50) > 0 { // the others come from a node that has not seen the upgrade yet
 				clocks[i] = g.clock()
-				cmd = Clocked(cmd, clocks[i])
+				cmd = feeds.envelope(cmd, clocks[i])
 			}
 			enc, err := EncodeCommand(cmd)
 			if err != nil || enc.Needs > g.version {
@@ -740,10 +742,11 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		pending = append(pending, EncodePack(p))
 		for i, got := range one.applyBytes(EncodePack(p)) {
 			m.now = clocks[i]
-			if err := m.follow(commands[i], got, answers); err != nil {
+			if err := feeds.follow(commands[i], got, answers); err != nil {
 				t.Fatalf("step %d, clock %s: %T %+v: %v", step, m.now.Format(time.RFC3339Nano), commands[i], commands[i], err)
 			}
 		}
+		feeds.compare(t, one)
 		if step == upgrade || r.IntN(10) == 0 {
 			two.applyBytes(pending...)
 			pending = nil
@@ -758,6 +761,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		}
 		if r.IntN(25) == 0 {
 			one = one.reborn()
+			feeds.listen(one)
 		}
 		if r.IntN(10) == 0 {
 			m.compare(t, one, r)

@@ -1,0 +1,87 @@
+package metadata
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// abortOne makes one change in bucket "b".
+func abortOne(t *testing.T, r *Raft, origin Origin) {
+	t.Helper()
+	if err := r.AbortUpload(WithOrigin(t.Context(), origin), newUpload(t, r, "b", "k")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// An entry that only the voter of two nodes has would be lost with its drive, and its change number
+// used again. After such a loss, the recovered registry has paused its consumers.
+func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, voter, other := pair(t, 1)
+		w.within(time.Minute, "version", func() bool { return voter.Knows(Version7) && other.Knows(Version7) })
+		ref := newUpload(t, voter, "b", "unacknowledged")
+		if err := other.Subscribe(t.Context(), "b", ConsumerNotification, []byte{SubscriptionForm}, []Subscription{{Target: "hook"}}); err != nil {
+			t.Fatal(err)
+		}
+		listener, origin := other.Listen("b"), Origin{User: "usr-1", Address: "192.0.2.1", RequestID: "1"}
+		abortOne(t, other.Raft, origin)
+		heard := <-listener.C
+		consumers, err := voter.Consumers()
+		if err != nil || len(consumers) != 1 {
+			t.Fatalf("Consumers = %+v, %v", consumers, err)
+		}
+		id := consumers[0].ConsumerID
+		if entries, err := voter.FeedEntries(t.Context(), id, 0, 10); err != nil || len(entries) != 1 || entries[0] != heard || heard.Origin != origin {
+			t.Errorf("FeedEntries = %+v, %v; the listener got %+v", entries, err, heard)
+		}
+
+		w.crash(other, 0, 0, 0)
+		if e, open := <-listener.C; open {
+			t.Errorf("the listener of a stopped node got %+v", e)
+		}
+		if err := voter.AbortUpload(t.Context(), ref); !errors.Is(err, ErrOneCopy) {
+			t.Errorf("AbortUpload = %v, want ErrOneCopy", err)
+		}
+		if entries, err := voter.FeedEntries(t.Context(), id, heard.Seq, 10); !errors.Is(err, ErrOneCopy) || len(entries) > 0 {
+			t.Errorf("FeedEntries = %+v, %v; want ErrOneCopy", entries, err)
+		}
+
+		w.crash(voter, 0, 0, 0)
+		next, heir := w.succeed(other.node)
+		if status, err := heir.FeedStatus(); err != nil || len(status) != 1 || !status[0].Paused || status[0].BacklogEntries != 1 {
+			t.Errorf("FeedStatus after a recovery = %+v, %v", status, err)
+		}
+		next.close()
+		w.close()
+	})
+}
+
+// A snapshot skips changes, so listeners must start again. New ones must work.
+func TestASnapshotClosesListeners(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *Config) {
+		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 10, 1, 10*time.Millisecond
+	})
+	leader := c.nodes[0]
+	stock(t, leader)
+	poll(t, "a truncated log", func() bool {
+		abortOne(t, leader.Raft, Origin{})
+		return leader.journal.Log.First() > 10
+	})
+	behind := c.add()
+	listener := behind.Listen("")
+	if err := leader.AddMember(t.Context(), behind.id, 1); err != nil {
+		t.Fatal(err)
+	}
+	if e, open := <-listener.C; open {
+		t.Fatalf("got %+v, want the listener to be closed", e)
+	}
+	listener = behind.Listen("b")
+	defer listener.Close()
+	abortOne(t, leader.Raft, Origin{})
+	if e := <-listener.C; e.Type != ChangeAbort {
+		t.Errorf("got %+v, want an abort", e)
+	}
+}
