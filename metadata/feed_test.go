@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
 // abortOne makes one change in bucket "b".
@@ -15,12 +17,24 @@ func abortOne(t *testing.T, r *Raft, origin Origin) {
 	}
 }
 
+// raiseUnasked raises the cluster version without asking the members.
+func raiseUnasked(t *testing.T, r *Raft, v Version) {
+	t.Helper()
+	members, err := r.Members(t.Context())
+	raise, err2 := catalog.EncodeCommand(&catalog.RaiseVersion{To: v, Members: members.Version})
+	_, err3 := r.proposePack(catalog.Pack{Commands: [][]byte{raise.Command}})
+	if err := errors.Join(err, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // An entry that only the voter of two nodes has would be lost with its drive, and its change number
 // used again. After such a loss, the recovered registry has paused its consumers.
 func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, voter, other := pair(t, 1)
-		w.within(time.Minute, "version", func() bool { return voter.Knows(Version7) && other.Knows(Version7) })
+		raiseUnasked(t, voter.Raft, Version7)
+		w.within(time.Minute, "version", func() bool { return other.Knows(Version7) })
 		ref := newUpload(t, voter, "b", "unacknowledged")
 		if err := other.Subscribe(t.Context(), "b", ConsumerNotification, []byte{SubscriptionForm}, []Subscription{{Target: "hook"}}); err != nil {
 			t.Fatal(err)

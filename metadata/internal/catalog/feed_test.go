@@ -335,6 +335,22 @@ func TestARegistryRestorePausesConsumers(t *testing.T) {
 	w.equal(w.consumer("site").Paused, true)
 }
 
+// Migrated objects have no entries, so replication must scan for them.
+func TestAFinishedMigrationStartsAScan(t *testing.T) {
+	t.Parallel()
+	w := newTwice(t)
+	w.subscribe("b", ConsumerReplication, "site")
+	w.drain("site")
+	j, err := w.StartMigration(t.Context(), MigrationRequest{Bucket: "b", Target: "old"})
+	w.ok(err)
+	j, err = w.b.reader().IndexStubs(t.Context(), j, nil, ListPosition{}, true)
+	w.ok(err)
+	w.equal([]bool{w.consumer("site").Waiting, w.consumer("site").Scan.CatchUp}, []bool{true, false})
+	_, err = w.FinishMigration(t.Context(), j)
+	w.ok(err)
+	w.equal([]bool{w.consumer("site").Waiting, w.consumer("site").Scan.CatchUp}, []bool{false, true})
+}
+
 func TestListenersSeeOnlyCommittedChanges(t *testing.T) {
 	t.Parallel()
 	w := newTwice(t, Bucket{Name: "other", Versioning: VersioningEnabled})

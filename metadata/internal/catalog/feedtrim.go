@@ -74,7 +74,7 @@ func lowestCursor(consumers []consumerRow, feed *feedRow) uint64 {
 	return lowest
 }
 
-// deleteEntries starts at the previous trim. Overlapping range tombstones would fragment each other.
+// deleteEntries starts at the previous trim. Overlapping range tombstones are expensive to read.
 func (m *Machine) deleteEntries(ref feedRef, feed *feedRow, through uint64) error {
 	if through <= feed.Trimmed {
 		return nil
