@@ -97,7 +97,8 @@ var unprovoked = []error{
 	object.ErrTooCostly, object.ErrMayExist, object.ErrOtherChecksum, object.ErrTooManyParts, object.ErrTooManyBuckets,
 	object.ErrTooManyUploads, object.ErrNoSealingKey, front.ErrIncompleteBody, front.ErrBodyTooLarge,
 	metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull,
-	metadata.ErrNotYet, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
+	metadata.ErrNotYet, metadata.ErrFeedFull, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
+	metadata.ErrBucketIndexing, metadata.ErrStub,
 	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum,
 	erasure.ErrTooFewShards, shares.ErrBusy, context.DeadlineExceeded, context.Canceled,
 }
