@@ -65,7 +65,7 @@ func (m *migrationModel) importAll() {
 				m.want.Left.add(1, v.size)
 				m.imported = append(m.imported, v)
 			}
-			s := sourceVersion(migrationModelKey(key), v.id, v.size, i)
+			s := listedAtSource(migrationModelKey(key), v.id, v.size, i)
 			s.DeleteMarker = v.marker
 			listing, m.keys[key] = append(listing, s), append(m.keys[key], v)
 		}

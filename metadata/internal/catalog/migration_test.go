@@ -91,8 +91,8 @@ var (
 	lockedSource    = MigrationRequest{Versioning: VersioningEnabled, ObjectLock: true, DefaultRetention: DefaultRetention{Mode: Compliance, Days: 1}}
 )
 
-// sourceVersion is an entry that is so many hours old.
-func sourceVersion(key string, id VersionID, size int64, hours int) SourceVersion {
+// listedAtSource is an entry that is so many hours old.
+func listedAtSource(key string, id VersionID, size int64, hours int) SourceVersion {
 	return SourceVersion{Key: key, VersionID: id, Size: size, ETag: fmt.Sprint("etag", size), Modified: testClock.Add(-time.Duration(hours) * time.Hour)}
 }
 
@@ -136,7 +136,7 @@ func (w *migrating) consistent() {
 
 func TestBucketIsClosedUntilTheIndexIsComplete(t *testing.T) {
 	w, ctx := newMigrating(t, MigrationRequest{}), t.Context()
-	w.index(false, sourceVersion("a", NullVersion, 5, 1))
+	w.index(false, listedAtSource("a", NullVersion, 5, 1))
 	for _, key := range []string{"a", "not-indexed-yet"} {
 		_, err := w.Object(ctx, "m", key)
 		w.is(err, ErrBucketIndexing)
@@ -177,7 +177,7 @@ func TestImportedVersionsKeepTheirIDsAndOrder(t *testing.T) {
 	// The second is from another Partstore, and the third contains the number that the fourth gets.
 	ids := []VersionID{"3/L4kq.+ x", newVersionID(1<<60, testRequest(1)), newVersionID(firstSeq-4, testRequest(1)), NullVersion, newVersionID(1, testRequest(1)), "last"}
 	for i, id := range ids {
-		v := sourceVersion("k", id, 1, i+1)
+		v := listedAtSource("k", id, 1, i+1)
 		v.DeleteMarker = i == 0 || i == 4
 		w.index(i == len(ids)-1, v, v) // each in a page of its own, and repeated
 	}
@@ -211,7 +211,7 @@ func TestImportedVersionsKeepTheirIDsAndOrder(t *testing.T) {
 
 func longPage() (page []SourceVersion) {
 	for i := range 3 * maxStubs {
-		page = append(page, sourceVersion(fmt.Sprint("key", i/300), VersionID(fmt.Sprint("id", i)), 1, i))
+		page = append(page, listedAtSource(fmt.Sprint("key", i/300), VersionID(fmt.Sprint("id", i)), 1, i))
 	}
 	return page
 }
@@ -236,7 +236,7 @@ func TestIndexResumesWithinAPage(t *testing.T) {
 
 func TestIndexRefusesABadListing(t *testing.T) {
 	w, ctx := newMigrating(t, versionedSource), t.Context()
-	w.index(false, sourceVersion("b", "1", 1, 1))
+	w.index(false, listedAtSource("b", "1", 1, 1))
 	for says, spoil := range map[string]func(*SourceVersion){
 		"byte order":        func(s *SourceVersion) { s.Key = "a" },
 		"1 to 4096 bytes":   func(s *SourceVersion) { s.Key = strings.Repeat("c", maxKeySize+1) },
@@ -245,18 +245,18 @@ func TestIndexRefusesABadListing(t *testing.T) {
 		"size -1":           func(s *SourceVersion) { s.Size = -1 },
 		"modification time": func(s *SourceVersion) { s.Modified = time.Time{} },
 	} {
-		s := sourceVersion("c", "1", 1, 1)
+		s := listedAtSource("c", "1", 1, 1)
 		spoil(&s)
 		if _, err := w.IndexStubs(ctx, w.job, []SourceVersion{s}, ListPosition{}, true); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", says, err)
 		}
 	}
 	w.ok(w.ConfigureBucket(ctx, BucketChange{Bucket: "m", Quota: &Quota{Bytes: 5}}))
-	_, err := w.IndexStubs(ctx, w.job, []SourceVersion{sourceVersion("c", "1", 5, 1)}, ListPosition{}, true)
+	_, err := w.IndexStubs(ctx, w.job, []SourceVersion{listedAtSource("c", "1", 5, 1)}, ListPosition{}, true)
 	w.is(err, ErrQuotaExceeded)
 
 	w = newMigrating(t, MigrationRequest{})
-	_, err = w.IndexStubs(ctx, w.job, []SourceVersion{sourceVersion("c", "1", 5, 1)}, ListPosition{}, true)
+	_, err = w.IndexStubs(ctx, w.job, []SourceVersion{listedAtSource("c", "1", 5, 1)}, ListPosition{}, true)
 	w.is(err, ErrInvalid)
 }
 
@@ -273,7 +273,7 @@ func TestCancelLeavesAnEmptyBucket(t *testing.T) {
 
 func TestStubsAreDescribedBeforeTheyChange(t *testing.T) {
 	w, ctx := newMigrating(t, lockedSource), t.Context()
-	w.index(true, sourceVersion("k", "locked", 5, 1), sourceVersion("k", "expired", 6, 2), sourceVersion("k", "free", 7, 3))
+	w.index(true, listedAtSource("k", "locked", 5, 1), listedAtSource("k", "expired", 6, 2), listedAtSource("k", "free", 7, 3))
 	stub := w.version("m", "k", "locked")
 	w.is(w.delete("m", VersionDelete{Key: "k", ID: "locked"}, true).Err, ErrStub)
 	w.is(w.ChangeVersion(ctx, VersionChange{Seen: stub, Tags: &Tags{"a": "2"}}), ErrStub)
@@ -306,7 +306,7 @@ func TestStubsAreDescribedBeforeTheyChange(t *testing.T) {
 
 func TestHiddenUploadsBelongToNoBucket(t *testing.T) {
 	w, ctx := newMigrating(t, MigrationRequest{}), t.Context()
-	w.index(true, sourceVersion("a", "", 3, 1), sourceVersion("b", "", 3, 1))
+	w.index(true, listedAtSource("a", "", 3, 1), listedAtSource("b", "", 3, 1))
 	w.ok(w.ConfigureBucket(ctx, BucketChange{Bucket: "m", Quota: &Quota{Bytes: 6}}))
 	upload := func(key string) UploadRef {
 		w.ids++
@@ -355,7 +355,7 @@ func TestHiddenUploadsBelongToNoBucket(t *testing.T) {
 func TestRestoreOfAMigratedBucket(t *testing.T) {
 	w, ctx := newMigrating(t, versionedSource), t.Context()
 	w.pass(time.Minute)
-	w.index(true, sourceVersion("ahead", "1", 1, -5), sourceVersion("k", "new", 2, 1), sourceVersion("k", "old", 3, 10))
+	w.index(true, listedAtSource("ahead", "1", 1, -5), listedAtSource("k", "new", 2, 1), listedAtSource("k", "old", 3, 10))
 	indexed := w.clock
 	w.pass(time.Minute)
 	w.is(w.CheckRestore(ctx, RestoreRequest{Bucket: "m", To: indexed}, w.clock), ErrMigrating)
@@ -388,7 +388,7 @@ func TestFinishMakesReplicationScan(t *testing.T) {
 	rows[0].Scan = Scan{} // as after the first scan, of the empty bucket
 	w.b.Begin()
 	w.ok(errors.Join(w.b.putConsumer(&rows[0]), w.b.Commit(w.b.meta.index, w.b.meta.term)))
-	w.index(true, sourceVersion("a", "", 1, 1))
+	w.index(true, listedAtSource("a", "", 1, 1))
 	w.ok(w.fill(w.version("m", "a", "")))
 	w.equal(w.b.rows(rowEntry), 0)
 	_, err = w.FinishMigration(ctx, w.job)
@@ -400,7 +400,7 @@ func TestFinishMakesReplicationScan(t *testing.T) {
 
 func TestRowCheckFindsLostStubRows(t *testing.T) {
 	w := newMigrating(t, MigrationRequest{})
-	w.index(true, sourceVersion("a", "", 1, 1))
+	w.index(true, listedAtSource("a", "", 1, 1))
 	rows := w.rows()
 	for key, says := range map[string]string{
 		string(stubKey(&Object{Bucket: "m", Key: "a"})): "is unknown to its migration",
@@ -417,13 +417,13 @@ func TestRowCheckFindsLostStubRows(t *testing.T) {
 
 func TestMigrationSurvivesARegistryRestore(t *testing.T) {
 	w := newMigrating(t, lockedSource)
-	w.index(false, sourceVersion("a", "2", 1, 1))
+	w.index(false, listedAtSource("a", "2", 1, 1))
 	_, err := BeginHistory(w.b.db, nil)
 	w.ok(err)
 	w.b.Machine, err = OpenMachine(w.b.db)
 	w.ok(err)
 	w.reread()
-	w.index(true, sourceVersion("a", "1", 1, 2))
+	w.index(true, listedAtSource("a", "1", 1, 2))
 	_, err = w.DescribeStub(t.Context(), w.version("m", "a", "1"), Description{})
 	w.ok(err)
 	w.history("m", "a", "2", "1")
@@ -431,7 +431,7 @@ func TestMigrationSurvivesARegistryRestore(t *testing.T) {
 
 func TestMigrationRowEncodingIsStable(t *testing.T) {
 	w := newMigrating(t, lockedSource)
-	w.index(true, sourceVersion("a\x00", "new", 1, 1), sourceVersion("a\x00", "old", 2, 2))
+	w.index(true, listedAtSource("a\x00", "new", 1, 1), listedAtSource("a\x00", "old", 2, 2))
 	w.ok(w.FailStub(t.Context(), w.version("m", "a\x00", "old"), "down"))
 	rows, got := w.rows(), ""
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
