@@ -177,6 +177,7 @@ func (n *Node) observe(a *dialect.Access) {
 	n.hour.Add((*traffic.Request)(a))
 	n.tap.Add((*traffic.Request)(a))
 	n.access.Add(a)
+	n.bucketLog.Add((*traffic.Request)(a))
 	if a.Sets && a.Code == "" {
 		n.auditSetting(a)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -153,6 +154,10 @@ type Config struct {
 	// public are never asked. Default: none.
 	FetchHosts []string
 
+	// FetchPublic reports whether an address of such a server may be contacted. Only tests
+	// set it, to reach their own servers. Default: addresses of the public internet.
+	FetchPublic func(netip.Addr) bool
+
 	// TrustedProxies are the networks, such as "10.0.0.0/8", of proxies that are
 	// believed about whose request they pass on. Default: none.
 	TrustedProxies []string
@@ -252,6 +257,10 @@ type Config struct {
 	// share of them and all errors. AccessLogPath has the lines; "-" is standard output.
 	AccessLog, AccessLogPath string
 
+	// BucketLogInterval is how long a node collects the requests for a bucket's log before it
+	// writes them. Tests shorten it.
+	BucketLogInterval time.Duration
+
 	// DrainTimeout bounds how long Run waits for requests in flight after its context
 	// ended.
 	DrainTimeout time.Duration
@@ -315,6 +324,7 @@ func (c Config) WithDefaults() Config {
 	c.FeedTotalLimit = cmp.Or(c.FeedTotalLimit, 1<<30)
 	c.ReplicationScanInterval = cmp.Or(c.ReplicationScanInterval, 24*time.Hour)
 	c.FeedInterval = cmp.Or(c.FeedInterval, time.Second)
+	c.BucketLogInterval = cmp.Or(c.BucketLogInterval, time.Minute)
 	c.AccessLog = cmp.Or(c.AccessLog, "off")
 	c.AccessLogPath = cmp.Or(c.AccessLogPath, "-")
 	c.StallTimeout = cmp.Or(c.StallTimeout, time.Minute)

@@ -63,6 +63,7 @@ func newMetrics(n *Node) *metrics {
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.gauge("partstore_http_in_flight", "Client requests in progress.", func() float64 { return float64(n.requests.count()) })
 	m.counter("partstore_access_log_lost_total", "Access log lines dropped because they arrived faster than they could be written.", n.access.Lost)
+	m.counter("partstore_bucket_log_dropped_total", "Requests missing from bucket logs because the buffer was full or the target bucket could not be written.", n.bucketLog.Dropped)
 	m.gauge("partstore_registry_applied_index", "Highest Raft log index that this node has applied.", func() float64 {
 		return float64(n.registryStatus().AppliedIndex)
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/bucketlog"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/doctor"
@@ -69,6 +70,7 @@ type Node struct {
 	proxies    front.Proxies
 	clock      clock
 	lifecycle  object.Lifecycle
+	bucketLog  *bucketlog.Log
 
 	consoleRing sealing.Ring // lets the root user sign in to the console if ring is empty
 
@@ -205,6 +207,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 	} else if choice != (accesslog.Choice{}) {
 		n.access = accesslog.New(choice, n.log)
 	}
+	n.bucketLog = bucketlog.New(cfg.BucketLogInterval, n.log)
 	n.metrics = newMetrics(n)
 	if err := n.listeners.bind(cfg); err != nil {
 		return nil, err
@@ -450,6 +453,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("events", n.recordEvents)
 	serve("findings", n.watchFindings)
 	serve("usage", n.watchUsage)
+	serve("bucket logs", n.bucketLog.Run)
 	serve("greeting", n.greet)
 	if err := n.holdVersions(ctx); err != nil { // before anything that deletes versions
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
@@ -203,9 +204,11 @@ func (n *Node) serveClients() {
 		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Now: n.cfg.Now, Logger: n.log,
 	})
 	n.migrator = n.newMigrator(objects)
+	n.bucketLog.Attach(n.registry, objects)
+	fetcher := fetch.New(fetch.Config{Hosts: n.cfg.FetchHosts, Public: n.cfg.FetchPublic, Lifetime: n.requests.ctx})
 	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
 	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
-		Notifications: n.notifications, FetchHosts: n.cfg.FetchHosts, TrustedProxies: n.proxies,
+		Notifications: n.notifications, Fetcher: fetcher, TrustedProxies: n.proxies,
 		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam,
 		Replication:   n.replicationSettings(),
 		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
@@ -218,6 +221,7 @@ func (n *Node) serveClients() {
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
 		Replication: n.replicationSettings(), ReplicationProgress: n.replicationProgress(),
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
+		Fetcher:     fetcher,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	})
 	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))

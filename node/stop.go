@@ -23,6 +23,9 @@ func (n *Node) drain() {
 	if err := n.client.Shutdown(ctx); err != nil {
 		n.log.Warn("shutdown interrupted client requests that were still running", "err", err)
 	}
+	logs, done := context.WithTimeout(context.Background(), bucketLogTimeout) // also if the requests used up ctx
+	n.bucketLog.Flush(logs)
+	done()
 	n.gossip.AnnounceStop()
 	n.gossip.Leave() // from here on peers look elsewhere
 	peers, done := context.WithTimeout(ctx, handOverTimeout)
@@ -35,6 +38,9 @@ func (n *Node) drain() {
 // handOverTimeout bounds the wait for another leader, and for the peers' own
 // requests, before shutdown.
 const handOverTimeout = 2 * time.Second
+
+// bucketLogTimeout limits the time for writing the last bucket logs before shutdown.
+const bucketLogTimeout = 5 * time.Second
 
 // The stages of Close, in their order: what brings requests goes first, what
 // they rely on later.

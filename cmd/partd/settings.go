@@ -126,7 +126,7 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.CORSOrigins })},
 	{key: "s3_signature_v2", kind: "on or off", help: "whether the S3 API accepts Signature Version 2 in headers, presigned URLs and forms",
 		field: text(func(c *serveConfig) *string { return &c.node.S3SignatureV2 })},
-	{key: "fetch_hosts", kind: "list of hosts", help: "hosts from which clients can ask the node to fetch objects, as host or host:port; addresses that are not public are always refused; default: fetching is disabled",
+	{key: "fetch_hosts", kind: "list of hosts", help: "hosts from which clients can ask the node to fetch objects, directly or as a bucket mirror, as host or host:port; addresses that are not public are always refused; default: fetching is disabled",
 		field: list(func(c *serveConfig) *[]string { return &c.node.FetchHosts })},
 	{key: "trusted_proxies", kind: "list of networks", help: "networks of reverse proxies, such as 10.0.0.0/8, whose X-Forwarded-For, X-Forwarded-Proto and PROXY protocol headers are trusted; bucket policies then see the forwarded client address; default: none, so the address of the connection is used",
 		field: list(func(c *serveConfig) *[]string { return &c.node.TrustedProxies })},

@@ -77,7 +77,7 @@ func (x *Exchange) Serve(c Call) {
 func (x *Exchange) access(c Call, began time.Time, took time.Duration) *Access {
 	a := &Access{
 		Time: began, RequestID: x.ID, Op: c.Op(), Status: x.Answer.Outcome(), Code: x.code,
-		BytesOut: x.Answer.Sent, Seconds: took.Seconds(), Agent: x.Request.UserAgent(),
+		BytesOut: x.Answer.Sent, Seconds: took.Seconds(), Agent: x.Request.UserAgent(), Method: x.Request.Method,
 		Reads: x.Request.Method == http.MethodGet || x.Request.Method == http.MethodHead || x.Request.Method == http.MethodOptions,
 	}
 	asked := began

@@ -25,8 +25,7 @@ func newBothAPIs(t *testing.T) *bothAPIs {
 	t.Helper()
 	registry, now := newTestStore(t), func() time.Time { return testNow }
 	objects := registry.service(s3.Settings{}, now, object.Limits{})
-	qs := NewHandler(Config{Registry: registry, Notifications: registry.notifications(), Objects: objects, Keys: testKeys, Now: now, BaseDomains: []string{"qs.test"}, FetchHosts: []string{"example.com"}})
-	qs.(*handler).fetch.client.Transport = otherServers{}
+	qs := NewHandler(Config{Registry: registry, Notifications: registry.notifications(), Objects: objects, Keys: testKeys, Now: now, BaseDomains: []string{"qs.test"}, Fetcher: fakeFetcher()})
 	return &bothAPIs{t, registry, s3.NewHandler(s3.Config{Registry: registry, Objects: objects, Keys: testKeys, Now: now}), qs}
 }
 

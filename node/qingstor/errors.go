@@ -7,7 +7,9 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/bucketlog"
 	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -48,6 +50,8 @@ var errorTable = []errorRow{
 	{errInvalidRequest, 400, "invalid_request", "The request is not valid"},
 	{notify.ErrInvalid, 400, "invalid_request", "The notification configuration is not valid"},
 	{replicate.ErrInvalid, 400, "invalid_request", "The replication setting is not valid"},
+	{fetch.ErrInvalidSite, 400, "invalid_request", "The mirror source is not valid"},
+	{bucketlog.ErrInvalidTarget, 400, "invalid_request", "The target for logging is not valid"},
 	{errInvalidJSON, 400, "invalid_json", "The request body is not valid JSON"},
 	{errInvalidBucketName, 400, "invalid_bucket_name", "The bucket name is not valid"},
 	{errInvalidObjectName, 400, "invalid_object_name", "The object key is not valid"},
@@ -93,11 +97,11 @@ var errorTable = []errorRow{
 	{metadata.ErrBucketExists, 409, "bucket_already_exists", "The bucket already exists"},
 	{metadata.ErrBucketNotEmpty, 409, "bucket_not_empty", "The bucket contains objects, versions, delete markers or unfinished uploads"},
 	{metadata.ErrBucketState, 409, "invalid_bucket_state", "Versioning cannot be suspended while object lock is enabled"},
-	{errFetchInProcess, 409, "fetch_in_process", "The source is already being fetched"},
+	{fetch.ErrInProcess, 409, "fetch_in_process", "The source is already being fetched"},
 	{object.ErrPrecondition, 412, "precondition_failed", "A precondition of the request failed"},
 	{object.ErrRange, 416, "invalid_range", "The range is not valid for this object"},
-	{errFetchThrottled, 429, "fetch_throttled", "This node is running too many fetches; try again later"},
-	{errUpstream, 503, "upstream_failed", "The source returned an error or did not send a Content-Length"},
+	{fetch.ErrThrottled, 429, "fetch_throttled", "This node is running too many fetches; try again later"},
+	{fetch.ErrUpstream, 503, "upstream_failed", "The source returned an error or did not send a Content-Length"},
 	{object.ErrMayExist, 503, "service_unavailable", "The resource was not found, but a node with diverged metadata may have it. Ask the operator to run partctl health."},
 	{errOwnClock, 503, "service_unavailable", "The clock of this node is wrong. Try another node."},
 	{object.ErrNoSealingKey, 501, "not_implemented", "The bucket has default encryption, but sealing_keys is not set on this node"},

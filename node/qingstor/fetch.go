@@ -14,7 +14,7 @@ import (
 
 // fetchObject makes an object of what another server has.
 func (c *call) fetchObject(ctx context.Context) error {
-	if c.fetch == nil {
+	if c.Fetcher == nil {
 		return errNotImplemented
 	}
 	if err := c.noBody(); err != nil {
@@ -31,20 +31,20 @@ func (c *call) fetchObject(ctx context.Context) error {
 	if err := c.checkReplaced(ctx); err != nil {
 		return err
 	}
-	body, err := c.fetch.open(ctx, source)
+	body, err := c.Fetcher.Open(ctx, source)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	if body.size > metadata.MaxPartSize {
+	if body.Size > metadata.MaxPartSize {
 		return front.ErrBodyTooLarge
 	}
 	if attributes["content-type"] == "" {
-		if err := keep(attributes, "content-type", http.Header{"Content-Type": body.header["Content-Type"]}); err != nil {
+		if err := keep(attributes, "content-type", http.Header{"Content-Type": body.Header["Content-Type"]}); err != nil {
 			return err
 		}
 	}
-	return c.created(c.Objects.Put(ctx, c.draft(c.addr.key, attributes), object.Payload{Body: body, Size: body.size}))
+	return c.created(c.Objects.Put(ctx, c.draft(c.addr.key, attributes), object.Payload{Body: body, Size: body.Size}))
 }
 
 // checkReplaced judges the one condition of a fetch. It is on the object that

@@ -1,35 +1,40 @@
 package qingstor
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/shares"
 )
 
 // fetching is a server that fetches from a loopback server as if 127.0.0.1 were
 // public and all other loopback addresses private.
-func fetching(t *testing.T, source http.HandlerFunc) (s *server, f *fetcher, host string) {
+func fetching(t *testing.T, source http.HandlerFunc) (s *server, f *fetch.Fetcher, host string) {
 	t.Helper()
 	upstream := httptest.NewServer(source)
 	t.Cleanup(upstream.Close)
 	host = upstream.Listener.Addr().String()
 	_, port, _ := net.SplitHostPort(host)
 	s = newServer(t)
-	f = newFetcher([]string{host, "127.0.0.2:" + port, "LocalHost:" + port})
-	f.public = func(a netip.Addr) bool { return a == netip.MustParseAddr("127.0.0.1") }
-	s.handler.fetch = f
+	f = fetch.New(fetch.Config{
+		Hosts:  []string{host, "127.0.0.2:" + port, "LocalHost:" + port},
+		Public: func(a netip.Addr) bool { return a == netip.MustParseAddr("127.0.0.1") },
+	})
+	s.handler.Fetcher = f
 	return s, f, host
 }
 
-func fetch(source string, header ...string) request {
+func fetchFrom(source string, header ...string) request {
 	return request{method: "PUT", target: "/mybucket/fetched", header: append([]string{"X-QS-Fetch-Source: " + source}, header...)}
 }
 
@@ -60,7 +65,7 @@ func TestFetchObject(t *testing.T) {
 		}
 	})
 	for _, source := range []string{"http://" + host + "/a%20b?x=1", host + "/a%20b?x=1", "http%3A%2F%2F" + host + "/a%2520b%3Fx=1", "http://" + host + "/moved"} {
-		if a := s.must(t, fetch(source), 201); a.header.Get("ETag") == "" {
+		if a := s.must(t, fetchFrom(source), 201); a.header.Get("ETag") == "" {
 			t.Errorf("%s: no ETag", source)
 		}
 		if a := s.must(t, request{method: "GET", target: "/mybucket/fetched"}, 200); a.body != "hello x=1" || a.header.Get("Content-Type") != "text/x-test" {
@@ -68,15 +73,15 @@ func TestFetchObject(t *testing.T) {
 		}
 		s.must(t, request{method: "DELETE", target: "/mybucket/fetched"}, 204)
 	}
-	s.refuses(t, fetch(host+"/absent"), 404, "object_not_exists")
+	s.refuses(t, fetchFrom(host+"/absent"), 404, "object_not_exists")
 	for _, path := range []string{"/error", "/unknown-length", "/cut", "/loop"} {
-		s.refuses(t, fetch(host+path), 503, "upstream_failed")
+		s.refuses(t, fetchFrom(host+path), 503, "upstream_failed")
 	}
-	s.refuses(t, fetch(host+"/huge"), 400, "entity_too_large")
+	s.refuses(t, fetchFrom(host+"/huge"), 400, "entity_too_large")
 	for _, source := range []string{"", "ftp://" + host + "/", "http://user:secret@" + host + "/", "http://"} {
-		s.refuses(t, fetch(source), 400, "invalid_argument")
+		s.refuses(t, fetchFrom(source), 400, "invalid_argument")
 	}
-	withBody := fetch(host + "/a%20b")
+	withBody := fetchFrom(host + "/a%20b")
 	withBody.body = "x"
 	s.refuses(t, withBody, 400, "invalid_request")
 	s.must(t, request{method: "HEAD", target: "/mybucket/fetched"}, 404)
@@ -91,7 +96,7 @@ func TestFetchCondition(t *testing.T) {
 		_, _ = w.Write([]byte("fetched"))
 	})
 	since := func(d time.Duration) request {
-		return fetch(host+"/", "X-QS-Fetch-If-Unmodified-Since: "+testNow.Add(d).Format(http.TimeFormat))
+		return fetchFrom(host+"/", "X-QS-Fetch-If-Unmodified-Since: "+testNow.Add(d).Format(http.TimeFormat))
 	}
 	s.refuses(t, since(0), 412, "precondition_failed") // there is nothing to replace
 	s.must(t, request{method: "PUT", target: "/mybucket/fetched", body: "first"}, 201)
@@ -103,7 +108,7 @@ func TestFetchCondition(t *testing.T) {
 	if a := s.must(t, request{method: "GET", target: "/mybucket/fetched"}, 200); a.body != "fetched" {
 		t.Errorf("got %q", a.body)
 	}
-	s.must(t, fetch(host+"/", "X-QS-Fetch-If-Unmodified-Since: yesterday"), 201)
+	s.must(t, fetchFrom(host+"/", "X-QS-Fetch-If-Unmodified-Since: yesterday"), 201)
 	s.breakRegistry(metadata.ErrUnavailable)
 	s.refuses(t, since(0), 503, "service_unavailable")
 }
@@ -112,7 +117,7 @@ func TestFetchCondition(t *testing.T) {
 func TestFetchAsksNobodyElse(t *testing.T) {
 	var asked []string
 	var redirect string
-	s, f, host := fetching(t, func(w http.ResponseWriter, r *http.Request) {
+	s, _, host := fetching(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.Host+r.URL.Path)
 		http.Redirect(w, r, redirect, http.StatusFound)
 	})
@@ -122,7 +127,7 @@ func TestFetchAsksNobodyElse(t *testing.T) {
 		"http://other.test/", "http://127.0.0.1/", "https://127.0.0.1:443/", "http://127.0.0.1.:80/", private,
 		"http://" + host + "@other.test/", "http://other.test/?" + host, "http://[::ffff:127.0.0.2]:" + port + "/",
 	} {
-		if a := s.do(t, fetch(source)); a.status != 403 && a.status != 400 {
+		if a := s.do(t, fetchFrom(source)); a.status != 403 && a.status != 400 {
 			t.Errorf("%s: %v", source, a)
 		}
 	}
@@ -130,7 +135,7 @@ func TestFetchAsksNobodyElse(t *testing.T) {
 		t.Fatalf("asked %v", asked)
 	}
 	for _, redirect = range []string{private, "http://other.test/", "file:///etc/passwd", "//127.0.0.1:1/"} {
-		if a := s.do(t, fetch(host+"/start")); a.status != 403 && a.status != 503 {
+		if a := s.do(t, fetchFrom(host+"/start")); a.status != 403 && a.status != 503 {
 			t.Errorf("redirected to %s: %v", redirect, a)
 		}
 	}
@@ -138,57 +143,50 @@ func TestFetchAsksNobodyElse(t *testing.T) {
 		t.Errorf("asked %v", asked)
 	}
 	// A name is judged by what it leads to at the moment of the connection.
-	f.public = isPublic
-	s.refuses(t, fetch("http://localhost:"+port+"/"), 403, "permission_denied")
+	s.handler.Fetcher = fetch.New(fetch.Config{Hosts: []string{"LocalHost:" + port}})
+	s.refuses(t, fetchFrom("http://localhost:"+port+"/"), 403, "permission_denied")
 	if len(asked) != 4 {
 		t.Errorf("asked %v", asked)
 	}
 }
 
 func TestFetchIsOffByDefault(t *testing.T) {
-	s := newServer(t)
-	s.handler.fetch = newFetcher(nil)
-	s.refuses(t, fetch("http://example.com/"), 501, "not_implemented")
+	s, _, host := fetching(t, func(http.ResponseWriter, *http.Request) { t.Error("the source was contacted") })
+	s.handler.Fetcher = NewHandler(Config{}).(*handler).Fetcher
+	s.refuses(t, fetchFrom(host), 501, "not_implemented")
 }
 
 func TestFetchesAtATime(t *testing.T) {
 	s, f, host := fetching(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("x")) })
-	end, err := f.begin(t.Context(), "http://"+host+"/same")
+	begin := func(ctx context.Context, path string) (*fetch.Download, error) {
+		d, err := f.Open(ctx, &url.URL{Scheme: "http", Host: host, Path: "/" + path})
+		if err == nil {
+			t.Cleanup(d.Close)
+		}
+		return d, err
+	}
+	same, err := begin(t.Context(), "same")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.refuses(t, fetch(host+"/same"), 409, "fetch_in_process")
+	s.refuses(t, fetchFrom(host+"/same"), 409, "fetch_in_process")
 	for _, source := range strings.Split("12345", "") {
-		if _, err := f.begin(t.Context(), source); err != nil {
+		if _, err := begin(t.Context(), source); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.begin(t.Context(), "6"); !errors.Is(err, errFetchThrottled) {
+	if _, err := begin(t.Context(), "6"); !errors.Is(err, fetch.ErrThrottled) {
 		t.Errorf("a client that has most fetches gets another: %v", err)
 	}
 	for _, source := range strings.Split("78", "") {
-		if _, err := f.begin(shares.With(t.Context(), shares.Client{User: "usr-" + source, Address: netip.AddrFrom4([4]byte{source[0]})}, nil), source); err != nil {
+		if _, err := begin(shares.With(t.Context(), shares.Client{User: "usr-" + source, Address: netip.AddrFrom4([4]byte{source[0]})}, nil), source); err != nil {
 			t.Errorf("another client: %v", err)
 		}
 	}
-	s.refuses(t, fetch(host+"/another"), 429, "fetch_throttled")
-	end()
-	s.must(t, fetch(host+"/same"), 201)
-	s.must(t, fetch(host+"/same"), 201) // it is over
-}
-
-func TestPublicAddresses(t *testing.T) {
-	for text, want := range map[string]bool{
-		"8.8.8.8": true, "1.1.1.1": true, "2606:4700::1111": true, "::ffff:8.8.8.8": true,
-		"127.0.0.1": false, "10.1.2.3": false, "172.16.0.1": false, "192.168.1.1": false, "169.254.169.254": false, "0.0.0.0": false, "0.1.2.3": false,
-		"100.64.0.1": false, "198.18.0.1": false, "224.0.0.1": false, "240.0.0.1": false, "255.255.255.255": false, "192.0.0.170": false,
-		"::": false, "::1": false, "::ffff:127.0.0.1": false, "::ffff:10.0.0.1": false, "::127.0.0.1": false, "fe80::1": false, "fe80::1%eth0": false, "fc00::1": false, "fd00:ec2::254": false,
-		"ff02::1": false, "64:ff9b::7f00:1": false, "2002:7f00:1::": false, "2001::1": false, "2001:db8::1": false, "100::1": false,
-	} {
-		if got := isPublic(netip.MustParseAddr(text)); got != want {
-			t.Errorf("isPublic(%s) = %t", text, got)
-		}
-	}
+	s.refuses(t, fetchFrom(host+"/another"), 429, "fetch_throttled")
+	same.Close()
+	s.must(t, fetchFrom(host+"/same"), 201)
+	s.must(t, fetchFrom(host+"/same"), 201) // it is over
 }
 
 // URLs of other stores carry signatures. A fetch that fails tells the log why, and
@@ -210,7 +208,7 @@ func TestFailedFetchesKeepSecrets(t *testing.T) {
 	})
 	paths := []string{"/reset", "/cut", "/nowhere", "/loop"}
 	for _, path := range paths {
-		s.refuses(t, fetch(host+path+"?signature=hunter2"), 503, "upstream_failed")
+		s.refuses(t, fetchFrom(host+path+"?signature=hunter2"), 503, "upstream_failed")
 	}
 	log := s.log()
 	if strings.Contains(log, "hunter2") || strings.Count(log, "the source failed") != len(paths) || !strings.Contains(log, "too many redirects") {

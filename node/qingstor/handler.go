@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -51,6 +52,9 @@ type Config struct {
 	// host:port for other than the usual port. Default: none.
 	FetchHosts []string
 
+	// Fetcher serves fetches and mirrors. Default: a new one for FetchHosts.
+	Fetcher *fetch.Fetcher
+
 	// TrustedProxies are believed about where a request comes from, and whether by TLS.
 	// Default: none.
 	TrustedProxies front.Proxies
@@ -78,7 +82,6 @@ type Config struct {
 type handler struct {
 	Config
 	bases    front.Domains // BaseDomains
-	fetch    *fetcher      // nil: nothing is fetched
 	pictures *darkroom
 }
 
@@ -90,6 +93,9 @@ func NewHandler(cfg Config) http.Handler {
 	}
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
+	}
+	if cfg.Fetcher == nil {
+		cfg.Fetcher = fetch.New(fetch.Config{Hosts: cfg.FetchHosts})
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -103,7 +109,7 @@ func NewHandler(cfg Config) http.Handler {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), fetch: newFetcher(cfg.FetchHosts), pictures: newDarkroom()}
+	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newDarkroom()}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -164,7 +164,7 @@ func refusePicture(err error) error {
 
 // openPicture finds an object that may be processed.
 func (c *call) openPicture(ctx context.Context, t object.Target) (*object.Reader, error) {
-	o, err := c.Objects.Read(ctx, t)
+	o, err := c.readMirrored(ctx, t, object.Selection{})
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ var samples = map[string]struct {
 	"put_bucket_mirror":          {request{method: "PUT", target: "/mybucket?mirror", body: `{"source_site":"http://example.com"}`}, 200},
 	"delete_bucket_mirror":       {request{method: "DELETE", target: "/mybucket?mirror"}, 204},
 	"get_bucket_logging":         {request{method: "GET", target: "/mybucket?logging"}, 200},
-	"put_bucket_logging":         {request{method: "PUT", target: "/mybucket?logging", body: `{"target_bucket":"logs-bucket","target_prefix":""}`}, 200},
+	"put_bucket_logging":         {request{method: "PUT", target: "/mybucket?logging", body: `{"target_bucket":"mybucket","target_prefix":""}`}, 200},
 	"delete_bucket_logging":      {request{method: "DELETE", target: "/mybucket?logging"}, 204},
 	"get_bucket_replication":     {request{method: "GET", target: "/mybucket?replication"}, 200},
 	"put_bucket_replication":     {request{method: "PUT", target: "/mybucket?replication", body: `{"rules":[{"id":"1","status":"enabled","destination":{"bucket":"copy-bucket"}}]}`}, 200},

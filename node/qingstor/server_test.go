@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
@@ -81,7 +82,7 @@ func newLimitedServer(t *testing.T, limits object.Limits) *server {
 		Replication:   &replicate.Settings{Registry: s.testStore, Targets: everyS3Target{}},
 		CustomDomains: []string{"example.com"},
 		OwnNames:      func() []string { return []string{"node1.example.com:7070", "node2"} },
-		FetchHosts:    []string{"example.com"},
+		Fetcher:       fakeFetcher(),
 		Now:           now,
 		Observer: func(a *dialect.Access) {
 			s.observed <- fmt.Sprint(a.Op, " ", a.Status)
@@ -89,7 +90,6 @@ func newLimitedServer(t *testing.T, limits object.Limits) *server {
 		Logger: slog.New(slog.NewTextHandler(lockedWriter{s}, nil)),
 	})
 	s.handler = h.(*handler)
-	s.handler.fetch.client.Transport = otherServers{}
 	hs := httptest.NewUnstartedServer(h)
 	hs.Listener = front.NewListener(hs.Listener, time.Minute, front.NewPlaces(), nil)
 	hs.Start()
@@ -97,6 +97,11 @@ func newLimitedServer(t *testing.T, limits object.Limits) *server {
 	s.addr = hs.Listener.Addr().String()
 	s.must(t, request{method: "PUT", target: "/" + testBucket}, 201)
 	return s
+}
+
+// fakeFetcher allows example.com, and opens no connection.
+func fakeFetcher() *fetch.Fetcher {
+	return fetch.New(fetch.Config{Hosts: []string{"example.com"}, Transport: otherServers{}})
 }
 
 // otherServers answer every fetch.

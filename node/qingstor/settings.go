@@ -15,6 +15,9 @@ import (
 // maxSettingBody leaves room for what is written more tersely when it is kept.
 const maxSettingBody = 2 * metadata.MaxSettingSize
 
+// maxKeptRules bounds any list in a setting.
+const maxKeptRules = 1000
+
 // setting is a document of a bucket: how it is judged, and what is shown of it.
 type setting struct {
 	check func(c *call, text []byte) (document any, err error)
@@ -42,6 +45,8 @@ func showOr(unset string) func(context.Context, *call, []byte) (any, error) {
 			return json.RawMessage(unset), nil
 		case ofS3(document):
 			return nil, errOfS3
+		case document[0] == metadata.SubscriptionForm:
+			document = document[1:]
 		}
 		return json.RawMessage(document), nil
 	}
@@ -68,12 +73,17 @@ func (c *call) getSetting(ctx context.Context) error {
 	return c.json(http.StatusOK, answer)
 }
 
-func (c *call) putSetting(ctx context.Context) error {
+// checkedSetting reads and validates the document in the request's body.
+func (c *call) checkedSetting() (any, error) {
 	text, err := c.document(maxSettingBody)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	document, err := c.setting().check(c, text)
+	return c.setting().check(c, text)
+}
+
+func (c *call) putSetting(ctx context.Context) error {
+	document, err := c.checkedSetting()
 	if err != nil {
 		return err
 	}

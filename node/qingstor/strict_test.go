@@ -15,8 +15,8 @@ func TestSettingsDropNothing(t *testing.T) {
 		"cors":         `{"cors_rules":[{"allowed_origin":"*","allowed_methods":["GET"]}]}`,
 		"lifecycle":    `{"rule":[{"id":"e","status":"enabled","filter":{"prefix":"a"},"expiration":{"days":3},"state":"ready","created":1}]}`,
 		"notification": `{"notifications":[{"id":"1","event_types":["create_object"],"cloudfunc":"notifier","notify_url":"http://hook.test/"}]}`,
-		"mirror":       `{"source_site":"http://a.example"}`,
-		"logging":      `{"target_bucket":"logs-bucket","target_prefix":""}`,
+		"mirror":       `{"source_site":"http://example.com"}`,
+		"logging":      `{"target_bucket":"mybucket","target_prefix":""}`,
 		"replication":  `{"rules":[{"id":"1","filters":{"prefix":"a"},"destination":{"bucket":"copy-bucket","zone":"z"}}]}`,
 		"versioning":   `{"status":"SUSPENDED"}`,
 	} {

@@ -8,7 +8,9 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/bucketlog"
 	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -100,6 +102,7 @@ var errorTable = []errorRow{
 	{signature.ExpiredToken, 400, "", "The provided token has expired."},
 	{errInvalidURI, 400, "", "Couldn't parse the specified URI."},
 	{errKeyTooLong, 400, "", "Your key is too long"},
+	{bucketlog.ErrInvalidTarget, 400, "InvalidTargetBucketForLogging", "The target for logging is not valid"},
 	{errInvalidTag, 400, "", "A tag is not valid"},
 	{errInvalidPolicyDocument, 400, "", "The content of the form does not meet the conditions specified in the policy document."},
 	{errMalformedPOST, 400, "", "The body of your POST request is not well-formed multipart/form-data."},
@@ -152,6 +155,7 @@ var errorTable = []errorRow{
 	{layout.ErrNoRoom, 507, insufficientStorage, "The drives are full. Delete objects or add drives; reads and deletes still work."},
 	// Nothing is known or nothing can be done now; the client may try again.
 	{object.ErrMayExist, 503, unavailable, "The resource was not found, but a node with diverged metadata may have it. Ask the operator to run partctl health."},
+	{fetch.ErrUpstream, 503, unavailable, "The object is not in the bucket, and its mirror source returned an error or did not send a Content-Length"},
 	{errOwnClock, 503, unavailable, "The clock of this node is wrong. Try another node."},
 	{object.ErrTooManyUploads, 503, slowDown, "The bucket has too many unfinished uploads; complete or abort some"},
 	{metadata.ErrFeedFull, 503, slowDown, "The bucket has too many undelivered notifications. Writes resume when the receiver catches up."},

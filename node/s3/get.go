@@ -11,13 +11,14 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // getObject answers with an object or a piece of it.
 func (c *call) getObject(ctx context.Context) error {
-	o, err := c.Objects.ReadSelected(ctx, c.target(), c.selection())
+	o, err := c.Fetcher.ReadMirrored(ctx, c.Objects, fetch.Read{Bucket: &c.bucket, Target: c.target(), Selection: c.selection(), Header: c.r.Header})
 	if err != nil {
 		return err
 	}

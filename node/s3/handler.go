@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -43,6 +44,9 @@ type Config struct {
 
 	// ReplicationProgress supplies x-amz-replication-status. Optional.
 	ReplicationProgress *replicate.Progress
+
+	// Fetcher downloads missing objects from the mirror source of their bucket. Default: no source is allowed.
+	Fetcher *fetch.Fetcher
 
 	// RefuseSignatureV2 turns off Signature Version 2 in headers, presigned URLs and forms.
 	RefuseSignatureV2 bool

@@ -216,9 +216,9 @@ var operations = []operation{
 	{names: "delete_object_version", after: "PutObjectRetention",
 		qingstor: exchange{request{method: "DELETE", target: thePath + "?version_id=null"}, 403, "permission_denied"}},
 
-	// Of these QingStor keeps what S3 cannot say, and S3 ends it.
+	// Each API can end a setting of the other.
 	{names: "put_bucket_logging", after: "CreateBucket",
-		qingstor: exchange{request{method: "PUT", target: "/mybucket?logging", body: `{"target_bucket":"logs-bucket","target_prefix":""}`}, 200, ""}},
+		qingstor: exchange{request{method: "PUT", target: "/mybucket?logging", body: `{"target_bucket":"mybucket","target_prefix":""}`}, 200, ""}},
 	{names: "PutBucketLogging", after: "put_bucket_logging",
 		s3: exchange{request{method: "PUT", target: "/mybucket?logging", body: "<BucketLoggingStatus/>"}, 200, ""}},
 	{names: "get_bucket_logging GetBucketLogging", after: "PutBucketLogging",

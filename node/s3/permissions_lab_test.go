@@ -11,6 +11,8 @@ import (
 	"maps"
 	"mime/multipart"
 	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -35,23 +37,31 @@ type permissionLab struct {
 	admin *admin.Client
 	user  identity
 
-	// names replace mybucket, emptybucket and UPLOAD in requests.
-	bucket, empty, upload string
-	resets                int
+	// names replace mybucket, emptybucket, UPLOAD and SOURCE in requests.
+	bucket, empty, upload, source string
+	resets                        int
 }
 
 func newPermissionLab(t *testing.T) *permissionLab {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
+	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/" { // mirrors find nothing
+			http.NotFound(w, r)
+		}
+	}))
+	t.Cleanup(source.Close)
 	one, err := embedded.Start(ctx, embedded.Config{
 		Nodes: 1, Dir: t.TempDir(), AccessKeyID: testKey, SecretAccessKey: testSecret, ClusterSecret: "secret of the tests",
 		SealingKeys: "c2VhbGluZyBrZXkgb2YgdGhlIHRlc3QgY2x1c3Rlci4=",
 		Configure: func(_ int, cfg *node.Config) {
 			cfg.RegistryTimeout, cfg.CustomDomains = time.Minute, []string{"sites.test"}
+			cfg.FetchHosts, cfg.FetchPublic = []string{source.Listener.Addr().String()}, netip.Addr.IsLoopback
+			cfg.BucketLogInterval = time.Hour // a log would change the state
 		},
 	})
-	l := &permissionLab{server: &server{T: t}}
+	l := &permissionLab{server: &server{T: t}, source: source.Listener.Addr().String()}
 	l.Must(err)
 	t.Cleanup(func() {
 		if err := one.Close(); err != nil {
@@ -92,7 +102,7 @@ func (l *permissionLab) fill(text string) string {
 	stamp := func(bucket string) string {
 		return base64.RawURLEncoding.EncodeToString([]byte("http://127.0.0.1/" + bucket + "/stamp"))
 	}
-	return strings.NewReplacer("mybucket", l.bucket, "emptybucket", l.empty, "UPLOAD", l.upload, stamp("mybucket"), stamp(l.bucket)).Replace(text)
+	return strings.NewReplacer("mybucket", l.bucket, "emptybucket", l.empty, "UPLOAD", l.upload, "http://SOURCE/", "http://"+l.source+"/", stamp("mybucket"), stamp(l.bucket)).Replace(text)
 }
 
 // send sends a request as a user, to the S3 or the QingStor API.
@@ -182,9 +192,9 @@ var (
 		"cors":         `{"cors_rules":[{"allowed_origin":"http://a","allowed_methods":["GET"]}]}`,
 		"lifecycle":    `{"rule":[{"id":"1","status":"enabled","filter":{"prefix":"old/"},"expiration":{"days":1}}]}`,
 		"notification": qingStorNotification("1"),
-		"logging":      `{"target_bucket":"logs","target_prefix":""}`,
+		"logging":      `{"target_bucket":"mybucket","target_prefix":"old-logs/"}`,
 		"replication":  `{"rules":[{"id":"1","status":"disabled","destination":{"bucket":"copies"}}]}`,
-		"mirror":       `{"source_site":"http://old.test"}`,
+		"mirror":       `{"source_site":"http://SOURCE/old"}`,
 		"cname":        `{"domain":"mybucket.sites.test"}`,
 	}
 	s3Settings = map[string]string{

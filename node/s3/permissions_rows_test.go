@@ -53,8 +53,8 @@ const (
 	qsMove       = "X-Qs-Move-Source: /mybucket/"
 	wantsETag    = "X-Amz-Object-Attributes: ETag"
 
-	// The fetch rows get 501: the node has no fetch_hosts, so nothing is requested from here.
-	qsFetch = "X-Qs-Fetch-Source: http://127.0.0.1/"
+	qsFetch = "X-Qs-Fetch-Source: http://SOURCE/"
+	logHere = "<BucketLoggingStatus><LoggingEnabled><TargetBucket>mybucket</TargetBucket><TargetPrefix>logs/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>"
 )
 
 var watermark = "watermark_image:u_" + base64.RawURLEncoding.EncodeToString([]byte("http://127.0.0.1/mybucket/stamp"))
@@ -84,6 +84,7 @@ var permissionRows = []permissionRow{
 	{"GetBucketAccelerateConfiguration", call("GET", "?accelerate", ""), 200, reads, "GetAccelerateConfiguration", ""},
 	{"PutBucketAccelerateConfiguration", call("PUT", "?accelerate", "<AccelerateConfiguration/>"), 200, accepts, "PutAccelerateConfiguration", ""},
 	{"GetBucketLogging", call("GET", "?logging", ""), 200, reads, "GetBucketLogging", ""},
+	{"PutBucketLogging", call("PUT", "?logging", logHere), 200, writes, "PutBucketLogging PutObject:logs/*", ""},
 	{"PutBucketLogging", call("PUT", "?logging", "<BucketLoggingStatus/>"), 200, writes, "PutBucketLogging", ""},
 	{"GetBucketNotificationConfiguration", call("GET", "?notification", ""), 200, reads, "GetBucketNotification", ""},
 	{"PutBucketNotificationConfiguration", call("PUT", "?notification", "<NotificationConfiguration/>"), 200, writes, "PutBucketNotification", ""},
@@ -215,7 +216,7 @@ var permissionRows = []permissionRow{
 	{"put_bucket_notification", call("PUT", "?notification", qingStorNotification("2")), 200, writes, "PutBucketNotification", ""},
 	{"delete_bucket_notification", call("DELETE", "?notification", ""), 204, writes, "PutBucketNotification", ""},
 	{"get_bucket_logging", call("GET", "?logging", ""), 200, reads, "GetBucketLogging", ""},
-	{"put_bucket_logging", call("PUT", "?logging", `{"target_bucket":"other","target_prefix":""}`), 200, writes, "PutBucketLogging", ""},
+	{"put_bucket_logging", call("PUT", "?logging", `{"target_bucket":"mybucket","target_prefix":"logs/"}`), 200, writes, "PutBucketLogging PutObject:logs/*", ""},
 	{"delete_bucket_logging", call("DELETE", "?logging", ""), 204, writes, "PutBucketLogging", ""},
 	{"get_bucket_replication", call("GET", "?replication", ""), 200, reads, "GetReplicationConfiguration", ""},
 	{"put_bucket_replication", call("PUT", "?replication", `{"rules":[{"id":"2","status":"disabled","destination":{"bucket":"copies"}}]}`), 200, writes, "PutReplicationConfiguration", ""},
@@ -223,7 +224,7 @@ var permissionRows = []permissionRow{
 	{"get_bucket_versioning", call("GET", "?versioning", ""), 200, reads, "GetBucketVersioning", ""},
 	{"put_bucket_versioning", call("PUT", "?versioning", `{"status":"SUSPENDED"}`), 200, writes, "PutBucketVersioning", ""},
 	{"get_bucket_mirror", call("GET", "?mirror", ""), 200, reads, "ManageBucket", ""},
-	{"put_bucket_mirror", call("PUT", "?mirror", `{"source_site":"http://new.test"}`), 200, writes, "ManageBucket", ""},
+	{"put_bucket_mirror", call("PUT", "?mirror", `{"source_site":"http://SOURCE/new"}`), 200, writes, "ManageBucket PutObject:*", ""},
 	{"delete_bucket_mirror", call("DELETE", "?mirror", ""), 204, writes, "ManageBucket", ""},
 	{"get_bucket_cname", call("GET", "?cname", ""), 200, reads, "ManageBucket", ""},
 	{"put_bucket_cname", call("PUT", "?cname", `{"domain":"new.sites.test"}`), 200, writes, "ManageBucket", ""},
@@ -243,7 +244,7 @@ var permissionRows = []permissionRow{
 	{"put_object", call("PUT", "/new", "x"), 201, writes, "PutObject:new", ""},
 	{"post_object", formOf("key", "new"), 201, writes, "PutObject:new", ""},
 	{"append_object", call("POST", "/new?append&position=0", "x"), 200, writes, "PutObject:new", ""},
-	{"fetch_object", call("PUT", "/new", "", qsFetch), 501, accepts, "PutObject:new", ""},
+	{"fetch_object", call("PUT", "/new", "", qsFetch), 201, writes, "PutObject:new", ""},
 	{"copy_object", call("PUT", "/new", "", qsSource+"object"), 201, writes, "PutObject:new GetObject:object", ""},
 	{"copy_object", call("PUT", "/new", "", qsSource+"tagged"), 201, writes, "PutObject:new GetObject:tagged", "PutObjectTagging:new GetObjectTagging:tagged"},
 	{"move_object", call("PUT", "/new", "", qsMove+"object"), 201, writes, "PutObject:new GetObject:object DeleteObject:object", ""},

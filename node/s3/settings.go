@@ -22,7 +22,6 @@ const maxSettingElements = 10_000
 // element that has one.
 var fixed = map[string]struct{ root, element, text string }{
 	"accelerate":     {"AccelerateConfiguration", "", ""},
-	"logging":        {"BucketLoggingStatus", "", ""},
 	"requestPayment": {"RequestPaymentConfiguration", "Payer", "BucketOwner"},
 }
 
@@ -56,8 +55,8 @@ func (c *call) getFixed(context.Context) error {
 	return c.xml(answer)
 }
 
-// putFixed takes what is so anyway. That ends what the other dialect keeps without effect.
-func (c *call) putFixed(ctx context.Context) error {
+// putFixed takes what is so anyway.
+func (c *call) putFixed(context.Context) error {
 	text, err := c.text(maxSettingBody)
 	if err != nil {
 		return err
@@ -71,11 +70,6 @@ func (c *call) putFixed(ctx context.Context) error {
 	}
 	if err := checkFixed(text, c.route.params); err != nil {
 		return err
-	}
-	if setting, kept := documents[c.route.params]; kept {
-		if err := c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: setting}); err != nil {
-			return err
-		}
 	}
 	return c.empty(http.StatusOK)
 }
@@ -113,7 +107,7 @@ func words(document []byte) (string, error) {
 var documents = map[string]metadata.Setting{
 	"cors": metadata.SettingCORS, "encryption": metadata.SettingEncryption, "lifecycle": metadata.SettingLifecycle, "policy": metadata.SettingPolicy, "policyStatus": metadata.SettingPolicy,
 	"publicAccessBlock": metadata.SettingPublicAccess, "tagging": metadata.SettingTags, "ownershipControls": metadata.SettingOwnership,
-	"logging": metadata.SettingLogging, "replication": metadata.SettingReplication,
+	"replication": metadata.SettingReplication,
 }
 
 // unset is how S3 says that a setting is not there.

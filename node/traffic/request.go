@@ -36,8 +36,9 @@ type Request struct {
 	Subject   string `json:"subject,omitempty"`    // of their web identity
 	Console   bool   `json:"console,omitempty"`    // the request came through the web console
 
-	Reads bool `json:"-"` // it is to change nothing
-	Sets  bool `json:"-"` // it is to change a setting of a bucket
+	Method string `json:"-"` // of HTTP
+	Reads  bool   `json:"-"` // it is to change nothing
+	Sets   bool   `json:"-"` // it is to change a setting of a bucket
 }
 
 // maxText bounds a text that a client chose, in bytes: it is that of a key.
@@ -48,8 +49,8 @@ func clip(text string) string { return strings.Clone(text[:min(len(text), maxTex
 
 // clipped returns r as it is kept, and about how many bytes that takes.
 func (r Request) clipped() (_ Request, bytes int) {
-	bytes = 480
-	for _, text := range []*string{&r.Bucket, &r.Key, &r.VersionID, &r.Upload, &r.Part, &r.Agent, &r.ParentKey, &r.Session, &r.Subject} {
+	bytes = 496
+	for _, text := range []*string{&r.Method, &r.Bucket, &r.Key, &r.VersionID, &r.Upload, &r.Part, &r.Agent, &r.ParentKey, &r.Session, &r.Subject} {
 		*text = clip(*text)
 		bytes += len(*text)
 	}

@@ -58,10 +58,6 @@ var settings = []setting{
 		putter((*service.Bucket).PutNotification), getter((*service.Bucket).GetNotification), remover((*service.Bucket).DeleteNotification),
 	},
 	{
-		"mirror", `{"source_site":"http://example.com/image/"}`,
-		putter((*service.Bucket).PutExternalMirror), getter((*service.Bucket).GetExternalMirror), remover((*service.Bucket).DeleteExternalMirror),
-	},
-	{
 		"logging", `{"target_bucket":"sdk-settings-logs","target_prefix":"log-"}`,
 		putter((*service.Bucket).PutLogging), getter((*service.Bucket).GetLogging), remover((*service.Bucket).DeleteLogging),
 	},
@@ -96,8 +92,24 @@ func (s *officialSDK) settings() {
 			s.Errorf("%s after it was deleted: %v, %v", c.name, s.fieldsOf(out), err)
 		}
 	}
+	s.mirror(b())
 	s.acl(b)
 	s.domains(b)
+}
+
+// mirror is refused, because the cluster has no fetch_hosts.
+func (s *officialSDK) mirror(b *service.Bucket) {
+	_, err := b.PutExternalMirror(&service.PutBucketExternalMirrorInput{SourceSite: service.String("http://mirror.invalid/")})
+	if devcluster.StatusOf(err) != 400 {
+		s.Errorf("a mirror with an unlisted host: %v", err)
+	}
+	out, err := b.GetExternalMirror()
+	s.ok(err)
+	if site := service.StringValue(out.SourceSite); site != "" {
+		s.Errorf("the refused mirror reads as %q", site)
+	}
+	_, err = b.DeleteExternalMirror()
+	s.ok(err)
 }
 
 // fieldsOf is a value as JSON knows it.

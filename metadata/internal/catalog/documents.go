@@ -171,6 +171,8 @@ type BucketRights struct {
 	CORS        []byte // and what browsers may show to whom
 	Lifecycle   []byte // so that a response can say when an object expires
 	Ownership   Ownership
+	Mirror      []byte // where missing objects are fetched from
+	Logging     []byte // where requests are logged
 }
 
 // BucketRights finds a bucket and who may do what in it. A positive answer may be
@@ -181,6 +183,11 @@ func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, 
 		return BucketRights{}, err
 	}
 	return *b, nil
+}
+
+// LocalBucketRights is BucketRights from this node's copy, however old it is. It never waits.
+func (r *Catalog) LocalBucketRights(name string) (*BucketRights, error) {
+	return bucketRights.local(r, &r.rights, name)
 }
 
 var bucketRights = cachedQuery[*BucketRights]{bucketTable, ErrBucketNotFound, loadBucketRights}
@@ -197,8 +204,10 @@ func loadBucketRights(rows pebble.Reader, name string) (*BucketRights, int, erro
 	var ownership []byte
 	_, err5 := getRow(rows, settingKey(name, SettingOwnership), codeSetting(&ownership))
 	b.Ownership = ReadOwnership(ownership)
-	if err = errors.Join(err, err2, err3, err4, err5); err == nil && (b.ACL != nil || b.Policy != nil || b.Ownership.EnablesACLs()) {
+	_, err6 := getRow(rows, settingKey(name, SettingMirror), codeSetting(&b.Mirror))
+	_, err7 := getRow(rows, settingKey(name, SettingLogging), codeSetting(&b.Logging))
+	if err = errors.Join(err, err2, err3, err4, err5, err6, err7); err == nil && (b.ACL != nil || b.Policy != nil || b.Ownership.EnablesACLs()) {
 		_, err = getRow(rows, settingKey(name, SettingPublicAccess), codeSetting(&b.Public))
 	}
-	return b, len(b.ACL) + len(b.Policy) + len(b.Public) + len(b.CORS) + len(b.Lifecycle), err
+	return b, len(b.ACL) + len(b.Policy) + len(b.Public) + len(b.CORS) + len(b.Lifecycle) + len(b.Mirror) + len(b.Logging), err
 }

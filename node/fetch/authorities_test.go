@@ -1,4 +1,4 @@
-package qingstor
+package fetch
 
 import (
 	"crypto/x509"
@@ -12,7 +12,7 @@ import (
 func TestAuthoritiesWhereTheSystemHasNone(t *testing.T) {
 	const ask = "PARTSTORE_TEST_AUTHORITIES"
 	if os.Getenv(ask) != "" {
-		if pool := newFetcher([]string{"example.com"}).client.Transport.(*http.Transport).TLSClientConfig.RootCAs; pool == nil || pool.Equal(x509.NewCertPool()) {
+		if pool := New(Config{Hosts: []string{"example.com"}}).client.Transport.(*http.Transport).TLSClientConfig.RootCAs; pool == nil || pool.Equal(x509.NewCertPool()) {
 			t.Fatal("no authority is known")
 		}
 		return

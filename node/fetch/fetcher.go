@@ -1,4 +1,6 @@
-package qingstor
+// Package fetch downloads objects from web servers that the operator has allowed: when a QingStor
+// client asks for it, and when a bucket with a mirror lacks an object.
+package fetch
 
 import (
 	"context"
@@ -24,10 +26,11 @@ import (
 
 // What may go wrong with a source.
 var (
-	errUpstream        = errors.New("the source failed")
-	errFetchInProcess  = errors.New("the source is being fetched")
-	errFetchThrottled  = errors.New("too many fetches")
-	errFetchNotAllowed = errors.New("fetch source not allowed")
+	ErrUpstream  = errors.New("the source failed")
+	ErrInProcess = errors.New("the source is being fetched")
+	ErrThrottled = errors.New("too many fetches")
+
+	errNotAllowed = errors.New("fetch source not allowed")
 )
 
 const (
@@ -37,29 +40,51 @@ const (
 	fetchStall       = time.Minute // without a byte
 )
 
-// fetcher downloads for clients. A client chooses the URL and our network
+// Fetcher downloads for clients. A client chooses the URL and our network
 // position is not his, so it asks only servers that the operator named, and
 // never an address that is not public, whatever a name or a redirect leads to:
 // the address is judged when the connection is made to it, and no proxy stands
 // between.
-type fetcher struct {
+type Fetcher struct {
 	hosts  []string // host, or host:port for other than the usual port
 	public func(netip.Addr) bool
 	client *http.Client
 
 	slots *shares.Pool // fetches
 
-	mu   sync.Mutex
-	busy map[string]bool // sources, by URL
+	lifetime context.Context
+
+	mu    sync.Mutex
+	busy  map[string]bool // sources, by URL
+	fills map[fillKey]*fill
 }
 
-// newFetcher returns nil if no host is named: then nothing is fetched.
-func newFetcher(hosts []string) *fetcher {
-	if len(hosts) == 0 {
+// Config says what a Fetcher may contact.
+type Config struct {
+	// Hosts are the allowed servers: host, or host:port for other than the usual port.
+	Hosts []string
+	// Public reports whether an address may be contacted. Only tests set it, to reach their own
+	// servers. Default: addresses of the public internet.
+	Public func(netip.Addr) bool
+	// Transport replaces the network, and with it the check of addresses. Only tests set it.
+	Transport http.RoundTripper
+	// Lifetime ends the downloads for mirrors, which outlast their clients. Default: it never ends.
+	Lifetime context.Context
+}
+
+// New returns nil if no host is named: then nothing is fetched.
+func New(cfg Config) *Fetcher {
+	if len(cfg.Hosts) == 0 {
 		return nil
 	}
-	f := &fetcher{public: isPublic, slots: shares.New(maxFetches), busy: map[string]bool{}}
-	for _, host := range hosts {
+	if cfg.Public == nil {
+		cfg.Public = isPublic
+	}
+	if cfg.Lifetime == nil {
+		cfg.Lifetime = context.Background()
+	}
+	f := &Fetcher{public: cfg.Public, lifetime: cfg.Lifetime, slots: shares.New(maxFetches), busy: map[string]bool{}, fills: map[fillKey]*fill{}}
+	for _, host := range cfg.Hosts {
 		f.hosts = append(f.hosts, strings.ToLower(host))
 	}
 	dialer := &net.Dialer{Timeout: fetchDialTimeout, Control: f.judgeAddress}
@@ -77,27 +102,30 @@ func newFetcher(hosts []string) *fetcher {
 			return f.judgeURL(r.URL)
 		},
 	}
+	if cfg.Transport != nil {
+		f.client.Transport = cfg.Transport
+	}
 	return f
 }
 
 // judgeURL refuses a host that is not named.
-func (f *fetcher) judgeURL(u *url.URL) error {
+func (f *Fetcher) judgeURL(u *url.URL) error {
 	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
 	usual := port == "" || port == map[string]string{"http": "80", "https": "443"}[u.Scheme]
 	if usual && slices.Contains(f.hosts, host) || port != "" && slices.Contains(f.hosts, net.JoinHostPort(host, port)) {
 		return nil
 	}
-	return fmt.Errorf("%w: host %s", errFetchNotAllowed, u.Host)
+	return fmt.Errorf("%w: host %s", errNotAllowed, u.Host)
 }
 
 // judgeAddress is asked about each address before a connection is made to it.
-func (f *fetcher) judgeAddress(_, address string, _ syscall.RawConn) error {
+func (f *Fetcher) judgeAddress(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return err
 	}
 	if !f.public(to.Addr()) {
-		return fmt.Errorf("%w: address %s", errFetchNotAllowed, to.Addr())
+		return fmt.Errorf("%w: address %s", errNotAllowed, to.Addr())
 	}
 	return nil
 }
@@ -125,15 +153,15 @@ func isPublic(a netip.Addr) bool {
 }
 
 // begin counts a client's fetch of a source; end is called when it is over.
-func (f *fetcher) begin(ctx context.Context, source string) (end func(), err error) {
+func (f *Fetcher) begin(ctx context.Context, source string) (end func(), err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	slot := f.slots.Lease(ctx)
 	switch {
 	case f.busy[source]:
-		return nil, errFetchInProcess
+		return nil, ErrInProcess
 	case !slot.Try(1):
-		return nil, errFetchThrottled
+		return nil, ErrThrottled
 	}
 	f.busy[source] = true
 	return func() {
@@ -144,18 +172,18 @@ func (f *fetcher) begin(ctx context.Context, source string) (end func(), err err
 	}, nil
 }
 
-// fetched is the answer of a source, until Close.
-type fetched struct {
-	header http.Header
-	size   int64
+// Download is the answer of a source, until Close.
+type Download struct {
+	Header http.Header
+	Size   int64
 
 	body  io.ReadCloser
 	stall *time.Timer // gives the source up
 	end   func()
 }
 
-// open asks a source. The answer says how long it is, or it is none.
-func (f *fetcher) open(ctx context.Context, source *url.URL) (*fetched, error) {
+// Open asks a source. The answer says how long it is, or it is none.
+func (f *Fetcher) Open(ctx context.Context, source *url.URL) (*Download, error) {
 	if err := f.judgeURL(source); err != nil {
 		return nil, object.Refuse(object.ErrDenied, "Fetching from this host is not allowed")
 	}
@@ -163,6 +191,11 @@ func (f *fetcher) open(ctx context.Context, source *url.URL) (*fetched, error) {
 	if err != nil {
 		return nil, err
 	}
+	return f.get(ctx, source, http.Header{}, done)
+}
+
+// get requests a source whose host is allowed. It calls done when the download is over.
+func (f *Fetcher) get(ctx context.Context, source *url.URL, header http.Header, done func()) (*Download, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	end := func() { cancel(); done() }
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, source.String(), nil)
@@ -170,24 +203,25 @@ func (f *fetcher) open(ctx context.Context, source *url.URL) (*fetched, error) {
 		end()
 		return nil, err
 	}
+	r.Header = header
 	r.Header.Set("User-Agent", "Partstore")
-	answer, err := f.client.Do(r) //nolint:bodyclose // fetched.Close does
-	if errors.Is(err, errFetchNotAllowed) {
+	answer, err := f.client.Do(r) //nolint:bodyclose // Download.Close does
+	if errors.Is(err, errNotAllowed) {
 		end()
 		return nil, object.Refuse(object.ErrDenied, "The source resolves or redirects to an address that is not allowed")
 	}
 	if err != nil {
 		end()
-		return nil, fmt.Errorf("%w: %s: %w", errUpstream, source.Host, sourceError{err})
+		return nil, fmt.Errorf("%w: %s: %w", ErrUpstream, source.Host, sourceError{err})
 	}
-	b := &fetched{header: answer.Header, size: answer.ContentLength, body: answer.Body, stall: time.AfterFunc(fetchStall, cancel), end: end}
+	b := &Download{Header: answer.Header, Size: answer.ContentLength, body: answer.Body, stall: time.AfterFunc(fetchStall, cancel), end: end}
 	switch {
 	case answer.StatusCode == http.StatusNotFound, answer.StatusCode == http.StatusGone:
 		b.Close()
 		return nil, object.Refuse(metadata.ErrObjectNotFound, "The source does not exist")
-	case answer.StatusCode != http.StatusOK, b.size < 0:
+	case answer.StatusCode != http.StatusOK, b.Size < 0:
 		b.Close()
-		return nil, fmt.Errorf("%w: status %d, length %d", errUpstream, answer.StatusCode, b.size)
+		return nil, fmt.Errorf("%w: status %d, length %d", ErrUpstream, answer.StatusCode, b.Size)
 	}
 	return b, nil
 }
@@ -210,17 +244,18 @@ func (e sourceError) Error() string {
 
 // Read implements io.Reader. Time that passes between two reads is not the
 // source's.
-func (b *fetched) Read(p []byte) (int, error) {
+func (b *Download) Read(p []byte) (int, error) {
 	b.stall.Reset(fetchStall)
 	n, err := b.body.Read(p)
 	b.stall.Stop()
 	if err != nil && err != io.EOF {
-		err = fmt.Errorf("%w: %w", errUpstream, sourceError{err})
+		err = fmt.Errorf("%w: %w", ErrUpstream, sourceError{err})
 	}
 	return n, err
 }
 
-func (b *fetched) Close() {
+// Close ends the download.
+func (b *Download) Close() {
 	b.stall.Stop()
 	b.end()
 	_ = b.body.Close() // it is read, or of no more use
