@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"maps"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -152,6 +153,29 @@ func TestReplicationWaitsForABucketRestore(t *testing.T) {
 		f.must(err)
 		if f.pass(2 * time.Second); f.replica["k"] != 1 {
 			f.Fatal("replication did not continue")
+		}
+	})
+}
+
+func TestSkippedKeysDoNotEndTheBackOff(t *testing.T) {
+	test(t, roomy, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.pass(2 * time.Second)
+		var failures atomic.Int64
+		f.receive(func(_ context.Context, _, key string) error {
+			if key == "unwanted" {
+				return ErrSkipped
+			}
+			failures.Add(1)
+			return errDown
+		})
+		f.put(numbered("k", 200)...)
+		for range 60 {
+			f.pass(5 * time.Second)
+			f.put("unwanted")
+		}
+		if failures.Load() > 6*parallel {
+			f.Errorf("%d requests to a dead destination", failures.Load())
 		}
 	})
 }
