@@ -46,7 +46,6 @@ const (
 	CauseRequest         = catalog.CauseRequest
 	CauseForm            = catalog.CauseForm
 	CauseLifecycle       = catalog.CauseLifecycle
-	CauseReplication     = catalog.CauseReplication
 	ConsumerNotification = catalog.ConsumerNotification
 	ConsumerReplication  = catalog.ConsumerReplication
 	NoStub               = catalog.NoStub

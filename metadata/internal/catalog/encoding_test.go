@@ -35,7 +35,7 @@ func samples() []Command {
 	summed := testPart(7, 5<<20, layout.NewAttemptID(3, 1000, 9))
 	summed.Checksum = Checksum{Algorithm: checksum.CRC64NVME, Sum: make([]byte, 8)}
 	match := Condition{Kind: IfETag, ETag: "abc"}
-	return append(versionSamples(), []Command{
+	return append(append(versionSamples(), replicaSamples()...), []Command{
 		&completeUpload{Request: testRequest(5), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 7}}, Modified: created, If: match}},
 		&createUpload{Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),

@@ -27,10 +27,9 @@ type Cause uint8
 
 // The causes of a change.
 const (
-	CauseRequest     Cause = iota // a client's request, other than a form upload
-	CauseForm                     // a browser form upload
-	CauseLifecycle                // a lifecycle rule
-	CauseReplication              // another cluster that replicates to this one
+	CauseRequest   Cause = iota // a client's request, other than a form upload
+	CauseForm                   // a browser form upload
+	CauseLifecycle              // a lifecycle rule
 )
 
 // Origin says where a change came from. Fields that are unknown are empty.

@@ -15,7 +15,7 @@ func (o *Origin) texts() [4]*string {
 }
 
 func (o *Origin) code(c *codec.Coder) {
-	codec.Uint(c, &o.Cause, CauseReplication)
+	codec.Uint(c, &o.Cause, CauseLifecycle)
 	for _, text := range o.texts() {
 		c.String(text, maxOriginField)
 	}
