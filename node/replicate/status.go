@@ -35,6 +35,9 @@ func (p *Progress) Status(b metadata.Bucket, o metadata.Object) (status Status, 
 	if b.Replicated && p != nil {
 		status, err = p.outgoing(&o)
 	}
+	if status == Completed && b.Migrating { // imports are in no feed, and replication waits for the migration
+		status = Pending
+	}
 	if _, copied := parseStamp(object.Attributes(o.Headers).UserValue(StampName), o.Key); status == "" && (o.Replica || copied) {
 		status = Replica
 	}

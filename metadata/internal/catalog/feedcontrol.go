@@ -69,7 +69,7 @@ func (b *bucketState) rescan() error {
 	consumers, err := readConsumers(b.m.batch, b.feedRef().key(rowConsumer))
 	for i := range consumers {
 		if c := &consumers[i]; c.Kind == ConsumerReplication {
-			c.Scan.catchUp(c.Cursor, b.m.now)
+			c.Scan.catchUp(0, b.m.now) // imported versions have no Changed
 			err = errors.Join(err, b.m.resetConsumer(c))
 		}
 	}

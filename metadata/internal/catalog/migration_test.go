@@ -395,7 +395,7 @@ func TestFinishMakesReplicationScan(t *testing.T) {
 	w.ok(err)
 	after, err := w.BucketConsumers("m")
 	w.ok(err)
-	w.equal(after[0].Scan.Running && after[0].Scan.CatchUp, true)
+	w.equal(after[0].Scan, Scan{Running: true, CatchUp: true, Began: w.clock}) // Since is 0, like Changed of an import
 }
 
 func TestRowCheckFindsLostStubRows(t *testing.T) {
