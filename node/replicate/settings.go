@@ -116,6 +116,9 @@ func (s *Settings) authorize(ctx context.Context, by Caller, c Config) error {
 }
 
 func (by Caller) mayRead(prefix string) error {
+	if b := &by.Bucket; by.Subject.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
+		b.Policy = nil // only a current S3 policy can keep the owner from a setting
+	}
 	need, actions := object.GetObject.Need(), "s3:GetObject"
 	err := by.Judge.CheckPrefix(by.Subject, need, by.Bucket, prefix)
 	if err == nil && by.Bucket.Versioning != metadata.Unversioned {
