@@ -98,7 +98,7 @@ var unprovoked = []error{
 	object.ErrTooManyUploads, object.ErrNoSealingKey, front.ErrIncompleteBody, front.ErrBodyTooLarge,
 	metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull,
 	metadata.ErrNotYet, metadata.ErrFeedFull, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
-	metadata.ErrBucketIndexing, metadata.ErrStub,
+	metadata.ErrBucketIndexing, metadata.ErrStub, metadata.ErrReplicaBucket,
 	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum,
 	erasure.ErrTooFewShards, shares.ErrBusy, context.DeadlineExceeded, context.Canceled,
 }
