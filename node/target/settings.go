@@ -47,7 +47,7 @@ const (
 
 var (
 	// A name is part of an ARN, so it has no colon.
-	validName    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+	validName    = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`) // MinIO's default target is "_"
 	validTopic   = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
 	validSubject = regexp.MustCompile(`^[^\s.*>]+(\.[^\s.*>]+)*$`)
 	validBucket  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$`)
@@ -58,7 +58,7 @@ func isText(s string) bool { return utf8.ValidString(s) && !strings.ContainsFunc
 
 func checkIdentity(name string, kind metadata.TargetType) error {
 	if !validName.MatchString(name) {
-		return invalid("invalid target name: use 1 to 64 ASCII letters, digits, dots, underscores and hyphens, starting with a letter or digit")
+		return invalid("invalid target name: use 1 to 64 ASCII letters, digits, dots, underscores and hyphens, not starting with a dot or hyphen")
 	}
 	switch kind {
 	case metadata.TargetWebhook, metadata.TargetNATS, metadata.TargetKafka, metadata.TargetS3:

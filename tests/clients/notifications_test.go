@@ -78,9 +78,9 @@ func minioNotifications(t *testing.T, c *devcluster.Cluster, address string) {
 	ctx, ok, opened := t.Context(), failOnError(t), make(listening)
 	client, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, ""), Transport: opened})
 	ok(client, err)
-	messages := startWebhook(t, c, "PRIMARY")
+	messages := startWebhook(t, c, "_")
 	ok(nil, client.MakeBucket(ctx, bucket, minio.MakeBucketOptions{}))
-	rule := notification.NewConfig(notification.NewArn("minio", "sqs", "", "PRIMARY", "webhook"))
+	rule := notification.NewConfig(notification.NewArn("minio", "sqs", "", "_", "webhook"))
 	rule.AddEvents(notification.ObjectCreatedAll, notification.ObjectRemovedAll, notification.ObjectAccessedAll)
 	rule.AddFilterPrefix("img/")
 	var config notification.Configuration
