@@ -27,9 +27,10 @@ type UsageRegistry interface {
 
 // bucketSummary leaves out what the user may not see.
 type bucketSummary struct {
-	Name   string       `json:"name"`
-	Public *bool        `json:"public,omitempty"`
-	Usage  *bucketUsage `json:"usage,omitempty"`
+	Name    string       `json:"name"`
+	Public  *bool        `json:"public,omitempty"`
+	Usage   *bucketUsage `json:"usage,omitempty"`
+	Replica bool         `json:"replica,omitempty"` // shown with the usage
 }
 
 // bucketUsage has the field names of a bucket in the admin API.
@@ -87,6 +88,7 @@ func (h *handler) summarize(ctx context.Context, who object.Subject, name string
 		return summary, err
 	}
 	if err = judge.Check(who, object.ReadStats.Need(), b, ""); err == nil {
+		summary.Replica = b.Replica
 		summary.Usage, err = h.usage(ctx, name)
 	}
 	if err != nil && !errors.Is(err, object.ErrDenied) {

@@ -82,9 +82,9 @@ async function summarize(rows, signal) {
   if (missing.length === 0) return;
   const {buckets} = await api('GET', 'buckets', {query: {bucket: missing.map(b => b.name)}, signal});
   for (const b of missing) {
-    const {usage, public: open} = buckets.find(summary => summary.name === b.name) ?? {};
+    const {usage, public: open, replica} = buckets.find(summary => summary.name === b.name) ?? {};
     b.summarized = true;
-    fill(b.badges, open && badge('Public', 'warn'));
+    fill(b.badges, open && badge('Public', 'warn'), open && replica && ' ', replica && badge('Replica', 'info'));
     fill(b.objects, usage ? number(usage.objects) : '–');
     fill(b.size, usage ? size(usage.bytes) : '–');
   }

@@ -8,6 +8,7 @@ import {capacity, capital, events, headline, work} from './cards.js';
 import {requests, throughput} from './charts.js';
 import {healthCard} from './health.js';
 import {nodesCard} from './nodes.js';
+import {transferCards} from './transfers.js';
 
 const interval = 5000; // between refreshes, in milliseconds
 const timeout = 15_000;
@@ -35,7 +36,7 @@ function live(selector, render) {
   return element;
 }
 
-function dashboard(session) {
+function dashboard(session, signal) {
   const parts = [], add = part => { parts.push(part); return part; };
   const liveCard = (title, render) => card({title}, add(live('div.stack', render)));
   const element = el('div.stack.cluster',
@@ -43,6 +44,7 @@ function dashboard(session) {
     add(live('div.stats', headline)),
     el('div.columns', add(live('section.card', throughput)), add(live('section.card', requests))),
     add(nodesCard()),
+    transferCards({signal, timeout}).map(add),
     el('div.columns', liveCard('Capacity', capacity), el('div.stack', endpointCard(session), liveCard('Background work', work))),
     liveCard('Recent events', events));
   element.update = overview => parts.forEach(part => part.update(overview));
@@ -51,7 +53,7 @@ function dashboard(session) {
 
 export default function cluster({root, session, signal}) {
   const origin = el('span'), problem = el('div.problem'), body = el('div', loading());
-  const board = dashboard(session), denial = notAllowed(session);
+  const board = dashboard(session, signal), denial = notAllowed(session);
   fill(root, pageHeader({title: 'Cluster', subtitle: origin}), problem, body);
   let shownAt, timer, busy;
 
