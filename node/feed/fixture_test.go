@@ -87,6 +87,7 @@ func (f *fixture) locked(do func()) {
 
 // pass lets simulated time pass. Afterwards the worker is idle, so its results can be read.
 func (f *fixture) pass(d time.Duration) {
+	f.locked(func() {}) // orders the test's reads before the calls that timers start
 	time.Sleep(d)
 	synctest.Wait()
 }
