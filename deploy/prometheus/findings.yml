@@ -335,6 +335,15 @@ groups:
           summary: "A change has waited more than 15 minutes for its notification or replication. This is expected during the first copy of a large bucket."
           description: "Impact: applications react late, and the replication destination lacks recent changes. Fix: read the last error in partctl feed status, and check the target with partctl target test NAME. partctl feed failures BUCKET lists the keys that replication cannot copy."
           runbook: docs/reference/health-codes.md#feed_lag
+      - alert: PartstoreMigrationFailing
+        expr: max by (job) (max_over_time(partstore_finding{code="migration_failing",severity="warning"}[2m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A migration cannot read its source or store the data, has stopped, or could not copy some versions."
+          description: "Impact: clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, and fix the cause that it names."
+          runbook: docs/reference/health-codes.md#migration_failing
       - alert: PartstoreRestoreHold
         expr: max by (job) (max_over_time(partstore_finding{code="restore_hold",severity="warning"}[2m])) > 0
         for: 720m

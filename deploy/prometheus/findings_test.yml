@@ -668,6 +668,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
+  - name: migration_failing, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="migration_failing",severity="warning",job="partstore",instance="node1"}'
+        values: '1x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 1}]
+  - name: migration_failing, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="migration_failing",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 0}]
   - name: restore_hold, warning, lasts
     interval: 1m
     input_series:
