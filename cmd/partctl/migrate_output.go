@@ -73,7 +73,7 @@ func describeMigration(w io.Writer, m admin.Migration) {
 	}
 	line := func(show bool, name, format string, args ...any) {
 		if show {
-			fmt.Fprintf(w, "  %-22s%s\n", name+":", fmt.Sprintf(format, args...))
+			fmt.Fprintf(w, "  %-24s%s\n", name+":", fmt.Sprintf(format, args...))
 		}
 	}
 	indexed := !m.Indexed.IsZero()

@@ -129,7 +129,7 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/feed/acknowledge": h.changes(h.needsFeeds(h.acknowledgeLost), settings, "acknowledge lost notifications", "bucket"),
 
 		"GET /v1/migrations":             h.shows(h.migrates(h.listMigrations)),
-		"GET /v1/migration":              h.shows(h.migrates(h.migration)),
+		"GET /v1/migration":              h.reveals(h.migrates(h.migration)), // the keys that failed
 		"GET /v1/migration/source":       h.reveals(h.migrates(h.recheckSource)),
 		"POST /v1/migration":             h.changes(h.migrates(h.startMigration), metadata.EventMigration, "start migration", "bucket", "from"),
 		"POST /v1/migration/pause":       h.changes(h.migrates(h.pauseMigration), metadata.EventMigration, "pause migration", "bucket"),

@@ -26,16 +26,18 @@ const (
 // transfer is the copy of one version.
 type transfer struct {
 	*Migrator
-	from  source.Bucket
-	stub  metadata.Object
-	facts source.Facts
+	job    metadata.MigrationRequest
+	urgent bool          // a client is waiting
+	from   source.Bucket // set by retry
+	stub   metadata.Object
+	facts  source.Facts
 }
 
 // fill copies and verifies a stub, and turns it into an ordinary version.
-func (m *Migrator) fill(ctx context.Context, from source.Bucket, stub metadata.Object) error {
-	t := &transfer{Migrator: m, from: from, stub: stub}
+func (m *Migrator) fill(ctx context.Context, job metadata.MigrationRequest, stub metadata.Object, urgent bool) error {
+	t := &transfer{Migrator: m, job: job, urgent: urgent, stub: stub}
 	err := t.retry(ctx, func() (err error) {
-		t.facts, err = from.Describe(ctx, stub)
+		t.facts, err = t.from.Describe(ctx, stub)
 		return err
 	})
 	if err != nil {
@@ -53,9 +55,14 @@ func (m *Migrator) fill(ctx context.Context, from source.Bucket, stub metadata.O
 }
 
 // retry repeats a step that may have failed by chance, so that one broken connection does not restart a large object.
-func (t *transfer) retry(ctx context.Context, step func() error) error {
+// Each try uses the present settings of the target.
+func (t *transfer) retry(ctx context.Context, step func() error) (err error) {
 	for try := 1; ; try++ {
-		err := step()
+		if t.from, err = t.sourceOf(ctx, t.job); err != nil {
+			return err
+		}
+		t.from.Urgent = t.urgent
+		err = step()
 		_, ofSource := errors.AsType[*source.Error](err)
 		status := remote.Status(err)
 		refused := status > 0 && status < http.StatusInternalServerError || errors.Is(err, source.ErrChanged)

@@ -146,11 +146,7 @@ func (j *job) start(ctx context.Context, at place, retry bool) {
 // copy records a failure that is due to this version in its stub, and returns any other. An operator
 // may drop failed versions, so an outage must not mark any.
 func (j *job) copy(ctx context.Context, stub metadata.Stub) error {
-	from, err := j.m.sourceOf(ctx, j.MigrationRequest)
-	if err != nil {
-		return err
-	}
-	err = j.m.fill(ctx, from, stub.Object)
+	err := j.m.fill(ctx, j.MigrationRequest, stub.Object, false)
 	_, ofSource := errors.AsType[*source.Error](err)
 	switch {
 	case err == nil, errors.Is(err, metadata.ErrStubGone):
@@ -158,7 +154,7 @@ func (j *job) copy(ctx context.Context, stub metadata.Stub) error {
 	case ctx.Err() != nil, remote.Code(err) == "SlowDown", remote.Status(err) == http.StatusTooManyRequests:
 		return err
 	case ofSource:
-		if outage := from.Check(ctx); outage != nil {
+		if outage := j.checkSource(ctx); outage != nil {
 			return outage
 		}
 	case !errors.Is(err, metadata.ErrInvalid): // such as more metadata than the registry takes
@@ -172,6 +168,14 @@ func (j *job) copy(ctx context.Context, stub metadata.Stub) error {
 		return nil
 	}
 	return err
+}
+
+func (j *job) checkSource(ctx context.Context) error {
+	from, err := j.m.sourceOf(ctx, j.MigrationRequest)
+	if err != nil {
+		return err
+	}
+	return from.Check(ctx)
 }
 
 // mark reports whether it changed anything.

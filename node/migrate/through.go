@@ -88,11 +88,11 @@ func (m *Migrator) Part(ctx context.Context, stub metadata.Object, n int) (objec
 
 // Fill implements object.Source.
 func (m *Migrator) Fill(ctx context.Context, stub metadata.Object) error {
-	from, err := m.urgentSource(ctx, stub)
+	row, err := m.Registry.Migration(ctx, stub.Bucket)
 	if err != nil {
 		return err
 	}
-	return m.fill(ctx, from, stub)
+	return m.fill(ctx, row.MigrationRequest, stub, true)
 }
 
 // Hint names a stub that a client has read. Only the leader copies, so a stub is copied once and

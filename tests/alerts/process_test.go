@@ -96,6 +96,7 @@ var inProcess = []scenario{
 	{"a blocking webhook is down", "FeedBlocked!", blockingFeed},
 	{"a webhook is down for 15 minutes", "FeedLag", laggingFeed},
 	{"notifications are not resumed after a recovery", "FeedPaused", pausedFeed},
+	{"the source of a migration stops responding", "MigrationFailing", failingMigration},
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 }
