@@ -128,8 +128,9 @@ type Request struct {
 // Do sends r once. A status of 300 or more is an *Error. The caller closes the response's body.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	x := newExchange(ctx, c.stall)
-	if !r.Unpaced {
-		x.pacer = c.pacer
+	pace := c.pacer
+	if r.Unpaced {
+		pace = nil
 	}
 	req := &http.Request{Method: r.Method, URL: c.address(r), Header: make(http.Header, len(r.Header)+5)}
 	maps.Copy(req.Header, c.header.Clone())
@@ -144,7 +145,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			x.end()
 			return nil, errors.New("the request has a size but no body")
 		}
-		req.Body, req.ContentLength, hash = io.NopCloser(&upload{x, r.Body}), r.Size, signature.UnsignedPayload
+		req.Body, req.ContentLength, hash = io.NopCloser(&upload{x, r.Body, pace}), r.Size, signature.UnsignedPayload
 	}
 	c.signer.Sign(req, cmp.Or(req.Header.Get(hashHeader), hash), time.Now())
 	req.Header.Set("User-Agent", "Partstore")
@@ -158,9 +159,11 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		return nil, err
 	}
 	x.watchdog.Stop()
-	resp.Body = &download{x, resp.Body}
+	body := &download{x, resp.Body, pace}
+	resp.Body = body
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		defer resp.Body.Close()
+		body.pacer = nil
 		document, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorDocument)) // the status is enough
 		return nil, newError(resp, document)
 	}

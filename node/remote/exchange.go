@@ -15,7 +15,6 @@ type exchange struct {
 	cancel   context.CancelCauseFunc
 	watchdog *time.Timer
 	stall    time.Duration
-	pacer    *pacer
 
 	reading sync.Mutex // held while the request's body is read
 }
@@ -46,7 +45,8 @@ func (x *exchange) explain(err error) error {
 // upload is the body of a request.
 type upload struct {
 	*exchange
-	body io.Reader
+	body  io.Reader
+	pacer *pacer
 }
 
 func (u *upload) Read(p []byte) (int, error) {
@@ -65,7 +65,8 @@ func (u *upload) Read(p []byte) (int, error) {
 // download is the body of a response.
 type download struct {
 	*exchange
-	body io.ReadCloser
+	body  io.ReadCloser
+	pacer *pacer
 }
 
 func (d *download) Read(p []byte) (int, error) {
