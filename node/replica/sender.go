@@ -84,9 +84,14 @@ func (s *Sender) sourceBucket(ctx context.Context, c metadata.Consumer) (metadat
 	if !c.Deleted.IsZero() {
 		return metadata.Bucket{}, nil
 	}
-	b, err := s.Objects.BucketRights(ctx, c.Bucket)
-	if err == nil && b.Feed != c.Feed {
-		err = fmt.Errorf("the replication rule of bucket %q has changed", c.Bucket)
+	return feedBucket(ctx, s.Objects, c.Bucket, c.Feed)
+}
+
+// feedBucket returns a bucket if it still has the feed.
+func feedBucket(ctx context.Context, objects *object.Service, name string, id metadata.FeedID) (metadata.Bucket, error) {
+	b, err := objects.BucketRights(ctx, name)
+	if err == nil && b.Feed != id {
+		err = fmt.Errorf("the replication rule of bucket %q has changed", name)
 	}
 	return b.Bucket, err
 }
@@ -123,6 +128,10 @@ func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) erro
 	if !k.rule.needs(&listed.Object, has) {
 		return nil
 	}
+	// The listing was by name, and another user may have that name by now.
+	if _, err := feedBucket(ctx, k.objects, k.bucket.Name, k.source); err != nil {
+		return err
+	}
 	v := &version{Object: listed.Object, Superseded: listed.Superseded, Versioning: k.bucket.Versioning, Encrypt: len(listed.DataKey) > 0}
 	if has.Content == entryOf(&v.Object).Content {
 		_, err := k.post(ctx, opUpdate, change(v, has))
@@ -158,7 +167,11 @@ func (k *keySync) delete(ctx context.Context, e entry) error {
 	return k.remove(ctx, e)
 }
 
+// remove deletes a version, unless this node must doubt that its registry knows every version.
 func (k *keySync) remove(ctx context.Context, e entry) error {
+	if err := k.objects.Doubt(metadata.ErrVersionNotFound); errors.Is(err, object.ErrMayExist) {
+		return err
+	}
 	delete(k.extra, e.ID)
 	_, err := k.post(ctx, OpDelete, remote.Request{Query: url.Values{KeyParameter: {k.key}, "id": {string(e.ID)}, "was": {e.digest()}}})
 	return err
