@@ -25,8 +25,11 @@ func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err 
 		}
 		return nil
 	})
-	if errors.Is(err, ErrBucketNotFound) || errors.Is(err, ErrObjectNotFound) || errors.Is(err, ErrVersionNotFound) || errors.Is(err, ErrBucketRestoring) {
-		return nil, nil
+	// A new bucket with the same name may have no versioning, or be closed.
+	for _, gone := range []error{ErrBucketNotFound, ErrObjectNotFound, ErrVersionNotFound, ErrInvalidVersionID, ErrBucketRestoring, ErrBucketIndexing} {
+		if errors.Is(err, gone) {
+			return nil, nil
+		}
 	}
 	return headers, err
 }
