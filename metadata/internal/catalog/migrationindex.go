@@ -16,6 +16,9 @@ const (
 	maxStubBytes = 128 << 10 // of keys
 )
 
+// maxIndexedBytes keeps the sizes that a source claims from overflowing the usage counters.
+const maxIndexedBytes = 100 << 50
+
 // SourceVersion is one entry in the listing of a migration's source.
 type SourceVersion struct {
 	Key          string
@@ -147,6 +150,9 @@ func (x *indexStubs) plan(b *bucketState, j *Migration) (rows []*versionRow, r R
 		planned[name], j.last = true, indexedVersion{s.Key, v.Seq, v.Modified}
 		rows, delta = append(rows, v), delta.plus(v.usage())
 	}
+	if j.Total.Bytes+delta.Bytes+delta.NoncurrentBytes > maxIndexedBytes {
+		return nil, refuse(ErrInvalid), nil
+	}
 	r, err = b.m.admit(usageChange{b, delta})
 	return rows, r, err
 }
@@ -173,12 +179,14 @@ func (r *Catalog) IndexStubs(ctx context.Context, j Migration, page []SourceVers
 	for j.partial && len(page) > 0 && page[0].Key < j.last.key {
 		page = page[1:]
 	}
-	after := j.last.key
+	after, total := j.last.key, j.Total.Bytes
 	for i := range page {
 		if err := page[i].check(after, j.Versioning); err != nil {
 			return j, err
 		}
-		after = page[i].Key
+		if after, total = page[i].Key, total+page[i].Size; total > maxIndexedBytes {
+			return j, fmt.Errorf("%w: the source lists more than 100 PiB up to the key %.200q", ErrInvalid, after)
+		}
 	}
 	for {
 		n := 0
