@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -83,6 +84,13 @@ type remoteObject struct {
 // head returns nil if the destination has no such object.
 func (l link) head(ctx context.Context, key string) (*remoteObject, error) {
 	header, err := l.do(ctx, "look up the copy", remote.Request{Method: http.MethodHead, Key: key})
+	if remote.Status(err) == http.StatusBadRequest { // only the response to a GET says why
+		_, why := l.do(ctx, "look up the copy", remote.Request{Method: http.MethodGet, Key: key})
+		if remote.Status(why) == http.StatusBadRequest && remote.Code(why) != "" && !slices.Contains(destinationCodes, remote.Code(why)) {
+			return nil, nil // the store cannot have this key, or a client wrote it with SSE-C
+		}
+		err = cmp.Or(why, err)
+	}
 	if remote.Status(err) == http.StatusNotFound {
 		return nil, nil
 	} else if err != nil {

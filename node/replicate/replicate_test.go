@@ -110,6 +110,14 @@ func TestStatus(t *testing.T) {
 	}
 }
 
+func TestNothingIsCompleteDuringAMigration(t *testing.T) {
+	rules, _ := json.Marshal(plan{Rules: []Rule{{}}})
+	p := &Progress{Registry: progressRows{consumers: []metadata.Consumer{{Kind: metadata.ConsumerReplication, Rules: rules}}}}
+	if got, err := p.Status(metadata.Bucket{BucketSync: metadata.BucketSync{Replicated: true, Migrating: true}}, metadata.Object{}); got != Pending {
+		t.Errorf("the status is %q: %v", got, err)
+	}
+}
+
 func TestAPromotedReplicaRefusesItsOldSource(t *testing.T) {
 	promoted := metadata.Bucket{BucketSync: metadata.BucketSync{Source: 7}}
 	if Admit(promoted, http.MethodPut, http.Header{Header: {"0000000000000007"}}) == nil {

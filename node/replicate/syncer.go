@@ -152,6 +152,14 @@ func (l link) sync(ctx context.Context, key string) error {
 	if want.object == nil && !want.absent {
 		return feed.ErrSkipped
 	}
+	if want.object != nil {
+		if err := l.checkEncryption(want.object); err != nil {
+			return err
+		}
+		if err := l.checkKey(ctx, want); err != nil {
+			return err
+		}
+	}
 	have, err := l.head(ctx, key)
 	switch {
 	case err != nil:
@@ -177,7 +185,7 @@ func reject(format string, args ...any) error { return rejection{fmt.Errorf(form
 
 // destinationCodes are client errors that affect every key.
 var destinationCodes = []string{
-	"AuthorizationHeaderMalformed", "ExpiredToken", "InvalidAccessKeyId", "NoSuchBucket", "RequestTimeTooSkewed", "RequestTimeout", "SignatureDoesNotMatch",
+	"AuthorizationHeaderMalformed", "ExpiredToken", "InvalidAccessKeyId", "InvalidToken", "NoSuchBucket", "RequestTimeTooSkewed", "RequestTimeout", "SignatureDoesNotMatch",
 }
 
 // classify marks the errors that are about one key.

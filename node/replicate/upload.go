@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,16 +29,21 @@ const (
 	maxAbandoned   = 10_000
 )
 
-// upload writes a new copy. If the destination does not know the source's storage class or
-// checksum algorithm, the copy goes without; Content-MD5 still protects the bytes.
-func (l link) upload(ctx context.Context, want goal) error {
-	o := want.object
+// checkEncryption refuses an object that cannot be read, or must not be sent in the clear.
+func (l link) checkEncryption(o *metadata.Object) error {
 	switch {
 	case object.Attributes(o.Headers).Encrypted():
 		return reject("the object is encrypted with a customer-provided key (SSE-C), so it cannot be read")
 	case len(o.DataKey) > 0 && !l.dest.Secure():
 		return reject("the object is encrypted (SSE-S3), so it is sent only to a target with an https URL")
 	}
+	return nil
+}
+
+// upload writes a new copy. If the destination does not know the source's storage class or
+// checksum algorithm, the copy goes without; Content-MD5 still protects the bytes.
+func (l link) upload(ctx context.Context, want goal) error {
+	o := want.object
 	parts, err := l.parts(ctx, o)
 	if err != nil {
 		return err
@@ -133,20 +139,48 @@ func (l link) putMultipart(ctx context.Context, o *metadata.Object, header http.
 			finish.Set(checksumPrefix+sum.Algorithm.String(), checksum.Encode(sum.Sum))
 		}
 	}
-	var created struct {
-		ID string `xml:"UploadId"`
-	}
-	if err := l.call(ctx, "start the upload", create, &created); err != nil {
+	created, err := l.startUpload(ctx, create)
+	if err != nil {
 		return err
 	}
-	if created.ID == "" {
-		return fmt.Errorf("cannot start the upload: %w", remote.ErrMalformed)
-	}
-	err := l.putParts(ctx, o, created.ID, finish, pieces)
+	err = l.putParts(ctx, o, created.ID, finish, pieces)
 	if err != nil {
 		l.abort(ctx, o.Key, created.ID)
 	}
 	return err
+}
+
+type startedUpload struct {
+	ID  string `xml:"UploadId"`
+	Key string
+}
+
+func (l link) startUpload(ctx context.Context, r remote.Request) (u startedUpload, err error) {
+	if err = l.call(ctx, "start the upload", r, &u); err == nil && u.ID == "" {
+		err = fmt.Errorf("cannot start the upload: %w", remote.ErrMalformed)
+	}
+	return u, err
+}
+
+// checkKey makes sure that the destination does not treat a key as a path. MinIO stores "/a" as
+// "a", which would overwrite another copy. The start of an upload shows this, and changes nothing.
+func (l link) checkKey(ctx context.Context, want goal) error {
+	key := want.object.Key
+	if name := "/" + strings.TrimSuffix(key, "/"); path.Clean(name) == name && key != "/" {
+		return nil
+	}
+	create := subresource(http.MethodPost, key, "uploads")
+	create.Header = l.creationHeaders(want) // a policy may require them
+	create.Header.Del(classHeader)
+	u, err := l.startUpload(ctx, create)
+	if err != nil {
+		return err
+	}
+	l.abort(ctx, key, u.ID)
+	if u.Key != "" && strings.Count(u.Key, "/") != strings.Count(key, "/") { // XML cannot carry every character
+		return reject("the destination would store the key as %.200q", u.Key)
+	}
+	return nil
 }
 
 func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string, finish http.Header, pieces []piece) error {

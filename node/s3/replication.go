@@ -168,6 +168,15 @@ func readDestinationARN(arn string, rule *replicate.Rule) error {
 	return nil
 }
 
+// deleteReplication responds with 204, as AWS does. minio-go reports every status but 200 as a failure.
+func (c *call) deleteReplication(ctx context.Context) error {
+	status := http.StatusNoContent
+	if strings.Contains(c.r.UserAgent(), "minio-go/") {
+		status = http.StatusOK
+	}
+	return dialect.Empty(c.w, status, c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: metadata.SettingReplication}))
+}
+
 // getReplication shows the active rules, whichever API set them.
 func (c *call) getReplication(ctx context.Context) error {
 	document, err := c.Registry.Setting(ctx, c.bucket.Name, metadata.SettingReplication)

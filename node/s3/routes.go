@@ -78,7 +78,7 @@ var routes = []route{
 	{"DeletePublicAccessBlock", bucketLevel, "DELETE", "publicAccessBlock", "", object.ManageBucket, policy.S3(policy.S3PutBucketPublicAccessBlock), (*call).deleteSetting},
 	{"GetBucketReplication", bucketLevel, "GET", "replication", "", object.ManageBucket, policy.S3(policy.S3GetReplicationConfiguration), (*call).getReplication},
 	{"PutBucketReplication", bucketLevel, "PUT", "replication", "", object.ManageBucket, policy.S3(policy.S3PutReplicationConfiguration), (*call).putReplication},
-	{"DeleteBucketReplication", bucketLevel, "DELETE", "replication", "", object.ManageBucket, policy.S3(policy.S3PutReplicationConfiguration), (*call).deleteSetting},
+	{"DeleteBucketReplication", bucketLevel, "DELETE", "replication", "", object.ManageBucket, policy.S3(policy.S3PutReplicationConfiguration), (*call).deleteReplication},
 	{"GetBucketWebsite", bucketLevel, "GET", "website", "", object.ManageBucket, policy.S3(policy.S3GetBucketWebsite), (*call).getUnset},
 	{"PutBucketWebsite", bucketLevel, "PUT", "website", "", object.ManageBucket, policy.S3(policy.S3PutBucketWebsite), nil},
 	{"DeleteBucketWebsite", bucketLevel, "DELETE", "website", "", object.ManageBucket, policy.S3(policy.S3DeleteBucketWebsite), (*call).deleteUnset},

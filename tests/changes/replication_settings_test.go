@@ -59,7 +59,11 @@ func replicationIsReadAsWritten(t *testing.T, s site) {
 			t.Errorf("got %s\nwant the rule %s", got, shown)
 		}
 	}
-	b.ok("DELETE", "", "replication", "")
+	for agent, want := range map[string]int{"aws-cli/2": http.StatusNoContent, "MinIO (linux; amd64) minio-go/v7.0.91": http.StatusOK} {
+		if got := s.ok("DELETE", "/forms?replication", "", "User-Agent", agent).status; got != want {
+			t.Errorf("the delete by %s has the status %d, want %d", agent, got, want)
+		}
+	}
 	if _, err := b.try("GET", "", "replication", ""); remote.Code(err) != "ReplicationConfigurationNotFoundError" {
 		t.Errorf("after the delete: %v", err)
 	}

@@ -170,6 +170,7 @@ func TestReplicationToAnyStore(t *testing.T) {
 		"loops":      loopsFailVisibly,
 		"no-tagging": storesWithoutTaggingGetNewUploads,
 		"adoption":   equalObjectsAreNotCopied,
+		"keys":       keysAreNotAltered,
 		"recreated":  aDeletedBucketDrains,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -421,6 +422,26 @@ func equalObjectsAreNotCopied(t *testing.T, s, other site, name string) {
 	source.awaitAgreement("after two scans", d)
 	if equal, different := d.versions("equal"), d.versions("different"); equal != 1 || different != 2 {
 		t.Errorf("the destination has %d and %d versions, want 1 and 2", equal, different)
+	}
+}
+
+func keysAreNotAltered(t *testing.T, s, _ site, name string) {
+	source, d := s.newSource(name), s.addIndependent(name)
+	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) { // as MinIO does
+		r.URL.Path, r.URL.RawPath = strings.Replace(r.URL.Path, name+"//", name+"/", 1), ""
+		refusing(http.StatusBadRequest, "XMinioInvalidObjectName", func(r *http.Request) bool { return strings.Contains(r.URL.Path, "invalid") })(w, r, store)
+	}, d)
+	source.replicate(ruleTo(name, deletesOn))
+	source.ok("PUT", "key", "", "its own bytes")
+	source.awaitIdle()
+	for _, key := range []string{"/key", "invalid"} {
+		source.ok("PUT", key, "", "other bytes")
+		source.awaitStatus(key, "FAILED")
+		source.ok("DELETE", key, "", "")
+	}
+	source.awaitIdle()
+	if got := d.ok("GET", "key", "", "").body; got != "its own bytes" {
+		t.Errorf("the copy is %q", got)
 	}
 }
 
