@@ -23,8 +23,8 @@ func (s site) addReplica(name string, other site, header ...string) *destination
 	return d
 }
 
-// history describes every version and delete marker as a client sees it, in listing order.
-func (b bucketClient) history() (all []string, err error) {
+// everyVersion describes every version and delete marker as a client sees it, in listing order.
+func (b bucketClient) everyVersion() (all []string, err error) {
 	for page := (remote.Page{Truncated: true}); page.Truncated; {
 		if page, err = b.ListVersions(b.site.T.Context(), page.NextKey, page.NextVersion); err != nil {
 			return nil, err
@@ -54,11 +54,11 @@ func (b bucketClient) history() (all []string, err error) {
 func (b bucketClient) awaitSameHistory(when string, replica *destination) (versions int) {
 	b.site.T.Helper()
 	b.site.Await("the replica is exact "+when, func() error {
-		want, err := b.history()
+		want, err := b.everyVersion()
 		if err != nil {
 			return err
 		}
-		got, err := replica.history()
+		got, err := replica.everyVersion()
 		for i := 0; err == nil && i < min(len(got), len(want)); i++ {
 			if got[i] != want[i] {
 				return fmt.Errorf("it has %s\nnot    %s", got[i], want[i])
