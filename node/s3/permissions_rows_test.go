@@ -124,6 +124,7 @@ var permissionRows = []permissionRow{
 	{"PutObjectLockConfiguration", call("PUT", "?object-lock", defaultRetention("<Mode>GOVERNANCE</Mode><Days>1</Days>")), 200, writes, "PutBucketObjectLockConfiguration", ""},
 	{"CreateSession", call("GET", "?session", ""), 501, accepts, "ManageBucket", ""},
 	{"BucketAnalytics", call("PUT", "?metrics", ""), 501, accepts, "ManageBucket", ""},
+	{"MinIOReplication", call("PUT", "?replication-reset", ""), 501, accepts, "ManageBucket", ""},
 	{"BucketMetadata", call("POST", "?metadataTable", ""), 501, accepts, "ManageBucket", ""},
 	{"ObjectSpecials", call("PUT", "/object?renameObject", ""), 501, accepts, "ManageBucket", ""},
 

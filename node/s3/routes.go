@@ -89,6 +89,7 @@ var routes = []route{
 	{"WriteReplica", bucketLevel, "POST", replica.Parameter, "", object.ManageBucket, policy.S3(policy.S3ReplicateObject), (*call).serveReplica},
 	{"CreateSession", bucketLevel, "GET", "session", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"BucketAnalytics", bucketLevel, "", "analytics inventory metrics intelligent-tiering abac", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
+	{"MinIOReplication", bucketLevel, "", "replication-check replication-metrics replication-reset replication-reset-status", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"BucketMetadata", bucketLevel, "", "metadataAnnotationTable metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"PostObject", bucketLevel, "POST", "", "Content-Type: multipart/form-data", object.Public, policy.S3(), (*call).postObject},
 	{"ListObjects", bucketLevel, "GET", "", "", object.ListObjects, policy.S3(policy.S3ListBucket), (*call).listObjects},
@@ -129,7 +130,8 @@ var routes = []route{
 var subResources = strings.Fields(`abac accelerate acl analytics annotation attributes cors delete encryption
 	intelligent-tiering inventory legal-hold lifecycle list-type location logging metadataAnnotationTable
 	metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable metrics notification object-lock
-	ownershipControls partNumber partstore-replica policy policyStatus publicAccessBlock renameObject replication requestPayment
+	ownershipControls partNumber partstore-replica policy policyStatus publicAccessBlock renameObject replication
+	replication-check replication-metrics replication-reset replication-reset-status requestPayment
 	restore retention select select-type session tagging torrent uploadId uploads versioning versions website`)
 
 // dispatch finds the route of a request. What S3 has under another method, or not at
