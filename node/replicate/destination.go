@@ -91,9 +91,12 @@ func (l link) head(ctx context.Context, key string) (*remoteObject, error) {
 		}
 		err = cmp.Or(why, err)
 	}
-	if remote.Status(err) == http.StatusNotFound {
+	switch status := remote.Status(err); {
+	case status == http.StatusNotFound:
 		return nil, nil
-	} else if err != nil {
+	case status == http.StatusForbidden: // the response to HEAD does not say why
+		return nil, fmt.Errorf("%w; check the target's key and its permissions, and whether the destination should be a replica or was promoted", err)
+	case err != nil:
 		return nil, err
 	}
 	s, _ := parseStamp(header.Get(stampHeader), key)

@@ -35,7 +35,7 @@ func TestSecondSite(t *testing.T) {
 	second.follow("guides/second-site.md#fail-over")
 	second.wantStatus(200, "PUT /photos/new", signedAsRoot)
 	first.wantStatus(200, "PUT /photos/late", signedAsRoot)
-	first.until("partctl feed status | grep -q failing")
+	first.until("partctl feed status | grep -q promoted")
 	second.wantStatus(404, "GET /photos/late", signedAsRoot)
 
 	first.follow("guides/second-site.md#return-to-the-first-site")
