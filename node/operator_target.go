@@ -128,7 +128,8 @@ func (o operator) RemoveTarget(ctx context.Context, name string, force bool) (ad
 		if n > 10 {
 			buckets += fmt.Sprintf(" and %d more", n-10)
 		}
-		return t, fmt.Errorf("%w: target %s is in use by these buckets: %s; remove their rules or finish their migration first, or use --force", admin.ErrRefused, name, buckets)
+		return t, fmt.Errorf("%w: target %s is in use by these buckets: %s; remove their rules or finish their migration first, or use --force. "+
+			"A deleted bucket counts until its backlog is delivered or 24 hours have passed", admin.ErrRefused, name, buckets)
 	}
 	return t, o.registry.DeleteTarget(ctx, name)
 }
