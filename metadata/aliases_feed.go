@@ -31,8 +31,6 @@ type (
 )
 
 // Constants of the change feed.
-//
-//nolint:revive // each is documented at its declaration
 const (
 	ChangePut            = catalog.ChangePut
 	ChangeCopy           = catalog.ChangeCopy

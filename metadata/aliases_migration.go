@@ -23,8 +23,6 @@ type (
 )
 
 // Constants of migrations.
-//
-//nolint:revive // each is documented at its declaration
 const (
 	EventMigration     = catalog.EventMigration
 	MigrationIndexing  = catalog.MigrationIndexing

@@ -12,8 +12,6 @@ type (
 )
 
 // Constants of targets.
-//
-//nolint:revive // each is documented at its declaration
 const (
 	MaxTargetCA    = catalog.MaxTargetCA
 	MaxTargetText  = catalog.MaxTargetText

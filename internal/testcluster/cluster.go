@@ -42,6 +42,11 @@ type Cluster struct {
 	started atomic.Pointer[embedded.Cluster] // what owner may look at while nodes are starting
 }
 
+// In returns the same nodes for a subtest, which then gets the failures. Add nodes only through c.
+func (c *Cluster) In(t testing.TB) *Cluster {
+	return &Cluster{Cluster: c.Cluster, T: t, Nodes: c.Nodes, Secret: c.Secret, network: c.network, http: c.http, token: c.token}
+}
+
 // Longer than the defaults: six nodes in one process under the race detector
 // on a busy machine pause for longer than six machines do, and a pause must not
 // become an election, or an answer of 503.

@@ -108,7 +108,7 @@ func (st *Stream) Send(ctx context.Context, w io.Writer, flush func() error, acc
 	keepalive, every := emptyRecords, st.ping
 	if every == 0 {
 		keepalive, every = " ", time.Second
-		defer io.WriteString(w, emptyRecords) //nolint:errcheck // completes a line of spaces, if the client still reads
+		defer io.WriteString(w, emptyRecords) // completes a line of spaces, if the client still reads
 	}
 	ping, recheck := time.NewTicker(every), time.NewTicker(st.service.cfg.Recheck)
 	defer ping.Stop()

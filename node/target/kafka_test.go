@@ -93,7 +93,8 @@ func TestKafkaSASLOverTLS(t *testing.T) {
 			t.Parallel()
 			d, _ := newDirectory(t)
 			_, url := startKafka(t, kfake.TLS(&tls.Config{Certificates: []tls.Certificate{certificate}}), kfake.EnableSASL(), kfake.Superuser(mechanism, "u", secret))
-			k := add(t, d, "k", "kafka", Settings{URL: new("tls://" + *url), Topic: new("events"), SASL: &mechanism, Username: new("u"), Secret: new(secret)})
+			secure := "tls://" + *url
+			k := add(t, d, "k", "kafka", Settings{URL: &secure, Topic: new("events"), SASL: &mechanism, Username: new("u"), Secret: new(secret)})
 			failsWith(t, d.Test(t.Context(), k), "certificate")
 			check(t, d.Test(t.Context(), update(t, d, "k", Settings{CA: new(string(pair.Cert))})))
 			failsWith(t, d.Test(t.Context(), update(t, d, "k", Settings{Secret: new(secret + "!")})), "SASL")

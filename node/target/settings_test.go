@@ -47,6 +47,8 @@ func TestInvalidSettings(t *testing.T) {
 	t.Parallel()
 	d, registry := newDirectory(t)
 	pair := testcert.New(t, testcert.Life)
+	cert, key := string(pair.Cert), string(pair.Key)
+	withKey := cert + key
 	web, tls, host := new("http://h"), new("https://h"), new("h")
 	for _, c := range []struct {
 		kind metadata.TargetType
@@ -71,9 +73,9 @@ func TestInvalidSettings(t *testing.T) {
 		{"webhook", Settings{URL: web, OnFull: new("wait")}, "drop or block"},
 		{"webhook", Settings{URL: web, Topic: new("t")}, "topic does not apply"},
 		{"webhook", Settings{URL: web, Bandwidth: new(int64(1))}, "bandwidth does not apply"},
-		{"webhook", Settings{URL: web, CA: new(string(pair.Cert))}, "uses TLS"},
+		{"webhook", Settings{URL: web, CA: &cert}, "uses TLS"},
 		{"webhook", Settings{URL: tls, CA: new("text")}, "PEM certificates"},
-		{"webhook", Settings{URL: tls, CA: new(string(pair.Cert) + string(pair.Key))}, "no private key"},
+		{"webhook", Settings{URL: tls, CA: &withKey}, "no private key"},
 		{"nats", Settings{URL: host}, "needs a subject"},
 		{"nats", Settings{URL: host, Subject: new("a.*")}, "wildcards"},
 		{"nats", Settings{URL: host, Subject: new("a b")}, "spaces"},

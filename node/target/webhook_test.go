@@ -51,7 +51,7 @@ func TestWebhookStatuses(t *testing.T) {
 	t.Parallel()
 	d, _ := newDirectory(t)
 	elsewhere := bystander(t)
-	add(t, d, "hook", "webhook", Settings{Secret: new(secret), URL: new(serve(t, func(w http.ResponseWriter, r *http.Request) {
+	url := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		status, _ := strconv.Atoi(string(body))
 		w.Header().Set("Location", "http://"+elsewhere)
@@ -61,7 +61,8 @@ func TestWebhookStatuses(t *testing.T) {
 				return
 			}
 		}
-	}))})
+	})
+	add(t, d, "hook", "webhook", Settings{Secret: new(secret), URL: &url})
 	for _, status := range []string{"200", "202", "204"} {
 		check(t, send(t, d, "hook", status))
 	}
@@ -91,7 +92,8 @@ func TestErrorsDoNotRepeatCredentials(t *testing.T) {
 		defer conn.Close()
 		fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nnot a header %s %s %s\r\n\r\n", r.RequestURI, r.URL.Query().Get("t"), r.Header.Get("Authorization"))
 	})
-	add(t, d, "hook", "webhook", Settings{URL: new(url + "?v=1&t=" + secret), Username: new("u"), Secret: new("password")})
+	url += "?v=1&t=" + secret
+	add(t, d, "hook", "webhook", Settings{URL: &url, Username: new("u"), Secret: new("password")})
 	err := send(t, d, "hook", "")
 	if failsWith(t, err, "not a header /?[redacted] [redacted] Basic [redacted]"); strings.Contains(fmt.Sprint(err), base64.StdEncoding.EncodeToString([]byte("u:password"))) {
 		t.Error(err)

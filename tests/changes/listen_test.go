@@ -29,7 +29,7 @@ func (s site) listen(i int, key signature.Signer, target string, status int) eve
 	r, err := http.NewRequestWithContext(ctx, "GET", s.s3URL(i)+target, nil)
 	s.Must(err)
 	key.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := s.Client(i).HTTP.Do(r) //nolint:bodyclose // the cleanup closes it
+	resp, err := s.Client(i).HTTP.Do(r)
 	s.Must(err)
 	s.T.Cleanup(func() { resp.Body.Close() })
 	if resp.StatusCode != status {

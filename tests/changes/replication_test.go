@@ -181,11 +181,7 @@ func TestReplicationToAnyStore(t *testing.T) {
 }
 
 // in returns the site for a subtest, which then gets its failures.
-func (s site) in(t *testing.T) site {
-	c := *s.Cluster
-	c.T = t
-	return site{&c}
-}
+func (s site) in(t *testing.T) site { return site{s.In(t)} }
 
 func copiesKeepTheirAttributes(t *testing.T, s, other site, name string) {
 	locked := []string{"X-Amz-Bucket-Object-Lock-Enabled", "true"}
