@@ -62,7 +62,7 @@ func TestMigrateCommands(t *testing.T) {
 	n.cluster.Must(n.cluster.Stop(1)) // ends the slow copies, however recently they were paused
 	n.cluster.Must(n.cluster.Start(1))
 	n.cluster.Eventually("the admin API", func() bool { status, _, _ := n.run("migrate status --bucket new"); return status == 0 })
-	n.want(3, `changed\x1b' (version null): source: the object was changed`, "migrate start --bucket new --wait 1m")
+	n.want(3, `changed\033' (version null): source: the object was changed`, "migrate start --bucket new --wait 1m")
 	n.want(3, "new plain failed 2 2.0 KiB 1 50%", "migrate status")
 	n.want(1, "add --drop-failed", "migrate finish --bucket new")
 	n.want(3, "not migrated: later (version null)", "migrate finish --bucket new --drop-failed")
