@@ -483,8 +483,8 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 	c.leader()
 	stock(t, n)
 	// As a newer binary would write it.
-	n.raft.Apply(catalog.EncodePack(catalog.Pack{Commands: [][]byte{{3, 1}}}), time.Second)
-	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 3") {
+	n.raft.Apply(catalog.EncodePack(catalog.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
+	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 200") {
 		t.Errorf("Run = %v, want the reason", err)
 	}
 	if _, err := n.Bucket(t.Context(), "b"); !errors.Is(err, ErrUnavailable) {
