@@ -229,16 +229,19 @@ func TestOverflowIsBoundedCountedAndReported(t *testing.T) {
 	if s.Must(err); status.Bytes > smallFeed || c.Lost == 0 || int(c.Lost)+int(c.Backlog) != writes || c.State != admin.FeedFailing {
 		t.Fatalf("after %d writes: %+v", writes, status)
 	}
-	if got := feedMetric(s, 1, "partstore_feed_lost_total"); got != float64(c.Lost) {
-		t.Errorf("the metric counts %v lost notifications, the status %d", got, c.Lost)
-	}
 	if !hasFeedFinding(s, admin.ReasonFeedLost) || !hasFeedFinding(s, admin.ReasonFeedFilling) {
 		t.Error("a finding is missing")
 	}
 	awaitFeedEvent(s, "feed-overflow")
 
 	r.up()
-	awaitConsumer(s, 1, "the rest is delivered", isDrained)
+	c = awaitConsumer(s, 1, "the rest is delivered", isDrained) // a trim that was under way may have dropped more
+	if c.Lost >= writes {
+		t.Errorf("nothing was left to deliver: %+v", c)
+	}
+	if got := feedMetric(s, 1, "partstore_feed_lost_total"); got != float64(c.Lost) {
+		t.Errorf("the metric counts %v lost notifications, the status %d", got, c.Lost)
+	}
 	got := firstDeliveries(s, r)
 	for i := int(c.Lost); i < writes; i++ {
 		if !slices.Contains(got, feedWrite{strconv.Itoa(i), 1}) {
