@@ -26,7 +26,7 @@ var adminRoutes = []struct {
 	routes []string
 }{
 	{policy.ViewCluster, "admin:ViewCluster", []string{
-		"GET /v1/overview", "GET /v1/nodes", "GET /v1/events", "GET /v1/buckets", "GET /v1/targets", "GET /v1/feed", "GET /v1/migrations",
+		"GET /v1/overview", "GET /v1/nodes", "GET /v1/events", "GET /v1/buckets", "GET /v1/feed", "GET /v1/migrations",
 	}},
 	{policy.ViewCluster | policy.ManageAccess, "admin:ViewCluster or admin:ManageAccess", []string{"GET /v1/quotas"}},
 	// admin.ConsoleUser.OwnKeysOnly limits exactly these.
