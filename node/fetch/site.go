@@ -90,7 +90,7 @@ func (f *Fetcher) admit(u *url.URL) error {
 	return nil
 }
 
-// SetMirror stores the mirror setting of a bucket. Whoever chooses the source chooses the content
+// SetMirror stores the mirror setting of a bucket. The source determines the content
 // of new objects, so the caller must be allowed to write every key. f may be nil.
 func (f *Fetcher) SetMirror(ctx context.Context, objects *object.Service, who object.Subject, b metadata.BucketRights, m Mirror) error {
 	base, err := m.base()

@@ -108,15 +108,7 @@ func (s *Service) PutContentPart(ctx context.Context, u metadata.Upload, number 
 		return part, err
 	}
 	bucket, key := u.Destination()
-	stored, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: bucket, Key: key, ID: u.ID}, number: number})
-	if err != nil {
-		return part, err
-	}
-	err = s.record(ctx, stored, func(is metadata.Part) error {
-		part, part.Number = is, number
-		return s.cfg.Registry.CommitPart(ctx, u.UploadRef, part)
-	}, sameOwner)
-	return part, err
+	return s.addPart(ctx, u.UploadRef, p, label{ref: metadata.UploadRef{Bucket: bucket, Key: key, ID: u.ID}, number: number})
 }
 
 // abortIdleContent aborts the hidden uploads that a stopped node or an interrupted sender left behind.

@@ -115,11 +115,8 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 	return deleted, errs
 }
 
-// AllRestoring reports whether a running restore refused every delete of DeleteMany. The request
-// should then fail as a whole: clients retry a 503, but not the errors inside a 200.
-func AllRestoring(errs []error) bool { return all(errs, metadata.ErrBucketRestoring) }
-
-// AllClosed is AllRestoring for any reason that closes a bucket. It returns that reason, or nil.
+// AllClosed returns the state of the bucket that refused every delete of DeleteMany, or nil. The
+// request should then fail as a whole: clients retry a 503, but not the errors inside a 200.
 func AllClosed(errs []error) error {
 	for _, closed := range []error{metadata.ErrBucketRestoring, metadata.ErrBucketIndexing, metadata.ErrFeedFull, metadata.ErrReplicaBucket} {
 		if all(errs, closed) {

@@ -61,14 +61,19 @@ func (s *Service) storePart(ctx context.Context, u metadata.Upload, number layou
 	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: u.Bucket, Upload: u.ID, Part: number, Size: p.Size}); err != nil {
 		return metadata.Part{}, err
 	}
-	stored, err := s.storePayload(ctx, p, label{ref: u.UploadRef, number: number})
+	return s.addPart(ctx, u.UploadRef, p, label{ref: u.UploadRef, number: number})
+}
+
+// addPart stores a payload and commits it to an upload as the part that the label names.
+func (s *Service) addPart(ctx context.Context, upload metadata.UploadRef, p Payload, l label) (metadata.Part, error) {
+	stored, err := s.storePayload(ctx, p, l)
 	if err != nil {
 		return stored.Part, err
 	}
 	var part metadata.Part
 	err = s.record(ctx, stored, func(is metadata.Part) error {
-		part, part.Number = is, number
-		return s.cfg.Registry.CommitPart(ctx, u.UploadRef, part)
+		part, part.Number = is, l.number
+		return s.cfg.Registry.CommitPart(ctx, upload, part)
 	}, sameOwner)
 	return part, err
 }
@@ -89,7 +94,7 @@ type Draft struct {
 // Put stores an object in one piece. Its ID is fresh, so that it is an
 // upload of one part that nobody else knows of.
 func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object, error) {
-	if err := cmp.Or(s.checkNotRestoring(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock)); err != nil {
+	if err := cmp.Or(s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock)); err != nil {
 		return metadata.Object{}, err
 	}
 	if err := s.foresee(ctx, d.Bucket, d.Key, d.If); err != nil {

@@ -69,9 +69,9 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 	return b.Versioning != metadata.Unversioned, err
 }
 
-// checkNotRestoring refuses a write before its payload is stored in vain. It trusts the cached
+// checkWritable refuses a write before its payload is stored in vain. It trusts the cached
 // bucket only to let the write go on: the registry decides again at commit.
-func (s *Service) checkNotRestoring(ctx context.Context, bucket string) error {
+func (s *Service) checkWritable(ctx context.Context, bucket string) error {
 	editor, ok := s.cfg.Registry.(Editor)
 	if !ok {
 		return nil
