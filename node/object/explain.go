@@ -69,7 +69,7 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 			}
 		}
 		row.tags = sim.Who.Tags
-		j.served = row
+		j.served = &row
 	}
 	if err := j.Check(sim.Who, sim.Need, b, sim.Key); err != nil && !errors.Is(err, ErrDenied) {
 		return Explanation{}, err

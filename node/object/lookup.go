@@ -87,20 +87,28 @@ type rowGrant struct {
 	rowFacts
 }
 
+// rowGrants returns the permissions recorded so far, oldest first.
+func (j *Judge) rowGrants() []rowGrant {
+	if j.grants == nil {
+		return nil
+	}
+	return *j.grants
+}
+
 // authorize checks the result of a lookup against the permissions that the request relies on.
 func (t Target) authorize(o metadata.Object, lookup error) error {
 	row, err := t.facts(o, lookup)
 	if err != nil {
 		return err
 	}
-	for _, g := range t.Judge.grants {
+	for _, g := range t.Judge.rowGrants() {
 		if g.isOf(t.Bucket, t.Key) && (g.publicRead != row.publicRead || !maps.Equal(g.tags, row.tags)) {
 			if err := g.rights.decide(t.Key, func() (rowFacts, error) { return row, nil }); err != nil {
 				return err
 			}
 		}
 	}
-	t.Judge.served = row
+	t.Judge.served = &row
 	return t.markerError(o, lookup)
 }
 
@@ -115,15 +123,16 @@ func (r Rights) To(key string) error {
 		return used, err
 	})
 	if err == nil && used.bucket != "" {
-		r.judge.grants = append(r.judge.grants, rowGrant{r, used})
+		grants := append(r.judge.rowGrants(), rowGrant{r, used})
+		r.judge.grants = &grants
 	}
 	return err
 }
 
 // facts are those of the row that the request already holds, or else of the stored one.
 func (j *Judge) facts(t Target) (rowFacts, error) {
-	if j.served.isOf(t.Bucket, t.Key) && j.served.version == t.VersionID {
-		return j.served, nil
+	if j.served != nil && j.served.isOf(t.Bucket, t.Key) && j.served.version == t.VersionID {
+		return *j.served, nil
 	}
 	return t.facts(j.service.lookup(j.ctx, t))
 }

@@ -79,8 +79,10 @@ type Judge struct {
 	ctx      context.Context // of the request
 	registry Registry
 	service  *Service
-	grants   []rowGrant // see lookup.go
-	served   rowFacts   // of the last lookup
+
+	// These two are pointers so that Judge stays comparable, as in earlier releases.
+	grants *[]rowGrant // nil until there is one; see lookup.go
+	served *rowFacts   // of the last lookup; nil before the first
 
 	outcomes    outcomes
 	explanation *Explanation // nil unless Explain asks
