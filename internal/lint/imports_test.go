@@ -96,6 +96,7 @@ var mayImport = map[string][]string{
 	"internal/released":    {},
 	"internal/repeats":     {},
 	"internal/tick":        {},
+	"internal/testbin":     {},
 	"internal/testcli":     {},
 	"internal/testcert":    {},
 	"internal/testpipe":    {},

@@ -7,12 +7,12 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbin"
 	"github.com/partstore/partstore/internal/testprometheus"
 )
 
@@ -55,8 +55,7 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 	if !*fire {
 		t.Skip("make alerts")
 	}
-	partctl := filepath.Join(t.TempDir(), "partctl")
-	run(t, nil, "go", "build", "-o", partctl, "./cmd/partctl")
+	partctl := testbin.Path(t, "partctl")
 	for place, list := range scenarios {
 		t.Run(place, func(t *testing.T) {
 			t.Parallel()

@@ -6,8 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/load/faults/drive"
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testbin"
 	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -57,10 +56,7 @@ func open(t *testing.T) *faults.Cluster {
 		return c
 	}
 	needIsolation(t)
-	partd := filepath.Join(t.TempDir(), "partd")
-	if out, err := exec.Command("go", "build", "-o", partd, "../../cmd/partd").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	partd := testbin.Path(t, "partd")
 	fills := faults.Plan{Faults: []faults.Fault{{Do: faults.Fill, Nodes: []int{victim}}}}
 	c, err := faults.Start(t.Context(), processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: 3}, fills)
 	must(t, err)

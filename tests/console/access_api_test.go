@@ -77,6 +77,7 @@ func accessRoutes() map[string]string {
 }
 
 func TestAccessRoutesNeedTheirAction(t *testing.T) {
+	t.Parallel()
 	s, allowedBy := startSite(t, 1), accessRoutes()
 	source, err := os.ReadFile("../../node/admin/routes.go")
 	s.Must(err)
@@ -124,6 +125,7 @@ func TestAccessRoutesNeedTheirAction(t *testing.T) {
 }
 
 func TestAccessToOwnKeysOnly(t *testing.T) {
+	t.Parallel()
 	s := startSite(t, 6)
 	s.s3("PUT", "/photos", "")
 	first, other := s.accessUser("alice", "admin:ManageOwnKeys"), s.newUser("bob")

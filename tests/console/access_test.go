@@ -13,6 +13,7 @@ import (
 const accessMarkup = `<img src=x onerror=alert(1)>"'&amp;`
 
 func TestAccessViews(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	s.s3("PUT", "/photos", "")
 	s.s3("PUT", "/photos/2030/cat.jpg", "meow")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestBucketList(t *testing.T) {
+	t.Parallel()
 	b := startBrowser(t)
 	s := startSite(t, 1, func(c *node.Config) {
 		c.Buckets = []string{"assets:download"}
@@ -75,6 +76,7 @@ func TestBucketList(t *testing.T) {
 }
 
 func TestBucketSummaries(t *testing.T) {
+	t.Parallel()
 	s := startSite(t, 1, func(c *node.Config) { c.Buckets = []string{"open:download", "blocked:download", "shared", "denied"} })
 	s.s3("PUT", "/open/a", "text")
 	s.s3("PUT", "/blocked?publicAccessBlock", "<PublicAccessBlockConfiguration><RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>")

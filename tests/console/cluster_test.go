@@ -14,6 +14,7 @@ import (
 )
 
 func TestClusterViewOfSixNodes(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 6)
 	s.s3("PUT", "/photos", "")
 	s.s3("PUT", "/photos?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
@@ -43,6 +44,7 @@ func TestClusterViewOfSixNodes(t *testing.T) {
 }
 
 func TestClusterView(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	b.run("one node", func(b *browser) {
 		b.signIn(s.console(1)+"#/cluster", rootKey)

@@ -51,6 +51,7 @@ func (b *browser) runsAsScript(address, kind string) bool {
 }
 
 func TestUploadedContentNeverRuns(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	s.s3("PUT", "/active", "")
 	s.s3("PUT", "/active?policy", `{"Version": "2012-10-17",

@@ -64,6 +64,7 @@ func (b *browser) awaitDetails(texts ...string) {
 }
 
 func TestObjectFromUploadToUndelete(t *testing.T) {
+	t.Parallel()
 	b := startBrowser(t)
 	const name = "summer 100% + more.png"
 	picture, file := objectsPicture(t), filepath.Join(t.TempDir(), name)
@@ -120,6 +121,7 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 }
 
 func TestObjectBrowser(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	b.signIn(s.console(1), rootKey)
 	for _, part := range []struct {

@@ -77,6 +77,7 @@ func startOIDCSite(t *testing.T) (s *site, consoleURL string) {
 }
 
 func TestSingleSignOn(t *testing.T) {
+	t.Parallel()
 	b, idp := startBrowser(t), startOIDCProvider(t)
 	s, consoleURL := startOIDCSite(t)
 	put, err := s.admin.PutProvider(t.Context(), admin.ProviderSettings{Name: "sso", Issuer: idp.URL, ClientID: "console", AllowHTTP: true})
@@ -171,6 +172,7 @@ func TestSingleSignOn(t *testing.T) {
 }
 
 func TestFailedSingleSignOnsAreLimited(t *testing.T) {
+	t.Parallel()
 	idp, s := startOIDCProvider(t), startSite(t, 1, func(cfg *node.Config) { cfg.ConsoleURL = "http://" + cfg.ConsoleListen })
 	_, err := s.admin.PutProvider(t.Context(), admin.ProviderSettings{Name: "sso", Issuer: idp.URL, ClientID: "console", AllowHTTP: true})
 	s.Must(err)

@@ -21,6 +21,7 @@ type settingsPage struct {
 }
 
 func TestBucketSettings(t *testing.T) {
+	t.Parallel()
 	b := startBrowser(t)
 	s := startSite(t, 1, func(c *node.Config) { c.Buckets = []string{"downloads:download"} })
 	b.signIn(s.console(1), rootKey)

@@ -13,6 +13,7 @@ import (
 const signInPage = "document.title === 'Sign in · Partstore' && !document.querySelector('nav') && sessionStorage.length === 0"
 
 func TestShell(t *testing.T) {
+	t.Parallel()
 	var ahead atomic.Int64
 	b, s := startBrowser(t), startSite(t, 1, func(cfg *node.Config) {
 		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }

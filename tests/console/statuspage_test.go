@@ -16,6 +16,7 @@ import (
 
 // One browser serves all: its start takes longer than they do.
 func TestStatusPage(t *testing.T) {
+	t.Parallel()
 	b := startBrowser(t)
 	for name, try := range map[string]func(*browser){
 		"shows every cluster on every screen": showsEveryCluster,

@@ -14,6 +14,7 @@ import (
 )
 
 func TestNotificationsAndMigrations(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })
 	// The other server passes the bucket "old" on to the node, and fails for everything else.
 	mux := http.NewServeMux()

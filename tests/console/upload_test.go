@@ -27,6 +27,7 @@ type uploadTest struct {
 }
 
 func TestUpload(t *testing.T) {
+	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	s.s3("PUT", "/files", "")
 	for _, test := range []struct {

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 var uploadMiB = flag.Int("upload-mib", 256, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")
@@ -19,10 +18,7 @@ var uploadMiB = flag.Int("upload-mib", 256, "size of the upload that survives a 
 // startPartdProcesses starts six partd processes with 4+2, and returns them with the console URL of node 1.
 func startPartdProcesses(b *browser) (*processes.Cluster, string) {
 	t := b.t
-	partd := filepath.Join(t.TempDir(), "partd")
-	if out, err := exec.Command("go", "build", "-o", partd, "github.com/partstore/partstore/cmd/partd").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	partd := testbin.Path(t, "partd")
 	// The port must stay free while its node restarts, so it is below the range of outgoing connections.
 	var port int
 	for port = 21000; ; port++ {
@@ -50,6 +46,7 @@ func startPartdProcesses(b *browser) (*processes.Cluster, string) {
 }
 
 func TestUploadSurvivesReloadAndKilledNodes(t *testing.T) {
+	t.Parallel()
 	b := startBrowser(t)
 	cluster, console := startPartdProcesses(b)
 	key := accessKey{cluster.AccessKeyID, cluster.SecretAccessKey}

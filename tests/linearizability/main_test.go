@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -22,6 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 var (
@@ -51,17 +51,11 @@ func TestMain(m *testing.M) {
 
 func run(m *testing.M) int {
 	sweep()
-	dir, err := newDir()
+	dir, err := testbin.Dir()
 	if err != nil {
 		panic(err)
 	}
-	defer os.RemoveAll(dir)
 	partd = filepath.Join(dir, "partd")
-	build := exec.Command("go", "build", "-o", partd, "github.com/partstore/partstore/cmd/partd")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		panic(err)
-	}
 	return m.Run()
 }
 

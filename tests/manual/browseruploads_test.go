@@ -9,6 +9,7 @@ import (
 
 // Node.js stands in for the browser. It does not enforce CORS, so curl sends the preflights.
 func TestBrowserUploads(t *testing.T) {
+	t.Parallel()
 	need(t, "node")
 	cors := manual.Read(t, "guides/browser-uploads.md#allow-your-site").Blocks
 	url := manual.Read(t, "guides/browser-uploads.md#upload-with-a-presigned-url").Blocks

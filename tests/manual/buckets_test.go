@@ -17,6 +17,7 @@ func withRootKey(t *testing.T, settings ...string) *machine {
 const signedAsRoot = `--aws-sigv4 aws:amz:us-east-1:s3 --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"`
 
 func TestPublicBucket(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := cluster(t, 1, 0)[0]
 	m.run("unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_DEFAULT_REGION") // the page must be enough
@@ -34,6 +35,7 @@ func TestPublicBucket(t *testing.T) {
 }
 
 func TestLifecycle(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := withRootKey(t)
 	m.follow("guides/lifecycle.md#add-lifecycle-rules")
@@ -48,6 +50,7 @@ func TestLifecycle(t *testing.T) {
 }
 
 func TestUploadObjectPart(t *testing.T) {
+	t.Parallel()
 	need(t, "jq")
 	need(t, "openssl")
 	withRootKey(t).follow("reference/qingstor.md#upload-an-object-in-parts")

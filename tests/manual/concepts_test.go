@@ -15,6 +15,7 @@ import (
 
 // Each size in the table gets the scheme that it shows, and its placement tolerates exactly the failures that it shows.
 func TestWhatEachSizeSurvives(t *testing.T) {
+	t.Parallel()
 	rows := regexp.MustCompile(`(?m)^\| (\d[^|]*) \| ([^|]*) \| (\S+) \| \S+ \| (\d) \| (\d) \|`).
 		FindAllStringSubmatch(manual.Read(t, "concepts.md#what-each-size-survives").Prose, -1)
 	if len(rows) == 0 {

@@ -26,6 +26,7 @@ func (m *machine) signIn(console, printed string) {
 }
 
 func TestConsoleAdministrators(t *testing.T) {
+	t.Parallel()
 	const console = "http://127.0.0.1:9001"
 	all := cluster(t, 1, 1, "console_url: https://console.example.com")
 	m := all[0]
@@ -51,6 +52,7 @@ func TestConsoleAdministrators(t *testing.T) {
 }
 
 func TestConsoleBehindNginx(t *testing.T) {
+	t.Parallel()
 	need(t, "nginx")
 	need(t, "openssl")
 	need(t, "jq")

@@ -6,6 +6,7 @@ import (
 )
 
 func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	all := machines(t, 3)
 	all[0].follow("guides/install.md#start-the-service")
@@ -29,6 +30,7 @@ func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
 }
 
 func TestBootstrapAClusterWithDNSNamesAndAProxy(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	const bootstrap = "guides/deploy-a-cluster.md#bootstrap-a-new-cluster"
 	all := machines(t, 3)

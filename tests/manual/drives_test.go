@@ -41,6 +41,7 @@ func (m *machine) awaitSlots(drive, columns string) {
 
 // A single node survives the loss of each of its two drives in turn.
 func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	const data = "/var/lib/partstore/data"
 	m := cluster(t, 1, 0)[0]
@@ -74,6 +75,7 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 }
 
 func TestChangeTheDrivesOfACluster(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	const data = "/var/lib/partstore/data"
 	all := cluster(t, 3, 0, "gc_grace: 1s", "gc_interval: 1s")

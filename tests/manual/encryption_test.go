@@ -6,6 +6,7 @@ import (
 )
 
 func TestEncryption(t *testing.T) {
+	t.Parallel()
 	for _, program := range []string{"aws", "jq", "openssl"} {
 		need(t, program)
 	}

@@ -3,6 +3,7 @@ package manual
 import "testing"
 
 func TestLoadTesting(t *testing.T) {
+	t.Parallel()
 	m := withRootKey(t)
 	// Shorten the runs, and do not depend on the speed of the machine.
 	m.run(`partload() { set -- "${@/#60s/1s}"; command partload "${@/<500ms/<10m}"; }`)

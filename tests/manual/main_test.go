@@ -3,7 +3,7 @@
 // Each machine has its own network, mount, process and host name namespaces, and looks like a host
 // on which the Debian package was just installed: node1 is at 10.0.0.1, has the user partstore
 // and /etc/partstore/partstore.yaml, and so on. testdata/bin has the stand-ins for systemd.
-// The tests share one network, so they cannot run in parallel.
+// Each test has its own network, so the tests run in parallel.
 package manual
 
 import (
@@ -24,6 +24,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 const timeout = 3 * time.Minute // of each command and wait; it says nothing about speed
@@ -46,9 +47,11 @@ func run(m *testing.M) int {
 		panic(err)
 	}
 	defer os.RemoveAll(programs)
-	build := exec.Command("bash", "-ec", `cp -r testdata/bin "$0" && go build -o "$0/" ../../cmd/part{d,ctl,load} && chmod -R a+rX "$0"`, programs)
-	if out, err := build.CombinedOutput(); err != nil {
+	if out, err := exec.Command("bash", "-ec", `cp -r testdata/bin "$0" && chmod -R a+rX "$0"`, programs).CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("%v: %s", err, out))
+	}
+	if err := testbin.Copy(programs); err != nil {
+		panic(err)
 	}
 	return m.Run()
 }

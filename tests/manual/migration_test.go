@@ -4,6 +4,7 @@ import "testing"
 
 // A second Partstore stands in for MinIO.
 func TestMigrateFromMinIO(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, 1, 1)
 	m, old := all[0], all[1]
 	old.run(`systemctl start partstore && partctl wait --for healthy && partctl bucket create photos --versioning

@@ -6,6 +6,7 @@ import (
 )
 
 func TestMonitorANode(t *testing.T) {
+	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.run("partctl user create archivist")
 	for ref, want := range map[string]string{
@@ -21,6 +22,7 @@ func TestMonitorANode(t *testing.T) {
 }
 
 func TestControlAdminAccess(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, 1, 1, "admin_local_access: open")
 	m, remote := all[0], all[1]
 	const change = "setpriv --reuid 65534 --regid 65534 --clear-groups partctl repair resume"

@@ -9,6 +9,7 @@ import (
 // A cluster of three is upgraded, grows to four nodes, changes its scheme and shrinks again.
 // tests/robustness runs the procedures for lost nodes, and tests/released upgrades real releases.
 func TestOperateACluster(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 1, "gc_grace: 1s", "gc_interval: 1s", "heal_interval: 2s")
 	first, added := all[0], all[3]

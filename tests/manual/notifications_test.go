@@ -8,6 +8,7 @@ import (
 )
 
 func TestNotifications(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	need(t, "python3")
 	m := withRootKey(t)

@@ -9,6 +9,7 @@ import (
 
 // tests/compose runs the Compose file. This test takes the document and the secrets from that section.
 func TestProvisioning(t *testing.T) {
+	t.Parallel()
 	need(t, "openssl")
 	m := cluster(t, 1, 0)[0]
 	blocks := manual.Read(t, "guides/provisioning.md#provision-in-compose").Blocks

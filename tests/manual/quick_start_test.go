@@ -3,6 +3,7 @@ package manual
 import "testing"
 
 func TestQuickStart(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	all := machines(t, 2)
 	for _, m := range all {

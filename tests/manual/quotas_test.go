@@ -6,6 +6,7 @@ import (
 )
 
 func TestQuotas(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := withRootKey(t)
 	m.follow("guides/quotas.md#limit-a-bucket")

@@ -6,6 +6,7 @@ import (
 )
 
 func TestRecoverFromRansomware(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := withRootKey(t)
 	m.follow("guides/recover-from-ransomware.md#prepare-the-bucket")

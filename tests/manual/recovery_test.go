@@ -40,6 +40,7 @@ func (m *machine) previewRecovery(ref string, step int) {
 }
 
 func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 1, 1)
 	old, spare := all[0], all[1]
@@ -85,6 +86,7 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 }
 
 func TestTheRegistryOfAClusterIsRestoredAndRecovered(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 0)
 	first, last := all[0], all[2]
@@ -142,6 +144,7 @@ var (
 
 // A reader searches the page for the text of an error, so a reworded error must be reworded there too.
 func TestTroubleshootingQuotesRealMessages(t *testing.T) {
+	t.Parallel()
 	var code strings.Builder
 	for _, dir := range []string{"chunkstore", "metadata", "node"} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, _ fs.DirEntry, err error) error {

@@ -6,6 +6,7 @@ import (
 )
 
 func TestSecondSite(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	const setUp = "guides/second-site.md#set-up-replication"
 	sites := machines(t, 2)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestEnableTLSAndRenewTheCertificate(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	need(t, "openssl")
 	m := cluster(t, 1, 0)[0]

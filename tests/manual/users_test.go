@@ -39,6 +39,7 @@ func (m *machine) wantStatus(want int, request, flags string) {
 }
 
 func TestKeysUsersAndPolicies(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	need(t, "jq")
 	m := cluster(t, 1, 0, "trusted_proxies: [127.0.0.2]")[0] // stands in for a proxy that terminates TLS

@@ -10,6 +10,7 @@ import (
 var lastVersionID = regexp.MustCompile(`([0-9a-f]{32})\s*$`)
 
 func TestUndoADelete(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := withRootKey(t)
 	m.follow("guides/undo-a-delete.md#enable-versioning")
@@ -27,6 +28,7 @@ func TestUndoADelete(t *testing.T) {
 }
 
 func TestImmutableBackups(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := withRootKey(t)
 	root := signedAs(m.keyInShell())

@@ -29,6 +29,7 @@ import (
 var podVariable = regexp.MustCompile(`\{name: (AWS_\w+), value: (\S+)\}`)
 
 func TestKubernetesWorkloadIdentity(t *testing.T) {
+	t.Parallel()
 	need(t, "aws")
 	m := cluster(t, 1, 0)[0]
 	api := m.startAPIServer()

@@ -20,6 +20,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testbin"
 	"github.com/partstore/partstore/internal/testcert"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -67,9 +68,7 @@ func await(look func() error) (err error) {
 
 func startSite(t *testing.T) *site {
 	s := &site{dir: t.TempDir(), secrets: map[string]string{}, said: map[string][]byte{}}
-	if out, err := exec.Command("go", "build", "-o", s.dir+"/", "../../cmd/partd", "../../cmd/partctl", "../../cmd/partload").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	must(t, testbin.Copy(s.dir))
 	for _, what := range []string{"admin_token", "on-call token", "read token", "wrong secret", "sealing key", "customer key"} {
 		s.secrets[what] = "canary" + rand.Text() // 32 bytes
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 // patience bounds every wait; it is no claim about speed.
@@ -46,9 +47,11 @@ func run(m *testing.M) int {
 		panic(err)
 	}
 	defer os.RemoveAll(root)
-	build := exec.Command("go", "build", "-o", filepath.Join(root, "bin")+"/", "github.com/partstore/partstore/cmd/partd", "github.com/partstore/partstore/cmd/partctl")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
+	programs, err := testbin.Dir()
+	if err == nil {
+		err = os.Symlink(programs, filepath.Join(root, "bin"))
+	}
+	if err != nil {
 		panic(err)
 	}
 	return m.Run()

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testbin"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -32,21 +32,12 @@ const (
 var partd, partctl string
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "partstore-robustness-")
+	dir, err := testbin.Dir()
 	if err != nil {
 		panic(err)
 	}
 	partd, partctl = filepath.Join(dir, "partd"), filepath.Join(dir, "partctl")
-	build := exec.Command("go", "build", "-o", dir+"/", "github.com/partstore/partstore/cmd/partd", "github.com/partstore/partstore/cmd/partctl")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		panic(err)
-	}
-	status := m.Run()
-	if err := os.RemoveAll(dir); err != nil {
-		panic(err)
-	}
-	os.Exit(status)
+	m.Run()
 }
 
 // cluster is processes, six or seven, and what clients know of them.

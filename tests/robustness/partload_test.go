@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 // The proof in small: partload starts nodes, kills their leader under load, verifies its
@@ -14,13 +15,10 @@ import (
 func TestPartloadTakesItsOwnClusterThroughAPlan(t *testing.T) {
 	t.Parallel()
 	dir, scratch := t.TempDir(), t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", dir, "github.com/partstore/partstore/cmd/partload").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
 	if err := os.WriteFile(filepath.Join(dir, "plan"), []byte("faults: [{at: 2s, do: kill, node: leader, for: 1s}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("./partload", "--start", "3", "--partd", partd, "--faults", "plan", "--workload", "logs", "--rate", "20/s",
+	cmd := exec.Command(testbin.Path(t, "partload"), "--start", "3", "--partd", partd, "--faults", "plan", "--workload", "logs", "--rate", "20/s",
 		"--dialect", "s3", "--nodes", "leader", "--retries", "120", "--verify", "--report", "report.json")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TMPDIR="+scratch)
 	out, err := cmd.CombinedOutput()

@@ -19,7 +19,7 @@ const module = "github.com/partstore/partstore"
 
 // Whoever has Go gets the programs of any commit by the module's path, and they serve.
 func TestProgramsAreInstalledByPath(t *testing.T) {
-	m := machines(t, 1)[0] // before all else: it says whether there can be one
+	m := exclusiveMachines(t, 1)[0] // before all else: it says whether there can be one
 	commit, clone := cloned(t)
 	m.bin = t.TempDir()
 	setCacheAside(t)

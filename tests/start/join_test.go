@@ -175,6 +175,7 @@ func TestTokensThatLetNobodyIn(t *testing.T) {
 // Killed at any moment, a machine joins with the same command, or without any word once it
 // has kept the secrets. It never founds a cluster.
 func TestJoiningIsKilled(t *testing.T) {
+	t.Parallel()
 	rnd := testrand.New(t)
 	for range *kills / 4 {
 		t.Run("", func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 const patience = 2 * time.Minute // bounds every wait; no claim about speed
@@ -38,12 +39,7 @@ func run(m *testing.M) int {
 		panic(err)
 	}
 	defer os.RemoveAll(programs)
-	if err := os.Chmod(programs, 0o755); err != nil { // other users run them too
-		panic(err)
-	}
-	build := exec.Command("go", "build", "-o", programs+"/", "github.com/partstore/partstore/cmd/partd", "github.com/partstore/partstore/cmd/partctl")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
+	if err := testbin.Copy(programs); err != nil { // other users run them too
 		panic(err)
 	}
 	return m.Run()
@@ -62,8 +58,16 @@ type machine struct {
 	bin  string // the programs
 }
 
-// machines makes a network of n.
-func machines(t *testing.T, n int) (all []machine) {
+// machines makes a network of n, and runs the test in parallel with the others.
+func machines(t *testing.T, n int) []machine {
+	t.Helper()
+	t.Parallel()
+	return exclusiveMachines(t, n)
+}
+
+// exclusiveMachines is machines for a test that must run alone, because it changes the mounts that
+// all machines share.
+func exclusiveMachines(t *testing.T, n int) (all []machine) {
 	t.Helper()
 	if noNetwork != nil {
 		t.Skip("SKIPPED: there can be no machines of their own here:", noNetwork)

@@ -28,7 +28,7 @@ func replaceFile(t *testing.T, path, text string) {
 
 // The seeds are names, and so are the advertised hosts of two nodes.
 func TestAClusterServesAfterARebootWhileDNSHangs(t *testing.T) {
-	all := machines(t, 3)
+	all := exclusiveMachines(t, 3)
 	dns, err := net.ListenPacket("udp", all[0].lan.Addr(0)+":53") // it never answers
 	must(t, err)
 	defer dns.Close()

@@ -17,7 +17,6 @@ import (
 
 // A new single node has only a root key and an inline document.
 func TestProvisioningOnOneNode(t *testing.T) {
-	t.Parallel()
 	const secret, next = "confidential-first-0123", "confidential-second-0123"
 	const document = "# confidential-comment\nbuckets: {media: }\nkeys: {web: {bucket: media, secret_env: WEB_SECRET}}"
 	m := machines(t, 1)[0]

@@ -3,6 +3,7 @@ package lan
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -17,7 +18,9 @@ import (
 // Network is a switch with hosts, counted from 1. This program is at the switch
 // too: it reaches every host, and no fault touches that.
 type Network struct {
-	hosts []*host
+	number int // among the networks of this program; selects the subnet and names the links
+	hosts  []*host
+	closed sync.Once
 
 	mu     sync.Mutex
 	faults int // made so far; names the rules
@@ -30,18 +33,24 @@ type host struct {
 	gone   chan struct{}
 }
 
-// New makes a network of n hosts. The program must have been isolated.
+// New makes a network of n hosts. The program must have been isolated. It can have 256 networks at a
+// time, whose hosts do not reach each other. The first is 10.77.0.0/24.
 func New(n int) (_ *Network, err error) {
 	if os.Getenv(isolated) == "" {
 		return nil, errors.New("lan: this program has no network of its own")
 	}
-	net := &Network{}
+	number, err := addBridge()
+	if err != nil {
+		return nil, err
+	}
+	network := &Network{number: number}
+	bridge := bridgeName(number)
 	defer func() {
 		if err != nil {
-			net.Close()
+			network.Close()
 		}
 	}()
-	if err := run("ip", "link set lo up", "link add lan type bridge", "addr add "+address(0)+"/24 dev lan", "link set lan up"); err != nil {
+	if err := run("ip", "link set lo up", "addr add "+network.Addr(0)+"/24 dev "+bridge, "link set "+bridge+" up"); err != nil {
 		return nil, err
 	}
 	for i := 1; i <= n; i++ {
@@ -49,32 +58,49 @@ func New(n int) (_ *Network, err error) {
 		if err != nil {
 			return nil, err
 		}
-		net.hosts = append(net.hosts, h)
-		link := fmt.Sprintf("lan%d", i)
+		network.hosts = append(network.hosts, h)
+		link := network.link(i)
 		err = run("ip",
 			fmt.Sprintf("link add %s type veth peer name eth0 netns %d", link, h.thread),
-			fmt.Sprintf("link set %s master lan", link), fmt.Sprintf("link set %s up", link))
+			fmt.Sprintf("link set %s master %s", link, bridge), fmt.Sprintf("link set %s up", link))
 		if err != nil {
 			return nil, err
 		}
 		err = h.do(func() error {
-			return run("ip", "link set lo up", "addr add "+address(i)+"/24 dev eth0", "link set eth0 up")
+			return run("ip", "link set lo up", "addr add "+network.Addr(i)+"/24 dev eth0", "link set eth0 up")
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return net, nil
+	return network, nil
 }
 
-// Addr is the IP address of host i.
-func (n *Network) Addr(i int) string { return address(i) }
+// addBridge creates a bridge with the lowest free number. The kernel refuses a name that is in use,
+// so concurrent callers get different numbers.
+func addBridge() (number int, err error) {
+	for number = range 256 {
+		if _, absent := net.InterfaceByName(bridgeName(number)); absent == nil {
+			continue
+		}
+		if err = run("ip", "link add "+bridgeName(number)+" type bridge"); err == nil {
+			return number, nil
+		}
+	}
+	return 0, errors.Join(errors.New("lan: cannot create another network"), err)
+}
 
-func address(i int) string {
+func bridgeName(number int) string { return fmt.Sprintf("lan%d", number) }
+
+// link is the name of the bridge's port for host i.
+func (n *Network) link(i int) string { return fmt.Sprintf("%s-%d", bridgeName(n.number), i) }
+
+// Addr is the IP address of host i.
+func (n *Network) Addr(i int) string {
 	if i == 0 {
 		i = 254 // the switch
 	}
-	return fmt.Sprintf("10.77.0.%d", i)
+	return fmt.Sprintf("10.77.%d.%d", n.number, i)
 }
 
 // Start starts a command on host i. It is killed when this program ends.
@@ -91,12 +117,13 @@ func (n *Network) Close() {
 	for i, h := range n.hosts {
 		// The kernel takes its time with namespaces, and another New wants the
 		// names. A link that was never made is no loss.
-		_ = run("ip", fmt.Sprintf("link del lan%d", i+1))
+		_ = run("ip", "link del "+n.link(i+1))
 		close(h.work)
 		<-h.gone
 	}
 	n.hosts = nil
-	_ = run("ip", "link del lan")
+	// By now another network may have the name of a bridge that was deleted earlier.
+	n.closed.Do(func() { _ = run("ip", "link del "+bridgeName(n.number)) })
 }
 
 // newHost starts a thread in a network namespace of its own. The thread is
@@ -155,7 +182,7 @@ func (n *Network) Drop(from, to int, share float64) (*Fault, error) {
 	n.faults++
 	f := &Fault{to: n.hosts[to-1], name: fmt.Sprintf("fault%d", n.faults)}
 	n.mu.Unlock()
-	f.rule = []string{"INPUT", "-s", address(from)}
+	f.rule = []string{"INPUT", "-s", n.Addr(from)}
 	if share < 1 {
 		f.rule = append(f.rule, "-m", "statistic", "--mode", "random", "--probability", strconv.FormatFloat(share, 'f', 6, 64))
 	}

@@ -144,6 +144,22 @@ func TestACutIsOneWay(t *testing.T) {
 	}
 }
 
+func TestNetworksAreIndependent(t *testing.T) {
+	first, second := newNetwork(t, 2), newNetwork(t, 2)
+	if first.Addr(1) == second.Addr(1) {
+		t.Fatalf("both networks have the address %s", first.Addr(1))
+	}
+	first.Close()
+	third := newNetwork(t, 2) // takes the number of the first
+	first.Close()
+	for _, n := range []*Network{second, third} {
+		startEcho(t, n, 2)
+		if !reaches(t, n, 1, 2) {
+			t.Errorf("%s is unreachable after another network was closed", n.Addr(2))
+		}
+	}
+}
+
 // A lossy link loses some packets and not all.
 func TestALossyLinkLosesSome(t *testing.T) {
 	n := newNetwork(t, 2)
