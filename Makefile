@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci help
+.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow help
 
 ## build: build everything into bin/
 build:
@@ -93,6 +93,10 @@ generate:
 ## ci: exactly what CI runs
 ci:
 	@.ci/run
+
+## slow: everything that is too slow for CI, in about four hours; SLOW="fuzz mutants" selects checks
+slow:
+	@scripts/slow $(SLOW)
 
 ## help: this list
 help:
