@@ -246,6 +246,7 @@ const (
 	Version5             = catalog.Version5
 	Version6             = catalog.Version6
 	Version7             = catalog.Version7
+	Version8             = catalog.Version8
 	VersioningEnabled    = catalog.VersioningEnabled
 	VersioningSuspended  = catalog.VersioningSuspended
 	WishGone             = catalog.WishGone

@@ -25,9 +25,10 @@ const (
 	Version5 Version = 5 // AccessKey.Configured
 	Version6 Version = 6 // RepairHurry
 	Version7 Version = 7 // the archive
+	Version8 Version = 8 // open for new formats; has none yet
 
 	// Known is the newest version that this program knows.
-	Known = Version7
+	Known = Version8
 
 	// never is what a command needs whose kind nobody gave a version.
 	never Version = 255
