@@ -9,17 +9,17 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 )
 
-var readers = flag.String("readers", "", "`programs` that read and decide as the releases do, oldest first, comma-separated; tests/released gives them")
+var readers = flag.String("readers", "", "reader programs of releases, as a comma-separated `list` of VERSION=PATH; set by tests/released")
 
 // Reader is a program of an earlier release that is asked what it makes of bytes.
 // tests/released/testdata/reader-N has what was added to the release for that.
 type Reader struct {
-	Version int  // of a cluster, the newest that the release knows
-	Newest  bool // the release is
+	Version int // of a cluster, the newest that the release knows
 
 	t    testing.TB
 	to   io.Writer
@@ -33,12 +33,16 @@ func Beside(t *testing.T, test func(*testing.T, *Reader)) {
 	if *readers == "" {
 		t.Skip("only beside earlier releases; see tests/released")
 	}
-	programs := strings.Split(*readers, ",")
-	for i, program := range programs {
-		t.Run(fmt.Sprint("release ", i+1), func(t *testing.T) {
+	for entry := range strings.SplitSeq(*readers, ",") {
+		number, program, found := strings.Cut(entry, "=")
+		version, err := strconv.Atoi(number)
+		if !found || err != nil || version < 1 {
+			t.Fatalf("-readers: %q is not VERSION=PATH", entry)
+		}
+		t.Run(fmt.Sprint("release ", version), func(t *testing.T) {
 			t.Parallel()
 			r := startReader(t, program)
-			r.Version, r.Newest = i+1, i+1 == len(programs)
+			r.Version = version
 			test(t, r)
 		})
 	}

@@ -33,7 +33,8 @@ type Release struct {
 	Version int
 	Commit  string
 
-	root string // of this repository
+	root   string // of this repository
+	newest bool
 }
 
 func (r Release) String() string { return r.Commit }
@@ -56,11 +57,12 @@ func All() ([]Release, error) {
 		if err != nil || version != len(all)+1 {
 			return nil, fmt.Errorf("docs/design/formats.md: %q: want version %d", m[0], len(all)+1)
 		}
-		all = append(all, Release{version, m[2], root})
+		all = append(all, Release{Version: version, Commit: m[2], root: root})
 	}
 	if len(all) == 0 {
 		return nil, errors.New("docs/design/formats.md names no release")
 	}
+	all[len(all)-1].newest = true
 	return all, nil
 }
 
@@ -114,9 +116,17 @@ func (r Release) Build(program string, add map[string][]byte) (path string, err 
 		return "", err
 	}
 	out := filepath.Join(work, program)
-	// Without inlining and symbols for debuggers, the build is quicker.
-	build := exec.Command("go", "build", "-buildvcs=false", "-gcflags=./...=-l -dwarf=false", "-ldflags=-s", "-overlay", overlay, "-o", out, "./cmd/"+program)
+	// Third-party packages come from the build cache as long as they are compiled as for the
+	// current programs: with the flags in GOFLAGS, and without cgo. Under -trimpath, so do the
+	// release's own packages that have not changed since. Only the newest release has many of
+	// those, so the others are compiled without inlining, which is faster.
+	args := []string{"build", "-buildvcs=false", "-ldflags=-s", "-overlay", overlay, "-o", out}
+	if !r.newest {
+		args = append(args, "-gcflags=./...=-l -dwarf=false")
+	}
+	build := exec.Command("go", append(args, "./cmd/"+program)...)
 	build.Dir = source
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if said, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s of %s: %w\n%s", program, r, err, said)
 	}

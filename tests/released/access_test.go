@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testbin"
 )
 
 // An upgrade locks no local account out, on the old nodes or on one that joins later, until
@@ -26,10 +27,12 @@ func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
 			return []string{"PARTSTORE_ADMIN_LOCAL_ACCESS=" + access}
 		},
 	})
-	c.must(os.Chmod(filepath.Dir(today.partctl), 0o755))
+	public := t.TempDir() // another account may be unable to reach the checkout
+	c.must(testbin.Copy(public))
+	c.must(os.Chmod(filepath.Dir(public), 0o755))
 	createsKey := func(node int) bool {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), today.partctl, "key", "create", "usr-root", "--admin", c.AdminURL(node))
+		cmd := exec.CommandContext(t.Context(), filepath.Join(public, "partctl"), "key", "create", "usr-root", "--admin", c.AdminURL(node))
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 4711, Gid: 4711}}
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState == nil {

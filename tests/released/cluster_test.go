@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/testbin"
 	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -44,21 +46,12 @@ type programs struct {
 var today programs
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "partstore-released-")
+	dir, err := testbin.Dir()
 	if err != nil {
 		panic(err)
 	}
 	today = programs{filepath.Join(dir, "partd"), filepath.Join(dir, "partctl"), metadata.Known}
-	build := exec.Command("go", "build", "-o", dir+"/", "github.com/partstore/partstore/cmd/...")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		panic(err)
-	}
-	status := m.Run()
-	if err := os.RemoveAll(dir); err != nil {
-		panic(err)
-	}
-	os.Exit(status)
+	m.Run()
 }
 
 func releases(t *testing.T) []released.Release {
@@ -68,6 +61,23 @@ func releases(t *testing.T) []released.Release {
 		t.Fatal(err)
 	}
 	return all
+}
+
+var allBinaries = flag.Bool("all", false, "build and run the binaries of every release")
+
+// deployed lists the cluster versions of the releases that people upgrade from.
+var deployed = []metadata.Version{metadata.Version1, metadata.Version6, metadata.Version7}
+
+// runsBinaries reports whether the tests build and run the binaries of a release. Its stored data
+// and names are checked either way.
+func runsBinaries(r released.Release) bool {
+	return *allBinaries || r.Version == int(metadata.Known)-1 || slices.Contains(deployed, metadata.Version(r.Version))
+}
+
+// runnableReleases returns the releases whose binaries the tests run, oldest first.
+func runnableReleases(t *testing.T) []released.Release {
+	t.Helper()
+	return slices.DeleteFunc(releases(t), func(r released.Release) bool { return !runsBinaries(r) })
 }
 
 // programsOf builds those of a release.
@@ -87,9 +97,9 @@ func programsOf(t *testing.T, r released.Release) (p programs) {
 	return p
 }
 
-// Today's Go builds every release. CI runs this early, so that other tests find the programs.
+// Today's Go builds the releases. CI runs this early, so that other tests find the programs.
 func TestReleasesBuild(t *testing.T) {
-	for _, r := range releases(t) {
+	for _, r := range runnableReleases(t) {
 		programsOf(t, r)
 		if _, err := r.Build("reader", readerOf(t, r)); err != nil {
 			t.Error(err)
@@ -103,6 +113,7 @@ type cluster struct {
 	testwait.Nodes
 	t    *testing.T
 	http *http.Client
+	key  *admin.NewKey // signs S3 requests; nil: the root key
 }
 
 // sealingKeys are those of all clusters here, those in directories of earlier releases

@@ -2,6 +2,7 @@ package released
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -114,9 +115,8 @@ func openDirectories(t *testing.T, r released.Release) {
 		}
 		return nil
 	})
-	if old, err := r.Build("partctl", nil); err == nil { // else there is no history
-		c.sameAnswers(old, want.Partctl)
-		c.obey(old, "user create ida --id usr-ida", "key create usr-ida", "repair throttle 100MiB/s", "repair pause", "repair resume", "gc run", "node ok-to-stop node2")
+	if runsBinaries(r) {
+		c.obeysOldPartctl(r, want.Partctl)
 	}
 	s.versionsOldObjects()
 	c.serveRoutes(readNames(t, r).Routes)
@@ -129,6 +129,18 @@ func openDirectories(t *testing.T, r released.Release) {
 	if want.Root != nil {
 		openOtherRoot(t, filepath.Join(dir, "root"), want.Root)
 	}
+}
+
+// obeysOldPartctl checks that the partctl of a release still works, if the Git history has it.
+func (c *cluster) obeysOldPartctl(r released.Release, want map[string]json.RawMessage) {
+	c.t.Helper()
+	old, err := r.Build("partctl", nil)
+	if errors.Is(err, released.ErrNoHistory) {
+		return
+	}
+	c.must(err)
+	c.sameAnswers(old, want)
+	c.obey(old, "user create ida --id usr-ida", "key create usr-ida", "repair throttle 100MiB/s", "repair pause", "repair resume", "gc run", "node ok-to-stop node2")
 }
 
 // obey has a partctl do what operators do.

@@ -11,6 +11,7 @@ import (
 // leave service.
 func (u *upgrade) tryFeatures(node int) {
 	u.t.Helper()
+	defer u.slowClients()()
 	for _, at := range []int{node, node%u.Count + 1} {
 		u.tries++
 		n := fmt.Sprint(24 + u.tries)

@@ -39,7 +39,7 @@ func readerOf(t *testing.T, r released.Release) map[string][]byte {
 func TestReleasesReadAndDecideTheSame(t *testing.T) {
 	t.Parallel()
 	var programs []string
-	for _, r := range releases(t) {
+	for _, r := range runnableReleases(t) {
 		program, err := r.Build("reader", readerOf(t, r))
 		if errors.Is(err, released.ErrNoHistory) {
 			t.Skipf("SKIPPED: %v", err)
@@ -47,7 +47,7 @@ func TestReleasesReadAndDecideTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		programs = append(programs, program)
+		programs = append(programs, fmt.Sprintf("%d=%s", r.Version, program))
 	}
 	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", "-run", "^TestRelease",
 		"github.com/partstore/partstore/metadata", "github.com/partstore/partstore/metadata/internal/catalog",

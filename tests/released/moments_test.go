@@ -20,7 +20,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	starts, lives := 0, 0
 	for ; more(); lives++ {
-		known := releases(t)
+		known := runnableReleases(t)
 		known = known[rnd.IntN(len(known)):]
 		t.Run(fmt.Sprintf("life %d, of %s", lives, known[0]), func(t *testing.T) {
 			var older []programs

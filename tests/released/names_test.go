@@ -51,7 +51,7 @@ func namesOf(t *testing.T, r released.Release) names {
 	check := exec.CommandContext(t.Context(), p.partd, "config", "check")
 	check.Env = []string{}
 	out, _ := check.Output() // what is required is missing
-	for _, m := range regexp.MustCompile(`(?m)^ *([a-z_]+) +(\S.*?) +(\S+) *$`).FindAllStringSubmatch(string(out), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^ *([a-z][a-z0-9_]*) +(\S.*?) +(\S+) *$`).FindAllStringSubmatch(string(out), -1) {
 		n.Settings[m[1]] = m[2]
 	}
 	return n
@@ -124,6 +124,24 @@ func help(t *testing.T, program, command string) (text string, flags []string) {
 	return string(out), flags
 }
 
+// currentHelp caches the result of understood for each command, because releases share most commands.
+type currentHelp map[string]commandHelp
+
+type commandHelp struct {
+	flags []string
+	known bool
+}
+
+func (h currentHelp) of(t *testing.T, command string) commandHelp {
+	t.Helper()
+	is, cached := h[command]
+	if !cached {
+		is.flags, is.known = understood(t, command)
+		h[command] = is
+	}
+	return is
+}
+
 // understood returns the flags of a command, which may have another name by now, and
 // whether today's program knows it.
 func understood(t *testing.T, command string) (flags []string, ok bool) {
@@ -152,6 +170,8 @@ var values = map[string]string{
 	"access_key_id": "root", "secret_access_key": "sixteen bytes or more", "cluster_secret": "sixteen bytes or more", "admin_token": "sixteen bytes or more", "sealing_keys": sealingKeys,
 	"name": "node1", "data_dir": "/", "access_log_path": "/access.log", "store_dirs": "/a,/b", "advertise": "node1.example", "seeds": "node1:7072,node2:7072",
 	"bootstrap_expect": "3", "max_upload_age": "24h", "trusted_proxies": "10.0.0.1", "base_domains": "example.com", "custom_domains": "example.com", "fetch_hosts": "example.com",
+	"provision": "{buckets: {reports: }}", "buckets": "photos", "cors_origins": "https://app.example.com", "registry_cache": "64MiB",
+	"console_url": "https://console.example.com", "s3_url": "https://s3.example.com",
 }
 
 func namesFile(r released.Release) string {
@@ -173,9 +193,10 @@ func readNames(t *testing.T, r released.Release) (n names) {
 // What a release is called with is still understood: every command and flag, every
 // setting, in the environment, and every operation of a client.
 func TestNamesOfReleasesStay(t *testing.T) {
+	t.Parallel()
+	current := currentHelp{}
 	for _, r := range releases(t) {
 		t.Run(r.String(), func(t *testing.T) {
-			t.Parallel()
 			path := namesFile(r)
 			if *update == r.Version {
 				var b bytes.Buffer
@@ -194,12 +215,12 @@ func TestNamesOfReleasesStay(t *testing.T) {
 				}
 			}
 			for command, flags := range was.Commands {
-				is, ok := understood(t, command)
-				if !ok {
+				is := current.of(t, command)
+				if !is.known {
 					t.Errorf("%s is gone", command)
 				}
 				for _, flag := range flags {
-					if !slices.Contains(is, flag) {
+					if !slices.Contains(is.flags, flag) {
 						t.Errorf("%s %s is gone", command, flag)
 					}
 				}
@@ -279,7 +300,7 @@ func (c *cluster) metrics() []string {
 
 // changing are fields of partctl's answers whose values may be others tomorrow; their
 // names and types may not.
-var changing = []string{"arriving", "capacity_bytes", "dir", "free_bytes", "freed", "heal", "healing_nodes", "leaving", "scrub", "slots"}
+var changing = []string{"arriving", "capacity_bytes", "chunks", "dir", "free_bytes", "freed", "heal", "healing_nodes", "leaving", "scrub", "slots"}
 
 // lacks says what of a JSON value of before is not in the one of now, whatever that
 // has besides. Items of lists are compared in order. Without values, only names and

@@ -34,7 +34,11 @@ func (c *cluster) sendS3(ctx context.Context, node int, method, target string, h
 		return a, err
 	}
 	maps.Copy(req.Header, h)
-	signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.SecretAccessKey, Region: "any"}.Sign(req, signature.UnsignedPayload, time.Now())
+	signer := signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.SecretAccessKey, Region: "any"}
+	if c.key != nil {
+		signer.AccessKeyID, signer.Secret = c.key.ID, c.key.Secret
+	}
+	signer.Sign(req, signature.UnsignedPayload, time.Now())
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return a, err
@@ -125,9 +129,8 @@ func between(s, before, after string) string {
 
 var uploadTarget = regexp.MustCompile(`^(.*)\?uploadId=`)
 
-// sameS3 compares what clients of S3 are told through each node with what they were told,
-// and goes on where they were.
-func (c *cluster) sameS3(told map[string]answer) {
+// sameResponses repeats recorded GETs through each node, and compares the responses.
+func (c *cluster) sameResponses(told map[string]answer) {
 	c.t.Helper()
 	for target, was := range told {
 		for i := 1; i <= c.Count; i++ {
@@ -142,6 +145,13 @@ func (c *cluster) sameS3(told map[string]answer) {
 			}
 		}
 	}
+}
+
+// sameS3 compares what clients of S3 are told through each node with what they were told,
+// and goes on where they were.
+func (c *cluster) sameS3(told map[string]answer) {
+	c.t.Helper()
+	c.sameResponses(told)
 	if a := c.s3(2, http.MethodPut, s3Bucket+"/only-once", http.Header{"If-None-Match": {"*"}}, "again"); a.Status != http.StatusPreconditionFailed {
 		c.t.Errorf("an object that is there is written on the condition that it is not: %+v", a)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/released"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -31,6 +32,7 @@ type upgrade struct {
 	done    atomic.Int64 // operations
 	retried atomic.Int64 // of those, at a second node
 	tries   int          // of features
+	slow    atomic.Bool  // clients pause longer
 
 	far     bool // the next node is away until only a snapshot brings it up
 	old     programs
@@ -91,8 +93,20 @@ func (u *upgrade) run(ctx context.Context, rnd *rand.Rand, name string) {
 			ok = u.try(rnd, "read "+key, func(ctx context.Context, node int) error { return o.check(ctx, u.client(node), key) })
 		}
 		u.calm.RUnlock()
-		time.Sleep(time.Duration(rnd.IntN(40)) * time.Millisecond)
+		pause := time.Duration(rnd.IntN(40)) * time.Millisecond
+		if u.slow.Load() {
+			pause *= 10
+		}
+		time.Sleep(pause)
 	}
+}
+
+// slowClients reduces the load until the returned function is called. It is for phases in which no
+// node stops or starts: at full speed, clients would write most of their objects then, and every
+// later check would have to read them all.
+func (u *upgrade) slowClients() (restore func()) {
+	u.slow.Store(true)
+	return func() { u.slow.Store(false) }
 }
 
 // upload stores an object of one part, large enough to be cut into chunks.
@@ -258,12 +272,23 @@ func (u *upgrade) under(rnd *rand.Rand, f func()) {
 // client that tries a second node; all of today's features may be tried meanwhile. The
 // version of the cluster rises when the last one is upgraded, and not before.
 func TestRollingUpgradeFailsNobody(t *testing.T) {
-	all := releases(t)
-	newest := len(all) - 1
+	t.Parallel()
 	t.Run("earlier releases", besideEarlierReleases)
-	t.Run(all[newest].String()+", leader first, one taken back", func(t *testing.T) {
+	for _, r := range runnableReleases(t) {
+		if r.Version >= int(fullUpgradeSince) {
+			upgradeFrom(t, r)
+		}
+	}
+}
+
+// fullUpgradeSince is the cluster version of the oldest release that gets its own rolling upgrades,
+// with downgrades and snapshots in both directions.
+const fullUpgradeSince = metadata.Version6
+
+func upgradeFrom(t *testing.T, r released.Release) {
+	t.Run(r.String()+", leader first, one taken back", func(t *testing.T) {
 		t.Parallel()
-		u, rnd := startUpgrade(t, programsOf(t, all[newest]), 6), testrand.New(t)
+		u, rnd := startUpgrade(t, programsOf(t, r), 6), testrand.New(t)
 		u.under(rnd, func() {
 			back := false
 			for len(u.waiting) > 0 {
@@ -280,9 +305,9 @@ func TestRollingUpgradeFailsNobody(t *testing.T) {
 			u.refuses(1 + rnd.IntN(u.Count))
 		})
 	})
-	t.Run(all[newest].String()+", leader last, and taken back", func(t *testing.T) {
+	t.Run(r.String()+", leader last, and taken back", func(t *testing.T) {
 		t.Parallel()
-		u, rnd := startUpgrade(t, programsOf(t, all[newest]), 3), testrand.New(t)
+		u, rnd := startUpgrade(t, programsOf(t, r), 3), testrand.New(t)
 		u.under(rnd, func() {
 			node := 0
 			u.far = true // a leader of the release sends it the snapshot
@@ -299,7 +324,7 @@ func TestRollingUpgradeFailsNobody(t *testing.T) {
 // that release's version, and beside two releases at once: the other two nodes of three go
 // through them all. They leave out the newest, so the version also rises by more than one.
 func besideEarlierReleases(t *testing.T) {
-	all := releases(t)
+	all := runnableReleases(t)
 	var earlier []programs
 	for _, r := range all[:len(all)-1] {
 		earlier = append(earlier, programsOf(t, r))

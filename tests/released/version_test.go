@@ -26,6 +26,7 @@ func (c *cluster) version(node int) (admin.Upgrade, error) {
 // not know the next, and says who that is.
 func (u *upgrade) keepsVersion(node int) {
 	u.t.Helper()
+	defer u.slowClients()()
 	u.Await("the nodes that keep the version", func() error {
 		is, err := u.version(node)
 		if err == nil && is.Version != u.old.knows {
@@ -45,6 +46,11 @@ func (u *upgrade) keepsVersion(node int) {
 	}
 	if u.old.knows < scopesSince {
 		u.refusesScopes(node)
+	} else {
+		key := u.readOnlyKey(node)
+		for i := 1; i <= u.Count; i++ {
+			u.onlyReads(i, key)
+		}
 	}
 	if u.old.knows < versioningSince {
 		u.refusesVersioning(node)

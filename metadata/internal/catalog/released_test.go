@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/released"
@@ -20,11 +21,15 @@ import (
 func TestReleaseDecidesTheSame(t *testing.T) {
 	released.Beside(t, func(t *testing.T, old *released.Reader) {
 		r, rounds := testrand.New(t), 8
-		if !old.Newest {
+		if Version(old.Version) < Version6 {
 			rounds = 3
 		}
 		for round := range rounds {
-			t.Run(fmt.Sprint("round ", round), func(t *testing.T) { liveBeside(t, r, old) })
+			live := liveBeside
+			if Version(old.Version) >= Version7 && round%2 == 1 {
+				live = versionsBeside
+			}
+			t.Run(fmt.Sprint("round ", round), func(t *testing.T) { live(t, r, old) })
 		}
 	})
 }
@@ -35,7 +40,7 @@ type beside struct {
 	old *released.Reader
 }
 
-func (b *beside) apply(commands ...Command) {
+func (b *beside) apply(commands ...Command) []Result {
 	b.t.Helper()
 	p := Pack{Time: b.now}
 	for _, cmd := range commands {
@@ -64,6 +69,7 @@ func (b *beside) apply(commands ...Command) {
 		}
 	}
 	b.compareRows("after " + names(commands))
+	return got
 }
 
 func (b *beside) compareRows(when string) {
@@ -137,6 +143,48 @@ func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 			commands = append(commands, g.rare(uint64(step)))
 		}
 		b.apply(commands...)
+		if step%100 == 99 {
+			b.exchange()
+		}
+	}
+}
+
+// versionsBeside adds the commands for versions, locks, quotas, restores and feeds, and the clock and
+// origin of each command. The generator derives those from the model, so the model follows along.
+func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
+	b := &beside{newSpareBench(t), old}
+	g := &generator{Rand: r, version: Version(old.Version), versionGenerator: newVersionGenerator(r)}
+	b.must(&RaiseVersion{To: g.version})
+	if _, err := old.Ask("load", backupOf(t, b.bench)); err != nil {
+		t.Fatal(err)
+	}
+	m := newModel(b.bench)
+	m.version, m.reached = g.version, map[string]int{}
+	feeds, answers := newFeedModel(m, r), map[Command]Result{}
+	feeds.listen(b.bench)
+	for step := range 300 {
+		b.now = layout.RegistryTime(step + 3)
+		g.look(t, b.bench, m)
+		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.groups), maps.Clone(b.duties), b.class(layout.StandardClass).Version
+		m.slots.now = b.now
+		g.lookAtVersions(t, b.bench, m)
+		var commands []Command
+		for range 1 + r.IntN(20) {
+			commands = append(commands, g.command())
+		}
+		commands = feeds.mix(t, b.bench, g, commands)
+		clocks, wrapped := make([]time.Time, len(commands)), make([]Command, len(commands))
+		for i, cmd := range commands {
+			clocks[i] = g.clock()
+			wrapped[i] = feeds.envelope(cmd, clocks[i])
+		}
+		for i, got := range b.apply(wrapped...) {
+			m.now = clocks[i]
+			if err := feeds.follow(commands[i], got, answers); err != nil {
+				t.Fatalf("step %d: %T %+v: %v", step, commands[i], commands[i], err)
+			}
+		}
+		feeds.compare(t, b.bench)
 		if step%100 == 99 {
 			b.exchange()
 		}
