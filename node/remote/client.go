@@ -110,6 +110,9 @@ func (c *Client) Secure() bool { return c.endpoint.Scheme == "https" }
 // Bucket returns the name of the bucket.
 func (c *Client) Bucket() string { return c.bucket }
 
+// Endpoint returns the URL of the store.
+func (c *Client) Endpoint() string { return c.endpoint.String() }
+
 // Request is one S3 request.
 type Request struct {
 	Method string
@@ -187,10 +190,12 @@ func (c *Client) XML(ctx context.Context, r Request, into any) error {
 		return fmt.Errorf("the response is larger than %d MiB", maxDocument>>20)
 	}
 	document = bytes.TrimSpace(document)
-	if rootOf(document) == "Error" {
+	switch root := rootOf(document); {
+	case root == "Error":
 		return newError(resp, document)
-	}
-	if into == nil {
+	case len(document) > 0 && (root == "" || strings.EqualFold(root, "html")):
+		return fmt.Errorf("%w: %w", ErrNotS3, ErrMalformed)
+	case into == nil:
 		return nil
 	}
 	if err := xml.Unmarshal(document, into); err != nil {

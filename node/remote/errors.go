@@ -19,6 +19,9 @@ var (
 	ErrStalled = errors.New("the store stopped responding")
 	// ErrMalformed means that a response is not the S3 document that was asked for.
 	ErrMalformed = errors.New("the response is not a valid S3 document")
+	// ErrNotS3 means that something other than an S3 store has responded, such as a proxy in front
+	// of a store that is down.
+	ErrNotS3 = errors.New("the response is not from an S3 store")
 	// ErrOrder means that a listing is not sorted by the bytes of its keys, or does not advance.
 	ErrOrder = errors.New("the store does not list its keys in byte order")
 )
@@ -60,6 +63,10 @@ func Code(err error) string {
 	}
 	return ""
 }
+
+// FromS3 reports whether err has an S3 error document. Proxies send errors without one, and so does
+// every response to HEAD.
+func FromS3(err error) bool { return Code(err) != "" }
 
 func newError(resp *http.Response, document []byte) *Error {
 	var body struct{ Code, Message string }

@@ -36,6 +36,7 @@ type listing struct {
 	IsTruncated           bool
 	NextContinuationToken string
 	NextKeyMarker         string
+	CommonPrefixes        []struct{ Prefix string }
 	NextVersionID         string `xml:"NextVersionIdMarker"`
 	// One slice for all other elements keeps the order of versions and delete markers.
 	Elements []struct {
