@@ -6,15 +6,21 @@ import "github.com/partstore/partstore/metadata/internal/catalog"
 //
 //nolint:revive // each is documented at its declaration
 type (
-	ReplicaOp    = catalog.ReplicaOp
-	ReplicaWrite = catalog.ReplicaWrite
+	Checkpoint    = catalog.Checkpoint
+	Receipt       = catalog.Receipt
+	ReplicaReport = catalog.ReplicaReport
+	ReplicaState  = catalog.ReplicaState
+	ReplicaOp     = catalog.ReplicaOp
+	ReplicaWrite  = catalog.ReplicaWrite
 )
 
 // The operations on a replica.
 const (
-	ReplicaPut    = catalog.ReplicaPut
-	ReplicaUpdate = catalog.ReplicaUpdate
-	ReplicaDelete = catalog.ReplicaDelete
+	ReplicaPut     = catalog.ReplicaPut
+	ReplicaUpdate  = catalog.ReplicaUpdate
+	ReplicaDelete  = catalog.ReplicaDelete
+	ReplicaRetain  = catalog.ReplicaRetain
+	ReplicaRecover = catalog.ReplicaRecover
 )
 
 // Errors about buckets in replica mode.
@@ -23,4 +29,6 @@ var (
 	ErrNotReplica      = catalog.ErrNotReplica
 	ErrOtherSource     = catalog.ErrOtherSource
 	ErrReplicaDiverged = catalog.ErrReplicaDiverged
+	ErrHistoryDiverged = catalog.ErrHistoryDiverged
+	ErrReplicated      = catalog.ErrReplicated
 )

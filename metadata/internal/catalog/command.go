@@ -131,6 +131,11 @@ const (
 	kindSetReplica   commandKind = 140
 	kindWriteReplica commandKind = 141
 
+	kindReportToReplica commandKind = 142
+	kindSaveCheckpoint  commandKind = 143
+	kindRestartConsumer commandKind = 144
+	kindMarkDamaged     commandKind = 145
+
 	kindRecordAudit commandKind = 118
 	kindRecount     commandKind = 119
 )
@@ -208,6 +213,11 @@ var kinds = [256]struct {
 	kindSetReplica:   {empty: func() Command { return &setReplica{} }, since: Version7, mends: true},
 	kindWriteReplica: {empty: func() Command { return &writeReplica{} }, since: Version7, grows: true},
 
+	kindReportToReplica: {empty: func() Command { return &reportToReplica{} }, since: Version8},
+	kindSaveCheckpoint:  {empty: func() Command { return &saveCheckpoint{} }, since: Version8},
+	kindRestartConsumer: {empty: func() Command { return &restartConsumer{} }, since: Version8},
+	kindMarkDamaged:     {empty: func() Command { return &markDamaged{} }, since: Version8},
+
 	kindSetUserQuota: {empty: func() Command { return &setUserQuota{} }, since: Version7, mends: true},
 
 	kindProvision: {empty: func() Command { return &provision{} }, since: Version7, grows: true, mends: true},
@@ -259,7 +269,30 @@ func (k commandKind) since() Version {
 }
 
 // Grows reports whether an encoded command adds to the registry.
-func (p Proposal) Grows() bool { return len(p.Command) >= 2 && kinds[p.Command[1]].grows }
+func (p Proposal) Grows() bool {
+	return len(p.Command) >= 2 && kinds[p.Command[1]].grows && !p.onlyRemoves()
+}
+
+// onlyRemoves reports whether a command of a kind that usually grows deletes a setting, or a version
+// of a replica.
+func (p Proposal) onlyRemoves() bool {
+	if kind := commandKind(p.Command[1]); kind != kindChangeSetting && kind != kindSubscribe && kind != kindWriteReplica {
+		return false
+	}
+	cmd, _, _ := DecodeCommand(p.Command)
+	if x, ok := cmd.(*clocked); ok {
+		cmd = x.Command
+	}
+	switch x := cmd.(type) {
+	case *changeSetting:
+		return len(x.Document) == 0
+	case *subscribe:
+		return len(x.Document) == 0
+	case *writeReplica:
+		return x.Op == ReplicaDelete
+	}
+	return false
+}
 
 // Mends reports whether an encoded command is answered in one copy, too.
 func (p Proposal) Mends() bool { return len(p.Command) >= 2 && kinds[p.Command[1]].mends }

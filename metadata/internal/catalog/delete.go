@@ -163,6 +163,8 @@ type deleteVersions struct {
 	Bucket  string
 	Bypass  bool
 	List    []versionDelete
+
+	Retained bool // the bucket must be a replica, and only versions that its source lacks are deleted
 }
 
 // versionDelete is a VersionDelete with a digest in place of the object.
@@ -184,6 +186,7 @@ func (x *deleteVersions) code(c *codec.Coder) {
 		codePointer(c, &d.Seen, func(digest *[16]byte, c *codec.Coder) { c.Fixed(digest[:]) })
 		codec.Uint(c, &d.When, DeleteCurrentIfSeen)
 	})
+	codeEnd(c, &x.Retained, codeFlag8)
 }
 
 // deleteResult is a DeleteOutcome as it is remembered. It leaves out an ID that the command has.
@@ -206,7 +209,7 @@ func codeDeleteResults(results *[]deleteResult) func(*codec.Coder) {
 
 func (x *deleteVersions) apply(m *Machine) (Result, error) {
 	return m.onceSince(Version7, x.Request, func() (Result, error) {
-		b, r, err := m.writableBucket(x.Bucket)
+		b, r, err := x.open(m)
 		if refused(r, err) {
 			return r, err
 		}
@@ -221,11 +224,26 @@ func (x *deleteVersions) apply(m *Machine) (Result, error) {
 	})
 }
 
+func (x *deleteVersions) open(m *Machine) (*bucketState, Result, error) {
+	if !x.Retained {
+		return m.writableBucket(x.Bucket)
+	}
+	b, r, err := m.availableBucket(x.Bucket)
+	switch {
+	case refused(r, err):
+	case !b.Replica:
+		r = refuse(ErrNotReplica)
+	case b.FeedFull:
+		r = refuse(ErrFeedFull)
+	}
+	return b, r, err
+}
+
 func (x *deleteVersions) delete(b *bucketState, d versionDelete) (res deleteResult, err error) {
 	if d.When == DeleteCurrentIfSeen {
 		d.ID = ""
 	}
-	if d.When == DeleteCurrentIfSeen && d.Seen == nil || d.ID == "" && (d.When == DeleteIfNoncurrent || d.When == DeleteIfLoneMarker) {
+	if d.When == DeleteCurrentIfSeen && d.Seen == nil || d.ID == "" && (x.Retained || d.When == DeleteIfNoncurrent || d.When == DeleteIfLoneMarker) {
 		return deleteResult{Result: refuse(ErrInvalid)}, nil
 	}
 	if err := b.checkVersionID(d.ID); err != nil {
@@ -236,7 +254,7 @@ func (x *deleteVersions) delete(b *bucketState, d versionDelete) (res deleteResu
 	if err != nil || !res.Found && (d.ID != "" || d.Seen != nil) {
 		return res, err
 	}
-	if holds, err := d.holds(b, v); err != nil || !holds {
+	if holds, err := d.holds(b, v); err != nil || !holds || x.Retained && v.Retained.IsZero() {
 		res.Result = refuse(ErrObjectChanged)
 		return res, err
 	}
@@ -275,6 +293,16 @@ func (d *versionDelete) holds(b *bucketState, v *versionRow) (bool, error) {
 // governance retention. A long list takes several commands: if one fails, the outcomes of the
 // earlier ones are returned with the error.
 func (r *Catalog) DeleteVersions(ctx context.Context, bucket string, list []VersionDelete, bypass bool) ([]DeleteOutcome, error) {
+	return r.deleteVersions(ctx, deleteVersions{Bucket: bucket, Bypass: bypass}, list)
+}
+
+// DeleteRetained is DeleteVersions for the lifecycle rules of a replica. It deletes only by ID, and only
+// versions that the source no longer has. It needs Version8.
+func (r *Catalog) DeleteRetained(ctx context.Context, bucket string, list []VersionDelete) ([]DeleteOutcome, error) {
+	return r.deleteVersions(ctx, deleteVersions{Bucket: bucket, Retained: true}, list)
+}
+
+func (r *Catalog) deleteVersions(ctx context.Context, template deleteVersions, list []VersionDelete) ([]DeleteOutcome, error) {
 	outcomes := make([]DeleteOutcome, 0, len(list))
 	for len(outcomes) < len(list) {
 		batch, err := nextDeletes(list[len(outcomes):])
@@ -282,7 +310,9 @@ func (r *Catalog) DeleteVersions(ctx context.Context, bucket string, list []Vers
 			return outcomes, err
 		}
 		var results []deleteResult
-		if err := r.proposeFor(ctx, &deleteVersions{layout.NewRequestID(), bucket, bypass, batch}, codeDeleteResults(&results)); err != nil {
+		x := template
+		x.Request, x.List = layout.NewRequestID(), batch
+		if err := r.proposeFor(ctx, &x, codeDeleteResults(&results)); err != nil {
 			return outcomes, err
 		}
 		if len(results) != len(batch) {

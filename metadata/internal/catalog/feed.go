@@ -133,8 +133,23 @@ func (b *bucketState) nextChange() uint64 {
 	if b.Feed == 0 {
 		return 0
 	}
-	b.Seq++
+	return b.takeSeq()
+}
+
+// takeSeq takes the next change number. In a replicated bucket the numbers follow the clock, so a
+// source that returns to an earlier state does not reuse those that its destinations have.
+func (b *bucketState) takeSeq() uint64 {
+	if b.Seq++; b.Replicated {
+		b.followClock()
+	}
 	return b.Seq
+}
+
+// followClock raises the change number to the time in microseconds.
+func (b *bucketState) followClock() {
+	if b.m.meta.version() >= Version8 {
+		b.Seq = max(b.Seq, uint64(max(0, b.m.now.UnixMicro())))
+	}
 }
 
 // record reports a change to the bucket's feed and to this node's listeners. It fills in the bucket,

@@ -401,7 +401,7 @@ func newFeedBench(t *testing.T) *bench {
 	status, err := feedStatus(b.db)
 	noErrors(t, err)
 	a := progress(status[0], status[0].Cursor+1)
-	a.Error, a.Put = "refused", []Retry{{"k", a.To, testClock, "403"}}
+	a.Error, a.Put = "refused", []Retry{{Key: "k", Seq: a.To, Since: testClock, Error: "403"}}
 	b.must(&advance{Request: testRequest(901), Advance: a})
 	return b
 }

@@ -25,6 +25,7 @@ type Advance struct {
 	Put      []Retry  // are added or replaced, after Done
 	Done     []string // the keys of Retry rows to remove
 	Scan     *Scan    // replaces the consumer's, unless it is nil
+	Receipt  *Receipt // likewise, if it is of the same destination
 }
 
 // advance leaves no rowRequest. It names the previous advance of its consumer instead, so a delayed
@@ -38,19 +39,32 @@ func (*advance) kind() commandKind { return kindAdvance }
 func (x *advance) code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Fixed(x.Previous[:])
-	c.String(&x.ID.Bucket, maxNameSize)
-	c.Uint((*uint64)(&x.ID.Feed))
-	c.String(&x.ID.Target, maxNameSize)
+	x.ID.code(c)
 	for _, n := range []*uint64{&x.Epoch, &x.From, &x.To, &x.Lost} {
 		c.Uint(n)
 	}
 	c.String(&x.Error, maxFeedError)
 	codec.List(c, &x.Put, MaxAdvanceKeys, func(r *Retry, c *codec.Coder) {
 		c.String(&r.Key, maxKeySize)
-		r.code(c)
+		r.codeBare(c)
 	})
 	codec.List(c, &x.Done, MaxAdvanceKeys-len(x.Put), func(key *string, c *codec.Coder) { c.String(key, maxKeySize) })
 	codePointer(c, &x.Scan, (*Scan).code)
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !x.needsVersion8() {
+		return
+	}
+	needs(c, Version8)
+	codePointer(c, &x.Receipt, (*Receipt).code)
+	for i := range x.Put {
+		c.Uint(&x.Put[i].Deleted)
+	}
+	if !x.needsVersion8() {
+		c.Fail("the advance has an empty tail")
+	}
+}
+
+func (a *Advance) needsVersion8() bool {
+	return a.Receipt != nil || slices.ContainsFunc(a.Put, func(r Retry) bool { return r.Deleted != 0 })
 }
 
 func (x *advance) apply(m *Machine) (Result, error) {
@@ -69,6 +83,9 @@ func (x *advance) apply(m *Machine) (Result, error) {
 	c.advanced, c.Cursor, c.Lost, c.Error = x.Request, x.To, c.Lost+x.Lost, x.Error
 	if x.Scan != nil {
 		c.Scan = *x.Scan
+	}
+	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // else a Rescan came first
+		c.Receipt = *r
 	}
 	if err := x.changeRetries(m, &c); err != nil {
 		return Result{}, err
@@ -152,6 +169,11 @@ func (id ConsumerID) retryKey(key string) []byte { return append(append(id.key(r
 
 // code leaves out Key, which is in the row's key.
 func (r *Retry) code(c *codec.Coder) {
+	r.codeBare(c)
+	codeEnd(c, &r.Deleted, func(n *uint64, c *codec.Coder) { c.Uint(n) })
+}
+
+func (r *Retry) codeBare(c *codec.Coder) {
 	c.Uint(&r.Seq)
 	c.Time(&r.Since)
 	c.String(&r.Error, maxFeedError)
@@ -172,6 +194,7 @@ func eachRetry(rows pebble.Reader, id ConsumerID, after string, visit func(Retry
 // Advance moves a consumer's cursor and edits its Retry rows, all or nothing. It returns
 // ErrConsumerChanged if the consumer is gone, paused, or has another Epoch or cursor; read it again
 // then. Errors are truncated to 512 bytes, and a Retry without Since gets the current time.
+// Below Version8, the receipt and Retry.Deleted are not stored.
 func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	var c consumerRow
 	err := r.read(ctx, func(rows pebble.Reader) error { return find(rows, a.ID.key(rowConsumer), c.code, ErrConsumerChanged) })
@@ -179,8 +202,14 @@ func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 		return err
 	}
 	a.Error, a.Put = truncateText(a.Error, maxFeedError), slices.Clone(a.Put)
+	old := !r.replica.Knows(Version8)
 	for i := range a.Put {
-		a.Put[i].Error = truncateText(a.Put[i].Error, maxFeedError)
+		if a.Put[i].Error = truncateText(a.Put[i].Error, maxFeedError); old {
+			a.Put[i].Deleted = 0
+		}
+	}
+	if old {
+		a.Receipt = nil
 	}
 	return r.do(ctx, &advance{layout.NewRequestID(), c.advanced, a})
 }

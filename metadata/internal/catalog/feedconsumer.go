@@ -25,6 +25,12 @@ type consumerRow struct {
 
 func (id ConsumerID) key(kind byte) []byte { return append(id.feedRef().key(kind), id.Target...) }
 
+func (id *ConsumerID) code(c *codec.Coder) {
+	c.String(&id.Bucket, maxNameSize)
+	c.Uint((*uint64)(&id.Feed))
+	c.String(&id.Target, maxNameSize)
+}
+
 func (x *consumerRow) code(c *codec.Coder) {
 	codec.Uint(c, &x.Kind, ConsumerReplication)
 	c.Uint(&x.Epoch)
@@ -36,6 +42,7 @@ func (x *consumerRow) code(c *codec.Coder) {
 	x.Scan.code(c)
 	c.Fixed(x.advanced[:])
 	x.retries.code(c)
+	codeEnd(c, &x.Receipt, (*Receipt).code)
 }
 
 func (s *Scan) code(c *codec.Coder) {

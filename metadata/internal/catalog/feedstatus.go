@@ -26,6 +26,8 @@ type ConsumerStatus struct {
 	FeedBytes int64 // of all stored entries of the feed, including delivered ones
 	FeedFull  bool
 	Waiting   bool // the bucket is being migrated or restored
+
+	Versioning VersioningState // of the bucket
 }
 
 // FeedStatus returns the status of every consumer in this node's copy, which may lag. It reads a
@@ -64,7 +66,7 @@ func (x *consumerRow) status(rows pebble.Reader) (ConsumerStatus, error) {
 	var b Bucket
 	_, err2 := getRow(rows, bucketKey(x.Bucket), b.code)
 	if b.Feed == x.Feed {
-		s.FeedFull, s.Waiting = b.FeedFull, b.Migrating || b.Restoring
+		s.FeedFull, s.Waiting, s.Versioning = b.FeedFull, b.Migrating || b.Restoring, b.Versioning
 	}
 	return s, errors.Join(err, err2)
 }

@@ -58,7 +58,7 @@ func (m *Machine) trim(ref feedRef, feed *feedRow, through uint64) error {
 		for i := range consumers {
 			err = errors.Join(err, m.removeConsumer(&consumers[i]))
 		}
-		return errors.Join(err, m.removeFeed(ref, feed))
+		return errors.Join(err, m.removeFeed(ref, feed), m.delete(ref.key(rowHistory)))
 	}
 	next, err := feed.entryAfter(m.batch, ref, passed)
 	err = errors.Join(err, m.deleteEntries(ref, feed, passed))

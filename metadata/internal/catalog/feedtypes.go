@@ -88,6 +88,8 @@ type Consumer struct {
 	Error  string // the last failure, or "" after a success
 	Scan   Scan
 
+	Receipt Receipt // of a replication consumer
+
 	Epoch    uint64    // changes when new rules, an overflow or a pause make work in progress obsolete
 	LostSeen uint64    // Lost when an operator last cleared it
 	Deleted  time.Time // when the bucket was deleted; a bucket that has its name now is another one
@@ -109,4 +111,6 @@ type Retry struct {
 	Seq   uint64    // of the oldest change that is not delivered; 0 if a scan found the key
 	Since time.Time // the time of that change
 	Error string    // "" while a long transfer is running
+
+	Deleted uint64 // the number of a client's last delete among those changes, or 0; stored since Version8
 }

@@ -233,7 +233,7 @@ func (w *twice) againstLock(o Object) []Command {
 	}
 	remove := func(d versionDelete) Command {
 		d.Key = o.Key
-		return &deleteVersions{id(), o.Bucket, true, []versionDelete{d}}
+		return &deleteVersions{Request: id(), Bucket: o.Bucket, Bypass: true, List: []versionDelete{d}}
 	}
 	move := func(bucket, key string, headers Headers) Command {
 		return &copyObject{

@@ -117,8 +117,7 @@ func (b *bucketState) push(p pushPlan, o *Object, command [16]byte, change Chang
 		if err := b.tick(); err != nil {
 			return err
 		}
-		b.Seq++
-		o.Seq, o.Modified, o.Appendable = b.Seq, b.Stamp, false
+		o.Seq, o.Modified, o.Appendable = b.takeSeq(), b.Stamp, false
 		if b.Versioning == VersioningEnabled {
 			o.VersionID = newVersionID(o.Seq, command)
 		}
@@ -180,8 +179,7 @@ func (b *bucketState) mayDestroy(v *versionRow, bypass bool) (Result, error) {
 func (b *bucketState) destroy(v *versionRow) error {
 	e := entryOf(ChangeDelete, &v.Object)
 	if b.Versioning != Unversioned {
-		b.Seq++
-		e.Seq = b.Seq
+		e.Seq = b.takeSeq()
 	}
 	if err := errors.Join(b.release(v), b.remove(v, false), b.record(e)); err != nil || b.Versioning == Unversioned {
 		return err

@@ -9,8 +9,20 @@ const testSource FeedID = 7
 
 func replicaSamples() []Command {
 	version := Object{Bucket: "photos", Key: "ü", Size: 5, ETag: "abc-2", Modified: testClock, Seq: 1 << 50, VersionID: newVersionID(1<<50, testRequest(7))}
+	retained, consumer := version, ConsumerID{"photos", 1 << 63, "site-2"}
+	retained.ObjectSync = ObjectSync{Replica: true, Damaged: true, Retained: testClock}
 	return []Command{
-		&setReplica{testRequest(140), "photos", true},
+		&setReplica{testRequest(140), "photos", true, false},
+		&setReplica{testRequest(140), "photos", true, true},
+		&writeReplica{Request: testRequest(141), ReplicaWrite: ReplicaWrite{Op: ReplicaRetain, Source: testSource, Link: testRequest(1), Version: retained}},
+		&reportToReplica{testRequest(142), ReplicaReport{"photos", testSource, Checkpoint{testRequest(1), 300}, Checkpoint{testRequest(2), 1}, true, true, VersioningSuspended}},
+		&saveCheckpoint{feedRef{"photos", 1 << 63}, historyLink{"site-2", Checkpoint{testRequest(2), 300}}, testRequest(1)},
+		&restartConsumer{testRequest(144), consumer, &Receipt{Address: 1 << 63, Replica: true, Copy: testRequest(3), Writes: 300, Damaged: 2, Diverged: true}},
+		&markDamaged{"photos", "ü", version.VersionID, testUpload(3)},
+		&advance{testRequest(121), testRequest(120), Advance{
+			ID: consumer, Put: []Retry{{Key: "k", Since: testClock, Deleted: 1 << 50}}, Receipt: &Receipt{Address: 3, Key: "ü", Change: 1 << 50, Deleted: true},
+		}},
+		&deleteVersions{Request: testRequest(103), Bucket: "photos", List: []versionDelete{{Key: "ü", ID: NullVersion}}, Retained: true},
 		&writeReplica{Request: testRequest(141), seen: [16]byte{1}, ReplicaWrite: ReplicaWrite{
 			Op: ReplicaPut, Source: testSource, Version: version, Bypass: true,
 			Content: &Content{ID: testUpload(3), Parts: 2}, Superseded: testClock, Versioning: VersioningEnabled,

@@ -15,6 +15,7 @@ var (
 	ErrNotReplica      = errors.New("the bucket is not a replica")
 	ErrOtherSource     = errors.New("the bucket is the replica of another source bucket")
 	ErrReplicaDiverged = errors.New("the replica has a different version in this position")
+	ErrReplicated      = errors.New("the bucket has a replication rule")
 )
 
 // unboundSource marks a replica that was promoted before its first write.
@@ -39,6 +40,7 @@ type setReplica struct {
 	Request layout.RequestID
 	Bucket  string
 	Replica bool
+	Reuse   bool // the bucket need not be empty
 }
 
 func (*setReplica) kind() commandKind { return kindSetReplica }
@@ -46,6 +48,7 @@ func (x *setReplica) code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.String(&x.Bucket, maxNameSize)
 	c.Bool(&x.Replica)
+	codeEnd(c, &x.Reuse, codeFlag8)
 }
 
 func (x *setReplica) apply(m *Machine) (Result, error) {
@@ -55,21 +58,30 @@ func (x *setReplica) apply(m *Machine) (Result, error) {
 		case refused(r, err):
 			return r, err
 		case x.Replica:
-			return b.becomeReplica()
+			return b.becomeReplica(x)
 		}
 		return b.promote()
 	})
 }
 
-func (b *bucketState) becomeReplica() (Result, error) {
+// becomeReplica gives a bucket that has contents a checkpoint that no source knows, so that an operator
+// must accept the source before it changes them.
+func (b *bucketState) becomeReplica(x *setReplica) (Result, error) {
 	if b.Replica {
 		return Result{}, nil
 	}
-	if none, err := b.m.bucketIsEmpty(b.Name); err != nil || !none || b.Migrating {
+	none, err := b.m.bucketIsEmpty(b.Name)
+	var s ReplicaState
+	switch {
+	case err != nil || b.Migrating || !none && !x.Reuse:
 		return refuse(ErrBucketNotEmpty), err
+	case !none && b.Replicated: // the rule leads to the bucket that is about to be the source
+		return refuse(ErrReplicated), nil
+	case !none:
+		s.Link = x.Request
 	}
 	b.Replica, b.Source = true, 0
-	return Result{}, b.saveBucket()
+	return Result{}, errors.Join(b.saveBucket(), b.saveReplicaState(s))
 }
 
 // promote ends the replica mode. The times of the versions come from another cluster's clocks, and
@@ -85,6 +97,7 @@ func (b *bucketState) promote() (Result, error) {
 		b.Source = unboundSource
 	}
 	if b.Versioning != Unversioned {
+		b.followClock()
 		b.Stamp = later(b.m.now, time.Unix(0, 0).UTC())
 		b.Base, b.Horizon = b.Seq, b.Stamp
 	}
@@ -93,16 +106,23 @@ func (b *bucketState) promote() (Result, error) {
 
 // MakeReplica turns an empty bucket into a replica. It succeeds if the bucket is one already.
 func (r *Catalog) MakeReplica(ctx context.Context, bucket string) error {
-	return r.setReplica(ctx, bucket, true)
+	return r.setReplica(ctx, &setReplica{Bucket: bucket, Replica: true})
+}
+
+// ReuseAsReplica is MakeReplica for a bucket that may have contents. It returns ErrReplicated if
+// such a bucket has a replication rule.
+func (r *Catalog) ReuseAsReplica(ctx context.Context, bucket string) error {
+	return r.setReplica(ctx, &setReplica{Bucket: bucket, Replica: true, Reuse: true})
 }
 
 // PromoteReplica turns a replica into an ordinary bucket. It succeeds if that has been done before.
 func (r *Catalog) PromoteReplica(ctx context.Context, bucket string) error {
-	return r.setReplica(ctx, bucket, false)
+	return r.setReplica(ctx, &setReplica{Bucket: bucket})
 }
 
-func (r *Catalog) setReplica(ctx context.Context, bucket string, replica bool) error {
-	err := r.do(ctx, &setReplica{layout.NewRequestID(), bucket, replica})
+func (r *Catalog) setReplica(ctx context.Context, x *setReplica) error {
+	x.Request = layout.NewRequestID()
+	err := r.do(ctx, x)
 	if err == nil {
 		_ = r.replica.Sync(ctx) // for this node's cache, as in ConfigureBucket
 	}

@@ -18,20 +18,25 @@ const (
 	ReplicaPut    ReplicaOp = iota + 1 // adds a version at its change number, or replaces the null version
 	ReplicaUpdate                      // sets the tags, ACL and lock of a version
 	ReplicaDelete                      // removes a version permanently
+
+	// These need Version8.
+	ReplicaRetain  // notes that the source no longer has a version
+	ReplicaRecover // is a put in the source bucket, of a version that only its replica still has
 )
 
 // ReplicaWrite changes one version of a bucket in replica mode.
 type ReplicaWrite struct {
 	Op     ReplicaOp
 	Source FeedID
-	// Version is the version as the source has it. ReplicaDelete uses only its bucket, key and ID.
+	Link   layout.RequestID // must be that of the replica's checkpoint; needs Version8
+	// Version is the version as the source has it. ReplicaDelete and ReplicaRetain use only its bucket, key and ID.
 	Version Object
 	// Seen is what the replica had under that ID when it was read, or nil. If that has changed
 	// since, the write is refused with ErrObjectChanged.
 	Seen   *Object
 	Bypass bool // governance retention may be shortened or ignored
 
-	// The rest is only for ReplicaPut.
+	// The rest is only for ReplicaPut and ReplicaRecover.
 	Content    *Content        // nil for a delete marker
 	Superseded time.Time       // when the version became noncurrent at the source; zero if it is current
 	Versioning VersioningState // of the source bucket, which the replica takes over
@@ -46,7 +51,9 @@ type writeReplica struct {
 func (*writeReplica) kind() commandKind { return kindWriteReplica }
 func (x *writeReplica) code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	codec.Uint(c, &x.Op, ReplicaDelete)
+	if codec.Uint(c, &x.Op, ReplicaRecover); x.Op > ReplicaDelete {
+		needs(c, Version8)
+	}
 	c.Uint((*uint64)(&x.Source))
 	x.Version.code(c)
 	c.Fixed(x.seen[:])
@@ -54,6 +61,10 @@ func (x *writeReplica) code(c *codec.Coder) {
 	codePointer(c, &x.Content, (*Content).code)
 	c.Time(&x.Superseded)
 	codec.Uint(c, &x.Versioning, VersioningSuspended)
+	codeEnd(c, &x.Link, func(link *layout.RequestID, c *codec.Coder) {
+		needs(c, Version8)
+		c.Fixed(link[:])
+	})
 }
 
 func (x *writeReplica) apply(m *Machine) (Result, error) {
@@ -65,13 +76,38 @@ func (x *writeReplica) write(m *Machine) (Result, error) {
 	if refused(r, err) {
 		return r, err
 	}
+	if x.Op == ReplicaRecover {
+		return x.recover(b)
+	}
 	if why := b.AcceptsReplication(x.Source); why != nil {
 		return refuse(why), nil
 	}
 	if b.FeedFull {
 		return refuse(ErrFeedFull), nil
 	}
-	old, err := findVersion(m.batch, b.Name, x.Version.Key, x.Version.Version())
+	s, err := b.replicaState()
+	if err != nil || x.Link != s.Link {
+		return refuse(ErrHistoryDiverged), err
+	}
+	if r, err := x.change(b); refused(r, err) {
+		return r, err
+	}
+	s.Writes, s.Heard = s.Writes+1, m.now
+	return Result{}, b.saveReplicaState(s)
+}
+
+func (x *writeReplica) recover(b *bucketState) (Result, error) {
+	switch {
+	case b.ReadOnly() != nil:
+		return refuse(b.ReadOnly()), nil
+	case b.Migrating:
+		return refuse(ErrMigrating), nil
+	}
+	return x.change(b)
+}
+
+func (x *writeReplica) change(b *bucketState) (Result, error) {
+	old, err := findVersion(b.m.batch, b.Name, x.Version.Key, x.Version.Version())
 	var digest [16]byte
 	if old != nil {
 		digest, err = digest16(old.Object.code)
@@ -79,8 +115,16 @@ func (x *writeReplica) write(m *Machine) (Result, error) {
 	switch {
 	case err != nil || digest != x.seen:
 		return refuse(ErrObjectChanged), err
-	case x.Op == ReplicaPut:
+	case x.Op == ReplicaPut && x.repairs(old):
+		return x.repair(b, old)
+	case x.Op == ReplicaPut, x.Op == ReplicaRecover:
 		return x.put(b, old)
+	case x.Op == ReplicaRetain && old != nil:
+		old.Retained = later(b.m.now, time.Unix(0, 0).UTC())
+		return Result{}, b.m.putVersion(old)
+	case x.Op == ReplicaUpdate && old != nil && old.DeleteMarker && !old.Retained.IsZero(): // the source has it again
+		old.Retained = time.Time{}
+		return Result{}, b.m.putVersion(old)
 	case x.Op == ReplicaUpdate && old != nil && !old.DeleteMarker:
 		return x.update(b, old)
 	case x.Op == ReplicaDelete && old != nil:
@@ -110,7 +154,7 @@ func (x *writeReplica) update(b *bucketState, v *versionRow) (Result, error) {
 	} else if r, err := b.checkLock(Lock{Retention: v.Lock.Retention, NotBefore: v.Lock.NotBefore}, x.Bypass); refused(r, err) {
 		return r, err
 	}
-	v.Tags, v.PublicRead, v.Lock = x.Version.Tags, x.Version.PublicRead, lock
+	v.Tags, v.PublicRead, v.Lock, v.Retained = x.Version.Tags, x.Version.PublicRead, lock, time.Time{}
 	return Result{}, b.rewrite(v, &before)
 }
 
@@ -119,7 +163,7 @@ func (x *writeReplica) update(b *bucketState, v *versionRow) (Result, error) {
 func (x *writeReplica) version() (o Object, valid bool) {
 	o = x.Version
 	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL = layout.UploadID{}, 0, "", nil, ""
-	o.ObjectSync = ObjectSync{Replica: true}
+	o.ObjectSync = ObjectSync{Replica: x.Op == ReplicaPut}
 	o.Appendable = o.Appendable && x.Versioning == Unversioned
 	seq, inID := o.VersionID.seq()
 	switch {
@@ -142,13 +186,13 @@ func (x *writeReplica) put(b *bucketState, old *versionRow) (Result, error) {
 	if r, err := x.checkData(b, &o, old); refused(r, err) {
 		return r, err
 	}
-	if x.Versioning != Unversioned && !b.ObjectLock {
-		if b.Versioning == Unversioned {
-			b.beginVersions()
-		}
-		b.Versioning = x.Versioning
+	if x.Op == ReplicaPut {
+		b.followVersioning(x.Versioning)
+		b.Source = x.Source
+	} else if b.Versioning == Unversioned && o.hasVersion() {
+		b.followVersioning(x.Versioning)
 	}
-	b.Source, b.Seq, b.Imported = x.Source, max(b.Seq, o.Seq), b.Imported || o.imported()
+	b.Seq, b.Imported = max(b.Seq, o.Seq), b.Imported || o.imported()
 	change, err := ChangeMarker, error(nil)
 	if x.Content != nil {
 		change, err = ChangePut, b.m.adoptContent(x.Content)
@@ -160,11 +204,18 @@ func (x *writeReplica) put(b *bucketState, old *versionRow) (Result, error) {
 }
 
 // checkPosition refuses a version that does not fit among the others of its key. That happens only
-// if the source has lost changes, as in a registry restore.
+// if the source has lost changes, as in a registry restore. A recovered version must not replace or
+// hide one that was written later, nor replace a locked one.
 func (x *writeReplica) checkPosition(b *bucketState, o *Object, old *versionRow) (Result, error) {
+	recovers := x.Op == ReplicaRecover
 	if old != nil {
-		if old.VersionID != "" || o.Seq < old.Seq {
+		if old.VersionID != "" || o.Seq < old.Seq || recovers && !o.Modified.After(old.Modified) {
 			return refuse(ErrReplicaDiverged), nil
+		}
+		if recovers {
+			if r, err := b.mayDestroy(old, false); refused(r, err) {
+				return r, err
+			}
 		}
 		if r, err := x.mayDestroy(b, old); refused(r, err) || o.Seq == old.Seq {
 			return r, err
@@ -175,7 +226,8 @@ func (x *writeReplica) checkPosition(b *bucketState, o *Object, old *versionRow)
 		return Result{}, err
 	}
 	taken, err := b.m.has(versionKey(b.Name, o.Key, o.Seq))
-	if taken || current != nil && current.Seq == o.Seq {
+	hides := recovers && current != nil && current.Seq < o.Seq && current.Modified.After(o.Modified)
+	if taken || hides || current != nil && current.Seq == o.Seq {
 		return refuse(ErrReplicaDiverged), err
 	}
 	return Result{}, err

@@ -59,12 +59,16 @@ func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan Res
 	if _, err := getRow(rows, usageKey(req.Bucket), u.code); err != nil {
 		return plan, err
 	}
+	var b Bucket
+	if _, err := getRow(rows, bucketKey(req.Bucket), b.code); err != nil {
+		return plan, err
+	}
 	cursor, err := newVersionCursor(rows, req.Bucket, req.Prefix)
 	if err != nil {
 		return plan, err
 	}
 	defer func() { err = errors.Join(err, cursor.close()) }()
-	past, size, last := pastState{req.To, u.Base, req.To.Before(u.Horizon)}, 0, ""
+	past, size, last := pastState{req.To, u.Base, req.To.Before(u.Horizon), b.Promoted()}, 0, ""
 	for ok := cursor.seek(after + "\x00"); ok; ok = cursor.nextKey() {
 		if plan.Checked == maxRestoreChecks || len(plan.Changes)+len(plan.Skipped) == maxRestoreChanges || size >= maxRestoreBytes {
 			plan.Next = last
@@ -117,13 +121,15 @@ type pastState struct {
 	to   time.Time
 	base uint64
 
-	inexact bool // to is before the horizon, and so possibly before the end of a migration's index
+	inexact  bool // to is before the horizon, and so possibly before the end of a migration's index
+	promoted bool // the bucket has been a replica
 }
 
 // includes reports whether a version existed at the time. If so, all older versions of its key did.
-// The times of imported versions are by another store's clock, so only an inexact restore uses them.
+// The times of imported and replicated versions are by another store's clock,
+// so only an inexact restore uses them.
 func (s *pastState) includes(o *Object) bool {
-	dated := o.Seq > s.base || s.inexact && o.imported()
+	dated := o.Seq > s.base || s.inexact && (o.imported() || s.promoted && o.Seq > 0)
 	return !dated || !o.Modified.After(s.to)
 }
 

@@ -61,6 +61,8 @@ var resultErrors = []struct {
 	{161, ErrNotReplica},
 	{162, ErrOtherSource},
 	{163, ErrReplicaDiverged},
+	{164, ErrHistoryDiverged},
+	{165, ErrReplicated},
 
 	{48, ErrDutyChanged},
 	{49, ErrSlotChanged},

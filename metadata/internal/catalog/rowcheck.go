@@ -101,6 +101,8 @@ type rowCheck struct {
 	groups    []layout.Group
 	uploads   uploadsCheck
 	feeds     map[feedRef]*feedCheck
+	replicas  []string
+	histories []feedRef
 	restores  []BucketRestore // whose bucket has not come yet
 }
 
@@ -239,6 +241,8 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowRules:    (*rowCheck).rules,
 	rowEntry:    (*rowCheck).entry,
 	rowRetry:    (*rowCheck).retry,
+	rowReplica:  (*rowCheck).replica,
+	rowHistory:  (*rowCheck).history,
 
 	rowIndex:     (*rowCheck).indexRow,
 	rowTally:     (*rowCheck).tallyRow,
@@ -355,6 +359,7 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishStubs()
 	k.finishQuotas()
 	k.finishFeeds()
+	k.finishReplicas()
 	k.grants()
 	for _, g := range k.access.groups {
 		k.references("group "+g.Name, itemPolicy, g.Policies.List())

@@ -62,6 +62,9 @@ const (
 	rowRules    = 'K' // bucket, feed ID, target: the consumer's rules
 	rowRetry    = 'q' // bucket, feed ID, target, key
 
+	rowReplica = '1' // bucket: what a replica knows about its source
+	rowHistory = '2' // bucket, feed ID: the checkpoints that a source has announced
+
 	rowAudit = 'A' // one row: the last failed audit, or the clean one that followed it
 
 	// The index; see derive.go.

@@ -1,6 +1,10 @@
 package catalog
 
-import "github.com/partstore/partstore/metadata/internal/codec"
+import (
+	"time"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
 
 // BucketSync is a bucket's part in change feeds, migration and replication. It needs Version7.
 type BucketSync struct {
@@ -48,12 +52,48 @@ type ObjectSync struct {
 	Changed uint64 // in a replicated bucket or a replica: the change number of its last write, tag or lock change
 	Stub    StubState
 	Replica bool // replication wrote it
+
+	// These are set in a replica, and need Version8.
+	Damaged  bool      // it cannot be read, so the source must send it again
+	Retained time.Time // since when the source no longer has it; only then do lifecycle rules apply
+}
+
+// The flags of an ObjectSync. The values are part of the formats.
+const (
+	flagReplica uint8 = 1 << iota
+	flagDamaged
+	flagRetained
+)
+
+func (s *ObjectSync) flags() (flags uint8) {
+	if s.Replica {
+		flags |= flagReplica
+	}
+	if s.Damaged {
+		flags |= flagDamaged
+	}
+	if !s.Retained.IsZero() {
+		flags |= flagRetained
+	}
+	return flags
 }
 
 func (s *ObjectSync) code(c *codec.Coder) {
 	c.Uint(&s.Changed)
 	codec.Uint(c, &s.Stub, StubDescribed)
-	c.Bool(&s.Replica)
+	flags := s.flags()
+	if c.Byte(&flags); flags > flagReplica {
+		needs(c, Version8)
+	}
+	if c.Decoding {
+		s.Replica, s.Damaged = flags&flagReplica != 0, flags&flagDamaged != 0
+	}
+	if flags&flagRetained != 0 {
+		c.Time(&s.Retained)
+	}
+	if flags != s.flags() {
+		c.Fail("sync flags %#x", flags)
+	}
 	if *s == (ObjectSync{}) {
 		c.Fail("a sync state is announced and empty")
 	}

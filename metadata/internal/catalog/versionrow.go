@@ -47,6 +47,13 @@ func printable(s string) bool {
 	return len(s) <= maxNameSize && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
+// ChangeNumber returns the change number of the version with this ID, or 0 if the ID has none. For an
+// imported version, the result means nothing.
+func (id VersionID) ChangeNumber() uint64 {
+	seq, _ := id.seq()
+	return seq
+}
+
 // seq returns the change number that the ID contains, if it has one.
 func (id VersionID) seq() (uint64, bool) {
 	if len(id) != versionIDSize || strings.Trim(string(id), "0123456789abcdef") != "" {

@@ -23,7 +23,7 @@ func versionSamples() []Command {
 		&createBucket{testRequest(30), bucket},
 		&putObject{PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, [16]byte{1}), Optional: Optional{Lock: lock}}},
 		&configureBucket{testRequest(31), BucketChange{"photos", VersioningEnabled, true, &bucket.DefaultRetention, &bucket.Quota}},
-		&deleteVersions{testRequest(32), "photos", true, []versionDelete{{"k", id, &from.Digest, DeleteIfNoncurrent}, {Key: "ü"}}},
+		&deleteVersions{testRequest(32), "photos", true, []versionDelete{{"k", id, &from.Digest, DeleteIfNoncurrent}, {Key: "ü"}}, false},
 		&changeVersion{testRequest(33), from, id, &Tags{"team": "ü"}, new(true), &lock.Retention, HoldOff, true},
 		&copyObject{Request: testRequest(34), From: from, SourceID: id, Bucket: "copies", Key: "ü", Modified: testClock},
 	}...)
