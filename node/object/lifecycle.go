@@ -206,7 +206,7 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 		case ctx.Err() != nil, errors.Is(err, errNotLeading):
 			return errors.Join(err, ctx.Err())
 		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, metadata.ErrFeedFull),
-			errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrReplicaBucket), errors.Is(err, errRulesChanged):
+			errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrReplicaBucket), errors.Is(err, metadata.ErrNotReplica), errors.Is(err, errRulesChanged):
 			// The next pass looks at the bucket again.
 		case err != nil:
 			p.failed = append(p.failed, fmt.Errorf("bucket %q: %w", scan.bucket, err))

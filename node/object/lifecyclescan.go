@@ -19,6 +19,14 @@ const (
 // errRulesChanged ends the scan of a bucket whose rules were changed or removed during the pass.
 var errRulesChanged = errors.New("the lifecycle rules have changed")
 
+// retainedDeleter is what the rules of a replica need of the registry. They apply only to the versions
+// that its source no longer has.
+type retainedDeleter interface {
+	DeleteRetained(ctx context.Context, bucket string, list []metadata.VersionDelete) ([]metadata.DeleteOutcome, error)
+}
+
+var _ retainedDeleter = (*metadata.Raft)(nil)
+
 // bucketScan applies all rules of one bucket in one listing.
 type bucketScan struct {
 	*lifecyclePass
@@ -29,6 +37,7 @@ type bucketScan struct {
 	versioned  bool
 	replicated bool                       // as of the last check
 	batches    VersionedLifecycleRegistry // nil: objects expire one at a time
+	replica    retainedDeleter            // nil unless the bucket is a replica
 	objects    []ruleGroup                // that are left to scan, the first from after
 	uploads    []ruleGroup
 	after      string // the last key that is done
@@ -73,7 +82,10 @@ func (s *bucketScan) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned
+		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned || b.Replica
+		if b.Replica && r.Knows(metadata.Version8) {
+			s.replica, _ = r.(retainedDeleter) // without it, check ends the scan
+		}
 	}
 	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })
 	s.uploads = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.AbortDays > 0 })
@@ -91,7 +103,7 @@ func (s *bucketScan) check(ctx context.Context) error {
 		return err
 	case b.Restoring:
 		return metadata.ErrBucketRestoring
-	case b.Replica:
+	case b.Replica != (s.replica != nil):
 		return metadata.ErrReplicaBucket
 	case b.Migrating: // stubs may lack their tags
 		return metadata.ErrMigrating
@@ -155,10 +167,14 @@ func (s *bucketScan) list(ctx context.Context, q metadata.VersionQuery) (metadat
 
 func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 	s.key = keyScan{current: o}
-	if o.Modified.After(s.now) { // written during the pass
+	if o.Modified.After(s.now) || s.sourceHas(o) { // the former was written during the pass
 		return
 	}
 	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })
+	if s.replica != nil && !o.DeleteMarker { // it is noncurrent at least since the source deleted it
+		deleted := &metadata.ListedVersion{Object: *o, Superseded: o.Retained}
+		s.key.expired = s.key.expired || g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(deleted, 0, s.now) })
+	}
 	s.key.purged = s.versioned && g.any(func(r *LifecycleRule) bool { return r.keyDue(o, s.now) })
 	if (s.key.expired || s.key.purged) && s.isAwaited(o) {
 		s.key.expired, s.key.purged = false, false
@@ -171,7 +187,7 @@ func (s *bucketScan) visitNoncurrent(g ruleGroup, v *metadata.ListedVersion) {
 	k := &s.key
 	k.older++
 	switch {
-	case !k.purged && !g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(v, k.kept, s.now) }):
+	case s.sourceHas(&v.Object), !k.purged && !g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(v, k.kept, s.now) }):
 		k.kept++
 	case s.isLocked(&v.Object):
 		k.kept++
@@ -196,6 +212,10 @@ func (s *bucketScan) finishKey() {
 		if k.kept == 0 {
 			s.queue(k.current, metadata.DeleteIfLoneMarker)
 		}
+	case s.replica != nil: // a replica has no delete markers of its own
+		if !s.isLocked(k.current) {
+			s.queue(k.current, metadata.DeleteAlways)
+		}
 	case !k.purged || k.kept > 0 || s.isLocked(k.current):
 		s.queue(k.current, metadata.DeleteCurrentIfSeen)
 	case k.older == 0:
@@ -203,6 +223,11 @@ func (s *bucketScan) finishKey() {
 		// would become current.
 		s.queue(k.current, metadata.DeleteAlways)
 	}
+}
+
+// sourceHas reports whether a version of a replica must stay because its source has it.
+func (s *bucketScan) sourceHas(o *metadata.Object) bool {
+	return s.replica != nil && o.Retained.IsZero()
 }
 
 // isLocked saves commands that would be refused. The registry makes the decision that counts.
@@ -252,9 +277,16 @@ func (s *bucketScan) expireOne(ctx context.Context, batch []metadata.VersionDele
 	return err
 }
 
+func (s *bucketScan) deleteVersions(ctx context.Context, batch []metadata.VersionDelete) ([]metadata.DeleteOutcome, error) {
+	if s.replica != nil {
+		return s.replica.DeleteRetained(ctx, s.bucket, batch)
+	}
+	return s.batches.DeleteVersions(ctx, s.bucket, batch, false)
+}
+
 func (s *bucketScan) deleteBatch(ctx context.Context, batch []metadata.VersionDelete) error {
 	began := time.Now()
-	outcomes, err := s.batches.DeleteVersions(ctx, s.bucket, batch, false)
+	outcomes, err := s.deleteVersions(ctx, batch)
 	s.busy = time.Since(began)
 	s.note(func(status *LifecycleStatus) {
 		for i, outcome := range outcomes {
