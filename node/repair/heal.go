@@ -64,10 +64,27 @@ func (h *Healer) heal(ctx context.Context, s sick) (done outcome, err error) {
 		if l.IsDurable(s.index) { // else the index lists it
 			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
 		}
+		if h.cfg.Lost != nil && errors.Is(err, erasure.ErrTooFewShards) && h.holdersRespond(ctx, l) {
+			err = errors.Join(err, h.cfg.Lost(ctx, s.part.Upload))
+		}
 		return foundWhole, err
 	}
 	h.trust(l.Chunk(s.index))
 	return done, h.record(ctx, s)
+}
+
+// holdersRespond reports whether every drive of a part answers, so that waiting will not bring a chunk back.
+func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
+	for i := range l.Slots {
+		store, err := h.cfg.Holder(l, i)
+		if err == nil {
+			_, err = store.Stat(ctx, l.Chunk(i))
+		}
+		if err != nil && !errors.Is(err, chunkstore.ErrNotFound) && !errors.Is(err, chunkstore.ErrCorrupt) {
+			return false
+		}
+	}
+	return true
 }
 
 // outcome is how a chunk came to be whole.

@@ -34,6 +34,8 @@ type PartRecords interface {
 type HealerConfig struct {
 	// KeepsChunks reports whether chunks that moved to another store must stay here too. Nil: never.
 	KeepsChunks func() bool
+	// Lost is told about an upload, again and again, while a part of it has too few intact chunks. Optional.
+	Lost func(context.Context, layout.UploadID) error
 
 	Records PartRecords
 	Engine  *erasure.Engine
