@@ -21,7 +21,14 @@ type consumer struct {
 	stored  metadata.Consumer // as the registry has it
 	head    uint64            // the last entry that existed when stored was read
 	waiting bool              // for a migration or a bucket restore
-	rows    bool              // the window has all stored Retry rows
+
+	rows       bool   // the pass over the stored Retry rows has reached their end
+	rowsAfter  string // how far it has come otherwise
+	storedRows int64
+
+	destination Destination // of a replication consumer
+	check       check
+	versioning  metadata.VersioningState
 
 	window *window
 	read   uint64    // the window has received all entries up to this one
@@ -40,6 +47,7 @@ type progress struct {
 	epoch, cursor, head uint64
 	retries             int64
 	waiting, deleted    bool
+	versioning          metadata.VersioningState
 }
 
 // result is the end of a call for a key.
@@ -53,7 +61,7 @@ func newConsumer(w *Worker, s metadata.ConsumerStatus, stop context.CancelFunc) 
 	c := &consumer{
 		Worker: w, updates: make(chan metadata.ConsumerStatus, 1), stop: stop,
 		stored: s.Consumer, read: s.Cursor, window: newWindow(w.Interval, s.Kind), results: make(chan result, parallel),
-		scan: scan{Scan: s.Scan, pages: make(chan page, 1)},
+		scan: scan{Scan: s.Scan, pages: make(chan page, 1)}, check: check{results: make(chan error, 1)}, destination: w.destinationOf(s.Consumer),
 	}
 	c.update(s)
 	return c
@@ -61,7 +69,7 @@ func newConsumer(w *Worker, s metadata.ConsumerStatus, stop context.CancelFunc) 
 
 // offer wakes the consumer if s has news for it. It never blocks.
 func (c *consumer) offer(s metadata.ConsumerStatus) {
-	p := progress{s.Epoch, s.Cursor, s.Head, s.Retries, s.Waiting, !s.Deleted.IsZero()}
+	p := progress{s.Epoch, s.Cursor, s.Head, s.Retries, s.Waiting, !s.Deleted.IsZero(), s.Versioning}
 	if p == c.offered {
 		return
 	}
@@ -95,6 +103,8 @@ func (c *consumer) run(ctx context.Context) {
 			c.finish(ctx, r)
 		case p := <-c.scan.pages:
 			c.takePage(p)
+		case err := <-c.check.results:
+			c.takeCheck(err)
 		}
 	}
 }
@@ -102,14 +112,22 @@ func (c *consumer) run(ctx context.Context) {
 // update takes over what others have changed. The status may be older than this consumer's last Advance.
 func (c *consumer) update(s metadata.ConsumerStatus) {
 	c.head, c.waiting, c.stored.Deleted = s.Head, s.Waiting && c.window.replicates, s.Deleted
-	if s.Retries > int64(c.window.aside+len(c.window.stale)) {
+	if c.storedRows = s.Retries; s.Retries > int64(c.window.aside+len(c.window.stale)) {
 		c.rows = false
+	}
+	c.window.rotating = c.window.rotating || s.Retries >= rotateAbove
+	c.unsaved = c.unsaved || c.window.rotating // only a save ends a rotation
+	if s.Versioning != c.versioning { // the check tells a replica
+		c.versioning, c.check.due = s.Versioning, time.Time{}
 	}
 	if s.Epoch == c.stored.Epoch && s.Cursor <= c.stored.Cursor {
 		return
 	}
 	if s.Epoch != c.stored.Epoch {
 		c.restartScan(s.Scan)
+		if c.check.due = (time.Time{}); c.window.replicates {
+			c.retryNow()
+		}
 	}
 	c.stored, c.read, c.rows, c.unsaved = s.Consumer, max(c.read, s.Cursor), false, true
 	c.window.discard(s.Cursor)
@@ -124,7 +142,7 @@ func (c *consumer) work(ctx context.Context) (next time.Time) {
 		return time.Now().Add(c.Interval)
 	}
 	if !c.waiting {
-		next = c.stepScan(ctx)
+		next = earliest(c.stepScan(ctx), c.stepCheck(ctx))
 		next = earliest(next, c.startCalls(ctx))
 	}
 	if c.unsaved && !time.Now().Before(c.saveAt) {
@@ -152,11 +170,14 @@ func (c *consumer) startCalls(ctx context.Context) (next time.Time) {
 			break
 		}
 		c.unsaved = true
-		stored, entry := c.stored, k.changes[0].FeedEntry
+		stored, entry, why := c.stored, k.changes[0].FeedEntry, k.changes[0].why
+		if w.rotating || !c.rows { // it may have a row that is not in the window
+			why.Versions = nil
+		}
 		c.calls.Go(func() {
 			r := result{key: k, sent: true}
 			if stored.Kind == metadata.ConsumerReplication {
-				r.err = c.Syncer.Sync(ctx, stored, entry.Key)
+				r.err = c.destination.Sync(ctx, stored, entry.Key, why)
 			} else {
 				r.sent, r.err = c.Notifier.Notify(ctx, stored, entry)
 			}
@@ -172,7 +193,7 @@ func (c *consumer) startCalls(ctx context.Context) (next time.Time) {
 	switch opens := later(w.first.opens(), now); {
 	case len(w.first.keys) > 0:
 		next = earliest(next, opens)
-	case !c.rows || c.read < c.head && c.hasRoom():
+	case c.wantsRows() || c.read < c.head && c.hasRoom():
 		next = earliest(next, later(opens, c.readAt))
 	}
 	return next
@@ -185,18 +206,8 @@ func (c *consumer) hasRoom() bool {
 
 // load adds the stored Retry rows and the next page of entries to the window.
 func (c *consumer) load(ctx context.Context) error {
-	for after := ""; !c.rows; {
-		rows, err := c.Registry.Retries(c.stored.ConsumerID, after, readPage)
-		if err != nil {
-			return err
-		}
-		for _, r := range rows {
-			if _, removed := c.window.stale[r.Key]; !removed {
-				c.window.addRow(r)
-			}
-			after = r.Key
-		}
-		c.rows = len(rows) < readPage
+	if err := c.loadRows(); err != nil {
+		return err
 	}
 	if c.read >= c.head || !c.hasRoom() {
 		return nil
@@ -209,7 +220,7 @@ func (c *consumer) load(ctx context.Context) error {
 		if e.Seq > c.head {
 			break // it may be newer than a change of the rules
 		}
-		c.window.add(change{FeedEntry: e, hold: c.read})
+		c.window.add(change{FeedEntry: e, why: changesOf(&e), hold: c.read})
 		c.read = e.Seq
 	}
 	if len(entries) == 0 || entries[0].Seq > c.head {
@@ -244,11 +255,13 @@ func (c *consumer) finish(ctx context.Context, r result) {
 // problem returns the error to show for the consumer.
 func (c *consumer) problem() string {
 	switch w := c.window; {
+	case c.check.problem != "" && c.stored.Deleted.IsZero():
+		return c.check.problem
 	case w.failing > 0:
 		return cmp.Or(w.lastError, c.stored.Error)
 	case c.scan.problem != "":
 		return c.scan.problem
-	case !c.tried && len(w.keys) > 0:
+	case !c.tried && len(w.keys) > 0, w.rotating:
 		return c.stored.Error
 	}
 	return ""
@@ -270,7 +283,12 @@ func (c *consumer) save(ctx context.Context) {
 				a.Scan = &c.scan.Scan
 			}
 		}
-		if a.To == a.From && a.Error == c.stored.Error && a.Scan == nil && len(w.stale) == 0 {
+		if c.destination.Receipt != nil {
+			if r := c.destination.Receipt(); r != c.stored.Receipt {
+				a.Receipt = &r
+			}
+		}
+		if a.To == a.From && a.Error == c.stored.Error && a.Scan == nil && a.Receipt == nil && len(w.stale) == 0 {
 			break
 		}
 		if err := c.Registry.Advance(ctx, a); err != nil {
@@ -279,7 +297,9 @@ func (c *consumer) save(ctx context.Context) {
 		}
 		c.saved(ctx, a)
 	}
-	c.unsaved = w.replicates && w.running() > 0 // a transfer may become long
+	c.rotateRows()
+	// A transfer may become long, and the end of a rotation may clear the error.
+	c.unsaved = w.replicates && (w.running() > 0 || c.problem() != c.stored.Error)
 }
 
 func (c *consumer) saved(ctx context.Context, a metadata.Advance) {
@@ -295,6 +315,9 @@ func (c *consumer) saved(ctx context.Context, a metadata.Advance) {
 	c.stored.Cursor, c.stored.Error = a.To, a.Error
 	if a.Scan != nil {
 		c.stored.Scan = *a.Scan
+	}
+	if a.Receipt != nil {
+		c.stored.Receipt = *a.Receipt
 	}
 	c.window.rowsStored(a.Put, a.Done)
 	c.window.forgetLost(a.To)

@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"maps"
+	"reflect"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -178,4 +179,39 @@ func TestSkippedKeysDoNotEndTheBackOff(t *testing.T) {
 			f.Errorf("%d requests to a dead destination", failures.Load())
 		}
 	})
+}
+
+func TestKeysThatCanNeverBeCopiedDoNotStopTheOthers(t *testing.T) {
+	const bad = maxWindow + maxRetries + 500
+	test(t, roomy, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerReplication, hook)
+		f.pass(2 * time.Second)
+		f.receive(failKeys("bad", ErrRejected))
+		f.put(numbered("bad", bad)...)
+		f.put("good")
+		f.pass(time.Minute)
+		if s := f.status(bucket, hook); s.BacklogEntries > 0 || s.Failed != bad || f.replica["good"] != 1 || f.worker.loaded.Load() > maxRetries {
+			f.Fatalf("%d changes in memory; status: %+v", f.worker.loaded.Load(), s)
+		}
+		f.receive(nil)
+		f.pass(2 * time.Minute)
+		f.wantReplicated()
+	})
+}
+
+func TestOnlyAClientsDeleteCountsAsOne(t *testing.T) {
+	entry := func(seq uint64, kind metadata.ChangeType, cause metadata.Cause, id metadata.VersionID) Changes {
+		return changesOf(&metadata.FeedEntry{Seq: seq, Type: kind, VersionID: id, Origin: metadata.Origin{Cause: cause}})
+	}
+	put, deleted := entry(1, metadata.ChangePut, metadata.CauseRequest, "a"), entry(2, metadata.ChangeMarker, metadata.CauseRequest, "b")
+	for _, tc := range []struct{ got, want Changes }{
+		{put.and(deleted), Changes{Written: true, Deleted: 2, Versions: []metadata.VersionID{"a", "b"}}},
+		{put.and(entry(3, metadata.ChangeMarker, metadata.CauseLifecycle, "c")), Changes{Written: true, Versions: []metadata.VersionID{"a", "c"}}},
+		{entry(3, metadata.ChangeDelete, metadata.CauseLifecycle, ""), Changes{}},
+		{deleted.and(Changes{}), Changes{Deleted: 2}}, // a scan may have found any version
+	} {
+		if !reflect.DeepEqual(tc.got, tc.want) {
+			t.Errorf("got %+v, want %+v", tc.got, tc.want)
+		}
+	}
 }

@@ -49,9 +49,10 @@ func (c *consumer) stepScan(ctx context.Context) (next time.Time) {
 	c.finishPage()
 	if !s.Running {
 		now := c.Now()
-		if age := now.Sub(s.Finished); age.Abs() < c.ScanInterval { // it is negative if a clock was wrong
+		if age := now.Sub(s.Finished); age.Abs() < c.ScanInterval && !Unscanned(c.stored, c.Started, now) { // it is negative if a clock was wrong
 			return time.Now().Add(c.ScanInterval - max(age, 0))
 		}
+		c.unsaved = true
 		s.Scan = metadata.Scan{Running: true, Since: c.stored.Cursor, Began: now, Finished: s.Finished}
 	}
 	if s.comparing || s.open != nil || !c.hasRoom() {
@@ -66,13 +67,18 @@ func (c *consumer) stepScan(ctx context.Context) (next time.Time) {
 		stored.Scan.Since = stored.Cursor // the feed has delivered the rest meanwhile
 	}
 	c.calls.Go(func() {
-		p.keys, p.after, p.done, p.err = c.Syncer.Compare(ctx, stored)
+		p.keys, p.after, p.done, p.err = c.destination.Compare(ctx, stored)
 		if p.err == nil && !p.done && p.after <= stored.Scan.After {
 			p.err = errors.New("the listing does not advance")
 		}
 		s.pages <- p
 	})
 	return next
+}
+
+// Unscanned reports whether a consumer's ordinary bucket has not been compared since the leader started.
+func Unscanned(c metadata.Consumer, started, now time.Time) bool {
+	return c.Receipt.Ordinary() && c.Scan.Finished.Before(started) && now.After(started)
 }
 
 // takePage queues the keys that a Compare has found.

@@ -14,6 +14,7 @@ const noHold = math.MaxUint64
 // change is something to deliver. For replication it may stand for several entries of one key.
 type change struct {
 	metadata.FeedEntry
+	why     Changes
 	hold    uint64 // the cursor must not pass this until the change is delivered or set aside
 	scanned bool   // the current page of the scan waits for it
 
@@ -23,7 +24,7 @@ type change struct {
 
 // absorb makes c stand for a later change of its key too.
 func (c *change) absorb(later change) {
-	c.hold, c.scanned = min(c.hold, later.hold), c.scanned || later.scanned
+	c.hold, c.scanned, c.why = min(c.hold, later.hold), c.scanned || later.scanned, c.why.and(later.why)
 }
 
 // key is an object key with undelivered changes. It is either running or in one lane.
@@ -34,6 +35,7 @@ type key struct {
 	failures int      // in a row
 	due      time.Time
 	err      string
+	rejected bool // its last call was
 	aside    bool // a Retry row covers its changes
 }
 
@@ -60,6 +62,7 @@ type window struct {
 	aside        int  // keys that are set aside
 	failing      int  // keys whose last call failed
 	lastError    string
+	rotating     bool // a key may have a Retry row although it is not in keys
 
 	calls       uint64
 	lastSuccess uint64 // the highest number of a call that delivered
@@ -102,7 +105,7 @@ func (w *window) add(c change) {
 
 // addRow takes over a stored Retry row.
 func (w *window) addRow(r metadata.Retry) {
-	c := change{FeedEntry: metadata.FeedEntry{Key: r.Key, Seq: r.Seq, Time: r.Since}, hold: noHold}
+	c := change{FeedEntry: metadata.FeedEntry{Key: r.Key, Seq: r.Seq, Time: r.Since}, why: Changes{Written: r.Seq != 0, Deleted: r.Deleted}, hold: noHold}
 	if k := w.keys[r.Key]; k != nil {
 		if !k.aside {
 			w.add(c)
@@ -169,7 +172,7 @@ func (w *window) againDue() time.Time { return later(w.again.keys[0].due, w.agai
 // finish records how the call of k ended.
 func (w *window) finish(k *key, o outcome, problem string, now time.Time) {
 	c, l := k.call, k.call.lane
-	k.call = nil
+	k.call, k.rejected = nil, o == rejected
 	l.running--
 	switch {
 	case o == delivered:
@@ -214,7 +217,7 @@ func (w *window) pass(k *key) {
 	if k.failures > 0 {
 		w.failing--
 	}
-	if k.aside {
+	if k.aside || w.rotating {
 		w.stale[k.name] = struct{}{}
 	}
 	k.changes, k.failures, k.err = k.changes[1:], 0, ""
@@ -287,7 +290,7 @@ func (w *window) staleRows(limit int) (put []metadata.Retry, done []string) {
 			break
 		}
 		if k := w.keys[name]; k != nil && k.aside {
-			put = append(put, metadata.Retry{Key: name, Seq: k.changes[0].Seq, Since: k.changes[0].Time, Error: k.err})
+			put = append(put, w.row(k))
 		} else {
 			done = append(done, name)
 		}

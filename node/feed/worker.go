@@ -16,8 +16,11 @@ const (
 	parallel      = 16     // calls at once
 	readPage      = 256    // entries
 	maxWindow     = 10_000 // changes in memory, apart from those set aside
-	maxRetries    = 10_000 // Retry rows
+	maxRetries    = 10_000 // Retry rows in memory
 	maxRejections = 10     // of one notification, before it may be given up
+
+	rotateAbove      = maxRetries / 2 // Retry rows, from which on they take turns in memory
+	maxStoredRetries = 1_000_000
 )
 
 // maxLoaded limits the changes that all consumers hold in memory. Each may always hold one page.
@@ -27,6 +30,7 @@ const maxLoaded = 200_000
 const (
 	maxBackOff   = 60
 	longTransfer = 10 // after which a running Sync gets a Retry row
+	checkEvery   = 10
 	trimEvery    = 60
 )
 
@@ -43,13 +47,20 @@ type Registry interface {
 }
 
 // Worker runs all consumers while its node is the leader. If two nodes believe that they lead, a
-// change may be delivered twice, but none is skipped. All fields are required.
+// change may be delivered twice, but none is skipped. All fields but Open and Started are required.
 type Worker struct {
 	Registry Registry
 	Notifier Notifier
 	Syncer   Syncer
 	Leads    func() bool
 	Limits   Limits
+
+	// Open returns the destination of a replication consumer. If it is set, Syncer is not used.
+	Open func(metadata.Consumer) Destination
+
+	// Started is when this node started. Its registry may be an old copy, which only a replica
+	// notices, so each ordinary bucket is scanned once after that time.
+	Started time.Time
 
 	// Interval is how often a consumer stores its progress and the limits are checked. It is also the
 	// first back-off.

@@ -1,0 +1,71 @@
+package feed
+
+import (
+	"context"
+	"slices"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// maxVersions is how many versions Changes names before it stands for all of them.
+const maxVersions = 32
+
+// Changes says why a key is synced. The zero value means that a scan has found it.
+type Changes struct {
+	Written bool   // a client has written the key, or changed its tags or lock
+	Deleted uint64 // the change number of a client's last delete, or 0. Lifecycle rules do not count.
+
+	// Versions has all versions that may have changed. If it is nil, any may have.
+	Versions []metadata.VersionID
+}
+
+func changesOf(e *metadata.FeedEntry) (c Changes) {
+	switch {
+	case e.Origin.Cause == metadata.CauseLifecycle, e.Type == metadata.ChangeAbort:
+	case e.Type == metadata.ChangeDelete, e.Type == metadata.ChangeMarker:
+		c.Deleted = e.Seq
+	default:
+		c.Written = true
+	}
+	if e.VersionID != "" {
+		c.Versions = []metadata.VersionID{e.VersionID}
+	}
+	return c
+}
+
+// and returns the changes of both.
+func (c Changes) and(other Changes) Changes {
+	both := Changes{Written: c.Written || other.Written, Deleted: max(c.Deleted, other.Deleted)}
+	if c.Versions != nil && other.Versions != nil && len(c.Versions)+len(other.Versions) <= maxVersions {
+		both.Versions = slices.Concat(c.Versions, other.Versions)
+	}
+	return both
+}
+
+// Destination is where one replication consumer sends its keys. It lasts as long as the consumer runs
+// on this node. Its functions may be called at the same time, and must return soon after ctx ends.
+type Destination struct {
+	// Sync and Compare are as in a Syncer.
+	Sync    func(ctx context.Context, c metadata.Consumer, key string, why Changes) error
+	Compare func(ctx context.Context, c metadata.Consumer) (keys []string, after string, done bool, err error)
+
+	// Check makes sure that the destination still has what it has confirmed, and starts a scan if not.
+	// complete says that every key has been delivered at least once.
+	Check func(ctx context.Context, c metadata.Consumer, complete bool) error
+
+	// Receipt returns what the destination has confirmed so far. It must not block.
+	Receipt func() metadata.Receipt
+}
+
+// destinationOf opens the destination of a consumer. A plain Syncer has no Check and no Receipt.
+func (w *Worker) destinationOf(c metadata.Consumer) Destination {
+	switch {
+	case c.Kind != metadata.ConsumerReplication:
+		return Destination{}
+	case w.Open != nil:
+		return w.Open(c)
+	}
+	return Destination{Compare: w.Syncer.Compare, Sync: func(ctx context.Context, c metadata.Consumer, key string, _ Changes) error {
+		return w.Syncer.Sync(ctx, c, key)
+	}}
+}
