@@ -18,23 +18,12 @@ import (
 // maxListing limits the response to one listing, in bytes. It allows millions of versions of a key.
 const maxListing = 1 << 30
 
-// Probe reports whether a destination is a Partstore bucket in replica mode. Other stores answer
-// the request as a listing, or refuse it.
-func Probe(ctx context.Context, dest *remote.Client) (bool, error) {
-	resp, err := dest.Do(ctx, remote.Request{Method: http.MethodGet, Query: url.Values{Parameter: {opProbe}, "max-keys": {"1"}}})
-	if refusal := new(remote.Error); errors.As(err, &refusal) && (refusal.Status < http.StatusInternalServerError || refusal.Status == http.StatusNotImplemented) {
-		return refusal.Header.Get(modeHeader) != "", nil
-	}
-	if err != nil {
-		return false, err
-	}
-	return resp.Header.Get(modeHeader) != "", resp.Body.Close()
-}
-
 // client makes the requests of one source bucket.
 type client struct {
 	dest   *remote.Client
 	source metadata.FeedID
+
+	session *Session // sees the status in each response; optional
 }
 
 // do sends a request. It refuses a response that is not from a replica.
@@ -42,11 +31,23 @@ func (c client) do(ctx context.Context, op string, r remote.Request) (*http.Resp
 	query := url.Values{Parameter: {op}, "source": {fmt.Sprintf("%016x", uint64(c.source))}}
 	maps.Copy(query, r.Query)
 	r.Method, r.Query = cmp.Or(r.Method, http.MethodPost), query
+	before := c.session.snapshot()
 	resp, err := c.dest.Do(ctx, r)
-	if err == nil && resp.Header.Get(modeHeader) == "" {
-		return nil, errors.Join(errors.New("the destination is no longer a Partstore replica"), resp.Body.Close())
+	if err != nil {
+		return nil, err
 	}
-	return resp, err
+	status, err := parseStatus(resp.Header)
+	switch {
+	case err != nil:
+	case !status.Replica:
+		err = errors.New("the destination is no longer a Partstore replica")
+	default:
+		err = c.session.observe(before, status)
+	}
+	if err != nil {
+		return nil, errors.Join(err, resp.Body.Close())
+	}
+	return resp, nil
 }
 
 // post sends a request whose response has no body.

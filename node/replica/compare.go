@@ -13,14 +13,24 @@ import (
 // Compare returns the keys after c.Scan.After that need a Sync, from one page of each side. rule
 // returns false for a key that is not replicated.
 func (s *Sender) Compare(ctx context.Context, dest *remote.Client, c metadata.Consumer, rule func(key string) (Rule, bool)) (keys []string, after string, done bool, err error) {
-	has, more, err := client{dest, c.Feed}.list(ctx, opList, url.Values{"after": {c.Scan.After}})
+	return s.NewSession().Compare(ctx, dest, c, rule)
+}
+
+// Compare is Sender.Compare within a session.
+func (s *Session) Compare(ctx context.Context, dest *remote.Client, c metadata.Consumer, rule func(key string) (Rule, bool)) (keys []string, after string, done bool, err error) {
+	has, more, err := client{dest, c.Feed, s}.list(ctx, opList, url.Values{"after": {c.Scan.After}})
 	if err != nil {
 		return nil, "", false, err
 	}
+	if !s.snapshot().guarded { // it cannot be told which versions only it has
+		for i := range has {
+			has[i].settled = true
+		}
+	}
 	var page metadata.VersionPage
-	b, err := s.sourceBucket(ctx, c)
+	b, err := s.sender.sourceBucket(ctx, c)
 	if err == nil && b.Name != "" {
-		page, err = s.Objects.ListVersions(ctx, c.Bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Marker: c.Scan.After, Limit: pageSize}})
+		page, err = s.sender.Objects.ListVersions(ctx, c.Bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Marker: c.Scan.After, Limit: pageSize}})
 	}
 	if err != nil {
 		return nil, "", false, err
@@ -44,13 +54,13 @@ func comparePages(page metadata.VersionPage, has []entry, more bool, rule func(k
 	return keys, after
 }
 
-// differences returns the keys for which the replica lacks something, or has something to delete.
+// differences returns the keys for which the replica lacks something, or has something to delete or retain.
 func differences(source []metadata.ListedVersion, replica []entry, rule func(key string) (Rule, bool)) map[string]bool {
 	type name struct {
 		key string
 		id  metadata.VersionID
 	}
-	extra, differ := map[name]entry{}, map[string]bool{}
+	extra, differ, current := map[name]entry{}, map[string]bool{}, map[string]uint64{}
 	for _, e := range replica {
 		extra[name{e.Key, e.ID}] = e
 	}
@@ -60,9 +70,11 @@ func differences(source []metadata.ListedVersion, replica []entry, rule func(key
 			differ[o.Key] = true
 		}
 		delete(extra, name{o.Key, o.Version()})
+		current[o.Key] = max(current[o.Key], o.Seq)
 	}
-	for n := range extra {
-		if r, replicated := rule(n.key); replicated && r.Deletes {
+	for n, e := range extra {
+		seq, exists := current[n.key]
+		if r, replicated := rule(n.key); replicated && (r.Deletes || !e.Retained && !e.settled || exists && (e.Marker || e.Seq >= seq)) {
 			differ[n.key] = true
 		}
 	}

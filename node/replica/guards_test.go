@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
@@ -39,7 +40,7 @@ func (l *lab) must(err error) {
 func newLab(t *testing.T, replicaHas ...entry) *lab {
 	t.Parallel()
 	l := &lab{Registry: metadatatest.New(t, metadata.Known), t: t, beforeListing: func() {}}
-	l.objects = object.New(object.Config{Registry: l, Split: func() error { return l.split }})
+	l.objects = object.New(object.Config{Registry: l, Now: time.Now, Split: func() error { return l.split }})
 	l.must(l.CreateBucket(t.Context(), metadata.Bucket{Name: "photos", Owner: "alice", Versioning: metadata.VersioningEnabled}))
 	l.must(l.Subscribe(t.Context(), "photos", metadata.ConsumerReplication, []byte{metadata.SubscriptionForm}, []metadata.Subscription{{Target: "site"}}))
 	consumers, err := l.Consumers()

@@ -3,6 +3,9 @@
 //
 // The sender lists what the replica has, then reads the source, and sends the differences. Each
 // change names the state that the sender saw, so a delayed request cannot undo a newer one.
+//
+// Before it sends a change, the sender announces a checkpoint that covers it. The replica refuses a
+// source that lacks its last checkpoint, and counts its writes so that the source notices a loss.
 // docs/design/formats.md describes the requests.
 package replica
 
@@ -28,18 +31,25 @@ const Parameter = "partstore-replica"
 // rewrite some paths.
 const KeyParameter = "key"
 
+// VersionParameter has the ID of the version that a request names.
+const VersionParameter = "id"
+
 // Headers of the protocol.
 const (
 	modeHeader    = "X-Partstore-Replica" // in every response of a replica
 	versionHeader = "X-Partstore-Replica-Version"
 	uploadHeader  = "X-Partstore-Replica-Upload"
+	statusHeader  = "X-Partstore-Replica-Status" // from a replica at cluster version 8
 )
 
-// The operations. The first three are GET requests, and the others are POST requests.
+// The operations. The first four are GET requests, and the others are POST requests.
 const (
 	opProbe    = "probe"
 	opList     = "list"     // one page of all keys
-	opVersions = "versions" // all versions of one key
+	opVersions = "versions" // the versions of one key
+	opDescribe = "describe" // one version, with its parts
+	opReport   = "report"   // a checkpoint, and news of the source
+	opRetain   = "retain"   // the source no longer has a version
 	opPut      = "put"      // a version, with its bytes in the body or in an upload
 	opUpdate   = "update"   // the tags, ACL and lock of a version
 	opBegin    = "begin"
@@ -218,10 +228,28 @@ type entry struct {
 	ID             metadata.VersionID // NullVersion for the null version
 	Seq            uint64
 	Content, State string // digests
+
+	// A replica of cluster version 7 sets neither.
+	Marker   bool
+	Retained bool // the replica knows that the source no longer has it
+
+	settled bool // only in a comparison: it needs no Sync just to set Retained
 }
 
 func entryOf(o *metadata.Object) entry {
 	return entry{Key: o.Key, ID: o.Version(), Seq: o.Seq, Content: contentFields(o).digest(), State: stateFields(o).digest()}
+}
+
+// damagedContent differs from every real digest, so senders of any release send the version again.
+const damagedContent = "damaged"
+
+// listedEntry is entryOf for a version of the replica.
+func listedEntry(o *metadata.Object) entry {
+	e := entryOf(o)
+	if e.Marker, e.Retained = o.DeleteMarker, !o.Retained.IsZero(); o.Damaged {
+		e.Content = damagedContent
+	}
+	return e
 }
 
 // digest identifies all of the version. It is "" for the zero entry, which stands for no version.
@@ -230,12 +258,15 @@ func (e entry) digest() string { return e.Content + e.State }
 func (e entry) encode() string {
 	f := fields{"key": {e.Key}, "id": {string(e.ID)}, "content": {e.Content}, "state": {e.State}}
 	f.number("seq", e.Seq)
+	f.flag("marker", e.Marker)
+	f.flag("retained", e.Retained)
 	return f.encode()
 }
 
 func parseEntry(line string) (entry, error) {
 	f := parseForm(line)
 	e := entry{Key: f.Get("key"), ID: metadata.VersionID(f.Get("id")), Seq: f.number("seq", maxSeq), Content: f.Get("content"), State: f.Get("state")}
+	e.Marker, e.Retained = f.Has("marker"), f.Has("retained")
 	if f.err == nil && (e.Key == "" || e.ID == "" || e.Content == "") {
 		f.err = fmt.Errorf("the line %.80q is not a version", line)
 	}

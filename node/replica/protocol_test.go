@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"net/http"
 	"reflect"
 	"testing"
 	"time"
@@ -52,4 +53,21 @@ func TestDigestsAreStable(t *testing.T) {
 	if got, err := parseEntry(want); err != nil || got != entryOf(&v.Object) {
 		t.Errorf("got %+v, %v", got, err)
 	}
+}
+
+func FuzzStatusAndPart(f *testing.F) {
+	f.Add(Status{Source: 7, Writes: 3, Checkpoint: metadata.Checkpoint{Link: [16]byte{1}, Number: 2}, Complete: true}.encode())
+	f.Add(encodePart(&metadata.Part{Number: 3, Size: 5, ETag: metadata.ETag{1}}))
+	f.Fuzz(func(t *testing.T, text string) {
+		if p, err := parsePart(text); err == nil && p.checksum != 0 {
+			p.checksum.New()
+		}
+		s, err := parseStatus(http.Header{statusHeader: {text}})
+		if err != nil || !s.Guarded {
+			return
+		}
+		if again, err := parseStatus(http.Header{statusHeader: {s.encode()}}); err != nil || again != s {
+			t.Errorf("%+v is read as %+v: %v", s, again, err)
+		}
+	})
 }

@@ -2,12 +2,13 @@ package replica
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
+	"net/url"
 	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -21,6 +22,16 @@ type Registry interface {
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
 	WriteReplica(ctx context.Context, w metadata.ReplicaWrite) error
 }
+
+// guardRegistry is a Registry that knows the state of a replica. With any other, the Receiver does not
+// take reports, and the registry refuses writes once it has had one.
+type guardRegistry interface {
+	Knows(metadata.Version) bool
+	ReplicaState(ctx context.Context, bucket string) (metadata.Bucket, metadata.ReplicaState, error)
+	ReportToReplica(ctx context.Context, r metadata.ReplicaReport) error
+}
+
+var _ guardRegistry = (*metadata.Raft)(nil)
 
 // Receiver is the replica's end of the protocol.
 type Receiver struct {
@@ -36,6 +47,13 @@ type Request struct {
 	Header  http.Header
 	Payload func() (object.Payload, error)
 	Bypass  bool // the caller may bypass governance retention
+
+	// MayDestroy returns an error unless the caller may delete versions. It is not asked about delete
+	// markers. Optional.
+	MayDestroy func() error
+	// MayRead returns the judge that has allowed the caller to read the version of the request. Without
+	// it, nothing is described.
+	MayRead func() (*object.Judge, error)
 }
 
 // exchange is one request and its response.
@@ -45,22 +63,25 @@ type exchange struct {
 	w      http.ResponseWriter
 	key    string
 	source metadata.FeedID
+	bucket metadata.Bucket
+	guard  guardRegistry // nil below cluster version 8
 }
 
 var operations = map[[2]string]func(*exchange, context.Context) error{
 	{http.MethodGet, opList}: (*exchange).list, {http.MethodGet, opVersions}: (*exchange).versions,
 	{http.MethodPost, opPut}: (*exchange).put, {http.MethodPost, opUpdate}: (*exchange).update, {http.MethodPost, OpDelete}: (*exchange).delete,
 	{http.MethodPost, opBegin}: (*exchange).begin, {http.MethodPost, opPart}: (*exchange).part, {http.MethodPost, opAbort}: (*exchange).abort,
+	{http.MethodGet, opDescribe}: (*exchange).describe, {http.MethodPost, opReport}: (*exchange).report, {http.MethodPost, opRetain}: (*exchange).retain,
 }
 
 // Serve answers a request. Its errors are those of the object service, for the caller to report.
 func (r Receiver) Serve(ctx context.Context, w http.ResponseWriter, req Request) error {
-	b, err := r.Registry.Bucket(ctx, req.Bucket)
-	if err != nil {
-		return err
+	x := &exchange{Receiver: r, Request: req, w: w, key: req.Query[KeyParameter]}
+	if guard, ok := r.Registry.(guardRegistry); ok && guard.Knows(metadata.Version8) {
+		x.guard = guard
 	}
-	if b.Replica {
-		w.Header().Set(modeHeader, "1")
+	if err := x.tellStatus(ctx); err != nil {
+		return err
 	}
 	if req.Query[Parameter] == opProbe {
 		w.WriteHeader(http.StatusOK)
@@ -69,13 +90,85 @@ func (r Receiver) Serve(ctx context.Context, w http.ResponseWriter, req Request)
 	source, err := strconv.ParseUint(req.Query["source"], 16, 64)
 	serve := operations[[2]string{req.Method, req.Query[Parameter]}]
 	if err != nil || serve == nil {
-		return object.Refuse(object.ErrInvalid, "This is not a replication request that this release knows")
+		return errUnknownRequest
 	}
-	x := &exchange{r, req, w, req.Query[KeyParameter], metadata.FeedID(source)}
-	if err = b.AcceptsReplication(x.source); err == nil {
+	x.source = metadata.FeedID(source)
+	if err = x.bucket.AcceptsReplication(x.source); err == nil {
 		err = serve(x, ctx)
 	}
 	return explain(err)
+}
+
+var errUnknownRequest = object.Refuse(object.ErrInvalid, "This is not a replication request that this release knows")
+
+// tellStatus reads the bucket, and sets the headers that describe a replica.
+func (x *exchange) tellStatus(ctx context.Context) (err error) {
+	var state metadata.ReplicaState
+	if x.guard != nil {
+		x.bucket, state, err = x.guard.ReplicaState(ctx, x.Bucket)
+	} else {
+		x.bucket, err = x.Registry.Bucket(ctx, x.Bucket)
+	}
+	if err != nil || !x.bucket.Replica {
+		return err
+	}
+	if x.w.Header().Set(modeHeader, "1"); x.guard != nil {
+		x.w.Header().Set(statusHeader, statusOf(&x.bucket, &state, x.Objects.Now()).encode())
+	}
+	return nil
+}
+
+// query returns the parameters of the request.
+func (x *exchange) query() *form {
+	f := &form{Values: url.Values{}}
+	for name, value := range x.Query {
+		f.Set(name, value)
+	}
+	return f
+}
+
+func invalidQuery(err error) error {
+	return object.Refuse(object.ErrInvalid, "A parameter is not valid: %v", err)
+}
+
+func (x *exchange) report(ctx context.Context) error {
+	f := x.query()
+	r := metadata.ReplicaReport{
+		Bucket: x.Bucket, Source: x.source, Known: f.checkpoint("known"), To: f.checkpoint("to"),
+		NewCopy: f.Has("new-copy"), Complete: f.Has("complete"), Versioning: f.versioning(),
+	}
+	switch {
+	case x.guard == nil || x.key != "": // a request with a key was authorized for that key only
+		return errUnknownRequest
+	case f.err != nil:
+		return invalidQuery(f.err)
+	}
+	return x.changed(ctx, x.guard.ReportToReplica(ctx, r))
+}
+
+// describe responds with a version in a header, and with one line for each of its parts.
+func (x *exchange) describe(ctx context.Context) error {
+	id := metadata.VersionID(x.Query[VersionParameter])
+	if x.MayRead == nil || id == "" {
+		return errUnknownRequest
+	}
+	judge, err := x.MayRead()
+	if err != nil {
+		return err
+	}
+	o, parts, err := x.Objects.StatParts(ctx, object.Target{Bucket: x.Bucket, Key: x.key, VersionID: id, Judge: judge})
+	if errors.Is(err, object.ErrDeleteMarker) {
+		o, err = x.Registry.ObjectVersion(ctx, x.Bucket, x.key, id)
+	}
+	if err != nil {
+		return err
+	}
+	x.w.Header().Set(versionHeader, (&version{Object: o, Versioning: x.bucket.Versioning, Encrypt: len(o.DataKey) > 0}).encode())
+	lines := bufio.NewWriter(x.w)
+	for i := range parts {
+		fmt.Fprintln(lines, encodePart(&parts[i]))
+	}
+	return endList(lines, endOfList)
 }
 
 // explain gives refusals the text that the source's operator sees in "partctl feed status".
@@ -85,8 +178,10 @@ func explain(err error) error {
 		return object.Refuse(object.ErrDenied, "The bucket is not a replica, or has been promoted")
 	case errors.Is(err, metadata.ErrOtherSource):
 		return object.Refuse(object.ErrDenied, "The bucket is the replica of another source bucket; use a new, empty replica")
+	case errors.Is(err, metadata.ErrHistoryDiverged):
+		return object.Refuse(object.ErrDenied, "The source has not shown that it knows the replica's changes. If it was restored, upgrade it and see partctl feed resume --help")
 	case errors.Is(err, metadata.ErrReplicaDiverged):
-		return object.Refuse(object.ErrInvalid, "The replica has a version that the source has lost; enable DeleteReplication to replace it")
+		return object.Refuse(object.ErrInvalid, "The replica has a version that the source has lost; see partctl feed prune --help")
 	case errors.Is(err, metadata.ErrLockNotEnabled):
 		return object.Refuse(object.ErrInvalid, "The version is locked, but the replica has no object lock; enable it with partctl bucket set")
 	case errors.Is(err, metadata.ErrInvalid):
@@ -105,7 +200,7 @@ func (x *exchange) list(ctx context.Context) error {
 	}
 	lines := bufio.NewWriter(x.w)
 	for i := range page.Versions {
-		fmt.Fprintln(lines, entryOf(&page.Versions[i].Object).encode())
+		fmt.Fprintln(lines, listedEntry(&page.Versions[i].Object).encode())
 	}
 	if page.NextKey != "" {
 		return endList(lines, endOfPage)
@@ -114,9 +209,14 @@ func (x *exchange) list(ctx context.Context) error {
 }
 
 func (x *exchange) versions(ctx context.Context) error {
+	f := x.query()
+	oldest := f.number("oldest", math.MaxUint64)
+	if f.err != nil {
+		return invalidQuery(f.err)
+	}
 	lines := bufio.NewWriter(x.w)
-	err := eachVersion(ctx, x.Objects, x.Bucket, x.key, func(v *metadata.ListedVersion) error {
-		_, err := fmt.Fprintln(lines, entryOf(&v.Object).encode())
+	err := eachVersion(ctx, x.Objects, x.Bucket, x.key, oldest, func(v *metadata.ListedVersion) error {
+		_, err := fmt.Fprintln(lines, listedEntry(&v.Object).encode())
 		return err
 	})
 	if err != nil {
@@ -146,11 +246,15 @@ func (x *exchange) described() (version, error) {
 // prepare returns the write for a version, if the replica still has what the sender saw.
 func (x *exchange) prepare(ctx context.Context, op metadata.ReplicaOp, v *version) (metadata.ReplicaWrite, error) {
 	w := metadata.ReplicaWrite{Op: op, Source: x.source, Version: v.Object, Bypass: x.Bypass, Superseded: v.Superseded, Versioning: v.Versioning}
+	f := x.query()
+	if w.Link = f.id("link"); f.err != nil {
+		return w, invalidQuery(f.err)
+	}
 	var has entry
 	switch o, err := x.Registry.ObjectVersion(ctx, x.Bucket, x.key, v.Version()); {
 	case err == nil:
-		has, w.Seen = entryOf(&o), &o
-	case !errors.Is(err, metadata.ErrVersionNotFound) && !errors.Is(err, metadata.ErrInvalidVersionID):
+		has, w.Seen = listedEntry(&o), &o
+	case !isAbsent(err):
 		return w, err
 	}
 	if has.digest() != x.Query["was"] {
@@ -174,20 +278,20 @@ func (x *exchange) put(ctx context.Context) error {
 	}
 	switch {
 	case v.DeleteMarker:
-		return x.done(x.Registry.WriteReplica(ctx, w))
+		return x.changed(ctx, x.Registry.WriteReplica(ctx, w))
 	case x.Query["upload"] != "":
 		u, err := x.upload(ctx)
 		if err != nil {
 			return err
 		}
 		parts, _ := strconv.Atoi(x.Query["parts"]) // the registry refuses a wrong number
-		return x.done(adopt(metadata.Content{ID: u.ID, Parts: max(1, parts)}))
+		return x.changed(ctx, adopt(metadata.Content{ID: u.ID, Parts: max(1, parts)}))
 	}
 	p, err := x.Payload()
 	if err != nil {
 		return err
 	}
-	return x.done(x.Objects.PutContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt}, p, adopt))
+	return x.changed(ctx, x.Objects.PutContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt}, p, adopt))
 }
 
 func (x *exchange) update(ctx context.Context) error {
@@ -199,15 +303,27 @@ func (x *exchange) update(ctx context.Context) error {
 }
 
 func (x *exchange) delete(ctx context.Context) error {
-	return x.write(ctx, metadata.ReplicaDelete, &version{Object: metadata.Object{Bucket: x.Bucket, Key: x.key, VersionID: metadata.VersionID(x.Query["id"])}})
+	return x.write(ctx, metadata.ReplicaDelete, x.named())
+}
+
+func (x *exchange) retain(ctx context.Context) error {
+	return x.write(ctx, metadata.ReplicaRetain, x.named())
+}
+
+// named returns the version that the request names.
+func (x *exchange) named() *version {
+	return &version{Object: metadata.Object{Bucket: x.Bucket, Key: x.key, VersionID: metadata.VersionID(x.Query[VersionParameter])}}
 }
 
 func (x *exchange) write(ctx context.Context, op metadata.ReplicaOp, v *version) error {
 	w, err := x.prepare(ctx, op, v)
+	if err == nil && op == metadata.ReplicaDelete && x.MayDestroy != nil && (w.Seen == nil || !w.Seen.DeleteMarker) {
+		err = x.MayDestroy()
+	}
 	if err != nil {
 		return err
 	}
-	return x.done(x.Registry.WriteReplica(ctx, w))
+	return x.changed(ctx, x.Registry.WriteReplica(ctx, w))
 }
 
 func (x *exchange) begin(ctx context.Context) error {
@@ -215,8 +331,8 @@ func (x *exchange) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b, err := x.Registry.Bucket(ctx, x.Bucket); err != nil || v.Lock != (metadata.Lock{}) && !b.ObjectLock {
-		return cmp.Or(err, metadata.ErrLockNotEnabled) // before the transfer, which would be in vain
+	if v.Lock != (metadata.Lock{}) && !x.bucket.ObjectLock {
+		return metadata.ErrLockNotEnabled // before the transfer, which would be in vain
 	}
 	u, err := x.Objects.BeginContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt})
 	if err == nil {
@@ -256,6 +372,14 @@ func (x *exchange) abort(ctx context.Context) error {
 		return err
 	}
 	return x.done(x.Objects.Abort(ctx, u.UploadRef))
+}
+
+// changed is done for a request that has changed the replica's status.
+func (x *exchange) changed(ctx context.Context, err error) error {
+	if err == nil && x.guard != nil {
+		err = x.tellStatus(ctx)
+	}
+	return x.done(err)
 }
 
 // done answers a request that has succeeded.

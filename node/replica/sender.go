@@ -1,12 +1,12 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
-	"net/url"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
@@ -19,6 +19,10 @@ type Rule struct {
 	Markers bool                       // delete markers
 	Deletes bool                       // permanent deletes
 	Wanted  func(metadata.Object) bool // which versions the replica gets; nil for all
+
+	// Prune deletes, even without Deletes, the versions that keep the source's current version from
+	// being current in the replica.
+	Prune bool
 }
 
 // needs reports whether the replica needs a request for a version. has is what it has under that ID.
@@ -28,55 +32,61 @@ func (r Rule) needs(o *metadata.Object, has entry) bool {
 	}
 	want := entryOf(o)
 	if has.Content == want.Content { // a version that was sent stays up to date, whatever its tags are now
-		return has.State != want.State
+		return has.State != want.State || has.Retained
 	}
 	return r.Wanted == nil || r.Wanted(*o)
 }
 
 // Sender is the source's end of the protocol.
-type Sender struct{ Objects *object.Service }
+type Sender struct {
+	Objects *object.Service
 
-// keySync makes the versions of one key in the replica match the source.
-type keySync struct {
-	client
-	objects *object.Service
-	bucket  metadata.Bucket
-	key     string
-	rule    Rule
-	extra   map[metadata.VersionID]entry // the replica's versions that were not found at the source yet
-	bySeq   map[uint64]entry
+	// Registry stores the checkpoints. Without it, a replica that has seen one refuses the sender.
+	Registry sourceRegistry
 }
 
 // Sync makes the replica's versions of a key match the source. A version that is refused does not
 // stop the others.
 func (s *Sender) Sync(ctx context.Context, dest *remote.Client, c metadata.Consumer, key string, r Rule) error {
-	k := keySync{client: client{dest, c.Feed}, objects: s.Objects, key: key, rule: r, extra: map[metadata.VersionID]entry{}, bySeq: map[uint64]entry{}}
-	has, _, err := k.list(ctx, opVersions, url.Values{KeyParameter: {key}})
-	if err != nil {
-		return classify(err)
-	}
-	for _, e := range has {
-		k.extra[e.ID], k.bySeq[e.Seq] = e, e
-	}
-	if k.bucket, err = s.sourceBucket(ctx, c); err != nil {
-		return err
-	}
-	var refused error
-	keepGoing := func(err error) error {
-		if err = classify(err); errors.Is(err, feed.ErrRejected) {
-			refused, err = cmp.Or(refused, err), nil
-		}
-		return err
-	}
-	if k.bucket.Name != "" { // newest first, so that the replica never shows an old version as current
-		err = eachVersion(ctx, s.Objects, c.Bucket, key, func(v *metadata.ListedVersion) error { return keepGoing(k.send(ctx, v)) })
-	}
-	for i := len(has) - 1; i >= 0 && err == nil && r.Deletes; i-- { // oldest first, for the same reason
-		if e, gone := k.extra[has[i].ID]; gone {
-			err = keepGoing(k.delete(ctx, e))
+	session := s.NewSession()
+	if s.Registry != nil {
+		if _, err := session.Attach(ctx, dest, c, News{}); err != nil {
+			return err
 		}
 	}
-	return cmp.Or(err, refused)
+	return session.Sync(ctx, dest, c, key, r, nil)
+}
+
+// Sync is Sender.Sync within a session. changed has all versions that may differ, or is nil.
+func (s *Session) Sync(ctx context.Context, dest *remote.Client, c metadata.Consumer, key string, r Rule, changed []metadata.VersionID) error {
+	return s.newKeySync(dest, c, key, r).run(ctx, changed)
+}
+
+// Preview reports what Sync would do, and changes nothing. The session need not be attached.
+func (s *Session) Preview(ctx context.Context, dest *remote.Client, c metadata.Consumer, key string, r Rule, report func(Effect)) error {
+	k := s.newKeySync(dest, c, key, r)
+	k.preview = report
+	return k.run(ctx, nil)
+}
+
+// An Action is what happens to one version.
+type Action string
+
+// The actions. All but ActionCopy and ActionConflict destroy something.
+const (
+	ActionCopy      Action = "copy"
+	ActionDelete    Action = "delete"
+	ActionOverwrite Action = "overwrite" // its bytes are replaced
+	ActionUpdate    Action = "update"    // its tags, ACL or lock are replaced
+	ActionConflict  Action = "conflict"  // the command cannot be carried out for it
+)
+
+// An Effect is an action on a version.
+type Effect struct {
+	Key     string
+	Version metadata.VersionID // "" in an ordinary bucket
+	Action  Action
+	Reason  string // for a conflict
 }
 
 // sourceBucket returns the bucket of a consumer, or the zero value if it has been deleted.
@@ -96,87 +106,64 @@ func feedBucket(ctx context.Context, objects *object.Service, name string, id me
 	return b.Bucket, err
 }
 
+// oldestChanged returns the lowest change number that one of the versions can have, or 0 if a key's whole
+// history must be compared.
+func (s *Sender) oldestChanged(ctx context.Context, b *metadata.Bucket, key string, changed []metadata.VersionID) (uint64, error) {
+	if len(changed) == 0 || b.Name == "" || s.Registry == nil {
+		return 0, nil
+	}
+	oldest := uint64(math.MaxUint64)
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(changed))) {
+		seq := id.ChangeNumber()
+		if b.Imported { // the ID may come from another store
+			o, err := s.Registry.ObjectVersion(ctx, b.Name, key, id)
+			if err != nil && !isAbsent(err) {
+				return 0, err
+			}
+			seq = o.Seq
+		}
+		oldest = min(oldest, seq)
+	}
+	return oldest, nil
+}
+
+func isAbsent(err error) bool {
+	return errors.Is(err, metadata.ErrVersionNotFound) || errors.Is(err, metadata.ErrInvalidVersionID)
+}
+
 // classify marks the replica's refusals of one key.
 func classify(err error) error {
 	if refusal := new(remote.Error); errors.As(err, &refusal) && refusal.Status >= http.StatusBadRequest && refusal.Status < http.StatusInternalServerError &&
-		refusal.Header.Get(modeHeader) != "" {
+		refusal.Header.Get(modeHeader) != "" && !errors.Is(err, ErrChanged) {
 		return fmt.Errorf("%w: %w", feed.ErrRejected, err)
 	}
 	return err
 }
 
-// eachVersion visits the versions of one key, newest first.
-func eachVersion(ctx context.Context, objects *object.Service, bucket, key string, visit func(*metadata.ListedVersion) error) error {
+// eachVersion visits the versions of one key, newest first, down to a change number.
+func eachVersion(ctx context.Context, objects *object.Service, bucket, key string, oldest uint64, visit func(*metadata.ListedVersion) error) error {
 	// The prefix also selects longer keys, and most keys have few versions: the first page is small.
 	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: key, Limit: 8}}
 	for {
 		page, err := objects.ListVersions(ctx, bucket, q)
 		for i := 0; i < len(page.Versions) && page.Versions[i].Key == key && err == nil; i++ {
+			if page.Versions[i].Seq < oldest {
+				return nil
+			}
 			err = visit(&page.Versions[i])
 		}
 		if err != nil || page.NextKey != key {
 			return err
 		}
-		q.Marker, q.VersionMarker, q.Limit = key, page.NextVersion, pageSize
+		q.Marker, q.VersionMarker, q.Limit = key, page.NextVersion, min(8*q.Limit, pageSize)
 	}
 }
 
-// send brings one version up to date.
-func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) error {
-	has := k.extra[listed.Version()]
-	delete(k.extra, listed.Version())
-	if !k.rule.needs(&listed.Object, has) {
-		return nil
+// currentSeq returns the change number of a key's current version, if it has one.
+func currentSeq(ctx context.Context, objects *object.Service, bucket, key string) (seq uint64, found bool, err error) {
+	page, err := objects.ListVersions(ctx, bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: key, Limit: 1}})
+	if err != nil || len(page.Versions) == 0 || page.Versions[0].Key != key {
+		return 0, false, err
 	}
-	// The listing was by name, and another user may have that name by now.
-	if _, err := feedBucket(ctx, k.objects, k.bucket.Name, k.source); err != nil {
-		return err
-	}
-	v := &version{Object: listed.Object, Superseded: listed.Superseded, Versioning: k.bucket.Versioning, Encrypt: len(listed.DataKey) > 0}
-	if has.Content == entryOf(&v.Object).Content {
-		_, err := k.post(ctx, opUpdate, change(v, has))
-		return err
-	}
-	// After a registry restore, the source can use a change number for a second time.
-	if other, taken := k.bySeq[v.Seq]; taken && other.ID != v.Version() && k.rule.Deletes {
-		if err := k.delete(ctx, other); err != nil {
-			return err
-		}
-	}
-	if has.Seq > v.Seq && k.rule.Deletes { // likewise, its null version can be older than the replica's
-		if err := k.remove(ctx, has); err != nil {
-			return err
-		}
-		has = entry{}
-	}
-	return k.put(ctx, v, has)
-}
-
-// delete removes a version from the replica. It looks for the version once more, because a listing
-// of several pages is not a snapshot.
-func (k *keySync) delete(ctx context.Context, e entry) error {
-	if k.bucket.Name != "" {
-		_, err := k.objects.Stat(ctx, k.target(ctx, e.ID))
-		if !errors.Is(err, metadata.ErrVersionNotFound) && !errors.Is(err, metadata.ErrInvalidVersionID) {
-			if errors.Is(err, object.ErrDeleteMarker) {
-				return nil
-			}
-			return err
-		}
-	}
-	return k.remove(ctx, e)
-}
-
-// remove deletes a version, unless this node must doubt that its registry knows every version.
-func (k *keySync) remove(ctx context.Context, e entry) error {
-	if err := k.objects.Doubt(metadata.ErrVersionNotFound); errors.Is(err, object.ErrMayExist) {
-		return err
-	}
-	delete(k.extra, e.ID)
-	_, err := k.post(ctx, OpDelete, remote.Request{Query: url.Values{KeyParameter: {k.key}, "id": {string(e.ID)}, "was": {e.digest()}}})
-	return err
-}
-
-func (k *keySync) target(ctx context.Context, id metadata.VersionID) object.Target {
-	return object.Target{Bucket: k.bucket.Name, Key: k.key, VersionID: id, Judge: k.objects.NewJudge(ctx)}
+	return page.Versions[0].Seq, true, nil
 }

@@ -28,7 +28,7 @@ var errReplaced = errors.New("the version was replaced")
 func (k *keySync) put(ctx context.Context, v *version, was entry) (err error) {
 	switch {
 	case v.DeleteMarker:
-		_, err = k.post(ctx, opPut, change(v, was))
+		err = k.writeVersion(ctx, opPut, change(v, was), v)
 	case object.Attributes(v.Headers).Encrypted():
 		return fmt.Errorf("%w: version %s is encrypted with SSE-C, so it cannot be read", feed.ErrRejected, v.Version())
 	case v.Encrypt && !k.dest.Secure():
@@ -61,7 +61,7 @@ func (k *keySync) putParts(ctx context.Context, v *version, was entry) error {
 		r := change(v, was)
 		r.Query.Set("upload", upload)
 		r.Query.Set("parts", strconv.Itoa(v.Parts))
-		_, err = k.post(ctx, opPut, r)
+		err = k.writeVersion(ctx, opPut, r, v)
 	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
@@ -74,7 +74,7 @@ func (k *keySync) putParts(ctx context.Context, v *version, was entry) error {
 // sendPart makes the nth part of a version the body of r. It opens the version for each part,
 // because a long transfer can outlast the chunks of a part that was re-encoded.
 func (k *keySync) sendPart(ctx context.Context, op string, r remote.Request, v *version, n int) error {
-	reader, err := k.objects.ReadSelected(ctx, k.target(ctx, v.Version()), object.Selection{Part: n})
+	reader, err := k.Objects.ReadSelected(ctx, k.target(ctx, v.Version()), object.Selection{Part: n})
 	if object.IsAbsent(err) || err == nil && entryOf(new(reader.Info())).Content != entryOf(&v.Object).Content {
 		return errReplaced
 	}
@@ -97,6 +97,5 @@ func (k *keySync) sendPart(ctx context.Context, op string, r remote.Request, v *
 		defer body.Close()
 		r.Body, r.Size = body, span.Length
 	}
-	_, err = k.post(ctx, op, r)
-	return err
+	return k.writeVersion(ctx, op, r, v)
 }

@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/replica"
@@ -19,13 +20,13 @@ func (c *call) serveReplica(ctx context.Context) error {
 	if c.caller == nil {
 		return object.ErrDenied
 	}
-	if c.query[replica.Parameter] == replica.OpDelete {
-		if err := c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key); err != nil {
-			return err
-		}
-	}
 	return replica.Receiver{Registry: registry, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
 		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: c.payload,
-		Bypass: c.check(c, object.BypassNeed, c.bucket, key) == nil,
+		Bypass:     c.check(c, object.BypassNeed, c.bucket, key) == nil,
+		MayDestroy: func() error { return c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key) },
+		MayRead: func() (*object.Judge, error) {
+			version := metadata.VersionID(c.query[replica.VersionParameter])
+			return c.judge, c.check(c, object.GetObject.Need().ForVersion(version), c.bucket, key)
+		},
 	})
 }
