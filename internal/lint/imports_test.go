@@ -85,7 +85,7 @@ var mayImport = map[string][]string{
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
-		"node/accesslog", "node/admin", "node/backups", "node/bucketlog", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/fetch", "node/front", "node/holders", "node/iam", "node/migrate", "node/migrate/source", "node/notify", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/replica", "node/replicate", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/target", "node/traffic",
+		"node/accesslog", "node/admin", "node/backups", "node/bucketlog", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/fetch", "node/front", "node/remote", "node/holders", "node/iam", "node/migrate", "node/migrate/source", "node/notify", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/replica", "node/replicate", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/target", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},
 	"internal/fanout":      {},

@@ -2,11 +2,11 @@ package replicate
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -26,6 +26,7 @@ const (
 	encryptionHeader = "X-Amz-Server-Side-Encryption"
 	modeHeader       = "X-Amz-Object-Lock-Mode"
 	untilHeader      = "X-Amz-Object-Lock-Retain-Until-Date"
+	taggingHeader    = "X-Amz-Tagging"
 	holdHeader       = "X-Amz-Object-Lock-Legal-Hold"
 
 	namespace  = "http://s3.amazonaws.com/doc/2006-03-01/"
@@ -45,13 +46,16 @@ func (l link) mark(r remote.Request) remote.Request {
 	return r
 }
 
-// do sends a request whose response has nothing but headers. what completes "cannot".
+// do sends a request about an object, and returns the headers of the response. what completes "cannot".
 func (l link) do(ctx context.Context, what string, r remote.Request) (http.Header, error) {
 	resp, err := l.dest.Do(ctx, l.mark(r))
 	if err != nil {
 		return nil, fmt.Errorf("cannot %s: %w", what, err)
 	}
-	return resp.Header, resp.Body.Close()
+	if r.Method != http.MethodPut && resp.Header.Get("Last-Modified") != "" || resp.Header.Get("Etag") != "" {
+		return resp.Header, resp.Body.Close()
+	}
+	return nil, errors.Join(fmt.Errorf("cannot %s: %w: it has no ETag", what, remote.ErrNotS3), resp.Body.Close())
 }
 
 // call sends a request, and reads the XML response into into unless that is nil.
@@ -81,15 +85,29 @@ type remoteObject struct {
 	stamp  stamp // zero unless replication wrote it
 }
 
-// head returns nil if the destination has no such object.
-func (l link) head(ctx context.Context, key string) (*remoteObject, error) {
-	header, err := l.do(ctx, "look up the copy", remote.Request{Method: http.MethodHead, Key: key})
-	if remote.Status(err) == http.StatusBadRequest { // only the response to a GET says why
-		_, why := l.do(ctx, "look up the copy", remote.Request{Method: http.MethodGet, Key: key})
-		if remote.Status(why) == http.StatusBadRequest && remote.Code(why) != "" && !slices.Contains(destinationCodes, remote.Code(why)) {
-			return nil, nil // the store cannot have this key, or a client wrote it with SSE-C
+// head returns nil if the destination has no such object. A proxy's 404 looks the same, so it is
+// confirmed if there is any doubt, and always with certain.
+func (l link) head(ctx context.Context, key string, certain bool) (*remoteObject, error) {
+	look := remote.Request{Method: http.MethodHead, Key: key}
+	header, err := l.do(ctx, "look up the copy", look)
+	refusal, _ := errors.AsType[*remote.Error](err)
+	absent := remote.Status(err) == http.StatusNotFound
+	if remote.Status(err) == http.StatusBadRequest || absent && (certain || refusal.Header.Get("X-Amz-Request-Id") == "") {
+		look.Method = http.MethodGet // only its response says why
+		_, why := l.do(ctx, "look up the copy", look)
+		ofKey := remote.FromS3(why) && !slices.Contains(destinationCodes, remote.Code(why))
+		switch {
+		case ofKey && remote.Status(why) == refusal.Status:
+			return nil, nil // 400: the store cannot have this key, or a client wrote it with SSE-C
+		case why == nil:
+			return nil, errReplaced
+		case remote.Status(why) == http.StatusNotFound && !remote.FromS3(why):
+			if page, err := l.dest.Browse(ctx, remote.Query{Prefix: key, Limit: 1}); err == nil && (len(page.Entries) == 0 || page.Entries[0].Key != key) {
+				return nil, nil // the store is there, and merely sends no error documents
+			}
+			return nil, fmt.Errorf("%w: %w", remote.ErrNotS3, why)
 		}
-		err = cmp.Or(why, err)
+		return nil, why
 	}
 	switch status := remote.Status(err); {
 	case status == http.StatusNotFound:
@@ -110,11 +128,14 @@ func (l link) wrote(have *remoteObject) bool { return have.stamp.source == feedT
 // object that replication did not write counts too, unless it would have to be deleted later.
 func (l link) isCopy(have *remoteObject, want goal) bool {
 	o := want.object
-	if have.header.Get("Content-Length") != fmt.Sprint(o.Size) {
-		return false
-	}
+	// Some stores describe a gzip object as they would send it, decompressed. Asking them not to would
+	// make proxies compress other objects.
+	sized := have.header.Get("Content-Length") == fmt.Sprint(o.Size)
 	if have.stamp != (stamp{}) || want.owned {
-		return l.wrote(have) && have.stamp.content == newStamp(l.consumer.Feed, o).content
+		return (sized || o.Headers["content-encoding"] != "") && l.wrote(have) && have.stamp.content == newStamp(l.consumer.Feed, o).content
+	}
+	if !sized {
+		return false
 	}
 	stored := http.Header{}
 	for name, values := range have.header {
@@ -144,7 +165,11 @@ func metadataHeaders(o *metadata.Object) http.Header {
 func (l link) creationHeaders(want goal) http.Header {
 	o := want.object
 	h := metadataHeaders(o)
-	h.Set(stampHeader, newStamp(l.consumer.Feed, o).String())
+	s := newStamp(l.consumer.Feed, o)
+	if l.tracks() { // a leader of an earlier release would not recognize the copy
+		s.change = want.change
+	}
+	h.Set(stampHeader, s.String())
 	if class := want.rule.StorageClass; class != "" {
 		h.Set(classHeader, class)
 	} else if class := object.Attributes(o.Headers).StorageClass(); class != object.Standard {
@@ -158,7 +183,7 @@ func (l link) creationHeaders(want goal) http.Header {
 		for key, value := range o.Tags {
 			tags.Set(key, value)
 		}
-		h.Set("X-Amz-Tagging", strings.ReplaceAll(tags.Encode(), "+", "%20"))
+		h.Set(taggingHeader, strings.ReplaceAll(tags.Encode(), "+", "%20"))
 	}
 	if l.retained(o) {
 		h.Set(modeHeader, lockModes[o.Lock.Mode])

@@ -26,6 +26,14 @@ func TestStampIsStable(t *testing.T) {
 	if _, ok := parseStamp(s.String(), "another key"); ok {
 		t.Error("it is valid for another key")
 	}
+	s.change = 1<<50 + 3
+	read, ok := parseStamp(s.String(), "key")
+	if len(s.String()) != StampSize || !ok || read.change != s.change || read.content != s.content || !read.hasState(&o) {
+		t.Errorf("%s is read as %v, %t", s, read, ok)
+	}
+	if o.Tags = nil; read.hasState(&o) {
+		t.Error("the packed stamp misses a change of tags")
+	}
 }
 
 func TestSplit(t *testing.T) {

@@ -20,6 +20,7 @@ var (
 type source struct {
 	deleted     bool // it was empty then; a bucket that has its name now is another one
 	unversioned bool
+	versioning  metadata.VersioningState
 }
 
 // source looks up the consumer's bucket. Call it after reading rows by the bucket's name: if the
@@ -37,7 +38,7 @@ func (l link) source(ctx context.Context) (source, error) {
 	case b.Feed != l.consumer.Feed:
 		return source{}, errUnsubscribed
 	}
-	return source{unversioned: b.Versioning == metadata.Unversioned}, nil
+	return source{unversioned: b.Versioning == metadata.Unversioned, versioning: b.Versioning}, nil
 }
 
 // certain returns nil unless this node must doubt that something is absent.
@@ -64,6 +65,8 @@ type goal struct {
 	rule   *Rule // that selects the object
 	absent bool  // a copy must be deleted
 	owned  bool  // deletes are replicated, so the copy needs a stamp
+
+	change uint64 // for the stamp of a new copy
 }
 
 // goal decides about a key from its versions, newest first. It passes over delete markers that are

@@ -76,20 +76,27 @@ func (p *Progress) outgoing(o *metadata.Object) (Status, error) {
 
 func (p *Progress) statusAt(c metadata.Consumer, o *metadata.Object) (Status, error) {
 	plan, err := p.plans.get(c.Rules)
-	if err != nil || plan.ruleFor(o) == nil {
+	if err != nil {
 		return "", err
+	}
+	return plan.statusAt(p.Registry, c, o)
+}
+
+func (p *plan) statusAt(rows ProgressRegistry, c metadata.Consumer, o *metadata.Object) (Status, error) {
+	if p.ruleFor(o) == nil {
+		return "", nil
 	}
 	if object.Attributes(o.Headers).Encrypted() {
 		return Failed, nil
 	}
-	retry, found, err := p.Registry.RetryOf(c.ConsumerID, o.Key)
+	retry, found, err := rows.RetryOf(c.ConsumerID, o.Key)
 	waits := found && o.Changed >= retry.Seq
 	switch {
 	case err != nil:
 		return "", err
 	case waits && retry.Error != "":
 		return Failed, nil
-	case waits, o.Changed > c.Cursor, missedByFeed(c, o) && o.Key > c.Scan.After:
+	case waits, c.Receipt.Diverged, o.Changed > c.Cursor, missedByFeed(c, o) && o.Key > c.Scan.After:
 		return Pending, nil
 	}
 	return Completed, nil

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
@@ -16,10 +14,8 @@ import (
 	"github.com/partstore/partstore/node/replica"
 )
 
-const (
-	probeAge   = 5 * time.Second // both kinds of destination refuse the requests of the other kind
-	syncRounds = 3               // attempts at a key that is replaced while it is being copied
-)
+// syncRounds is the number of attempts at a key that is replaced while it is being copied.
+const syncRounds = 3
 
 // SourceRegistry is what a Syncer needs of the registry.
 type SourceRegistry interface {
@@ -32,25 +28,28 @@ type Clients interface {
 	S3(ctx context.Context, name, owner string) (*remote.Client, error)
 }
 
-// Syncer implements feed.Syncer.
+// consumerRegistry is what a Syncer needs to notice that a destination has lost copies.
+type consumerRegistry interface {
+	ProgressRegistry
+	Knows(metadata.Version) bool
+	Rescan(ctx context.Context, id metadata.ConsumerID, receipt metadata.Receipt) error
+	RetryNow(ctx context.Context, id metadata.ConsumerID) error
+	Retries(id metadata.ConsumerID, after string, limit int) ([]metadata.Retry, error)
+}
+
+// Syncer implements feed.Syncer, and opens the destinations of a feed.Worker.
 type Syncer struct {
 	Registry SourceRegistry
 	Objects  *object.Service
 	Targets  Clients
 	Replicas *replica.Sender
 
+	// These are needed for all methods but Sync and Compare.
+	Consumers consumerRegistry
+	Event     func(kind, reason string) // records an operator event, and must not block
+
 	plans     planCache
 	abandoned abandonedUploads
-
-	mu     sync.Mutex
-	probes map[string]probe // by target
-}
-
-// probe is what is known about the kind of a destination.
-type probe struct {
-	client  *remote.Client
-	replica bool
-	at      time.Time
 }
 
 // link is one consumer with everything that a call needs.
@@ -61,76 +60,79 @@ type link struct {
 	dest     *remote.Client
 }
 
-// Sync implements feed.Syncer.
+func (s *Syncer) link(ctx context.Context, c metadata.Consumer) (l link, err error) {
+	l = link{Syncer: s, consumer: c}
+	if l.plan, err = s.plans.get(c.Rules); err == nil {
+		l.dest, err = s.Targets.S3(ctx, c.Target, c.Owner)
+	}
+	return l, err
+}
+
+// Open returns the destination of a consumer, for feed.Worker.
+func (s *Syncer) Open(c metadata.Consumer) feed.Destination {
+	t := s.newTracker(c)
+	return feed.Destination{Sync: t.sync, Compare: t.compare, Check: t.check, Receipt: t.receipt}
+}
+
+// Sync implements feed.Syncer. It acts as if a client had just made the key what it is.
 func (s *Syncer) Sync(ctx context.Context, c metadata.Consumer, key string) error {
-	p, err := s.plans.get(c.Rules)
+	return s.newTracker(c).sync(ctx, c, key, overrule)
+}
+
+// Compare implements feed.Syncer.
+func (s *Syncer) Compare(ctx context.Context, c metadata.Consumer) (keys []string, after string, done bool, err error) {
+	return s.newTracker(c).compare(ctx, c)
+}
+
+func (t *tracker) sync(ctx context.Context, c metadata.Consumer, key string, why feed.Changes) error {
+	p, err := t.plans.get(c.Rules)
 	if err != nil {
 		return err
 	}
 	if p.deleteRule(key) == nil {
 		return feed.ErrSkipped
 	}
-	l, toReplica, err := s.connect(ctx, c, p)
-	if err != nil {
-		return err
-	}
-	if toReplica {
-		from, err := l.source(ctx)
-		if err != nil {
-			return err
-		}
-		rule, _ := l.replicaRule(from, key)
-		return classify(s.Replicas.Sync(ctx, l.dest, c, key, rule))
-	}
 	for range syncRounds {
-		if err = l.sync(ctx, key); !errors.Is(err, errReplaced) {
+		if err = t.syncOnce(ctx, c, key, why); !errors.Is(err, errReplaced) && !errors.Is(err, replica.ErrChanged) {
 			break
 		}
 	}
-	return classify(err)
+	return err
 }
 
-// Compare implements feed.Syncer.
-func (s *Syncer) Compare(ctx context.Context, c metadata.Consumer) (keys []string, after string, done bool, err error) {
-	p, err := s.plans.get(c.Rules)
+func (t *tracker) syncOnce(ctx context.Context, c metadata.Consumer, key string, why feed.Changes) (err error) {
+	l, toReplica, err := t.connect(ctx, c)
 	if err != nil {
-		return nil, "", false, err
+		return err
 	}
-	l, toReplica, err := s.connect(ctx, c, p)
-	if err != nil {
-		return nil, "", false, err
-	}
+	defer func() { t.used(err) }()
 	if !toReplica {
-		return l.compare(ctx)
+		made, err := l.sync(ctx, key, why)
+		t.note(made)
+		return classify(err)
+	}
+	from, err := l.source(ctx)
+	if err != nil {
+		return err
+	}
+	rule, _ := l.replicaRule(from, key)
+	return classify(t.session.Sync(ctx, l.dest, c, key, rule, why.Versions))
+}
+
+func (t *tracker) compare(ctx context.Context, c metadata.Consumer) (keys []string, after string, done bool, err error) {
+	l, toReplica, err := t.connect(ctx, c)
+	if err != nil {
+		return nil, "", false, err
+	}
+	defer func() { t.used(err) }()
+	if !toReplica {
+		return t.scan.compare(ctx, l)
 	}
 	from, err := l.source(ctx)
 	if err != nil {
 		return nil, "", false, err
 	}
-	return s.Replicas.Compare(ctx, l.dest, c, func(key string) (replica.Rule, bool) { return l.replicaRule(from, key) })
-}
-
-func (s *Syncer) connect(ctx context.Context, c metadata.Consumer, p *plan) (l link, toReplica bool, err error) {
-	l = link{Syncer: s, consumer: c, plan: p}
-	if l.dest, err = s.Targets.S3(ctx, c.Target, c.Owner); err != nil {
-		return l, false, err
-	}
-	s.mu.Lock()
-	known := s.probes[c.Target]
-	s.mu.Unlock()
-	if known.client == l.dest && time.Since(known.at) < probeAge {
-		return l, known.replica, nil
-	}
-	if toReplica, err = replica.Probe(ctx, l.dest); err != nil {
-		return l, false, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.probes == nil {
-		s.probes = map[string]probe{}
-	}
-	s.probes[c.Target] = probe{l.dest, toReplica, time.Now()}
-	return l, toReplica, nil
+	return t.session.Compare(ctx, l.dest, c, func(key string) (replica.Rule, bool) { return l.replicaRule(from, key) })
 }
 
 func (l link) replicaRule(from source, key string) (replica.Rule, bool) {
@@ -140,40 +142,6 @@ func (l link) replicaRule(from source, key string) (replica.Rule, bool) {
 	}
 	wanted := func(o metadata.Object) bool { return l.plan.ruleFor(&o) != nil }
 	return replica.Rule{Markers: !r.Markers.Off(), Deletes: r.removes(from.unversioned), Wanted: wanted}, true
-}
-
-// sync makes an ordinary bucket match the present state of a key.
-func (l link) sync(ctx context.Context, key string) error {
-	want, err := l.wanted(ctx, key)
-	if err != nil {
-		return err
-	}
-	l.abortAbandoned(ctx, key)
-	if want.object == nil && !want.absent {
-		return feed.ErrSkipped
-	}
-	if want.object != nil {
-		if err := l.checkEncryption(want.object); err != nil {
-			return err
-		}
-		if err := l.checkKey(ctx, want); err != nil {
-			return err
-		}
-	}
-	have, err := l.head(ctx, key)
-	switch {
-	case err != nil:
-		return err
-	case want.absent && (have == nil || !l.wrote(have)):
-		return nil
-	case want.absent:
-		return l.call(ctx, "delete the copy", remote.Request{Method: http.MethodDelete, Key: key}, nil)
-	case have != nil && l.isCopy(have, want):
-		if err := l.update(ctx, have, want.object); !errors.Is(err, errNoUpdates) {
-			return err
-		}
-	}
-	return l.upload(ctx, want)
 }
 
 // rejection is a failure of one key, which says nothing about the other keys.
@@ -192,6 +160,9 @@ var destinationCodes = []string{
 func classify(err error) error {
 	status := remote.Status(err)
 	refused := status/100 == 4 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests || status == http.StatusNotImplemented
+	if errors.Is(err, remote.ErrNotS3) || errors.Is(err, replica.ErrChanged) || status == http.StatusNotFound && !remote.FromS3(err) {
+		return err
+	}
 	if refused && !slices.Contains(destinationCodes, remote.Code(err)) || errors.Is(err, errReplaced) {
 		return rejection{err}
 	}

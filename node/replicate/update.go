@@ -48,7 +48,7 @@ type legalHold struct {
 func (l link) update(ctx context.Context, have *remoteObject, o *metadata.Object) error {
 	tags, err := l.tags(ctx, have, o.Key)
 	if errors.Is(err, errNoUpdates) {
-		if have.stamp.state == stateHash(o) {
+		if have.stamp.hasState(o) {
 			return nil
 		}
 		return err
@@ -59,7 +59,9 @@ func (l link) update(ctx context.Context, have *remoteObject, o *metadata.Object
 	}
 	var tagErr error
 	if !maps.Equal(tags, o.Tags) {
-		tagErr = l.putTags(ctx, o)
+		if tagErr = l.putTags(ctx, o); remote.Status(tagErr) == http.StatusNotImplemented { // it lists tags, but takes none
+			tagErr = nil
+		}
 	}
 	return errors.Join(tagErr, l.extendRetention(ctx, have, o), l.putLegalHold(ctx, have, o))
 }

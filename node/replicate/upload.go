@@ -41,7 +41,7 @@ func (l link) checkEncryption(o *metadata.Object) error {
 }
 
 // upload writes a new copy. If the destination does not know the source's storage class or
-// checksum algorithm, the copy goes without; Content-MD5 still protects the bytes.
+// checksum algorithm, or has no tags, the copy goes without; Content-MD5 still protects the bytes.
 func (l link) upload(ctx context.Context, want goal) error {
 	o := want.object
 	parts, err := l.parts(ctx, o)
@@ -61,6 +61,8 @@ func (l link) upload(ctx context.Context, want goal) error {
 			header.Del(classHeader)
 		case pieces[0].checksum.Algorithm != 0 && refusesChecksum(err):
 			withoutChecksums(pieces)
+		case remote.Status(err) == http.StatusNotImplemented && header.Get(taggingHeader) != "":
+			header.Del(taggingHeader)
 		default:
 			return err
 		}
