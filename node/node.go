@@ -42,6 +42,8 @@ type Node struct {
 	log *slog.Logger
 	id  layout.NodeID
 
+	started time.Time // by cfg.Now
+
 	lock  *os.File    // of the data directory
 	fresh atomic.Bool // nothing was kept in the data directory yet
 
@@ -158,6 +160,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		cfg:       cfg,
 		log:       cfg.Logger,
 		run:       layout.NewRequestID(),
+		started:   cfg.Now(),
 		memory:    memory,
 		engine:    erasure.New(erasure.Config{Memory: memory}),
 		viewStale: make(chan struct{}, 1),

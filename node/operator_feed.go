@@ -15,6 +15,12 @@ const targetsTimeout = 200 * time.Millisecond
 
 // FeedStatus implements admin.FeedService.
 func (o operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
+	s, _, err := o.feedStatus(ctx)
+	return s, err
+}
+
+// feedStatus also returns the rows behind the consumers, in the same order.
+func (o operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata.ConsumerStatus, error) {
 	s := admin.FeedStatus{BucketLimitBytes: int64(o.cfg.FeedBucketLimit), TotalLimitBytes: int64(o.cfg.FeedTotalLimit)}
 	ctx, cancel := context.WithTimeout(ctx, targetsTimeout)
 	defer cancel()
@@ -28,7 +34,7 @@ func (o operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
 		backlog = max(backlog, c.BacklogBytes)
 		s.Consumers = append(s.Consumers, describeConsumer(c, o.blocksWrites(ctx, c), now))
 	}
-	return s, err
+	return s, all, err
 }
 
 // blocksWrites reports whether c is a reason why its bucket refuses writes.
@@ -55,6 +61,8 @@ func describeConsumer(c metadata.ConsumerStatus, blocks bool, now time.Time) adm
 	switch {
 	case c.Paused:
 		d.State = admin.FeedPaused
+	case c.Receipt.Diverged:
+		d.State = admin.FeedDiverged
 	case blocks:
 		d.State = admin.FeedBlocking
 	case c.Waiting && c.Kind == metadata.ConsumerReplication:
@@ -87,7 +95,7 @@ func (o operator) FeedFailures(ctx context.Context, bucket string, limit int) (l
 		return l, err
 	}
 	for _, c := range consumers {
-		rows, err := o.registry.Retries(c.ConsumerID, "", admin.MaxFeedFailures) // no consumer has more
+		rows, err := o.registry.Retries(c.ConsumerID, "", 2*admin.MaxFeedFailures) // so many include more failures than that, if there are more
 		if err != nil {
 			return l, err
 		}
@@ -106,7 +114,8 @@ func (o operator) FeedFailures(ctx context.Context, bucket string, limit int) (l
 
 // ResumeFeed implements admin.FeedService.
 func (o operator) ResumeFeed(ctx context.Context, bucket string) error {
-	return namingBucket(o.registry.ResumeFeed(ctx, bucket), bucket)
+	refused := o.acceptSources(ctx, bucket) // first, while it shows which consumers are paused
+	return errors.Join(refused, namingBucket(o.registry.ResumeFeed(ctx, bucket), bucket))
 }
 
 // AcknowledgeLost implements admin.FeedService.

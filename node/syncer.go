@@ -1,13 +1,25 @@
 package node
 
 import (
-	"github.com/partstore/partstore/node/feed"
+	"log/slog"
+
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/replica"
 	"github.com/partstore/partstore/node/replicate"
 )
 
-func (n *Node) newSyncer() feed.Syncer {
-	return &replicate.Syncer{Registry: n.registry, Objects: n.objects, Targets: n.targets, Replicas: &replica.Sender{Objects: n.objects}}
+// newSyncer must not be called before the node serves clients.
+func (n *Node) newSyncer() *replicate.Syncer {
+	var budget hourlyQuota // a destination can cause these events at will
+	return &replicate.Syncer{
+		Registry: n.registry, Consumers: n.registry, Objects: n.objects, Targets: n.targets,
+		Replicas: &replica.Sender{Objects: n.objects, Registry: n.forClients()},
+		Event: func(kind, reason string) {
+			if budget.take() {
+				n.tellEventAs(slog.LevelWarn, metadata.Event{Kind: kind, Reason: reason})
+			}
+		},
+	}
 }
 
 func (n *Node) replicationSettings() *replicate.Settings {

@@ -42,6 +42,7 @@ const (
 // The values of FeedConsumer.State. If several apply, the first one is shown.
 const (
 	FeedPaused     = "paused"   // after a registry restore
+	FeedDiverged   = "diverged" // the replica has changes that its source lacks
 	FeedBlocking   = "blocking" // the bucket refuses writes because of this consumer
 	FeedWaiting    = "waiting"  // for the end of a migration or a bucket restore
 	FeedFailing    = "failing"
@@ -96,7 +97,11 @@ func (c *Client) FeedStatus(ctx context.Context) (FeedStatus, error) {
 }
 
 func (h *handler) feedStatus(r *http.Request) (any, error) {
-	s, err := h.feeds.FeedStatus(r.Context())
+	status := h.replication.ConfirmedStatus
+	if status == nil || ActorOf(r.Context()).User.ID != "" { // the console asks every few seconds
+		status = h.feeds.FeedStatus
+	}
+	s, err := status(r.Context())
 	s.Consumers = list(s.Consumers)
 	return s, err
 }
@@ -122,14 +127,18 @@ func (h *handler) feedFailures(r *http.Request) (any, error) {
 	return l, err
 }
 
-// ResumeFeed resumes the paused consumers of a bucket, or of all buckets for "".
+// ResumeFeed resumes the paused and diverged consumers of a bucket, or of all buckets for "".
 func (c *Client) ResumeFeed(ctx context.Context, bucket string) error {
 	_, err := ask[struct{}](ctx, c, "POST /v1/feed/resume", url.Values{"bucket": {bucket}})
 	return err
 }
 
 func (h *handler) resumeFeed(r *http.Request) (any, error) {
-	return struct{}{}, h.feeds.ResumeFeed(r.Context(), r.URL.Query().Get("bucket"))
+	bucket, err := onlyBucket(r) // a dry_run that was ignored would destroy data
+	if err != nil {
+		return nil, err
+	}
+	return struct{}{}, h.feeds.ResumeFeed(r.Context(), bucket)
 }
 
 // AcknowledgeLost ends the finding about lost notifications for a bucket, or for all buckets for "".

@@ -17,6 +17,7 @@ type FeedHealth struct {
 	Blocking FeedConsumers `json:"blocking,omitzero"`
 	Lost     FeedConsumers `json:"lost,omitzero"`
 	Paused   FeedConsumers `json:"paused,omitzero"`
+	Diverged FeedConsumers `json:"diverged,omitzero"`
 	Lagging  FeedConsumers `json:"lagging,omitzero"`
 	Filling  FeedConsumers `json:"filling,omitzero"` // their backlog is above half of the bucket limit
 
@@ -62,7 +63,8 @@ func (s FeedStatus) Health() FeedHealth {
 		h.Blocking.addIf(c.State == FeedBlocking, c)
 		h.Lost.addIf(c.LostUnacknowledged > 0, c)
 		h.Paused.addIf(c.State == FeedPaused, c)
-		h.Lagging.addIf(c.LagSeconds >= FeedLagWarning.Seconds() && c.State != FeedPaused && c.State != FeedWaiting, c)
+		h.Diverged.addIf(c.State == FeedDiverged, c)
+		h.Lagging.addIf(c.LagSeconds >= FeedLagWarning.Seconds() && c.State != FeedPaused && c.State != FeedDiverged && c.State != FeedWaiting, c)
 		h.Filling.addIf(c.BacklogBytes > s.BucketLimitBytes/2, c)
 		h.LostNotifications += c.LostUnacknowledged
 	}

@@ -86,6 +86,8 @@ const (
 	ReasonFeedLag     = "feed_lag"
 	ReasonFeedFilling = "feed_filling"
 
+	ReasonReplicaDiverged = "replica_diverged"
+
 	ReasonMigrating        = "bucket_migrating"
 	ReasonMigrationFailing = "migration_failing"
 
@@ -267,6 +269,16 @@ var findings = []finding{
 		do:    "if the message names an index row, run `partctl registry reindex`; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and [follow these steps](background-work.md#if-the-audit-fails)",
 		found: func(s *Status) string { return s.Audit.failure() },
 		cure:  func(s *Status) [][]string { return s.Audit.cure() },
+	},
+	{
+		code: ReasonReplicaDiverged, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "a replica refuses its source, because the source has returned to an earlier state, or because the replica was made from a bucket with contents",
+		risk:  "the replica may have the only copy of some objects, and gets no new changes",
+		do:    "copy back what you need with `partctl feed copy-back BUCKET`, then [accept the source](../guides/second-site.md#continue-after-the-source-was-restored) with `partctl feed resume BUCKET`",
+		found: func(s *Status) string {
+			return s.Feeds.Diverged.message("the replica has changes that its source lacks")
+		},
+		cure: showFeeds,
 	},
 	{
 		code: ReasonFeedLost, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
@@ -482,7 +494,7 @@ var findings = []finding{
 		code: ReasonFeedPaused, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "notifications and replication are paused, because the registry was restored or recovered",
 		risk:  "new changes are not delivered, and the change feeds fill up",
-		do:    "copy back from the replication destinations what the backup lacks, then [resume delivery](change-feed.md#after-a-registry-restore) with `partctl feed resume`",
+		do:    "copy back what the backup lacks with `partctl feed copy-back BUCKET`, then [resume delivery](change-feed.md#after-a-registry-restore) with `partctl feed resume`",
 		found: func(s *Status) string { return s.Feeds.Paused.message("delivery is paused after a registry restore") },
 		cure:  showFeeds,
 	},

@@ -95,6 +95,9 @@ type Config struct {
 	// Feeds serves the routes for change feeds. Default: there are no such routes.
 	Feeds FeedService
 
+	// Replication serves the routes that compare and repair a replication. Default: there are no such routes.
+	Replication Replication
+
 	// Quotas serves the routes for quotas. Default: there are no such routes.
 	Quotas QuotaService
 
@@ -114,6 +117,7 @@ func NewHandler(cfg Config) http.Handler {
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.migrations = cfg.Migrations
+	h.replication = cfg.Replication
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
 
 	mux := http.NewServeMux()
@@ -145,6 +149,7 @@ type handler struct {
 	bucketEditor  BucketEditor
 	versioning    VersioningService
 	replicas      ReplicaService
+	replication   Replication
 	restorer      BucketRestorer
 	migrations    MigrationService
 	webIdentities WebIdentityService

@@ -19,16 +19,26 @@ type replicaRequest struct {
 	Bucket string `json:"bucket"`
 }
 
+// replicaModeRequest names the bucket that becomes a replica.
+type replicaModeRequest struct {
+	replicaRequest
+	Reuse bool `json:"reuse,omitempty"` // it need not be empty
+}
+
 // MakeReplica turns an empty bucket into a replica. It succeeds if the bucket is one already.
 func (c *Client) MakeReplica(ctx context.Context, bucket string) error {
 	return c.callWith(ctx, "POST /v1/bucket/replica", replicaRequest{bucket}, nil)
 }
 
-func (h *handler) makeReplica(r *http.Request, req replicaRequest) (any, error) {
-	if h.replicas == nil {
+func (h *handler) makeReplica(r *http.Request, req replicaModeRequest) (any, error) {
+	if h.replicas == nil || req.Reuse && h.replication.ReuseAsReplica == nil {
 		return noRoute(r)
 	}
 	auditDetail(r, "bucket", req.Bucket)
+	if req.Reuse {
+		auditDetail(r, "reuse", "true")
+		return nil, h.replication.ReuseAsReplica(r.Context(), req.Bucket)
+	}
 	return nil, h.replicas.MakeReplica(r.Context(), req.Bucket)
 }
 

@@ -117,6 +117,7 @@ func (h *handler) routes() map[string]route {
 		"GET /v1/bucket/versioning":     h.shows(h.bucketVersioning),
 		"POST /v1/bucket/versioning":    h.changes(withBody(h.setBucketVersioning), settings, "set bucket versioning"),
 		"POST /v1/bucket/replica":       h.changes(withBody(h.makeReplica), settings, "make bucket a replica"),
+		"GET /v1/bucket/replica":        h.shows(h.replicaStatus),
 		"POST /v1/bucket/promote":       h.changes(withBody(h.promoteReplica), settings, "promote replica"),
 		"GET /v1/bucket/restore":        h.shows(h.restores(h.bucketRestore)),
 		"GET /v1/bucket/restore/plan":   h.reveals(h.restores(h.planRestore)),
@@ -127,6 +128,10 @@ func (h *handler) routes() map[string]route {
 		"GET /v1/feed/failures":     h.reveals(h.needsFeeds(h.feedFailures)),
 		"POST /v1/feed/resume":      h.changes(h.needsFeeds(h.resumeFeed), settings, "resume change feeds", "bucket"),
 		"POST /v1/feed/acknowledge": h.changes(h.needsFeeds(h.acknowledgeLost), settings, "acknowledge lost notifications", "bucket"),
+
+		"POST /v1/feed/resume/preview": h.reveals(h.reviews(h.replication.PreviewResume)),
+		"POST /v1/feed/prune":          h.changes(h.reviews(h.replication.Prune), settings, "prune the destination"),
+		"POST /v1/feed/copy-back":      h.changes(h.reviews(h.replication.CopyBack), logged, "copy back from a replica"),
 
 		"GET /v1/migrations":             h.shows(h.migrates(h.listMigrations)),
 		"GET /v1/migration":              h.reveals(h.migrates(h.migration)), // the keys that failed

@@ -9,7 +9,7 @@ import {capital, shorten} from './cards.js';
 const maxRows = 50;
 
 // The states, in the order in which they are listed.
-const consumerTones = {blocking: 'bad', failing: 'bad', paused: 'warn', waiting: 'info', scanning: 'info', delivering: 'info', idle: 'good'};
+const consumerTones = {diverged: 'bad', blocking: 'bad', failing: 'bad', paused: 'warn', waiting: 'info', scanning: 'info', delivering: 'info', idle: 'good'};
 const migrationTones = {
   stopped: 'bad', failed: 'bad', retrying: 'warn', paused: 'warn', indexing: 'info', copying: 'info', copied: 'good', finished: 'neutral',
 };

@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Replication has the functions behind the routes that compare and repair the two sides of a
+// replication. All are required.
+type Replication struct {
+	// ConfirmedStatus is FeedService.FeedStatus, after each idle replication has asked its destination.
+	ConfirmedStatus func(context.Context) (FeedStatus, error)
+
+	PreviewResume, Prune, CopyBack func(context.Context, ReviewRequest) (ReviewPage, error)
+
+	ReuseAsReplica func(ctx context.Context, bucket string) error
+	ReplicaStatus  func(ctx context.Context, bucket string) (ReplicaStatus, error)
+}
+
+// ReviewRequest asks for one page of a command that works through the keys of a replicated bucket.
+type ReviewRequest struct {
+	Bucket string `json:"bucket"`
+	Target string `json:"target"`
+	Prefix string `json:"prefix,omitempty"`
+	After  string `json:"after,omitempty"` // Next of the previous page
+	DryRun bool   `json:"dry_run,omitempty"`
+}
+
+// ReviewPage says what a command has done with some keys, or would do.
+type ReviewPage struct {
+	Effects []ReviewEffect `json:"effects"` // up to 10,000; the counts include the others
+	ReviewCounts
+	Next string `json:"next,omitempty"` // absent on the last page
+}
+
+// ReviewCounts counts versions, or the objects of an ordinary bucket.
+type ReviewCounts struct {
+	Copy      int64 `json:"copy"`
+	Delete    int64 `json:"delete"`
+	Overwrite int64 `json:"overwrite"`
+	Update    int64 `json:"update"`   // of tags, ACL or lock
+	Conflict  int64 `json:"conflict"` // the command cannot be carried out for them
+}
+
+// ReviewEffect is what happens to one version. Its action is the JSON name of a count.
+type ReviewEffect struct {
+	Key       string `json:"key"`
+	VersionID string `json:"version_id,omitempty"`
+	Action    string `json:"action"`
+	Reason    string `json:"reason,omitempty"`
+}
+
+// ReplicaStatus says what a replica knows about its source. A source of cluster version 7 reports
+// nothing but its writes.
+type ReplicaStatus struct {
+	Bucket    string    `json:"bucket"`
+	Replica   bool      `json:"replica"`
+	Reports   bool      `json:"source_reports"` // false: it is unknown whether the first copy is complete
+	LastHeard time.Time `json:"last_heard,omitzero"`
+	Complete  time.Time `json:"first_copy_complete,omitzero"`
+	Refusing  time.Time `json:"refusing_since,omitzero"` // a source whose history does not continue the replica's
+}
+
+// PreviewResume returns one page of what ResumeFeed would change at a target.
+func (c *Client) PreviewResume(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
+	return askWith[ReviewPage](ctx, c, "POST /v1/feed/resume/preview", req)
+}
+
+// Prune deletes or overwrites one page of the objects that replication has kept at a target.
+func (c *Client) Prune(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
+	return askWith[ReviewPage](ctx, c, "POST /v1/feed/prune", req)
+}
+
+// CopyBack copies one page of the versions that only a replica has to its source.
+func (c *Client) CopyBack(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
+	return askWith[ReviewPage](ctx, c, "POST /v1/feed/copy-back", req)
+}
+
+// reviews serves one of the commands that take a ReviewRequest.
+func (h *handler) reviews(command func(context.Context, ReviewRequest) (ReviewPage, error)) answerFunc {
+	if command == nil {
+		return noRoute
+	}
+	return withBody(func(r *http.Request, req ReviewRequest) (any, error) {
+		if req.Bucket == "" || req.Target == "" {
+			return nil, fmt.Errorf("%w: bucket and target are required", ErrInvalid)
+		}
+		page, err := command(r.Context(), req)
+		auditDetail(r, "bucket", req.Bucket)
+		auditDetail(r, "target", req.Target)
+		auditDetail(r, "versions", fmt.Sprint(page.Copy+page.Delete+page.Overwrite))
+		if req.DryRun || err == nil && page.ReviewCounts == (ReviewCounts{}) {
+			auditDryRun(r)
+		}
+		page.Effects = list(page.Effects)
+		return page, err
+	})
+}
+
+// ReuseAsReplica turns a bucket into a replica, and keeps its contents.
+func (c *Client) ReuseAsReplica(ctx context.Context, bucket string) error {
+	return c.callWith(ctx, "POST /v1/bucket/replica", replicaModeRequest{replicaRequest{bucket}, true}, nil)
+}
+
+// ReplicaStatus returns what a bucket knows about its source.
+func (c *Client) ReplicaStatus(ctx context.Context, bucket string) (ReplicaStatus, error) {
+	return ask[ReplicaStatus](ctx, c, "GET /v1/bucket/replica", url.Values{"bucket": {bucket}})
+}
+
+func (h *handler) replicaStatus(r *http.Request) (any, error) {
+	if h.replication.ReplicaStatus == nil {
+		return noRoute(r)
+	}
+	bucket, err := onlyBucket(r)
+	if err != nil {
+		return nil, err
+	}
+	return h.replication.ReplicaStatus(r.Context(), bucket)
+}
+
+// onlyBucket returns the parameter bucket, and refuses all others.
+func onlyBucket(r *http.Request) (string, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	bucket := query["bucket"]
+	if delete(query, "bucket"); err != nil || len(query) > 0 || len(bucket) > 1 {
+		return "", fmt.Errorf("%w: %s takes one bucket and no other parameter", ErrInvalid, r.Pattern)
+	}
+	return r.URL.Query().Get("bucket"), nil
+}
