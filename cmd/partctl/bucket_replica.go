@@ -2,50 +2,114 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func newBucketReplica(e *env) *cobra.Command {
-	return &cobra.Command{
+	var reuse bool
+	cmd := &cobra.Command{
 		Use:   "replica NAME",
-		Short: "Make an empty bucket the replica of a bucket in another cluster",
+		Short: "Make a bucket the replica of a bucket in another cluster",
 		Long: `Make an empty bucket a replica. Run this on the second site, before you put the
 replication rule on the source bucket.
 
 A replica gets every version with its ID, ETag, time, metadata, tags and lock.
 Clients can read it, but only replication can write to it, and only from the
-first source bucket that does so. If the source has object lock, create this
-bucket with --object-lock.`,
-		Example: "  partctl bucket replica photos",
+first source bucket that contacts it. If the source has object lock, create this
+bucket with --object-lock.
+
+To fail back, run this with --reuse on the former source. The versions that both
+sides have are not copied again. The replica refuses its new source until you
+run "partctl feed resume" there.`,
+		Example: "  partctl bucket replica photos\n  partctl bucket replica photos --reuse",
 		Args:    exactly("NAME"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			if err := c.MakeReplica(ctx, args[0]); err != nil {
+			change := c.MakeReplica
+			if reuse {
+				change = c.ReuseAsReplica
+			}
+			if err := change(ctx, args[0]); err != nil {
 				return err
 			}
 			return e.showBucket(ctx, c, args[0])
 		}),
 	}
+	cmd.Flags().BoolVar(&reuse, "reuse", false, "keep the contents of a bucket that is not empty")
+	return cmd
 }
 
 func newBucketPromote(e *env) *cobra.Command {
-	return &cobra.Command{
+	var yes, dryRun bool
+	cmd := &cobra.Command{
 		Use:   "promote NAME",
 		Short: "Make a replica an ordinary bucket that clients can write to",
 		Long: `Make a replica an ordinary bucket, to fail over to this site.
 
-This is permanent: the bucket refuses its source from now on, so changes that
-have not arrived yet stay on the source. If the source is still running, first
-stop its writers and wait until "partctl feed status" there shows no backlog.`,
-		Example: "  partctl bucket promote photos",
+The bucket refuses its source from now on, so changes that have not arrived yet
+stay on the source. If the source is still running, first stop its writers and
+wait until "partctl feed status" there shows idle.
+
+The command shows when the replica last heard from its source, and whether its
+first copy is complete. On a terminal, it then asks for confirmation.`,
+		Example: "  partctl bucket promote photos --dry-run\n  partctl bucket promote photos",
 		Args:    exactly("NAME"),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			if err := c.PromoteReplica(ctx, args[0]); err != nil {
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the state of the replica, and change nothing")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+		s, err := c.ReplicaStatus(ctx, args[0])
+		switch {
+		case admin.IsNoRoute(err) && !dryRun: // a failover must not wait for an upgrade
+			s = admin.ReplicaStatus{Bucket: args[0], Replica: true}
+		case err != nil:
+			return err
+		case dryRun:
+			return e.print(s, func(w io.Writer) { printReplicaStatus(w, s) })
+		}
+		if s.Replica {
+			out := e.out
+			if e.output == formJSON {
+				out = terminal.NewWriter(e.err)
+			}
+			printReplicaStatus(out, s)
+		}
+		if s.Replica && !yes && interactive(cmd) {
+			if err := e.confirm(cmd, fmt.Sprintf("Promote %s? It will refuse its source from now on.", terminal.Word(args[0]))); err != nil {
 				return err
 			}
-			return e.showBucket(ctx, c, args[0])
-		}),
+		}
+		if err := c.PromoteReplica(ctx, args[0]); err != nil {
+			return err
+		}
+		return e.showBucket(ctx, c, args[0])
+	})
+	return cmd
+}
+
+func printReplicaStatus(w io.Writer, s admin.ReplicaStatus) {
+	if !s.Replica {
+		fmt.Fprintf(w, "%s is not a replica.\n", terminal.Word(s.Bucket))
+		return
+	}
+	heard, complete := "never, or before cluster version 8", "unknown, because no source has reported it"
+	if !s.LastHeard.IsZero() {
+		heard = fmt.Sprintf("%s (%s ago)", timestamp(s.LastHeard), max(time.Since(s.LastHeard), 0).Round(time.Second))
+	}
+	switch {
+	case !s.Complete.IsZero():
+		complete = "complete since " + timestamp(s.Complete)
+	case s.Reports:
+		complete = "NOT complete; objects may be missing"
+	}
+	fmt.Fprintf(w, "Last heard from the source: %s.\nFirst copy: %s.\n", heard, complete)
+	if !s.Refusing.IsZero() {
+		fmt.Fprintf(w, "Warning: the replica has refused its source since %s, because their histories differ.\n", timestamp(s.Refusing))
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 func newFeed(e *env) *cobra.Command {
 	return group("feed", "Show and resume the delivery of notifications and replication",
-		newFeedStatus(e), newFeedFailures(e), newFeedResume(e), newFeedAcknowledge(e))
+		newFeedStatus(e), newFeedFailures(e), newFeedResume(e), newFeedCopyBack(e), newFeedPrune(e), newFeedAcknowledge(e))
 }
 
 func newFeedStatus(e *env) *cobra.Command {
@@ -26,7 +26,8 @@ func newFeedStatus(e *env) *cobra.Command {
 
 LAG is the age of the oldest change that is not delivered, and BACKLOG counts
 such changes. LOST counts notifications that were dropped. FAILED counts keys
-that replication could not copy and keeps retrying.`,
+that replication could not copy and keeps retrying. A replication is shown as
+idle only after its destination has confirmed that it has lost nothing.`,
 		Example: "  partctl feed status\n  partctl feed status -o json",
 		Args:    exactly(),
 		RunE:    shows(e, (*admin.Client).FeedStatus, printFeeds),
@@ -63,6 +64,7 @@ func printFeeds(w io.Writer, s admin.FeedStatus) {
 		{h.Lagging.Count > 0, fmt.Sprintf("Warning: changes have been waiting for more than %.0f minutes.", admin.FeedLagWarning.Minutes())},
 		{h.Filling.Count > 0 || h.TotalFilling, "Warning: waiting changes take more than half of a limit."},
 		{h.Lost.Count > 0, `Notifications were lost. Tell the bucket owners, then run "partctl feed acknowledge".`},
+		{h.Diverged.Count > 0, `A replica has changes that its source lacks. Save them with "partctl feed copy-back", then see "partctl feed resume --help".`},
 		{h.Paused.Count > 0, `Delivery is paused because the registry was restored. See "partctl feed resume --help".`},
 		{slices.ContainsFunc(s.Consumers, func(c admin.FeedConsumer) bool { return c.Failed > 0 }), `List the failed keys with "partctl feed failures BUCKET".`},
 	} {
@@ -114,22 +116,6 @@ func printFeedFailures(w io.Writer, l admin.FeedFailures) {
 	}
 }
 
-func newFeedResume(e *env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "resume [BUCKET]",
-		Short: "Resume delivery after a registry restore",
-		Long: `Resume the notifications and the replication of one bucket, or of all buckets.
-A registry restore pauses them.
-
-Replication then makes the destination match the restored bucket. It overwrites
-newer objects there, and if it replicates deletes, it removes the objects that
-the backup lacks. Copy back what you need from the destination first.`,
-		Example: "  partctl feed resume photos\n  partctl feed resume",
-		Args:    optionalBucket,
-		RunE:    e.changesFeeds((*admin.Client).ResumeFeed, "Delivery is no longer paused."),
-	}
-}
-
 func newFeedAcknowledge(e *env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "acknowledge [BUCKET]",
@@ -139,7 +125,13 @@ are not sent again, and LOST in "partctl feed status" keeps its total. The
 finding returns if more are lost.`,
 		Example: "  partctl feed acknowledge photos\n  partctl feed acknowledge",
 		Args:    optionalBucket,
-		RunE:    e.changesFeeds((*admin.Client).AcknowledgeLost, "Acknowledged."),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+			bucket := append(args, "")[0]
+			if err := c.AcknowledgeLost(ctx, bucket); err != nil {
+				return err
+			}
+			return e.printDone(bucket, "Acknowledged.")
+		}),
 	}
 }
 
@@ -149,17 +141,4 @@ func optionalBucket(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	return exactly("BUCKET")(cmd, args)
-}
-
-func (e *env) changesFeeds(change func(*admin.Client, context.Context, string) error, text string) func(*cobra.Command, []string) error {
-	return e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-		bucket := ""
-		if len(args) > 0 {
-			bucket = args[0]
-		}
-		if err := change(c, ctx, bucket); err != nil {
-			return err
-		}
-		return e.printDone(bucket, text)
-	})
 }
