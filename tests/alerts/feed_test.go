@@ -28,12 +28,7 @@ func deadReceiver(x *trial, onFull string, configure ...func(*node.Config)) (c n
 	x.partctl("target", "add", "hook", "--type", "webhook", "--url", hook.URL, "--on-full", onFull)
 	const rules = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::hook:webhook</Queue>
 		<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`
-	r, err := http.NewRequestWithContext(x.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/"+bucket+"?notification", strings.NewReader(rules))
-	x.must(err)
-	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := http.DefaultClient.Do(r)
-	x.must(err)
-	resp.Body.Close()
+	x.putSetting(c, bucket+"?notification", rules)
 	x.must(x.put(c.Client(1), "first"))
 	return c, func() { repaired.Store(true) }
 }
@@ -70,4 +65,27 @@ func pausedFeed(x *trial) func() {
 	x.must(c.Stop(1), truncateLog(c), c.Start(1))
 	recoverAlone(c)
 	return func() { x.partctl("feed", "resume") }
+}
+
+func (x *trial) putSetting(c nodes, target, document string) {
+	r, err := http.NewRequestWithContext(x.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/"+target, strings.NewReader(document))
+	x.must(err)
+	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
+	resp, err := http.DefaultClient.Do(r)
+	x.must(err)
+	resp.Body.Close()
+}
+
+func divergedReplica(x *trial) func() {
+	c := x.nodes(1)
+	x.seed(c.Client(1))
+	x.await("a replica with contents", func() error { return x.admin().ReuseAsReplica(x.Context(), bucket) })
+	_, err := x.admin().AddTarget(x.Context(), admin.TargetRequest{
+		Name: "site2", Type: "s3", URL: new("http://" + c.Addrs(1).S3), Bucket: new(bucket), AccessKeyID: &c.Client(1).AccessKeyID, Secret: &c.Client(1).SecretAccessKey,
+	})
+	x.must(err)
+	x.partctl("bucket", "create", "source")
+	x.putSetting(c, "source?replication", "<ReplicationConfiguration><Rule><Status>Enabled</Status>"+
+		"<Destination><Bucket>arn:aws:s3:::site2</Bucket></Destination></Rule></ReplicationConfiguration>")
+	return func() { x.partctl("feed", "resume", "source") }
 }

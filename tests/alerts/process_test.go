@@ -95,6 +95,7 @@ var inProcess = []scenario{
 	{"a webhook is down until its feed overflows", "FeedLost! FeedFilling", overflowingFeed},
 	{"a blocking webhook is down", "FeedBlocked!", blockingFeed},
 	{"a webhook is down for 15 minutes", "FeedLag", laggingFeed},
+	{"a replica has objects that its source lacks", "ReplicaDiverged!", divergedReplica},
 	{"notifications are not resumed after a recovery", "FeedPaused", pausedFeed},
 	{"the source of a migration stops responding", "MigrationFailing", failingMigration},
 	{"backups cannot be written", "BackupOld", blockedBackups},

@@ -150,7 +150,8 @@ func (b bucketClient) awaitAgreement(when string, all ...*destination) {
 // faults; the embedded client does not.
 type destination struct {
 	bucketClient
-	name string
+	name  string
+	store http.Handler // forwards to it
 
 	mu    sync.Mutex
 	fault fault
@@ -171,6 +172,7 @@ func (s site) addDestination(name, endpoint, bucket string, secure bool, users .
 			w.WriteHeader(http.StatusBadGateway)
 		},
 	}
+	d.store = store
 	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		d.mu.Lock()
 		f := d.fault

@@ -43,7 +43,7 @@ func (s site) upgraded() error {
 		if err != nil {
 			return err
 		}
-		if u.Version < 7 {
+		if u.Version < 8 {
 			return fmt.Errorf("node %d is at cluster version %d", i, u.Version)
 		}
 	}

@@ -77,6 +77,12 @@ func TestReplicationConvergesAfterFaults(t *testing.T) {
 			source.awaitAgreement("after an outage", all...)
 
 			overflow(source, all)
+			source.awaitIdle()
+			for _, d := range all {
+				if d.has("overflow/deleted") { // the overflow came before the delete was read, and a scan does not delete
+					source.prune(d, "delete overflow/deleted")
+				}
+			}
 			source.awaitAgreement("after an overflow", all...)
 
 			inject(refusing(http.StatusForbidden, "AccessDenied", func(r *http.Request) bool {
@@ -107,8 +113,10 @@ func overflow(source bucketClient, all []*destination) {
 	source.ok("PUT", "overflow/new", "", "new")
 	n := 0
 	s.Await("the feed overflows", func() error {
-		n++
-		source.ok("PUT", fmt.Sprint(filler, n%4), "", fmt.Sprint(n))
+		for range 20 {
+			n++
+			source.ok("PUT", fmt.Sprint(filler, n%4), "", fmt.Sprint(n))
+		}
 		list, err := s.admin(1).Events(s.T.Context(), 100)
 		if err == nil && !slices.ContainsFunc(list.Events, func(e admin.Event) bool { return e.Kind == "feed-overflow" }) {
 			return fmt.Errorf("no such event after %d writes", n)
@@ -466,6 +474,8 @@ func TestTheDailyScanRepairsTheDestination(t *testing.T) {
 	source.ok("PUT", "replaced", "", "bytes")
 	source.awaitIdle()
 	d.ok("DELETE", "deleted", "", "")
-	d.ok("PUT", "replaced", "", "stale", "X-Amz-Meta-Partstore-Source", "another")
+	d.ok("PUT", "replaced", "", "newer", "X-Amz-Meta-Partstore-Source", "another")
+	s.Eventually("the deleted copy is back", func() bool { return d.has("deleted") })
+	source.prune(d, "overwrite replaced")
 	source.awaitAgreement("after a scan", d)
 }
