@@ -92,6 +92,10 @@ func TestASnapshotClosesListeners(t *testing.T) {
 	if e, open := <-listener.C; open {
 		t.Fatalf("got %+v, want the listener to be closed", e)
 	}
+	poll(t, "the member has caught up, which may take a second snapshot", func() bool {
+		_, err := behind.Bucket(t.Context(), "b")
+		return err == nil
+	})
 	listener = behind.Listen("b")
 	defer listener.Close()
 	abortOne(t, leader.Raft, Origin{})
