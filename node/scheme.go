@@ -43,6 +43,7 @@ func (n *Node) endGroups(ctx context.Context) error {
 			return nil // it may have waited for the registry, which is no work to rest from
 		} else if ended > 0 {
 			n.log.Info("retired old placement groups", "groups", ended)
+			return nil // the time includes commits, which may have waited for an election
 		}
 		took := time.Since(began)
 		next = time.Now().Add(max(20*took, 100*(took-time.Second)))
