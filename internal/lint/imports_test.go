@@ -80,6 +80,7 @@ var mayImport = map[string][]string{
 	"node/migrate":               {"internal/checksum", "internal/digest", "internal/layout", "internal/tick", "metadata", "node/migrate/source", "node/object", "node/remote"},
 	"node/migrate/source":        {"internal/checksum", "internal/layout", "metadata", "node/object", "node/remote"},
 	"node/remote":                {"internal/authorities", "node/s3/signature"},
+	"node/internal/walk":         {"node/remote"},
 	"node/replicate":             {"internal/checksum", "metadata", "node/feed", "node/object", "node/remote", "node/replica", "node/target"},
 	"node/replica":               {"internal/checksum", "internal/layout", "metadata", "node/feed", "node/object", "node/remote"},
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},

@@ -14,6 +14,8 @@ type Query struct {
 	Delimiter string
 	Versions  bool // list versions and delete markers
 	Limit     int  // 0: the store's default
+	// After starts the listing after this key and its versions. It applies only without a Position.
+	After string
 	Position
 }
 
@@ -40,6 +42,13 @@ func (c *Client) Browse(ctx context.Context, q Query) (Listing, error) {
 		query, root = url.Values{"versions": {""}}, "ListVersionsResult"
 		setUnlessEmpty(query, "key-marker", q.Marker)
 		setUnlessEmpty(query, "version-id-marker", q.VersionMarker)
+	}
+	switch {
+	case q.Marker != "":
+	case q.Versions:
+		setUnlessEmpty(query, "key-marker", q.After)
+	default:
+		setUnlessEmpty(query, "start-after", q.After)
 	}
 	setUnlessEmpty(query, "prefix", q.Prefix)
 	setUnlessEmpty(query, "delimiter", q.Delimiter)
