@@ -6,6 +6,7 @@ import "github.com/partstore/partstore/metadata/internal/catalog"
 //
 //nolint:revive // each is documented at its declaration
 type (
+	Comparison = catalog.Comparison
 	OnFull     = catalog.OnFull
 	Target     = catalog.Target
 	TargetType = catalog.TargetType

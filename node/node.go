@@ -92,6 +92,7 @@ type Node struct {
 	mirror    mirror       // of the data directory
 
 	objects       *object.Service   // set before servesClients
+	verifying     atomic.Int32      // comparisons that are running
 	migrator      *migrate.Migrator // likewise
 	servesClients atomic.Bool       // the client ports no longer answer that the node is starting
 

@@ -26,7 +26,7 @@ func (o operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
 		}
 		s.BacklogBytes += max(c.BacklogBytes-backlog, 0)
 		backlog = max(backlog, c.BacklogBytes)
-		s.Consumers = append(s.Consumers, describeConsumer(c, o.blocksWrites(ctx, c), now))
+		s.Consumers = append(s.Consumers, o.withVerification(describeConsumer(c, o.blocksWrites(ctx, c), now)))
 	}
 	return s, err
 }

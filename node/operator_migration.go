@@ -238,6 +238,7 @@ func (n *Node) describeMigration(row metadata.Migration) admin.Migration {
 		Replaced: admin.Volume(row.Replaced), Dropped: admin.Volume(row.Dropped),
 		DeleteMarkers: row.Markers, SizeOnly: row.SizeOnly, Failed: row.Failed, NotCopied: migrate.Uncopied(row),
 	}
+	m.LastVerification = n.lastVerification(row.Bucket, row.Target)
 	switch m.State {
 	case admin.MigrationStopped, admin.MigrationRetrying:
 		m.Problem = row.Error

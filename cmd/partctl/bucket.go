@@ -14,7 +14,7 @@ import (
 )
 
 func newBucket(e *env) *cobra.Command {
-	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e),
+	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketVerify(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e),
 		newBucketReplica(e), newBucketPromote(e), newBucketDelete(e))
 }
 
@@ -139,7 +139,7 @@ func (e *env) showBucket(ctx context.Context, c *admin.Client, name string) erro
 	if i < 0 {
 		return &admin.Error{Code: "bucket_not_found", Message: fmt.Sprintf(`bucket not found: %q; see "partctl bucket list"`, name)}
 	}
-	return e.print(l.Buckets[i], func(w io.Writer) { printBucket(w, l.Buckets[i]) })
+	return e.printVerifiedBucket(ctx, c, l.Buckets[i])
 }
 
 func printBucket(w io.Writer, b admin.Bucket) {

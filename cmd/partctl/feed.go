@@ -54,6 +54,7 @@ func printFeeds(w io.Writer, s admin.FeedStatus) {
 			fmt.Fprintf(w, "Last error from %s to %s: %s\n", terminal.Word(c.Bucket), terminal.Word(c.Target), oneLine(c.LastError))
 		}
 	}
+	printFeedVerifications(w, s)
 	h := s.Health()
 	for _, hint := range []struct {
 		applies bool

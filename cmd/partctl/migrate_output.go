@@ -59,6 +59,7 @@ func printMigrations(w io.Writer, all []admin.Migration) {
 		t.AppendRow(row(m.Bucket, m.Target, m.State, m.Total.Versions, size(m.Total.Bytes), m.Failed, migrationProgress(m)))
 	}
 	t.Render()
+	printMigrationVerifications(w, all...)
 }
 
 func (e *env) printMigration(m admin.Migration) error {
@@ -93,6 +94,7 @@ func describeMigration(w io.Writer, m admin.Migration) {
 	}
 	line(len(m.NotCopied) > 0, "Settings not copied", "%s", strings.Join(m.NotCopied, ", "))
 	line(m.Problem != "", "Problem", "%s", m.Problem)
+	printMigrationVerifications(w, m)
 
 	switch {
 	case !indexed:

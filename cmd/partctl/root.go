@@ -33,8 +33,8 @@ Exit status:
   0  success
   1  error
   2  invalid command line
-  3  the cluster or object is degraded, a wait timed out, or "policy explain"
-     found that a request is denied
+  3  the cluster or object is degraded, a wait timed out, "bucket verify"
+     found differences, or "policy explain" found that a request is denied
   4  unavailable or refused: no leader, unreachable node, wrong token, or too
      little redundancy or free space`
 

@@ -81,11 +81,12 @@ var mayImport = map[string][]string{
 	"node/migrate/source":        {"internal/checksum", "internal/layout", "metadata", "node/object", "node/remote"},
 	"node/remote":                {"internal/authorities", "node/s3/signature"},
 	"node/internal/walk":         {"node/remote"},
+	"node/internal/verify":       {"metadata", "node/admin", "node/internal/walk", "node/object", "node/remote", "node/replica"},
 	"node/replicate":             {"internal/checksum", "metadata", "node/feed", "node/object", "node/remote", "node/replica", "node/target"},
 	"node/replica":               {"internal/checksum", "internal/layout", "metadata", "node/feed", "node/object", "node/remote"},
 	"node/rollback":              {"internal/tick", "metadata", "node/sealing"},
 	"node": {
-		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata",
+		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata", "node/internal/verify",
 		"node/accesslog", "node/admin", "node/backups", "node/bucketlog", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/fetch", "node/front", "node/holders", "node/iam", "node/migrate", "node/migrate/source", "node/notify", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/replica", "node/replicate", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/target", "node/traffic",
 	},
 	"internal/embedded":    {"internal/layout", "node"},

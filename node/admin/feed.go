@@ -63,6 +63,8 @@ type FeedConsumer struct {
 	BacklogBytes int64   `json:"backlog_bytes"`
 	Failed       int64   `json:"failed"` // keys whose replication failed; they are retried
 
+	LastVerification *Verification `json:"last_verification,omitempty"`
+
 	Lost               uint64 `json:"lost"` // notifications
 	LostUnacknowledged uint64 `json:"lost_unacknowledged"`
 

@@ -92,6 +92,11 @@ type Config struct {
 	// Targets serves the routes for targets. Default: there are no such routes.
 	Targets TargetService
 
+	// Verify compares a bucket with the bucket of a target, and Verifications returns the stored
+	// results of a bucket. Default: there are no such routes.
+	Verify        func(ctx context.Context, q VerifyRequest, o VerifyObserver) (VerifyReport, error)
+	Verifications func(ctx context.Context, bucket string) ([]Verification, error)
+
 	// Feeds serves the routes for change feeds. Default: there are no such routes.
 	Feeds FeedService
 
@@ -114,6 +119,7 @@ func NewHandler(cfg Config) http.Handler {
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
 	h.migrations = cfg.Migrations
+	h.verify, h.verifications = cfg.Verify, cfg.Verifications
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
 
 	mux := http.NewServeMux()
@@ -149,6 +155,8 @@ type handler struct {
 	migrations    MigrationService
 	webIdentities WebIdentityService
 	targets       TargetService
+	verify        func(context.Context, VerifyRequest, VerifyObserver) (VerifyReport, error)
+	verifications func(context.Context, string) ([]Verification, error)
 	provisioner   Provisioner
 	identities    IdentityService
 	quotas        QuotaService

@@ -84,6 +84,8 @@ type Migration struct {
 	SizeOnly      int64  `json:"size_only"` // copied versions that had no usable ETag or checksum
 	Failed        int64  `json:"failed"`    // versions of Left whose last copy failed
 
+	LastVerification *Verification `json:"last_verification,omitempty"`
+
 	VersionsPerSecond float64 `json:"versions_per_second"`
 	BytesPerSecond    float64 `json:"bytes_per_second"`
 	SecondsLeft       float64 `json:"seconds_left,omitempty"` // an estimate

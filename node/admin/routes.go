@@ -113,6 +113,9 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/target/test": h.changes(h.needsTargets(h.testTarget), logged, "test target", "name"),
 		"DELETE /v1/target":    h.changes(h.needsTargets(h.removeTarget), settings, "remove target", "name", "force"),
 
+		"GET /v1/bucket/verify":  h.shows(h.listVerifications),
+		"POST /v1/bucket/verify": {RightAdmin, h.started(http.HandlerFunc(h.verifyBucket))},
+
 		"POST /v1/buckets/create":       h.changes(withBody(h.addBucket), settings, "create bucket"),
 		"GET /v1/bucket/versioning":     h.shows(h.bucketVersioning),
 		"POST /v1/bucket/versioning":    h.changes(withBody(h.setBucketVersioning), settings, "set bucket versioning"),

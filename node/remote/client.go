@@ -30,6 +30,7 @@ const (
 	maxHeaders    = 256 << 10
 	askFirstAbove = 1 << 20 // larger bodies are sent after "100 Continue"
 	hashHeader    = "X-Amz-Content-Sha256"
+	acceptHeader  = "Accept-Encoding"
 	hashOfNothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 )
 
@@ -118,7 +119,7 @@ type Request struct {
 	Method string
 	Key    string // "" addresses the bucket
 	Query  url.Values
-	// Header is signed as a whole. The body is unsigned unless it has X-Amz-Content-Sha256.
+	// Header is signed, except for Accept-Encoding. The body is unsigned unless it has X-Amz-Content-Sha256.
 	Header http.Header
 	// Body must yield Size bytes. It is not closed, and it is not read after Do has failed or the
 	// response has been closed.
@@ -150,7 +151,12 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		}
 		req.Body, req.ContentLength, hash = io.NopCloser(&upload{x, r.Body, pace}), r.Size, signature.UnsignedPayload
 	}
+	accepted := req.Header[acceptHeader]
+	delete(req.Header, acceptHeader) // proxies rewrite it, which would break the signature
 	c.signer.Sign(req, cmp.Or(req.Header.Get(hashHeader), hash), time.Now())
+	if accepted != nil {
+		req.Header[acceptHeader] = accepted
+	}
 	req.Header.Set("User-Agent", "Partstore")
 	if r.Size > askFirstAbove {
 		req.Header.Set("Expect", "100-continue")

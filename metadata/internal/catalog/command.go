@@ -133,6 +133,8 @@ const (
 
 	kindRecordAudit commandKind = 118
 	kindRecount     commandKind = 119
+
+	kindRecordComparison commandKind = 160
 )
 
 // kinds is what there is to know of each kind of command.
@@ -202,6 +204,9 @@ var kinds = [256]struct {
 	kindChangeItem:     {empty: func() Command { return &changeItem{} }, since: Version7, mends: true},
 	kindDeleteItem:     {empty: func() Command { return &deleteItem{} }, since: Version7, mends: true},
 	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
+
+	// A full registry must not keep showing an outdated result.
+	kindRecordComparison: {empty: func() Command { return &recordComparison{} }, since: Version8},
 
 	kindSplitGroups: {empty: func() Command { return &splitGroups{} }, since: Version7, mends: true},
 

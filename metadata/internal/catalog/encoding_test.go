@@ -39,6 +39,7 @@ func samples() []Command {
 		&completeUpload{Request: testRequest(5), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 7}}, Modified: created, If: match}},
 		&createUpload{Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),
+		comparisonSample(),
 		&putObject{PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, layout.NewAttemptID(3, 1000, 10)), Optional: optional, If: Condition{Kind: IfAbsent}}},
 		&copyObject{Request: testRequest(6), From: seenObject{Bucket: "photos", Key: "k"}, Bucket: "copies", Key: "ü", Modified: created, Optional: optional, If: match},
 		&appendObject{Request: testRequest(7), AppendObject: AppendObject{

@@ -102,6 +102,7 @@ type rowCheck struct {
 	uploads   uploadsCheck
 	feeds     map[feedRef]*feedCheck
 	restores  []BucketRestore // whose bucket has not come yet
+	compared  []string        // buckets with a row Z
 }
 
 func newRowCheck(source rowSource) *rowCheck {
@@ -225,6 +226,8 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowServers: func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft's own
 
 	rowProvision: (*rowCheck).provisionRecord,
+
+	rowComparisons: (*rowCheck).comparisonsRow,
 
 	rowHold:      (*rowCheck).nothing,
 	rowMarker:    (*rowCheck).currentMarker,
@@ -354,6 +357,7 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishVersions()
 	k.finishStubs()
 	k.finishQuotas()
+	k.finishComparisons()
 	k.finishFeeds()
 	k.grants()
 	for _, g := range k.access.groups {

@@ -64,6 +64,8 @@ const (
 
 	rowAudit = 'A' // one row: the last failed audit, or the clean one that followed it
 
+	rowComparisons = 'Z' // bucket: the result of its last comparison with each target
+
 	// The index; see derive.go.
 	rowReference = 'j' // upload ID, key of a row g, o or v that references it
 	rowPending   = 'y' // group ID, slot, upload ID, part number: a chunk to heal or a part to widen

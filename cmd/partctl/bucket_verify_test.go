@@ -1,0 +1,60 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/hostile"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// The target is another bucket of the same node.
+func TestBucketVerifyCommand(t *testing.T) {
+	t.Parallel()
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{})}
+	n.cluster.Eventually("version 7", func() bool { status, _, _ := n.run("bucket create old --versioning"); return status == 0 })
+	n.must("target add old --type s3 --access-key-id test-key --bucket old --url http://"+n.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))
+	n.must("target add hook --type webhook --url http://127.0.0.1:1")
+	n.wantS3(200, rootKey, "PUT /old/kept", "data")
+	n.must("migrate start --from old --bucket new --wait 1m")
+	n.want(0, "No comparison of new with old is stored. Run: partctl bucket verify new --target old", "migrate finish --bucket new")
+
+	const verify = "bucket verify new --target old"
+	for _, flags := range []string{"--prefix=", "--compare all", "--compare=", "--target other", "--prefix \xff"} {
+		n.want(2, "usage", verify+" "+flags)
+	}
+	n.want(2, "--target is required", "bucket verify new")
+	n.want(1, "at most 1024 bytes", verify+" --prefix "+strings.Repeat("x", 1025))
+	n.want(1, "target not found", "bucket verify new --target typo")
+	n.want(1, "needs an s3 target", "bucket verify new --target hook")
+	n.want(1, "bucket not found", "bucket verify typo --target old")
+
+	n.want(0, "compared all versions and delete markers, by their bytes reason the target is the source of this bucket data read 4 B result equal (1 equal,", verify+" --bytes")
+	n.want(0, `"findings": [], "report": { "bucket": "new"`, verify+" -o json")
+	n.wantS3(200, rootKey, "PUT /old/late%1B%0A", "")
+	n.wantS3(200, rootKey, "PUT /new/own", "")
+	n.want(3, `missing_at_target own missing_here $'late\033\012' bucket new`, verify+" --compare current")
+	status, stdout, _ := n.run(verify + " -o json")
+	var document struct {
+		Findings []admin.VerifyFinding
+		Report   admin.VerifyReport
+	}
+	n.cluster.Must(json.Unmarshal([]byte(stdout), &document))
+	n.cluster.Must(hostile.Harm(stdout))
+	if status != 3 || len(document.Findings) != 2 || document.Findings[1].Key != "late\x1b\n" || !document.Report.Stored {
+		t.Errorf("status %d:\n%s", status, stdout)
+	}
+	n.want(0, "not stored: only a prefix was compared", verify+" --prefix kept")
+	for _, line := range []string{"bucket show new", "migrate status", "migrate status --bucket new"} {
+		n.want(0, "different (1 equal, 2 different, 0 not compared); all versions and delete markers, by size and ETag.", line)
+		n.want(0, `"result": "different"`, line+" -o json")
+	}
+
+	// Replication gives the copies new version IDs.
+	n.wantS3(200, rootKey, "PUT /new?replication", "<ReplicationConfiguration><Rule><Status>Enabled</Status><Destination><Bucket>arn:aws:s3:::old</Bucket></Destination></Rule></ReplicationConfiguration>")
+	n.want(3, "compared current objects", verify)
+	n.want(0, "Last comparison of new with old", "feed status")
+}

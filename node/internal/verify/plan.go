@@ -1,0 +1,68 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/replica"
+)
+
+// loopHeader has the ID of the cluster that sends a request. That cluster refuses it; see RefuseLoops
+// in node/migrate/source.
+const loopHeader = "X-Partstore-Migration"
+
+// plan decides what to compare, and how to list the target.
+func (c *comparison) plan(ctx context.Context) (err error) {
+	// The old store's host name may lead to this cluster by now, and a bucket always equals itself.
+	if c.Target.Bucket() == c.Bucket.Name {
+		c.Target = c.Target.WithHeader(loopHeader, c.Cluster)
+	}
+	if c.replica, err = replica.Probe(ctx, c.Target); err != nil {
+		return failed(err)
+	}
+	if c.Versions, c.Reason, err = c.choose(ctx); err != nil {
+		return err
+	}
+	c.listing = s3Listing{c.Target, c.Versions}
+	if !c.Versions || !c.replica || c.Bucket.Feed == 0 {
+		return nil
+	}
+	// A replica's key may be allowed only what replication needs.
+	_, err = c.Target.Browse(ctx, remote.Query{Prefix: c.Request.Prefix, Versions: true, Limit: 1})
+	if denied(err) {
+		c.listing = replicaListing{replica.Inventory{Replica: c.Target, Source: c.Bucket.Feed}}
+		return nil
+	}
+	return failed(err)
+}
+
+func (c *comparison) choose(ctx context.Context) (versions bool, reason string, err error) {
+	switch {
+	case c.Request.Compare != "":
+		return c.Request.Compare == admin.CompareVersions, "this was requested", nil
+	case c.replica:
+		return true, "the target is an exact replica", nil
+	case !c.Origin:
+		return false, "the target has version IDs of its own, or none", nil
+	}
+	if versions, err = c.targetIsVersioned(ctx); versions {
+		return true, "the target is the source of this bucket", nil
+	}
+	return false, "the target is the source of this bucket, and has no versioning", err
+}
+
+func (c *comparison) targetIsVersioned(ctx context.Context) (bool, error) {
+	var configuration struct{ Status string }
+	err := c.Target.XML(ctx, remote.Request{Method: http.MethodGet, Query: url.Values{"versioning": {""}}}, &configuration)
+	switch status := remote.Status(err); {
+	case status == http.StatusNotImplemented, status == http.StatusMethodNotAllowed && remote.FromS3(err):
+		return false, nil
+	case errors.Is(err, remote.ErrMalformed) && !errors.Is(err, remote.ErrNotS3): // an empty response
+		return false, nil
+	}
+	return configuration.Status != "", needs(err, "s3:GetBucketVersioning")
+}
