@@ -58,6 +58,7 @@ func (o operator) describeTarget(t metadata.Target, usedBy []string) admin.Targe
 		Users: append([]string{}, t.Users...), UsedBy: append([]string{}, usedBy...), OnFull: string(t.OnFull), CA: t.CA,
 		HasCredentials: len(t.Sealed) > 0, Stale: o.targets.Stale(t), JetStream: t.JetStream, SASL: t.SASL,
 		Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Bandwidth: t.Bandwidth,
+		VirtualHost: t.VirtualHost, HasSessionToken: t.HasSessionToken,
 	}
 	switch t.Type {
 	case metadata.TargetNATS:
@@ -75,6 +76,7 @@ func targetSettings(r admin.TargetRequest) target.Settings {
 		URL: r.URL, Users: r.Users, OnFull: r.OnFull, CA: r.CA, Username: r.Username, Secret: r.Secret,
 		Subject: r.Subject, JetStream: r.JetStream, Topic: r.Topic, SASL: r.SASL,
 		Bucket: r.Bucket, Region: r.Region, AccessKeyID: r.AccessKeyID, Bandwidth: r.Bandwidth,
+		VirtualHost: r.VirtualHost, SessionToken: r.SessionToken,
 	}
 }
 

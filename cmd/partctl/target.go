@@ -32,6 +32,9 @@ the buckets of the root user and of the users in --users can use it.
 Use tls:// for NATS or Kafka over TLS. List every Kafka broker as it advertises
 itself: nodes connect to no other address.
 
+For an S3 store that needs the bucket in the host name, add --virtual-host and
+leave the bucket out of --url. Temporary credentials need --session-token-file.
+
 The secret is a token, or with --username a password. It is stored encrypted
 and never shown again, and so are the user, password and query in a URL.
 
@@ -97,6 +100,7 @@ keeps the secret. The type and the bucket cannot change.`,
 	f.register(cmd)
 	cmd.Flags().BoolVar(&f.noSecret, "no-secret", false, "remove the user name and the secret")
 	cmd.Flags().BoolVar(&f.noCA, "no-ca", false, "trust the public CAs again")
+	cmd.Flags().BoolVar(&f.noSessionToken, "no-session-token", false, "remove the session token")
 	return cmd
 }
 
@@ -138,10 +142,12 @@ func targetDetails(t admin.Target) (details []string) {
 	add(t.Topic != "", "topic="+t.Topic)
 	add(t.SASL != "", "sasl="+t.SASL)
 	add(t.Bucket != "", "bucket="+t.Bucket)
+	add(t.VirtualHost, "virtual-host")
 	add(t.Bandwidth != 0, "bandwidth="+strings.ReplaceAll(size(t.Bandwidth), " ", "")+"/s")
 	add(t.OnFull != "", "on-full="+t.OnFull)
 	add(t.CA != "", "own-ca")
 	add(t.HasCredentials, "credentials")
+	add(t.HasSessionToken, "session-token")
 	add(t.Stale, "needs-reseal")
 	return details
 }

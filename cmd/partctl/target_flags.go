@@ -19,6 +19,8 @@ type targetFlags struct {
 	users                         []string
 	secretFile, caFile, bandwidth string
 	jetStream, noSecret, noCA     bool
+	sessionTokenFile              string
+	virtualHost, noSessionToken   bool
 }
 
 // targetTexts are the flags whose values go into the request unchanged.
@@ -47,6 +49,8 @@ func (f *targetFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.caFile, "target-ca-file", "", "local PEM `file` with the CA certificates to trust for the target")
 	flags.BoolVar(&f.jetStream, "jetstream", false, "wait until a NATS JetStream stream has stored each message")
 	flags.StringVar(&f.bandwidth, "bandwidth", "", "`limit` for copying to or from an S3 store, such as 50MiB/s; 0 for none")
+	flags.BoolVar(&f.virtualHost, "virtual-host", false, "address the S3 bucket as BUCKET.HOST instead of HOST/BUCKET")
+	flags.StringVar(&f.sessionTokenFile, "session-token-file", "", "`file` with the session token of temporary S3 credentials (- for standard input)")
 	// Not url: the error would quote its value, which may contain a password.
 	refuseRepeats(cmd, "subject", "topic", "bucket")
 }
@@ -65,6 +69,12 @@ func (f *targetFlags) request(cmd *cobra.Command, c *admin.Client, name string) 
 	}
 	if given("jetstream") {
 		r.JetStream = &f.jetStream
+	}
+	if given("virtual-host") {
+		r.VirtualHost = &f.virtualHost
+	}
+	if r.SessionToken, err = f.sessionToken(cmd); err != nil {
+		return r, err
 	}
 	if given("bandwidth") {
 		limit, err := units.ParseBandwidth(f.bandwidth)
@@ -100,6 +110,21 @@ func (f *targetFlags) request(cmd *cobra.Command, c *admin.Client, name string) 
 	return r, err
 }
 
+// maxSessionTokenFile is above the node's limit for a token, to leave room for white space.
+const maxSessionTokenFile = 32 << 10
+
+// sessionToken returns nil if the token is to stay as it is.
+func (f *targetFlags) sessionToken(cmd *cobra.Command) (*string, error) {
+	switch {
+	case f.noSessionToken:
+		return new(""), nil
+	case f.sessionTokenFile == "":
+		return nil, nil
+	}
+	text, err := readInput(cmd, f.sessionTokenFile, maxSessionTokenFile)
+	return new(strings.TrimSpace(text)), err
+}
+
 // check refuses flags that are empty or contradict each other.
 func (f *targetFlags) check(cmd *cobra.Command) error {
 	for _, text := range targetTexts {
@@ -115,8 +140,12 @@ func (f *targetFlags) check(cmd *cobra.Command) error {
 		problem = "use either --no-ca or --target-ca-file"
 	case f.secretFile == stdinPath && f.caFile == stdinPath:
 		problem = "only one of --secret-file and --target-ca-file can read standard input"
+	case f.noSessionToken && f.sessionTokenFile != "":
+		problem = "use either --no-session-token or --session-token-file"
+	case f.sessionTokenFile == stdinPath && (f.secretFile == stdinPath || f.caFile == stdinPath):
+		problem = "only one of the files can be standard input"
 	default:
-		return refuseEmpty(cmd, "url", "on-full", "region", "secret-file", "target-ca-file", "bandwidth")
+		return refuseEmpty(cmd, "session-token-file", "url", "on-full", "region", "secret-file", "target-ca-file", "bandwidth")
 	}
 	return fmt.Errorf("%w: %s", errUsage, problem)
 }

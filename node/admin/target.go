@@ -50,6 +50,9 @@ type TargetRequest struct {
 	Region      *string `json:"region,omitempty"`
 	AccessKeyID *string `json:"access_key_id,omitempty"`
 	Bandwidth   *int64  `json:"bandwidth,omitempty"` // bytes per second
+
+	VirtualHost  *bool   `json:"virtual_host,omitempty"` // address the bucket as BUCKET.HOST
+	SessionToken *string `json:"session_token,omitempty"`
 }
 
 // Target describes a target, without its credentials.
@@ -77,6 +80,9 @@ type Target struct {
 	Region      string `json:"region,omitempty"`
 	AccessKeyID string `json:"access_key_id,omitempty"`
 	Bandwidth   int64  `json:"bandwidth,omitempty"`
+
+	VirtualHost     bool `json:"virtual_host,omitempty"`
+	HasSessionToken bool `json:"has_session_token,omitempty"`
 }
 
 // TargetList is the response to "target list".
@@ -139,7 +145,7 @@ func auditTarget(r *http.Request, t Target, request TargetRequest) {
 	auditDetail(r, "url", t.URL)
 	auditDetail(r, "bucket", t.Bucket)
 	auditDetail(r, "users", strings.Join(t.Users, ","))
-	if request.Secret != nil || request.Username != nil {
+	if request.Secret != nil || request.Username != nil || request.SessionToken != nil {
 		auditDetail(r, "credentials", "changed")
 	}
 }

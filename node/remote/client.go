@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -36,10 +37,12 @@ const (
 
 // Config identifies a bucket and the credentials for it.
 type Config struct {
-	Endpoint            string // http(s)://host[:port]; the bucket is addressed in the path
+	Endpoint            string // http(s)://host[:port]
+	VirtualHost         bool   // address the bucket as BUCKET.host instead of in the path
 	Bucket              string
 	Region              string // default us-east-1
 	AccessKeyID, Secret string
+	SessionToken        string         // of temporary credentials
 	RootCAs             *x509.CertPool // nil: the public CAs
 	Bandwidth           int64          // bytes per second for all bodies together; 0: no limit
 	Stall               time.Duration  // how long the store may make no progress; default one minute
@@ -47,13 +50,15 @@ type Config struct {
 
 // Client sends requests to one bucket. It is safe for concurrent use.
 type Client struct {
-	endpoint  url.URL
-	bucket    string
-	signer    signature.Signer
-	transport *http.Transport
-	pacer     *pacer
-	stall     time.Duration
-	header    http.Header // of every request
+	endpoint    url.URL
+	bucket      string
+	virtualHost bool
+	token       string
+	signer      signature.Signer
+	transport   *http.Transport
+	pacer       *pacer
+	stall       time.Duration
+	header      http.Header // of every request
 }
 
 // New validates c. It does not contact the store.
@@ -71,16 +76,26 @@ func New(c Config) (*Client, error) {
 	case c.Bandwidth < 0:
 		return nil, errors.New("the bandwidth must not be negative")
 	}
+	var dialer func(context.Context, string, string) (net.Conn, error)
+	if c.VirtualHost {
+		if err := CheckVirtualHost(c.Endpoint, c.Bucket); err != nil {
+			return nil, err
+		}
+		dialer = dial
+	}
 	if c.RootCAs == nil && u.Scheme == "https" {
 		c.RootCAs = authorities.Public()
 	}
 	return &Client{
-		endpoint: url.URL{Scheme: u.Scheme, Host: u.Host},
-		bucket:   c.Bucket,
-		signer:   signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.Secret, Region: cmp.Or(c.Region, defaultRegion)},
-		pacer:    newPacer(c.Bandwidth),
-		stall:    cmp.Or(c.Stall, defaultStall),
+		endpoint:    url.URL{Scheme: u.Scheme, Host: u.Host},
+		bucket:      c.Bucket,
+		virtualHost: c.VirtualHost,
+		token:       c.SessionToken,
+		signer:      signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.Secret, Region: cmp.Or(c.Region, defaultRegion)},
+		pacer:       newPacer(c.Bandwidth),
+		stall:       cmp.Or(c.Stall, defaultStall),
 		transport: &http.Transport{
+			DialContext:            dialer,
 			TLSClientConfig:        &tls.Config{RootCAs: c.RootCAs, MinVersion: tls.VersionTLS12},
 			TLSHandshakeTimeout:    10 * time.Second,
 			DisableCompression:     true, // an object with Content-Encoding: gzip must arrive as it is stored
@@ -143,6 +158,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			req.Header.Add(name, v) // the signer needs canonical names
 		}
 	}
+	if c.token != "" {
+		req.Header.Set("X-Amz-Security-Token", c.token)
+	}
 	hash := hashOfNothing
 	if r.Size > 0 {
 		if r.Body == nil {
@@ -174,7 +192,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		defer resp.Body.Close()
 		body.pacer = nil
 		document, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorDocument)) // the status is enough
-		return nil, newError(resp, document)
+		return nil, c.newError(resp, document)
 	}
 	return resp, nil
 }
@@ -198,7 +216,7 @@ func (c *Client) XML(ctx context.Context, r Request, into any) error {
 	document = bytes.TrimSpace(document)
 	switch root := rootOf(document); {
 	case root == "Error":
-		return newError(resp, document)
+		return c.newError(resp, document)
 	case len(document) > 0 && (root == "" || strings.EqualFold(root, "html")):
 		return fmt.Errorf("%w: %w", ErrNotS3, ErrMalformed)
 	case into == nil:
@@ -222,16 +240,4 @@ func rootOf(document []byte) string {
 			return start.Name.Local
 		}
 	}
-}
-
-// address escapes the path as signature version 4 does, and never cleans it: "a//b" and "../x" are keys.
-func (c *Client) address(r Request) *url.URL {
-	u := c.endpoint
-	u.Path = "/" + c.bucket
-	if r.Key != "" {
-		u.Path += "/" + r.Key
-	}
-	u.RawPath = strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(u.Path))
-	u.RawQuery = strings.ReplaceAll(r.Query.Encode(), "+", "%20")
-	return &u
 }

@@ -68,9 +68,13 @@ func Code(err error) string {
 // every response to HEAD.
 func FromS3(err error) bool { return Code(err) != "" }
 
-func newError(resp *http.Response, document []byte) *Error {
+func (c *Client) newError(resp *http.Response, document []byte) *Error {
 	var body struct{ Code, Message string }
 	_ = xml.Unmarshal(document, &body) // a proxy may respond with anything
+	if c.token != "" {                 // a store may quote the token that it refuses
+		hide := strings.NewReplacer(c.token, "[redacted]")
+		body.Code, body.Message = hide.Replace(body.Code), hide.Replace(body.Message)
+	}
 	return &Error{Status: resp.StatusCode, Code: printable(body.Code), Message: printable(body.Message), Header: resp.Header}
 }
 

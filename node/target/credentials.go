@@ -26,6 +26,7 @@ type credentials struct {
 	User   string `json:"user,omitempty"`   // some services use a token as the user name
 	Secret string `json:"secret,omitempty"` // the password if there is a user, else a token or a secret access key
 	Query  string `json:"query,omitempty"`  // of a webhook's URL
+	Token  string `json:"token,omitempty"`  // the session token of an S3 target
 }
 
 // seal returns nil if there are no credentials, so that such targets need no key.
@@ -72,7 +73,7 @@ func (c credentials) redact(err error) error {
 	if err == nil {
 		return nil
 	}
-	secrets := []string{c.Secret, c.Query, base64.StdEncoding.EncodeToString([]byte(c.User + ":" + c.Secret))}
+	secrets := []string{c.Secret, c.Query, c.Token, base64.StdEncoding.EncodeToString([]byte(c.User + ":" + c.Secret))}
 	query, _ := url.ParseQuery(c.Query) // it returns the values that are valid
 	for _, values := range query {
 		secrets = append(secrets, slices.DeleteFunc(values, func(v string) bool { return len(v) < minQueryToken })...)

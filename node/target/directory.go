@@ -225,7 +225,7 @@ func (d *Directory) newClient(t metadata.Target) (*client, error) {
 	case metadata.TargetS3:
 		c.s3, err = remote.New(remote.Config{
 			Endpoint: t.URL, Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Secret: secrets.Secret,
-			RootCAs: roots, Bandwidth: t.Bandwidth,
+			SessionToken: secrets.Token, VirtualHost: t.VirtualHost, RootCAs: roots, Bandwidth: t.Bandwidth,
 		})
 	default:
 		err = fmt.Errorf("target %q has the unknown type %q", t.Name, t.Type)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/remote"
 )
 
 // Settings are what the operator sets. A nil field keeps its value, and a zero value clears it.
@@ -31,6 +32,9 @@ type Settings struct {
 	Region      *string
 	AccessKeyID *string
 	Bandwidth   *int64
+
+	VirtualHost  *bool
+	SessionToken *string
 }
 
 // The SASL mechanisms of Kafka targets.
@@ -41,8 +45,9 @@ const (
 )
 
 const (
-	defaultRegion = "us-east-1"
-	maxSecretSize = 4096
+	defaultRegion   = "us-east-1"
+	maxSecretSize   = 4096
+	maxSessionToken = 16 << 10
 )
 
 var (
@@ -78,6 +83,7 @@ func (s Settings) checkFits(kind metadata.TargetType) error {
 		"topic": s.Topic != nil && !kafka, "sasl": s.SASL != nil && !kafka,
 		"bucket": s.Bucket != nil && !s3, "region": s.Region != nil && !s3,
 		"access-key-id": s.AccessKeyID != nil && !s3, "bandwidth": s.Bandwidth != nil && !s3,
+		"virtual-host": s.VirtualHost != nil && !s3, "session-token": s.SessionToken != nil && !s3,
 	}
 	for _, name := range slices.Sorted(maps.Keys(misplaced)) {
 		if misplaced[name] {
@@ -101,6 +107,9 @@ func (s Settings) apply(t *metadata.Target, c *credentials) error {
 	if t.Bucket != "" && s.Bucket != nil && *s.Bucket != t.Bucket {
 		return invalid("the bucket of a target cannot change, because replication and migration track their progress in it; add another target")
 	}
+	if t.HasSessionToken && s.SessionToken == nil && (c.Token == "" || s.AccessKeyID != nil && *s.AccessKeyID != t.AccessKeyID) {
+		return invalid("the target has a session token, which belongs to its old credentials; give a new token too, or remove it")
+	}
 	if s.Users != nil {
 		t.Users = slices.Compact(slices.Sorted(slices.Values(*s.Users)))
 	}
@@ -115,6 +124,9 @@ func (s Settings) apply(t *metadata.Target, c *credentials) error {
 	set(&t.Region, s.Region)
 	set(&t.AccessKeyID, s.AccessKeyID)
 	set(&t.Bandwidth, s.Bandwidth)
+	set(&t.VirtualHost, s.VirtualHost)
+	set(&c.Token, s.SessionToken)
+	t.HasSessionToken = c.Token != ""
 	if s.URL != nil {
 		if err := s.applyURL(t, c); err != nil {
 			return err
@@ -209,6 +221,12 @@ func checkForType(t *metadata.Target, c *credentials) error {
 			return invalid("an s3 target needs an access key ID and a secret")
 		case !isText(t.AccessKeyID+t.Region) || !validKeyPart.MatchString(t.AccessKeyID) || !validKeyPart.MatchString(t.Region):
 			return invalid("an access key ID or region can have at most 128 characters, and no spaces, slashes or commas")
+		case len(c.Token) > maxSessionToken || strings.ContainsFunc(c.Token, func(r rune) bool { return r <= ' ' || r > '~' }):
+			return invalid("a session token must be printable ASCII without spaces, with at most %d bytes", maxSessionToken)
+		case t.VirtualHost:
+			if err := remote.CheckVirtualHost(t.URL, t.Bucket); err != nil {
+				return invalid("%v", err)
+			}
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func TestCredentialsAreSeparatedFromURLs(t *testing.T) {
 		url, public string
 		want        credentials
 	}{
-		{"webhook", "https://u:" + secret + "@App.test/a%2Fb?t=" + secret, "https://app.test/a%2Fb", credentials{"u", secret, "t=" + secret}},
+		{"webhook", "https://u:" + secret + "@App.test/a%2Fb?t=" + secret, "https://app.test/a%2Fb", credentials{User: "u", Secret: secret, Query: "t=" + secret}},
 		{"webhook", "http://" + secret + "@[::1]:80/", "http://[::1]:80", credentials{User: secret}},
 		{"nats", "nats://" + secret + "@n1, n2:1", "nats://n1:4222,n2:1", credentials{Secret: secret}},
 		{"nats", "tls://u:p%2C@n1,tls://u:p%2C@n2", "tls://n1:4222,n2:4222", credentials{User: "u", Secret: "p,"}},

@@ -40,6 +40,7 @@ func samples() []Command {
 		&createUpload{Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),
 		comparisonSample(),
+		&createItem{testRequest(97), &Target{Name: "site2", Type: TargetS3, Bucket: "photos", VirtualHost: true, HasSessionToken: true}},
 		&putObject{PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, layout.NewAttemptID(3, 1000, 10)), Optional: optional, If: Condition{Kind: IfAbsent}}},
 		&copyObject{Request: testRequest(6), From: seenObject{Bucket: "photos", Key: "k"}, Bucket: "copies", Key: "ü", Modified: created, Optional: optional, If: match},
 		&appendObject{Request: testRequest(7), AppendObject: AppendObject{

@@ -65,6 +65,10 @@ type Target struct {
 	Region      string
 	AccessKeyID string
 	Bandwidth   int64 // bytes per second; 0 for no limit
+
+	// These need Version8.
+	VirtualHost     bool // the bucket is addressed as BUCKET.HOST
+	HasSessionToken bool // Sealed contains one, which an earlier release would not send
 }
 
 func (t *Target) id() (itemKind, string) { return itemTarget, t.Name }
@@ -83,6 +87,15 @@ func (t *Target) code(c *codec.Coder) {
 	c.Bytes(&t.Sealed, maxTargetSealed)
 	c.Bool(&t.JetStream)
 	c.Size(&t.Bandwidth)
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !t.VirtualHost && !t.HasSessionToken {
+		return
+	}
+	needs(c, Version8)
+	c.Bool(&t.VirtualHost)
+	c.Bool(&t.HasSessionToken)
+	if !t.VirtualHost && !t.HasSessionToken {
+		c.Fail("the target has an empty tail")
+	}
 }
 
 // Validate returns an InvalidAccessError if the registry cannot store the target.
