@@ -230,7 +230,7 @@ func TestS3TargetIsOnlyListed(t *testing.T) {
 		return d.Test(t.Context(), add(t, d, bucket, metadata.TargetS3, Settings{URL: &url, Bucket: &bucket, AccessKeyID: new("id"), Secret: new(secret)}))
 	}
 	check(t, test("good"))
-	failsWith(t, test("page"), "ListBucketResult")
+	failsWith(t, test("page"), "not from an S3 store")
 	failsWith(t, test("absent"), "NoSuchBucket")
 
 	// One client carries the bandwidth limit for all buckets.
