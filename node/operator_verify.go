@@ -39,7 +39,7 @@ func (n *Node) verifyBucket(ctx context.Context, q admin.VerifyRequest, o admin.
 		Target: q.Target, Location: cfg.Target.Endpoint() + "/" + cfg.Target.Bucket(), Started: started, Finished: n.clusterTime().UTC(),
 		Versions: result.Versions, Bytes: q.Bytes, Equal: result.Equal, Differences: result.Differences, NotCompared: result.NotCompared,
 	}
-	report = admin.VerifyReport{Bucket: q.Bucket, Prefix: q.Prefix, Verification: describeComparison(row), Reason: result.Reason, BytesRead: result.BytesRead}
+	report = admin.VerifyReport{Bucket: q.Bucket, Prefix: q.Prefix, Verification: describeVerification(row), Reason: result.Reason, BytesRead: result.BytesRead}
 	if q.Prefix != "" {
 		report.NotStored = "only a prefix was compared"
 	} else if err := n.registry.RecordComparison(ctx, cfg.Bucket, row); errors.Is(err, metadata.ErrNotYet) {
@@ -94,7 +94,7 @@ func (n *Node) verifications(ctx context.Context, bucket string) (all []admin.Ve
 	}
 	rows, err := n.registry.Comparisons(bucket)
 	for _, row := range rows {
-		all = append(all, describeComparison(row))
+		all = append(all, describeVerification(row))
 	}
 	return all, err
 }
@@ -104,7 +104,7 @@ func (n *Node) lastVerification(bucket, target string) *admin.Verification {
 	rows, _ := n.registry.Comparisons(bucket)
 	for _, row := range rows {
 		if row.Target == target {
-			return new(describeComparison(row))
+			return new(describeVerification(row))
 		}
 	}
 	return nil
@@ -118,7 +118,7 @@ func (n *Node) withVerification(c admin.FeedConsumer) admin.FeedConsumer {
 	return c
 }
 
-func describeComparison(row metadata.Comparison) admin.Verification {
+func describeVerification(row metadata.Comparison) admin.Verification {
 	v := admin.Verification{
 		Target: row.Target, Location: row.Location, Started: row.Started, Finished: row.Finished, Compared: admin.CompareCurrent, Bytes: row.Bytes,
 		Result: admin.VerifyEqual, Equal: row.Equal, Differences: row.Differences, NotCompared: row.NotCompared,

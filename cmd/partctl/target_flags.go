@@ -122,7 +122,8 @@ func (f *targetFlags) sessionToken(cmd *cobra.Command) (*string, error) {
 		return nil, nil
 	}
 	text, err := readInput(cmd, f.sessionTokenFile, maxSessionTokenFile)
-	return new(strings.TrimSpace(text)), err
+	text = strings.TrimSpace(text)
+	return &text, err
 }
 
 // check refuses flags that are empty or contradict each other.

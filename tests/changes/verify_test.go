@@ -92,11 +92,11 @@ func (w withoutLength) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-var listedObject = regexp.MustCompile(`(?s)<Contents>.*?</Contents>`)
+var contentsElement = regexp.MustCompile(`(?s)<Contents>.*?</Contents>`)
 
 func reverseObjects(body string) string {
-	all := listedObject.FindAllString(body, -1)
-	return listedObject.ReplaceAllStringFunc(body, func(string) (last string) {
+	all := contentsElement.FindAllString(body, -1)
+	return contentsElement.ReplaceAllStringFunc(body, func(string) (last string) {
 		last, all = all[len(all)-1], all[:len(all)-1]
 		return last
 	})
@@ -329,8 +329,8 @@ func verifyMigration(t *testing.T, s, other site) {
 	s.wantVerified(q, fmt.Sprintf("versions: %d equal", status.Total.Versions+status.DeleteMarkers), "missing_here late/write")
 }
 
-// damage changes the stored copies of a text on the drive of a single node.
-func (s site) damage(text string) {
+// overwriteOnDrive changes the stored copies of a text on the drive of a single node.
+func (s site) overwriteOnDrive(text string) {
 	damaged := false
 	s.Must(filepath.WalkDir(s.Dir(1), func(path string, e os.DirEntry, err error) error {
 		if err != nil || e.IsDir() || filepath.Base(filepath.Dir(path)) != "segments" {
@@ -361,8 +361,8 @@ func TestVerifyFindsDamageOnBothSides(t *testing.T) {
 			b.ok("PUT", key, "", strings.Repeat("data of "+key, 10_000))
 		}
 	}
-	s.damage("data of here")
-	other.damage("data of there")
+	s.overwriteOnDrive("data of here")
+	other.overwriteOnDrive("data of there")
 	s.wantVerified(q, "current: 3 equal")
 	s.wantVerified(withBytes(q), "current: 1 equal", "unreadable_here here", "unreadable_at_target there")
 }

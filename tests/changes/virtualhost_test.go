@@ -40,7 +40,8 @@ func TestCopiesUseVirtualHostsAndSessionTokens(t *testing.T) {
 	targets, err := s.admin(1).Targets(t.Context())
 	s.Must(err)
 	change := other.temporaryKey("hosted")
-	change.URL, change.VirtualHost = new(strings.Replace(targets.Targets[0].URL, "127.0.0.1", "localhost", 1)), new(true)
+	named := strings.Replace(targets.Targets[0].URL, "127.0.0.1", "localhost", 1)
+	change.URL, change.VirtualHost = &named, new(true)
 	_, err = s.admin(1).UpdateTarget(t.Context(), change)
 	s.Must(err)
 	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
