@@ -104,6 +104,7 @@ type rowCheck struct {
 	replicas  []string
 	histories []feedRef
 	restores  []BucketRestore // whose bucket has not come yet
+	compared  []string        // buckets with a row Z
 }
 
 func newRowCheck(source rowSource) *rowCheck {
@@ -227,6 +228,8 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowServers: func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft's own
 
 	rowProvision: (*rowCheck).provisionRecord,
+
+	rowComparisons: (*rowCheck).comparisonsRow,
 
 	rowHold:      (*rowCheck).nothing,
 	rowMarker:    (*rowCheck).currentMarker,
@@ -358,6 +361,7 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishVersions()
 	k.finishStubs()
 	k.finishQuotas()
+	k.finishComparisons()
 	k.finishFeeds()
 	k.finishReplicas()
 	k.grants()
