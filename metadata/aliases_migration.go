@@ -10,16 +10,20 @@ import (
 //nolint:revive // each is documented at its declaration
 type (
 	Amount           = catalog.Amount
+	Conclusion       = catalog.Conclusion
 	Content          = catalog.Content
 	Description      = catalog.Description
 	Fill             = catalog.Fill
+	ImportCursor     = catalog.ImportCursor
 	ListPosition     = catalog.ListPosition
 	Migration        = catalog.Migration
+	MigrationOutcome = catalog.MigrationOutcome
 	MigrationRequest = catalog.MigrationRequest
 	MigrationState   = catalog.MigrationState
 	SourceVersion    = catalog.SourceVersion
 	Stub             = catalog.Stub
 	StubQuery        = catalog.StubQuery
+	Verdict          = catalog.Verdict
 )
 
 // Constants of migrations.
@@ -29,6 +33,19 @@ const (
 	MigrationCopying   = catalog.MigrationCopying
 	MigrationFinished  = catalog.MigrationFinished
 	MigrationCanceling = catalog.MigrationCanceling
+
+	ConcludeCompared  = catalog.ConcludeCompared
+	ConcludeFinished  = catalog.ConcludeFinished
+	ConcludeUnchecked = catalog.ConcludeUnchecked
+	ConcludeCanceled  = catalog.ConcludeCanceled
+
+	VerdictSame     = catalog.VerdictSame
+	VerdictSettled  = catalog.VerdictSettled
+	VerdictMissing  = catalog.VerdictMissing
+	VerdictNewer    = catalog.VerdictNewer
+	VerdictOlder    = catalog.VerdictOlder
+	VerdictConflict = catalog.VerdictConflict
+	VerdictUnknown  = catalog.VerdictUnknown
 )
 
 // Errors of migrations.

@@ -143,7 +143,7 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 		if none, err := m.bucketIsEmpty(x.Name); err != nil || !none {
 			return refuse(ErrBucketNotEmpty), err
 		}
-		return Result{}, errors.Join(b.orphanFeed(), m.forgetSettings(x.Name),
+		return Result{}, errors.Join(b.orphanFeed(), m.forgetSettings(x.Name), m.forgetTraces(x.Name),
 			m.delete(restoreKey(x.Name)), m.delete(migrationKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
 	})
 }

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -77,7 +78,7 @@ func (x *changeVersion) change(m *Machine) (Result, error) {
 		v.PublicRead = *x.PublicRead
 	}
 	v.Lock.Hold = cmp.Or(x.Hold, v.Lock.Hold)
-	return Result{}, b.rewrite(v, &before)
+	return Result{}, errors.Join(b.traceLock(v, before.Lock), b.rewrite(v, &before))
 }
 
 // ChangeVersion changes the tags, ACL, retention or legal hold of a version, all or nothing. It

@@ -122,6 +122,8 @@ const (
 	kindFailStub           commandKind = 137
 	kindDropStub           commandKind = 138
 	kindCreateHiddenUpload commandKind = 139
+	kindCatchUp            commandKind = 150
+	kindConcludeMigration  commandKind = 151
 
 	kindBuildIndex commandKind = 114
 	kindClearIndex commandKind = 115
@@ -234,6 +236,8 @@ var kinds = [256]struct {
 	kindFailStub:           {empty: func() Command { return &failStub{} }, since: Version7},
 	kindDropStub:           {empty: func() Command { return &dropStub{} }, since: Version7},
 	kindCreateHiddenUpload: {empty: func() Command { return &createHiddenUpload{} }, since: Version7, grows: true},
+	kindCatchUp:            {empty: func() Command { return &catchUp{} }, since: Version8, grows: true},
+	kindConcludeMigration:  {empty: func() Command { return &concludeMigration{} }, since: Version8, mends: true},
 
 	// A full registry must still let feeds drain.
 	kindSubscribe:    {empty: func() Command { return &subscribe{} }, since: Version7, grows: true},

@@ -248,7 +248,7 @@ func (x *deleteVersions) delete(b *bucketState, d versionDelete) (res deleteResu
 		return res, err
 	}
 	res.DeleteMarker = v.DeleteMarker
-	return res, b.destroy(v)
+	return res, errors.Join(b.traceEnd(v.Key, v.Version(), v, true), b.destroy(v))
 }
 
 // holds checks the conditions of a delete. v may be nil if there are none.

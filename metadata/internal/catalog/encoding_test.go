@@ -35,7 +35,7 @@ func samples() []Command {
 	summed := testPart(7, 5<<20, layout.NewAttemptID(3, 1000, 9))
 	summed.Checksum = Checksum{Algorithm: checksum.CRC64NVME, Sum: make([]byte, 8)}
 	match := Condition{Kind: IfETag, ETag: "abc"}
-	return append(append(versionSamples(), replicaSamples()...), []Command{
+	return append(append(append(versionSamples(), catchUpSamples()...), replicaSamples()...), []Command{
 		&completeUpload{Request: testRequest(5), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 7}}, Modified: created, If: match}},
 		&createUpload{Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),
@@ -358,6 +358,7 @@ func FuzzRows(f *testing.F) {
 		func() func(*codec.Coder) { return new(usageRow).code },
 		func() func(*codec.Coder) { return new(Part).code },
 		func() func(*codec.Coder) { return new(Migration).code },
+		func() func(*codec.Coder) { return new(versionTrace).code },
 		func() func(*codec.Coder) { return new(Member).code },
 		func() func(*codec.Coder) { return new(Store).code },
 		func() func(*codec.Coder) { return new(Result).Encode },

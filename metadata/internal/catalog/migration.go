@@ -105,6 +105,8 @@ type Migration struct {
 	SizeOnly int64  // of Copied: versions whose ETag could not be verified
 	Failed   int64  // of Left: stubs with a failure
 
+	MigrationOutcome
+
 	step    uint64 // index steps so far
 	partial bool   // a part of the page at Position is indexed
 	last    indexedVersion
@@ -139,6 +141,7 @@ func (j *Migration) code(c *codec.Coder) {
 	c.String(&j.last.key, maxKeySize)
 	c.Uint(&j.last.seq)
 	c.Time(&j.last.modified)
+	j.MigrationOutcome.codeEnd(c)
 }
 
 func migrationKey(bucket string) []byte { return rowKey(rowMigration, []byte(bucket)) }
@@ -219,7 +222,7 @@ func (x *startMigration) start(m *Machine) (Result, error) {
 	b.Migrating, b.Indexing = true, true
 	b.Imported = b.Imported || x.Versioning != Unversioned
 	j := &Migration{ID: x.Request, MigrationRequest: x.MigrationRequest, Started: m.now}
-	return m.saveMigration(j, b.saveBucket(), m.noteMigration(j, "started"))
+	return m.saveMigration(j, b.saveBucket(), m.forgetTraces(b.Name), m.noteMigration(j, "started"))
 }
 
 // changeMigration pauses, resumes or finishes a migration, or records its error.
@@ -265,8 +268,17 @@ func (b *bucketState) finishMigration(j *Migration) (Result, error) {
 	}
 	b.Migrating = false
 	j.State, j.Finished, j.Paused, j.Error = MigrationFinished, b.m.now, false, ""
-	return b.m.saveMigration(j, b.saveBucket(), b.rescan(),
-		b.m.noteMigration(j, "finished; %d versions copied, %d replaced by clients, %d dropped", j.Copied.Versions, j.Replaced.Versions, j.Dropped.Versions))
+	how := "finished"
+	switch {
+	case j.Canceled:
+		how = "canceled"
+	case j.Unchecked:
+		how = "ended without a comparison"
+	case j.Dropped.Versions > 0 && b.m.meta.version() >= Version8:
+		how = "ended incomplete"
+	}
+	return b.m.saveMigration(j, b.saveBucket(), b.rescan(), b.m.forgetTraces(b.Name, traceChange),
+		b.m.noteMigration(j, "%s; %d versions copied, %d replaced by clients, %d dropped", how, j.Copied.Versions, j.Replaced.Versions, j.Dropped.Versions))
 }
 
 // StartMigration closes an empty bucket to clients until its index is complete, and gives it the

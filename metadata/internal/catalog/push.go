@@ -124,7 +124,7 @@ func (b *bucketState) push(p pushPlan, o *Object, command [16]byte, change Chang
 		}
 		b.applyDefaultRetention(o)
 	}
-	err := b.recordPush(p, o, change)
+	err := errors.Join(b.recordPush(p, o, change), b.tracePush(p, o.Key))
 	next := &versionRow{Object: *o, current: true}
 	if v := p.destroyed; v != nil {
 		b.raiseHorizon(v)

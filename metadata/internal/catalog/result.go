@@ -102,6 +102,7 @@ var resultErrors = []struct {
 	{143, ErrMigrationChanged},
 	{144, ErrStubGone},
 	{145, ErrStubsLeft},
+	{146, errNoSlot},
 
 	{120, ErrFeedFull},
 	{121, ErrConsumerChanged},

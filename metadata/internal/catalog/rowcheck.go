@@ -233,6 +233,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	rowRestore:   (*rowCheck).restore,
 	rowMigration: (*rowCheck).migration,
 	rowStub:      (*rowCheck).stubRow,
+	rowTrace:     (*rowCheck).trace,
 
 	rowFeed:     (*rowCheck).feed,
 	rowConsumer: (*rowCheck).consumer,

@@ -41,6 +41,20 @@ func (k *rowCheck) stubRow(key, value []byte) error {
 	return err
 }
 
+// trace checks a row W. The rows J come before it.
+func (k *rowCheck) trace(key, value []byte) error {
+	bucket, rest, _ := bytes.Cut(key, []byte{0})
+	j, found := k.stubs.jobs[string(bucket)]
+	unverified := bytes.HasPrefix(rest, []byte{traceUnverified})
+	if !found || j.State == MigrationFinished && !unverified {
+		k.problem("migration entry %q has no migration", key)
+	}
+	if unverified {
+		return codec.Decode(value, new(SourceVersion).code)
+	}
+	return codec.Decode(value, new(versionTrace).code)
+}
+
 // stub checks a version that is a stub.
 func (k *rowCheck) stub(o *Object) {
 	if o.DeleteMarker || o.Parts != 0 || o.ID != (layout.UploadID{}) {

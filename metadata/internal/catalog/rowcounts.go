@@ -73,7 +73,7 @@ func (n *RowCounts) addKind(db Database, rows pebble.Reader, kind byte) (estimat
 	switch kind {
 	case rowGarbage, rowPart, rowObject, rowMarker, rowVersion, rowEntry, rowRetry:
 		return false, nil
-	case rowAttempt, rowDone, rowRequest, rowExpiry, rowNames, rowRest, rowVersionID, rowStub, rowReference, rowPending:
+	case rowAttempt, rowDone, rowRequest, rowExpiry, rowNames, rowRest, rowVersionID, rowStub, rowTrace, rowReference, rowPending:
 		limit = countedRows
 	}
 	first, count := []byte{kind}, 0

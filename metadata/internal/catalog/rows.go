@@ -54,6 +54,7 @@ const (
 
 	rowMigration = 'J' // bucket: its running or most recent migration
 	rowStub      = 'L' // bucket, key, inverted change number: a stub, and its last failure
+	rowTrace     = 'W' // bucket, kind, key, version ID: what happened to a version during a migration
 
 	// Change feeds; see feed.go.
 	rowFeed     = 'E' // bucket, feed ID: its state; one row without a bucket: see lastFeedSeqKey

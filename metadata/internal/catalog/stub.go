@@ -199,8 +199,9 @@ func (x *fillStub) fill(m *Machine) (Result, error) {
 	}
 	if s.Stub = NoStub; x.SizeOnly {
 		s.job.SizeOnly++
+		err = s.b.traceUnverifiedCopy(&s.job, &s.Object)
 	}
-	return Result{}, errors.Join(m.adoptContent(&x.Content), m.putVersion(s.versionRow),
+	return Result{}, errors.Join(err, m.adoptContent(&x.Content), m.putVersion(s.versionRow),
 		m.endStub(&s.job, &s.Object, &s.job.Copied), m.put(migrationKey(s.Bucket), s.job.code))
 }
 
@@ -254,12 +255,16 @@ func (x *dropStub) apply(m *Machine) (Result, error) {
 	if refused(r, err) {
 		return r, err
 	}
+	if r, err := s.b.mayDropStub(s.versionRow); refused(r, err) {
+		return r, err
+	}
 	return Result{}, errors.Join(m.endStub(&s.job, &s.Object, &s.job.Dropped), m.put(migrationKey(s.Bucket), s.job.code),
-		s.b.destroy(s.versionRow), s.b.save())
+		s.b.traceEnd(s.Key, s.Version(), s.versionRow, false), s.b.destroy(s.versionRow), s.b.save())
 }
 
-// DropStub gives up a stub, even a locked one: no data of this cluster is lost. As after a delete
-// by version ID, the next older version of the key takes its place.
+// DropStub gives up a stub, even one that is locked at the source: no data of this cluster is lost.
+// As after a delete by version ID, the next older version of the key takes its place. Since
+// Version8, it returns ErrObjectLocked for a stub that a client has locked here.
 func (r *Catalog) DropStub(ctx context.Context, stub Object) error {
 	return r.do(ctx, &dropStub{refOfStub(&stub)})
 }
