@@ -32,8 +32,15 @@ func (o operator) Migration(ctx context.Context, bucket string, failures int) (a
 		return admin.Migration{}, err
 	}
 	m := o.describeMigration(row)
-	if failures == 0 || row.Failed == 0 {
+	if failures == 0 {
 		return m, nil
+	}
+	unverified, err := o.registry.UnverifiedCopies(ctx, bucket, failures)
+	for _, v := range unverified {
+		m.Unverified = append(m.Unverified, admin.SourceVersion{Key: v.Key, VersionID: string(v.Version())})
+	}
+	if err != nil || row.Failed == 0 {
+		return m, err
 	}
 	stubs, err := o.registry.Stubs(ctx, bucket, metadata.StubQuery{Failed: true, Limit: failures})
 	for _, s := range stubs {
@@ -63,7 +70,7 @@ func (o operator) changeMigration(ctx context.Context, bucket string, change fun
 		return admin.Migration{}, err
 	}
 	if row.State == metadata.MigrationFinished {
-		return admin.Migration{}, fmt.Errorf("%w: the migration of %q is finished", admin.ErrRefused, bucket)
+		return admin.Migration{}, fmt.Errorf("%w: the migration of %q has ended", admin.ErrRefused, bucket)
 	}
 	if err := change(row); err != nil {
 		return admin.Migration{}, explainMigration(row.MigrationRequest, err)
@@ -81,6 +88,11 @@ func explainMigration(q metadata.MigrationRequest, err error) error {
 		return fmt.Errorf("%w: there is no S3 target %.100q; see \"partctl target list\"", admin.ErrNotFound, q.Target)
 	case errors.Is(err, metadata.ErrBucketNotEmpty):
 		return fmt.Errorf("%w: a migration needs a new or empty bucket, but %q has objects, versions or unfinished uploads", err, q.Bucket)
+	case errors.Is(err, metadata.ErrObjectLocked):
+		return fmt.Errorf("%w: the migration stays open, because it would remove a version that a client may have locked here: %w; "+
+			"let the migration copy that version, or remove its lock, then repeat the command", admin.ErrRefused, err)
+	case errors.Is(err, metadata.ErrQuotaExceeded), errors.Is(err, metadata.ErrInvalid):
+		return fmt.Errorf("%w: %v", admin.ErrRefused, err) //nolint:errorlint // the request itself is valid
 	case errors.Is(err, metadata.ErrStubsLeft), errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrMigrationChanged):
 		return fmt.Errorf("%w: %w; see \"partctl migrate status --bucket %s\"", admin.ErrRefused, err, q.Bucket)
 	}
@@ -130,6 +142,8 @@ func (o operator) beginMigration(ctx context.Context, bucket, from string) error
 		return err
 	case b.Replica:
 		return fmt.Errorf("%w: %q is a replica, so only replication may write to it", admin.ErrRefused, bucket)
+	default:
+		migrate.KeepVersioning(&q, b)
 	}
 	_, err = o.registry.StartMigration(ctx, q)
 	return err
@@ -150,14 +164,6 @@ func (o operator) DropFailed(ctx context.Context, bucket string) (admin.Migratio
 	return o.changeMigration(ctx, bucket, func(metadata.Migration) error { return o.migrator.Drop(ctx, bucket, false) })
 }
 
-// FinishMigration implements admin.MigrationService.
-func (o operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
-	return o.changeMigration(ctx, bucket, func(row metadata.Migration) error {
-		_, err := o.registry.FinishMigration(ctx, row)
-		return err
-	})
-}
-
 // CancelMigration implements admin.MigrationService.
 func (o operator) CancelMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	row, err := o.findMigration(ctx, bucket)
@@ -169,15 +175,19 @@ func (o operator) CancelMigration(ctx context.Context, bucket string) (admin.Mig
 		m.State, m.Problem = admin.MigrationCanceled, ""
 		return m, explainMigration(row.MigrationRequest, o.registry.CancelMigration(ctx, row))
 	}
-	return o.changeMigration(ctx, bucket, func(row metadata.Migration) error {
+	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) error {
 		if err := o.migrator.Drop(ctx, bucket, true); err != nil {
 			return err
 		}
-		if _, err := o.registry.FinishMigration(ctx, row); !errors.Is(err, metadata.ErrStubsLeft) {
+		if err := o.migrator.End(ctx, row, metadata.ConcludeCanceled); !errors.Is(err, metadata.ErrStubsLeft) {
 			return err
 		}
 		return nil
 	})
+	if m.Ended() { // cluster version 7 does not record why
+		m.State = admin.MigrationCanceled
+	}
+	return m, err
 }
 
 // RecheckSource implements admin.MigrationService.
@@ -210,11 +220,26 @@ func (o operator) RecheckSource(ctx context.Context, bucket, after string) (chec
 	return check, nil
 }
 
-func migrationState(row metadata.Migration) string {
+func endedMigrationState(row metadata.Migration) string {
+	switch {
+	case row.Canceled:
+		return admin.MigrationCanceled
+	case row.Dropped.Versions > 0 || row.Differences > 0:
+		return admin.MigrationIncomplete
+	case row.Unchecked:
+		return admin.MigrationUnchecked
+	}
+	return admin.MigrationFinished
+}
+
+func (n *Node) migrationState(row metadata.Migration) string {
+	nothingLeft := row.State == metadata.MigrationCopying && row.Left.Versions == 0
 	switch {
 	case row.State == metadata.MigrationFinished:
-		return admin.MigrationFinished
-	case row.State == metadata.MigrationCopying && row.Left.Versions == 0:
+		return endedMigrationState(row)
+	case nothingLeft && (row.Dropped.Versions > 0 || row.Differences > 0):
+		return admin.MigrationDiffers
+	case nothingLeft && (!row.Compared.IsZero() || !n.registry.Knows(metadata.Version8)):
 		return admin.MigrationCopied
 	case row.Paused && row.Error != "":
 		return admin.MigrationStopped
@@ -224,6 +249,8 @@ func migrationState(row metadata.Migration) string {
 		return admin.MigrationRetrying
 	case row.State != metadata.MigrationCopying:
 		return admin.MigrationIndexing
+	case nothingLeft:
+		return admin.MigrationComparing
 	case row.Left.Versions == row.Failed:
 		return admin.MigrationFailed
 	}
@@ -232,11 +259,12 @@ func migrationState(row metadata.Migration) string {
 
 func (n *Node) describeMigration(row metadata.Migration) admin.Migration {
 	m := admin.Migration{
-		Bucket: row.Bucket, Target: row.Target, State: migrationState(row),
+		Bucket: row.Bucket, Target: row.Target, State: n.migrationState(row),
 		Started: row.Started, Indexed: row.Indexed, Finished: row.Finished,
 		Total: admin.Volume(row.Total), Copied: admin.Volume(row.Copied), Left: admin.Volume(row.Left),
 		Replaced: admin.Volume(row.Replaced), Dropped: admin.Volume(row.Dropped),
 		DeleteMarkers: row.Markers, SizeOnly: row.SizeOnly, Failed: row.Failed, NotCopied: migrate.Uncopied(row),
+		Compared: row.Compared, Differences: row.Differences, Warnings: migrate.Warnings(row),
 	}
 	switch m.State {
 	case admin.MigrationStopped, admin.MigrationRetrying:
@@ -259,7 +287,7 @@ func (n *Node) openMigrations() (all []admin.OpenMigration) {
 	for _, row := range rows {
 		if row.State != metadata.MigrationFinished {
 			all = append(all, admin.OpenMigration{
-				Bucket: row.Bucket, State: migrationState(row), Indexed: row.State == metadata.MigrationCopying, Left: row.Left.Versions, Failed: row.Failed,
+				Bucket: row.Bucket, State: n.migrationState(row), Indexed: row.State == metadata.MigrationCopying, Left: row.Left.Versions, Failed: row.Failed,
 			})
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 func newMigrate(e *env) *cobra.Command {
 	return group("migrate", "Move a bucket here from another S3 store",
-		newMigrateStart(e), newMigrateStatus(e), newMigratePause(e), newMigrateFinish(e), newMigrateCancel(e))
+		newMigrateStart(e), newMigrateStatus(e), newMigratePause(e), newMigrateCatchUp(e), newMigrateFinish(e), newMigrateCancel(e))
 }
 
 // onBucket gives cmd the flag --bucket, and runs f with its value.
@@ -64,7 +64,16 @@ func (w *migrationWait) check(cmd *cobra.Command) error {
 }
 
 func (w *migrationWait) reached(m admin.Migration) bool {
-	return !m.Indexed.IsZero() && (w.goal == goalIndexed || m.Left.Versions == 0)
+	if w.goal == goalIndexed && !m.Ended() {
+		return !m.Indexed.IsZero() && m.Differences == 0
+	}
+	return m.State == admin.MigrationCopied || m.State == admin.MigrationFinished
+}
+
+// over reports whether waiting longer is pointless.
+func (w *migrationWait) over(m admin.Migration) bool {
+	return m.Ended() || w.reached(m) || w.goal == goalIndexed && !m.Indexed.IsZero() ||
+		slices.Contains([]string{admin.MigrationPaused, admin.MigrationStopped, admin.MigrationFailed, admin.MigrationDiffers}, m.State)
 }
 
 func newMigrateStart(e *env) *cobra.Command {
@@ -111,14 +120,15 @@ func newMigrateStatus(e *env) *cobra.Command {
 		Short: "Show the progress and the failures of migrations",
 		Long: `Show all migrations, or one in detail.
 
-The exit status is 3 if a migration has a problem or failed versions. With
---wait, it is 3 if the state is not reached: the time is over, the migration is
-paused or stopped, or only failed versions are left.`,
+The exit status is 3 if a migration has a problem, failed or dropped versions,
+or differences from its source, or if it ended in a state other than finished.
+With --wait, it is 3 if the state is not reached: the time is over, or the
+migration cannot get there without you.`,
 		Example: `  partctl migrate status
   partctl migrate status --bucket photos --wait 12h
   partctl migrate status --bucket photos --failures 1000 -o json`,
 	}
-	failures := cmd.Flags().Int("failures", admin.DefaultMigrationFailures, fmt.Sprintf("maximum `number` of failed versions to list, up to %d", admin.MaxMigrationFailures))
+	failures := cmd.Flags().Int("failures", admin.DefaultMigrationFailures, fmt.Sprintf("maximum `number` of failed and of unverified versions to list, up to %d", admin.MaxMigrationFailures))
 	wait.addFlags(cmd)
 	return e.onBucket(cmd, false, func(ctx context.Context, c *admin.Client, bucket string) error {
 		switch err := wait.check(cmd); {
@@ -170,7 +180,7 @@ func (e *env) awaitMigration(ctx context.Context, c *admin.Client, bucket string
 		if errors.Is(err, admin.ErrUnavailable) || errors.Is(err, admin.ErrNotReady) {
 			continue
 		}
-		if err != nil || wait.reached(m) || slices.Contains([]string{admin.MigrationPaused, admin.MigrationStopped, admin.MigrationFailed}, m.State) {
+		if err != nil || wait.over(m) {
 			break
 		}
 		progress.say("%-78s", m.State+", "+migrationProgress(m))

@@ -4,62 +4,81 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // finishedMigration is the result of "migrate finish".
 type finishedMigration struct {
 	admin.Migration
-	Source        *admin.SourceCheck `json:"source,omitempty"` // nil with --skip-check
-	SourceChanged bool               `json:"source_changed"`
+	Source        *admin.SourceCheck          `json:"source,omitempty"` // nil without a comparison
+	SourceChanged bool                        `json:"source_changed"`
+	Different     []admin.MigrationDifference `json:"different_versions,omitempty"`
 }
 
 func newMigrateFinish(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finish --bucket NAME",
-		Short: "Check the source once more and end a migration",
-		Long: `End a migration that has copied everything. Lifecycle rules, replication and
-bucket restores then work in the bucket, and the source is no longer needed.
+		Short: "Compare a bucket with its source and end the migration",
+		Long: `Compare the bucket, version by version, with a new listing of its source. If
+they do not differ, end the migration. Lifecycle rules, replication and bucket
+restores then work in the bucket.
 
-The command first lists the source again. If the source has changed since it
-was indexed, the migration still ends, the later writes are listed, and the exit
-status is 3. Copy those objects yourself. You can repeat the command to repeat
-the check.`,
+If they differ, the differences are listed and the migration stays open. Resolve
+them with "partctl migrate catch-up".
+
+The exit status is 0 only if the state is finished. It is 3 if there are
+differences, if versions were dropped, and with --skip-check.`,
 		Example: `  partctl migrate finish --bucket photos
   partctl migrate finish --bucket photos --drop-failed`,
 	}
+	var o admin.EndOptions
 	drop := cmd.Flags().Bool("drop-failed", false, "remove the versions that could not be copied from the bucket; the source keeps them")
-	skip := cmd.Flags().Bool("skip-check", false, "do not list the source again")
+	cmd.Flags().BoolVar(&o.SkipCheck, "skip-check", false, "end the migration without comparing, even if the source differs or is gone")
+	addDifferencesFlag(cmd, &o.Limit)
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
-		m, err := c.Migration(ctx, bucket, 0)
+		if err := checkDifferencesFlag(o.Limit); err != nil {
+			return err
+		}
+		m, err := c.Migration(ctx, bucket, admin.DefaultMigrationFailures)
 		if err != nil {
 			return err
 		}
-		if err := refuseToFinish(m, *drop); err != nil {
-			return err
+		if m.Ended() {
+			return degradedIf(m.NeedsAttention(), e.print(finishedMigration{Migration: m}, func(w io.Writer) {
+				describeMigration(w, m)
+				fmt.Fprintf(w, "The migration had already ended, so nothing was compared now. To compare, run:\n  %s\n", verifyCommandFor(m))
+			}))
 		}
-		var result finishedMigration
-		if !*skip {
-			if result.Source, err = e.recheckSource(ctx, c, bucket); err != nil {
-				return fmt.Errorf("%w; to finish without the source, add --skip-check", err)
-			}
-			result.SourceChanged = len(result.Source.Late) > 0 || result.Source.Listed != m.Total || result.Source.DeleteMarkers != m.DeleteMarkers
-		}
-		for m.Failed > 0 && err == nil {
+		for err = refuseToFinish(m, *drop); m.Failed > 0 && err == nil; {
 			m, err = c.DropFailed(ctx, bucket)
 		}
-		if err == nil && !m.Ended() {
-			m, err = c.FinishMigration(ctx, bucket)
-		}
-		if result.Migration = m; err != nil {
+		if err != nil {
 			return err
 		}
-		return degradedIf(result.SourceChanged, e.print(result, func(w io.Writer) { printFinished(w, result) }))
+		result, err := c.EndMigration(ctx, bucket, o)
+		if err != nil {
+			return err
+		}
+		return degradedIf(result.Migration.State != admin.MigrationFinished,
+			e.print(newFinishedMigration(result, !o.SkipCheck), func(w io.Writer) { printFinished(w, result, !o.SkipCheck) }))
 	})
+}
+
+func newFinishedMigration(c admin.MigrationComparison, compared bool) finishedMigration {
+	f := finishedMigration{Migration: c.Migration, SourceChanged: c.Left > 0, Different: c.Differences}
+	if compared {
+		f.Source = &admin.SourceCheck{Listed: c.Listed, DeleteMarkers: c.DeleteMarkers, Late: []admin.SourceVersion{}}
+	}
+	for _, d := range c.Differences {
+		if slices.Contains([]string{"missing", "newer", "conflict"}, d.Kind) {
+			f.Source.Late = append(f.Source.Late, d.SourceVersion)
+		}
+	}
+	return f
 }
 
 func refuseToFinish(m admin.Migration, drop bool) error {
@@ -75,36 +94,20 @@ func refuseToFinish(m admin.Migration, drop bool) error {
 	return nil
 }
 
-func (e *env) recheckSource(ctx context.Context, c *admin.Client, bucket string) (*admin.SourceCheck, error) {
-	progress := e.newProgress("Listing the source")
-	defer progress.end()
-	all := &admin.SourceCheck{Late: []admin.SourceVersion{}}
-	for after := ""; ; {
-		page, err := c.RecheckSource(ctx, bucket, after)
-		if err != nil {
-			return nil, err
-		}
-		all.Listed = admin.Volume{Versions: all.Listed.Versions + page.Listed.Versions, Bytes: all.Listed.Bytes + page.Listed.Bytes}
-		all.DeleteMarkers, all.Late = all.DeleteMarkers+page.DeleteMarkers, append(all.Late, page.Late...)
-		if after = page.Next; after == "" {
-			return all, nil
-		}
-		progress.say("%d versions", all.Listed.Versions)
-	}
-}
-
-func printFinished(w io.Writer, f finishedMigration) {
-	describeMigration(w, f.Migration)
+func printFinished(w io.Writer, c admin.MigrationComparison, compared bool) {
+	describeMigration(w, c.Migration)
 	switch {
-	case f.Source == nil:
-		fmt.Fprintln(w, "The source was not checked for later writes.")
-	case !f.SourceChanged:
-		fmt.Fprintln(w, "The source has not changed since it was indexed.")
-	default:
-		fmt.Fprintf(w, "The source has changed since it was indexed. It now has %s and %d delete markers.\n", volume(f.Source.Listed), f.Source.DeleteMarkers)
-		for _, v := range f.Source.Late {
-			fmt.Fprintf(w, "  not migrated: %s (version %s)\n", terminal.Word(v.Key), terminal.Word(v.VersionID))
-		}
+	case !compared:
+		return
+	case c.Left > 0:
+		fmt.Fprintf(w, "The bucket differs from its source, so the migration stays open. Differences: %d.\n", c.Left)
+		printDifferences(w, c)
+		return
+	}
+	fmt.Fprintln(w, "No comparison finds objects that the source does not list. MinIO hides a/b while any version or delete marker of a exists.")
+	fmt.Fprintf(w, "Before you switch off the source, run:\n  %s\n", verifyCommandFor(c.Migration))
+	if c.Migration.State == admin.MigrationFinished {
+		fmt.Fprintln(w, "The comparison with the source found no difference.")
 	}
 }
 
@@ -114,7 +117,11 @@ func newMigrateCancel(e *env) *cobra.Command {
 		Short: "Abort a migration without copying the rest",
 		Long: `End a migration without the source. If the index is not complete, the bucket is
 left empty. Otherwise it keeps what was copied and what clients wrote, and all
-other versions disappear from it. The source is not changed.
+other versions disappear from it. The source is not changed. The state is then
+canceled, for which "partctl migrate status" exits with 3.
+
+A version that a client has locked here is not removed. The migration stays open
+until that version is copied or its lock is gone.
 
 Without --yes, the command only shows what it would do.`,
 		Example: "  partctl migrate cancel --bucket photos --yes",
@@ -126,7 +133,7 @@ Without --yes, the command only shows what it would do.`,
 		case err != nil:
 			return err
 		case m.Ended():
-			return fmt.Errorf("%w: the migration of %q is finished", admin.ErrRefused, bucket)
+			return fmt.Errorf("%w: the migration of %q has ended", admin.ErrRefused, bucket)
 		case !*yes:
 			return e.printNotDone(bucket, fmt.Sprintf("Would end the migration and remove from the bucket %s that only the source has. "+
 				"Nothing was done. To proceed, add --yes.", volume(m.Left)))

@@ -21,16 +21,23 @@ func volume(a admin.Volume) string {
 	return fmt.Sprintf("%d versions (%s)", a.Versions, size(a.Bytes))
 }
 
-// migrationPercent rounds down, so that 100% means that nothing is left.
+func verifyCommandFor(m admin.Migration) string {
+	return terminal.Command([]string{"partctl", "bucket", "verify", m.Bucket, "--target", m.Target})
+}
+
+// migrationPercent rounds down, and is 100 only if nothing is known to be missing.
 func migrationPercent(m admin.Migration) int {
 	done := func(left, total int64) int { return 100 - int((100*left+total-1)/max(total, 1)) }
-	if m.Left.Versions == 0 {
+	lacking := admin.Volume{Versions: m.Left.Versions + m.Dropped.Versions, Bytes: m.Left.Bytes + m.Dropped.Bytes}
+	switch {
+	case m.State == admin.MigrationCopied || m.State == admin.MigrationFinished:
 		return 100
+	case lacking.Versions == 0:
+		return 99
+	case lacking.Bytes == 0:
+		return done(lacking.Versions, m.Total.Versions)
 	}
-	if m.Left.Bytes == 0 {
-		return done(m.Left.Versions, m.Total.Versions)
-	}
-	return done(m.Left.Bytes, m.Total.Bytes)
+	return done(lacking.Bytes, m.Total.Bytes)
 }
 
 func migrationProgress(m admin.Migration) string {
@@ -42,6 +49,15 @@ func migrationProgress(m admin.Migration) string {
 		return text
 	}
 	text := fmt.Sprintf("%d%%", migrationPercent(m))
+	if m.Dropped.Versions > 0 {
+		text += fmt.Sprintf(", %d dropped", m.Dropped.Versions)
+	}
+	if m.Differences > 0 {
+		text += fmt.Sprintf(", %d different", m.Differences)
+	}
+	if m.State == admin.MigrationUnchecked {
+		text += ", not compared"
+	}
 	if m.SecondsLeft > 0 {
 		left := max(time.Second, time.Duration(m.SecondsLeft*float64(time.Second)).Round(time.Second))
 		text += fmt.Sprintf(", %s/s, %.1f versions/s, about %s left", size(int64(m.BytesPerSecond)), m.VersionsPerSecond, left)
@@ -67,7 +83,7 @@ func (e *env) printMigration(m admin.Migration) error {
 
 func describeMigration(w io.Writer, m admin.Migration) {
 	fmt.Fprintf(w, "Migration of %s from %s, started at %s: %s.\n", m.Bucket, m.Target, timestamp(m.Started), m.State)
-	if m.State == admin.MigrationCanceled {
+	if m.State == admin.MigrationCanceled && m.Indexed.IsZero() {
 		fmt.Fprintln(w, "The bucket is empty, and open to clients.")
 		return
 	}
@@ -80,7 +96,13 @@ func describeMigration(w io.Writer, m admin.Migration) {
 	line(!m.Ended(), "Progress", "%s", migrationProgress(m))
 	line(indexed, "Indexed", "%s, %d delete markers", volume(m.Total), m.DeleteMarkers)
 	line(indexed, "Copied", "%s", volume(m.Copied))
-	line(m.SizeOnly > 0, "Verified by size only", "%d", m.SizeOnly)
+	line(m.SizeOnly > 0, "Unverified", "%d (no ETag or checksum confirms their data)", m.SizeOnly)
+	for _, v := range m.Unverified {
+		fmt.Fprintf(w, "    %s (version %s): two reads were equal\n", terminal.Word(v.Key), terminal.Word(v.VersionID))
+	}
+	if more := m.SizeOnly - int64(len(m.Unverified)); more > 0 && len(m.Unverified) > 0 {
+		fmt.Fprintf(w, "    and %d more; list them with --failures\n", more)
+	}
 	line(m.Replaced.Versions > 0, "Replaced by clients", "%s", volume(m.Replaced))
 	line(m.Dropped.Versions > 0, "Dropped", "%s", volume(m.Dropped))
 	line(indexed && !m.Ended(), "Left", "%s", volume(m.Left))
@@ -92,11 +114,20 @@ func describeMigration(w io.Writer, m admin.Migration) {
 		fmt.Fprintf(w, "    and %d more; list them with --failures\n", more)
 	}
 	line(len(m.NotCopied) > 0, "Settings not copied", "%s", strings.Join(m.NotCopied, ", "))
+	line(m.Differences > 0, "Differences", "%d", m.Differences)
+	for _, warning := range m.Warnings {
+		line(true, "Warning", "%s", warning)
+	}
 	line(m.Problem != "", "Problem", "%s", m.Problem)
+	adviseOnMigration(w, m)
+}
 
+func adviseOnMigration(w io.Writer, m admin.Migration) {
 	switch {
-	case !indexed:
+	case m.Indexed.IsZero():
 		fmt.Fprintln(w, "Clients get 503 for this bucket until the index is complete.")
+	case m.Left.Versions > 0 && m.Differences > 0:
+		fmt.Fprintf(w, "The index differs from the source. To see how, run:\n  %s\n", migrateCommand("catch-up", m.Bucket))
 	case m.Left.Versions > 0:
 		fmt.Fprintln(w, "The index is complete, so clients can use this bucket. Keep the source running.")
 	}
@@ -112,5 +143,13 @@ func describeMigration(w io.Writer, m admin.Migration) {
 		fmt.Fprintf(w, "To retry the failed versions now, run:\n  %s\nTo finish without them, run:\n  %s --drop-failed\n", start, finish)
 	case admin.MigrationCopied:
 		fmt.Fprintf(w, "Everything is copied. To end the migration, run:\n  %s\n", finish)
+	case admin.MigrationDiffers:
+		fmt.Fprintf(w, "The bucket is not a complete copy. To compare it with the source and end the migration, run:\n  %s\n", finish)
+	case admin.MigrationCanceled, admin.MigrationIncomplete, admin.MigrationUnchecked:
+		fmt.Fprintf(w, "Keep the source: the bucket may lack some of its objects. To see which, run:\n  %s\n", verifyCommandFor(m))
+	case admin.MigrationFinished:
+		if m.Compared.IsZero() {
+			fmt.Fprintf(w, "No comparison with the source is on record. To compare, run:\n  %s\n", verifyCommandFor(m))
+		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +15,11 @@ import (
 // The source is another bucket of the same node.
 func TestMigrateCommands(t *testing.T) {
 	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
-	n.cluster.Eventually("version 7", func() bool { status, _, _ := n.run("bucket create old --versioning --download"); return status == 0 })
+	n.cluster.Eventually("version 8", func() bool {
+		_, out, _ := n.run("upgrade status -o json")
+		return strings.Contains(out, `"version": 8`)
+	})
+	n.must("bucket create old --versioning --download")
 	add := func(name, bucket string) {
 		n.must("target add "+name+" --type s3 --bandwidth 1B/s --access-key-id test-key --bucket "+bucket+" --url http://"+n.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))
 	}
@@ -41,7 +46,10 @@ func TestMigrateCommands(t *testing.T) {
 	n.want(1, "would be migrated from itself", "migrate start --from old --bucket old")
 	n.want(1, "no migration", "migrate status --bucket new")
 	n.want(0, "Settings not copied: bucket policy Everything is copied", "migrate start --from old --bucket empty --wait 1m")
-	n.want(0, "has not changed", "migrate finish --bucket empty")
+	n.want(0, "hides a/b while any version or delete marker of a exists", "migrate finish --bucket empty")
+	n.want(0, "had already ended", "migrate finish --bucket empty")
+	n.must("migrate start --from old --bucket skipped --wait 1m")
+	n.want(3, "unchecked", "migrate finish --bucket skipped --skip-check")
 
 	n.want(0, "clients can use this bucket", "migrate start --from plain --bucket new --wait 1m --for indexed")
 	n.want(3, "Left: 2 versions (2.0 KiB)", "migrate status --bucket new --wait 1ms")
@@ -53,6 +61,9 @@ func TestMigrateCommands(t *testing.T) {
 
 	n.must("migrate start --from plain --bucket canceled --wait 1m --for indexed")
 	n.want(0, "Dropped: 2 versions", "migrate cancel --bucket canceled --yes")
+	n.want(3, "canceled plain canceled 2 2.0 KiB 0 0%, 2 dropped", "migrate status")
+	n.want(3, "Keep the source", "migrate status --bucket canceled --wait 1m")
+	n.want(3, "Keep the source", "migrate finish --bucket canceled")
 
 	put("PUT /plain/later")
 	if status := n.s3(rootKey, "PUT /plain/changed%1B", "other"); status != 200 {
@@ -65,10 +76,14 @@ func TestMigrateCommands(t *testing.T) {
 	n.want(3, `changed\033' (version null): source: the object was changed`, "migrate start --bucket new --wait 1m")
 	n.want(3, "new plain failed 2 2.0 KiB 1 50%", "migrate status")
 	n.want(1, "add --drop-failed", "migrate finish --bucket new")
-	n.want(3, "not migrated: later (version null)", "migrate finish --bucket new --drop-failed")
-	var m admin.Migration
-	n.cluster.Must(json.Unmarshal([]byte(n.must("migrate finish --bucket new --skip-check -o json")), &m))
-	if m.State != admin.MigrationFinished || m.Copied.Versions != 1 || m.Dropped.Versions != 1 {
-		t.Errorf("%+v", m)
+	n.want(3, "missing: later (version null)", "migrate finish --bucket new --drop-failed")
+	n.want(2, "--differences must be", "migrate catch-up --bucket new --differences -1")
+	n.want(0, "Differences resolved: 2. Differences left: 0.", "migrate catch-up --bucket new")
+	n.want(3, "not a complete copy", "migrate status --bucket new --wait 1m")
+	status, out, _ := n.run("migrate finish --bucket new -o json")
+	var m finishedMigration
+	n.cluster.Must(json.Unmarshal([]byte(out), &m))
+	if status != 3 || m.State != admin.MigrationIncomplete || m.Copied.Versions != 3 || m.Dropped.Versions != 1 || m.Source.Listed.Versions != 3 {
+		t.Errorf("status %d: %s", status, out)
 	}
 }

@@ -78,7 +78,7 @@ var mayImport = map[string][]string{
 	"node/repair":                {"internal/fanout", "internal/layout", "internal/tick", "chunkstore", "metadata", "node/erasure", "node/holders", "node/shares"},
 	"node/feed":                  {"internal/tick", "metadata", "node/target"},
 	"node/migrate":               {"internal/checksum", "internal/digest", "internal/layout", "internal/tick", "metadata", "node/migrate/source", "node/object", "node/remote"},
-	"node/migrate/source":        {"internal/checksum", "internal/layout", "metadata", "node/object", "node/remote"},
+	"node/migrate/source":        {"internal/checksum", "internal/layout", "metadata", "node/internal/walk", "node/object", "node/remote"},
 	"node/remote":                {"internal/authorities", "node/s3/signature"},
 	"node/internal/walk":         {"node/remote"},
 	"node/replicate":             {"internal/checksum", "metadata", "node/feed", "node/object", "node/remote", "node/replica", "node/target"},

@@ -504,7 +504,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonMigrationFailing, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
-		means: "a migration cannot read its source or store the data, has stopped, or could not copy some versions",
+		means: "a migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source",
 		risk:  "clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket",
 		do:    "run `partctl migrate status --bucket BUCKET`, and [fix the cause](migration.md#failures) that it names",
 		found: func(s *Status) string { return s.migrating(true) },

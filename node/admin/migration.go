@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ type MigrationService interface {
 	// Migrations returns the running or most recent migration of each bucket, without its failures.
 	Migrations(ctx context.Context) ([]Migration, error)
 
-	// Migration returns that of one bucket, with up to the given number of failures.
+	// Migration returns that of one bucket, with up to the given number of failures and of unverified copies.
 	Migration(ctx context.Context, bucket string, failures int) (Migration, error)
 
 	// StartMigration starts a migration, and creates the bucket if necessary. If the bucket has one,
@@ -31,7 +32,8 @@ type MigrationService interface {
 	// RecheckSource lists one page of the source again. after is "" or the Next of the previous page.
 	RecheckSource(ctx context.Context, bucket, after string) (SourceCheck, error)
 
-	// FinishMigration ends a migration that has nothing left to copy.
+	// FinishMigration ends a migration that has nothing left to copy, unless a comparison with the
+	// source finds differences.
 	FinishMigration(ctx context.Context, bucket string) (Migration, error)
 
 	// CancelMigration deletes an incomplete index, or gives up some of the versions that are not
@@ -41,15 +43,21 @@ type MigrationService interface {
 
 // The values of Migration.State.
 const (
-	MigrationIndexing = "indexing" // clients get 503
-	MigrationCopying  = "copying"
-	MigrationRetrying = "retrying" // see Problem; the leader keeps trying
-	MigrationPaused   = "paused"
-	MigrationStopped  = "stopped" // see Problem; it waits for the operator
-	MigrationFailed   = "failed"  // only failed versions are left
-	MigrationCopied   = "copied"  // nothing is left, and it can be finished
-	MigrationFinished = "finished"
-	MigrationCanceled = "canceled" // only in the response to a cancellation that deleted the index
+	MigrationIndexing  = "indexing" // clients get 503
+	MigrationCopying   = "copying"
+	MigrationRetrying  = "retrying" // see Problem; the leader keeps trying
+	MigrationPaused    = "paused"
+	MigrationStopped   = "stopped"   // see Problem; it waits for the operator
+	MigrationFailed    = "failed"    // only failed versions are left
+	MigrationComparing = "comparing" // nothing is left, but the index has not been compared with the source yet
+	MigrationCopied    = "copied"    // nothing is left, and the last comparison found no difference
+	MigrationDiffers   = "differs"   // nothing is left, but versions were dropped or the last comparison found differences
+
+	// In these states, the migration has ended.
+	MigrationFinished   = "finished"   // the bucket has everything
+	MigrationIncomplete = "incomplete" // versions were dropped, or differences were left
+	MigrationUnchecked  = "unchecked"  // the final comparison was skipped
+	MigrationCanceled   = "canceled"
 )
 
 // The number of failures in a Migration.
@@ -81,22 +89,31 @@ type Migration struct {
 	Replaced      Volume `json:"replaced"` // deleted or overwritten by clients before they were copied
 	Dropped       Volume `json:"dropped"`
 	DeleteMarkers int64  `json:"delete_markers"`
-	SizeOnly      int64  `json:"size_only"` // copied versions that had no usable ETag or checksum
+	SizeOnly      int64  `json:"size_only"` // copied versions that no ETag or checksum confirmed
 	Failed        int64  `json:"failed"`    // versions of Left whose last copy failed
+
+	Compared    time.Time `json:"compared,omitzero"` // when the bucket was last compared with the source
+	Differences int64     `json:"differences"`       // that this comparison left
 
 	VersionsPerSecond float64 `json:"versions_per_second"`
 	BytesPerSecond    float64 `json:"bytes_per_second"`
 	SecondsLeft       float64 `json:"seconds_left,omitempty"` // an estimate
 
-	NotCopied []string           `json:"settings_not_copied"`
-	Failures  []MigrationFailure `json:"failures,omitempty"`
+	NotCopied  []string           `json:"settings_not_copied"`
+	Failures   []MigrationFailure `json:"failures,omitempty"`
+	Unverified []SourceVersion    `json:"unverified,omitempty"` // some of SizeOnly, which were read twice
+	Warnings   []string           `json:"warnings,omitempty"`
 }
 
 // Ended reports whether the bucket no longer depends on the source.
-func (m Migration) Ended() bool { return m.State == MigrationFinished || m.State == MigrationCanceled }
+func (m Migration) Ended() bool {
+	return slices.Contains([]string{MigrationFinished, MigrationIncomplete, MigrationUnchecked, MigrationCanceled}, m.State)
+}
 
-// NeedsAttention reports whether something has failed.
-func (m Migration) NeedsAttention() bool { return m.Problem != "" || m.Failed > 0 }
+// NeedsAttention reports whether something has failed, or the bucket may lack something that will not be copied.
+func (m Migration) NeedsAttention() bool {
+	return m.Problem != "" || m.Failed > 0 || m.Differences > 0 || m.Dropped.Versions > 0 || m.Ended() && m.State != MigrationFinished
+}
 
 // SourceVersion names a version at the source of a migration.
 type SourceVersion struct {
@@ -184,7 +201,8 @@ func (h *handler) recheckSource(r *http.Request) (any, error) {
 	return page, err
 }
 
-// FinishMigration ends a migration that has nothing left to copy.
+// FinishMigration ends a migration that has nothing left to copy. It compares the bucket with its
+// source first, and returns ErrRefused if they differ.
 func (c *Client) FinishMigration(ctx context.Context, bucket string) (Migration, error) {
 	return ask[Migration](ctx, c, "POST /v1/migration/finish", bucketParam(bucket))
 }
@@ -221,7 +239,7 @@ type OpenMigration struct {
 }
 
 func (m OpenMigration) failing() bool {
-	return m.Failed > 0 || m.State == MigrationRetrying || m.State == MigrationStopped
+	return m.Failed > 0 || m.State == MigrationRetrying || m.State == MigrationStopped || m.State == MigrationDiffers
 }
 
 // migrating describes the migrations that are failing, or the others.

@@ -135,6 +135,8 @@ func (h *handler) routes() map[string]route {
 		"POST /v1/migration/pause":       h.changes(h.migrates(h.pauseMigration), metadata.EventMigration, "pause migration", "bucket"),
 		"POST /v1/migration/drop-failed": h.changes(h.migrates(h.dropFailed), metadata.EventMigration, "drop failed versions", "bucket"),
 		"POST /v1/migration/finish":      h.changes(h.migrates(h.finishMigration), metadata.EventMigration, "finish migration", "bucket"),
+		"POST /v1/migration/catch-up":    h.changes(h.catchUpMigration, metadata.EventMigration, "catch up with the source", "bucket", "delete", "undelete"),
+		"POST /v1/migration/end":         h.changes(h.endMigration, metadata.EventMigration, "compare and finish migration", "bucket", "skip_check"),
 		"POST /v1/migration/cancel":      h.changes(h.migrates(h.cancelMigration), metadata.EventMigration, "cancel migration", "bucket"),
 
 		"GET /v1/quotas":   h.shows(h.listQuotas),

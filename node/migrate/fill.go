@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"bytes"
 	"context"
 	"crypto/md5"
 	"errors"
@@ -31,6 +32,7 @@ type transfer struct {
 	from   source.Bucket // set by retry
 	stub   metadata.Object
 	facts  source.Facts
+	seen   []byte // the MD5 of the previous read of the whole object
 }
 
 // fill copies and verifies a stub, and turns it into an ordinary version.
@@ -49,9 +51,18 @@ func (m *Migrator) fill(ctx context.Context, job metadata.MigrationRequest, stub
 		}
 	}
 	if stub.Size > m.maxPart {
-		return t.inUpload(ctx, metadata.Checksum{}, t.copyRanges)
+		var kind metadata.Checksum
+		if c := t.facts.Checksum; c.Algorithm != 0 && !c.Composite && c.Algorithm.HasFullObject() {
+			kind = c
+		}
+		return t.inUpload(ctx, kind, t.copyRanges)
 	}
-	return t.retry(ctx, func() error { return t.copyWhole(ctx) })
+	return t.retry(ctx, func() error {
+		if err := t.copyWhole(ctx); !errors.Is(err, errReadAgain) {
+			return err
+		}
+		return t.copyWhole(ctx)
+	})
 }
 
 // retry repeats a step that may have failed by chance, so that one broken connection does not restart a large object.
@@ -77,14 +88,17 @@ func (t *transfer) draft() object.ContentDraft {
 	return object.ContentDraft{Bucket: t.stub.Bucket, Key: t.stub.Key, Encrypt: t.facts.Encrypted}
 }
 
-func (t *transfer) adopt(ctx context.Context, c metadata.Content, sizeOnly bool) error {
-	f := metadata.Fill{Content: c, SizeOnly: sizeOnly}
+// adopt leaves out the source's checksum, which may be wrong. The content has one of its own bytes.
+func (t *transfer) adopt(ctx context.Context, c metadata.Content, verified bool) error {
+	f := metadata.Fill{Content: c, SizeOnly: !verified}
 	if t.stub.Stub == metadata.StubListed {
-		f.Description = &t.facts.Description
+		f.Description = new(t.facts.Description)
+		f.Description.Checksum = metadata.Checksum{}
 	}
 	return t.Registry.FillStub(ctx, t.stub, f)
 }
 
+// copyWhole stores bytes that it cannot verify only if the previous read had the same.
 func (t *transfer) copyWhole(ctx context.Context) (err error) {
 	var body io.ReadCloser = http.NoBody
 	if t.stub.Size > 0 {
@@ -99,7 +113,8 @@ func (t *transfer) copyWhole(ctx context.Context) (err error) {
 		sum = c.Algorithm.New()
 		data = io.TeeReader(body, sum)
 	}
-	var sizeOnly bool
+	var verified bool
+	var computed metadata.Checksum
 	r := newCheckedReader(data, t.stub.Size, func(whole []byte) (err error) {
 		var e evidence
 		if source.PartCount(t.stub) == 0 {
@@ -107,17 +122,30 @@ func (t *transfer) copyWhole(ctx context.Context) (err error) {
 		}
 		if sum != nil {
 			e.checksum = sum.Sum(nil)
+			computed = metadata.Checksum{Algorithm: t.facts.Checksum.Algorithm, Sum: e.checksum}
 		}
-		sizeOnly, err = e.judge(t.stub, t.facts)
-		return err
+		if verified, err = e.judge(t.stub, t.facts); verified || err != nil {
+			return err
+		}
+		previous := t.seen
+		switch t.seen = bytes.Clone(whole); {
+		case previous == nil:
+			return errReadAgain
+		case !bytes.Equal(previous, whole):
+			return readsDiffer()
+		}
+		return nil
 	})
 	return r.store(func(p object.Payload) error {
-		return t.Store.PutContent(ctx, t.draft(), p, func(c metadata.Content) error { return t.adopt(ctx, c, sizeOnly) })
+		return t.Store.PutContent(ctx, t.draft(), p, func(c metadata.Content) error {
+			c.Part.Checksum = computed
+			return t.adopt(ctx, c, verified)
+		})
 	})
 }
 
 // inUpload has copyAll fill a hidden upload that computes the given kind of checksum.
-func (t *transfer) inUpload(ctx context.Context, kind metadata.Checksum, copyAll func(context.Context, metadata.Upload) (int, evidence, error)) (err error) {
+func (t *transfer) inUpload(ctx context.Context, kind metadata.Checksum, copyAll func(context.Context, metadata.Upload) (evidence, error)) (err error) {
 	d := t.draft()
 	d.Checksum = metadata.Checksum{Algorithm: kind.Algorithm, Composite: kind.Composite}
 	u, err := t.Store.BeginContent(ctx, d)
@@ -131,15 +159,20 @@ func (t *transfer) inUpload(ctx context.Context, kind metadata.Checksum, copyAll
 			_ = t.Store.Abort(ctx, u.UploadRef) // otherwise it expires
 		}
 	}()
-	parts, e, err := copyAll(ctx, u)
+	e, err := copyAll(ctx, u)
 	if err != nil {
 		return err
 	}
-	sizeOnly, err := e.judge(t.stub, t.facts)
+	verified, err := e.judge(t.stub, t.facts)
+	for i := 0; !verified && err == nil && i < len(e.pieces); i++ {
+		if p := e.pieces[i]; p.Length > 0 {
+			err = t.retry(ctx, func() error { return p.confirm(ctx, t.from, t.stub) })
+		}
+	}
 	if err != nil {
 		return err
 	}
-	return t.adopt(ctx, metadata.Content{ID: u.ID, Parts: parts}, sizeOnly)
+	return t.adopt(ctx, metadata.Content{ID: u.ID, Parts: len(e.pieces)}, verified)
 }
 
 func (t *transfer) putPart(ctx context.Context, u metadata.Upload, n int, r *checkedReader) (part metadata.Part, err error) {
@@ -151,8 +184,8 @@ func (t *transfer) putPart(ctx context.Context, u metadata.Upload, n int, r *che
 }
 
 // copyParts keeps the source's part boundaries, without which a multipart ETag cannot be verified.
-func (t *transfer) copyParts(ctx context.Context, u metadata.Upload) (count int, e evidence, err error) {
-	count = source.PartCount(t.stub)
+func (t *transfer) copyParts(ctx context.Context, u metadata.Upload) (e evidence, err error) {
+	count := source.PartCount(t.stub)
 	var offset int64
 	var sums []checksum.Part
 	etag := md5.New()
@@ -171,28 +204,29 @@ func (t *transfer) copyParts(ctx context.Context, u metadata.Upload) (count int,
 			if err == nil {
 				offset, sums = offset+span.Length, append(sums, checksum.Part{Sum: part.Checksum.Sum, Size: span.Length})
 				etag.Write(r.sums.MD5[:])
+				e.pieces = append(e.pieces, piece{span, r.sums.MD5})
 			}
 			return err
 		})
 		if err != nil {
-			return 0, e, err
+			return e, err
 		}
 	}
 	if offset != t.stub.Size {
-		return 0, e, source.ErrNoParts
+		return e, source.ErrNoParts
 	}
 	if e.md5 = etag.Sum(nil); u.Checksum.Algorithm != 0 {
 		e.checksum = u.Checksum.OfParts(sums).Sum
 	}
-	return count, e, nil
+	return e, nil
 }
 
 // copyRanges splits an object that is too large for one part.
-func (t *transfer) copyRanges(ctx context.Context, u metadata.Upload) (count int, e evidence, err error) {
+func (t *transfer) copyRanges(ctx context.Context, u metadata.Upload) (e evidence, err error) {
 	size := max(min(rangeSize, t.maxPart), t.stub.Size/int64(layout.MaxPartNumber)+1)
 	whole := md5.New().(hash.Cloner)
+	var sums []checksum.Part
 	for offset := int64(0); offset < t.stub.Size; offset += size {
-		count++
 		span := object.Span{Offset: offset, Length: min(size, t.stub.Size-offset)}
 		err := t.retry(ctx, func() error {
 			sofar, err := whole.Clone()
@@ -204,17 +238,23 @@ func (t *transfer) copyRanges(ctx context.Context, u metadata.Upload) (count int
 				return err
 			}
 			defer body.Close()
-			if _, err = t.putPart(ctx, u, count, newCheckedReader(io.TeeReader(body, sofar), span.Length, nil)); err == nil {
-				whole = sofar
+			r := newCheckedReader(io.TeeReader(body, sofar), span.Length, nil)
+			part, err := t.putPart(ctx, u, len(e.pieces)+1, r)
+			if err == nil {
+				whole, sums = sofar, append(sums, checksum.Part{Sum: part.Checksum.Sum, Size: span.Length})
+				e.pieces = append(e.pieces, piece{span, r.sums.MD5})
 			}
 			return err
 		})
 		if err != nil {
-			return 0, e, err
+			return e, err
 		}
 	}
 	if source.PartCount(t.stub) == 0 {
 		e.md5 = whole.Sum(nil)
 	}
-	return count, e, nil
+	if u.Checksum.Algorithm != 0 {
+		e.checksum = u.Checksum.OfParts(sums).Sum
+	}
+	return e, nil
 }

@@ -67,10 +67,11 @@ func TestWhatCountsAsVerified(t *testing.T) {
 	for name, c := range map[string]struct {
 		etag, encryption, sha256 string
 		maxPart                  int64
+		damaged                  int32 // so many reads, each in another way
 		want                     string
 	}{
 		"an MD5":                      {etag: right, want: "verified"},
-		"another MD5":                 {etag: wrong, want: "corrupt"},
+		"another MD5":                 {etag: wrong, want: "size only"},
 		"encrypted, with an MD5":      {etag: right, encryption: "AES256", want: "verified"},
 		"encrypted, without one":      {etag: wrong, encryption: "aws:kms", want: "size only"},
 		"encrypted, with a checksum":  {etag: wrong, encryption: "aws:kms", sha256: sha, want: "verified"},
@@ -78,11 +79,20 @@ func TestWhatCountsAsVerified(t *testing.T) {
 		"an opaque ETag":              {etag: "opaque", want: "size only"},
 		"parts that are not served":   {etag: wrong + "-2", want: "size only"},
 		"too large for a part":        {etag: right, maxPart: 4, want: "verified"},
-		"too large, with another MD5": {etag: wrong, maxPart: 4, want: "corrupt"},
+		"too large, with another MD5": {etag: wrong, maxPart: 4, want: "size only"},
+		"encrypted, damaged once":     {etag: right, encryption: "AES256", damaged: 1, want: "verified"},
+		"opaque, damaged once":        {etag: "opaque", damaged: 1, want: "size only"},
+		"opaque, always damaged":      {etag: "opaque", damaged: 9, want: "corrupt"},
+		"too large, always damaged":   {etag: right, maxPart: 4, damaged: 99, want: "corrupt"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var broke atomic.Bool
+			var reads atomic.Int32
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Query().Has("tagging") {
+					w.WriteHeader(http.StatusNotImplemented)
+					return
+				}
 				w.Header().Set("ETag", `"`+c.etag+`"`)
 				w.Header().Set("X-Amz-Server-Side-Encryption", c.encryption)
 				w.Header().Set("X-Amz-Checksum-Sha256", c.sha256)
@@ -92,7 +102,13 @@ func TestWhatCountsAsVerified(t *testing.T) {
 					io.WriteString(w, "45")
 					return
 				}
-				http.ServeContent(w, r, "", time.Unix(1, 0), strings.NewReader(data))
+				sent := data
+				if r.Method == http.MethodGet && r.URL.RawQuery == "" {
+					if n := reads.Add(1); n <= c.damaged {
+						sent = string('a'+n) + data[1:]
+					}
+				}
+				http.ServeContent(w, r, "", time.Unix(1, 0), strings.NewReader(sent))
 			}))
 			defer server.Close()
 			client, err := remote.New(remote.Config{Endpoint: server.URL, Bucket: "b", AccessKeyID: "id", Secret: "secret"})

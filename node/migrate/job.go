@@ -73,6 +73,8 @@ func (j *job) run(ctx context.Context) {
 			retryAt = time.Now().Add(retryEvery)
 		case row.Left.Versions-row.Failed > j.copying():
 			err = j.pass(ctx, false)
+		case row.Left.Versions == 0 && row.Compared.IsZero() && j.m.recordsComparisons(): // an earlier release made the index
+			_, err = j.m.Compare(ctx, row, Options{progress: func() { j.note(ctx, nil, false) }})
 		case row.Left.Versions == row.Failed:
 			j.note(ctx, nil, false)
 		}
@@ -83,20 +85,46 @@ func (j *job) run(ctx context.Context) {
 	}
 }
 
-// index adds one page of the source's listing.
+// listed is the position after the flat listing. No listing has a version marker without a key.
+var listed = metadata.ListPosition{Version: "listed"}
+
+// index adds one page of the source's flat listing or, after the last, completes the index.
 func (j *job) index(ctx context.Context, row metadata.Migration) error {
+	if row.Position == listed {
+		return j.completeIndex(ctx, row)
+	}
 	from, err := j.m.sourceOf(ctx, j.MigrationRequest)
 	if err != nil {
 		return err
 	}
+	compares := j.m.recordsComparisons()
 	page, err := from.List(ctx, row.Position)
-	if err != nil {
-		return err
+	if err == nil {
+		if page.Last && compares {
+			page.Next, page.Last = listed, false
+		}
+		_, err = j.m.Registry.IndexStubs(ctx, row, page.Versions, page.Next, page.Last)
 	}
-	if _, err = j.m.Registry.IndexStubs(ctx, row, page.Versions, page.Next, page.Last); err == nil {
+	if compares && (errors.Is(err, remote.ErrOrder) || errors.Is(err, metadata.ErrInvalid)) {
+		_, err = j.m.Registry.IndexStubs(ctx, row, nil, listed, false) // the comparison takes keys in any order
+	}
+	if err == nil {
 		j.note(ctx, nil, false)
 	}
 	return err
+}
+
+// completeIndex corrects the index with a second listing, and opens the bucket. It holds no data yet.
+func (j *job) completeIndex(ctx context.Context, row metadata.Migration) error {
+	for try := 1; ; try++ {
+		c, err := j.m.compare(ctx, row, Options{CatchUp: true, Delete: true, progress: func() { j.note(ctx, nil, false) }})
+		if err != nil {
+			return err
+		}
+		if c.Left == 0 || try == maxTries {
+			return j.m.conclude(ctx, row, metadata.ConcludeCompared, c.Left)
+		}
+	}
 }
 
 // pass starts a copy of each stub in key order, but first of those that clients have read.
@@ -151,7 +179,7 @@ func (j *job) copy(ctx context.Context, stub metadata.Stub) error {
 	switch {
 	case err == nil, errors.Is(err, metadata.ErrStubGone):
 		return nil
-	case ctx.Err() != nil, remote.Code(err) == "SlowDown", remote.Status(err) == http.StatusTooManyRequests:
+	case ctx.Err() != nil, source.Outage(err), remote.Code(err) == "SlowDown", remote.Status(err) == http.StatusTooManyRequests:
 		return err
 	case ofSource:
 		if outage := j.checkSource(ctx); outage != nil {

@@ -2,6 +2,10 @@
 // version becomes a stub in the registry. It then copies and verifies the bytes of each stub, while
 // every node serves reads of stubs from the source. All progress is in the registry, so a new leader
 // continues where the previous one stopped.
+//
+// No single listing is trusted to be complete: the bucket is compared with a second one before it
+// opens, and with a third before the migration finishes. Once it is open, only an operator's command
+// removes or replaces a version.
 package migrate
 
 import (
@@ -29,6 +33,25 @@ type Registry interface {
 	FailStub(ctx context.Context, stub metadata.Object, failure string) error
 	DropStub(ctx context.Context, stub metadata.Object) error
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
+}
+
+// comparingRegistry is what comparisons need besides.
+type comparingRegistry interface {
+	Knows(v metadata.Version) bool
+	JudgeVersions(ctx context.Context, j metadata.Migration, versions []metadata.SourceVersion) ([]metadata.Verdict, error)
+	Imports(ctx context.Context, j metadata.Migration, at metadata.ImportCursor, limit int) ([]metadata.SourceVersion, metadata.ImportCursor, error)
+	ImportVersion(ctx context.Context, j metadata.Migration, s metadata.SourceVersion, verdict metadata.Verdict, above metadata.VersionID) error
+	RemoveImport(ctx context.Context, j metadata.Migration, s metadata.SourceVersion) error
+	FinishMigration(ctx context.Context, j metadata.Migration) (metadata.Migration, error)
+	ConcludeMigration(ctx context.Context, j metadata.Migration, c metadata.Conclusion, differences int64) (metadata.Migration, error)
+}
+
+var _ comparingRegistry = (*metadata.Raft)(nil)
+
+// recordsComparisons reports whether the registry can record a comparison and catch up.
+func (m *Migrator) recordsComparisons() bool {
+	r, ok := m.Registry.(comparingRegistry)
+	return ok && r.Knows(metadata.Version8)
 }
 
 // Store keeps the copied bytes. It is an *object.Service.

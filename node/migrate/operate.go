@@ -33,12 +33,28 @@ func (m *Migrator) Prepare(ctx context.Context, target, bucket string) (q metada
 	if from, err = m.sourceOf(ctx, q); err != nil {
 		return q, err
 	}
-	page, err := from.List(ctx, metadata.ListPosition{})
+	first, err := from.FirstVersions(ctx)
+	if err == nil {
+		err = denied(ctx, from, first)
+	}
 	if err != nil {
 		return q, err
 	}
-	q.Notes = strings.Join(from.Uncopied(ctx), "\n")
-	return q, denied(ctx, from, page.Versions)
+	q.Notes = strings.Join(append(sampleETags(ctx, from, first), from.Uncopied(ctx)...), "\n")
+	return q, nil
+}
+
+// KeepVersioning changes a request so that it does not suspend versioning in its bucket, which would
+// let clients' writes destroy versions.
+func KeepVersioning(q *metadata.MigrationRequest, b metadata.Bucket) {
+	if q.Versioning == metadata.VersioningSuspended && b.Versioning == metadata.VersioningEnabled {
+		q.Versioning = metadata.VersioningEnabled
+		q.Notes += "\nsuspended versioning (it stays enabled here)"
+	}
+}
+
+func stubOf(v metadata.SourceVersion) metadata.Object {
+	return metadata.Object{Key: v.Key, VersionID: v.VersionID, Size: v.Size, ETag: v.ETag}
 }
 
 // denied returns an error if the credentials may read none of the first few versions.
@@ -48,7 +64,7 @@ func denied(ctx context.Context, from source.Bucket, versions []metadata.SourceV
 		if v.DeleteMarker {
 			continue
 		}
-		_, err = from.Describe(ctx, metadata.Object{Key: v.Key, VersionID: v.VersionID, Size: v.Size, ETag: v.ETag})
+		_, err = from.Describe(ctx, stubOf(v))
 		if remote.Status(err) != http.StatusForbidden || remote.Code(err) == "InvalidObjectState" {
 			return nil
 		}
@@ -59,9 +75,31 @@ func denied(ctx context.Context, from source.Bucket, versions []metadata.SourceV
 	return err
 }
 
+// warningPrefix marks the lines of a migration's notes that are not names of settings.
+const warningPrefix = "warning: "
+
+func notes(row metadata.Migration) (settings, warnings []string) {
+	settings = []string{}
+	for line := range strings.SplitSeq(row.Notes, "\n") {
+		if text, ok := strings.CutPrefix(line, warningPrefix); ok {
+			warnings = append(warnings, text)
+		} else if line != "" {
+			settings = append(settings, line)
+		}
+	}
+	return settings, warnings
+}
+
 // Uncopied returns the names of the source's settings that the migration does not copy.
 func Uncopied(row metadata.Migration) []string {
-	return strings.FieldsFunc(row.Notes, func(r rune) bool { return r == '\n' })
+	settings, _ := notes(row)
+	return settings
+}
+
+// Warnings returns what the start of the migration has found out about the source's objects.
+func Warnings(row metadata.Migration) []string {
+	_, warnings := notes(row)
+	return warnings
 }
 
 // Resume continues a migration, and has its failed versions tried again.
@@ -79,18 +117,6 @@ func (m *Migrator) Resume(ctx context.Context, row metadata.Migration) (err erro
 		}
 		q.After = &page[len(page)-1].Object
 	}
-}
-
-// Drop gives up one page of the failed stubs or, with all, of any stubs.
-func (m *Migrator) Drop(ctx context.Context, bucket string, all bool) error {
-	_, err := m.forEach(ctx, bucket, metadata.StubQuery{Failed: !all, Limit: stubsPerPage}, func(ctx context.Context, stub metadata.Object) error {
-		err := m.Registry.DropStub(ctx, stub)
-		if err == nil {
-			m.Logger.WarnContext(ctx, "dropped a version that was not copied", "bucket", bucket, "key", stub.Key, "version", stub.Version())
-		}
-		return err
-	})
-	return err
 }
 
 // forEach changes the stubs of one page concurrently, so that the commands share log writes.

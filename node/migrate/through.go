@@ -1,7 +1,9 @@
 package migrate
 
 import (
+	"bytes"
 	"context"
+	"crypto/md5"
 	"errors"
 	"io"
 	"time"
@@ -39,10 +41,12 @@ func (m *Migrator) Describe(ctx context.Context, stub metadata.Object) (metadata
 	if err != nil {
 		m.Queue(stub) // so that the failure shows in the status
 	}
+	facts.Checksum = metadata.Checksum{} // it may be wrong, so the version gets one when it is copied
 	return facts.Description, err
 }
 
-// Open implements object.Source. It verifies a whole object whose ETag is an MD5.
+// Open implements object.Source. The last bytes of a whole single-part object follow only when its
+// ETag or a second read has confirmed all.
 func (m *Migrator) Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error) {
 	from, err := m.urgentSource(ctx, stub)
 	if err != nil {
@@ -56,9 +60,11 @@ func (m *Migrator) Open(ctx context.Context, stub metadata.Object, offset, lengt
 	if length < stub.Size || source.PartCount(stub) > 0 {
 		return body, nil
 	}
-	r := newCheckedReader(body, length, func(md5 []byte) error {
-		_, err := evidence{md5: md5}.judge(stub, source.Facts{Encrypted: body.Encrypted})
-		return err
+	r := newCheckedReader(body, length, func(sum []byte) error {
+		if bytes.Equal(sum, etagMD5(stub)) {
+			return nil
+		}
+		return piece{object.Span{Length: length}, [md5.Size]byte(sum)}.confirm(ctx, from, stub)
 	})
 	return struct {
 		io.Reader

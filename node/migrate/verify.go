@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"context"
 	"crypto/md5"
 	"encoding/hex"
 	"errors"
@@ -15,13 +16,24 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// errCorrupt means that the source sent other bytes than its ETag or checksum describes.
-var errCorrupt = errors.New("the data is corrupt")
+var (
+	// errCorrupt means that the source sent other bytes than its checksum describes, or than it sent before.
+	errCorrupt = errors.New("the data is corrupt")
+	// errReadAgain means that only a second read can confirm the bytes.
+	errReadAgain = errors.New("the data must be read again")
+)
 
-// evidence is what was computed from the bytes of a version. Either may be missing.
+// evidence is what was computed from the bytes of a version. Any of it may be missing.
 type evidence struct {
 	md5      []byte // of the bytes or, for a multipart object, of the MD5s of its parts
 	checksum []byte // of the kind that the source has
+	pieces   []piece
+}
+
+// piece is what one response had.
+type piece struct {
+	object.Span
+	md5 [md5.Size]byte
 }
 
 // etagMD5 returns the MD5 that the ETag of a stub seems to contain, or nil.
@@ -33,18 +45,41 @@ func etagMD5(stub metadata.Object) []byte {
 	return nil
 }
 
-// judge fails if the bytes are wrong. sizeOnly means that there is no way to tell.
-func (e evidence) judge(stub metadata.Object, f source.Facts) (sizeOnly bool, err error) {
-	want := etagMD5(stub)
-	switch {
-	case want != nil && bytes.Equal(e.md5, want), e.checksum != nil && bytes.Equal(e.checksum, f.Checksum.Sum):
-		return false, nil
+// judge reports whether the ETag or the checksum confirms the bytes. An ETag that does not match
+// proves nothing, because many only look like an MD5.
+func (e evidence) judge(stub metadata.Object, f source.Facts) (verified bool, err error) {
+	switch want := etagMD5(stub); {
+	case stub.Size == 0, want != nil && bytes.Equal(e.md5, want), e.checksum != nil && bytes.Equal(e.checksum, f.Checksum.Sum):
+		return true, nil
 	case e.checksum != nil:
 		return false, &source.Error{Err: fmt.Errorf("%w: it does not match its %s checksum", errCorrupt, f.Checksum.Algorithm)}
-	case want != nil && e.md5 != nil && !f.Encrypted:
-		return false, &source.Error{Err: fmt.Errorf("%w: its MD5 is %x, but its ETag is %s", errCorrupt, e.md5, stub.ETag)}
 	}
-	return true, nil
+	return false, nil
+}
+
+func readsDiffer() error {
+	return &source.Error{Err: fmt.Errorf("%w: two reads returned different bytes", errCorrupt)}
+}
+
+// readPiece returns the MD5 of a span of a stub.
+func readPiece(ctx context.Context, from source.Bucket, stub metadata.Object, span object.Span) (p piece, err error) {
+	body, err := from.Open(ctx, stub, span)
+	if err != nil {
+		return p, err
+	}
+	defer body.Close()
+	r := newCheckedReader(body, span.Length, nil)
+	_, err = io.Copy(io.Discard, r)
+	return piece{span, r.sums.MD5}, err
+}
+
+// confirm reads the piece again, and fails unless it has the same bytes.
+func (p piece) confirm(ctx context.Context, from source.Bucket, stub metadata.Object) error {
+	again, err := readPiece(ctx, from, stub, p.Span)
+	if err == nil && again != p {
+		return readsDiffer()
+	}
+	return err
 }
 
 // checkedReader yields exactly size bytes of a response. It holds back the last ones until check has
@@ -67,7 +102,9 @@ func newCheckedReader(body io.Reader, size int64, check func(md5 []byte) error) 
 }
 
 func (r *checkedReader) end() {
-	if r.sums = r.hash.Sums(); r.check != nil {
+	if n, _ := io.ReadFull(r.body, make([]byte, 1)); n > 0 { // only a response without a length can do that
+		r.err = &source.Error{Err: errors.New("the response is longer than the object")}
+	} else if r.sums = r.hash.Sums(); r.check != nil {
 		r.err = r.check(r.sums.MD5[:])
 	}
 }

@@ -52,33 +52,44 @@ type listing struct {
 }
 
 // List returns the next current objects whose keys have prefix and sort after after. A truncated
-// page is never empty.
+// page is never empty. MinIO may end such a listing early; see ListWithToken.
 func (c *Client) List(ctx context.Context, prefix, after string) (Page, error) {
+	page, _, err := c.ListWithToken(ctx, prefix, after, "")
+	return page, err
+}
+
+// ListWithToken is List with the store's continuation token, which is "" or the one that came with
+// the previous page. If the store no longer accepts the token, the listing continues without it.
+func (c *Client) ListWithToken(ctx context.Context, prefix, after, token string) (_ Page, next string, _ error) {
 	query := url.Values{"list-type": {"2"}}
+	setUnlessEmpty(query, "continuation-token", token)
 	setUnlessEmpty(query, "prefix", prefix)
 	setUnlessEmpty(query, "start-after", after)
 	for {
 		l, page, err := c.list(ctx, query, "ListBucketResult")
+		if token != "" && Code(err) == "InvalidArgument" {
+			return c.ListWithToken(ctx, prefix, after, "")
+		}
 		if err != nil {
-			return Page{}, err
+			return Page{}, "", err
 		}
 		if page.Truncated && len(page.Entries) == 0 { // the store passed only delete markers
 			if l.NextContinuationToken == "" || l.NextContinuationToken == query.Get("continuation-token") {
-				return Page{}, fmt.Errorf("%w: the listing does not advance after %q", ErrOrder, after)
+				return Page{}, "", fmt.Errorf("%w: the listing does not advance after %q", ErrOrder, after)
 			}
 			query.Set("continuation-token", l.NextContinuationToken)
 			continue
 		}
 		for i, e := range page.Entries {
 			if e.Key <= after {
-				return Page{}, OutOfOrder(after, e.Key)
+				return Page{}, "", OutOfOrder(after, e.Key)
 			}
 			page.Entries[i].Latest, after = true, e.Key
 		}
 		if page.Truncated {
-			page.NextKey = after
+			page.NextKey, next = after, l.NextContinuationToken
 		}
-		return page, nil
+		return page, next, nil
 	}
 }
 

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"crypto/md5"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"maps"
@@ -73,14 +74,22 @@ var twoParts = []int{5<<20 + 1, 7}
 // on any request that could write.
 type migration struct {
 	site
-	name  string
-	fault atomic.Pointer[fault]
-	held  atomic.Int64
+	name    string
+	fault   atomic.Pointer[fault]
+	held    atomic.Int64
+	started atomic.Bool
 }
 
 // newMigration adds the target name, for the bucket from of a store. Its bucket is name too.
 func (s site) newMigration(name string, store http.Handler, from string) *migration {
 	m := &migration{site: s, name: name}
+	s.Await("cluster version 8", func() error {
+		u, err := s.admin(1).Upgrade(s.T.Context())
+		if err == nil && u.Version < 8 {
+			err = fmt.Errorf("%+v", u)
+		}
+		return err
+	})
 	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			s.T.Errorf("the source got %s %s", r.Method, r.URL)
@@ -148,7 +157,7 @@ func readsData(r *http.Request) bool {
 func (m *migration) hold(chosen func(*http.Request) bool) (release func()) {
 	released := make(chan struct{})
 	m.inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if chosen(r) {
+		if m.exists(r) && chosen(r) {
 			m.held.Add(1)
 			select {
 			case <-released:
@@ -161,6 +170,20 @@ func (m *migration) hold(chosen func(*http.Request) bool) (release func()) {
 	release = sync.OnceFunc(func() { close(released) })
 	m.T.Cleanup(release)
 	return release
+}
+
+// exists reports whether the migration has started. Until then, reads are those of its sample.
+func (m *migration) exists(r *http.Request) bool {
+	if !m.started.Load() {
+		_, err := m.operator().Migration(r.Context(), m.name, 0)
+		m.started.CompareAndSwap(false, err == nil)
+	}
+	return m.started.Load()
+}
+
+func contentMD5(body string) string {
+	sum := md5.Sum([]byte(body))
+	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
 // running returns a node that is not stopped.

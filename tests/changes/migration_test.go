@@ -2,7 +2,6 @@ package changes
 
 import (
 	"crypto/md5"
-	"encoding/base64"
 	"fmt"
 	"net/http"
 	"strings"
@@ -32,8 +31,7 @@ func fillVault(b bucketClient) {
 	b.ok("PUT", "secret", "", "encrypted", "x-amz-server-side-encryption", "AES256")
 	b.putParts("parts", twoParts)
 	lock := "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>3</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
-	sum := md5.Sum([]byte(lock))
-	b.ok("PUT", "", "object-lock", lock, "Content-MD5", base64.StdEncoding.EncodeToString(sum[:]))
+	b.ok("PUT", "", "object-lock", lock, "Content-MD5", contentMD5(lock))
 }
 
 func TestMigrationFromPartstore(t *testing.T) {
@@ -57,7 +55,7 @@ func TestMigrationFromPartstore(t *testing.T) {
 			releaseData()
 
 			// Nothing is copied, yet clients see everything.
-			s.bucketAt(s.s3URL(nodes), "vault").wantHistory("through the source", old.history("Encryption"), "Encryption")
+			s.bucketAt(s.s3URL(nodes), "vault").wantHistory("through the source", old.history("Encryption", "Checksum"), "Encryption", "Checksum")
 			m.inject(sourceDown)
 			m.bucket().wantStatus(503, "GET", "secret")
 			m.bucket().wantStatus(404, "GET", "never written")
@@ -94,7 +92,7 @@ func TestMigrationFromOtherSources(t *testing.T) {
 	for name, test := range map[string]func(s site, name string){
 		"independent": migrateIndependentStore, "oldest-first": migrateOldestFirst, "races": clientsWinRaces,
 		"corrupt": corruptDataIsNotAccepted, "corrupt-part": corruptPartsAreNotAccepted, "outage": anOutageFailsNoVersion,
-		"unordered": unorderedListingStops, "denied": deniedTagsAreNotLost, "loop": aLoopDoesNotHang, "read-first": whatIsReadIsCopiedFirst,
+		"unusable": unusableListingStops, "denied": deniedTagsAreNotLost, "loop": aLoopDoesNotHang, "read-first": whatIsReadIsCopiedFirst,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -183,7 +181,7 @@ func corruptDataIsNotAccepted(s site, name string) {
 	old.ok("PUT", "damaged", "", "good data")
 	old.ok("PUT", "intact", "", "other data")
 	m := s.newMigration(name, store, "old")
-	m.inject(rewriting(readsData, strings.NewReplacer("good", "evil").Replace))
+	m.inject(damaging(func(r *http.Request) bool { return r.URL.Path == "/old/damaged" }))
 	m.start()
 	status := m.await(admin.MigrationFailed)
 	if len(status.Failures) != 1 || status.Failures[0].Key != "damaged" || !strings.Contains(status.Failures[0].Error, "corrupt") {
@@ -208,7 +206,7 @@ func corruptPartsAreNotAccepted(s site, name string) {
 	old.ok("PUT", "", "", "")
 	old.putParts("parts", twoParts)
 	m := s.newMigration(name, s.asSource(), old.Bucket())
-	m.inject(rewriting(readsData, strings.NewReplacer("bbb", "bxb").Replace))
+	m.inject(damaging(func(r *http.Request) bool { return r.URL.Query().Get("partNumber") == "2" }))
 	m.start()
 	if status := m.await(admin.MigrationFailed); len(status.Failures) != 1 || !strings.Contains(status.Failures[0].Error, "corrupt") {
 		s.T.Errorf("%+v", status)
@@ -254,16 +252,16 @@ func anOutageFailsNoVersion(s site, name string) {
 	}
 }
 
-func unorderedListingStops(s site, name string) {
+func unusableListingStops(s site, name string) {
 	old := s.bucketAt(s.s3URL(1), name+"-old")
 	old.ok("PUT", "", "", "")
 	for _, key := range []string{"a", "b", "c", "d"} {
 		old.ok("PUT", key, "", "data")
 	}
 	m := s.newMigration(name, s.asSource(), old.Bucket())
-	m.inject(rewriting(func(r *http.Request) bool { return r.URL.Query().Has("start-after") }, strings.NewReplacer("<Key>d", "<Key>D").Replace))
+	m.inject(rewriting(func(r *http.Request) bool { return r.URL.Query().Has("list-type") }, strings.NewReplacer("<LastModified>2", "<LastModified>0").Replace))
 	m.start()
-	if status := m.await(admin.MigrationStopped); !strings.Contains(status.Problem, `byte order: "D" comes after "c"`) {
+	if status := m.await(admin.MigrationStopped); !strings.Contains(status.Problem, "has a modification time outside") {
 		s.T.Errorf("%+v", status)
 	}
 	m.wantFinding()

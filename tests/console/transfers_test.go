@@ -48,12 +48,21 @@ func TestNotificationsAndMigrations(t *testing.T) {
 	s.s3("PUT", "/photos?notification", "<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::thumbs:webhook</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>")
 	s.s3("PUT", "/photos?replication", "<ReplicationConfiguration><Rule><Status>Enabled</Status><Destination><Bucket>arn:aws:s3:::site2</Bucket></Destination></Rule></ReplicationConfiguration>")
 	s.s3("PUT", "/photos/cat.jpg", "cat")
-	_, err := s.admin.StartMigration(t.Context(), "archive", "minio")
+	for _, bucket := range []string{"archive", "given-up"} {
+		_, err := s.admin.StartMigration(t.Context(), bucket, "minio")
+		s.Must(err)
+	}
+	s.Eventually("only the failed version is left", func() bool {
+		m, err := s.admin.Migration(t.Context(), "given-up", 0)
+		return err == nil && m.State == admin.MigrationFailed
+	})
+	_, err := s.admin.CancelMigration(t.Context(), "given-up")
 	s.Must(err)
 
 	b.goTo("#/cluster")
 	for _, want := range []string{
 		`photos thumbs Notification Failing \d+ seconds? 1 0 0 .*503`, `photos site2 Replication .*<img src=x>`, `archive minio \w+ 75%: 3 of 4 versions copied, 0 B left 1 See partctl`,
+		`given-up minio Canceled 75%: 3 of 4 versions copied, 0 B left, 1 dropped 0 See partctl`,
 	} {
 		b.await(js(`document.dispatchEvent(new Event('visibilitychange')) &&
 			[...document.querySelectorAll('.transfers tr')].some(row => new RegExp(%s).test(row.innerText.replace(/\s+/g, ' ')))`, want))

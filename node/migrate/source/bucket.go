@@ -71,13 +71,18 @@ func (b Bucket) read(ctx context.Context, r request) (*http.Response, error) {
 	return resp, failed(err)
 }
 
-// Check returns nil if the bucket responds.
+// Check returns nil if the bucket responds with a listing.
 func (b Bucket) Check(ctx context.Context) error {
-	resp, err := b.read(ctx, request{query: url.Values{"list-type": {"2"}, "max-keys": {"1"}}})
-	if err != nil {
-		return err
+	var listing struct {
+		XMLName xml.Name `xml:"ListBucketResult"`
 	}
-	return resp.Body.Close()
+	return failed(b.client.XML(ctx, remote.Request{Method: http.MethodGet, Query: url.Values{"list-type": {"2"}, "max-keys": {"1"}}}, &listing))
+}
+
+// Outage reports whether err is the response of something other than an S3 store, such as a proxy
+// whose store is down. It says nothing about the object that was asked for.
+func Outage(err error) bool {
+	return errors.Is(err, remote.ErrNotS3) || remote.Status(err) != 0 && !remote.FromS3(err) && !errors.Is(err, ErrChanged)
 }
 
 // absentCodes say that a setting does not exist, although the status is not 404.
@@ -93,6 +98,8 @@ func (b Bucket) subresource(ctx context.Context, name string, r request) ([]byte
 	b.Urgent = true
 	resp, err := b.read(ctx, r)
 	switch status, code := remote.Status(err), remote.Code(err); {
+	case status != http.StatusNotImplemented && Outage(err):
+		return nil, failedf("GET ?%s: %w (%w)", name, errors.Unwrap(err), remote.ErrNotS3)
 	case status == http.StatusNotImplemented, status == http.StatusMethodNotAllowed, slices.Contains(absentCodes, code),
 		status == http.StatusNotFound && !slices.Contains([]string{"NoSuchBucket", "NoSuchKey", "NoSuchVersion"}, code):
 		return nil, nil
@@ -110,7 +117,11 @@ func (b Bucket) subresource(ctx context.Context, name string, r request) ([]byte
 	if bytes.Contains(document[:min(len(document), 100)], []byte("<ListBucketResult")) {
 		return nil, nil // it sends the listing
 	}
-	return bytes.TrimSpace(document), nil
+	document = bytes.TrimSpace(bytes.TrimPrefix(document, []byte("\ufeff")))
+	if len(document) > 0 && document[0] != '{' && (document[0] != '<' || has("html", "HTML")(document)) {
+		return nil, failedf("GET ?%s: %w", name, remote.ErrNotS3)
+	}
+	return document, nil
 }
 
 // setting decodes a subresource, and leaves into as it is if there is none.

@@ -46,7 +46,7 @@ func (b Bucket) headers(ctx context.Context, stub metadata.Object) (http.Header,
 	r := b.about(stub)
 	r.head = true
 	r.header.Set("X-Amz-Checksum-Mode", "ENABLED")
-	resp, err := b.read(ctx, r)
+	resp, err := b.readStored(ctx, stub, r)
 	if err == nil {
 		defer resp.Body.Close()
 		if b.same(resp, stub) == nil {

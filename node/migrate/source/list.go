@@ -13,6 +13,9 @@ import (
 // ErrVersionOrder means that the listing does not say reliably which version of a key is the current one.
 var ErrVersionOrder = errors.New("the store does not list the versions of a key from newest to oldest")
 
+// maxToken is the longest continuation token that a ListPosition can hold as its Version.
+const maxToken = 4096
+
 // Page is a part of the listing: keys in byte order, and the versions of a key newest first.
 type Page struct {
 	Versions []metadata.SourceVersion
@@ -20,14 +23,18 @@ type Page struct {
 	Last     bool
 }
 
-// List returns the page that begins at a position. The zero position is the start.
+// List returns the page that begins at a position. The zero position is the start. Some stores
+// report the end too early, so only Walk can confirm that a listing is complete.
 func (b Bucket) List(ctx context.Context, at metadata.ListPosition) (Page, error) {
 	var listed remote.Page
+	var token string
 	var err error
 	if b.Versioned {
 		listed, err = b.client.ListVersions(ctx, at.Key, at.Version)
 	} else {
-		listed, err = b.client.List(ctx, "", at.Key)
+		if listed, token, err = b.client.ListWithToken(ctx, "", at.Key, at.Version); len(token) <= maxToken {
+			listed.NextVersion = token
+		}
 	}
 	if err == nil && b.Versioned {
 		err = newestFirst(listed.Entries, at)
@@ -35,13 +42,26 @@ func (b Bucket) List(ctx context.Context, at metadata.ListPosition) (Page, error
 	if err != nil {
 		return Page{}, failed(err)
 	}
-	page := Page{Next: metadata.ListPosition{Key: listed.NextKey, Version: listed.NextVersion}, Last: !listed.Truncated}
-	for _, e := range listed.Entries {
-		page.Versions = append(page.Versions, metadata.SourceVersion{
+	return Page{versionsOf(listed.Entries), metadata.ListPosition{Key: listed.NextKey, Version: listed.NextVersion}, !listed.Truncated}, nil
+}
+
+// FirstVersions returns the first page of the listing, in the store's own order.
+func (b Bucket) FirstVersions(ctx context.Context) ([]metadata.SourceVersion, error) {
+	page, err := b.client.Browse(ctx, remote.Query{Versions: b.Versioned})
+	if errors.Is(err, remote.ErrMalformed) && !b.Versioned { // a store without continuation tokens
+		page, err := b.List(ctx, metadata.ListPosition{})
+		return page.Versions, err
+	}
+	return versionsOf(page.Entries), failed(err)
+}
+
+func versionsOf(entries []remote.Entry) (all []metadata.SourceVersion) {
+	for _, e := range entries {
+		all = append(all, metadata.SourceVersion{
 			Key: e.Key, VersionID: metadata.VersionID(e.VersionID), DeleteMarker: e.DeleteMarker, Size: e.Size, ETag: e.ETag, Modified: e.Modified.UTC(),
 		})
 	}
-	return page, nil
+	return all
 }
 
 // newestFirst reverses the versions of each key that are listed oldest first. It fails if that is not

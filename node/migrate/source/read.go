@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -46,9 +47,9 @@ func (b Bucket) about(stub metadata.Object) request {
 
 // get returns a response only if it is about the stub's version. Not every store heeds If-Match.
 func (b Bucket) get(ctx context.Context, stub metadata.Object, r request) (*http.Response, error) {
-	resp, err := b.read(ctx, r)
-	switch status := remote.Status(err); {
-	case status == http.StatusPreconditionFailed, status == http.StatusNotFound && remote.Code(err) != "NoSuchBucket":
+	resp, err := b.readStored(ctx, stub, r)
+	switch {
+	case remote.Status(err) == http.StatusPreconditionFailed, absent(err):
 		return nil, failedf("%w (%w)", ErrChanged, errors.Unwrap(err))
 	case err != nil:
 		return nil, err
@@ -59,10 +60,41 @@ func (b Bucket) get(ctx context.Context, stub metadata.Object, r request) (*http
 	return resp, nil
 }
 
+// absent reports whether the store itself says that it does not have an object.
+func absent(err error) bool {
+	return remote.Status(err) == http.StatusNotFound && slices.Contains([]string{"NoSuchKey", "NoSuchVersion"}, remote.Code(err))
+}
+
+// readStored asks for the bytes as they are stored. Some stores decompress a gzip object unless the
+// request accepts gzip, and some proxies compress any object if it does. So it accepts gzip only in a
+// second request, and uses that response only if it has the ETag and the exact size of the stub.
+func (b Bucket) readStored(ctx context.Context, stub metadata.Object, r request) (*http.Response, error) {
+	exact := func(resp *http.Response) bool {
+		return b.same(resp, stub) == nil && (resp.ContentLength >= 0 || resp.Header.Get("Content-Range") != "")
+	}
+	plain, err := b.read(ctx, r)
+	if err != nil || exact(plain) && plain.Header.Get("X-Goog-Stored-Content-Encoding") != "gzip" {
+		return plain, err
+	}
+	r.header = r.header.Clone()
+	r.header.Set("Accept-Encoding", "gzip")
+	stored, err := b.read(ctx, r)
+	if err != nil {
+		return plain, nil //nolint:nilerr // the caller judges the first response
+	}
+	if !exact(stored) || !strings.Contains(stored.Header.Get("Content-Encoding"), "gzip") {
+		plain, stored = stored, plain
+	}
+	_ = plain.Body.Close() // it is not needed
+	return stored, nil
+}
+
 func (b Bucket) same(resp *http.Response, stub metadata.Object) error {
 	etag, id := strings.Trim(resp.Header.Get("ETag"), `"`), resp.Header.Get("X-Amz-Version-Id")
 	_, size := spanOf(resp, stub)
 	switch {
+	case etag == "" && stub.ETag != "":
+		return failedf("%w: it has no ETag", remote.ErrNotS3)
 	case etag != stub.ETag:
 		return failedf("%w: its ETag is %.100q instead of %q", ErrChanged, etag, stub.ETag)
 	case size != stub.Size:
@@ -115,13 +147,19 @@ func (b Bucket) Open(ctx context.Context, stub metadata.Object, s object.Span) (
 func (b Bucket) OpenPart(ctx context.Context, stub metadata.Object, n int) (io.ReadCloser, object.Span, error) {
 	r := b.about(stub)
 	r.query.Set("partNumber", strconv.Itoa(n))
-	resp, err := b.read(ctx, r)
+	resp, err := b.readStored(ctx, stub, r)
+	if remote.Status(err) != http.StatusNotImplemented && Outage(err) {
+		return nil, object.Span{}, err
+	}
 	switch remote.Status(err) {
 	case http.StatusBadRequest, http.StatusRequestedRangeNotSatisfiable, http.StatusNotImplemented, http.StatusNotFound, http.StatusPreconditionFailed:
 		return nil, object.Span{}, ErrNoParts // if the object is at fault, a read without a part number says how
 	}
 	if err != nil {
 		return nil, object.Span{}, err
+	}
+	if err := b.same(resp, stub); Outage(err) && resp.Header.Get("X-Amz-Mp-Parts-Count") == "" {
+		return nil, object.Span{}, errors.Join(err, resp.Body.Close())
 	}
 	s, _ := spanOf(resp, stub)
 	// A store that ignores the part number sends the whole object, and no count.

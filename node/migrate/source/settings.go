@@ -59,6 +59,12 @@ var uncopied = []struct {
 }{
 	{"policy", "bucket policy", func(d []byte) bool { return bytes.Contains(d, []byte(`"Effect"`)) }},
 	{"acl", "public bucket ACL", has("URI")},
+	{"acl", "bucket ACL for other accounts", grantsToOthers},
+	{"versioning", "prefixes excluded from versioning", has("ExcludedPrefixes")},
+	{"versioning", "folders excluded from versioning", says("ExcludeFolders", "true")},
+	{"versioning", "MFA delete", says("MfaDelete", "Enabled")},
+	{"publicAccessBlock", "Block Public Access", func(d []byte) bool { return bytes.Contains(d, []byte(">true<")) }},
+	{"ownershipControls", "object ownership", says("ObjectOwnership", "ObjectWriter", "BucketOwnerPreferred")},
 	{"encryption", "default encryption", has("SSEAlgorithm")},
 	{"lifecycle", "lifecycle rules", has("Rule")},
 	{"cors", "CORS rules", has("CORSRule")},
@@ -67,6 +73,12 @@ var uncopied = []struct {
 	{"replication", "replication rules", has("Rule")},
 	{"logging", "access logging", has("LoggingEnabled")},
 	{"website", "website hosting", has("IndexDocument", "RedirectAllRequestsTo")},
+	{"requestPayment", "requester pays", says("Payer", "Requester")},
+	{"accelerate", "transfer acceleration", says("Status", "Enabled")},
+	{"inventory", "inventory reports", has("InventoryConfiguration")},
+	{"analytics", "storage class analysis", has("AnalyticsConfiguration")},
+	{"metrics", "request metrics", has("MetricsConfiguration")},
+	{"intelligent-tiering", "intelligent tiering", has("IntelligentTieringConfiguration")},
 }
 
 // has returns a test for XML documents that contain one of the elements.
@@ -82,6 +94,21 @@ func has(elements ...string) func([]byte) bool {
 			}
 		}
 	}
+}
+
+// says returns a test for XML documents in which an element has one of the values.
+func says(element string, values ...string) func([]byte) bool {
+	return func(document []byte) bool {
+		return slices.ContainsFunc(values, func(v string) bool { return bytes.Contains(document, []byte("<"+element+">"+v+"<")) })
+	}
+}
+
+func grantsToOthers(document []byte) bool {
+	var acl struct {
+		Owner    string   `xml:"Owner>ID"`
+		Grantees []string `xml:"AccessControlList>Grant>Grantee>ID"`
+	}
+	return xml.Unmarshal(document, &acl) == nil && slices.ContainsFunc(acl.Grantees, func(id string) bool { return id != "" && id != acl.Owner })
 }
 
 // Uncopied names the other settings that the bucket has, and those that cannot be read.

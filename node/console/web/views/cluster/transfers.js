@@ -11,7 +11,8 @@ const maxRows = 50;
 // The states, in the order in which they are listed.
 const consumerTones = {blocking: 'bad', failing: 'bad', paused: 'warn', waiting: 'info', scanning: 'info', delivering: 'info', idle: 'good'};
 const migrationTones = {
-  stopped: 'bad', failed: 'bad', retrying: 'warn', paused: 'warn', indexing: 'info', copying: 'info', copied: 'good', finished: 'neutral',
+  stopped: 'bad', failed: 'bad', differs: 'bad', retrying: 'warn', paused: 'warn', incomplete: 'warn', canceled: 'warn', unchecked: 'warn',
+  indexing: 'info', copying: 'info', comparing: 'info', copied: 'good', finished: 'neutral',
 };
 
 const rank = (tones, item) => Object.keys(tones).indexOf(item.state);
@@ -34,15 +35,22 @@ const consumerColumns = [
 
 function progress(m) {
   if (!m.indexed) return `${count(m.total.versions, 'version')} indexed so far`;
-  const unit = m.left.bytes > 0 ? 'bytes' : 'versions', share = 1 - (m.left[unit] / m.total[unit] || 0);
+  // Only a complete copy reaches 100%.
+  const lacking = unit => m.left[unit] + m.dropped[unit], unit = lacking('bytes') > 0 ? 'bytes' : 'versions';
+  const share = ['copied', 'finished'].includes(m.state) ? 1 : Math.min(0.99, 1 - (lacking(unit) / m.total[unit] || 0));
   return [
     meter(`Migration of ${m.bucket}`, share, migrationTones[m.state]),
     el('p.hint', `${Math.floor(100 * share)}%: ${number(m.copied.versions)} of ${count(m.total.versions, 'version')} copied, ${size(m.left.bytes)} left`,
+      m.dropped.versions > 0 && `, ${number(m.dropped.versions)} dropped`,
+      m.differences > 0 && `, ${count(m.differences, 'difference')} from the source`,
+      m.state === 'unchecked' && ', not compared with the source',
+      m.size_only > 0 && `, ${number(m.size_only)} unverified`,
       m.seconds_left > 0 && `, about ${duration(m.seconds_left)}`),
   ];
 }
 
-const failuresHint = m => m.failed > 0 && el('p.hint', 'See ', el('code', `partctl migrate status --bucket ${m.bucket}`));
+const failuresHint = m => (m.failed > 0 || m.differences > 0 || m.dropped.versions > 0) &&
+  el('p.hint', 'See ', el('code', `partctl migrate status --bucket ${m.bucket}`));
 
 const migrationColumns = [
   column('Bucket', m => name(m.bucket)),

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/migrate"
+)
+
+// CatchUpMigration compares a bucket with its source, and indexes what it lacks.
+func (o operator) CatchUpMigration(ctx context.Context, bucket string, options admin.CatchUpOptions) (admin.MigrationComparison, error) {
+	var c migrate.Comparison
+	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
+		if row.State != metadata.MigrationCopying {
+			return fmt.Errorf("%w: the index of %q is not complete", admin.ErrRefused, bucket)
+		}
+		if err = o.registry.Require(metadata.Version8); err == nil {
+			c, err = o.migrator.Compare(ctx, row, migrate.Options{CatchUp: true, Delete: options.Delete, Undelete: options.Undelete, Limit: options.Limit})
+		}
+		return err
+	})
+	return describeComparison(m, c), err
+}
+
+// EndMigration finishes a migration unless a comparison with its source finds differences.
+func (o operator) EndMigration(ctx context.Context, bucket string, options admin.EndOptions) (admin.MigrationComparison, error) {
+	var c migrate.Comparison
+	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
+		switch {
+		case row.State != metadata.MigrationCopying || row.Left.Versions > 0:
+			return metadata.ErrStubsLeft
+		case options.SkipCheck:
+			return o.migrator.End(ctx, row, metadata.ConcludeUnchecked)
+		}
+		if c, err = o.migrator.Compare(ctx, row, migrate.Options{Limit: options.Limit}); err != nil || c.Left > 0 {
+			return err
+		}
+		return o.migrator.End(ctx, row, metadata.ConcludeFinished)
+	})
+	switch { // cluster version 7 records neither
+	case options.SkipCheck && m.State == admin.MigrationFinished:
+		m.State = admin.MigrationUnchecked
+	case c.Left > 0 && m.State == admin.MigrationCopied:
+		m.State, m.Differences = admin.MigrationDiffers, c.Left
+	}
+	return describeComparison(m, c), err
+}
+
+// FinishMigration implements admin.MigrationService.
+func (o operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+	const named = 10
+	c, err := o.EndMigration(ctx, bucket, admin.EndOptions{Limit: named})
+	if err != nil || c.Left == 0 {
+		return c.Migration, err
+	}
+	var names []string
+	for _, d := range c.Differences {
+		names = append(names, fmt.Sprintf("%.200q (%s)", d.Key, d.Kind))
+	}
+	return admin.Migration{}, fmt.Errorf("%w: the migration stays open, because %q differs from its source in %d versions, including %s; "+
+		"run \"partctl migrate catch-up --bucket %s\" with the partctl of this release", admin.ErrRefused, bucket, c.Left, strings.Join(names, ", "), bucket)
+}
+
+func describeComparison(m admin.Migration, c migrate.Comparison) admin.MigrationComparison {
+	result := admin.MigrationComparison{
+		Migration: m, Listed: admin.Volume(c.Listed), DeleteMarkers: c.Markers, Resolved: c.Resolved, Left: c.Left,
+		Kinds: c.Kinds, Differences: []admin.MigrationDifference{},
+	}
+	for _, d := range c.Differences {
+		result.Differences = append(result.Differences, admin.MigrationDifference{
+			SourceVersion: admin.SourceVersion{Key: d.Key, VersionID: string(d.VersionID)}, Kind: d.Kind,
+		})
+	}
+	return result
+}
