@@ -146,6 +146,15 @@ groups:
           summary: "The registry audit found rows that contradict each other. This indicates a bug or faulty memory."
           description: "Impact: if the rows concern parts or the index, no chunks are deleted until an audit passes, so drives fill up. The named objects may be unreadable. Fix: if the message names an index row, run partctl registry reindex; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and follow these steps."
           runbook: docs/reference/health-codes.md#registry_inconsistent
+      - alert: PartstoreReplicaDiverged
+        expr: max by (job) (max_over_time(partstore_finding{code="replica_diverged",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A replica refuses its source, because the source has returned to an earlier state, or because the replica was made from a bucket with contents."
+          description: "Impact: the replica may have the only copy of some objects, and gets no new changes. Fix: copy back what you need with partctl feed copy-back BUCKET, then accept the source with partctl feed resume BUCKET."
+          runbook: docs/reference/health-codes.md#replica_diverged
       - alert: PartstoreFeedLost
         expr: max by (job) (max_over_time(partstore_finding{code="feed_lost",severity="critical"}[2m])) > 0
         for: 3m
@@ -315,7 +324,7 @@ groups:
           severity: warning
         annotations:
           summary: "Notifications and replication are paused, because the registry was restored or recovered."
-          description: "Impact: new changes are not delivered, and the change feeds fill up. Fix: copy back from the replication destinations what the backup lacks, then resume delivery with partctl feed resume."
+          description: "Impact: new changes are not delivered, and the change feeds fill up. Fix: copy back what the backup lacks with partctl feed copy-back BUCKET, then resume delivery with partctl feed resume."
           runbook: docs/reference/health-codes.md#feed_paused
       - alert: PartstoreFeedFilling
         expr: max by (job) (max_over_time(partstore_finding{code="feed_filling",severity="warning"}[2m])) > 0
@@ -341,7 +350,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A migration cannot read its source or store the data, has stopped, or could not copy some versions."
+          summary: "A migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source."
           description: "Impact: clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, and fix the cause that it names."
           runbook: docs/reference/health-codes.md#migration_failing
       - alert: PartstoreRestoreHold

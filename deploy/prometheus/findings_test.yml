@@ -290,6 +290,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
+  - name: replica_diverged, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="replica_diverged",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreReplicaDiverged",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: replica_diverged, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="replica_diverged",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreReplicaDiverged",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
   - name: feed_lost, critical, lasts
     interval: 1m
     input_series:

@@ -117,7 +117,7 @@ func (c *consumer) update(s metadata.ConsumerStatus) {
 	}
 	c.window.rotating = c.window.rotating || s.Retries >= rotateAbove
 	c.unsaved = c.unsaved || c.window.rotating // only a save ends a rotation
-	if s.Versioning != c.versioning { // the check tells a replica
+	if s.Versioning != c.versioning {          // the check tells a replica
 		c.versioning, c.check.due = s.Versioning, time.Time{}
 	}
 	if s.Epoch == c.stored.Epoch && s.Cursor <= c.stored.Cursor {
