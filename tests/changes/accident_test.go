@@ -153,7 +153,7 @@ func (b bucketClient) mustListVersions() []string {
 	return all
 }
 
-func (b bucketClient) wantVersions(when string, want []string) {
+func (b bucketClient) wantSameVersions(when string, want []string) {
 	b.site.T.Helper()
 	if got := b.mustListVersions(); !slices.Equal(got, want) {
 		b.site.T.Fatalf("%s, bucket %q has\n%s\nwant\n%s", when, b.Bucket(), strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -171,5 +171,5 @@ func (b bucketClient) wantBody(key, want string) {
 func (b bucketClient) wantIdleAndExact(when string, replica *destination) {
 	b.site.T.Helper()
 	b.awaitIdle()
-	replica.wantVersions(when, b.mustListVersions())
+	replica.wantSameVersions(when, b.mustListVersions())
 }

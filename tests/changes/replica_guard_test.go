@@ -81,7 +81,7 @@ func TestARolledBackSourceDoesNotHarmItsReplica(t *testing.T) {
 	}
 	source.wantReview(previewResume, d, true, append(each("delete", lost), unsent...)...)
 	source.wantReview(copyBack, d, true, each("copy", lost)...)
-	d.wantVersions("before the operator has decided", complete)
+	d.wantSameVersions("before the operator has decided", complete)
 
 	source.wantReview(copyBack, d, false, each("copy", lost)...)
 	source.wantReview(copyBack, d, false)
