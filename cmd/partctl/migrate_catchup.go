@@ -14,7 +14,7 @@ import (
 func newMigrateCatchUp(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "catch-up --bucket NAME",
-		Short: "Copy what was written at the source after it was indexed",
+		Short: "Update a bucket with later changes at its source",
 		Long: `Compare the bucket with a new listing of its source, and index the versions that
 are missing or newer. They are then copied in the background. What clients have
 written or deleted here is never undone.
@@ -40,9 +40,11 @@ The exit status is 3 if differences are left.`,
 			return err
 		}
 		return degradedIf(result.Left > 0, e.print(result, func(w io.Writer) {
-			describeMigration(w, result.Migration)
+			printMigrationFacts(w, result.Migration)
 			fmt.Fprintf(w, "Differences resolved: %d. Differences left: %d.\n", result.Resolved, result.Left)
-			printDifferences(w, result)
+			if printDifferences(w, result); result.Left == 0 {
+				adviseOnMigration(w, result.Migration)
+			}
 		}))
 	})
 }

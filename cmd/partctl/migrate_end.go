@@ -95,18 +95,18 @@ func refuseToFinish(m admin.Migration, drop bool) error {
 }
 
 func printFinished(w io.Writer, c admin.MigrationComparison, compared bool) {
-	describeMigration(w, c.Migration)
-	switch {
-	case !compared:
-		return
-	case c.Left > 0:
-		fmt.Fprintf(w, "The bucket differs from its source, so the migration stays open. Differences: %d.\n", c.Left)
+	if c.Left > 0 {
+		printMigrationFacts(w, c.Migration)
+		fmt.Fprintln(w, "The bucket differs from its source, so the migration stays open.")
 		printDifferences(w, c)
 		return
 	}
+	if describeMigration(w, c.Migration); !compared {
+		return
+	}
 	fmt.Fprintln(w, "No comparison finds objects that the source does not list. MinIO hides a/b while any version or delete marker of a exists.")
-	fmt.Fprintf(w, "Before you switch off the source, run:\n  %s\n", verifyCommandFor(c.Migration))
 	if c.Migration.State == admin.MigrationFinished {
+		fmt.Fprintf(w, "Before you switch off the source, run:\n  %s\n", verifyCommandFor(c.Migration))
 		fmt.Fprintln(w, "The comparison with the source found no difference.")
 	}
 }

@@ -82,9 +82,13 @@ func (e *env) printMigration(m admin.Migration) error {
 }
 
 func describeMigration(w io.Writer, m admin.Migration) {
+	printMigrationFacts(w, m)
+	adviseOnMigration(w, m)
+}
+
+func printMigrationFacts(w io.Writer, m admin.Migration) {
 	fmt.Fprintf(w, "Migration of %s from %s, started at %s: %s.\n", m.Bucket, m.Target, timestamp(m.Started), m.State)
 	if m.State == admin.MigrationCanceled && m.Indexed.IsZero() {
-		fmt.Fprintln(w, "The bucket is empty, and open to clients.")
 		return
 	}
 	line := func(show bool, name, format string, args ...any) {
@@ -119,11 +123,13 @@ func describeMigration(w io.Writer, m admin.Migration) {
 		line(true, "Warning", "%s", warning)
 	}
 	line(m.Problem != "", "Problem", "%s", m.Problem)
-	adviseOnMigration(w, m)
 }
 
 func adviseOnMigration(w io.Writer, m admin.Migration) {
 	switch {
+	case m.Indexed.IsZero() && m.Ended():
+		fmt.Fprintln(w, "The bucket is empty, and open to clients.")
+		return
 	case m.Indexed.IsZero():
 		fmt.Fprintln(w, "Clients get 503 for this bucket until the index is complete.")
 	case m.Left.Versions > 0 && m.Differences > 0:

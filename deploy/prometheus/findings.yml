@@ -341,7 +341,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A migration cannot read its source or store the data, has stopped, or could not copy some versions."
+          summary: "A migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source."
           description: "Impact: clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, and fix the cause that it names."
           runbook: docs/reference/health-codes.md#migration_failing
       - alert: PartstoreRestoreHold
