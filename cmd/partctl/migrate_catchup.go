@@ -14,7 +14,7 @@ import (
 func newMigrateCatchUp(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "catch-up --bucket NAME",
-		Short: "Update a bucket with later changes at its source",
+		Short: "Compare a bucket with its source and copy what it lacks",
 		Long: `Compare the bucket with a new listing of its source, and index the versions that
 are missing or newer. They are then copied in the background. What clients have
 written or deleted here is never undone.
