@@ -148,6 +148,7 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 	second.Must(second.admin(1).PromoteReplica(ctx, "photos"))
 	source.awaitState(admin.FeedFailing, "promoted")
 	source.ok("PUT", "never sent", "", "x")
+	source.ok("PUT", "drill", "", "older")
 	d.ok("PUT", "drill", "", "x")
 
 	if err := first.admin(1).ReuseAsReplica(ctx, "photos"); err == nil || !strings.Contains(err.Error(), "replication rule") {
@@ -165,12 +166,13 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 	}, back)
 	d.replicate(ruleTo("back", markersOn, deletesOn))
 	d.awaitState(admin.FeedDiverged, "")
-	d.wantReview(previewResume, back, true, "copy drill", "delete never sent")
-	d.wantReview(copyBack, back, false, "copy never sent")
+	d.wantReview(previewResume, back, true, "copy drill", "delete drill", "delete never sent")
+	d.wantReview(copyBack, back, false, "copy drill", "copy never sent")
+	d.wantBody("drill", "x")
 	d.resume()
 	d.wantIdleAndExact("after failing back", back)
-	if puts.Load() != 1 || len(back.mustListVersions()) != 22 {
-		t.Errorf("%d versions were sent, and the first site has %d; want 1 and 22", puts.Load(), len(back.mustListVersions()))
+	if puts.Load() != 1 || len(back.mustListVersions()) != 23 {
+		t.Errorf("%d versions were sent, and the first site has %d; want 1 and 23", puts.Load(), len(back.mustListVersions()))
 	}
 }
 

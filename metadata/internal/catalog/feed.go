@@ -137,9 +137,10 @@ func (b *bucketState) nextChange() uint64 {
 }
 
 // takeSeq takes the next change number. In a replicated bucket the numbers follow the clock, so a
-// source that returns to an earlier state does not reuse those that its destinations have.
+// source that returns to an earlier state does not reuse those that its destinations have. They
+// do so in a promoted replica too, so that its versions and those of its former source sort by time.
 func (b *bucketState) takeSeq() uint64 {
-	if b.Seq++; b.Replicated {
+	if b.Seq++; b.Replicated || b.Promoted() {
 		b.followClock()
 	}
 	return b.Seq
