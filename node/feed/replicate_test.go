@@ -203,11 +203,14 @@ func TestOnlyAClientsDeleteCountsAsOne(t *testing.T) {
 	entry := func(seq uint64, kind metadata.ChangeType, cause metadata.Cause, id metadata.VersionID) Changes {
 		return changesOf(&metadata.FeedEntry{Seq: seq, Type: kind, VersionID: id, Origin: metadata.Origin{Cause: cause}})
 	}
+	const fifth = "00000000000000050123456789abcdef"
 	put, deleted := entry(1, metadata.ChangePut, metadata.CauseRequest, "a"), entry(2, metadata.ChangeMarker, metadata.CauseRequest, "b")
 	for _, tc := range []struct{ got, want Changes }{
-		{put.and(deleted), Changes{Written: true, Deleted: 2, Versions: []metadata.VersionID{"a", "b"}}},
-		{put.and(entry(3, metadata.ChangeMarker, metadata.CauseLifecycle, "c")), Changes{Written: true, Versions: []metadata.VersionID{"a", "c"}}},
+		{put.and(deleted), Changes{Written: 1, Deleted: 2, Versions: []metadata.VersionID{"a", "b"}}},
+		{put.and(entry(3, metadata.ChangeMarker, metadata.CauseLifecycle, "c")), Changes{Written: 1, Versions: []metadata.VersionID{"a", "c"}}},
 		{entry(3, metadata.ChangeDelete, metadata.CauseLifecycle, ""), Changes{}},
+		{entry(3, metadata.ChangeTagsPut, metadata.CauseRequest, ""), Changes{}},
+		{entry(9, metadata.ChangeDelete, metadata.CauseRequest, fifth), Changes{Deleted: 6, Versions: []metadata.VersionID{fifth}}},
 		{deleted.and(Changes{}), Changes{Deleted: 2}}, // a scan may have found any version
 	} {
 		if !reflect.DeepEqual(tc.got, tc.want) {

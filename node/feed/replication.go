@@ -12,20 +12,25 @@ const maxVersions = 32
 
 // Changes says why a key is synced. The zero value means that a scan has found it.
 type Changes struct {
-	Written bool   // a client has written the key, or changed its tags or lock
-	Deleted uint64 // the change number of a client's last delete, or 0. Lifecycle rules do not count.
+	Written uint64 // the change number of the last write, or 0. Tags, locks and ACLs do not count.
+
+	// A client has deleted what was written before this change number. A delete by version ID says
+	// nothing about later versions. Lifecycle rules do not count.
+	Deleted uint64
 
 	// Versions has all versions that may have changed. If it is nil, any may have.
 	Versions []metadata.VersionID
 }
 
 func changesOf(e *metadata.FeedEntry) (c Changes) {
-	switch {
-	case e.Origin.Cause == metadata.CauseLifecycle, e.Type == metadata.ChangeAbort:
+	switch number := e.VersionID.ChangeNumber(); {
+	case e.Origin.Cause == metadata.CauseLifecycle:
+	case e.Type == metadata.ChangeDelete && number != 0 && number < e.Seq:
+		c.Deleted = number + 1
 	case e.Type == metadata.ChangeDelete, e.Type == metadata.ChangeMarker:
 		c.Deleted = e.Seq
-	default:
-		c.Written = true
+	case e.Type == metadata.ChangePut, e.Type == metadata.ChangeCopy, e.Type == metadata.ChangeComplete:
+		c.Written = e.Seq
 	}
 	if e.VersionID != "" {
 		c.Versions = []metadata.VersionID{e.VersionID}
@@ -35,7 +40,7 @@ func changesOf(e *metadata.FeedEntry) (c Changes) {
 
 // and returns the changes of both.
 func (c Changes) and(other Changes) Changes {
-	both := Changes{Written: c.Written || other.Written, Deleted: max(c.Deleted, other.Deleted)}
+	both := Changes{Written: max(c.Written, other.Written), Deleted: max(c.Deleted, other.Deleted)}
 	if c.Versions != nil && other.Versions != nil && len(c.Versions)+len(other.Versions) <= maxVersions {
 		both.Versions = slices.Concat(c.Versions, other.Versions)
 	}

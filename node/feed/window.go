@@ -105,7 +105,7 @@ func (w *window) add(c change) {
 
 // addRow takes over a stored Retry row.
 func (w *window) addRow(r metadata.Retry) {
-	c := change{FeedEntry: metadata.FeedEntry{Key: r.Key, Seq: r.Seq, Time: r.Since}, why: Changes{Written: r.Seq != 0, Deleted: r.Deleted}, hold: noHold}
+	c := change{FeedEntry: metadata.FeedEntry{Key: r.Key, Seq: r.Seq, Time: r.Since}, why: Changes{Deleted: r.Deleted}, hold: noHold}
 	if k := w.keys[r.Key]; k != nil {
 		if !k.aside {
 			w.add(c)

@@ -27,7 +27,7 @@ var (
 )
 
 // overrule stands for a client's change that is newer than every copy.
-var overrule = feed.Changes{Written: true, Deleted: math.MaxUint64}
+var overrule = feed.Changes{Deleted: math.MaxUint64}
 
 // step is what an ordinary bucket needs for one key. The zero value is nothing.
 type step struct {
@@ -92,7 +92,7 @@ func (l link) sync(ctx context.Context, key string, why feed.Changes) (witness, 
 	if made.deleted {
 		err = l.call(ctx, "delete the copy", remote.Request{Method: http.MethodDelete, Key: key}, nil)
 	} else {
-		made.change = max(made.change, s.want.object.Changed)
+		made.change = writtenAt(s.want.object, why)
 		s.want.change = made.change
 		err = l.upload(ctx, s.want)
 	}
@@ -102,15 +102,24 @@ func (l link) sync(ctx context.Context, key string, why feed.Changes) (witness, 
 	return made, nil
 }
 
+// writtenAt returns the change number at which the data of o was written, or a slightly lower one. A
+// change of tags must not make an old object look new.
+func writtenAt(o *metadata.Object, why feed.Changes) uint64 {
+	if number := o.VersionID.ChangeNumber(); number != 0 && number <= max(o.Seq, o.Changed) {
+		return number
+	}
+	return max(why.Written, min(o.Changed, uint64(max(0, o.Modified.UnixMicro())))) // change numbers follow the clock
+}
+
 // checkOlder returns errNewerThere unless the destination's object may be replaced by o.
 func (l link) checkOlder(ctx context.Context, have *remoteObject, o *metadata.Object, why feed.Changes) error {
-	numbered := l.wrote(have) && have.stamp.change != 0
+	numbered, own := l.wrote(have) && have.stamp.change != 0, writtenAt(o, why)
 	switch {
-	case numbered && max(o.Changed, why.Deleted) >= have.stamp.change:
+	case numbered && (own >= have.stamp.change || why.Deleted > have.stamp.change):
 		return nil
-	case numbered && o.Changed != 0:
+	case numbered && own != 0:
 		return errNewerThere
-	case !numbered && (why.Written || why.Deleted != 0 || object.Unquote(have.header.Get("Etag")) == o.ETag):
+	case !numbered && (why.Written != 0 || why.Deleted > own || object.Unquote(have.header.Get("Etag")) == o.ETag):
 		return nil
 	}
 	// One of the two was written without replication, so only the clocks can tell.

@@ -26,7 +26,7 @@ type stamp struct {
 	key     string // a client's copy to another key keeps the metadata, but is not ours
 	content string // what only a new upload can change
 	state   string // the tags and lock at the time of the upload
-	change  uint64 // the number of the source's change that it was made for; 0 if that is unknown
+	change  uint64 // the number of the source's change that wrote its data; 0 if that is unknown
 }
 
 // A stamp with a change number packs its last three fields into the 24 characters that the first

@@ -41,6 +41,7 @@ type tracker struct {
 
 	mu        sync.Mutex
 	known     metadata.Receipt
+	copies    recentCopies
 	epoch     uint64 // of the newest consumer that was seen
 	rescanned uint64 // the consumers up to this epoch do not show the scan that the tracker has started
 	probed    time.Time
@@ -89,7 +90,7 @@ func (t *tracker) used(err error) {
 // note remembers the last change of an ordinary bucket.
 func (t *tracker) note(w witness) {
 	if w.key != "" {
-		t.locked(func() { t.known.Key, t.known.Change, t.known.Deleted = w.key, w.change, w.deleted })
+		t.locked(func() { t.copies.note(&t.known, w) })
 	}
 }
 
@@ -252,7 +253,7 @@ func (l link) loss(ctx context.Context, known metadata.Receipt, status replica.S
 	case status.Replica:
 		return "", nil
 	}
-	if lost, err := l.lostCopies(ctx, witness{known.Key, known.Change, known.Deleted}); err != nil || !lost {
+	if lost, err := l.lostChanges(ctx, known); err != nil || !lost {
 		return "", err
 	}
 	return "has lost copies", nil

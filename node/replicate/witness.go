@@ -3,6 +3,7 @@ package replicate
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
@@ -19,6 +20,42 @@ type witness struct {
 	deleted bool
 }
 
+// maxRecentCopies is how many temporary keys can be written and deleted without hiding an earlier copy.
+const maxRecentCopies = 64
+
+// recentCopies has the last copies that were made and not deleted, oldest first. A delete is a poor
+// witness: the key may be absent because the bucket has lost its write too.
+type recentCopies []witness
+
+// note records a change in a receipt.
+func (c *recentCopies) note(r *metadata.Receipt, w witness) {
+	stored := witness{key: r.Key, change: r.Change}
+	if r.Deleted {
+		stored = witness{key: r.CopyKey, change: r.CopyChange}
+	}
+	copies := *c
+	if len(copies) == 0 || copies[len(copies)-1] != stored { // the receipt is new, or another leader's
+		copies = recentCopies{stored}
+	}
+	copies = slices.DeleteFunc(copies, func(old witness) bool { return old.key == "" || old.key == w.key })
+	r.Key, r.Change, r.Deleted, r.CopyKey, r.CopyChange = w.key, w.change, w.deleted, "", 0
+	if last := len(copies) - 1; !w.deleted {
+		copies = append(copies, w)
+	} else if last >= 0 {
+		r.CopyKey, r.CopyChange = copies[last].key, copies[last].change
+	}
+	*c = slices.Delete(copies, 0, max(0, len(copies)-maxRecentCopies))
+}
+
+// lostChanges reports whether an ordinary bucket lacks a change that a receipt names.
+func (l link) lostChanges(ctx context.Context, r metadata.Receipt) (bool, error) {
+	lost, err := l.lostCopies(ctx, witness{r.Key, r.Change, r.Deleted})
+	if lost || err != nil || r.CopyKey == "" {
+		return lost, err
+	}
+	return l.lostCopies(ctx, witness{key: r.CopyKey, change: r.CopyChange})
+}
+
 // lostCopies reports whether an ordinary bucket shows that it has lost changes.
 func (l link) lostCopies(ctx context.Context, w witness) (bool, error) {
 	if w.key == "" {
@@ -30,6 +67,9 @@ func (l link) lostCopies(ctx context.Context, w witness) (bool, error) {
 		return false, nil
 	case err != nil:
 		return false, err
+	case have != nil && l.wrote(have) && have.stamp.change > w.change: // a later write, or a version that was deleted
+		want, err := l.wanted(ctx, w.key)
+		return err == nil && want.object != nil && max(want.object.Seq, want.object.Changed) < have.stamp.change, err
 	case have != nil:
 		return l.wrote(have) && have.stamp.change < w.change, nil
 	case w.deleted:

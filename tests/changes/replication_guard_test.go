@@ -65,6 +65,61 @@ func TestAScanDestroysNothingInAnOrdinaryBucket(t *testing.T) {
 	source.wantIdleAndEqual("after pruning", d)
 }
 
+func TestChangesToOldVersionsDoNotReplaceANewerCopy(t *testing.T) {
+	t.Parallel()
+	s, other := startSite(t, 1), startSite(t, 1)
+	plain, toPlain := s.newSource("plain"), s.addPartstore("plain", other)
+	source, d := s.newSource("versioned"), s.addPartstore("versioned", other)
+	source.ok("PUT", "", "versioning", versioningOn)
+	plain.replicate(ruleTo("plain", deletesOn))
+	source.replicate(ruleTo("versioned", markersOn, deletesOn))
+	plain.ok("PUT", "tagged", "", "old")
+	source.ok("PUT", "tagged", "", "old")
+	source.ok("PUT", "current", "", "older")
+	source.ok("PUT", "marker", "", "old")
+	removed := map[string]string{
+		"noncurrent": versionOf(source.ok("PUT", "noncurrent", "", "older")),
+		"current":    versionOf(source.ok("PUT", "current", "", "old")),
+		"marker":     versionOf(source.ok("DELETE", "marker", "", "")),
+	}
+	source.ok("PUT", "noncurrent", "", "old")
+	snapshot := s.snapshot()
+	keys := []string{"current", "marker", "noncurrent", "tagged"}
+	for _, key := range keys {
+		source.ok("PUT", key, "", "lost")
+	}
+	plain.ok("PUT", "tagged", "", "lost")
+	plain.awaitIdle()
+	source.awaitIdle()
+
+	s.rollBack(snapshot)
+	for key, version := range removed {
+		source.ok("DELETE", key, version, "")
+	}
+	for _, b := range []bucketClient{plain, source} {
+		b.ok("PUT", "tagged", "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>")
+		b.ok("PUT", "last", "", "")
+		b.awaitStatus("last", "COMPLETED")
+		b.awaitStatus("tagged", "FAILED")
+	}
+	toPlain.wantBody("tagged", "lost")
+	for _, key := range keys {
+		d.wantBody(key, "lost")
+	}
+
+	// New writes count, and so does their removal, one version after the other.
+	var written []string
+	for _, body := range []string{"1", "2"} {
+		written = append(written, versionOf(source.ok("PUT", "tagged", "", body)))
+	}
+	for i, body := range []string{"2", "1", "old"} {
+		s.Eventually("the copy is "+body, func() bool { return d.ok("GET", "tagged", "", "").body == body })
+		if i < len(written) {
+			source.ok("DELETE", "tagged", written[len(written)-1-i], "")
+		}
+	}
+}
+
 func TestKeysThatLifecycleRulesExpireAreNoDifference(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
@@ -99,6 +154,17 @@ func TestAnOrdinaryBucketThatLosesCopiesGetsThemAgain(t *testing.T) {
 	other.rollBack(earlier)
 	source.ok("PUT", "third", "", "1")
 	source.wantIdleAndEqual("after it was restored", d)
+
+	earlier = other.snapshot()
+	for _, key := range []string{"first", "lock", "temporary"} {
+		source.ok("PUT", key, "", "2")
+		source.awaitIdle()
+	}
+	source.ok("DELETE", "lock", "", "")
+	source.ok("DELETE", "temporary", "", "")
+	source.awaitIdle()
+	other.rollBack(earlier)
+	source.wantIdleAndEqual("after it was restored, with deletes as the last changes", d)
 
 	source.ok("DELETE", "third", "", "")
 	source.awaitIdle()

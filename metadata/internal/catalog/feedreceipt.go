@@ -22,6 +22,10 @@ type Receipt struct {
 	Key     string
 	Change  uint64
 	Deleted bool
+
+	// If that was a delete: the last copy that was made and not deleted, if one is known.
+	CopyKey    string
+	CopyChange uint64
 }
 
 // Ordinary reports whether the destination is known not to be a replica.
@@ -38,6 +42,8 @@ func (r *Receipt) code(c *codec.Coder) {
 	c.String(&r.Key, maxKeySize)
 	c.Uint(&r.Change)
 	c.Bool(&r.Deleted)
+	c.String(&r.CopyKey, maxKeySize)
+	c.Uint(&r.CopyChange)
 }
 
 // codeEnd codes a value at the end of a row or command. The zero value takes no byte.

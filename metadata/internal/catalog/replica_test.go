@@ -20,7 +20,8 @@ func replicaSamples() []Command {
 		&restartConsumer{testRequest(144), consumer, &Receipt{Address: 1 << 63, Replica: true, Copy: testRequest(3), Writes: 300, Damaged: 2, Diverged: true}},
 		&markDamaged{"photos", "ü", version.VersionID, testUpload(3)},
 		&advance{testRequest(121), testRequest(120), Advance{
-			ID: consumer, Put: []Retry{{Key: "k", Since: testClock, Deleted: 1 << 50}}, Receipt: &Receipt{Address: 3, Key: "ü", Change: 1 << 50, Deleted: true},
+			ID: consumer, Put: []Retry{{Key: "k", Since: testClock, Deleted: 1 << 50}},
+			Receipt: &Receipt{Address: 3, Key: "ü", Change: 1 << 50, Deleted: true, CopyKey: "k", CopyChange: 7},
 		}},
 		&deleteVersions{Request: testRequest(103), Bucket: "photos", List: []versionDelete{{Key: "ü", ID: NullVersion}}, Retained: true},
 		&writeReplica{Request: testRequest(141), seen: [16]byte{1}, ReplicaWrite: ReplicaWrite{
