@@ -48,8 +48,9 @@ func (c *consumer) stepScan(ctx context.Context) (next time.Time) {
 	}
 	c.finishPage()
 	if !s.Running {
-		now := c.Now()
-		if age := now.Sub(s.Finished); age.Abs() < c.ScanInterval && !Unscanned(c.stored, c.Started, now) { // it is negative if a clock was wrong
+		now, latest := c.Now(), c.stored
+		latest.Scan = s.Scan
+		if age := now.Sub(s.Finished); age.Abs() < c.ScanInterval && !Unscanned(latest, c.Started, now) { // it is negative if a clock was wrong
 			return time.Now().Add(c.ScanInterval - max(age, 0))
 		}
 		c.unsaved = true

@@ -41,6 +41,7 @@ type tracker struct {
 
 	mu        sync.Mutex
 	known     metadata.Receipt
+	unstored  bool // known is from before cluster version 8, so the registry does not have it
 	copies    recentCopies
 	epoch     uint64 // of the newest consumer that was seen
 	rescanned uint64 // the consumers up to this epoch do not show the scan that the tracker has started
@@ -224,9 +225,14 @@ func (l link) receiptFor(status replica.Status) metadata.Receipt {
 func (t *tracker) reconcile(ctx context.Context, l link, known metadata.Receipt, status replica.Status) error {
 	fresh := l.receiptFor(status)
 	if !t.tracks() {
-		t.locked(func() { t.known = fresh })
+		t.locked(func() { t.known, t.unstored = fresh, true })
 		return nil
 	}
+	t.locked(func() {
+		if t.unstored {
+			known = metadata.Receipt{}
+		}
+	})
 	loss, err := l.loss(ctx, known, status)
 	if err != nil || loss == "" {
 		return err
@@ -234,7 +240,7 @@ func (t *tracker) reconcile(ctx context.Context, l link, known metadata.Receipt,
 	if err := t.Consumers.Rescan(ctx, l.consumer.ConsumerID, fresh); err != nil {
 		return err
 	}
-	t.locked(func() { t.known, t.rescanned = fresh, t.epoch })
+	t.locked(func() { t.known, t.unstored, t.rescanned = fresh, false, t.epoch })
 	if known.Address != 0 {
 		t.Event(EventRescan, fmt.Sprintf("bucket %q: the destination of target %q %s; replication compares both buckets", l.consumer.Bucket, l.consumer.Target, loss))
 	}

@@ -16,14 +16,30 @@ func TestReplicationBetweenReleases(t *testing.T) {
 			continue
 		}
 		t.Run(r.String(), func(t *testing.T) {
-			old := programsOf(t, r)
-			earlier, current := startAlone(t, old.partd, filepath.Join(t.TempDir(), "earlier")), startAlone(t, today.partd, filepath.Join(t.TempDir(), "current"))
+			old, dir := programsOf(t, r), filepath.Join(t.TempDir(), "earlier")
+			earlier, current := startAlone(t, old.partd, dir), startAlone(t, today.partd, filepath.Join(t.TempDir(), "current"))
 			earlier.rises(old.knows)
 			current.rises(today.knows)
 			replicateBetween("upwards", earlier, current, old, today)
 			replicateBetween("downwards", current, earlier, today, old)
+
+			earlier.must(earlier.Stop(1))
+			upgraded := startAlone(t, today.partd, dir)
+			upgraded.rises(today.knows)
+			upgraded.awaitBothIdle(today)
 		})
 	}
+}
+
+func (c *cluster) awaitBothIdle(p programs) {
+	c.t.Helper()
+	c.Await("replication is idle", func() error {
+		out, _ := c.ctl(p.partctl, 1, "feed", "status")
+		if strings.Count(string(out), " idle ") != 2 {
+			return fmt.Errorf("%s", out)
+		}
+		return nil
+	})
 }
 
 func replicateBetween(name string, from, to *cluster, fromPrograms, toPrograms programs) {
@@ -39,13 +55,7 @@ func replicateBetween(name string, from, to *cluster, fromPrograms, toPrograms p
 	path := "/" + name
 	exact := func() {
 		from.t.Helper()
-		from.Await("replication is idle", func() error {
-			out, _ := from.ctl(fromPrograms.partctl, 1, "feed", "status")
-			if strings.Count(string(out), " idle ") != 2 {
-				return fmt.Errorf("%s", out)
-			}
-			return nil
-		})
+		from.awaitBothIdle(fromPrograms)
 		if got, want := to.s3(1, "GET", path+"?versions", nil, "").Body, from.s3(1, "GET", path+"?versions", nil, "").Body; got != want {
 			from.t.Fatalf("the replica lists\n%s\nand the source\n%s", got, want)
 		}
