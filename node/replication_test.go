@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
@@ -20,18 +23,18 @@ import (
 func TestLifecycleWaitsForReplication(t *testing.T) {
 	t.Parallel()
 	var accepting atomic.Bool
+	backend := s3mem.New()
+	store := gofakes3.New(backend).Server()
 	destination := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case !accepting.Load():
+		if accepting.Load() {
+			store.ServeHTTP(w, r)
+		} else {
 			w.WriteHeader(http.StatusServiceUnavailable)
-		case r.URL.Query().Has("list-type"):
-			w.Write([]byte("<ListBucketResult/>"))
-		case r.Method != http.MethodPut:
-			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
 	defer destination.Close()
 	ctx, c := t.Context(), testcluster.Start(t, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.FeedInterval = 20 * time.Millisecond })
+	c.Must(backend.CreateBucket("copies"))
 	registry := c.Node(1).RegistryForClients()
 	c.Must(c.Client(1).CreateBucket(ctx, "bucket"))
 	c.Must(registry.ConfigureBucket(ctx, metadata.BucketChange{Bucket: "bucket", Versioning: metadata.VersioningEnabled}))
