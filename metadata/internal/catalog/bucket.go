@@ -52,7 +52,7 @@ func (b *Bucket) codeTail(c *codec.Coder) {
 	b.DefaultRetention.code(c)
 	b.Quota.code(c)
 	c.Bool(&b.Restoring)
-	b.BucketSync.codeEnd(c)
+	codeEnd(c, &b.BucketSync, (*BucketSync).code)
 	if *b == b.bare() {
 		c.Fail("the bucket has an empty tail")
 	}

@@ -46,23 +46,6 @@ func (r *Receipt) code(c *codec.Coder) {
 	c.Uint(&r.CopyChange)
 }
 
-// codeEnd codes a value at the end of a row or command. The zero value takes no byte.
-func codeEnd[T comparable](c *codec.Coder, v *T, code func(*T, *codec.Coder)) {
-	var zero T
-	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *v == zero {
-		return
-	}
-	if code(v, c); *v == zero {
-		c.Fail("an optional value is present and empty")
-	}
-}
-
-// codeFlag8 codes a flag that came with Version8.
-func codeFlag8(flag *bool, c *codec.Coder) {
-	needs(c, Version8)
-	c.Bool(flag)
-}
-
 // restartConsumer makes a replication consumer drop its work in progress.
 type restartConsumer struct {
 	Request layout.RequestID

@@ -112,5 +112,5 @@ type Retry struct {
 	Since time.Time // the time of that change
 	Error string    // "" while a long transfer is running
 
-	Deleted uint64 // the number of a client's last delete among those changes, or 0; stored since Version8
+	Deleted uint64 // a client has deleted what was written before this change number, or 0; stored since Version8
 }

@@ -141,7 +141,7 @@ func (j *Migration) code(c *codec.Coder) {
 	c.String(&j.last.key, maxKeySize)
 	c.Uint(&j.last.seq)
 	c.Time(&j.last.modified)
-	j.MigrationOutcome.codeEnd(c)
+	codeEnd(c, &j.MigrationOutcome, (*MigrationOutcome).code)
 }
 
 func migrationKey(bucket string) []byte { return rowKey(rowMigration, []byte(bucket)) }

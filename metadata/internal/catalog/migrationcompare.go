@@ -153,11 +153,7 @@ type MigrationOutcome struct {
 	Unchecked bool // it was finished without a comparison
 }
 
-// codeEnd codes o at the end of a row. The zero value takes no byte.
-func (o *MigrationOutcome) codeEnd(c *codec.Coder) {
-	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *o == (MigrationOutcome{}) {
-		return
-	}
+func (o *MigrationOutcome) code(c *codec.Coder) {
 	needs(c, Version8)
 	c.Bool(&o.Tracked)
 	c.Time(&o.Compared)
@@ -166,9 +162,6 @@ func (o *MigrationOutcome) codeEnd(c *codec.Coder) {
 	}
 	c.Bool(&o.Canceled)
 	c.Bool(&o.Unchecked)
-	if *o == (MigrationOutcome{}) {
-		c.Fail("the migration has an empty outcome")
-	}
 }
 
 // Conclusion is a step that changes a MigrationOutcome. The values are part of the formats.

@@ -18,11 +18,7 @@ type BucketSync struct {
 	Imported   bool   // it may have versions with the IDs of another store
 }
 
-// codeEnd codes s at the end of a row. The zero value takes no byte.
-func (s *BucketSync) codeEnd(c *codec.Coder) {
-	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *s == (BucketSync{}) {
-		return
-	}
+func (s *BucketSync) code(c *codec.Coder) {
 	c.Uint((*uint64)(&s.Feed))
 	c.Bool(&s.FeedFull)
 	c.Bool(&s.Replicated)
@@ -31,9 +27,6 @@ func (s *BucketSync) codeEnd(c *codec.Coder) {
 	c.Uint((*uint64)(&s.Source))
 	c.Bool(&s.Indexing)
 	c.Bool(&s.Imported)
-	if *s == (BucketSync{}) {
-		c.Fail("the bucket has an empty sync state")
-	}
 }
 
 // StubState says whether the bytes of a version are still at the source of a migration. The values
