@@ -66,18 +66,29 @@ func (c client) list(ctx context.Context, op string, query url.Values) (entries 
 		return nil, false, err
 	}
 	defer resp.Body.Close()
-	lines := bufio.NewScanner(io.LimitReader(resp.Body, maxListing))
+	more, err = readListing(io.LimitReader(resp.Body, maxListing), func(e entry) bool {
+		entries = append(entries, e)
+		return true
+	})
+	if err != nil {
+		return nil, false, fmt.Errorf("list the replica: %w", err)
+	}
+	return entries, more, nil
+}
+
+// readListing visits the entries of a listing until visit returns false, and reports whether another page follows.
+func readListing(body io.Reader, visit func(entry) bool) (more bool, err error) {
+	lines := bufio.NewScanner(body)
 	for lines.Scan() {
 		if line := lines.Text(); line == endOfList || line == endOfPage {
-			return entries, line == endOfPage, nil
+			return line == endOfPage, nil
 		}
 		e, err := parseEntry(lines.Text())
-		if err != nil {
-			return nil, false, fmt.Errorf("list the replica: %w", err)
+		if err != nil || !visit(e) {
+			return false, err
 		}
-		entries = append(entries, e)
 	}
-	return nil, false, fmt.Errorf("list the replica: %w", cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
+	return false, cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
 }
 
 // change returns a request about one version. was is what the replica has under its ID.

@@ -1,12 +1,9 @@
 package replica
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"net/http"
 	"net/url"
@@ -105,16 +102,10 @@ func (v Inventory) read(ctx context.Context, op string, query url.Values, visit 
 	if resp.Header.Get(modeHeader) == "" {
 		return false, errors.New("the response is not from a Partstore replica")
 	}
-	lines, previous := bufio.NewScanner(resp.Body), ""
-	for lines.Scan() {
-		if line := lines.Text(); line == endOfList || line == endOfPage {
-			return line == endOfPage, nil
-		}
-		e, err := parseEntry(lines.Text())
-		if err != nil || !visit(Listed{Key: e.Key, VersionID: e.ID, Latest: e.Key != previous, content: e.Content}) {
-			return false, err
-		}
+	previous := ""
+	return readListing(resp.Body, func(e entry) bool {
+		latest := e.Key != previous
 		previous = e.Key
-	}
-	return false, cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
+		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content})
+	})
 }
