@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/verify"
+	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/target"
 )
 
@@ -68,7 +69,9 @@ func (n *Node) prepareVerify(ctx context.Context, q admin.VerifyRequest) (cfg ve
 	if err != nil {
 		return cfg, fromTarget(err)
 	}
-	cfg = verify.Config{Registry: n.registry, Objects: n.objects, Cluster: n.formation.cluster().String(), Bucket: b, Target: client, Request: q}
+	// The old store's host name may lead to this cluster by now, and a bucket always equals itself.
+	client = source.MarkLoops(client, n.formation.cluster().String(), b.Name)
+	cfg = verify.Config{Registry: n.registry, Objects: n.objects, Bucket: b, Target: client, Request: q}
 	cfg.Origin, err = n.isOrigin(ctx, b, q.Target)
 	return cfg, err
 }

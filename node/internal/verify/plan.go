@@ -11,16 +11,8 @@ import (
 	"github.com/partstore/partstore/node/replica"
 )
 
-// loopHeader has the ID of the cluster that sends a request. That cluster refuses it; see RefuseLoops
-// in node/migrate/source.
-const loopHeader = "X-Partstore-Migration"
-
 // plan decides what to compare, and how to list the target.
 func (c *comparison) plan(ctx context.Context) (err error) {
-	// The old store's host name may lead to this cluster by now, and a bucket always equals itself.
-	if c.Target.Bucket() == c.Bucket.Name {
-		c.Target = c.Target.WithHeader(loopHeader, c.Cluster)
-	}
 	if c.replica, err = replica.Probe(ctx, c.Target); err != nil {
 		return failed(err)
 	}

@@ -44,7 +44,6 @@ type Registry interface {
 type Config struct {
 	Registry Registry
 	Objects  *object.Service
-	Cluster  string // the ID of this cluster
 	Bucket   metadata.Bucket
 	Target   *remote.Client
 	// Origin says that the bucket was filled from the target, with the target's version IDs.

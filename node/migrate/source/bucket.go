@@ -33,10 +33,7 @@ type Bucket struct {
 
 // New returns the source of a migration into the given bucket of the given cluster.
 func New(c *remote.Client, cluster, destination string) Bucket {
-	if c.Bucket() == destination {
-		c = c.WithHeader(loopHeader, cluster)
-	}
-	return Bucket{client: c}
+	return Bucket{client: MarkLoops(c, cluster, destination)}
 }
 
 // Error is a failure of the source or of the way to it, as opposed to one of this cluster.
