@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
+
+	"github.com/partstore/partstore/internal/terminal"
 )
 
 var errDeclined = errors.New("nothing was done")
@@ -16,11 +17,7 @@ var errDeclined = errors.New("nothing was done")
 // interactive reports whether somebody at a terminal can answer a question.
 func interactive(cmd *cobra.Command) bool {
 	in, ok := cmd.InOrStdin().(*os.File)
-	if !ok {
-		return false
-	}
-	_, err := unix.IoctlGetWinsize(int(in.Fd()), unix.TIOCGWINSZ)
-	return err == nil
+	return ok && terminal.IsTerminal(in)
 }
 
 // confirm asks a question, and returns errDeclined unless the answer is yes.

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
@@ -29,16 +27,11 @@ type greeter struct {
 }
 
 func newGreeter(out io.Writer, environ []string) greeter {
-	g := greeter{out: out, journal: slices.ContainsFunc(environ, isJournal), terminal: isTerminal(os.Stdout)}
+	g := greeter{out: out, journal: slices.ContainsFunc(environ, isJournal), terminal: terminal.IsTerminal(os.Stdout)}
 	if inImage() {
 		g.container, _ = os.Hostname() // engines give it the ID, unless somebody says otherwise
 	}
 	return g
-}
-
-func isTerminal(f *os.File) bool {
-	_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	return err == nil
 }
 
 // showsToken reports whether a join token, which yields every secret, stays out of logs. A
