@@ -174,11 +174,14 @@ func verifyOutcome(v admin.Verification) string {
 	return fmt.Sprintf("%s (%d equal, %d different, %d not compared)", v.Result, v.Equal, v.Differences, v.NotCompared)
 }
 
+func verifyCommand(bucket, target string) string {
+	return terminal.Command([]string{"partctl", "bucket", "verify", bucket, "--target", target})
+}
+
 // printLastVerification prints a stored result, or the command that produces one.
 func printLastVerification(w io.Writer, bucket, target string, v *admin.Verification) {
 	if v == nil {
-		fmt.Fprintf(w, "No comparison of %s with %s is stored. Run: %s\n", terminal.Word(bucket), terminal.Word(target),
-			terminal.Command([]string{"partctl", "bucket", "verify", bucket, "--target", target}))
+		fmt.Fprintf(w, "No comparison of %s with %s is stored. Run: %s\n", terminal.Word(bucket), terminal.Word(target), verifyCommand(bucket, target))
 		return
 	}
 	fmt.Fprintf(w, "Last comparison of %s with %s (%s) at %s: %s; %s.\n",

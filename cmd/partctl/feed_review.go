@@ -112,16 +112,12 @@ func (e *env) newReviewCommand(cmd *cobra.Command, do func(context.Context, *adm
 
 // printReview returns errDegraded if the command could not be carried out for some versions.
 func (e *env) printReview(r review, summary string) error {
-	err := e.print(r, func(w io.Writer) {
+	return degradedIf(r.Conflict > 0, e.print(r, func(w io.Writer) {
 		fmt.Fprintln(w, summary)
 		if r.Conflict > 0 {
 			fmt.Fprintf(w, "%d left unchanged, as listed under \"conflict\".\n", r.Conflict)
 		}
-	})
-	if err == nil && r.Conflict > 0 {
-		return errDegraded
-	}
-	return err
+	}))
 }
 
 func newFeedCopyBack(e *env) *cobra.Command {

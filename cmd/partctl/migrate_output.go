@@ -21,9 +21,7 @@ func volume(a admin.Volume) string {
 	return fmt.Sprintf("%d versions (%s)", a.Versions, size(a.Bytes))
 }
 
-func verifyCommandFor(m admin.Migration) string {
-	return terminal.Command([]string{"partctl", "bucket", "verify", m.Bucket, "--target", m.Target})
-}
+func verifyCommandFor(m admin.Migration) string { return verifyCommand(m.Bucket, m.Target) }
 
 // migrationPercent rounds down, and is 100 only if nothing is known to be missing.
 func migrationPercent(m admin.Migration) int {
