@@ -80,16 +80,16 @@ func (l link) sync(ctx context.Context, key string, why feed.Changes) (witness, 
 	if err != nil || s.action == "" {
 		return witness{}, err
 	}
-	made := witness{key: key, change: why.Deleted, deleted: s.action == replica.ActionDelete}
-	if why.Deleted == overrule.Deleted { // it is no real number, and would make the copy newer than all changes
-		made.change = 0
-	}
 	if s.action == replica.ActionUpdate {
 		if err := l.update(ctx, s.have, s.want.object); !errors.Is(err, errNoUpdates) {
 			return witness{}, err
 		}
 	}
+	made := witness{key: key, deleted: s.action == replica.ActionDelete}
 	if made.deleted {
+		if why.Deleted != overrule.Deleted { // which is no real number
+			made.change = why.Deleted
+		}
 		err = l.call(ctx, "delete the copy", remote.Request{Method: http.MethodDelete, Key: key}, nil)
 	} else {
 		made.change = writtenAt(s.want.object, why)

@@ -46,7 +46,7 @@ type tracker struct {
 	epoch     uint64 // of the newest consumer that was seen
 	rescanned uint64 // the consumers up to this epoch do not show the scan that the tracker has started
 	probed    time.Time
-	active    time.Time // when a call last ended well; zero after a failure
+	active    time.Time // when the last inspection, or the last call that reached the destination, ended
 	inspected time.Time // when the last inspection ended
 	failure   error     // of that inspection
 }
