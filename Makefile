@@ -94,7 +94,7 @@ generate:
 ci:
 	@.ci/run
 
-## slow: everything that is too slow for CI, in about four hours; SLOW="fuzz mutants" selects checks
+## slow: everything that is too slow for CI; SLOW="fuzz mutants" selects checks
 slow:
 	@scripts/slow $(SLOW)
 
