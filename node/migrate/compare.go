@@ -146,13 +146,13 @@ func (c *comparer) run(ctx context.Context) error {
 	return nil
 }
 
-// page judges a page of the listing. Later rounds only feed the seenSet.
+// page compares a page of the listing. Later rounds only feed the seenSet.
 func (c *comparer) page(ctx context.Context, keys []source.KeyVersions, first bool) error {
 	var versions []metadata.SourceVersion
 	for _, k := range keys {
 		versions = append(versions, k.Versions...)
 	}
-	verdicts, err := c.registry.JudgeVersions(ctx, c.row, versions)
+	verdicts, err := c.registry.ClassifyVersions(ctx, c.row, versions)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ type Registry interface {
 // comparingRegistry is what comparisons need besides.
 type comparingRegistry interface {
 	Knows(v metadata.Version) bool
-	JudgeVersions(ctx context.Context, j metadata.Migration, versions []metadata.SourceVersion) ([]metadata.Verdict, error)
+	ClassifyVersions(ctx context.Context, j metadata.Migration, versions []metadata.SourceVersion) ([]metadata.Verdict, error)
 	Imports(ctx context.Context, j metadata.Migration, at metadata.ImportCursor, limit int) ([]metadata.SourceVersion, metadata.ImportCursor, error)
 	ImportVersion(ctx context.Context, j metadata.Migration, s metadata.SourceVersion, verdict metadata.Verdict, above metadata.VersionID) error
 	RemoveImport(ctx context.Context, j metadata.Migration, s metadata.SourceVersion) error

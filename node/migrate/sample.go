@@ -32,12 +32,12 @@ func sampleETags(ctx context.Context, from source.Bucket, versions []metadata.So
 	defer cancel()
 	from.Urgent = true
 	var reads sync.WaitGroup
-	var judged, other atomic.Int64
+	var checked, other atomic.Int64
 	n := min(len(versions), sampleCount)
 	for i := range n {
 		reads.Go(func() {
 			if is, err := etagIsMD5(ctx, from, stubOf(versions[i*len(versions)/n])); err == nil {
-				if judged.Add(1); !is {
+				if checked.Add(1); !is {
 					other.Add(1)
 				}
 			}
@@ -47,8 +47,8 @@ func sampleETags(ctx context.Context, from source.Bucket, versions []metadata.So
 	switch {
 	case other.Load() > 0:
 		return []string{fmt.Sprintf("%sthe ETags of %d of %d sampled objects are not the MD5 of their data. Such objects are read twice unless "+
-			"they have a checksum, and damage that they already have at the source cannot be detected", warningPrefix, other.Load(), judged.Load())}
-	case n > 0 && judged.Load() == 0:
+			"they have a checksum, and damage that they already have at the source cannot be detected", warningPrefix, other.Load(), checked.Load())}
+	case n > 0 && checked.Load() == 0:
 		return []string{fmt.Sprintf("%snone of %d sampled objects could be read within %v", warningPrefix, n, sampleTimeout)}
 	}
 	return nil

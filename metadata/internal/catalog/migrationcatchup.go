@@ -46,7 +46,7 @@ func (x *catchUp) apply(m *Machine) (Result, error) {
 	if x.Version.check("", j.Versioning) != nil || x.Verdict == VerdictSettled || x.Verdict == VerdictConflict {
 		return refuse(ErrInvalid), nil //nolint:nilerr // a refusal is a result
 	}
-	verdict, old, err := j.judge(m.batch, &x.Version)
+	verdict, old, err := j.classify(m.batch, &x.Version)
 	switch removes := x.Verdict == VerdictSame; {
 	case err != nil:
 		return Result{}, err

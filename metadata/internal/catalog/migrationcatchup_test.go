@@ -36,7 +36,7 @@ func (w *migrating) conclude(c Conclusion) {
 
 func (w *migrating) wantVerdict(s SourceVersion, want Verdict) {
 	w.t.Helper()
-	got, err := w.JudgeVersions(w.t.Context(), w.job, []SourceVersion{s})
+	got, err := w.ClassifyVersions(w.t.Context(), w.job, []SourceVersion{s})
 	w.ok(err)
 	w.equal(got, []Verdict{want})
 }

@@ -33,8 +33,8 @@ func sourceVersionOf(o *Object) *SourceVersion {
 // Version returns the ID as clients see it.
 func (s SourceVersion) Version() VersionID { return cmp.Or(s.VersionID, NullVersion) }
 
-// judge returns the verdict on a version of the source, and the bucket's version with that ID, or nil.
-func (j *Migration) judge(rows pebble.Reader, s *SourceVersion) (Verdict, *versionRow, error) {
+// classify returns the verdict on a version of the source, and the bucket's version with that ID, or nil.
+func (j *Migration) classify(rows pebble.Reader, s *SourceVersion) (Verdict, *versionRow, error) {
 	v, err := findVersion(rows, j.Bucket, s.Key, s.Version())
 	if err != nil {
 		return 0, nil, err
@@ -77,13 +77,13 @@ func readOpenMigration(rows pebble.Reader, j *Migration) (now Migration, err err
 	return now, err
 }
 
-// JudgeVersions returns the verdict on each of some versions of the source, all of one instant.
-func (r *Catalog) JudgeVersions(ctx context.Context, j Migration, versions []SourceVersion) ([]Verdict, error) {
+// ClassifyVersions returns the verdict on each of some versions of the source, all of one instant.
+func (r *Catalog) ClassifyVersions(ctx context.Context, j Migration, versions []SourceVersion) ([]Verdict, error) {
 	return query(ctx, r, func(rows pebble.Reader) ([]Verdict, error) {
 		now, err := readOpenMigration(rows, &j)
 		verdicts := make([]Verdict, len(versions))
 		for i := 0; i < len(versions) && err == nil; i++ {
-			verdicts[i], _, err = now.judge(rows, &versions[i])
+			verdicts[i], _, err = now.classify(rows, &versions[i])
 		}
 		return verdicts, err
 	})

@@ -100,7 +100,7 @@ func (c *comparison) compareBucket(ctx context.Context) error {
 		if err := each(ctx, unmatchedByKey(page), c.lookUp); err != nil {
 			return err
 		}
-		if err := each(ctx, page, c.judge); err != nil {
+		if err := each(ctx, page, c.comparePair); err != nil {
 			return err
 		}
 		if err := c.ruleOutOutage(ctx, page); err != nil {

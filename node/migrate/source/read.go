@@ -80,7 +80,7 @@ func (b Bucket) readStored(ctx context.Context, stub metadata.Object, r request)
 	r.header.Set("Accept-Encoding", "gzip")
 	stored, err := b.read(ctx, r)
 	if err != nil {
-		return plain, nil //nolint:nilerr // the caller judges the first response
+		return plain, nil //nolint:nilerr // the caller checks the first response
 	}
 	if !exact(stored) || !strings.Contains(stored.Header.Get("Content-Encoding"), "gzip") {
 		plain, stored = stored, plain

@@ -30,8 +30,8 @@ func missing(kind string, marker bool) verdict {
 	return verdict{kind: kind}
 }
 
-// judge sets the verdict of a pair.
-func (c *comparison) judge(ctx context.Context, p *pair) (err error) {
+// comparePair sets the verdict of a pair.
+func (c *comparison) comparePair(ctx context.Context, p *pair) (err error) {
 	defer c.advance(func(p *admin.VerifyProgress) { p.Here++ })
 	if p.verdict = compareListed(p); p.verdict != equal || p.ours.DeleteMarker {
 		return nil
