@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -94,6 +95,9 @@ func (r *Remains) readLog(path string) error {
 		r.EndKnown = file.checkPath(m, logsBucket, indexKey(math.MaxUint64)) == nil
 		err = (&boltCheck{boltFile: file, meta: m, visit: r.readLeaf}).tree(m.root, bounds{}, true, 0)
 	}
+	if err == nil {
+		err = r.checkGaps()
+	}
 	if err != nil {
 		r.searchPages(file, pages)
 	}
@@ -109,6 +113,21 @@ func (r *Remains) readLog(path string) error {
 		err = disk.Damagef("log", "entry %d fails its checksum", r.unreadable[0])
 	}
 	return err
+}
+
+// checkGaps notices entries that a page has lost without breaking the tree. A log has no gaps.
+func (r *Remains) checkGaps() error {
+	found := slices.AppendSeq(slices.Clone(r.unreadable), maps.Keys(r.entries))
+	slices.Sort(found)
+	for i := 1; i < len(found); i++ {
+		if found[i] > found[i-1]+1 && !slices.Contains(r.unreadable, found[i]) {
+			return disk.Damagef("log", "entry %d is missing", found[i-1]+1)
+		}
+	}
+	if len(found) == 0 && !r.EndKnown {
+		return disk.Damagef("log", "has lost its list of entries")
+	}
+	return nil
 }
 
 // searchPages reads every page that looks like a leaf. Free pages hold old copies of entries,
@@ -129,7 +148,7 @@ func (r *Remains) searchPages(file *boltFile, pages uint64) {
 // with MessagePack.
 func (r *Remains) readLeaf(p boltPage) {
 	for i := range p.count {
-		if p.flags(i) != 0 || len(p.key(i)) != len(indexKey(0)) {
+		if len(p.key(i)) != len(indexKey(0)) {
 			continue
 		}
 		var l raft.Log
