@@ -1,7 +1,9 @@
 package metadata
 
 import (
+	"context"
 	"io"
+	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
@@ -224,6 +226,7 @@ const (
 	RestoreAborted       = catalog.RestoreAborted
 	RestoreDone          = catalog.RestoreDone
 	RestoreRunning       = catalog.RestoreRunning
+	LimitedRoot          = catalog.LimitedRoot
 	RootUser             = catalog.RootUser
 	SettingACL           = catalog.SettingACL
 	SettingCORS          = catalog.SettingCORS
@@ -261,6 +264,7 @@ var (
 	ErrAttemptFenced     = catalog.ErrAttemptFenced
 	ErrBeforeHorizon     = catalog.ErrBeforeHorizon
 	ErrBucketExists      = catalog.ErrBucketExists
+	ErrBucketReplaced    = catalog.ErrBucketReplaced
 	ErrBucketNotEmpty    = catalog.ErrBucketNotEmpty
 	ErrBucketNotFound    = catalog.ErrBucketNotFound
 	ErrBucketRestoring   = catalog.ErrBucketRestoring
@@ -353,4 +357,11 @@ func CheckBackup(r io.Reader) error {
 // reader needs memory for the keys of versioned buckets, and some bad rows are only counted.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	return catalog.VerifyBackup(r, progress)
+}
+
+// PinBuckets returns a context for a request that began at the given time. The first bucket of each
+// name that BucketRights finds or CreateBucket creates with it is pinned: commands and queries with
+// that context return ErrBucketReplaced if the name has passed to another bucket.
+func PinBuckets(ctx context.Context, began time.Time) context.Context {
+	return catalog.PinBuckets(ctx, began)
 }

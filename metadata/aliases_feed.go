@@ -21,6 +21,8 @@ type (
 	FeedEntry       = catalog.FeedEntry
 	FeedID          = catalog.FeedID
 	InactiveSetting = catalog.InactiveSetting
+	Watcher         = catalog.Watcher
+	Changes         = catalog.Changes
 	Listener        = catalog.Listener
 	ObjectSync      = catalog.ObjectSync
 	Origin          = catalog.Origin

@@ -176,6 +176,7 @@ func (f *fsm) applyAll(logs []*raft.Log, answers []any) error {
 
 func (f *fsm) commit(index, term uint64) error {
 	f.unflushed.Add(int64(f.machine.BatchSize()))
+	f.generations.BeginChange()
 	return f.machine.Commit(index, term)
 }
 
@@ -267,6 +268,7 @@ func (f *fsm) restore(from *snapshot.Reader) error {
 	if from.Index() <= f.machine.Position().Index {
 		return nil
 	}
+	f.generations.BeginChange()
 	if err := f.state.Restore(from); err != nil {
 		err = catalog.NewerError(err)
 		if errors.Is(err, ErrNewer) {

@@ -135,6 +135,7 @@ func (r *Registry) apply(p catalog.Pack) ([]catalog.Result, error) {
 	if err != nil {
 		return nil, errors.Join(err, r.machine.Abandon())
 	}
+	r.generations.BeginChange()
 	defer r.machine.Publish(&r.generations)
 	return results, r.machine.Commit(r.machine.Position().Index+1, 1)
 }
@@ -154,9 +155,7 @@ func (r replica) Generations() *catalog.Generations {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.hook != nil || r.closed {
-		for i := range r.generations {
-			r.generations[i].Add(1)
-		}
+		r.generations.Invalidate()
 	}
 	return &r.generations
 }

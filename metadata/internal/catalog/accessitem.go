@@ -127,7 +127,7 @@ func refuseAbout(err error, name string) Result {
 
 // doAbout is do for a command that uses refuseAbout.
 func (r *Catalog) doAbout(ctx context.Context, cmd Command) error {
-	name, err := r.replica.Propose(ctx, cmd)
+	name, err := r.propose(ctx, cmd)
 	if err != nil && len(name) > 0 {
 		return fmt.Errorf("%w: %q", err, name)
 	}

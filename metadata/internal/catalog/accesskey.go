@@ -49,6 +49,7 @@ func (k *AccessKey) code(c *codec.Coder) {
 	c.Bytes(&k.Sealed, maxSealedSize)
 	codeTail(c, k.hasTail, func() {
 		c.Bytes(&k.Scope, MaxPolicySize)
+		needsForPolicy(c, k.Scope)
 		c.Time(&k.Expires)
 		c.String(&k.Description, MaxDescriptionSize)
 	})

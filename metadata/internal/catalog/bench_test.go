@@ -41,7 +41,7 @@ func BenchmarkApply(b *testing.B) {
 			ref := s.open(1, "k")
 			s.must(&RaiseVersion{To: Version7})
 			if name == "putObjectWithFeed" {
-				s.must(&subscribe{testRequest(900), "b", ConsumerNotification, []byte{SubscriptionForm}, []Subscription{{Target: "hook"}}})
+				s.must(&subscribe{Request: testRequest(900), Bucket: "b", Kind: ConsumerNotification, Document: []byte{SubscriptionForm}, Subscriptions: []Subscription{{Target: "hook"}}})
 			}
 			before := cpuTime()
 			b.ResetTimer()

@@ -41,6 +41,8 @@ func (b *Bucket) codeBare(c *codec.Coder) {
 
 func (b *Bucket) bare() Bucket { return Bucket{Name: b.Name, Owner: b.Owner, Created: b.Created} }
 
+func (b *Bucket) identity() bucketIdentity { return bucketIdentity{b.Name, b.Owner, b.Created} }
+
 // codeTail codes the other fields at the end of a command or row. If all are zero there is no byte.
 func (b *Bucket) codeTail(c *codec.Coder) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *b == b.bare() {
@@ -143,7 +145,7 @@ func (x *deleteBucket) apply(m *Machine) (Result, error) {
 		if none, err := m.bucketIsEmpty(x.Name); err != nil || !none {
 			return refuse(ErrBucketNotEmpty), err
 		}
-		return Result{}, errors.Join(b.orphanFeed(), m.forgetSettings(x.Name), m.forgetHistories(x.Name), m.forgetComparisons(x.Name),
+		return Result{}, errors.Join(b.abortHiddenUploads(), b.orphanFeed(), m.forgetSettings(x.Name), m.forgetHistories(x.Name), m.forgetComparisons(x.Name),
 			m.forgetTraces(x.Name), m.delete(replicaStateKey(x.Name)),
 			m.delete(restoreKey(x.Name)), m.delete(migrationKey(x.Name)), m.delete(usageKey(x.Name)), m.delete(bucketKey(x.Name)))
 	})
@@ -162,7 +164,10 @@ func (m *Machine) bucketIsEmpty(name string) (bool, error) {
 
 // CreateBucket makes a bucket with all its settings in one step. ObjectLock also enables versioning.
 func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
-	return r.do(ctx, &createBucket{Request: layout.NewRequestID(), Bucket: b})
+	if err := r.do(ctx, &createBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
+		return err
+	}
+	return pin(ctx, b.identity(), 0) // no table with a bucket has that generation
 }
 
 // DeleteBucket ends a bucket that is empty.

@@ -38,7 +38,7 @@ func (x *createBucketWithPolicy) apply(m *Machine) (Result, error) {
 // CreateBucketWithPolicy creates a bucket that has a policy from the start. Below Version7 this
 // takes two commands, and an error may leave the bucket without the policy.
 func (r *Catalog) CreateBucketWithPolicy(ctx context.Context, b Bucket, policy []byte) error {
-	_, err := r.replica.Propose(ctx, &createBucketWithPolicy{createBucket{Request: layout.NewRequestID(), Bucket: b}, policy})
+	_, err := r.propose(ctx, &createBucketWithPolicy{createBucket{Request: layout.NewRequestID(), Bucket: b}, policy})
 	if !errors.Is(err, ErrNotYet) || !r.replica.Knows(Version2) {
 		return err
 	}

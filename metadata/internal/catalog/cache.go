@@ -20,7 +20,27 @@ const (
 )
 
 // Generations counts the changes of each cached table.
-type Generations [tables]atomic.Uint64
+type Generations struct {
+	counters    [tables]atomic.Uint64
+	unpublished atomic.Bool // readers may see rows that the counters do not count yet
+}
+
+// BeginChange must be called before rows change, if queries run concurrently. Publish ends the change.
+func (g *Generations) BeginChange() { g.unpublished.Store(true) }
+
+// Invalidate makes every cache miss.
+func (g *Generations) Invalidate() {
+	for t := range g.counters {
+		g.counters[t].Add(1)
+	}
+}
+
+func (g *Generations) of(t table) uint64 { return g.counters[t].Load() }
+
+// unchanged reports whether no reader can have seen a change of a table since it had a generation.
+func (g *Generations) unchanged(t table, generation uint64) bool {
+	return !g.unpublished.Load() && g.of(t) == generation
+}
 
 func (m *Machine) touch(key []byte) {
 	switch key[0] {
@@ -39,9 +59,10 @@ func (m *Machine) touch(key []byte) {
 func (m *Machine) Publish(g *Generations) {
 	for t, touched := range m.touched {
 		if touched {
-			g[t].Add(1)
+			g.counters[t].Add(1)
 		}
 	}
+	g.unpublished.Store(false)
 	m.publishFeeds()
 	m.touched = [tables]bool{}
 }
@@ -132,7 +153,7 @@ func (q *cachedQuery[V]) local(r *Catalog, c *cache[V], key string) (none V, err
 	if err := r.replica.InService(); err != nil {
 		return none, err
 	}
-	generation := r.replica.Generations()[q.table].Load()
+	generation := r.replica.Generations().of(q.table)
 	if v, ok := c.get(generation, key); ok {
 		return v, nil
 	}

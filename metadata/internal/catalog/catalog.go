@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ type Catalog struct {
 
 // New returns the Catalog of a replica.
 func New(r Replica) *Catalog {
-	return &Catalog{replica: r, hub: Hub{signal: make(chan struct{}, 1), listeners: map[string]map[*Listener]struct{}{}}}
+	return &Catalog{replica: r, hub: Hub{signal: make(chan struct{}, 1), listeners: map[string]map[*Listener]struct{}{}, watchers: map[string]map[*Watcher]struct{}{}}}
 }
 
 // Replica orders commands and holds the rows that result from them.
@@ -110,7 +111,17 @@ func (r *Catalog) read(ctx context.Context, look func(pebble.Reader) error) erro
 	if err := r.replica.Sync(ctx); err != nil {
 		return err
 	}
-	return View(r.replica, look)
+	return r.view(ctx, look)
+}
+
+// view shows look the local rows, unless a bucket that ctx has pinned is replaced in them.
+func (r *Catalog) view(ctx context.Context, look func(pebble.Reader) error) error {
+	return View(r.replica, func(rows pebble.Reader) error {
+		if replaced, err := anyReplaced(rows, r.suspectPins(ctx)); replaced || err != nil {
+			return cmp.Or(err, ErrBucketReplaced)
+		}
+		return look(rows)
+	})
 }
 
 // query is read for a function that returns a value.
@@ -135,22 +146,41 @@ func (r *Catalog) asTheyAre(look func(pebble.Reader) error) error {
 // A node that could not ask the others for longer answers nothing.
 func (r *Catalog) recent(ctx context.Context, absent error, look func(pebble.Reader) error) error {
 	if r.replica.Recent() {
-		if err := r.asTheyAre(look); err == nil || !errors.Is(err, absent) {
+		if err := r.replica.InService(); err != nil {
+			return err
+		}
+		// The local rows may lack a bucket that the request has just created.
+		if err := r.view(ctx, look); err == nil || !errors.Is(err, absent) && !errors.Is(err, ErrBucketReplaced) {
 			return err
 		}
 	}
 	return r.read(ctx, look)
 }
 
+// propose has a command applied, unless a bucket that ctx has pinned is replaced by then. Below
+// Version8 the log cannot carry pins, so they are compared with rows as old as RightsAge.
+func (r *Catalog) propose(ctx context.Context, cmd Command) ([]byte, error) {
+	switch buckets, _ := pinsOf(ctx); {
+	case len(buckets) == 0:
+	case r.replica.Knows(Version8):
+		cmd = &clocked{Command: cmd, pinned: true, buckets: buckets}
+	default:
+		if err := r.recent(ctx, nil, func(pebble.Reader) error { return nil }); err != nil {
+			return nil, err
+		}
+	}
+	return r.replica.Propose(ctx, cmd)
+}
+
 // do proposes a command that returns no value.
 func (r *Catalog) do(ctx context.Context, cmd Command) error {
-	_, err := r.replica.Propose(ctx, cmd)
+	_, err := r.propose(ctx, cmd)
 	return err
 }
 
 // proposeFor proposes a command that returns a value.
 func (r *Catalog) proposeFor(ctx context.Context, cmd Command, code func(*codec.Coder)) error {
-	payload, err := r.replica.Propose(ctx, cmd)
+	payload, err := r.propose(ctx, cmd)
 	if err != nil {
 		return err
 	}

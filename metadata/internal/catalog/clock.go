@@ -13,6 +13,9 @@ type clocked struct {
 	Command
 	now    time.Time
 	origin *Origin // nil if the command has none
+
+	pinned  bool // since Version8: the command is refused if one of the buckets was replaced
+	buckets []bucketIdentity
 }
 
 // Clocked attaches the proposer's wall clock to a command. The result needs Version7.
@@ -21,7 +24,11 @@ func Clocked(cmd Command, now time.Time) Command { return &clocked{Command: cmd,
 // Envelope is Clocked, and also attaches the origin of ctx. Parts are frequent and never appear in
 // a feed, so they get none.
 func Envelope(ctx context.Context, cmd Command, now time.Time) Command {
-	x := &clocked{Command: cmd, now: now}
+	x, ok := cmd.(*clocked)
+	if !ok {
+		x = &clocked{Command: cmd}
+	}
+	x.now = now
 	if origin := OriginOf(ctx); origin != (Origin{}) && cmd.kind() != kindCommitPart {
 		x.origin = &origin
 	}
@@ -29,7 +36,10 @@ func Envelope(ctx context.Context, cmd Command, now time.Time) Command {
 }
 
 func (x *clocked) version() byte {
-	if x.origin != nil {
+	switch {
+	case x.pinned:
+		return pinnedCommandVersion
+	case x.origin != nil:
 		return originCommandVersion
 	}
 	return clockedCommandVersion
@@ -37,13 +47,20 @@ func (x *clocked) version() byte {
 
 func (x *clocked) code(c *codec.Coder) {
 	needs(c, Version7)
-	if c.Time(&x.now); x.origin != nil {
+	if c.Time(&x.now); x.pinned {
+		needs(c, Version8)
+		codePointer(c, &x.origin, (*Origin).code)
+		codec.List(c, &x.buckets, maxPins, (*bucketIdentity).code)
+	} else if x.origin != nil {
 		x.origin.code(c)
 	}
 	x.Command.code(c)
 }
 
 func (x *clocked) apply(m *Machine) (Result, error) {
+	if replaced, err := anyReplaced(m.batch, x.buckets); replaced || err != nil {
+		return refuse(ErrBucketReplaced), err
+	}
 	if validDate(x.now) {
 		m.now = x.now.Truncate(time.Millisecond)
 		defer func() { m.now = time.Time{} }()

@@ -9,10 +9,11 @@ import (
 // A Command is one change to the registry. On the log and between nodes it is
 //
 //	offset  size  field
-//	0       1     command version: 1, or since Version7 2 or 3
+//	0       1     command version: 1; since Version7 2 or 3; since Version8 4
 //	1       1     kind
-//	2       8     in versions 2 and 3: the proposer's wall clock, microseconds since 1970
+//	2       8     from version 2 on: the proposer's wall clock, microseconds since 1970
 //	        ...   in version 3: the Origin
+//	        ...   in version 4: whether an Origin follows, that Origin, and the pinned buckets
 //	        ...   fields of the kind, in the order its code method visits them
 //
 // A node that meets a version or a kind it does not know must not guess: it
@@ -30,6 +31,7 @@ const (
 	commandVersion        = 1
 	clockedCommandVersion = 2
 	originCommandVersion  = 3
+	pinnedCommandVersion  = 4
 
 	kindCreateBucket   commandKind = 1
 	kindDeleteBucket   commandKind = 2
@@ -334,8 +336,8 @@ func DecodeCommand(b []byte) (Command, Version, error) {
 	if len(b) < 2 || len(b) > MaxCommandSize {
 		return nil, never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))
 	}
-	if b[0] < commandVersion || b[0] > originCommandVersion {
-		return nil, never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], originCommandVersion)
+	if b[0] < commandVersion || b[0] > pinnedCommandVersion {
+		return nil, never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], pinnedCommandVersion)
 	}
 	empty := kinds[b[1]].empty
 	if empty == nil {
@@ -347,6 +349,8 @@ func DecodeCommand(b []byte) (Command, Version, error) {
 		cmd = &clocked{Command: cmd}
 	case originCommandVersion:
 		cmd = &clocked{Command: cmd, origin: &Origin{}}
+	case pinnedCommandVersion:
+		cmd = &clocked{Command: cmd, pinned: true}
 	}
 	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(cmd.kind().since())}
 	if err := c.DecodeAll(cmd.code); err != nil {
@@ -360,8 +364,10 @@ func DecodeCommand(b []byte) (Command, Version, error) {
 const (
 	maxNameSize    = 255  // bytes of a bucket, node or zone name, or user ID
 	maxKeySize     = 4096 // bytes of an object key
-	maxHeaders     = 128
-	maxHeaderBytes = 16 << 10 // of all names and values of one object
+	maxHeaders     = 640
+	maxHeaderBytes = 40 << 10 // of all names and values of one object
+	oldHeaders     = 128      // these two are the limits below Version8
+	oldHeaderBytes = 16 << 10
 	maxTags        = 10
 	maxTagBytes    = 16 << 10
 	maxDataKeySize = 255 // bytes, sealed

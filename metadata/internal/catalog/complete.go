@@ -129,7 +129,7 @@ func (x *completeUpload) commit(b *bucketState, u *uploadRow, o *Object, named P
 	if refused(r, err) {
 		return r, err
 	}
-	released := Usage{UploadBytes: -count.Bytes}
+	released := Usage{}.minus(count.usage())
 	if r, err := m.admit(usageChange{b, plan.delta.plus(released)}); refused(r, err) {
 		return r, err
 	}

@@ -42,8 +42,9 @@ func codeOptionalChecksum(c *codec.Coder, sum *Checksum) {
 	}
 }
 
-// A hidden upload belongs to no bucket, so no client can list or address it, no quota counts it and
-// no feed reports it. Its Bucket is "", and its Key is "bucket/key" of the version that it is for.
+// A hidden upload belongs to no bucket, so no client can list or address it, and no feed reports
+// it. Its Bucket is "", and its Key is "bucket/key" of the version that it is for. Quotas count only
+// those for a replica: a migration's versions are counted from the moment they are indexed.
 
 // HiddenUpload returns the name of a hidden upload for a key.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
@@ -57,6 +58,14 @@ func (r UploadRef) hidden() bool { return r.Bucket == "" }
 func (r UploadRef) Destination() (bucket, key string) {
 	bucket, key, _ = strings.Cut(r.Key, "/")
 	return bucket, key
+}
+
+// chargedBucket returns the bucket in whose usage the upload may be.
+func (r UploadRef) chargedBucket() string {
+	if r.hidden() {
+		r.Bucket, _ = r.Destination()
+	}
+	return r.Bucket
 }
 
 // checkContent checks that o can take the content, and sets the ID, size, part count and data key
@@ -115,7 +124,8 @@ func (o *Object) takeContent(id layout.UploadID, size int64, parts int, dataKey 
 }
 
 // adoptContent makes the parts that checkContent accepted those of one version.
-func (m *Machine) adoptContent(x *Content) error {
+func (b *bucketState) adoptContent(x *Content) error {
+	m := b.m
 	if x.Parts == 0 {
 		part := x.Part
 		part.Checksum = Checksum{} // the version has it
@@ -125,7 +135,42 @@ func (m *Machine) adoptContent(x *Content) error {
 	if err := find(m.batch, uploadKey(x.ID), u.code, codec.ErrMalformed); err != nil {
 		return err
 	}
-	return m.endUpload(&u, doneRow{seq: u.seq})
+	count, err := m.uploadCount(x.ID)
+	b.use(Usage{}.minus(count.usage()))
+	return errors.Join(err, m.endUpload(&u, doneRow{seq: u.seq}))
+}
+
+// abortHiddenUploads aborts those that are in the usage of a bucket which is being deleted.
+func (b *bucketState) abortHiddenUploads() error {
+	if b.Uploads == 0 {
+		return nil
+	}
+	var open []uploadRow
+	err := eachHiddenUpload(b.m.batch, b.Name+"/", func(u uploadRow) error {
+		open = append(open, uploadRow{Upload: Upload{UploadRef: u.UploadRef}, seq: u.seq})
+		return nil
+	})
+	for i := 0; i < len(open) && err == nil; i++ {
+		var count partCount
+		if count, err = b.m.uploadCount(open[i].ID); count.Tracked {
+			err = b.abort(&open[i], count)
+		}
+	}
+	return err
+}
+
+// eachHiddenUpload visits the hidden uploads whose Key has a prefix.
+func eachHiddenUpload(rows pebble.Reader, prefix string, visit func(uploadRow) error) error {
+	return scan(rows, append(listingsPrefix(""), prefix...), func(_, value []byte) error {
+		var u uploadRow
+		if err := codec.Decode(value, func(c *codec.Coder) { c.Fixed(u.ID[:]) }); err != nil {
+			return err
+		}
+		if err := find(rows, uploadKey(u.ID), u.code, codec.ErrMalformed); err != nil {
+			return err
+		}
+		return visit(u)
+	})
 }
 
 // importLock accepts the lock that a version has in another store. Unlike in acceptLock, its date may have passed.
@@ -158,12 +203,11 @@ func (x *createHiddenUpload) apply(m *Machine) (Result, error) {
 		if err := errors.Join(err, endedErr); used || ended || err != nil {
 			return Result{}, err // a repeat
 		}
-		bucket, _ := u.Destination()
-		if found, err := m.has(bucketKey(bucket)); err != nil || !found {
-			return refuse(ErrBucketNotFound), err
+		b, r, err := m.openBucket(u.chargedBucket())
+		if refused(r, err) {
+			return r, err
 		}
-		u.seq = m.nextSequence()
-		return Result{}, errors.Join(m.put(uploadKey(u.ID), u.code), m.put(u.listingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
+		return b.openUpload(&u, b.Replica)
 	})
 }
 
@@ -187,14 +231,7 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 // IdleHiddenUploads returns the hidden uploads that were created, and got their last part, before a time.
 func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
 	return query(ctx, r, func(rows pebble.Reader) (idle []UploadRef, err error) {
-		err = scan(rows, listingsPrefix(""), func(_, value []byte) error {
-			var u uploadRow
-			if err := codec.Decode(value, func(c *codec.Coder) { c.Fixed(u.ID[:]) }); err != nil {
-				return err
-			}
-			if err := find(rows, uploadKey(u.ID), u.code, codec.ErrMalformed); err != nil {
-				return err
-			}
+		err = eachHiddenUpload(rows, "", func(u uploadRow) error {
 			parts, err := appendParts(nil, rows, u.ID, 0, nil, false, maxParts)
 			last := u.Created
 			for i := range parts {

@@ -37,6 +37,9 @@ func (b *bucketState) deleteCurrent(key string, command [16]byte) (Deleted, Resu
 		return Deleted{}, refuse(ErrInvalid), nil
 	}
 	p, r, err := b.planPush(marker)
+	if !refused(r, err) && p.delta.DeleteMarkers > 0 && p.destroyed == nil {
+		r, err = b.admitMarker(p.demoted, p.delta)
+	}
 	if refused(r, err) {
 		return Deleted{}, r, err
 	}

@@ -177,8 +177,15 @@ type BucketRights struct {
 
 // BucketRights finds a bucket and who may do what in it. A positive answer may be
 // as old as RightsAge, a negative one is a fact. The documents are shared and must not be modified.
+// It pins the bucket; see PinBuckets.
 func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, error) {
+	generation := r.replica.Generations().of(bucketTable)
 	b, err := bucketRights.run(ctx, r, &r.rights, name, ReadRecent)
+	if err == nil && pin(ctx, b.identity(), generation) != nil { // this node may not have the pinned bucket yet
+		if b, err = bucketRights.run(ctx, r, &r.rights, name, ReadCurrent); err == nil {
+			err = pin(ctx, b.identity(), generation)
+		}
+	}
 	if err != nil {
 		return BucketRights{}, err
 	}

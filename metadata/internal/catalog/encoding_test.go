@@ -131,7 +131,7 @@ func samples() []Command {
 		&stepRestore{restorePosition{"photos", testRequest(109), "a"}, []RestoreChange{{Key: "b", Delete: true}, {Key: "k", Seq: 1 << 50, DataKey: []byte{7, 8}}}, 300, 1, "z"},
 		&haltRestore{restorePosition{"photos", testRequest(109), "a"}, "no key"},
 		&splitGroups{testRequest(116), layout.StandardClass, 300, 96},
-		&subscribe{testRequest(120), "photos", ConsumerNotification, []byte{SubscriptionForm, 'x'}, []Subscription{{"site-2", []byte{1}}, {"ü", nil}}},
+		&subscribe{Request: testRequest(120), Bucket: "photos", Kind: ConsumerNotification, Document: []byte{SubscriptionForm, 'x'}, Subscriptions: []Subscription{{"site-2", []byte{1}}, {"ü", nil}}},
 		&advance{testRequest(121), testRequest(120), Advance{
 			ID: ConsumerID{"photos", 1 << 63, "site-2"}, Epoch: 3, From: 1 << 50, To: 1<<50 + 300, Lost: 2, Error: "refused",
 			Put: []Retry{{Key: "k", Seq: 1<<50 + 1, Since: created, Error: "403"}}, Done: []string{"ü"},

@@ -49,7 +49,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 			return ended, err
 		}
 		for some := range slices.Chunk(slices.Sorted(maps.Keys(empty)), maxAdded) {
-			if _, err := r.replica.Propose(ctx, &endGroups{layout.NewRequestID(), class.Name, class.Version, some}); err != nil {
+			if _, err := r.propose(ctx, &endGroups{layout.NewRequestID(), class.Name, class.Version, some}); err != nil {
 				return ended, err
 			}
 			ended += len(some)
@@ -70,7 +70,7 @@ func (r *Catalog) closeOld(ctx context.Context, class layout.Class, all []layout
 		})
 	})
 	if err == nil {
-		_, err = r.replica.Propose(ctx, &closeClass{layout.NewRequestID(), class.Name, class.Version})
+		_, err = r.propose(ctx, &closeClass{layout.NewRequestID(), class.Name, class.Version})
 	}
 	return err
 }

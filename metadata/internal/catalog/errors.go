@@ -11,6 +11,7 @@ import (
 var (
 	ErrBucketNotFound   = errors.New("bucket not found")
 	ErrBucketExists     = errors.New("bucket exists")
+	ErrBucketReplaced   = errors.New("bucket was deleted and created again during the request") // see PinBuckets
 	ErrBucketNotEmpty   = errors.New("bucket not empty")
 	ErrUploadNotFound   = errors.New("upload not found")
 	ErrObjectNotFound   = errors.New("object not found")

@@ -161,7 +161,7 @@ func (b *bucketState) record(e FeedEntry) error {
 	e.Bucket, e.Time, e.Origin = b.Name, m.now, m.origin
 	if b.Feed == 0 {
 		e.Seq = 0
-		m.announce(e)
+		m.announce(&b.Bucket, e)
 		return nil
 	}
 	ref := b.feedRef()
@@ -182,7 +182,7 @@ func (b *bucketState) record(e FeedEntry) error {
 	}
 	feed.Head, feed.Time = e.Seq, e.Time
 	feed.End = feedOffset{feed.End.Entries + 1, feed.End.Bytes + int64(len(key)+len(value))}
-	m.announce(e)
+	m.announce(&b.Bucket, e)
 	return errors.Join(m.set(key, value), m.put(ref.key(rowFeed), feed.code))
 }
 

@@ -374,7 +374,7 @@ func TestListenersSeeOnlyCommittedChanges(t *testing.T) {
 	}
 
 	// A listener that falls behind is closed, and does not affect the others.
-	HubOf(w.Catalog).deliver(slices.Repeat([]FeedEntry{{Bucket: "other"}}, listenerBuffer+1))
+	HubOf(w.Catalog).deliver(&Changes{bucket: bucketIdentity{name: "other"}, Entries: slices.Repeat([]FeedEntry{{Bucket: "other"}}, listenerBuffer+1)})
 	n := 0
 	for range all.C {
 		n++
@@ -394,7 +394,7 @@ func newFeedBench(t *testing.T) *bench {
 	t.Helper()
 	b, ctx := newStockedBench(t), WithOrigin(t.Context(), Origin{CauseForm, "usr-1", "192.0.2.1", "request", strings.Repeat("ü", 100)})
 	b.must(&RaiseVersion{To: Version7})
-	b.must(Clocked(&subscribe{testRequest(900), "b", ConsumerReplication, []byte{SubscriptionForm}, []Subscription{{"site", []byte{1}}}}, testClock))
+	b.must(Clocked(&subscribe{Request: testRequest(900), Bucket: "b", Kind: ConsumerReplication, Document: []byte{SubscriptionForm}, Subscriptions: []Subscription{{"site", []byte{1}}}}, testClock))
 	for i := range uint64(3) {
 		b.must(Envelope(ctx, &putObject{PutObject{Bucket: "b", Key: "k", ID: testUpload(i), Part: testPart(0, 7, b.attempt(i))}}, testClock))
 	}

@@ -38,6 +38,9 @@ type Hub struct {
 	listeners map[string]map[*Listener]struct{} // by bucket
 	lastSeq   uint64                            // given to an entry without one
 	closed    bool
+
+	watchers     map[string]map[*Watcher]struct{} // by bucket
+	watchedBytes int                              // of the changes in their queues
 }
 
 // HubOf returns the Hub that serves r's Listen and FeedSignal.
@@ -66,6 +69,11 @@ func (h *Hub) removeAll() {
 			h.remove(l)
 		}
 	}
+	for _, set := range h.watchers {
+		for w := range set {
+			h.removeWatcher(w)
+		}
+	}
 }
 
 func (h *Hub) remove(l *Listener) {
@@ -76,23 +84,29 @@ func (h *Hub) remove(l *Listener) {
 	if delete(set, l); len(set) == 0 {
 		delete(h.listeners, l.bucket)
 	}
-	h.listening.Store(len(h.listeners) > 0)
+	h.listening.Store(len(h.listeners)+len(h.watchers) > 0)
 	close(l.c)
 }
 
 // announce keeps an entry until its batch is committed, if anybody listens.
-func (m *Machine) announce(e FeedEntry) {
-	if m.hub != nil && m.hub.listening.Load() {
-		m.announced = append(m.announced, e)
+func (m *Machine) announce(b *Bucket, e FeedEntry) {
+	if m.hub == nil || !m.hub.listening.Load() {
+		return
 	}
+	id := b.identity()
+	if n := len(m.announced); n == m.committed || m.announced[n-1].bucket != id {
+		m.announced = append(m.announced, &Changes{bucket: id})
+	}
+	last := m.announced[len(m.announced)-1]
+	last.Entries = append(last.Entries, e)
 }
 
 // publishFeeds passes on what the committed batches have changed.
 func (m *Machine) publishFeeds() {
-	entries, wake := m.announced, m.feedsTouched || m.touched[bucketTable]
+	announced, wake := m.announced, m.feedsTouched || m.touched[bucketTable]
 	m.announced, m.committed, m.feedsTouched = nil, 0, false
-	if len(entries) > 0 {
-		m.hub.deliver(entries)
+	for _, c := range announced {
+		m.hub.deliver(c)
 	}
 	if wake && m.hub != nil {
 		select {
@@ -102,10 +116,12 @@ func (m *Machine) publishFeeds() {
 	}
 }
 
-func (h *Hub) deliver(entries []FeedEntry) {
+func (h *Hub) deliver(c *Changes) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, e := range entries {
+	defer h.deliverToWatchers(c)
+	for i := range c.Entries {
+		e := &c.Entries[i]
 		if e.Time.IsZero() { // the command has no clock
 			e.Time = time.Now().UTC()
 		}
@@ -116,7 +132,7 @@ func (h *Hub) deliver(entries []FeedEntry) {
 		for _, bucket := range [...]string{e.Bucket, ""} {
 			for l := range h.listeners[bucket] {
 				select {
-				case l.c <- e:
+				case l.c <- *e:
 				default:
 					h.remove(l)
 				}

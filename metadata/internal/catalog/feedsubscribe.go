@@ -3,6 +3,7 @@ package catalog
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -29,6 +30,7 @@ type subscribe struct {
 	Kind          ConsumerKind
 	Document      []byte
 	Subscriptions []Subscription
+	Replaces      [sha256.Size]byte // since Version8: if set, the digest that the stored document must have
 }
 
 func (*subscribe) kind() commandKind { return kindSubscribe }
@@ -40,6 +42,10 @@ func (x *subscribe) code(c *codec.Coder) {
 	codec.List(c, &x.Subscriptions, MaxSubscriptions, func(s *Subscription, c *codec.Coder) {
 		c.String(&s.Target, maxNameSize)
 		c.Bytes(&s.Rules, MaxSettingSize)
+	})
+	codeEnd(c, &x.Replaces, func(digest *[sha256.Size]byte, c *codec.Coder) {
+		needs(c, Version8)
+		c.Fixed(digest[:])
 	})
 }
 
@@ -67,6 +73,12 @@ func (x *subscribe) store(m *Machine) (Result, error) {
 	b, r, err := m.openBucket(x.Bucket)
 	if refused(r, err) {
 		return r, err
+	}
+	if x.Replaces != ([sha256.Size]byte{}) {
+		var stored []byte
+		if _, err := m.get(settingKey(x.Bucket, subscribedSettings[x.Kind]), codeSetting(&stored)); err != nil || sha256.Sum256(stored) != x.Replaces {
+			return refuse(ErrConsumerChanged), err
+		}
 	}
 	if b.Feed != 0 || len(x.Subscriptions) > 0 {
 		if r, err := x.replaceConsumers(b); refused(r, err) {
@@ -180,9 +192,15 @@ func (r *Catalog) Subscribe(ctx context.Context, bucket string, kind ConsumerKin
 	if len(document) == 0 && len(subs) == 0 && kind != 0 && kind <= ConsumerReplication && !r.replica.Knows(Version7) {
 		return r.ChangeSetting(ctx, bucket, subscribedSettings[kind], nil) // deleting works at every version
 	}
-	err := r.do(ctx, &subscribe{layout.NewRequestID(), bucket, kind, document, subs})
+	err := r.do(ctx, &subscribe{Request: layout.NewRequestID(), Bucket: bucket, Kind: kind, Document: document, Subscriptions: subs})
 	if err == nil {
 		_ = r.replica.Sync(ctx) // as in ConfigureBucket
 	}
 	return err
+}
+
+// Resubscribe is Subscribe on condition that the stored document is still was. Otherwise it returns
+// ErrConsumerChanged. It needs Version8.
+func (r *Catalog) Resubscribe(ctx context.Context, bucket string, kind ConsumerKind, was, document []byte, subs []Subscription) error {
+	return r.do(ctx, &subscribe{layout.NewRequestID(), bucket, kind, document, subs, sha256.Sum256(was)})
 }

@@ -96,7 +96,7 @@ func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 		groups[i].ID = layout.GroupID(len(t.Groups) + i)
 	}
 	for piece := range slices.Chunk(groups, maxAdded) {
-		if _, err := r.replica.Propose(ctx, &addGroups{Request: layout.NewRequestID(), Groups: piece}); err != nil {
+		if _, err := r.propose(ctx, &addGroups{Request: layout.NewRequestID(), Groups: piece}); err != nil {
 			return err
 		}
 	}
@@ -186,7 +186,7 @@ type GroupChange struct {
 // one has another epoch, or its slots do not hold it.
 func (r *Catalog) ChangeGroups(ctx context.Context, changes []GroupChange) error {
 	for piece := range slices.Chunk(changes, maxAdded) {
-		if _, err := r.replica.Propose(ctx, &changeGroups{Request: layout.NewRequestID(), Changes: piece}); err != nil {
+		if _, err := r.propose(ctx, &changeGroups{Request: layout.NewRequestID(), Changes: piece}); err != nil {
 			return err
 		}
 	}

@@ -37,11 +37,11 @@ type Machine struct {
 	meta  meta
 	now   time.Time // the proposer's wall clock, from the command being applied; zero if it has none
 
-	origin       Origin      // of the command being applied
-	hub          *Hub        // nil: nobody listens
-	announced    []FeedEntry // for the hub, at the next Publish
-	committed    int         // how many of them are from committed batches
-	feedsTouched bool        // since the last Publish
+	origin       Origin     // of the command being applied
+	hub          *Hub       // nil: nobody listens
+	announced    []*Changes // for the hub, at the next Publish
+	committed    int        // how many of them are from committed batches
+	feedsTouched bool       // since the last Publish
 
 	encoder codec.Coder // reused by put; the batch copies each value
 

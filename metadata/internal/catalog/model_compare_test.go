@@ -225,7 +225,13 @@ func (m *model) compareUsage(t *testing.T, b *bench) {
 	users, charged := map[string]UserQuota{}, m.charged()
 	for id, limit := range m.access.quotas {
 		used := charged[modelAccount{user: id}]
-		users[id] = UserQuota{Quota: limit, Bytes: used.Bytes, Objects: used.Objects}
+		q := UserQuota{Quota: limit, Bytes: used.Bytes, Objects: used.Objects}
+		for name, u := range m.usage() {
+			if m.access.owners[name] == id {
+				q.OtherRecords, q.UploadParts = q.OtherRecords+u.DeleteMarkers+u.Uploads, q.UploadParts+u.UploadParts
+			}
+		}
+		users[id] = q
 	}
 	if got, err := b.reader().UserQuotas(t.Context()); err != nil || !maps.Equal(got, users) {
 		t.Fatalf("user quotas = %+v, %v; want %+v", got, err, users)

@@ -59,6 +59,7 @@ type modelUpload struct {
 	tag       string    // of an open upload
 	lock      Lock      // likewise
 	uncounted bool      // it has a part from before Version7
+	tracked   bool      // it was opened at Version8
 	made      *modelRow // by Complete
 }
 
@@ -171,7 +172,7 @@ func (m *model) createUpload(upload Upload) error {
 		return err
 	}
 	m.order++
-	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]Part{}, tag: modelMark(upload.Optional), lock: lock}
+	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]Part{}, tag: modelMark(upload.Optional), lock: lock, tracked: m.version >= Version8}
 	m.uploads[ref.ID], m.every[ref.ID] = u, u
 	return nil
 }

@@ -374,6 +374,9 @@ func (m *model) usage() map[string]Usage {
 	}
 	for _, upload := range m.uploads {
 		u := all[upload.ref.Bucket]
+		if upload.tracked {
+			u.Uploads, u.UploadParts = u.Uploads+1, u.UploadParts+int64(len(upload.parts))
+		}
 		for _, p := range upload.parts {
 			if !upload.uncounted {
 				u.UploadBytes += p.Size

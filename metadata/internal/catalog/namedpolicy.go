@@ -28,6 +28,7 @@ func (p *NamedPolicy) id() (itemKind, string) { return itemPolicy, p.Name }
 func (p *NamedPolicy) code(c *codec.Coder) {
 	c.String(&p.Name, MaxAccessNameSize)
 	c.Bytes(&p.Document, MaxPolicySize)
+	needsForPolicy(c, p.Document)
 	c.Time(&p.Created)
 }
 

@@ -66,6 +66,13 @@ func (o *Object) code(c *codec.Coder) {
 
 func codeHeaders(c *codec.Coder, v *Headers) {
 	codeTexts(c, (*map[string]string)(v), maxHeaders, maxHeaderBytes)
+	size := 0
+	for name, value := range *v {
+		size += len(name) + len(value)
+	}
+	if len(*v) > oldHeaders || size > oldHeaderBytes {
+		needs(c, Version8)
+	}
 }
 
 // codeTexts codes a map of at most so many entries, and room for their bytes, in

@@ -83,7 +83,8 @@ func partKey(id layout.UploadID, n layout.PartNumber) []byte {
 func countKey(id layout.UploadID) []byte    { return rowKey(rowCount, id[:]) }
 func attemptKey(id layout.AttemptID) []byte { return rowKey(rowAttempt, id[:]) }
 
-// partCount is the value of a rowCount. It exists from the first part of an open upload.
+// partCount is the value of a rowCount. It exists from the first part of an open upload, or from
+// the start of one that is Tracked.
 type partCount struct {
 	Parts int
 
@@ -91,6 +92,18 @@ type partCount struct {
 	// got a part before Version7 is never counted: its object is charged when it is completed.
 	Counted bool
 	Bytes   int64
+
+	// Tracked says that the upload and the number of its parts are in that usage too. It implies
+	// Counted, and is set when an upload is opened at Version8.
+	Tracked bool
+}
+
+// usage returns what the upload adds to the usage of its bucket.
+func (n *partCount) usage() Usage {
+	if !n.Tracked {
+		return Usage{UploadBytes: n.Bytes}
+	}
+	return Usage{UploadBytes: n.Bytes, Uploads: 1, UploadParts: int64(n.Parts)}
 }
 
 func (n *partCount) code(c *codec.Coder) {
@@ -100,6 +113,7 @@ func (n *partCount) code(c *codec.Coder) {
 	}
 	if n.Counted {
 		c.Size(&n.Bytes)
+		codeEnd(c, &n.Tracked, codeFlag8)
 	}
 }
 
@@ -182,7 +196,8 @@ func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (Result, 
 	if err != nil {
 		return Result{}, err
 	}
-	if count.Parts == 0 {
+	before := count.usage()
+	if count.Parts == 0 && !count.Tracked {
 		count.Counted = m.meta.version() >= Version7 && !ref.hidden()
 	}
 	if !replaces {
@@ -191,16 +206,16 @@ func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (Result, 
 	if !count.Counted {
 		return Result{}, m.put(countKey(ref.ID), count.code)
 	}
-	b, r, err := m.openBucket(ref.Bucket)
+	b, r, err := m.openBucket(ref.chargedBucket())
 	if refused(r, err) {
 		return r, err
 	}
-	delta := Usage{UploadBytes: bytes}
+	count.Bytes += bytes
+	delta := count.usage().minus(before)
 	if r, err := m.admit(usageChange{b, delta}); refused(r, err) {
 		return r, err
 	}
 	b.use(delta)
-	count.Bytes += bytes
 	return Result{}, errors.Join(b.save(), m.put(countKey(ref.ID), count.code))
 }
 

@@ -8,13 +8,19 @@ import (
 )
 
 // charge is usage as quotas count it, or a change of that.
-type charge struct{ bytes, objects int64 }
-
-func (u Usage) charge() charge {
-	return charge{u.Bytes + u.NoncurrentBytes + u.UploadBytes, u.Objects + u.NoncurrentObjects}
+type charge struct {
+	bytes, objects int64
+	others         int64 // delete markers and open uploads
+	parts          int64 // of open uploads
 }
 
-func (c charge) plus(d charge) charge { return charge{c.bytes + d.bytes, c.objects + d.objects} }
+func (u Usage) charge() charge {
+	return charge{u.Bytes + u.NoncurrentBytes + u.UploadBytes, u.Objects + u.NoncurrentObjects, u.DeleteMarkers + u.Uploads, u.UploadParts}
+}
+
+func (c charge) plus(d charge) charge {
+	return charge{c.bytes + d.bytes, c.objects + d.objects, c.others + d.others, c.parts + d.parts}
+}
 
 // QuotaError is ErrQuotaExceeded with the limit that was hit. Its text is fit for any client that
 // may write to the bucket: it reveals neither the owner nor the usage of other buckets.
@@ -22,12 +28,16 @@ type QuotaError struct {
 	OfUser  bool // the quota of the bucket's owner, not that of the bucket
 	Objects bool // the limit is on objects, not on bytes
 	Limit   int64
+	Records bool // the limit is one of those in recordquota.go
 }
 
 func (e *QuotaError) Error() string {
 	quota, unit := "the bucket quota", "bytes"
 	if e.OfUser {
 		quota = "the bucket owner's user quota"
+	}
+	if e.Records {
+		return fmt.Sprintf("This request would exceed the %d metadata records that %s allows. Remove delete markers and objects, or abort incomplete multipart uploads.", e.Limit, quota)
 	}
 	if e.Objects {
 		unit = "objects"
@@ -42,6 +52,7 @@ func (e *QuotaError) code(c *codec.Coder) {
 	c.Bool(&e.OfUser)
 	c.Bool(&e.Objects)
 	c.Size(&e.Limit)
+	codeEnd(c, &e.Records, codeFlag8)
 }
 
 func refuseQuota(e *QuotaError) (r Result, err error) {
@@ -63,7 +74,7 @@ func (q Quota) exceeded(used, net charge) *QuotaError {
 }
 
 func (q *UserQuota) exceeded(net charge) *QuotaError {
-	e := q.Quota.exceeded(charge{q.Bytes, q.Objects}, net)
+	e := q.Quota.exceeded(q.charge(), net)
 	if e != nil {
 		e.OfUser = true
 	}
@@ -92,7 +103,7 @@ func (m *Machine) admit(changes ...usageChange) (Result, error) {
 				ofOwner = ofOwner.plus(other.delta.charge())
 			}
 		}
-		if e := c.bucket.Quota.exceeded(c.bucket.charge(), ofBucket); e != nil {
+		if e := m.exceeded(c.bucket.Quota, c.bucket.charge(), ofBucket); e != nil {
 			return refuseQuota(e)
 		}
 		if r, err := m.admitOwner(c.bucket.Owner, ofOwner); refused(r, err) {
@@ -106,11 +117,12 @@ func (m *Machine) admitOwner(user string, net charge) (Result, error) {
 	if !m.limitedUsers[user] {
 		return Result{}, nil
 	}
-	var q UserQuota
-	if _, err := m.get(quotaKey(user), q.code); err != nil {
+	q, err := m.userQuota(user)
+	if err != nil {
 		return Result{}, err
 	}
-	if e := q.exceeded(net); e != nil {
+	if e := m.exceeded(q.Quota, q.charge(), net); e != nil {
+		e.OfUser = true
 		return refuseQuota(e)
 	}
 	return Result{}, nil

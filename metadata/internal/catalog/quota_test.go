@@ -90,7 +90,7 @@ func (b *quotaBench) used(bucket string) charge {
 
 func (b *quotaBench) wantUsed(bucket string, bytes, objects int64) {
 	b.t.Helper()
-	if got := b.used(bucket); got != (charge{bytes, objects}) {
+	if got := b.used(bucket); got.bytes != bytes || got.objects != objects {
 		b.t.Errorf("%s uses %+v, want %d bytes and %d objects", bucket, got, bytes, objects)
 	}
 	b.checkRows()
@@ -194,7 +194,7 @@ func TestMovesBetweenBucketsAndOwners(t *testing.T) {
 	b.limitUser(RootUser, Quota{Bytes: 50})
 	move("two", "d", nil)
 	all, err := b.catalog.UserQuotas(t.Context())
-	if err != nil || all["me"].Bytes != 50 || all[RootUser] != (UserQuota{Quota{Bytes: 50}, 50, 1}) {
+	if err != nil || all["me"].Bytes != 50 || all[RootUser] != (UserQuota{Quota: Quota{Bytes: 50}, Bytes: 50, Objects: 1}) {
 		t.Errorf("quotas = %+v, %v", all, err)
 	}
 }
@@ -265,9 +265,11 @@ func TestCheckQuotaIsFreeWithoutAQuota(t *testing.T) {
 
 func TestRowCheckFindsWrongQuotaCounters(t *testing.T) {
 	for name, damage := range map[string]func(*Machine) error{
-		"user":     func(m *Machine) error { return m.chargeOwner("me", charge{bytes: 1}) },
-		"no user":  func(m *Machine) error { return m.put(quotaKey("nobody"), (&UserQuota{Quota: Quota{Bytes: 1}}).code) },
-		"upload":   func(m *Machine) error { return m.put(countKey(testUpload(1)), (&partCount{1, true, 6}).code) },
+		"user":    func(m *Machine) error { return m.chargeOwner("me", charge{bytes: 1}) },
+		"no user": func(m *Machine) error { return m.put(quotaKey("nobody"), (&UserQuota{Quota: Quota{Bytes: 1}}).code) },
+		"upload": func(m *Machine) error {
+			return m.put(countKey(testUpload(1)), (&partCount{Parts: 1, Counted: true, Bytes: 6}).code)
+		},
 		"released": func(m *Machine) error { return m.put(countKey(testUpload(1)), (&partCount{Parts: 1}).code) },
 	} {
 		b := newQuotaBench(t, Version7)

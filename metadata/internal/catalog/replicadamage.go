@@ -60,7 +60,7 @@ func (x *writeReplica) repair(b *bucketState, old *versionRow) (Result, error) {
 		return refuse(ErrInvalid), nil
 	}
 	v.Checksum, v.Damaged = old.Checksum, false
-	return Result{}, errors.Join(b.m.adoptContent(x.Content), b.release(old), b.remove(old, false), b.insert(&v), b.save())
+	return Result{}, errors.Join(b.adoptContent(x.Content), b.release(old), b.remove(old, false), b.insert(&v), b.save())
 }
 
 // MarkDamaged notes that a part of an upload is lost, in each version of a replica that consists of

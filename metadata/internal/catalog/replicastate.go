@@ -158,7 +158,7 @@ func (k *rowCheck) finishReplicas() {
 // ReportToReplica takes a source's report, and binds the replica to that source if it is its first.
 // It returns ErrHistoryDiverged unless report.Known includes the replica's checkpoint.
 func (r *Catalog) ReportToReplica(ctx context.Context, report ReplicaReport) error {
-	diverged, err := r.replica.Propose(ctx, &reportToReplica{layout.NewRequestID(), report})
+	diverged, err := r.propose(ctx, &reportToReplica{layout.NewRequestID(), report})
 	if err == nil && len(diverged) > 0 {
 		return ErrHistoryDiverged
 	}

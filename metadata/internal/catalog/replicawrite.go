@@ -195,7 +195,7 @@ func (x *writeReplica) put(b *bucketState, old *versionRow) (Result, error) {
 	b.Seq, b.Imported = max(b.Seq, o.Seq), b.Imported || o.imported()
 	change, err := ChangeMarker, error(nil)
 	if x.Content != nil {
-		change, err = ChangePut, b.m.adoptContent(x.Content)
+		change, err = ChangePut, b.adoptContent(x.Content)
 	}
 	if old != nil {
 		err = errors.Join(err, b.release(old), b.remove(old, false))
@@ -235,8 +235,18 @@ func (x *writeReplica) checkPosition(b *bucketState, o *Object, old *versionRow)
 
 // checkData checks the lock, the content and the quota, and completes o.
 func (x *writeReplica) checkData(b *bucketState, o *Object, old *versionRow) (Result, error) {
-	if r := b.importLock(&o.Lock); r.Code != codeOK || x.Content == nil {
+	if r := b.importLock(&o.Lock); r.Code != codeOK || x.Content == nil && old != nil {
 		return r, nil
+	}
+	if x.Content == nil {
+		hidden, err := b.current(o.Key)
+		if err != nil {
+			return Result{}, err
+		}
+		if hidden != nil && hidden.Seq > o.Seq {
+			hidden = nil
+		}
+		return b.admitMarker(hidden, Usage{DeleteMarkers: 1})
 	}
 	if r, err := b.m.checkContent(x.Content, o); refused(r, err) {
 		return r, err
@@ -244,7 +254,11 @@ func (x *writeReplica) checkData(b *bucketState, o *Object, old *versionRow) (Re
 	if o.Checksum = x.Version.Checksum; o.Size != x.Version.Size {
 		return refuse(ErrInvalid), nil
 	}
-	delta := (&versionRow{Object: *o, current: true}).usage()
+	count, err := b.m.uploadCount(x.Content.ID)
+	if err != nil {
+		return Result{}, err
+	}
+	delta := (&versionRow{Object: *o, current: true}).usage().minus(count.usage())
 	if old != nil {
 		delta = delta.minus(old.usage())
 	}

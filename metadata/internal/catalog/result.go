@@ -47,6 +47,7 @@ var resultErrors = []struct {
 	{17, ErrNotAppendable},
 	{18, ErrPosition},
 	{19, ErrPrecondition},
+	{20, ErrBucketReplaced},
 
 	{32, ErrUserNotFound},
 	{33, ErrUserExists},

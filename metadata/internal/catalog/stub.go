@@ -201,7 +201,7 @@ func (x *fillStub) fill(m *Machine) (Result, error) {
 		s.job.SizeOnly++
 		err = s.b.traceUnverifiedCopy(&s.job, &s.Object)
 	}
-	return Result{}, errors.Join(err, m.adoptContent(&x.Content), m.putVersion(s.versionRow),
+	return Result{}, errors.Join(err, s.b.adoptContent(&x.Content), m.putVersion(s.versionRow),
 		m.endStub(&s.job, &s.Object, &s.job.Copied), m.put(migrationKey(s.Bucket), s.job.code))
 }
 

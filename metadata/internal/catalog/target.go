@@ -52,7 +52,7 @@ type Target struct {
 	Name   string
 	Type   TargetType
 	URL    string   // without user, password and query, which are in Sealed
-	Users  []string // IDs of the bucket owners who may use it, besides root
+	Users  []string // IDs of the users who may use it, besides root
 	OnFull OnFull   // empty for TargetS3
 	CA     string   // PEM certificates to trust instead of the public CAs
 	Sealed []byte   // the encrypted credentials; empty if there are none
@@ -126,8 +126,17 @@ func (t *Target) check(rows pebble.Reader) (Result, error) {
 	return Result{}, nil
 }
 
-// Grants reports whether the buckets of a user may use the target.
-func (t *Target) Grants(user string) bool { return user == RootUser || slices.Contains(t.Users, user) }
+// LimitedRoot stands for a key or session of root that has a scope or a session policy. No user has this ID.
+const LimitedRoot = RootUser + " (limited)"
+
+// Grants reports whether a user may use the target. Root may use every target, but LimitedRoot only
+// those that name root.
+func (t *Target) Grants(user string) bool {
+	if user == LimitedRoot {
+		return slices.Contains(t.Users, RootUser)
+	}
+	return user == RootUser || slices.Contains(t.Users, user)
+}
 
 // revokeTargets removes a deleted user from all targets, so that a new user with the same ID does
 // not inherit the grants.

@@ -142,11 +142,24 @@ func (x *createUpload) create(m *Machine) (Result, error) {
 	if r := b.acceptLock(&row.Lock); r.Code != codeOK { // Complete keeps it, even if its date has passed by then
 		return r, nil
 	}
-	row.seq = m.nextSequence()
-	return Result{}, errors.Join(
-		m.put(uploadKey(id), row.code),
-		m.put(row.listingKey(), func(c *codec.Coder) { c.Fixed(row.ID[:]) }),
-	)
+	return b.openUpload(&row, true)
+}
+
+// openUpload writes the rows of a new upload. With tracked, it counts toward the quotas from Version8 on.
+func (b *bucketState) openUpload(u *uploadRow, tracked bool) (Result, error) {
+	m := b.m
+	if tracked && m.meta.version() >= Version8 {
+		count := partCount{Counted: true, Tracked: true}
+		if r, err := m.admit(usageChange{b, count.usage()}); refused(r, err) {
+			return r, err
+		}
+		b.use(count.usage())
+		if err := errors.Join(b.save(), m.put(countKey(u.ID), count.code)); err != nil {
+			return Result{}, err
+		}
+	}
+	u.seq = m.nextSequence()
+	return Result{}, errors.Join(m.put(uploadKey(u.ID), u.code), m.put(u.listingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
 }
 
 type abortUpload struct{ Ref UploadRef }
@@ -161,24 +174,27 @@ func (x *abortUpload) apply(m *Machine) (Result, error) {
 	} else if !open || u.UploadRef != x.Ref {
 		return m.abortNothing(x.Ref)
 	}
-	if u.hidden() {
-		return Result{}, errors.Join(m.endUpload(&u, doneRow{seq: u.seq}), m.discardUpload(u.ID))
-	}
 	count, err := m.uploadCount(u.ID)
 	if err != nil {
 		return Result{}, err
 	}
-	b, r, err := m.openBucket(u.Bucket)
+	if u.hidden() && !count.Tracked { // its bucket may be gone
+		return Result{}, errors.Join(m.endUpload(&u, doneRow{seq: u.seq}), m.discardUpload(u.ID))
+	}
+	b, r, err := m.openBucket(u.chargedBucket())
 	if refused(r, err) {
 		return r, err
 	}
-	b.use(Usage{UploadBytes: -count.Bytes})
-	return Result{}, errors.Join(
-		b.record(FeedEntry{Type: ChangeAbort, Key: u.Key}),
-		b.save(),
-		m.endUpload(&u, doneRow{seq: u.seq}),
-		m.discardUpload(u.ID),
-	)
+	if !u.hidden() {
+		err = b.record(FeedEntry{Type: ChangeAbort, Key: u.Key})
+	}
+	return Result{}, errors.Join(err, b.abort(&u, count))
+}
+
+// abort ends an upload that is in the bucket's usage, and discards its parts.
+func (b *bucketState) abort(u *uploadRow, count partCount) error {
+	b.use(Usage{}.minus(count.usage()))
+	return errors.Join(b.save(), b.m.endUpload(u, doneRow{seq: u.seq}), b.m.discardUpload(u.ID))
 }
 
 // abortNothing answers the abort of an upload that is not open: done, if it
@@ -225,11 +241,13 @@ func (r *Catalog) Upload(ctx context.Context, ref UploadRef) (Upload, error) {
 // UploadOpen is a cheaper Upload for callers whose next step decides again: a positive
 // answer may be as old as this node's copy, a negative one is a fact.
 func (r *Catalog) UploadOpen(ctx context.Context, ref UploadRef) (u Upload, err error) {
-	err = r.asTheyAre(func(rows pebble.Reader) error {
-		row, err := findUpload(rows, ref)
-		u = row.Upload
-		return err
-	})
+	if err = r.replica.InService(); err == nil {
+		err = r.view(ctx, func(rows pebble.Reader) error {
+			row, err := findUpload(rows, ref)
+			u = row.Upload
+			return err
+		})
+	}
 	if err == nil {
 		return u, nil
 	}

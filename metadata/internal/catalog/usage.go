@@ -19,17 +19,22 @@ type Usage struct {
 	NoncurrentBytes   int64
 	DeleteMarkers     int64 // current and noncurrent
 	UploadBytes       int64 // in the parts of open uploads
+
+	// These count only uploads that were opened at Version8, including the hidden ones of a replica.
+	Uploads     int64
+	UploadParts int64
 }
 
 func (u Usage) plus(d Usage) Usage {
 	return Usage{
 		u.Objects + d.Objects, u.Bytes + d.Bytes, u.NoncurrentObjects + d.NoncurrentObjects,
 		u.NoncurrentBytes + d.NoncurrentBytes, u.DeleteMarkers + d.DeleteMarkers, u.UploadBytes + d.UploadBytes,
+		u.Uploads + d.Uploads, u.UploadParts + d.UploadParts,
 	}
 }
 
 func (u Usage) minus(d Usage) Usage {
-	return u.plus(Usage{-d.Objects, -d.Bytes, -d.NoncurrentObjects, -d.NoncurrentBytes, -d.DeleteMarkers, -d.UploadBytes})
+	return u.plus(Usage{-d.Objects, -d.Bytes, -d.NoncurrentObjects, -d.NoncurrentBytes, -d.DeleteMarkers, -d.UploadBytes, -d.Uploads, -d.UploadParts})
 }
 
 // usageRow holds what changes with every write to a bucket.
@@ -63,6 +68,12 @@ func (u *usageRow) code(c *codec.Coder) {
 		c.Time(&u.Stamp)
 		c.Uint(&u.Base)
 		c.Time(&u.Horizon)
+	}
+	if c.Decoding && len(c.Buf) > 0 || !c.Decoding && u.Uploads != 0 {
+		c.Size(&u.Uploads)
+		if c.Size(&u.UploadParts); u.Uploads == 0 {
+			c.Fail("the usage counts no uploads")
+		}
 	}
 	if !u.hasTail() {
 		c.Fail("the usage has an empty tail")
@@ -119,7 +130,7 @@ func (b *bucketState) save() error {
 	}
 	net := b.minus(b.saved.Usage).charge()
 	b.saved = b.usageRow
-	return errors.Join(b.m.put(usageKey(b.Name), b.usageRow.code), b.m.chargeOwner(b.Owner, net))
+	return errors.Join(b.m.chargeOwner(b.Owner, net), b.m.put(usageKey(b.Name), b.usageRow.code)) // chargeOwner may read the old row
 }
 
 // saveBucket is save for a command that has also changed the bucket's settings.

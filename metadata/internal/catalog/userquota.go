@@ -15,12 +15,48 @@ import (
 type UserQuota struct {
 	Quota          Quota
 	Bytes, Objects int64
+
+	// These are counted from the first change at Version8 on.
+	OtherRecords int64 // delete markers and open uploads
+	UploadParts  int64
+	counted      bool
+}
+
+func (q *UserQuota) charge() charge { return charge{q.Bytes, q.Objects, q.OtherRecords, q.UploadParts} }
+
+func (q *UserQuota) setCharge(c charge) {
+	if q.Bytes, q.Objects = c.bytes, c.objects; q.counted {
+		q.OtherRecords, q.UploadParts = c.others, c.parts
+	}
 }
 
 func (q *UserQuota) code(c *codec.Coder) {
 	q.Quota.code(c)
 	c.Size(&q.Bytes)
 	c.Size(&q.Objects)
+	if c.Decoding {
+		q.counted = len(c.Buf) > 0
+	}
+	if q.counted {
+		c.Size(&q.OtherRecords)
+		c.Size(&q.UploadParts)
+	}
+}
+
+// decodeForCaller leaves out what only the state machine needs.
+func (q *UserQuota) decodeForCaller(c *codec.Coder) {
+	q.code(c)
+	q.counted = false
+}
+
+// userQuota reads the row of a user who has one, and adds the counters that Version8 introduced.
+func (m *Machine) userQuota(user string) (q UserQuota, err error) {
+	if _, err := m.get(quotaKey(user), q.code); err != nil || q.counted || m.meta.version() < Version8 {
+		return q, err
+	}
+	used, _, err := ownedUsage(m.batch, user)
+	q.OtherRecords, q.UploadParts, q.counted = used.others, used.parts, true
+	return q, err
 }
 
 func quotaKey(user string) []byte { return rowKey(rowQuota, []byte(user)) }
@@ -38,11 +74,11 @@ func (m *Machine) chargeOwner(user string, net charge) error {
 	if net == (charge{}) || !m.limitedUsers[user] {
 		return nil
 	}
-	var q UserQuota
-	if _, err := m.get(quotaKey(user), q.code); err != nil {
+	q, err := m.userQuota(user)
+	if err != nil {
 		return err
 	}
-	q.Bytes, q.Objects = q.Bytes+net.bytes, q.Objects+net.objects
+	q.setCharge(q.charge().plus(net))
 	return m.put(quotaKey(user), q.code)
 }
 
@@ -100,7 +136,9 @@ func (m *Machine) putUserQuota(user string, change Quota) (Result, error) {
 		return refuse(ErrInvalid), err
 	}
 	m.limitedUsers[user], m.touched[bucketTable] = true, true // see bucketLimited
-	return Result{}, m.put(quotaKey(user), (&UserQuota{limit, used.bytes, used.objects}).code)
+	q := UserQuota{Quota: limit, counted: m.meta.version() >= Version8}
+	q.setCharge(used)
+	return Result{}, m.put(quotaKey(user), q.code)
 }
 
 func (m *Machine) deleteUserQuota(user string) error {
@@ -138,7 +176,7 @@ func (r *Catalog) SetUserQuota(ctx context.Context, user string, q Quota) error 
 // UserQuota returns the quota of a user, or the zero value if there is none.
 func (r *Catalog) UserQuota(ctx context.Context, user string) (UserQuota, error) {
 	return query(ctx, r, func(rows pebble.Reader) (q UserQuota, err error) {
-		_, err = getRow(rows, quotaKey(user), q.code)
+		_, err = getRow(rows, quotaKey(user), q.decodeForCaller)
 		return q, err
 	})
 }
@@ -149,7 +187,7 @@ func (r *Catalog) UserQuotas(ctx context.Context) (map[string]UserQuota, error) 
 		all := map[string]UserQuota{}
 		return all, scan(rows, []byte{rowQuota}, func(key, value []byte) error {
 			var q UserQuota
-			err := codec.Decode(value, q.code)
+			err := codec.Decode(value, q.decodeForCaller)
 			all[string(key[1:])] = q
 			return err
 		})

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -37,6 +38,13 @@ const (
 // needs says that what is coded must not reach a member that does not know v: a new
 // value or field in a command of an old kind.
 func needs(c *codec.Coder, v Version) { c.Needs = max(c.Needs, uint8(v)) }
+
+// needsForPolicy keeps a policy with a condition key of Version8 from members that cannot parse it.
+func needsForPolicy(c *codec.Coder, document []byte) {
+	if !c.Decoding && bytes.Contains(bytes.ToLower(document), []byte(`"aws:groups"`)) {
+		needs(c, Version8)
+	}
+}
 
 var (
 	// ErrNotYet reports something that some members of the cluster do not know yet.

@@ -237,11 +237,12 @@ func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id Vers
 		if err != nil {
 			return o, err
 		}
-		if found && o.Bucket == bucket {
+		if found && o.Bucket == bucket && r.suspectPins(ctx) == nil {
 			return o, r.checkOpen(&o)
 		}
+		o = Object{}
 	}
-	err = View(r.replica, func(rows pebble.Reader) error {
+	err = r.view(ctx, func(rows pebble.Reader) error {
 		o, err = readVersion(rows, bucket, key, id)
 		return err
 	})
