@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/dialect"
 )
 
@@ -78,7 +79,7 @@ func (l *Log) Add(a *dialect.Access) {
 		l.lost.Add(1)
 		return
 	}
-	l.lines.Write(append(line, '\n'))
+	_, _ = terminal.NewWriter(&l.lines).Write(append(line, '\n')) // escapes C1 and bidirectional controls; a buffer never fails
 	l.mu.Unlock()
 	select {
 	case l.news <- struct{}{}:

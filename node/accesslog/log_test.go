@@ -111,3 +111,15 @@ func TestWhatCameBeforeTheEndIsWritten(t *testing.T) {
 		t.Errorf("keys %q", keys)
 	}
 }
+
+func TestControlCharactersAreEscaped(t *testing.T) {
+	const key = "a\u009b2Jb\u202ec\u2066d\x7f größe"
+	l := New(Choice{Every: 1}, slog.New(slog.DiscardHandler))
+	l.Add(&dialect.Access{Status: 200, Key: key})
+	var out bytes.Buffer
+	l.write(&out)
+	var got dialect.Access
+	if err := json.Unmarshal(out.Bytes(), &got); err != nil || got.Key != key || strings.ContainsAny(out.String(), "\u009b\u202e\u2066\x7f") {
+		t.Errorf("%q: %v", &out, err)
+	}
+}

@@ -12,7 +12,7 @@ import (
 
 // disguise replaces names that users chose by hashes: equal names by equal ones, with a salt that
 // nobody keeps. It finds a name as the value of one of nameFields, or in double quotes within any
-// other text, as errors and events have it.
+// other text, as errors and events have it, or after a flag of a command.
 type disguise struct{ salt string }
 
 // newDisguise returns one whose hashes no other has.
@@ -23,6 +23,8 @@ var (
 
 	// A string of JSON, with the name of its field if it has one.
 	jsonString = regexp.MustCompile(`("(\w+)": ?)?("(?:[^"\\]|\\.)*")`)
+	// An argument of a suggested command, in a text or in a list.
+	nameArgument = regexp.MustCompile(`(--(?:bucket|user|owner)(?: |",\s*"))([\w.@+-]+)`)
 	// The end of a text may be cut off.
 	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*(?:"|\\?$)`)
 	// The label with the name of a bucket or user.
@@ -34,6 +36,10 @@ func (d *disguise) JSON(documents []byte) []byte {
 	if d == nil {
 		return documents
 	}
+	documents = nameArgument.ReplaceAllFunc(documents, func(match []byte) []byte {
+		m := nameArgument.FindSubmatch(match)
+		return slices.Concat(m[1], []byte(d.hash(string(m[2]))))
+	})
 	return jsonString.ReplaceAllFunc(documents, func(match []byte) []byte {
 		m := jsonString.FindSubmatch(match)
 		var text string

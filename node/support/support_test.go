@@ -74,3 +74,10 @@ func TestMountsHaveNoPassword(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestArgumentsOfCommandsAreDisguised(t *testing.T) {
+	document, _ := json.MarshalIndent([]any{"partctl migrate status --bucket PRIVATE.b", []string{"partctl", "--bucket", "PRIVATE.b"}}, "", "  ")
+	if hidden := newDisguise().JSON(document); strings.Contains(string(hidden), "PRIVATE") || !json.Valid(hidden) {
+		t.Errorf("a name is left in %s", hidden)
+	}
+}
