@@ -97,7 +97,7 @@ func (n *Node) openAPIs() {
 	n.admin = &http.Server{
 		Handler: admin.NewHandler(admin.Config{
 			Service: operator{n}, WebIdentities: operator{n}, Targets: operator{n}, Quotas: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
-			Verify: n.verifyBucket, Verifications: n.verifications,
+			StartMigration: operator{n}.startMigration, Verify: n.verifyBucket, Verifications: n.verifications,
 			Access:     admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
 			Versioning: operator{n}, Feeds: operator{n}, Replicas: operator{n}, Restores: operator{n}, Migrations: operator{n}, Index: operator{n},
 			Replication: operator{n}.replication(),

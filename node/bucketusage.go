@@ -117,6 +117,9 @@ func quotaWarning(q admin.QuotaStatus) string {
 	if q.Limit.Objects > 0 {
 		figures = append(figures, fmt.Sprintf("%d of %d objects", q.UsedObjects, q.Limit.Objects))
 	}
+	if used, limit := q.Records(); float64(used) >= quotaWarnAt*float64(limit) {
+		figures = append(figures, fmt.Sprintf("%d of %d metadata records", used, limit))
+	}
 	return quotaLabel(q) + quotaVerb + q.Percent() + " of its quota: " + strings.Join(figures, ", ")
 }
 

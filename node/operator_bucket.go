@@ -35,12 +35,12 @@ func (o operator) Buckets(ctx context.Context) ([]admin.Bucket, error) {
 	return buckets, nil
 }
 
-// describeBucket fills in everything but the number of open uploads.
+// describeBucket counts only the open uploads that count toward a quota.
 func describeBucket(b metadata.Bucket, u metadata.Usage) admin.Bucket {
 	retention := b.DefaultRetention
 	return admin.Bucket{
 		Name: b.Name, Owner: b.Owner, Created: b.Created, Objects: u.Objects, Bytes: u.Bytes,
-		UploadBytes: u.UploadBytes, NoncurrentObjects: u.NoncurrentObjects, NoncurrentBytes: u.NoncurrentBytes, DeleteMarkers: u.DeleteMarkers,
+		Uploads: int(u.Uploads), UploadBytes: u.UploadBytes, NoncurrentObjects: u.NoncurrentObjects, NoncurrentBytes: u.NoncurrentBytes, DeleteMarkers: u.DeleteMarkers,
 		Versioning: nameOf(versioningStates, b.Versioning), ObjectLock: b.ObjectLock, Restoring: b.Restoring, Replica: b.Replica, Quota: admin.Quota(b.Quota),
 		DefaultRetention: admin.Retention{Mode: nameOf(retentionModes, retention.Mode), Days: retention.Days, Years: retention.Years},
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/target"
@@ -101,15 +103,25 @@ func explainMigration(q metadata.MigrationRequest, err error) error {
 
 // StartMigration implements admin.MigrationService.
 func (o operator) StartMigration(ctx context.Context, bucket, from string) (admin.Migration, error) {
+	return o.startMigration(ctx, admin.MigrationStart{Bucket: bucket, From: from})
+}
+
+func (o operator) startMigration(ctx context.Context, start admin.MigrationStart) (admin.Migration, error) {
+	bucket, from := start.Bucket, start.From
 	row, err := o.findMigration(ctx, bucket)
 	switch {
 	case err != nil && !errors.Is(err, admin.ErrNotFound):
 	case err != nil || row.State == metadata.MigrationFinished:
-		err = o.beginMigration(ctx, bucket, from)
+		err = o.beginMigration(ctx, bucket, from, cmp.Or(start.Owner, iam.Root))
 	case from != "" && from != row.Target:
 		err = fmt.Errorf("%w: %q is being migrated from target %q", admin.ErrRefused, bucket, row.Target)
 	default:
-		err = o.migrator.Resume(ctx, row)
+		if start.Owner != "" {
+			_, err = o.ownedBucket(ctx, bucket, start.Owner)
+		}
+		if err == nil {
+			err = o.migrator.Resume(ctx, row)
+		}
 	}
 	if err != nil {
 		return admin.Migration{}, explainMigration(metadata.MigrationRequest{Bucket: bucket, Target: from}, err)
@@ -117,7 +129,19 @@ func (o operator) StartMigration(ctx context.Context, bucket, from string) (admi
 	return o.Migration(ctx, bucket, admin.DefaultMigrationFailures)
 }
 
-func (o operator) beginMigration(ctx context.Context, bucket, from string) error {
+// ownedBucket finds a bucket, and refuses one of another owner: any user can take a free name.
+func (o operator) ownedBucket(ctx context.Context, name, owner string) (metadata.Bucket, error) {
+	if _, err := o.registry.Bucket(ctx, name); err != nil { // makes the next read current
+		return metadata.Bucket{}, err
+	}
+	b, err := o.registry.BucketRights(ctx, name) // pins it
+	if err == nil && b.Owner != owner {
+		err = fmt.Errorf("%w: bucket %q belongs to %q, who could read the data; choose another bucket, or confirm with --owner %[3]s", admin.ErrRefused, name, b.Owner)
+	}
+	return b.Bucket, err
+}
+
+func (o operator) beginMigration(ctx context.Context, bucket, from, owner string) error {
 	if from == "" {
 		return fmt.Errorf("%w: %q has no migration to resume; to start one, name the target with --from", admin.ErrInvalid, bucket)
 	}
@@ -133,9 +157,10 @@ func (o operator) beginMigration(ctx context.Context, bucket, from string) error
 	if err != nil {
 		return err
 	}
-	switch b, err := o.registry.Bucket(ctx, bucket); {
+	ctx = metadata.PinBuckets(ctx, o.cfg.Now())
+	switch b, err := o.ownedBucket(ctx, bucket, owner); {
 	case errors.Is(err, metadata.ErrBucketNotFound):
-		if err := o.CreateBucket(ctx, admin.NewBucket{Name: bucket}); err != nil {
+		if err := o.CreateBucket(ctx, admin.NewBucket{Name: bucket, Owner: owner}); err != nil {
 			return err
 		}
 	case err != nil:

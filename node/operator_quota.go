@@ -45,7 +45,7 @@ func (n *Node) readUsage(ctx context.Context) (r usageReport, err error) {
 }
 
 func userQuota(id string, q metadata.UserQuota) admin.QuotaStatus {
-	return admin.QuotaStatus{QuotaSubject: admin.QuotaSubject{User: id}, Limit: admin.Quota(q.Quota), UsedBytes: q.Bytes, UsedObjects: q.Objects}
+	return admin.QuotaStatus{QuotaSubject: admin.QuotaSubject{User: id}, Limit: admin.Quota(q.Quota), UsedBytes: q.Bytes, UsedObjects: q.Objects, OtherRecords: q.OtherRecords}
 }
 
 // Quotas implements admin.QuotaService.

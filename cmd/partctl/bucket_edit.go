@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -47,13 +49,22 @@ nothing by itself: set a default retention with "partctl bucket set".`,
 	cmd.Flags().BoolVar(&b.Download, "download", false, "let anyone download objects without a key")
 	cmd.Flags().BoolVar(&b.Versioning, "versioning", false, "keep old versions of objects that are overwritten or deleted")
 	cmd.Flags().BoolVar(&b.ObjectLock, "object-lock", false, "enable object lock and versioning permanently")
-	cmd.Flags().BoolVar(&ignoreExisting, "ignore-existing", false, "succeed without a change if the bucket already exists")
+	cmd.Flags().BoolVar(&ignoreExisting, "ignore-existing", false, "succeed without a change if the bucket already exists with this owner")
 	return cmd
 }
 
-// checkExisting keeps --ignore-existing from reporting success for a bucket that lacks the
-// protection that was asked for.
+// checkExisting keeps --ignore-existing from reporting success for a bucket of another owner, or one
+// that lacks the protection that was asked for.
 func checkExisting(ctx context.Context, c *admin.Client, want admin.NewBucket) error {
+	all, err := c.Buckets(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range all.Buckets {
+		if owner := cmp.Or(want.Owner, metadata.RootUser); b.Name == want.Name && b.Owner != owner {
+			return fmt.Errorf("%w: the bucket already exists and belongs to %q, not to %q; choose another name, or name that user with --owner", admin.ErrRefused, b.Owner, owner)
+		}
+	}
 	if !want.Versioning && !want.ObjectLock {
 		return nil
 	}

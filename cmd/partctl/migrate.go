@@ -83,7 +83,8 @@ func newMigrateStart(e *env) *cobra.Command {
 		Short: "Start or resume the migration of a bucket",
 		Long: `Start to copy the bucket of an S3 target into a new or empty bucket, with its
 versions, ETags, modification times, metadata, tags and locks. Stop all writers
-and lifecycle rules at the source first. Partstore never writes there.
+and lifecycle rules at the source first. Partstore never writes there. An existing
+bucket of another user than usr-root is refused, unless --owner names that user.
 
 Clients get 503 until the source is indexed. From then on they can read and
 write, while the data is copied in the background. The migration continues if
@@ -96,13 +97,18 @@ versions that failed.`,
   partctl migrate start --bucket photos`,
 	}
 	from := cmd.Flags().String("from", "", "`name` of the S3 target to copy from; not needed to resume")
-	refuseRepeats(cmd, "from")
+	owner := cmd.Flags().String("owner", "", "`user` (name or ID) who owns the bucket, or is to own a new one (default: usr-root)")
+	refuseRepeats(cmd, "from", "owner")
 	wait.addFlags(cmd)
-	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
-		if err := errors.Join(refuseEmpty(cmd, "from"), wait.check(cmd)); err != nil {
+	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) (err error) {
+		if err := errors.Join(refuseEmpty(cmd, "from", "owner"), wait.check(cmd)); err != nil {
 			return err
 		}
-		m, err := c.StartMigration(ctx, bucket, *from)
+		start := admin.MigrationStart{Bucket: bucket, From: *from}
+		if start.Owner, err = findUser(ctx, c, *owner); err != nil {
+			return err
+		}
+		m, err := c.StartMigrationFor(ctx, start)
 		if err != nil {
 			return err
 		}

@@ -87,3 +87,18 @@ func TestMigrateCommands(t *testing.T) {
 		t.Errorf("status %d: %s", status, out)
 	}
 }
+
+func TestATenantsBucketMustBeNamed(t *testing.T) {
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
+	n.must("user create tenant")
+	n.must("bucket create old")
+	n.must("bucket create taken --owner tenant")
+	n.must("target add old --type s3 --access-key-id test-key --bucket old --url http://"+n.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))
+	n.want(1, "belongs to", "bucket create taken --ignore-existing")
+	n.want(0, "already exists", "bucket create taken --ignore-existing --owner tenant")
+	n.want(1, "confirm with --owner", "migrate start --from old --bucket taken")
+	n.want(1, "confirm with --owner", "migrate start --from old --bucket taken --owner usr-root")
+	n.must("migrate start --from old --bucket taken --owner tenant")
+	n.must("migrate start --from old --bucket new --owner tenant")
+	n.want(0, "already exists", "bucket create new --ignore-existing --owner tenant")
+}

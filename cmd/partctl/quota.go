@@ -119,7 +119,7 @@ func newQuotaList(e *env) *cobra.Command {
 
 func printQuotas(ctx context.Context, w io.Writer, c *admin.Client, quotas ...admin.QuotaStatus) {
 	names := userNames{client: c}
-	t := newTable(w, "KIND", "NAME", "SIZE", "SIZE LIMIT", "OBJECTS", "OBJECT LIMIT", "USED")
+	t := newTable(w, "KIND", "NAME", "SIZE", "SIZE LIMIT", "OBJECTS", "OBJECT LIMIT", "USED", "RECORDS")
 	for _, q := range quotas {
 		name := terminal.Word(q.Bucket)
 		if q.User != "" {
@@ -132,7 +132,8 @@ func printQuotas(ctx context.Context, w io.Writer, c *admin.Client, quotas ...ad
 		if q.Limit.Objects > 0 {
 			objects = strconv.FormatInt(q.Limit.Objects, 10)
 		}
-		t.AppendRow(row(q.Kind(), name, size(q.UsedBytes), bytes, q.UsedObjects, objects, q.Percent()))
+		records, recordLimit := q.Records()
+		t.AppendRow(row(q.Kind(), name, size(q.UsedBytes), bytes, q.UsedObjects, objects, q.Percent(), fmt.Sprintf("%d of %d", records, recordLimit)))
 	}
 	t.Render()
 }

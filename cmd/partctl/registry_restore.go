@@ -23,7 +23,8 @@ func newRegistryRestore(e *env) *cobra.Command {
 		Long: `Restore the registry from a backup into the data directory of one node. All
 changes made after the backup are lost. The restored cluster has a new ID and
 keeps the old nodes and drives: run "registry adopt" on every other node. Objects
-are readable again once enough of their drives are back.
+are readable again once enough of their drives are back. Keys and permissions
+that were revoked after the backup work again.
 
 Stop all nodes first. The command is refused if a known node responds. It
 verifies the whole backup before changing anything, and rejects one that is
@@ -76,6 +77,7 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	return t.env.print(restoreResult{r, report.Created, report.LockBuckets}, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
 		writeLockBuckets(w, report)
+		fmt.Fprintln(w, revocationWarning)
 		if r.Done {
 			r.writeNext(w)
 			return
@@ -83,6 +85,11 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 		fmt.Fprintf(w, "\nWould restore cluster %s. All changes made after the backup would be lost.\nNothing was done. To proceed, add --confirm %s\n", report.Cluster, report.Cluster)
 	})
 }
+
+const revocationWarning = `
+Warning: access keys, users, sessions and permissions that were disabled, deleted or revoked after
+the backup work again after the restore. Check "partctl key list" and "partctl user list", and revoke
+them again before you let clients in.`
 
 // restoreResult is a takeoverResult with what an operator must know about the backup.
 type restoreResult struct {

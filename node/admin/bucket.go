@@ -39,6 +39,7 @@ func (b Bucket) QuotaStatus() QuotaStatus {
 	return QuotaStatus{
 		QuotaSubject: QuotaSubject{Bucket: b.Name}, Limit: b.Quota,
 		UsedBytes: b.Bytes + b.NoncurrentBytes + b.UploadBytes, UsedObjects: b.Objects + b.NoncurrentObjects,
+		OtherRecords: b.DeleteMarkers + int64(b.Uploads),
 	}
 }
 

@@ -79,6 +79,9 @@ type Config struct {
 	// Migrations serves the routes that migrate buckets from other stores. Default: there are no such routes.
 	Migrations MigrationService
 
+	// StartMigration starts a migration for which the bucket's owner is named. Default: that is refused.
+	StartMigration func(context.Context, MigrationStart) (Migration, error)
+
 	// Provisioner serves the route that applies a provisioning document. Default: there is no such route.
 	Provisioner Provisioner
 
@@ -121,7 +124,7 @@ func NewHandler(cfg Config) http.Handler {
 		versioning: cfg.Versioning, replicas: cfg.Replicas, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
 		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 	}
-	h.migrations = cfg.Migrations
+	h.migrations, h.startMigrationFor = cfg.Migrations, cfg.StartMigration
 	h.replication = cfg.Replication
 	h.verify, h.verifications = cfg.Verify, cfg.Verifications
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
@@ -152,19 +155,20 @@ type handler struct {
 	last     lastOverview
 	log      *slog.Logger
 
-	bucketEditor  BucketEditor
-	versioning    VersioningService
-	replicas      ReplicaService
-	replication   Replication
-	restorer      BucketRestorer
-	migrations    MigrationService
-	webIdentities WebIdentityService
-	targets       TargetService
-	verify        func(context.Context, VerifyRequest, VerifyObserver) (VerifyReport, error)
-	verifications func(context.Context, string) ([]Verification, error)
-	provisioner   Provisioner
-	identities    IdentityService
-	quotas        QuotaService
+	bucketEditor      BucketEditor
+	versioning        VersioningService
+	replicas          ReplicaService
+	replication       Replication
+	restorer          BucketRestorer
+	migrations        MigrationService
+	startMigrationFor func(context.Context, MigrationStart) (Migration, error)
+	webIdentities     WebIdentityService
+	targets           TargetService
+	verify            func(context.Context, VerifyRequest, VerifyObserver) (VerifyReport, error)
+	verifications     func(context.Context, string) ([]Verification, error)
+	provisioner       Provisioner
+	identities        IdentityService
+	quotas            QuotaService
 }
 
 // started has an error answered while the node is starting.

@@ -165,13 +165,37 @@ func (h *handler) migration(r *http.Request) (any, error) {
 	return h.migrations.Migration(r.Context(), query.Get("bucket"), failures)
 }
 
-// StartMigration starts or resumes a migration, and does not wait for it.
+// MigrationStart starts or resumes a migration.
+type MigrationStart struct {
+	Bucket string
+	From   string // the target; may be "" to resume
+	Owner  string // ID of the user who owns or is to own the bucket; default usr-root
+}
+
+// StartMigration is StartMigrationFor with a bucket of root.
 func (c *Client) StartMigration(ctx context.Context, bucket, target string) (Migration, error) {
-	return ask[Migration](ctx, c, "POST /v1/migration", url.Values{"bucket": {bucket}, "from": {target}})
+	return c.StartMigrationFor(ctx, MigrationStart{Bucket: bucket, From: target})
+}
+
+// StartMigrationFor starts or resumes a migration, and does not wait for it.
+func (c *Client) StartMigrationFor(ctx context.Context, s MigrationStart) (Migration, error) {
+	params := url.Values{"bucket": {s.Bucket}, "from": {s.From}}
+	if s.Owner != "" {
+		params.Set("owner", s.Owner)
+	}
+	return ask[Migration](ctx, c, "POST /v1/migration", params)
 }
 
 func (h *handler) startMigration(r *http.Request) (any, error) {
-	return h.migrations.StartMigration(r.Context(), r.URL.Query().Get("bucket"), r.URL.Query().Get("from"))
+	query := r.URL.Query()
+	s := MigrationStart{Bucket: query.Get("bucket"), From: query.Get("from"), Owner: query.Get("owner")}
+	switch {
+	case s.Owner == "":
+		return h.migrations.StartMigration(r.Context(), s.Bucket, s.From)
+	case h.startMigrationFor == nil:
+		return nil, fmt.Errorf("%w: this server does not support owner", ErrInvalid)
+	}
+	return h.startMigrationFor(r.Context(), s)
 }
 
 // PauseMigration stops the background copy.

@@ -48,9 +48,16 @@ type QuotaStatus struct {
 	Limit       Quota `json:"limit"`
 	UsedBytes   int64 `json:"used_bytes"`   // all versions, and the parts of open uploads
 	UsedObjects int64 `json:"used_objects"` // all versions, without delete markers
+
+	OtherRecords int64 `json:"other_records,omitempty"` // delete markers and open uploads
 }
 
-// Fraction returns how much of the tighter limit is used. It is above 1 if a limit was set below
+// Records returns the number of versions, delete markers and open uploads, and how many the quota allows.
+func (q QuotaStatus) Records() (used, limit int64) {
+	return q.UsedObjects + q.OtherRecords, metadata.Quota(q.Limit).RecordLimit()
+}
+
+// Fraction returns how much of the tightest limit is used. It is above 1 if a limit was set below
 // the usage, and 0 without limits.
 func (q QuotaStatus) Fraction() (f float64) {
 	if q.Limit.Bytes > 0 {
@@ -58,6 +65,9 @@ func (q QuotaStatus) Fraction() (f float64) {
 	}
 	if q.Limit.Objects > 0 {
 		f = max(f, float64(q.UsedObjects)/float64(q.Limit.Objects))
+	}
+	if used, limit := q.Records(); limit > 0 {
+		f = max(f, float64(used)/float64(limit))
 	}
 	return f
 }

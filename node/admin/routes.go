@@ -139,7 +139,7 @@ func (h *handler) routes() map[string]route {
 		"GET /v1/migrations":             h.shows(h.migrates(h.listMigrations)),
 		"GET /v1/migration":              h.reveals(h.migrates(h.migration)), // the keys that failed
 		"GET /v1/migration/source":       h.reveals(h.migrates(h.recheckSource)),
-		"POST /v1/migration":             h.changes(h.migrates(h.startMigration), metadata.EventMigration, "start migration", "bucket", "from"),
+		"POST /v1/migration":             h.changes(h.migrates(h.startMigration), metadata.EventMigration, "start migration", "bucket", "from", "owner"),
 		"POST /v1/migration/pause":       h.changes(h.migrates(h.pauseMigration), metadata.EventMigration, "pause migration", "bucket"),
 		"POST /v1/migration/drop-failed": h.changes(h.migrates(h.dropFailed), metadata.EventMigration, "drop failed versions", "bucket"),
 		"POST /v1/migration/finish":      h.changes(h.migrates(h.finishMigration), metadata.EventMigration, "finish migration", "bucket"),

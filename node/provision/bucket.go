@@ -82,7 +82,10 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 	if owner, _ := current(e, p.owner, metadata.User{}); !exists && owner.Restricted {
 		return nil, fmt.Errorf("user %q is restricted and cannot own a bucket; remove owner, and grant access with a policy", owner.ID)
 	}
-	if p.Owner != "" && row.Owner != p.owner.Name {
+	if p.Owner == "" && row.Owner != p.owner.Name {
+		return nil, fmt.Errorf("the bucket exists and belongs to %q; to use it, set its owner to that user", row.Owner)
+	}
+	if row.Owner != p.owner.Name {
 		return nil, fmt.Errorf("the bucket belongs to %q, not to %q, and its owner cannot change", row.Owner, p.owner.Name)
 	}
 	if p.policyField != "" && e.differs(p.policyField, !samePolicy(row.Policy, p.policy)) {

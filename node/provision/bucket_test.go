@@ -50,3 +50,12 @@ func TestVersioningAndObjectLock(t *testing.T) {
 		t.Errorf("101 years: %v", err)
 	}
 }
+
+func TestABucketOfAnotherOwnerMustBeNamed(t *testing.T) {
+	f := newFixture(t, metadata.Version7)
+	f.must(f.registry.CreateUser(f.Context(), metadata.User{ID: "usr-tenant"}))
+	f.must(f.registry.CreateBucket(f.Context(), metadata.Bucket{Name: "media", Owner: "usr-tenant"}))
+	f.apply("buckets: {media: {public_read: true}}", `bucket media conflict the bucket exists and belongs to "usr-tenant"; to use it, set its owner to that user`)
+	f.apply("keys: {web: {bucket: media, secret_env: OLD}}", `key web conflict bucket "media" belongs to "usr-tenant"; to create a key for it, set user to that user`)
+	f.apply("buckets: {media: {owner: usr-tenant, public_read: true}}", "bucket media changed public_read")
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/identity"
@@ -17,11 +18,15 @@ import (
 type keyPlan struct {
 	manifest.Key
 	ring  sealing.Ring
+	owner string // of its bucket according to the document
 	built metadata.AccessKey
 }
 
 func (c *compiler) key(k manifest.Key) (it item, err error) {
-	p := &keyPlan{Key: k, ring: c.keys.Ring}
+	p := &keyPlan{Key: k, ring: c.keys.Ring, owner: identity.Root}
+	if i := slices.IndexFunc(c.buckets, func(b manifest.Bucket) bool { return b.Name == k.Bucket && b.Owner != "" }); i >= 0 {
+		p.owner = userID(c.buckets[i].Owner).Name
+	}
 	it = item{Item: k.Item, id: metadata.ProvisionID{Kind: metadata.ProvisionKey, Name: k.Name}, merge: p.merge}
 	if k.User != "" {
 		it.needs = append(it.needs, userID(k.User))
@@ -60,11 +65,13 @@ func (p *keyPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 	if u, _ := current(e, userID(user), metadata.User{}); u.IsRole() {
 		return nil, fmt.Errorf("%q is a role, and a role cannot have access keys", u.Name)
 	}
-	row, _ := current(e, e.id, metadata.AccessKey{ID: p.Name, User: user, Created: e.now, Sealed: p.built.Sealed})
+	row, exists := current(e, e.id, metadata.AccessKey{ID: p.Name, User: user, Created: e.now, Sealed: p.built.Sealed})
 	secret, err := p.ring.Open(row.ID, row.Sealed)
 	switch {
 	case row.Configured():
 		return nil, errors.New("this is the ID of a root key; choose another ID")
+	case !exists && p.User == "" && user != p.owner:
+		return nil, fmt.Errorf("bucket %q belongs to %q; to create a key for it, set user to that user", p.Bucket, user)
 	case row.User != user:
 		return nil, fmt.Errorf("the key belongs to %q, not to %q, and its user cannot change", row.User, user)
 	case err != nil:

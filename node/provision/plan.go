@@ -79,14 +79,15 @@ func names(list *[]string) *metadata.Names {
 
 // compiler builds the items of a plan.
 type compiler struct {
-	keys *iam.Service
+	keys    *iam.Service
+	buckets []manifest.Bucket
 	Plan
 }
 
 // Compile validates a document. keys provides the node's key settings; its registry is not used.
 // The error has one line for each mistake.
 func Compile(d *manifest.Document, keys *iam.Service) (*Plan, error) {
-	c := compiler{keys: keys, Plan: Plan{Revision: d.Revision}}
+	c := compiler{keys: keys, buckets: d.Buckets, Plan: Plan{Revision: d.Revision}}
 	errs := slices.Concat(
 		add(&c, "policy", d.Policies, c.policy),
 		add(&c, "group", d.Groups, c.group),

@@ -23,11 +23,11 @@ func TestQuotasAreProvisioned(t *testing.T) {
 	f.apply(document, "user bob created; quota bob changed quota.bytes,quota.objects; bucket shared created")
 	f.apply(document, "")
 	want(metadata.Quota{Bytes: 100}, metadata.Quota{Bytes: 1024, Objects: 5})
-	f.apply("users: {bob: }\nbuckets: {shared: {versioning: true}}", "bucket shared changed versioning")
+	f.apply("users: {bob: }\nbuckets: {shared: {owner: bob, versioning: true}}", "bucket shared changed versioning")
 	want(metadata.Quota{Bytes: 100}, metadata.Quota{Bytes: 1024, Objects: 5})
-	f.apply("users: {bob: {quota: {bytes: none}}}\nbuckets: {shared: {quota: {objects: 7}}}", "quota bob changed quota.bytes; bucket shared changed quota.objects")
+	f.apply("users: {bob: {quota: {bytes: none}}}\nbuckets: {shared: {owner: bob, quota: {objects: 7}}}", "quota bob changed quota.bytes; bucket shared changed quota.objects")
 	want(metadata.Quota{Bytes: 100, Objects: 7}, metadata.Quota{Objects: 5})
-	const none = "users: {bob: {quota: none}}\nbuckets: {shared: {quota: none}}"
+	const none = "users: {bob: {quota: none}}\nbuckets: {shared: {owner: bob, quota: none}}"
 	f.apply(none, "quota bob changed quota.objects; bucket shared changed quota.bytes,quota.objects")
 	f.apply(none, "")
 	want(metadata.Quota{}, metadata.Quota{})

@@ -177,7 +177,7 @@ func TestPreviewAndApply(t *testing.T) {
 func TestOmittedFieldsAreLeftAlone(t *testing.T) {
 	f := newFixture(t, metadata.Known)
 	f.start(first)
-	f.apply("{revision: 2, buckets: {media: , shared: }, groups: {staff: }, users: {alice: }, keys: {web: {user: root, secret_env: OLD}}}", "")
+	f.apply("{revision: 2, buckets: {media: , shared: {owner: bob}}, groups: {staff: }, users: {alice: }, keys: {web: {user: root, secret_env: OLD}}}", "")
 	f.start(first)
 	f.apply("{buckets: {media: {public_read: false, cors_origins: [], acls: false}}, users: {alice: {groups: []}}, keys: {web: {user: root, expires: never, secret_env: OLD}}}",
 		"user alice changed groups; bucket media changed public_read,cors_origins,acls; key web changed expires")
@@ -236,7 +236,7 @@ func TestConflicts(t *testing.T) {
 		"buckets: {media: {owner: bob}}":                                            `belongs to "usr-root", not to "usr-bob"`,
 		"buckets: {fresh: {owner: alice}}":                                          `"usr-alice" is restricted`,
 		"buckets: {fresh: {owner: carol}}":                                          `user "usr-carol" does not exist`,
-		"buckets: {shared: {public_read: true}}":                                    "Block Public Access",
+		"buckets: {shared: {owner: bob, public_read: true}}":                        "Block Public Access",
 		"keys: {web: {user: bob, secret_env: NEW}}":                                 `belongs to "usr-root", not to "usr-bob"`,
 		"keys: {fresh: {user: loki, secret_env: NEW}}":                              "a role cannot have access keys",
 		"keys: {other-root: {user: root, secret_env: NEW}}":                         "ID of a root key",
