@@ -39,7 +39,7 @@ func (l *listeners) bindConsole(listen, byDefault string, log *slog.Logger) (err
 func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
 	cfg := console.Config{
 		Sessions: sessions, IAM: n.iam, OIDC: oidc.NewVerifier(n.registry, n.iam.Now, n.log),
-		Admin: n.adminAPI, Objects: n.objects, Usage: n.forClients(),
+		Admin: n.adminAPI, Memory: n.memory, Objects: n.objects, Usage: n.forClients(),
 		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.serveAsLoad(s3API, w, r) }),
 		TLS: n.certificate != nil, BaseDomains: n.cfg.BaseDomains, TrustedProxies: n.proxies,
 		Node: n.cfg.Name, Version: version.String(), Logger: n.log,

@@ -465,6 +465,7 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	serve("lifecycle", n.lifecycle.Run)
 	serve("migration", n.runMigrations)
 	serve("change feed", n.runFeeds)
+	serve("notification rules", n.removeStoredURLs)
 	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
 		serve("buckets", n.provideBuckets)
 	} else {

@@ -1,8 +1,6 @@
 package console
 
 import (
-	"bytes"
-	"io"
 	"net/http"
 	"strings"
 
@@ -56,11 +54,6 @@ func (h *handler) addAdminRoutes() {
 
 // callAdmin authorizes a request, and passes it to a path of the admin handler.
 func (h *handler) callAdmin(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession, path string, needs policy.AdminActions, named string) error {
-	// The body is read first, so that sending it slowly cannot outlast a revocation.
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxAdminBody))
-	if err != nil {
-		return invalid("The body is incomplete or larger than %d KiB.", maxAdminBody>>10)
-	}
 	actions, err := h.adminActions(r, s)
 	if err != nil {
 		return err
@@ -74,7 +67,7 @@ func (h *handler) callAdmin(w http.ResponseWriter, r *http.Request, s *sts.Conso
 		return refuse(http.StatusForbidden, "AccessDenied", "This needs the permission %s.", named)
 	}
 	call := r.Clone(ctx)
-	call.URL.Path, call.URL.RawPath, call.Header, call.Body = path, "", http.Header{}, io.NopCloser(bytes.NewReader(body))
+	call.URL.Path, call.URL.RawPath, call.Header = path, "", http.Header{}
 	h.Admin.ServeHTTP(w, call)
 	return nil
 }

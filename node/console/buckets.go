@@ -62,7 +62,7 @@ func (h *handler) getBuckets(w http.ResponseWriter, r *http.Request, s *sts.Cons
 		switch summary, err := h.summarize(r.Context(), who, name); {
 		case err == nil:
 			summaries = append(summaries, summary)
-		case !errors.Is(err, metadata.ErrBucketNotFound):
+		case !errors.Is(err, metadata.ErrBucketNotFound) || errors.Is(err, metadata.ErrBucketReplaced):
 			return err
 		}
 	}
@@ -82,6 +82,7 @@ func (h *handler) subject(r *http.Request, s *sts.ConsoleSession) object.Subject
 }
 
 func (h *handler) summarize(ctx context.Context, who object.Subject, name string) (bucketSummary, error) {
+	ctx = metadata.PinBuckets(ctx, who.At)
 	summary, judge := bucketSummary{Name: name}, h.Objects.NewJudge(ctx)
 	b, err := h.Objects.BucketRights(ctx, name)
 	if err != nil {

@@ -4,7 +4,11 @@
 package console
 
 import (
+	"bytes"
+	"errors"
+	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -13,6 +17,7 @@ import (
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/oidc"
+	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -27,6 +32,9 @@ type Config struct {
 	// Objects and Usage summarize buckets. Both are required.
 	Objects *object.Service
 	Usage   UsageRegistry
+
+	// Memory is the budget that request bodies count against. Default 128 MiB.
+	Memory *shares.Pool
 
 	// URL is the address of the console as browsers see it, without a trailing slash; "" if it is not set.
 	URL string
@@ -45,22 +53,26 @@ type Config struct {
 
 type handler struct {
 	Config
-	mux     *http.ServeMux
-	signIns limiter
+	mux      *http.ServeMux
+	patterns []string // of the API, so that tests cover every route
+	signIns  limiter
 
 	oidcSignIns limiter // separate, so that an outage of a provider does not block access keys
 }
 
 // NewHandler returns the console.
 func NewHandler(cfg Config) http.Handler {
+	if cfg.Memory == nil {
+		cfg.Memory = shares.New(128 << 20)
+	}
 	h := &handler{Config: cfg, mux: http.NewServeMux()}
 	h.mux.HandleFunc("/", h.serveFile)
-	h.public("/api/", func(http.ResponseWriter, *http.Request) error { return errNoRoute })
+	h.handle("/api/", func(http.ResponseWriter, *http.Request) error { return errNoRoute })
 	h.public("GET /api/config", h.getConfig)
 	h.public("POST /api/session", h.signIn)
 	h.public("GET /content", h.getContent)
 	h.private("GET /api/session", h.getSession)
-	h.private("/api/s3", h.callS3)
+	h.handle("/api/s3", h.callS3)
 	h.private("GET /api/buckets", h.getBuckets)
 	h.private("POST /api/ticket", h.issueTicket)
 	h.private("POST /api/share", h.share)
@@ -85,8 +97,9 @@ func protect(header http.Header) {
 	header.Set("Cache-Control", "no-store")
 }
 
-// public adds a route that needs no session. If serve returns an error, it must not have responded.
-func (h *handler) public(pattern string, serve func(http.ResponseWriter, *http.Request) error) {
+// handle adds a route. If serve returns an error, it must not have responded.
+func (h *handler) handle(pattern string, serve func(http.ResponseWriter, *http.Request) error) {
+	h.patterns = append(h.patterns, pattern)
 	h.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if err := serve(w, r); err != nil {
 			h.fail(w, r, err)
@@ -94,19 +107,60 @@ func (h *handler) public(pattern string, serve func(http.ResponseWriter, *http.R
 	})
 }
 
-// private adds a route that needs a session.
+// public adds a route that needs no session. serve finds the body in memory.
+func (h *handler) public(pattern string, serve func(http.ResponseWriter, *http.Request) error) {
+	h.handle(pattern, func(w http.ResponseWriter, r *http.Request) error {
+		return h.withBody(r, "", func(r *http.Request) error { return serve(w, r) })
+	})
+}
+
+// private adds a route that needs a session, which is checked again once the body is in memory.
 func (h *handler) private(pattern string, serve func(http.ResponseWriter, *http.Request, *sts.ConsoleSession) error) {
-	h.public(pattern, func(w http.ResponseWriter, r *http.Request) error {
-		token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-		if !ok {
-			return sts.ErrSessionEnded
-		}
-		session, err := h.Sessions.OpenConsoleSession(r.Context(), token)
+	h.handle(pattern, func(w http.ResponseWriter, r *http.Request) error {
+		session, err := h.openSession(r)
 		if err != nil {
 			return err
 		}
-		return serve(w, r, session)
+		return h.withBody(r, session.User.ID, func(r *http.Request) error {
+			if r.ContentLength != 0 {
+				if session, err = h.openSession(r); err != nil {
+					return err
+				}
+			}
+			return serve(w, r, session)
+		})
 	})
+}
+
+func (h *handler) openSession(r *http.Request) (*sts.ConsoleSession, error) {
+	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if !ok {
+		return nil, sts.ErrSessionEnded
+	}
+	return h.Sessions.OpenConsoleSession(r.Context(), token)
+}
+
+// withBody reads the body of a request within the memory budget, and calls serve with a request that has it.
+func (h *handler) withBody(r *http.Request, user string, serve func(*http.Request) error) error {
+	if r.ContentLength == 0 {
+		return serve(r)
+	}
+	limit := int64(maxJSON)
+	if strings.HasPrefix(r.URL.Path, adminPrefix) {
+		limit = maxAdminBody
+	}
+	body := front.NewBody(r, math.MaxInt64)
+	body.Share(r.Context(), shares.Client{User: user, Address: h.client(r)}, h.Memory, h.Logger)
+	defer body.Release()
+	text, err := body.All(limit)
+	if errors.Is(err, shares.ErrBusy) {
+		return err
+	} else if err != nil {
+		return invalid("The body is incomplete, too slow or larger than %d KiB.", limit>>10)
+	}
+	read := *r
+	read.Body = io.NopCloser(bytes.NewReader(text))
+	return serve(&read)
 }
 
 // client is the address that a request comes from.

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -51,6 +52,8 @@ func refusalOf(err error) *refusal {
 		return refuse(http.StatusUnauthorized, "SessionEnded", "Your session has ended. Sign in again.")
 	case errors.Is(err, sts.ErrTokenTooLarge):
 		return invalid("The object key or the claims of your sign-in are too long to fit in a token.")
+	case errors.Is(err, shares.ErrBusy):
+		return refuse(http.StatusServiceUnavailable, "SlowDown", "The node is busy. Try again in a moment.")
 	case errors.Is(err, metadata.ErrNotYet):
 		return refuse(http.StatusServiceUnavailable, "UpgradeRequired",
 			"The console needs cluster version 7. Upgrade every node, and check the version with partctl status.")

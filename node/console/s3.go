@@ -45,7 +45,12 @@ var objectHeaders = strings.Fields(`
 
 // callS3 performs an S3 operation as the user. The bucket and key are query parameters, because
 // browsers normalize paths such as a/../b.
-func (h *handler) callS3(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
+// The S3 handler reads the body, and authorizes the request again afterwards.
+func (h *handler) callS3(w http.ResponseWriter, r *http.Request) error {
+	s, err := h.openSession(r)
+	if err != nil {
+		return err
+	}
 	target, err := s3Target(r.URL.RawQuery)
 	if err != nil {
 		return err

@@ -30,6 +30,8 @@ var (
 	ErrBodyTooLarge = errors.New("body too large")
 	// ErrLongDocument reports a body that is longer than whoever reads it whole takes.
 	ErrLongDocument = errors.New("document too long")
+	// ErrSlowDocument reports a document or the fields of a form that took too long to arrive.
+	ErrSlowDocument = fmt.Errorf("%w: it was sent too slowly", ErrIncompleteBody)
 )
 
 // Body is the body of a request, counted while it is read.
@@ -41,6 +43,7 @@ type Body struct {
 	ended     bool      // by its end or by an error
 	last      time.Time // when that was
 	room      *shares.Lease
+	timed     time.Time // when the document that is being read began; zero for a payload
 }
 
 // NewBody returns the body of a request, which may have so many bytes.
@@ -57,6 +60,8 @@ func (b *Body) Read(p []byte) (int, error) {
 		return n, ErrBodyTooLarge
 	}
 	switch {
+	case err == nil && !b.timed.IsZero() && time.Since(b.timed) > documentTime+time.Duration(b.read)*(time.Second/leastSpeed):
+		return n, ErrSlowDocument
 	case err == nil:
 		return n, nil
 	case errors.Is(err, ErrCutOff):
@@ -89,6 +94,15 @@ func (b *Body) Release() { b.room.Release() }
 // Hold waits for memory for so many bytes of what the client sends.
 func (b *Body) Hold(n int64) error { return b.room.Wait(b.r.Context(), n, shares.Patience) }
 
+// documentTime is how long a document may take, in addition to its transfer at leastSpeed.
+const documentTime = time.Minute
+
+// LimitTime makes reads fail with ErrSlowDocument if they take too long in total, until end is called.
+func (b *Body) LimitTime() (end func()) {
+	b.timed = time.Now()
+	return func() { b.timed = time.Time{} }
+}
+
 // All reads a body of at most limit bytes.
 func (b *Body) All(limit int64) ([]byte, error) {
 	if b.announced > limit {
@@ -101,10 +115,11 @@ func (b *Body) All(limit int64) ([]byte, error) {
 // they come, not as they are announced, and twice as much: for what they are copied from,
 // and will be copied to.
 func (b *Body) Unwrapped(r io.Reader, limit int64) ([]byte, error) {
+	defer b.LimitTime()()
 	var text []byte
 	for {
 		if len(text) == cap(text) {
-			more := max(len(text), smallBody)
+			more := int(min(int64(max(len(text), smallBody)), limit+1-int64(len(text))))
 			if err := b.Hold(2 * int64(more)); err != nil {
 				return nil, err
 			}

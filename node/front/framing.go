@@ -11,6 +11,12 @@ import (
 // 400 and closes, as it does with whatever it cannot read.
 var errFraming = errors.New("the length of the request body is ambiguous")
 
+// maxHeadLines limits the lines of a request's head. net/http limits only its bytes, and keeps about
+// a hundred bytes for the shortest line.
+const maxHeadLines = 512
+
+var errManyHeaders = errors.New("the request has too many header lines")
+
 // framing follows the requests on one connection, byte for byte, far enough to
 // know where each ends. net/http does the same and is more tolerant: of two
 // lengths it takes one, and a proxy before us may have taken the other. So a
@@ -162,6 +168,8 @@ func (f *framing) headLine(line string, cut bool) {
 		f.refuse(line == "")
 	case line == "":
 		f.endHead()
+	case f.lines > maxHeadLines:
+		f.err = errManyHeaders
 	case line[0] == ' ' || line[0] == '\t':
 		f.err = errFraming
 	default:

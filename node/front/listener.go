@@ -1,8 +1,10 @@
 package front
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"syscall"
 	"time"
@@ -84,6 +86,9 @@ type framedConn struct {
 // Read hands on what is well framed, then the error for what is not: the server
 // never has the end of a head that is refused.
 func (c *framedConn) Read(p []byte) (int, error) {
+	if errors.Is(c.framing.err, errManyHeaders) { // a line without end makes the server respond with 431
+		return copy(p, bytes.Repeat([]byte{'x'}, len(p))), nil
+	}
 	if c.framing.err != nil {
 		return 0, c.framing.err
 	}
@@ -92,6 +97,7 @@ func (c *framedConn) Read(p []byte) (int, error) {
 	n = c.framing.scan(p[:n])
 	switch {
 	case err != nil:
+	case errors.Is(c.framing.err, errManyHeaders):
 	case n == 0:
 		err = c.framing.err
 	case c.paced.owes && !c.framing.inBody():

@@ -32,13 +32,14 @@ func (s *Service) AdminActions(p Principal, who policy.Subject) (policy.AdminAct
 		session = *who.Identity
 	}
 	id := p.Identity.ForSession(session.Session, session.Claims)
+	id.Lists = session.Lists
 	if p.hasAdminPolicy {
 		id.Policies = append(slices.Clip(id.Policies), policy.NamedPolicy{Name: AdminPolicy, Policy: s.parse(builtIn[AdminPolicy]).policy})
 	}
 	who.User, who.Identity = p.User.ID, id
 	actions, err := who.AdminActions()
 	switch {
-	case id.Scope != nil, id.Session != nil, !p.Key.Expires.IsZero():
+	case id.Limited(), !p.Key.Expires.IsZero():
 		actions &^= policy.ManageAccess | policy.ManageOwnKeys
 	case p.User.IsRole():
 		actions &^= policy.ManageOwnKeys

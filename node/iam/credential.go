@@ -172,10 +172,11 @@ func (s *Service) secretOf(k metadata.AccessKey) (string, error) {
 func (s *Service) identityOf(rows *metadata.Principal) (*policy.Identity, error) {
 	scoped := rows.Key != nil && len(rows.Key.Scope) > 0
 	policies := slices.DeleteFunc(slices.Clone(rows.Policies), isAdminPolicy)
-	if !scoped && !rows.User.Restricted && len(policies) == 0 {
+	groups := rows.User.Groups.List()
+	if !scoped && !rows.User.Restricted && len(policies) == 0 && len(groups) == 0 {
 		return nil, nil
 	}
-	id := &policy.Identity{Restricted: rows.User.Restricted}
+	id := &policy.Identity{Restricted: rows.User.Restricted, Groups: groups}
 	if id.Restricted {
 		id.Name = rows.User.Name // only these names are unique
 	}

@@ -43,10 +43,14 @@ const (
 type Rule struct {
 	ID          string   `json:"id"`
 	Kind        Kind     `json:"kind"`
-	Destination string   `json:"destination"` // an ARN, or for QingStor a URL
+	Destination string   `json:"destination"` // an ARN; a QingStor client gives a URL, which is not stored
 	Events      []string `json:"events"`
 	Filters     []Filter `json:"filters,omitempty"` // S3 only: all must match
 	Globs       []string `json:"globs,omitempty"`   // QingStor only: one must match
+
+	// SetBy is the grantee who put the rule, if that is not the bucket's owner. The target must stay
+	// granted to both. It is stored from cluster version 8 on.
+	SetBy string `json:"set_by,omitempty"`
 }
 
 // Filter is the prefix or the suffix that a key must have.

@@ -57,44 +57,63 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Configure validates rules and replaces those of a bucket with them. A target that both the old
-// and the new rules name keeps its backlog. Invalid rules are refused with ErrInvalid.
+// Configure is ConfigureAs for the bucket's owner.
 func (s *Service) Configure(ctx context.Context, b metadata.Bucket, rules []Rule) error {
-	rules, err := normalize(rules)
+	return s.ConfigureAs(ctx, object.Subject{User: b.Owner}, b, rules)
+}
+
+// ConfigureAs validates rules and replaces those of a bucket with them. Each target must be granted to
+// the caller and to the bucket's owner. One that both the old and the new rules name keeps its
+// backlog. Invalid rules are refused with ErrInvalid.
+func (s *Service) ConfigureAs(ctx context.Context, by object.Subject, b metadata.Bucket, given []Rule) error {
+	rules, err := normalize(given)
 	if err != nil {
 		return err
 	}
 	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
 		return err
 	}
-	document := encode(rules)
-	if len(document) > metadata.MaxSettingSize {
-		return object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxSettingSize)
-	}
-	byTarget := map[string][]Rule{}
-	for _, r := range rules {
-		name, err := s.targetOf(ctx, r, b.Owner)
+	setBy, byTarget := by.Grantee(), map[string][]Rule{}
+	for i := range rules {
+		r := &rules[i]
+		name, err := s.targetOf(ctx, *r, b.Owner)
+		if err == nil && setBy != b.Owner {
+			_, err = s.targetOf(ctx, *r, setBy)
+		}
 		if err != nil {
 			return err
 		}
-		byTarget[name] = append(byTarget[name], r)
+		if r.Kind == QingStor {
+			r.Destination = targetARN(name)
+		}
+		if r.SetBy = ""; setBy != b.Owner && s.cfg.Registry.Require(metadata.Version8) == nil {
+			r.SetBy = setBy
+		}
+		byTarget[name] = append(byTarget[name], *r)
 	}
-	if len(byTarget) > metadata.MaxSubscriptions {
+	document := encode(rules)
+	switch {
+	case len(document) > metadata.MaxSettingSize:
+		return object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxSettingSize)
+	case len(byTarget) > metadata.MaxSubscriptions:
 		return object.Refuse(ErrInvalid, "A bucket can use at most %d targets", metadata.MaxSubscriptions)
 	}
-	var subs []metadata.Subscription
+	return s.cfg.Registry.Subscribe(ctx, b.Name, metadata.ConsumerNotification, document, subscriptions(byTarget))
+}
+
+func subscriptions(byTarget map[string][]Rule) (subs []metadata.Subscription) {
 	for _, name := range slices.Sorted(maps.Keys(byTarget)) {
 		subs = append(subs, metadata.Subscription{Target: name, Rules: encode(byTarget[name])})
 	}
-	return s.cfg.Registry.Subscribe(ctx, b.Name, metadata.ConsumerNotification, document, subs)
+	return subs
 }
 
-// targetOf returns the name of a rule's target, which must be granted to the bucket's owner.
-func (s *Service) targetOf(ctx context.Context, r Rule, owner string) (string, error) {
-	if r.Kind == QingStor {
-		t, err := s.cfg.Targets.WebhookByURL(ctx, r.Destination, owner)
+// targetOf returns the name of a rule's target, which must be granted to the user.
+func (s *Service) targetOf(ctx context.Context, r Rule, user string) (string, error) {
+	if r.hasURL() {
+		t, err := s.cfg.Targets.WebhookByURL(ctx, r.Destination, user)
 		if errors.Is(err, target.ErrUnknown) {
-			err = object.Refuse(ErrInvalid, "The notify_url is not the URL of a webhook target that the bucket's owner may use. Ask the operator to add one with partctl target add.")
+			err = object.Refuse(ErrInvalid, "The notify_url is not the URL of a webhook target that you and the bucket's owner may use. Ask the operator to add one with partctl target add.")
 		}
 		return t.Name, err
 	}
@@ -105,10 +124,10 @@ func (s *Service) targetOf(ctx context.Context, r Rule, owner string) (string, e
 	if wanted != "" && !slices.Contains(messageTypes, wanted) {
 		return "", object.Refuse(ErrInvalid, "The target type %.100q is not supported for notifications. Use webhook, nats or kafka.", wanted)
 	}
-	t, err := s.cfg.Targets.Granted(ctx, name, owner)
+	t, err := s.cfg.Targets.Granted(ctx, name, user)
 	switch has := t.Type; {
 	case errors.Is(err, target.ErrUnknown):
-		return "", object.Refuse(ErrInvalid, "The target %.100q does not exist, or the bucket's owner may not use it. Ask the operator to add it with partctl target add.", name)
+		return "", object.Refuse(ErrInvalid, "The target %.100q does not exist, or you or the bucket's owner may not use it. Ask the operator to add it with partctl target add.", name)
 	case err != nil:
 		return "", err
 	case !slices.Contains(messageTypes, has):
@@ -134,8 +153,11 @@ func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.Fe
 			continue
 		}
 		body, err := s.payload(r, event{e, c.Owner, r.ID})
+		if err == nil && r.SetBy != "" && c.Owner != metadata.RootUser { // root has every grant, and Send checks the other
+			_, err = s.cfg.Targets.Granted(ctx, c.Target, c.Owner)
+		}
 		if err == nil {
-			err = s.cfg.Targets.Send(ctx, c.Target, c.Owner, target.Message{Key: e.Bucket + "/" + e.Key, Body: body})
+			err = s.cfg.Targets.Send(ctx, c.Target, cmp.Or(r.SetBy, c.Owner), target.Message{Key: e.Bucket + "/" + e.Key, Body: body})
 		}
 		switch {
 		case errors.Is(err, target.ErrRejected):

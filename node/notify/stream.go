@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -13,6 +15,17 @@ import (
 
 // MaxStreams is how many streams one user may have open on one node.
 const MaxStreams = 64
+
+// idlePause is how long a stream waits after changes of which its caller could see none. It bounds the
+// cost of streams that deliver nothing, whatever the rate of writes.
+const idlePause = 100 * time.Millisecond
+
+// watchable is a Registry that can serve streams.
+type watchable interface {
+	Watch(bucket string) *metadata.Watcher
+}
+
+var _ watchable = (*metadata.Raft)(nil)
 
 // emptyRecords is a line that clients skip. An empty line would make minio-go fail.
 const emptyRecords = `{"Records":null}` + "\n"
@@ -30,7 +43,8 @@ type Listen struct {
 type Access interface {
 	// Recheck verifies, with a quorum, that the caller may still listen.
 	Recheck(ctx context.Context) error
-	// Sight returns what the caller may see of a change.
+	// Sight returns what the caller may see of a change, whose bucket ctx has pinned. Whether the
+	// caller sees the event at all must not depend on its key.
 	Sight(ctx context.Context, e metadata.FeedEntry) (Sight, error)
 }
 
@@ -43,11 +57,11 @@ type Sight struct {
 
 // Stream has the changes that this node applies from the moment it is opened.
 type Stream struct {
-	service  *Service
-	rule     Rule
-	ping     time.Duration
-	listener *metadata.Listener
-	release  func()
+	service *Service
+	rule    Rule
+	ping    time.Duration
+	watcher *metadata.Watcher
+	release func()
 }
 
 // Open starts a stream, which must be closed. The returned context ends when the node shuts down.
@@ -62,6 +76,10 @@ func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream,
 	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
 		return nil, nil, err
 	}
+	registry, ok := s.cfg.Registry.(watchable)
+	if !ok {
+		return nil, nil, fmt.Errorf("a registry of type %T cannot serve event streams", s.cfg.Registry)
+	}
 	if s.stopping.Err() != nil {
 		return nil, nil, object.Refuse(metadata.ErrUnavailable, "The node is shutting down")
 	}
@@ -75,7 +93,7 @@ func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream,
 		cancel()
 		s.count(l.User, -1)
 	})
-	return ctx, &Stream{s, rule, l.Ping, s.cfg.Registry.Listen(l.Bucket), release}, nil
+	return ctx, &Stream{s, rule, l.Ping, registry.Watch(l.Bucket), release}, nil
 }
 
 // count changes the number of a user's streams, unless that would exceed the limit.
@@ -98,7 +116,7 @@ func (s *Service) EndStreams() { s.stop() }
 
 // Close releases the stream.
 func (st *Stream) Close() {
-	st.listener.Close()
+	st.watcher.Close()
 	st.release()
 }
 
@@ -113,6 +131,7 @@ func (st *Stream) Send(ctx context.Context, w io.Writer, flush func() error, acc
 	ping, recheck := time.NewTicker(every), time.NewTicker(st.service.cfg.Recheck)
 	defer ping.Stop()
 	defer recheck.Stop()
+	ready, resume := st.watcher.Ready(), (<-chan time.Time)(nil) // one of them is nil
 	err := flush()
 	for err == nil {
 		select {
@@ -124,27 +143,56 @@ func (st *Stream) Send(ctx context.Context, w io.Writer, flush func() error, acc
 			if _, err = io.WriteString(w, keepalive); err == nil {
 				err = flush()
 			}
-		case e, open := <-st.listener.C:
+		case <-resume:
+			ready, resume = st.watcher.Ready(), nil
+		case <-ready:
+			changes, open := st.watcher.Take()
 			if !open {
 				return nil
 			}
-			if err = st.write(ctx, w, access, e); err == nil && len(st.listener.C) == 0 {
-				err = flush()
+			var wrote bool
+			if wrote, err = st.writeAll(ctx, w, access, changes); wrote {
+				err = cmp.Or(err, flush())
+			} else {
+				ready, resume = nil, time.After(idlePause)
 			}
 		}
 	}
 	return err
 }
 
-// write writes the line for a change, if the caller asked for it and may see it.
-func (st *Stream) write(ctx context.Context, w io.Writer, access Access, entry metadata.FeedEntry) error {
-	if !st.rule.matches(entry) {
-		return nil
+// writeAll writes a line for each change that the caller asked for and may see.
+func (st *Stream) writeAll(ctx context.Context, w io.Writer, access Access, all []*metadata.Changes) (wrote bool, _ error) {
+	hidden := map[metadata.Bucket]bool{}
+	for n, changes := range all {
+		all[n] = nil // a slow reader keeps only what it has yet to read
+		bucket := changes.Bucket()
+		if hidden[bucket] {
+			continue
+		}
+		pinned := changes.Pin(ctx)
+		for _, entry := range changes.Entries {
+			if !st.rule.matches(entry) {
+				continue
+			}
+			sight, err := access.Sight(pinned, entry)
+			if err == nil && !sight.Event {
+				hidden[bucket] = true
+				break
+			}
+			if err == nil {
+				err = st.write(w, sight, entry)
+			}
+			if err != nil {
+				return wrote, err
+			}
+			wrote = true
+		}
 	}
-	sight, err := access.Sight(ctx, entry)
-	if err != nil || !sight.Event {
-		return err
-	}
+	return wrote, nil
+}
+
+func (st *Stream) write(w io.Writer, sight Sight, entry metadata.FeedEntry) (err error) {
 	e := event{entry, sight.Owner, st.rule.ID}
 	var attributes object.Attributes
 	if sight.Metadata {

@@ -67,7 +67,11 @@ func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
 	if err := s.admitBucket(ctx, b); err != nil {
 		return err
 	}
-	return s.cfg.Registry.CreateBucket(ctx, b)
+	if err := s.cfg.Registry.CreateBucket(ctx, b); err != nil {
+		return err
+	}
+	_, _ = s.cfg.Registry.Bucket(ctx, b.Name) // so that this node forgets an earlier bucket of the name
+	return nil
 }
 
 // DeleteBucket is a request to delete a bucket that has no objects, versions or delete markers.

@@ -133,6 +133,10 @@ func all(errs []error, target error) bool {
 // deletesAtOnce is how many deletes of one request run concurrently and share log entries.
 const deletesAtOnce = 64
 
+// DeleteManyMemory estimates what n deletes of one request need besides their keys: their results,
+// and the stacks of those that run.
+func DeleteManyMemory(n int) int64 { return int64(256*n + (8<<10)*min(n, deletesAtOnce)) }
+
 // deleters runs the deletes of one request.
 type deleters struct {
 	sync.WaitGroup

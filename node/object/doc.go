@@ -9,6 +9,7 @@
 //   - An object with SSE-C is marked in its attributes, and its plaintext never reaches a drive,
 //     another node or a log.
 //   - The row that is served, copied or changed is the one that was authorized (lookup.go).
+//   - A request that writes is authorized again before its data is committed (reauthorize.go).
 //   - A bucket with default encryption receives no plaintext (datakey.go).
 //   - If the source of a copy changes after its conditions were evaluated, they are evaluated
 //     again.

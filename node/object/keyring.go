@@ -16,6 +16,15 @@ type Credential struct {
 
 	Identity *policy.Identity // nil for an ordinary key
 	Session  *Session         // nil unless the credential is temporary
+
+	Refresher *Refresher // nil for a key that a Keyring finds
+}
+
+// A Refresher belongs to a credential that comes from a token.
+type Refresher struct {
+	// Refresh returns the credential with its present permissions, even if the token has expired.
+	// ok is false if it has been revoked.
+	Refresh func(context.Context) (c Credential, ok bool, err error)
 }
 
 // Session describes temporary credentials for the access log.

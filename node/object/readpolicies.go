@@ -1,59 +1,37 @@
 package object
 
-import "sync"
+import (
+	"github.com/partstore/partstore/internal/cache"
+)
 
-// maxReadPolicies bounds the documents whose policies are remembered, in bytes. What was
-// read of one may take 25 times as much.
-const maxReadPolicies = 512 << 10
+// maxParsedBytes limits the estimated memory of each cache of parsed settings. That is enough for
+// 150 bucket policies of the largest size and the most wasteful form.
+const maxParsedBytes = 32 << 20
 
-// readPolicies is the cache of bucket policies.
-type readPolicies = policyCache[Policy]
+// policyCache remembers what bucket policies, lifecycle rules or CORS rules say: parsing one takes up
+// to milliseconds, and every request to its bucket needs it. The key is the whole document, so a
+// changed one is another entry. The zero value is ready.
+type policyCache[T any] struct{ parsed cache.Map[string, T] }
 
-// policyCache remembers what bucket policies, lifecycle rules or CORS rules say: reading one takes up to milliseconds, and every
-// request to its bucket needs it. They are found by the whole document, so a changed one is
-// another. The zero value is ready.
-type policyCache[T any] struct {
-	mu       sync.Mutex
-	policies map[string]T // nobody changes one
-	size     int          // of their documents
+// get parses a document, unless it is cached. A nil cache has no entries.
+func (c *policyCache[T]) get(document []byte, parse func([]byte) (T, error)) (T, error) {
+	if c == nil {
+		return parse(document)
+	}
+	if v, ok := cache.GetBytes(&c.parsed, document); ok {
+		return v, nil
+	}
+	v, err := parse(document)
+	if err == nil {
+		c.parsed.Put(string(document), v, len(document)+parsedSize(v, len(document)), maxParsedBytes)
+	}
+	return v, err
 }
 
-// get reads a policy, unless it is known. A nil cache knows none.
-func (known *policyCache[T]) get(document []byte, read func([]byte) (T, error)) (T, error) {
-	if known == nil {
-		return read(document)
+// parsedSize estimates the memory of what was parsed from a document of so many bytes.
+func parsedSize(v any, document int) int {
+	if p, ok := v.(Policy); ok {
+		return 2*document + p.Overhead()
 	}
-	known.mu.Lock()
-	p, ok := known.policies[string(document)]
-	known.mu.Unlock()
-	if ok {
-		return p, nil
-	}
-	p, err := read(document)
-	if err == nil && len(document) <= maxReadPolicies {
-		known.add(string(document), p)
-	}
-	return p, err
-}
-
-func (known *policyCache[T]) add(document string, p T) {
-	known.mu.Lock()
-	defer known.mu.Unlock()
-	if known.policies == nil {
-		known.policies = map[string]T{}
-	}
-	if _, ok := known.policies[document]; ok {
-		return // two requests read it at a time
-	}
-	known.policies[document] = p
-	known.size += len(document)
-	for old := range known.policies {
-		if known.size <= maxReadPolicies {
-			break
-		}
-		if old != document { // any other will do
-			delete(known.policies, old)
-			known.size -= len(old)
-		}
-	}
+	return 10 * document
 }

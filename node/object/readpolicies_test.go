@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/node/policy"
 )
 
 // A policy is read once, until too many others were; a changed one is read anew.
 func TestReadPolicies(t *testing.T) {
-	var known readPolicies
+	var known policyCache[Policy]
 	reads := 0
 	read := func(document []byte) (Policy, error) {
 		reads++
@@ -29,16 +31,33 @@ func TestReadPolicies(t *testing.T) {
 	expect("one", 1)
 	expect("one", 0)
 	expect("another", 1)
-	expect(strings.Repeat("x", maxReadPolicies+1), 3) // takes no room from others
+	expect(strings.Repeat("x", maxParsedBytes/2), 3) // evicts nothing
 	expect("one", 0)
-	for i := range 100 {
-		expect(fmt.Sprint(i)+strings.Repeat("x", maxReadPolicies/10), 1)
-		size := 0
-		for document := range known.policies {
-			size += len(document)
+	for i := range 20 {
+		expect(fmt.Sprint(i)+strings.Repeat("x", maxParsedBytes/30), 1)
+		if size := known.parsed.Size(); size > maxParsedBytes {
+			t.Fatalf("%d bytes are cached", size)
 		}
-		if size > maxReadPolicies || size != known.size {
-			t.Fatalf("%d bytes are remembered, and counted as %d", size, known.size)
+	}
+}
+
+func TestOneHundredLargePoliciesStayCached(t *testing.T) {
+	var known policyCache[Policy]
+	reads := 0
+	read := func(document []byte) (Policy, error) {
+		reads++
+		return policy.ParseIdentity(document)
+	}
+	for range 2 {
+		for i := range 100 {
+			statement := fmt.Sprintf(`{"Effect":"Deny","Action":"*","Resource":"arn:aws:s3:::b%d/x"}`, i)
+			document := `{"Statement":[` + strings.Repeat(statement+",", 20<<10/(len(statement)+2)) + statement + `]}`
+			if _, err := known.get([]byte(document), read); err != nil {
+				t.Fatal(err)
+			}
 		}
+	}
+	if reads != 100 {
+		t.Errorf("100 policies were parsed %d times", reads)
 	}
 }

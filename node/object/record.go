@@ -24,6 +24,10 @@ type stored struct {
 // nothing to send again. Before, renew may change whose part it is.
 func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Part) error, renew func(*label) error) error {
 	for try := 1; ; try++ {
+		if err := checkCommit(ctx); err != nil {
+			s.drop(ctx, p) // no command has named this attempt
+			return err
+		}
 		err := propose(p.Part)
 		if !errors.Is(err, metadata.ErrSlotsMoved) || try == maxPlacements {
 			s.dropRefused(ctx, p, err)
@@ -89,15 +93,19 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 // exist, or may yet come to exist, and the chunks stay.
 func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	final := func(refusal error) bool { return errors.Is(err, refusal) }
-	if !slices.ContainsFunc([]error{
+	if slices.ContainsFunc([]error{
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
 		// Only PutObject and AppendObject are refused for these, and the registry remembers their refusals.
 		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
 		metadata.ErrReplicaBucket, metadata.ErrNotReplica, metadata.ErrOtherSource, metadata.ErrReplicaDiverged, metadata.ErrHistoryDiverged,
 	}, final) {
-		return
+		s.drop(ctx, p)
 	}
+}
+
+// drop deletes the chunks of an attempt that can never be committed.
+func (s *Service) drop(ctx context.Context, p stored) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
 	defer cancel()
 	for i := range p.Layout.Slots {

@@ -74,7 +74,7 @@ type Settings interface {
 type Judge struct {
 	Effort
 	Settings Settings
-	policies *readPolicies
+	policies *policyCache[Policy]
 	cors     *policyCache[CORS]
 	ctx      context.Context // of the request
 	registry Registry
@@ -83,6 +83,8 @@ type Judge struct {
 	// These two are pointers so that Judge stays comparable, as in earlier releases.
 	grants *[]rowGrant // nil until there is one; see lookup.go
 	served *rowFacts   // of the last lookup; nil before the first
+
+	log *checkLog // nil unless RecordChecks was called
 
 	outcomes    outcomes
 	explanation *Explanation // nil unless Explain asks
@@ -101,10 +103,13 @@ func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string)
 // Check returns nil if the caller has the permissions that a request needs on a key of a bucket.
 func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
 	r, err := j.RightsFor(who, need, b)
-	if err != nil {
-		return err
+	if err == nil {
+		err = r.To(key)
 	}
-	return r.To(key)
+	if err == nil && j.log != nil {
+		j.log.passed = append(j.log.passed, passedCheck{who, need, b, key})
+	}
+	return err
 }
 
 // Rights are those of somebody to have one action in one bucket.

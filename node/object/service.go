@@ -17,7 +17,7 @@ import (
 type Service struct {
 	cfg        Config
 	uploads    tallies // open ones
-	policies   readPolicies
+	policies   policyCache[Policy]
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]

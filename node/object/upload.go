@@ -55,6 +55,9 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // the registry recognizes a retry
 		return metadata.Object{}, err
 	}
+	if err := checkCommit(ctx); err != nil { // verifying its checksums may have taken minutes
+		return metadata.Object{}, err
+	}
 	return s.editor().CompleteUpload(ctx, c)
 }
 

@@ -26,13 +26,13 @@ func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery
 		}
 		q.Owner = ""
 	}
-	named, allOwned := q.Named, q.Owner != ""
+	named, allOwned, sees := q.Named, q.Owner != "", who.Visible()
 	q.Named = func(name string) bool {
 		if j.Err() != nil || named != nil && !named(name) {
 			return false
 		}
 		j.ForKeys(1)
-		return who.Sees(&j.Effort, name, allOwned || owned[name])
+		return sees(&j.Effort, name, allOwned || owned[name])
 	}
 	page, total, err := j.registry.Buckets(ctx, q)
 	return page, total, cmp.Or(err, j.Err())

@@ -50,7 +50,7 @@ var refusals = []error{
 // Others are bugs of ours.
 var passedOn = []error{
 	front.ErrIncompleteBody, front.ErrBodyTooLarge,
-	metadata.ErrBucketNotFound, metadata.ErrBucketExists, metadata.ErrBucketNotEmpty,
+	metadata.ErrBucketNotFound, metadata.ErrBucketExists, metadata.ErrBucketNotEmpty, metadata.ErrBucketReplaced,
 	metadata.ErrObjectNotFound, metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrNotAppendable, metadata.ErrPosition,
 	metadata.ErrUploadNotFound, metadata.ErrPartNotFound, metadata.ErrPartMismatch, metadata.ErrPartTooSmall,
 	metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull, metadata.ErrFeedFull, metadata.ErrNotYet, metadata.ErrSlotsMoved, metadata.ErrAttemptFenced,

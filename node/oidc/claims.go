@@ -76,6 +76,28 @@ func scalar(value any) string {
 	return ""
 }
 
+// maxListsSize limits the list claims of a session, in bytes of JSON. A list that does not fit is left
+// out, so every Deny that tests it applies.
+const maxListsSize = 2 << 10
+
+// texts returns the elements of a list of scalars. A missing or empty claim is an empty list.
+func texts(value any) (list []string, ok bool) {
+	elements, ok := value.([]any)
+	for _, element := range elements {
+		text := scalar(element)
+		if text == "" && element != "" {
+			return nil, false
+		}
+		list = append(list, text)
+	}
+	return list, ok || value == nil || value == ""
+}
+
+func listSize(name string, list []string) int {
+	text, _ := json.Marshal(list) // strings always encode
+	return len(name) + len(text)
+}
+
 // matches reports whether a claim, or any element of it, matches a pattern in which * stands for
 // any text. A missing or empty claim never matches.
 func (c claims) matches(effort *policy.Effort, name, pattern string) bool {

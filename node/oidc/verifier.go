@@ -166,16 +166,20 @@ func identify(p metadata.Provider, accepted, audiences []string, c claims) (sts.
 		return sts.WebIdentity{}, errors.New("it has no sub claim")
 	}
 	variables, size := map[string]string{subjectClaim: subject}, len(subjectClaim)+len(subject)
+	lists, space := map[string][]string{}, maxListsSize
 	for _, name := range p.Claims {
 		if value := scalar(c.get(name)); value != "" {
 			variables[name] = value
 			size += len(name) + len(value)
+		} else if list, ok := texts(c.get(name)); ok && len(c.candidates(name)) <= 1 && listSize(name, list) <= space {
+			lists[name] = list
+			space -= listSize(name, list)
 		}
 	}
 	if size > maxVariablesSize {
 		return sts.WebIdentity{}, fmt.Errorf("the claims %q have %d bytes; the limit is %d", slices.Sorted(maps.Keys(variables)), size, maxVariablesSize)
 	}
-	return sts.WebIdentity{Subject: subject, Audience: audiences[i], Provider: p.Issuer, Claims: variables}, nil
+	return sts.WebIdentity{Subject: subject, Audience: audiences[i], Provider: p.Issuer, Claims: variables, Lists: lists}, nil
 }
 
 // selectRole returns the role to assume, or a cause for the log and an error for the caller.

@@ -13,6 +13,8 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -209,4 +211,14 @@ func FuzzToken(f *testing.F) {
 			t.Fatalf("unexpected error: %v", err)
 		}
 	})
+}
+
+func TestListClaims(t *testing.T) {
+	f := newFixture(t)
+	f.settings.Claims = []string{"groups", "absent", "nested", "long"}
+	f.putProvider(UpdatedAndRevoked)
+	who := f.verify(f.token(claims{"groups": []any{"staff", 7}, "nested": []any{[]any{"x"}}, "long": slices.Repeat([]any{"0123456789"}, 300)}), "app", nil)
+	if want := (map[string][]string{"groups": {"staff", "7"}, "absent": nil}); !reflect.DeepEqual(who.Lists, want) {
+		t.Errorf("got the lists %q, want %q", who.Lists, want)
+	}
 }

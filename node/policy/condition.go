@@ -21,6 +21,7 @@ type test struct {
 	not      bool // none may match
 	all      bool // every value of the request must pass, not just one
 	ifAbsent bool // the result for a request without the key
+	ifLost   bool // the result if the value cannot be known: a Deny applies, and an Allow does not
 	narrow   bool // it keeps an Allow for everybody from being public
 }
 
@@ -44,6 +45,9 @@ func (t *test) passes(r *request) bool {
 	if len(values) == 0 {
 		if t.key != keyClaim { // claim reports itself
 			r.Trace.miss(t.name)
+		}
+		if t.key == keyClaim && r.Identity.lost(t.tag) {
+			return t.ifLost
 		}
 		return t.ifAbsent
 	}
@@ -80,7 +84,7 @@ func (p *parser) test(entry conditionEntry, allow bool) (t test, err error) {
 	if t.key, t.tag, err = p.key(entry.key); err != nil {
 		return t, err
 	}
-	t.name = entry.key
+	t.name, t.ifLost = entry.key, !allow
 	if len(entry.values) == 0 {
 		return t, malformed("Policy has an invalid condition: %.100q needs a value", entry.operator)
 	}

@@ -9,6 +9,10 @@ type Identity struct {
 	Scope      Policy            // of the access key; nil for no limit
 	Session    Policy            // the session policy; nil for no limit
 	Claims     map[string]string // the values of jwt:CLAIM, by CLAIM
+	Groups     []string          // the values of aws:groups
+
+	// Lists has the claims that are lists. An empty one is a claim that the token is known to lack.
+	Lists map[string][]string
 }
 
 // NamedPolicy is an identity policy.
@@ -31,6 +35,18 @@ func (id *Identity) ForSession(session Policy, claims map[string]string) *Identi
 	c := id.copy()
 	c.Session, c.Claims = session, claims
 	return c
+}
+
+// Limited reports whether a key scope or a session policy restricts the Identity, which may be nil.
+func (id *Identity) Limited() bool { return id != nil && (id.Scope != nil || id.Session != nil) }
+
+// lost reports whether the caller's web identity token may have had a claim that the session lacks.
+func (id *Identity) lost(claim string) bool {
+	if id == nil || id.Claims["sub"] == "" {
+		return false // there was no token
+	}
+	_, listed := id.Lists[claim]
+	return !listed && id.Claims[claim] == ""
 }
 
 // caller is what policy variables can refer to.

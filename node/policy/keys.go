@@ -50,6 +50,7 @@ const (
 	keyUserAgent
 	keyUserID
 	keyUsername
+	keyGroups
 	keyByService
 
 	keyRequestTagKeys
@@ -90,6 +91,7 @@ var oldKeys = map[string]Key{
 
 // newKeys need the current format.
 var newKeys = map[string]Key{
+	"aws:groups":                         keyGroups,
 	"aws:principalisawsservice":          keyByService,
 	"aws:principaltype":                  keyPrincipalType,
 	"aws:requestedregion":                KeyRequestedRegion,

@@ -206,6 +206,9 @@ func (p *parser) addCondition(s *Statement, entries conditionEntries) error {
 		s.Narrow = s.Narrow || t.narrow
 		s.WantsTags = s.WantsTags || t.key == keyExistingTag
 		s.Since = max(s.Since, oldSince(t.key))
+		if t.key == keyGroups {
+			s.Since = metadata.Version8
+		}
 	}
 	if c != nil {
 		s.Condition = c

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"slices"
+	"unsafe"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -59,6 +60,23 @@ type Condition interface {
 
 // Current reports whether p is an S3 policy in the current format.
 func (p Policy) Current() bool { return len(p) > 0 && p[0].format == currentFormat }
+
+// Overhead estimates the memory of a parsed policy, without its texts.
+func (p Policy) Overhead() int {
+	const perValue = 64
+	size := cap(p) * int(unsafe.Sizeof(Statement{}))
+	for i := range p {
+		size += perValue * (len(p[i].Users) + len(p[i].Resources))
+		for _, t := range p[i].templates {
+			size += perValue * len(t)
+		}
+		tests, _ := p[i].Condition.(condition)
+		for _, t := range tests {
+			size += perValue * (2 + len(t.matches))
+		}
+	}
+	return size
+}
 
 // Public reports whether a policy is public, in the sense of Block Public Access.
 func (p Policy) Public() bool {

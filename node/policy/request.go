@@ -53,6 +53,10 @@ func (r *request) values(key Key, tag string) []value {
 		return nil
 	case key == keyExistingTag:
 		return tagValue(r.Tags, tag)
+	case key == keyGroups && r.Identity != nil:
+		return r.list(r.Identity.Groups)
+	case key == keyClaim && r.Identity != nil && len(r.Identity.Lists[tag]) > 0:
+		return r.list(r.Identity.Lists[tag])
 	case key == keyClaim:
 		if text := r.caller().claim(tag); text != "" {
 			return []value{{text: text}}
@@ -75,6 +79,15 @@ func (r *request) values(key Key, tag string) []value {
 		values = []value{{text: text}}
 	}
 	r.fetched = append(r.fetched, fetched{key, values})
+	return values
+}
+
+func (r *request) list(texts []string) []value {
+	r.effort.spend(patternEffort * len(texts))
+	values := make([]value, len(texts))
+	for i, text := range texts {
+		values[i].text = text
+	}
 	return values
 }
 
@@ -122,7 +135,7 @@ func (r *request) text(key Key) (text string, ok bool) {
 		return r.caller().name(), signed
 	case keyByService:
 		return "false", signed
-	case keyAbsent, keyAbsentSource:
+	case keyAbsent, keyAbsentSource, keyGroups:
 		return "", false
 	}
 	if r.Values != nil {

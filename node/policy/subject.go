@@ -31,6 +31,14 @@ type Subject struct {
 
 func (s *Subject) caller() caller { return caller{s.User, s.Identity, s.Trace} }
 
+// Grantee returns the name under which a target must be granted to the caller.
+func (s *Subject) Grantee() string {
+	if s.User == metadata.RootUser && s.Identity.Limited() {
+		return metadata.LimitedRoot
+	}
+	return s.User
+}
+
 // SetReferer records that the request has a Referer header.
 func (s *Subject) SetReferer(referer string) {
 	s.Referer, s.HasReferer = referer, true

@@ -7,18 +7,72 @@ import (
 
 // Sees reports whether ListBuckets shows a bucket to a caller. The caller must own the bucket or
 // have an identity policy that mentions it, each limit must mention it, and no Deny may hide it.
-func (s *Subject) Sees(e *Effort, bucket string, owns bool) bool {
+func (s *Subject) Sees(e *Effort, bucket string, owns bool) bool { return s.Visible()(e, bucket, owns) }
+
+// Visible returns Sees for many buckets. It compares each only with the resources that can match its name.
+func (s *Subject) Visible() func(e *Effort, bucket string, owns bool) bool {
 	id, who := s.Identity, s.caller()
 	if id == nil {
-		return owns
+		return func(_ *Effort, _ string, owns bool) bool { return owns }
 	}
-	for _, limit := range []Policy{id.Scope, id.Session} {
-		if limit != nil && (!limit.mentions(e, who, bucket) || limit.hides(e, who, bucket)) {
-			return false
+	granted := resourceIndex{}
+	for _, p := range id.Policies {
+		granted.add(p.Policy)
+	}
+	var limits []resourceIndex
+	for _, p := range []Policy{id.Scope, id.Session} {
+		if p != nil {
+			limits = append(limits, resourceIndex{}.add(p))
 		}
 	}
-	return (owns || slices.ContainsFunc(id.Policies, func(p NamedPolicy) bool { return p.Policy.mentions(e, who, bucket) })) &&
-		!slices.ContainsFunc(id.Policies, func(p NamedPolicy) bool { return p.Policy.hides(e, who, bucket) })
+	var near Policy
+	return func(e *Effort, bucket string, owns bool) bool {
+		for _, limit := range limits {
+			if near = limit.narrow(near[:0], bucket); !near.mentions(e, who, bucket) || near.hides(e, who, bucket) {
+				return false
+			}
+		}
+		near = granted.narrow(near[:0], bucket)
+		return (owns || near.mentions(e, who, bucket)) && !near.hides(e, who, bucket)
+	}
+}
+
+// resourceIndex has the resources of statements by the fixed text at the start of their bucket name.
+type resourceIndex map[string][]resourceRange
+
+// resourceRange is one resource of a statement, or all of a NotResource.
+type resourceRange struct {
+	statement *Statement
+	from, to  int
+}
+
+func (x resourceIndex) add(p Policy) resourceIndex {
+	for i := range p {
+		s := &p[i]
+		if s.Beyond {
+			x[""] = append(x[""], resourceRange{s, 0, len(s.Resources)})
+			continue
+		}
+		for at, resource := range s.Resources {
+			fixed := resource[:strings.IndexAny(resource+"/", "/*?$")]
+			x[fixed] = append(x[fixed], resourceRange{s, at, at + 1})
+		}
+	}
+	return x
+}
+
+// narrow appends to p a statement for each resource that can match a bucket.
+func (x resourceIndex) narrow(p Policy, bucket string) Policy {
+	for n := range len(bucket) + 1 {
+		for _, r := range x[bucket[:n]] {
+			s := *r.statement
+			if s.Resources = s.Resources[r.from:r.to]; s.templates != nil {
+				s.templates = s.templates[r.from:r.to]
+			}
+			p = append(p, s)
+		}
+	}
+	return p
 }
 
 // mentions reports whether a resource of an Allow is the bucket or objects in it, whatever the conditions.

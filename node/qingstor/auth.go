@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -35,7 +36,7 @@ func (c *call) authenticate(ctx context.Context) error {
 	if err := checkMerged(c.query); err != nil {
 		return err
 	}
-	credential, ok, err := c.Keys.Credential(ctx, cl.accessKeyID)
+	credential, ok, err := dialect.FindKey(ctx, c.Keys, cl.accessKeyID)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,8 @@ func (c *call) payload() (object.Payload, error) {
 	return object.Payload{Body: c.body, Size: c.body.Announced(), MD5: digest}, nil
 }
 
-// document reads a body of at most limit bytes whole, and verifies its Content-MD5.
+// document reads a body of at most limit bytes whole, and verifies its Content-MD5. The request is
+// then authorized again.
 func (c *call) document(limit int64) ([]byte, error) {
 	promised, err := parseContentMD5(c.r.Header)
 	if err != nil {
@@ -39,6 +40,9 @@ func (c *call) document(limit int64) ([]byte, error) {
 	}
 	if err == nil && promised != nil && md5.Sum(text) != *promised {
 		err = object.ErrBadDigest
+	}
+	if err == nil {
+		err = c.reauthorize(c.r.Context())
 	}
 	return text, err
 }

@@ -48,7 +48,9 @@ func (c *call) run(ctx context.Context) error {
 	if c.redirectProbe() {
 		return nil
 	}
-	ctx = c.share(ctx)
+	if ctx = c.share(ctx); !dialect.Reads(c.r) || c.route.op == "process_image" { // which may save its result
+		ctx = dialect.GuardWrites(ctx, c.judge, c.reauthorize)
+	}
 	defer c.body.Release()
 	if err := dialect.InOrder(ctx, c.authorise, c.validate); err != nil {
 		return err

@@ -96,6 +96,9 @@ func parseDelete(text []byte) (keys []object.Target, quiet bool, err error) {
 // deleteKeys deletes a few at a time and reports in the order of keys. Policies
 // speak of keys, so each is judged.
 func (c *call) deleteKeys(ctx context.Context, keys []object.Target) (deleteList, error) {
+	if err := c.body.Hold(object.DeleteManyMemory(len(keys))); err != nil {
+		return deleteList{}, err
+	}
 	c.judge.ForKeys(len(keys))
 	check := c.deleteRights()
 	deleted, errs := c.Objects.DeleteMany(ctx, len(keys), func(i int) (object.Delete, error) {

@@ -121,6 +121,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
+	r = dialect.PinBuckets(r, h.Now())
 	return &call{
 		handler: h,
 		w:       front.NewAnswer(w, r),

@@ -68,7 +68,7 @@ func (c *call) putNotification(ctx context.Context) error {
 	for _, n := range document.(notifications).List {
 		rules = append(rules, notify.Rule{ID: n.ID, Kind: notify.QingStor, Destination: n.URL, Events: n.Events, Globs: n.Filters})
 	}
-	return dialect.Empty(c.w, http.StatusOK, c.Notifications.Configure(ctx, c.bucket.Bucket, rules))
+	return dialect.Empty(c.w, http.StatusOK, c.Notifications.ConfigureAs(ctx, c.subject(), c.bucket.Bucket, rules))
 }
 
 // showNotification also shows the inactive document of an earlier release, as it was stored.
@@ -81,11 +81,17 @@ func showNotification(ctx context.Context, c *call, document []byte) (any, error
 		return showOr(`{"notifications":[]}`)(ctx, c, document)
 	}
 	var l notifications
+	urls := map[string]string{} // by destination
 	for _, r := range rules {
 		if r.Kind != notify.QingStor {
 			return nil, errOfS3
 		}
-		l.List = append(l.List, notification{ID: r.ID, Events: r.Events, Func: notifier, Filters: r.Globs, URL: r.Destination})
+		if urls[r.Destination] == "" {
+			if urls[r.Destination], err = c.Notifications.URL(ctx, r, c.bucket.Owner); err != nil {
+				return nil, err
+			}
+		}
+		l.List = append(l.List, notification{ID: r.ID, Events: r.Events, Func: notifier, Filters: r.Globs, URL: urls[r.Destination]})
 	}
 	return l, nil
 }

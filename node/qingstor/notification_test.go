@@ -20,7 +20,11 @@ func (oneWebhook) WebhookByURL(_ context.Context, url, _ string) (metadata.Targe
 	if url != "http://hook.test/" {
 		return metadata.Target{}, target.ErrUnknown
 	}
-	return metadata.Target{Name: "hook"}, nil
+	return metadata.Target{Name: "hook", URL: url}, nil
+}
+
+func (w oneWebhook) Granted(ctx context.Context, _, owner string) (metadata.Target, error) {
+	return w.WebhookByURL(ctx, "http://hook.test/", owner)
 }
 
 func (s *testStore) notifications() *notify.Service {

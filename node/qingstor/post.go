@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -24,7 +25,9 @@ func (c *call) postObject(ctx context.Context) error {
 	if payload.MD5 != nil {
 		return object.Refuse(object.ErrInvalid, "A form upload cannot have a Content-MD5 header, because it would cover the form and not the file")
 	}
+	fieldsRead := c.body.LimitTime()
 	f, err := readForm(c.r.Header.Get("Content-Type"), c.body, c.body.Hold)
+	fieldsRead()
 	if err != nil {
 		return err
 	}
@@ -81,7 +84,7 @@ func (c *call) authenticateForm(ctx context.Context, f form) error {
 	if id == "" || policy == "" || signature == "" {
 		return object.Refuse(object.ErrInvalid, "A signed form needs access_key_id, policy and signature")
 	}
-	credential, ok, err := c.Keys.Credential(ctx, id)
+	credential, ok, err := dialect.FindKey(ctx, c.Keys, id)
 	if err != nil {
 		return err
 	}

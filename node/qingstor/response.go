@@ -31,6 +31,11 @@ func (c *call) json(status int, v any) error {
 	if err := enc.Encode(v); err != nil {
 		return err
 	}
+	if status == http.StatusOK {
+		if err := dialect.HoldResponse(c.r, c.body, b.Cap()); err != nil {
+			return err
+		}
+	}
 	return dialect.Document(c.w, status, "application/json", b.Bytes())
 }
 

@@ -29,6 +29,11 @@ func (c *call) need() policy.Need {
 	return policy.Need{Action: c.route.action, All: c.route.names}.ForVersion(c.version())
 }
 
+// reauthorize repeats the checks of the request with the present key, policies and bucket.
+func (c *call) reauthorize(ctx context.Context) error {
+	return c.judge.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
+}
+
 // check implements dialect.Checker.
 func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
 	who := c.subject()
@@ -58,20 +63,20 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 	return c.check(op, policy.Needs(object.DeleteObject, policy.S3DeleteObject), bucket, name.Key)
 }
 
-// deleteRights returns a check for the keys of a batch delete. Keys with the same version ID share
-// one evaluation of the policy's conditions.
+// deleteRights returns a check for the keys of a batch delete. Consecutive keys with the same version
+// ID share one evaluation of the policy's conditions.
 func (c *call) deleteRights() func(object.Target) error {
-	evaluated := map[metadata.VersionID]object.Rights{}
+	var last *metadata.VersionID
+	var rights object.Rights
 	return func(t object.Target) (err error) {
-		rights, ok := evaluated[t.VersionID]
-		if !ok {
+		if last == nil || t.VersionID != *last {
 			who, op := c.subject(), c.newOperation()
 			op.Set(policy.KeyVersionID, string(t.VersionID))
-			who.Values = op
+			who.Values, last = op, nil
 			if rights, err = c.judge.RightsFor(who, object.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
 				return err
 			}
-			evaluated[t.VersionID] = rights
+			last = &t.VersionID
 		}
 		return rights.To(t.Key)
 	}

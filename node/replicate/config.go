@@ -66,6 +66,10 @@ const (
 type Config struct {
 	Role  string `json:"role,omitempty"` // only shown
 	Rules []Rule `json:"rules"`
+
+	// SetBy is the grantee who put the setting, if that is not the bucket's owner. The targets must stay
+	// granted to both. It is stored from cluster version 8 on.
+	SetBy string `json:"set_by,omitempty"`
 }
 
 // Rule selects objects and names the target that receives them.

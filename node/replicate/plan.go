@@ -16,6 +16,7 @@ import (
 // that is only shown: every change to it starts a scan.
 type plan struct {
 	Rules []Rule `json:"rules"` // the enabled ones, from the highest priority
+	SetBy string `json:"set_by,omitempty"`
 }
 
 // subscriptions returns one plan for each target that has an enabled rule.
@@ -33,7 +34,7 @@ func (c Config) subscriptions() ([]metadata.Subscription, error) {
 	}
 	var subs []metadata.Subscription
 	for _, name := range slices.Sorted(maps.Keys(byTarget)) {
-		rules, err := json.Marshal(plan{Rules: byTarget[name]})
+		rules, err := json.Marshal(plan{Rules: byTarget[name], SetBy: c.SetBy})
 		if err != nil {
 			return nil, err
 		}

@@ -71,6 +71,9 @@ func (s *Settings) Put(ctx context.Context, by Caller, c Config) error {
 	}
 	c.setSince(before, now)
 	c.nameRules()
+	if c.SetBy = ""; by.Subject.Grantee() != b.Owner && s.Registry.Require(metadata.Version8) == nil {
+		c.SetBy = by.Subject.Grantee()
+	}
 	document, err := c.encode()
 	if err != nil {
 		return err
@@ -92,7 +95,7 @@ func (s *Settings) authorize(ctx context.Context, by Caller, c Config) error {
 	buckets, readable := map[string]string{}, map[string]bool{}
 	for _, r := range c.Rules {
 		if buckets[r.Target] == "" {
-			for _, user := range []string{by.Bucket.Owner, by.Subject.User} {
+			for _, user := range []string{by.Bucket.Owner, by.Subject.Grantee()} {
 				t, err := s.Targets.Granted(ctx, r.Target, user)
 				if errors.Is(err, target.ErrUnknown) || err == nil && t.Type != metadata.TargetS3 {
 					return unknownTarget(r.Target)

@@ -62,7 +62,10 @@ type link struct {
 
 func (s *Syncer) link(ctx context.Context, c metadata.Consumer) (l link, err error) {
 	l = link{Syncer: s, consumer: c}
-	if l.plan, err = s.plans.get(c.Rules); err == nil {
+	if l.plan, err = s.plans.get(c.Rules); err == nil && l.plan.SetBy != "" {
+		_, err = s.Targets.S3(ctx, c.Target, l.plan.SetBy)
+	}
+	if err == nil {
 		l.dest, err = s.Targets.S3(ctx, c.Target, c.Owner)
 	}
 	return l, err

@@ -29,6 +29,8 @@ type body struct {
 	pending *pendingBody // set if the signature is verified when the body ends
 	source  io.Reader    // read instead of Body in that case
 
+	document []byte // what text has read and verified; nil before that
+
 	size     int64              // of the payload, -1 if the client does not say
 	md5      *metadata.ETag     // of the payload, if the client says
 	checksum *metadata.Checksum // of the payload, if the client says; without Sum until it was found true
@@ -55,8 +57,18 @@ func (c *call) payload() (object.Payload, error) {
 	return object.Payload{Body: reader, Sums: c.body.sums, Size: c.body.size, MD5: c.body.md5, SHA256: c.body.form.SHA256, Checksum: c.body.checksum}, nil
 }
 
-// text is the whole body of a request that has a document in it.
-func (c *call) text(limit int64) ([]byte, error) {
+// text is the whole body of a request that has a document in it. The request is authorized again once
+// that has arrived, which may need the document for a condition.
+func (c *call) text(limit int64) (_ []byte, err error) {
+	if c.body.document == nil {
+		if c.body.document, err = c.readDocument(limit); err == nil {
+			err = c.reauthorize(c.r.Context())
+		}
+	}
+	return c.body.document, err
+}
+
+func (c *call) readDocument(limit int64) ([]byte, error) {
 	reader, err := c.openBody()
 	if err != nil {
 		return nil, err
@@ -71,9 +83,11 @@ func (c *call) text(limit int64) ([]byte, error) {
 		return nil, object.ErrBadSHA256
 	}
 	if cost := xmlCost(text); cost > 0 {
-		err = c.body.Hold(cost)
+		if err := c.body.Hold(cost); err != nil {
+			return nil, err
+		}
 	}
-	return text, err
+	return text, nil
 }
 
 // documentError returns the S3 error for a failure to read a document of at most limit bytes.

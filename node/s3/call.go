@@ -64,9 +64,11 @@ func (c *call) run(ctx context.Context) error {
 	if c.preflight() {
 		return c.route.serve(c, ctx)
 	}
-	ctx = c.share(ctx)
+	if ctx = c.share(ctx); !dialect.Reads(c.r) {
+		ctx = dialect.GuardWrites(ctx, c.judge, c.reauthorize)
+	}
 	defer c.body.Release()
-	if err := dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums); err != nil {
+	if err := dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums, c.afterDocument); err != nil {
 		return err
 	}
 	return c.hideKey(c.route.serve(c, ctx))

@@ -84,6 +84,9 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	if len(req.Objects) == 0 || len(req.Objects) > maxDeletes {
 		return object.Refuse(errMalformedXML, "The request lists %d objects; it must list 1 to %d", len(req.Objects), maxDeletes)
 	}
+	if err := c.body.Hold(object.DeleteManyMemory(len(req.Objects))); err != nil {
+		return err
+	}
 	deleted, outcomes := c.deleteAll(ctx, req.Objects)
 	if err := object.AllClosed(outcomes); err != nil {
 		return err

@@ -123,6 +123,7 @@ func introduce(header http.Header, id string) {
 func newRequestID() string { return fmt.Sprintf("%016X", rand.Uint64()) }
 
 func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
+	r = dialect.PinBuckets(r, h.Now())
 	return &call{
 		handler: h,
 		w:       front.NewAnswer(w, r),

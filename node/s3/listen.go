@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -61,8 +62,8 @@ func (c *call) listen(ctx context.Context) error {
 // listenAccess implements notify.Access. Each check has its own Judge, whose work is limited.
 type listenAccess struct{ *call }
 
-// Recheck ends a stream whose key, session, permission or bucket is gone, or whose node has no quorum.
-func (a listenAccess) Recheck(ctx context.Context) error {
+// authenticate gives the caller its present permissions.
+func (a listenAccess) authenticate(ctx context.Context) error {
 	if a.caller == nil {
 		return object.ErrDenied
 	}
@@ -73,7 +74,16 @@ func (a listenAccess) Recheck(ctx context.Context) error {
 	if !ok || credential.Secret != a.caller.Secret || credential.Owner != a.caller.Owner {
 		return object.ErrDenied
 	}
-	a.caller = &credential
+	*a.caller = credential
+	return nil
+}
+
+// Recheck ends a stream whose key, session, permission or bucket is gone, or whose node has no quorum.
+func (a listenAccess) Recheck(ctx context.Context) error {
+	err := a.authenticate(ctx)
+	if err != nil {
+		return err
+	}
 	var bucket metadata.BucketRights
 	switch _, err = a.Registry.Bucket(ctx, a.bucket.Name); { // needs a quorum, even to find nothing
 	case err == nil:
@@ -87,8 +97,16 @@ func (a listenAccess) Recheck(ctx context.Context) error {
 	return a.Objects.NewJudge(ctx).Check(a.subject(), a.need(), bucket, "")
 }
 
-// Sight checks each event against the bucket as it is now: its name may have a new owner.
+// Sight checks each event with the present permissions. ctx has pinned the bucket of the event.
 func (a listenAccess) Sight(ctx context.Context, e metadata.FeedEntry) (notify.Sight, error) {
+	if err := a.authenticate(ctx); err != nil {
+		return notify.Sight{}, err
+	}
+	if a.addr.level == serviceLevel {
+		if err := a.Objects.NewJudge(ctx).Check(a.subject(), a.need(), metadata.BucketRights{}, ""); err != nil {
+			return notify.Sight{}, err
+		}
+	}
 	bucket, err := a.Objects.BucketRights(ctx, e.Bucket)
 	if err == nil {
 		need := a.need()
@@ -97,14 +115,35 @@ func (a listenAccess) Sight(ctx context.Context, e metadata.FeedEntry) (notify.S
 		}
 		err = a.Objects.NewJudge(ctx).Check(a.subject(), need, bucket, "")
 	}
-	if a.addr.level == serviceLevel && (errors.Is(err, object.ErrDenied) || errors.Is(err, object.ErrTooCostly) || errors.Is(err, metadata.ErrBucketNotFound)) {
+	gone := errors.Is(err, metadata.ErrBucketNotFound) || errors.Is(err, metadata.ErrBucketReplaced)
+	if a.addr.level == serviceLevel && (gone || errors.Is(err, object.ErrDenied) || errors.Is(err, object.ErrTooCostly)) {
 		return notify.Sight{}, nil
 	}
 	if err != nil {
 		return notify.Sight{}, err
 	}
-	reader := a.subject()
-	reader.Values = a.newOperation()
-	reads := a.Objects.NewJudge(ctx).Check(reader, object.HeadObject.Need(), bucket, e.Key) == nil
-	return notify.Sight{Event: true, Metadata: reads, Owner: bucket.Owner}, nil
+	return notify.Sight{Event: true, Metadata: a.mayRead(ctx, bucket, e), Owner: bucket.Owner}, nil
+}
+
+// mayRead reports whether the caller may read the version of an event: by its ID, or because it is current.
+func (a listenAccess) mayRead(ctx context.Context, bucket metadata.BucketRights, e metadata.FeedEntry) bool {
+	check := func(j *object.Judge, id metadata.VersionID) error {
+		reader, op := a.subject(), a.newOperation()
+		op.Set(policy.KeyVersionID, string(id))
+		reader.Values = op
+		return j.Check(reader, object.HeadObject.Need().ForVersion(id), bucket, e.Key)
+	}
+	if bucket.Versioning == metadata.Unversioned {
+		return check(a.Objects.NewJudge(ctx), "") == nil
+	}
+	id := cmp.Or(e.VersionID, metadata.NullVersion)
+	if check(a.Objects.NewJudge(ctx), id) == nil {
+		return true
+	}
+	j := a.Objects.NewJudge(ctx)
+	if check(j, "") != nil {
+		return false
+	}
+	current, err := a.Objects.Stat(ctx, object.Target{Bucket: bucket.Name, Key: e.Key, Judge: j})
+	return err == nil && current.Version() == id
 }

@@ -79,7 +79,7 @@ func (c *call) putNotification(ctx context.Context) error {
 	case c.Notifications == nil:
 		return errNoNotifications
 	}
-	return dialect.Empty(c.w, http.StatusOK, c.Notifications.Configure(ctx, c.bucket.Bucket, rules))
+	return dialect.Empty(c.w, http.StatusOK, c.Notifications.ConfigureAs(ctx, c.subject(), c.bucket.Bucket, rules))
 }
 
 func (c *call) getNotification(ctx context.Context) error {

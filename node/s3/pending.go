@@ -57,13 +57,16 @@ func (c *call) deferSignature(s *signature.Pending) error {
 }
 
 // verifyDocument verifies a pending signature before any operation but an upload.
-func (c *call) verifyDocument(context.Context) error {
+func (c *call) verifyDocument(ctx context.Context) error {
 	if c.body.pending == nil || c.route.op == "PutObject" || c.route.op == "UploadPart" {
 		return nil
 	}
 	text, err := c.body.Unwrapped(c.body.pending, maxPendingDocument)
 	c.body.source = bytes.NewReader(text)
-	return documentError(err, maxPendingDocument)
+	if err != nil {
+		return documentError(err, maxPendingDocument)
+	}
+	return c.reauthorize(ctx)
 }
 
 // verifyBeforeError returns err only if the request's signature is right. Otherwise anyone

@@ -36,6 +36,7 @@ type permissionLab struct {
 	*server
 	admin *admin.Client
 	user  identity
+	last  node.Addrs // of the last node
 
 	// names replace mybucket, emptybucket, UPLOAD and SOURCE in requests.
 	bucket, empty, upload, source string
@@ -43,6 +44,12 @@ type permissionLab struct {
 }
 
 func newPermissionLab(t *testing.T) *permissionLab {
+	t.Helper()
+	return newPermissionLabOf(t, 1, func(*node.Config) {})
+}
+
+// newPermissionLabOf sends its requests to the first of several nodes.
+func newPermissionLabOf(t *testing.T, nodes int, configure func(*node.Config)) *permissionLab {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -53,12 +60,13 @@ func newPermissionLab(t *testing.T) *permissionLab {
 	}))
 	t.Cleanup(source.Close)
 	one, err := embedded.Start(ctx, embedded.Config{
-		Nodes: 1, Dir: t.TempDir(), AccessKeyID: testKey, SecretAccessKey: testSecret, ClusterSecret: "secret of the tests",
+		Nodes: nodes, Dir: t.TempDir(), AccessKeyID: testKey, SecretAccessKey: testSecret, ClusterSecret: "secret of the tests",
 		SealingKeys: "c2VhbGluZyBrZXkgb2YgdGhlIHRlc3QgY2x1c3Rlci4=",
 		Configure: func(_ int, cfg *node.Config) {
 			cfg.RegistryTimeout, cfg.CustomDomains = time.Minute, []string{"sites.test"}
 			cfg.FetchHosts, cfg.FetchPublic = []string{source.Listener.Addr().String()}, netip.Addr.IsLoopback
 			cfg.BucketLogInterval = time.Hour // a log would change the state
+			configure(cfg)
 		},
 	})
 	l := &permissionLab{server: &server{T: t}, source: source.Listener.Addr().String()}
@@ -69,6 +77,7 @@ func newPermissionLab(t *testing.T) *permissionLab {
 		}
 	})
 	l.Must(one.WaitReady(ctx))
+	l.last = one.Addrs(nodes)
 	l.endpoint = "http://" + one.Addrs(1).S3
 	l.qingstor = &qsclient.Client{Endpoint: "http://" + one.Addrs(1).Client, AccessKeyID: testKey, SecretAccessKey: testSecret, HTTP: http.DefaultClient}
 	l.must(request{method: "PUT", target: "/first"}, 200)
@@ -82,6 +91,8 @@ func newPermissionLab(t *testing.T) *permissionLab {
 	key, err := l.admin.CreateKey(ctx, user.ID)
 	l.Must(err)
 	l.user = identity{user.ID, key.ID, key.Secret}
+	_, err = l.admin.UpdateTarget(ctx, admin.TargetRequest{Name: "unused", Users: &[]string{user.ID}})
+	l.Must(err)
 	_, err = l.admin.AddTarget(ctx, admin.TargetRequest{
 		Name: "copies", Type: "s3", URL: &l.endpoint, Bucket: new("first"), AccessKeyID: &key.ID, Secret: &key.Secret, Users: &[]string{user.ID},
 	})
@@ -105,13 +116,18 @@ func (l *permissionLab) fill(text string) string {
 	return strings.NewReplacer("mybucket", l.bucket, "emptybucket", l.empty, "UPLOAD", l.upload, "http://SOURCE/", "http://"+l.source+"/", stamp("mybucket"), stamp(l.bucket)).Replace(text)
 }
 
-// send sends a request as a user, to the S3 or the QingStor API.
-func (l *permissionLab) send(who identity, byQingStor bool, r request) answer {
-	l.T.Helper()
+func (l *permissionLab) fillRequest(r request) request {
 	r.target, r.body, r.header = l.fill(r.target), l.fill(r.body), slices.Clone(r.header)
 	for i := range r.header {
 		r.header[i] = l.fill(r.header[i])
 	}
+	return r
+}
+
+// send sends a request as a user, to the S3 or the QingStor API.
+func (l *permissionLab) send(who identity, byQingStor bool, r request) answer {
+	l.T.Helper()
+	r = l.fillRequest(r)
 	if byQingStor {
 		as := *l.qingstor
 		as.AccessKeyID, as.SecretAccessKey = who.key, who.secret

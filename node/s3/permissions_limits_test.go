@@ -143,8 +143,10 @@ func TestScopedKeysOnEveryRoute(t *testing.T) {
 func TestIdentityPoliciesOnEveryRoute(t *testing.T) {
 	l := newPermissionLab(t)
 	user := l.restrictedUser("exact", identityPolicy("first", rule("Allow", "", "ListBucket", "")))
-	_, err := l.admin.UpdateTarget(t.Context(), admin.TargetRequest{Name: "copies", Users: &[]string{user.id}})
-	l.Must(err)
+	for _, target := range []string{"copies", "unused"} {
+		_, err := l.admin.UpdateTarget(t.Context(), admin.TargetRequest{Name: target, Users: &[]string{user.id}})
+		l.Must(err)
+	}
 	dirty := true
 	for _, row := range permissionRows {
 		if row.needs == "" {

@@ -35,7 +35,9 @@ func (c *call) postObject(ctx context.Context) error {
 	if name, _, err := readChecksum(c.r.Header, c.body.form); err != nil || name != "" || c.r.Header["Content-Md5"] != nil {
 		return object.Refuse(signature.InvalidRequest, "A form upload cannot have a checksum header. Send the checksum of the file as a form field.")
 	}
+	fieldsRead := c.body.LimitTime()
 	f, err := front.ReadForm(c.r.Header.Get("Content-Type"), c.body.Body, c.body.Hold)
+	fieldsRead()
 	if why := front.ErrForm(""); errors.As(err, &why) {
 		return object.Refuse(errMalformedPOST, "%s", string(why))
 	}

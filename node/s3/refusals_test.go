@@ -97,6 +97,7 @@ var unprovoked = []error{
 	object.ErrTooCostly, object.ErrMayExist, object.ErrOtherChecksum, object.ErrTooManyParts, object.ErrTooManyBuckets,
 	object.ErrTooManyUploads, object.ErrNoSealingKey, front.ErrIncompleteBody, front.ErrBodyTooLarge,
 	metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull,
+	metadata.ErrBucketReplaced, // see held_test.go
 	metadata.ErrNotYet, metadata.ErrFeedFull, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub, metadata.ErrReplicaBucket,
 	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum,

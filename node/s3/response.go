@@ -21,16 +21,33 @@ const timeForm = "2006-01-02T15:04:05.000Z"
 func (c *call) empty(status int) error { return dialect.Empty(c.w, status, nil) }
 
 // xml answers 200 with a document.
-func (c *call) xml(v any) error { return writeXML(c.w, http.StatusOK, v) }
+func (c *call) xml(v any) error {
+	text, err := encodeXML(v)
+	if err == nil {
+		err = dialect.HoldResponse(c.r, c.body.Body, cap(text))
+	}
+	if err != nil {
+		return err
+	}
+	return dialect.Document(c.w, http.StatusOK, xmlType, text)
+}
+
+const xmlType = "application/xml"
 
 // writeXML answers with a document, whose length is given: clients do not read
 // bodies without.
 func writeXML(w http.ResponseWriter, status int, v any) error {
-	b := bytes.NewBufferString(xml.Header)
-	if err := xml.NewEncoder(b).Encode(v); err != nil {
+	text, err := encodeXML(v)
+	if err != nil {
 		return err
 	}
-	return dialect.Document(w, status, "application/xml", b.Bytes())
+	return dialect.Document(w, status, xmlType, text)
+}
+
+func encodeXML(v any) ([]byte, error) {
+	b := bytes.NewBufferString(xml.Header)
+	err := xml.NewEncoder(b).Encode(v)
+	return b.Bytes(), err
 }
 
 // errorAnswer has no namespace, unlike all other answers.

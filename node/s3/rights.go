@@ -31,6 +31,19 @@ func (c *call) authorise(context.Context) error {
 	return c.check(c, c.need(), c.bucket, key)
 }
 
+// reauthorize repeats the checks of the request with the present key, policies and bucket.
+func (c *call) reauthorize(ctx context.Context) error {
+	return c.judge.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
+}
+
+// afterDocument covers a check whose conditions read the body, and which thus began before the body arrived.
+func (c *call) afterDocument(ctx context.Context) error {
+	if c.body.document == nil {
+		return nil
+	}
+	return c.reauthorize(ctx)
+}
+
 // check implements dialect.Checker.
 func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
 	who := c.subject()
@@ -137,22 +150,21 @@ func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) er
 	return c.check(write, c.need().UnlessDenied(policy.S3PutObjectTagging), c.bucket, c.addr.key)
 }
 
-// deleteRights returns a check of a need for the keys of a batch delete. Keys with the same
-// version ID and ETag share one evaluation of the policy's conditions.
+// deleteRights returns a check of a need for the keys of a batch delete. Consecutive keys with the
+// same version ID and ETag share one evaluation of the policy's conditions.
 func (c *call) deleteRights(need policy.Need) func(deleteItem) error {
-	evaluated := map[[2]string]object.Rights{}
+	var last *deleteItem
+	var rights object.Rights
 	return func(item deleteItem) (err error) {
-		kind := [2]string{string(item.VersionID), item.ETag}
-		rights, ok := evaluated[kind]
-		if !ok {
+		if last == nil || item.VersionID != last.VersionID || item.ETag != last.ETag {
 			who, op := c.subject(), c.newOperation()
 			op.Set(policy.KeyVersionID, string(item.VersionID))
 			op.Set(policy.KeyIfMatch, object.Unquote(item.ETag))
-			who.Values = op
+			who.Values, last = op, nil
 			if rights, err = c.judge.RightsFor(who, need.ForVersion(item.VersionID), c.bucket); err != nil {
 				return err
 			}
-			evaluated[kind] = rights
+			last = &item
 		}
 		return rights.To(item.Key)
 	}

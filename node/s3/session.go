@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -28,7 +29,7 @@ func (c *call) sessionToken() string {
 func (c *call) credential(ctx context.Context, id, token string) (_ object.Credential, ok bool, err error) {
 	switch {
 	case token == "":
-		return c.Keys.Credential(ctx, id)
+		return dialect.FindKey(ctx, c.Keys, id)
 	case c.Sessions == nil:
 		return object.Credential{}, false, signature.InvalidToken
 	}

@@ -130,7 +130,7 @@ func (s *Service) derive(c *ConsoleSession, d time.Duration) (*session, error) {
 		return nil, err
 	}
 	from := c.content
-	x.ParentKey, x.ParentDigest, x.Subject, x.Claims = from.ParentKey, from.ParentDigest, from.Subject, from.Claims
+	x.ParentKey, x.ParentDigest, x.Subject, x.Claims, x.Lists = from.ParentKey, from.ParentDigest, from.Subject, from.Claims, from.Lists
 	return x, nil
 }
 
@@ -156,6 +156,11 @@ func (s *Service) openForConsole(ctx context.Context, purpose sealing.Purpose, t
 	if err != nil { // also if the key has left the ring, because signing in again solves that
 		return nil, ErrSessionEnded
 	}
+	return s.consoleSession(ctx, x)
+}
+
+// consoleSession gives the content of a token the present permissions of its user.
+func (s *Service) consoleSession(ctx context.Context, x *session) (*ConsoleSession, error) {
 	p, err := s.consolePrincipal(ctx, x, iam.Recent)
 	if errors.Is(err, ErrSessionEnded) { // the session may be newer than this node's copy of the registry
 		p, err = s.consolePrincipal(ctx, x, iam.Linearizable)
@@ -165,8 +170,17 @@ func (s *Service) openForConsole(ctx context.Context, purpose sealing.Purpose, t
 	}
 	credential := object.Credential{ID: x.ParentKey, Owner: x.User, Identity: p.Identity}
 	if x.ParentKey == "" {
-		credential = object.Credential{ID: x.keyID, Owner: x.User, Identity: p.Identity.ForSession(nil, x.Claims), Session: x.origin()}
+		credential = object.Credential{ID: x.keyID, Owner: x.User, Identity: x.narrow(p.Identity), Session: x.origin()}
 	}
+	credential.Refresher = &object.Refresher{Refresh: func(ctx context.Context) (object.Credential, bool, error) {
+		present, err := s.consoleSession(ctx, x)
+		if errors.Is(err, ErrSessionEnded) {
+			return object.Credential{}, false, nil
+		} else if err != nil {
+			return object.Credential{}, false, err
+		}
+		return present.Credential, true, nil
+	}}
 	return &ConsoleSession{Credential: credential, User: p.User, Key: p.Key, Expires: x.expires, DisplayName: x.DisplayName, content: x}, nil
 }
 

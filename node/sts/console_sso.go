@@ -70,7 +70,7 @@ func (s *Service) OpenRoleOffer(ctx context.Context, token string) (WebIdentity,
 		return WebIdentity{}, err
 	}
 	x := c.content
-	return WebIdentity{Role: c.User, Subject: x.Subject, DisplayName: x.DisplayName, Claims: x.Claims, MaxDuration: c.User.Trust.MaxDuration}, nil
+	return WebIdentity{Role: c.User, Subject: x.Subject, DisplayName: x.DisplayName, Claims: x.Claims, Lists: x.Lists, MaxDuration: c.User.Trust.MaxDuration}, nil
 }
 
 // SignInWebIdentity returns the token of a console session for a verified web identity. The session
@@ -92,7 +92,8 @@ func (s *Service) SignInWebIdentity(ctx context.Context, who WebIdentity) (strin
 func (s *Service) webSession(who WebIdentity, d time.Duration) (*session, error) {
 	x, err := s.newSession(who.Role, request{sessionName: consoleName}, d)
 	if err == nil {
-		x.Subject, x.Claims, x.DisplayName = who.Subject, who.Claims, who.DisplayName
+		s.setIdentity(x, who)
+		x.DisplayName = who.DisplayName
 	}
 	return x, err
 }

@@ -35,6 +35,11 @@ func (s *Service) SessionCredential(ctx context.Context, keyID, token string) (o
 	if err != nil {
 		return object.Credential{}, err
 	}
+	return s.credential(ctx, x)
+}
+
+// credential is SessionCredential for an opened token, which may have expired since.
+func (s *Service) credential(ctx context.Context, x *session) (object.Credential, error) {
 	r, err := s.resolve(ctx, x, iam.Recent)
 	if errors.Is(err, errRevokedToken) {
 		// The session may be newer than this node's copy of the registry.
@@ -117,7 +122,14 @@ func (s *Service) resolve(ctx context.Context, x *session, f iam.Freshness) (*re
 		return nil, errRevokedToken
 	}
 	r := &resolved{from, object.Credential{
-		ID: x.keyID, Secret: x.Secret, Owner: x.User, Identity: p.Identity.ForSession(x.limit, x.Claims), Session: x.origin(),
+		ID: x.keyID, Secret: x.Secret, Owner: x.User, Identity: x.narrow(p.Identity), Session: x.origin(),
+		Refresher: &object.Refresher{Refresh: func(ctx context.Context) (object.Credential, bool, error) {
+			present, err := s.credential(ctx, x)
+			if errors.Is(err, errRevokedToken) {
+				return present, false, nil
+			}
+			return present, err == nil, err
+		}},
 	}}
 	x.last.Store(r)
 	return r, nil

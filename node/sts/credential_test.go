@@ -177,3 +177,21 @@ func TestCacheIsBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestListClaimsNeedVersion8(t *testing.T) {
+	for v, want := range map[metadata.Version]int{metadata.Version7: 0, metadata.Version8: 2} {
+		f := fixtureAt(t, v)
+		f.addRole(map[string]string{"sub": "pod"})
+		plain := f.service.WebIdentity
+		f.service.WebIdentity = verifierFunc(func(ctx context.Context, token, role string) (WebIdentity, error) {
+			who, err := plain.Verify(ctx, token, role)
+			who.Lists = map[string][]string{"groups": {"staff", "interns"}}
+			return who, err
+		})
+		c := f.granted(f.send(post(form(assumeRoleWithWebIdentity, "WebIdentityToken", "good"))))
+		credential, err := f.service.SessionCredential(t.Context(), c.AccessKeyID, c.SessionToken)
+		if f.must(err); len(credential.Identity.Lists["groups"]) != want {
+			t.Errorf("version %d: lists %q", v, credential.Identity.Lists)
+		}
+	}
+}

@@ -61,6 +61,7 @@ var errorTable = []struct {
 	{ErrProviderUnreachable, idpCommunicationError, ""},
 	{ErrAccessDenied, accessDenied, ""},
 	{front.ErrLongDocument, validationError, fmt.Sprintf("The request body may have at most %d bytes.", maxBody)},
+	{front.ErrSlowDocument, validationError, "The request body was sent too slowly."},
 	{front.ErrIncompleteBody, validationError, "The request body is shorter than its Content-Length."},
 	{metadata.ErrNotYet, serviceUnavailable, "Temporary credentials are not available until every node is upgraded."},
 	{metadata.ErrUnavailable, serviceUnavailable, "The service is temporarily unavailable."},

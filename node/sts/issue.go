@@ -80,7 +80,7 @@ func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (gra
 	if err != nil {
 		return grant{}, who, err
 	}
-	x.Subject, x.Claims = who.Subject, who.Claims
+	s.setIdentity(x, who)
 	if _, err = s.resolve(ctx, x, iam.Linearizable); errors.Is(err, errRevokedToken) {
 		err = fmt.Errorf("%w: it is disabled or has just been changed", ErrAccessDenied)
 	}

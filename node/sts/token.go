@@ -37,18 +37,19 @@ type session struct {
 	limit   policy.Policy // Policy, parsed; nil if there is none
 	last    atomic.Pointer[resolved]
 
-	Secret       string            `json:"s"`
-	Name         string            `json:"n"`
-	User         string            `json:"u"`
-	Epoch        []byte            `json:"e"`           // shorter in JSON than an array
-	ParentKey    string            `json:"k,omitempty"` // empty for a web identity
-	ParentDigest []byte            `json:"d,omitempty"`
-	Subject      string            `json:"b,omitempty"`
-	Claims       map[string]string `json:"c,omitempty"`
-	Policy       json.RawMessage   `json:"p,omitempty"`
-	Ticket       Ticket            `json:"t,omitzero"`  // only in a ticket of the console
-	DisplayName  string            `json:"w,omitempty"` // only in the console
-	SignIn       PendingSignIn     `json:"o,omitzero"`  // only while the user is at the provider
+	Secret       string              `json:"s"`
+	Name         string              `json:"n"`
+	User         string              `json:"u"`
+	Epoch        []byte              `json:"e"`           // shorter in JSON than an array
+	ParentKey    string              `json:"k,omitempty"` // empty for a web identity
+	ParentDigest []byte              `json:"d,omitempty"`
+	Subject      string              `json:"b,omitempty"`
+	Claims       map[string]string   `json:"c,omitempty"`
+	Lists        map[string][]string `json:"l,omitempty"` // since cluster version 8
+	Policy       json.RawMessage     `json:"p,omitempty"`
+	Ticket       Ticket              `json:"t,omitzero"`  // only in a ticket of the console
+	DisplayName  string              `json:"w,omitempty"` // only in the console
+	SignIn       PendingSignIn       `json:"o,omitzero"`  // only while the user is at the provider
 }
 
 // seal returns the token of a session.
@@ -126,3 +127,18 @@ func (x *session) endBy(end time.Time) {
 }
 
 func (x *session) expired(now time.Time) bool { return !now.Before(x.expires) }
+
+// setIdentity gives a session the subject and claims of a web identity. Nodes refuse a token with
+// unknown fields, so lists are left out until all know them.
+func (s *Service) setIdentity(x *session, who WebIdentity) {
+	if x.Subject, x.Claims = who.Subject, who.Claims; s.Registry.Require(metadata.Version8) == nil {
+		x.Lists = who.Lists
+	}
+}
+
+// narrow returns the identity of the session's user with its policy and claims.
+func (x *session) narrow(user *policy.Identity) *policy.Identity {
+	id := user.ForSession(x.limit, x.Claims)
+	id.Lists = x.Lists
+	return id
+}

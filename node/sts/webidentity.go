@@ -22,8 +22,9 @@ type WebIdentity struct {
 	Subject     string
 	DisplayName string // only for the console's page: users can often edit it
 	Audience    string
-	Provider    string            // the issuer
-	Claims      map[string]string // values of the ${jwt:NAME} policy variables
+	Provider    string              // the issuer
+	Claims      map[string]string   // values of the ${jwt:NAME} policy variables
+	Lists       map[string][]string // as in policy.Identity
 	MaxDuration time.Duration
 }
 

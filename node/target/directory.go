@@ -21,7 +21,7 @@ import (
 var (
 	// ErrUnknown reports a target that does not exist or is not granted. Bucket owners must not be
 	// able to tell which.
-	ErrUnknown = errors.New("the target does not exist or is not granted to the bucket owner")
+	ErrUnknown = errors.New("the target does not exist or is not granted to the bucket owner and the user who set the rule")
 	// ErrRejected reports that the receiver refused one message, and may accept others.
 	ErrRejected = errors.New("the message was rejected")
 

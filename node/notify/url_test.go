@@ -1,0 +1,44 @@
+package notify
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/metadata/metadatatest"
+)
+
+func TestStoredURLsAreRemoved(t *testing.T) {
+	registry, ctx := metadatatest.New(t, metadata.Version8), t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	rules := []Rule{
+		{ID: "1", Kind: QingStor, Destination: "https://user:TOKEN@example.com/a", Events: []string{"create_object"}},
+		{ID: "2", Kind: QingStor, Destination: "https://example.com/b?token=TOKEN", Events: []string{"create_object"}},
+	}
+	old := encode(rules)
+	must(registry.CreateBucket(ctx, metadata.Bucket{Name: "b"}))
+	must(registry.Subscribe(ctx, "b", metadata.ConsumerNotification, old, subscriptions(map[string][]Rule{"first": rules[:1], "second": rules[1:]})))
+	for _, r := range rules {
+		if shown, err := new(Service).URL(ctx, r, ""); err != nil || bytes.Contains([]byte(shown), []byte("TOKEN")) {
+			t.Errorf("the rule shows %q: %v", shown, err)
+		}
+	}
+
+	must(RemoveStoredURLs(ctx, registry))
+	document, err := registry.Setting(ctx, "b", metadata.SettingNotification)
+	must(err)
+	consumers, err := registry.BucketConsumers("b")
+	must(err)
+	rules[0].Destination, rules[1].Destination = "arn:aws:sqs:::first", "arn:aws:sqs:::second"
+	if !bytes.Equal(document, encode(rules)) || len(consumers) != 2 || !bytes.Equal(consumers[1].Rules, encode(rules[1:])) {
+		t.Errorf("stored %s for %+v", document, consumers)
+	}
+	if err := removeURLs(ctx, registry, "b", old); err == nil {
+		t.Error("an outdated document replaced the stored one")
+	}
+}
