@@ -57,14 +57,20 @@ func (m *Machine) touch(key []byte) {
 // OpenMachine and Commit, and before a Sync or Propose can return because of the new rows. It also
 // passes the changes to the attached Hub.
 func (m *Machine) Publish(g *Generations) {
+	wake := m.feedsTouched || m.touched[bucketTable]
+	m.raiseGenerations(g)
+	m.publishFeeds(wake)
+}
+
+// raiseGenerations counts the changes of the cached tables since the last call.
+func (m *Machine) raiseGenerations(g *Generations) {
 	for t, touched := range m.touched {
 		if touched {
 			g.counters[t].Add(1)
 		}
 	}
 	g.unpublished.Store(false)
-	m.publishFeeds()
-	m.touched = [tables]bool{}
+	m.touched, m.feedsTouched = [tables]bool{}, false
 }
 
 // Freshness says how old the result of a read may be.

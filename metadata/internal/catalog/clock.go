@@ -69,7 +69,7 @@ func (x *clocked) apply(m *Machine) (Result, error) {
 		m.origin = *x.origin
 		defer func() { m.origin = Origin{} }()
 	}
-	return x.Command.apply(m)
+	return m.dispatch(x.Command)
 }
 
 // validDate reports whether t is in the years 1970 to 9999, where no date arithmetic overflows.

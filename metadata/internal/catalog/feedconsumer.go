@@ -140,7 +140,7 @@ func (r *Catalog) Consumers() ([]Consumer, error) { return r.consumers([]byte{ro
 // BucketConsumers returns the consumers of a bucket in this node's copy, which may lag. Without
 // consumers it costs one cache lookup.
 func (r *Catalog) BucketConsumers(bucket string) ([]Consumer, error) {
-	b, err := bucketRights.local(r, &r.rights, bucket)
+	b, err := r.LocalBucketRights(bucket)
 	if errors.Is(err, ErrBucketNotFound) || err == nil && b.Feed == 0 {
 		return nil, nil
 	}

@@ -101,10 +101,10 @@ func (m *Machine) announce(b *Bucket, e FeedEntry) {
 	last.Entries = append(last.Entries, e)
 }
 
-// publishFeeds passes on what the committed batches have changed.
-func (m *Machine) publishFeeds() {
-	announced, wake := m.announced, m.feedsTouched || m.touched[bucketTable]
-	m.announced, m.committed, m.feedsTouched = nil, 0, false
+// publishFeeds passes on what the committed batches have changed, and may wake the feed worker.
+func (m *Machine) publishFeeds(wake bool) {
+	announced := m.announced
+	m.announced, m.committed = nil, 0
 	for _, c := range announced {
 		m.hub.deliver(c)
 	}
@@ -162,4 +162,4 @@ func (r *Catalog) Listen(bucket string) *Listener {
 
 // FeedSignal returns a channel that has a token after this node has applied a change to a feed, a
 // consumer, a bucket or a bucket setting. Only one goroutine may receive from it.
-func (r *Catalog) FeedSignal() <-chan struct{} { return r.hub.signal }
+func (r *Catalog) FeedSignal() <-chan struct{} { return HubOf(r).signal }

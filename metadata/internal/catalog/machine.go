@@ -43,6 +43,7 @@ type Machine struct {
 	committed    int        // how many of them are from committed batches
 	feedsTouched bool       // since the last Publish
 
+	index   indexer
 	encoder codec.Coder // reused by put; the batch copies each value
 
 	// Copies of rows, rebuilt by load.
@@ -87,13 +88,17 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	if _, err := getRow(db, metaKey(), m.meta.code); err != nil {
 		return nil, err
 	}
-	return m, m.load()
+	m.index = m
+	return m, errors.Join(m.loadTopology(), m.loadObjects())
 }
 
-func (m *Machine) load() (err error) {
+func (m *Machine) loadObjects() (err error) {
 	m.indexState, err = readIndexState(m.db)
+	return errors.Join(err, m.loadLimitedUsers())
+}
+
+func (m *Machine) loadTopology() error {
 	return errors.Join(
-		err,
 		each(m.db, rowMember, (*Member).code, func(n Member) { m.members[n.ID], m.live[n.Incarnation] = n, true }),
 		each(m.db, rowStore, (*Store).code, func(s Store) { m.stores[s.ID] = s }),
 		scan(m.db, []byte{rowGroup}, func(_, v []byte) error {
@@ -103,7 +108,6 @@ func (m *Machine) load() (err error) {
 			return err
 		}),
 		m.loadMoves(),
-		m.loadLimitedUsers(),
 		m.loadPurposes(),
 	)
 }
@@ -113,11 +117,19 @@ func (m *Machine) Begin() { m.batch, m.absent = m.db.NewIndexedBatch(), m.absent
 
 // Commit makes the batch visible, together with the index and term of its last entry.
 func (m *Machine) Commit(index, term uint64) error {
-	m.meta.index, m.meta.term = index, term
-	if err := errors.Join(m.flushTallies(), m.put(metaKey(), m.meta.code)); err != nil {
+	if err := m.flushTallies(); err != nil {
 		return err
 	}
 	m.committed = len(m.announced)
+	return m.commitBatch(index, term)
+}
+
+// commitBatch writes the position of the last entry, and commits the batch.
+func (m *Machine) commitBatch(index, term uint64) error {
+	m.meta.index, m.meta.term = index, term
+	if err := m.put(metaKey(), m.meta.code); err != nil {
+		return err
+	}
 	// Not synced: the log replays what a crash takes.
 	return m.batch.Commit(pebble.NoSync)
 }
@@ -157,7 +169,7 @@ func (m *Machine) ApplyPack(data []byte) ([]Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		if results[i], err = cmd.apply(m); err != nil {
+		if results[i], err = m.dispatch(cmd); err != nil {
 			return nil, fmt.Errorf("command kind %d: %w", cmd.kind(), err)
 		}
 	}
@@ -231,3 +243,5 @@ func (m *Machine) create(key []byte, code func(*codec.Coder), exists error) (Res
 	}
 	return Result{}, m.put(key, code)
 }
+
+func (m *Machine) dispatch(cmd Command) (Result, error) { return cmd.apply(m) }

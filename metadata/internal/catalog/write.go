@@ -12,8 +12,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Only this file writes to the machine's batch, so that no primary row changes without its index
+// Only this file writes primary rows to the machine's batch, so that none changes without its index
 // rows. internal/lint enforces that.
+
+// indexer maintains the index. It is told of each primary row that is about to change.
+type indexer interface {
+	beforeSet(key, value []byte) error
+	beforeDelete(key []byte) error
+}
 
 func (m *Machine) put(key []byte, code func(*codec.Coder)) error {
 	c := &m.encoder
@@ -26,16 +32,8 @@ func (m *Machine) put(key []byte, code func(*codec.Coder)) error {
 
 // set is put for a value that is already encoded.
 func (m *Machine) set(key, value []byte) error {
-	if m.indexState.covers(key) {
-		before, err := m.deriveStored(key)
-		if err != nil {
-			return err
-		}
-		after, err := derive(key, value, m.schemeOf)
-		if err != nil {
-			return err
-		}
-		if err := m.changeIndex(before, after); err != nil {
+	if indexed(key) {
+		if err := m.index.beforeSet(key, value); err != nil {
 			return err
 		}
 	}
@@ -47,12 +45,8 @@ func (m *Machine) set(key, value []byte) error {
 }
 
 func (m *Machine) delete(key []byte) error {
-	if m.indexState.covers(key) {
-		before, err := m.deriveStored(key)
-		if err != nil {
-			return err
-		}
-		if err := m.changeIndex(before, derived{}); err != nil {
+	if indexed(key) {
+		if err := m.index.beforeDelete(key); err != nil {
 			return err
 		}
 	}
@@ -80,9 +74,40 @@ func (m *Machine) noteAbsent(key []byte) {
 	}
 }
 
+// knownAbsent reports whether the open batch is known to lack a row.
+func (m *Machine) knownAbsent(key []byte) bool { return bytes.Equal(key, m.absent) }
+
+// beforeSet updates the index for a primary row that gets a value.
+func (m *Machine) beforeSet(key, value []byte) error {
+	if !m.indexState.covers(key) {
+		return nil
+	}
+	before, err := m.deriveStored(key)
+	if err != nil {
+		return err
+	}
+	after, err := derive(key, value, m.schemeOf)
+	if err != nil {
+		return err
+	}
+	return m.changeIndex(before, after)
+}
+
+// beforeDelete removes a primary row from the index.
+func (m *Machine) beforeDelete(key []byte) error {
+	if !m.indexState.covers(key) {
+		return nil
+	}
+	before, err := m.deriveStored(key)
+	if err != nil {
+		return err
+	}
+	return m.changeIndex(before, derived{})
+}
+
 // deriveStored returns what a row contributes to the index now: nothing if it does not exist.
 func (m *Machine) deriveStored(key []byte) (derived, error) {
-	if bytes.Equal(key, m.absent) {
+	if m.knownAbsent(key) {
 		return derived{}, nil
 	}
 	value, closer, err := m.batch.Get(key)
