@@ -47,6 +47,7 @@ func TestTakeoverCommands(t *testing.T) {
 	registry(1, "not the data directory", "restore", goldenBackup, "--data-dir", dir)
 	registry(1, "damaged", "restore", damaged, "--data-dir", dir, "--name", "node1", "--confirm", old)
 	registry(0, "add --confirm "+old, "restore", goldenBackup, "--data-dir", dir, "--name", "node1")
+	registry(0, "work again after the restore", "restore", goldenBackup, "--data-dir", dir, "--name", "node1")
 	registry(2, "does not match the cluster ID", "restore", goldenBackup, "--data-dir", dir, "--name", "node1", "--confirm", other)
 	if _, err := os.Stat(filepath.Join(dir, "node.json")); !os.IsNotExist(err) {
 		t.Errorf("what was refused, or only shown, made a node: %v", err)

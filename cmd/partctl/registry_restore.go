@@ -77,11 +77,12 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	return t.env.print(restoreResult{r, report.Created, report.LockBuckets}, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
 		writeLockBuckets(w, report)
-		fmt.Fprintln(w, revocationWarning)
 		if r.Done {
 			r.writeNext(w)
+			fmt.Fprintln(w, revocationWarning) // last: its commands need a running cluster
 			return
 		}
+		fmt.Fprintln(w, revocationWarning)
 		fmt.Fprintf(w, "\nWould restore cluster %s. All changes made after the backup would be lost.\nNothing was done. To proceed, add --confirm %s\n", report.Cluster, report.Cluster)
 	})
 }
