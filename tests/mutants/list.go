@@ -102,8 +102,8 @@ var mutants = []mutant{
 		in:    catalog,
 	}, {
 		name: "the rows do not say how far they are", file: "internal/catalog/machine.go",
-		old:   "	m.meta.index, m.meta.term = index, term\n	if err := errors.Join(m.flushTallies(), m.put(metaKey(), m.meta.code)); err != nil {\n		return err\n	}\n",
-		new:   "	if err := errors.Join(m.flushTallies(), m.put(metaKey(), m.meta.code)); err != nil {\n		return err\n	}\n	m.meta.index, m.meta.term = index, term\n",
+		old:   "	m.meta.index, m.meta.term = index, term\n	if err := m.put(metaKey(), m.meta.code); err != nil {\n		return err\n	}\n",
+		new:   "	if err := m.put(metaKey(), m.meta.code); err != nil {\n		return err\n	}\n	m.meta.index, m.meta.term = index, term\n",
 		tests: virtual,
 	}, {
 		name: "an old incarnation may commit", file: "internal/catalog/fence.go",
