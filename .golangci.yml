@@ -64,6 +64,10 @@ linters:
       # A test closes and removes on its way out; what matters it asserts.
       - path: _test\.go|chunkstoretest/|testcluster/
         linters: [errcheck]
+      # The layers of the catalog export names only to each other.
+      - path: metadata/internal/catalog/
+        linters: [revive]
+        text: "^exported:"
       # The contracts of io.Reader and chunkstore.Reader say a bare io.EOF.
       - source: (==|!=|case) io\.EOF
         linters: [errorlint]

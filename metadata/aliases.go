@@ -5,6 +5,14 @@ import (
 	"io"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
@@ -14,339 +22,339 @@ import (
 //
 //nolint:revive // each is documented at its declaration
 type (
-	AccessKey          = catalog.AccessKey
-	AppendObject       = catalog.AppendObject
-	AuditResult        = catalog.AuditResult
-	BackupInfo         = catalog.BackupInfo
-	BackupReport       = catalog.BackupReport
-	Bucket             = catalog.Bucket
-	BucketChange       = catalog.BucketChange
-	BucketQuery        = catalog.BucketQuery
-	BucketRestore      = catalog.BucketRestore
-	BucketRights       = catalog.BucketRights
-	BucketSettings     = catalog.BucketSettings
-	Checksum           = catalog.Checksum
-	CompletePart       = catalog.CompletePart
-	CompleteUpload     = catalog.CompleteUpload
-	Condition          = catalog.Condition
-	ConditionKind      = catalog.ConditionKind
-	CopyObject         = catalog.CopyObject
-	DefaultRetention   = catalog.DefaultRetention
-	DeleteOutcome      = catalog.DeleteOutcome
-	DeleteWhen         = catalog.DeleteWhen
-	Deleted            = catalog.Deleted
-	Displaced          = catalog.Displaced
-	Domain             = catalog.Domain
-	DurableChunk       = catalog.DurableChunk
-	Duty               = catalog.Duty
-	DutyState          = catalog.DutyState
-	ETag               = catalog.ETag
-	Epoch              = catalog.Epoch
-	Event              = catalog.Event
-	FreedGarbage       = catalog.FreedGarbage
-	FreedPart          = catalog.FreedPart
-	Freshness          = catalog.Freshness
-	Garbage            = catalog.Garbage
-	GroupChange        = catalog.GroupChange
-	Headers            = catalog.Headers
-	HeldKey            = catalog.HeldKey
-	IndexStatus        = catalog.IndexStatus
-	InvalidAccessError = catalog.InvalidAccessError
-	KeyExpiry          = catalog.KeyExpiry
-	LegalHold          = catalog.LegalHold
-	ListQuery          = catalog.ListQuery
-	ListedVersion      = catalog.ListedVersion
-	Lock               = catalog.Lock
-	LockMode           = catalog.LockMode
-	LockedError        = catalog.LockedError
-	Member             = catalog.Member
-	MoveSlot           = catalog.MoveSlot
-	NamedPolicy        = catalog.NamedPolicy
-	Names              = catalog.Names
-	NoncurrentBucket   = catalog.NoncurrentBucket
-	Object             = catalog.Object
-	ObjectPage         = catalog.ObjectPage
-	Optional           = catalog.Optional
-	OwnedPart          = catalog.OwnedPart
-	Ownership          = catalog.Ownership
-	Part               = catalog.Part
-	PartPage           = catalog.PartPage
-	PartRef            = catalog.PartRef
-	PartRun            = catalog.PartRun
-	PartSelection      = catalog.PartSelection
-	PartSet            = catalog.PartSet
-	Principal          = catalog.Principal
-	Provider           = catalog.Provider
-	ProviderRoles      = catalog.ProviderRoles
-	ProvisionID        = catalog.ProvisionID
-	ProvisionItem      = catalog.ProvisionItem
-	ProvisionKind      = catalog.ProvisionKind
+	AccessKey          = access.AccessKey
+	AppendObject       = objects.AppendObject
+	AuditResult        = maintenance.AuditResult
+	BackupInfo         = verify.BackupInfo
+	BackupReport       = verify.BackupReport
+	Bucket             = objects.Bucket
+	BucketChange       = objects.BucketChange
+	BucketQuery        = objects.BucketQuery
+	BucketRestore      = transfer.BucketRestore
+	BucketRights       = objects.BucketRights
+	BucketSettings     = objects.BucketSettings
+	Checksum           = objects.Checksum
+	CompletePart       = objects.CompletePart
+	CompleteUpload     = objects.CompleteUpload
+	Condition          = objects.Condition
+	ConditionKind      = objects.ConditionKind
+	CopyObject         = objects.CopyObject
+	DefaultRetention   = objects.DefaultRetention
+	DeleteOutcome      = objects.DeleteOutcome
+	DeleteWhen         = objects.DeleteWhen
+	Deleted            = objects.Deleted
+	Displaced          = objects.Displaced
+	Domain             = objects.Domain
+	DurableChunk       = maintenance.DurableChunk
+	Duty               = topology.Duty
+	DutyState          = topology.DutyState
+	ETag               = objects.ETag
+	Epoch              = access.Epoch
+	Event              = topology.Event
+	FreedGarbage       = objects.FreedGarbage
+	FreedPart          = objects.FreedPart
+	Freshness          = txn.Freshness
+	Garbage            = objects.Garbage
+	GroupChange        = topology.GroupChange
+	Headers            = objects.Headers
+	HeldKey            = objects.HeldKey
+	IndexStatus        = maintenance.IndexStatus
+	InvalidAccessError = access.InvalidAccessError
+	KeyExpiry          = access.KeyExpiry
+	LegalHold          = objects.LegalHold
+	ListQuery          = objects.ListQuery
+	ListedVersion      = objects.ListedVersion
+	Lock               = objects.Lock
+	LockMode           = txn.LockMode
+	LockedError        = txn.LockedError
+	Member             = topology.Member
+	MoveSlot           = topology.MoveSlot
+	NamedPolicy        = access.NamedPolicy
+	Names              = access.Names
+	NoncurrentBucket   = objects.NoncurrentBucket
+	Object             = objects.Object
+	ObjectPage         = objects.ObjectPage
+	Optional           = objects.Optional
+	OwnedPart          = maintenance.OwnedPart
+	Ownership          = objects.Ownership
+	Part               = objects.Part
+	PartPage           = objects.PartPage
+	PartRef            = objects.PartRef
+	PartRun            = objects.PartRun
+	PartSelection      = objects.PartSelection
+	PartSet            = objects.PartSet
+	Principal          = access.Principal
+	Provider           = access.Provider
+	ProviderRoles      = access.ProviderRoles
+	ProvisionID        = access.ProvisionID
+	ProvisionItem      = objects.ProvisionItem
+	ProvisionKind      = access.ProvisionKind
 	Provisioned        = catalog.Provisioned
-	PutObject          = catalog.PutObject
-	Quota              = catalog.Quota
-	UserLimit          = catalog.UserLimit
-	QuotaError         = catalog.QuotaError
-	UserQuota          = catalog.UserQuota
-	PlannedWrite       = catalog.PlannedWrite
-	RepairChange       = catalog.RepairChange
-	RepairPolicy       = catalog.RepairPolicy
-	RepairVerb         = catalog.RepairVerb
-	ResealedKey        = catalog.ResealedKey
-	RestoreChange      = catalog.RestoreChange
-	RestorePlan        = catalog.RestorePlan
-	RestoreRequest     = catalog.RestoreRequest
-	RestoreState       = catalog.RestoreState
-	Retention          = catalog.Retention
-	RowCounts          = catalog.RowCounts
-	Salt               = catalog.Salt
-	Setting            = catalog.Setting
-	SettledSlot        = catalog.SettledSlot
-	StartNode          = catalog.StartNode
-	Store              = catalog.Store
-	Tags               = catalog.Tags
-	Topology           = catalog.Topology
-	Trust              = catalog.Trust
-	TrustRule          = catalog.TrustRule
-	TrustRules         = catalog.TrustRules
-	UnsettledSlot      = catalog.UnsettledSlot
-	Upload             = catalog.Upload
-	UploadPage         = catalog.UploadPage
-	UploadRef          = catalog.UploadRef
-	Usage              = catalog.Usage
-	User               = catalog.User
-	UserGroup          = catalog.UserGroup
-	Version            = catalog.Version
-	VersionChange      = catalog.VersionChange
-	VersionDelete      = catalog.VersionDelete
-	VersionID          = catalog.VersionID
-	VersionPage        = catalog.VersionPage
-	VersionQuery       = catalog.VersionQuery
-	VersioningState    = catalog.VersioningState
-	WidenedPart        = catalog.WidenedPart
-	Wish               = catalog.Wish
+	PutObject          = objects.PutObject
+	Quota              = objects.Quota
+	UserLimit          = objects.UserLimit
+	QuotaError         = txn.QuotaError
+	UserQuota          = objects.UserQuota
+	PlannedWrite       = objects.PlannedWrite
+	RepairChange       = topology.RepairChange
+	RepairPolicy       = topology.RepairPolicy
+	RepairVerb         = topology.RepairVerb
+	ResealedKey        = objects.ResealedKey
+	RestoreChange      = transfer.RestoreChange
+	RestorePlan        = transfer.RestorePlan
+	RestoreRequest     = transfer.RestoreRequest
+	RestoreState       = transfer.RestoreState
+	Retention          = txn.Retention
+	RowCounts          = verify.RowCounts
+	Salt               = objects.Salt
+	Setting            = objects.Setting
+	SettledSlot        = topology.SettledSlot
+	StartNode          = topology.StartNode
+	Store              = topology.Store
+	Tags               = objects.Tags
+	Topology           = topology.Topology
+	Trust              = access.Trust
+	TrustRule          = access.TrustRule
+	TrustRules         = access.TrustRules
+	UnsettledSlot      = topology.UnsettledSlot
+	Upload             = objects.Upload
+	UploadPage         = objects.UploadPage
+	UploadRef          = objects.UploadRef
+	Usage              = objects.Usage
+	User               = access.User
+	UserGroup          = access.UserGroup
+	Version            = txn.Version
+	VersionChange      = objects.VersionChange
+	VersionDelete      = objects.VersionDelete
+	VersionID          = objects.VersionID
+	VersionPage        = objects.VersionPage
+	VersionQuery       = objects.VersionQuery
+	VersioningState    = objects.VersioningState
+	WidenedPart        = maintenance.WidenedPart
+	Wish               = topology.Wish
 )
 
 // Limits and enumerations of the state machine.
 const (
-	ACLForm              = catalog.ACLForm
-	AttemptLifetime      = catalog.AttemptLifetime
-	Compliance           = catalog.Compliance
-	DeleteAlways         = catalog.DeleteAlways
-	DeleteCurrentIfSeen  = catalog.DeleteCurrentIfSeen
-	DeleteIfLoneMarker   = catalog.DeleteIfLoneMarker
-	DeleteIfNoncurrent   = catalog.DeleteIfNoncurrent
-	DutyDead             = catalog.DutyDead
-	DutyDraining         = catalog.DutyDraining
-	DutyIn               = catalog.DutyIn
-	DutyOut              = catalog.DutyOut
-	EventBucketClock     = catalog.EventBucketClock
-	EventBucketRestore   = catalog.EventBucketRestore
-	EventDuty            = catalog.EventDuty
-	EventFindingBegins   = catalog.EventFindingBegins
-	EventFindingEnds     = catalog.EventFindingEnds
-	EventGarbageNamed    = catalog.EventGarbageNamed
-	EventHealBlocked     = catalog.EventHealBlocked
-	EventHealClear       = catalog.EventHealClear
-	EventKey             = catalog.EventKey
-	EventLayout          = catalog.EventLayout
-	EventMember          = catalog.EventMember
-	EventRebuilt         = catalog.EventRebuilt
-	EventRegistryRebuilt = catalog.EventRegistryRebuilt
-	EventRepairChanged   = catalog.EventRepairChanged
-	EventScheme          = catalog.EventScheme
-	EventScrubDamage     = catalog.EventScrubDamage
-	EventQuota           = catalog.EventQuota
-	EventSettings        = catalog.EventSettings
-	EventSlotsMove       = catalog.EventSlotsMove
-	EventGroupsSplit     = catalog.EventGroupsSplit
-	EventSlotsWait       = catalog.EventSlotsWait
-	EventStoreFenced     = catalog.EventStoreFenced
-	EventStoreMissing    = catalog.EventStoreMissing
-	EventUser            = catalog.EventUser
-	EventWidened         = catalog.EventWidened
-	Governance           = catalog.Governance
-	HoldOff              = catalog.HoldOff
-	HoldOn               = catalog.HoldOn
-	IfAbsent             = catalog.IfAbsent
-	IfETag               = catalog.IfETag
-	IfOtherETag          = catalog.IfOtherETag
-	IfPresent            = catalog.IfPresent
-	Known                = catalog.Known
-	LaterForm            = catalog.LaterForm
-	MaxAccessNameSize    = catalog.MaxAccessNameSize
-	MaxAttached          = catalog.MaxAttached
-	MaxDescriptionSize   = catalog.MaxDescriptionSize
-	MaxDurableChunks     = catalog.MaxDurableChunks
-	MaxEventReason       = catalog.MaxEventReason
-	MaxEvents            = catalog.MaxEvents
-	MaxEventsAtOnce      = catalog.MaxEventsAtOnce
-	MaxFreedEntries      = catalog.MaxFreedEntries
-	MaxFreedParts        = catalog.MaxFreedParts
-	MaxObjectSize        = catalog.MaxObjectSize
-	MaxPartSize          = catalog.MaxPartSize
-	MaxPolicySize        = catalog.MaxPolicySize
-	MaxProviderKeys      = catalog.MaxProviderKeys
-	MaxProviderText      = catalog.MaxProviderText
-	MaxProviderValues    = catalog.MaxProviderValues
-	MaxQuota             = catalog.MaxQuota
-	KeepLimit            = catalog.KeepLimit
-	MaxRepairAtOnce      = catalog.MaxRepairAtOnce
-	MaxRepairBandwidth   = catalog.MaxRepairBandwidth
-	MaxResealedKeys      = catalog.MaxResealedKeys
-	MaxRetentionDays     = catalog.MaxRetentionDays
-	MaxRetentionYears    = catalog.MaxRetentionYears
-	MaxSettingSize       = catalog.MaxSettingSize
-	MaxTrustClaims       = catalog.MaxTrustClaims
-	MaxTrustRuleSize     = catalog.MaxTrustRuleSize
-	MaxTrustRules        = catalog.MaxTrustRules
-	MinPartSize          = catalog.MinPartSize
-	MinRepairBandwidth   = catalog.MinRepairBandwidth
-	NullVersion          = catalog.NullVersion
-	ObjectWriter         = catalog.ObjectWriter
-	OwnerEnforced        = catalog.OwnerEnforced
-	OwnerPreferred       = catalog.OwnerPreferred
-	OwnershipDeleted     = catalog.OwnershipDeleted
-	PolicyForm           = catalog.PolicyForm
-	ProvisionBucket      = catalog.ProvisionBucket
-	ProvisionGroup       = catalog.ProvisionGroup
-	ProvisionKey         = catalog.ProvisionKey
-	ProvisionPolicy      = catalog.ProvisionPolicy
-	ProvisionProvider    = catalog.ProvisionProvider
-	ProvisionQuota       = catalog.ProvisionQuota
-	ProvisionUser        = catalog.ProvisionUser
-	ReadCurrent          = catalog.ReadCurrent
-	ReadRecent           = catalog.ReadRecent
-	RepairAtOnce         = catalog.RepairAtOnce
-	RepairHurry          = catalog.RepairHurry
-	RepairPause          = catalog.RepairPause
-	RepairResume         = catalog.RepairResume
-	RepairThrottle       = catalog.RepairThrottle
-	RepairThrottleTotal  = catalog.RepairThrottleTotal
-	RepairYield          = catalog.RepairYield
-	RestoreAborted       = catalog.RestoreAborted
-	RestoreDone          = catalog.RestoreDone
-	RestoreRunning       = catalog.RestoreRunning
-	LimitedRoot          = catalog.LimitedRoot
-	RootUser             = catalog.RootUser
-	SettingACL           = catalog.SettingACL
-	SettingCORS          = catalog.SettingCORS
-	SettingEncryption    = catalog.SettingEncryption
-	SettingLifecycle     = catalog.SettingLifecycle
-	SettingLogging       = catalog.SettingLogging
-	SettingMirror        = catalog.SettingMirror
-	SettingNotification  = catalog.SettingNotification
-	SettingOwnership     = catalog.SettingOwnership
-	SettingPolicy        = catalog.SettingPolicy
-	SettingPublicAccess  = catalog.SettingPublicAccess
-	SettingReplication   = catalog.SettingReplication
-	SettingTags          = catalog.SettingTags
-	SettingVersioning    = catalog.SettingVersioning
-	Unversioned          = catalog.Unversioned
-	Version1             = catalog.Version1
-	Version2             = catalog.Version2
-	Version3             = catalog.Version3
-	Version4             = catalog.Version4
-	Version5             = catalog.Version5
-	Version6             = catalog.Version6
-	Version7             = catalog.Version7
-	Version8             = catalog.Version8
-	VersioningEnabled    = catalog.VersioningEnabled
-	VersioningSuspended  = catalog.VersioningSuspended
-	WishGone             = catalog.WishGone
-	WishNoVote           = catalog.WishNoVote
-	WishNone             = catalog.WishNone
-	WishVote             = catalog.WishVote
+	ACLForm              = objects.ACLForm
+	AttemptLifetime      = txn.AttemptLifetime
+	Compliance           = txn.Compliance
+	DeleteAlways         = objects.DeleteAlways
+	DeleteCurrentIfSeen  = objects.DeleteCurrentIfSeen
+	DeleteIfLoneMarker   = objects.DeleteIfLoneMarker
+	DeleteIfNoncurrent   = objects.DeleteIfNoncurrent
+	DutyDead             = topology.DutyDead
+	DutyDraining         = topology.DutyDraining
+	DutyIn               = topology.DutyIn
+	DutyOut              = topology.DutyOut
+	EventBucketClock     = topology.EventBucketClock
+	EventBucketRestore   = transfer.EventBucketRestore
+	EventDuty            = topology.EventDuty
+	EventFindingBegins   = topology.EventFindingBegins
+	EventFindingEnds     = topology.EventFindingEnds
+	EventGarbageNamed    = topology.EventGarbageNamed
+	EventHealBlocked     = topology.EventHealBlocked
+	EventHealClear       = topology.EventHealClear
+	EventKey             = topology.EventKey
+	EventLayout          = topology.EventLayout
+	EventMember          = topology.EventMember
+	EventRebuilt         = topology.EventRebuilt
+	EventRegistryRebuilt = topology.EventRegistryRebuilt
+	EventRepairChanged   = topology.EventRepairChanged
+	EventScheme          = topology.EventScheme
+	EventScrubDamage     = topology.EventScrubDamage
+	EventQuota           = topology.EventQuota
+	EventSettings        = topology.EventSettings
+	EventSlotsMove       = topology.EventSlotsMove
+	EventGroupsSplit     = topology.EventGroupsSplit
+	EventSlotsWait       = topology.EventSlotsWait
+	EventStoreFenced     = topology.EventStoreFenced
+	EventStoreMissing    = topology.EventStoreMissing
+	EventUser            = topology.EventUser
+	EventWidened         = topology.EventWidened
+	Governance           = txn.Governance
+	HoldOff              = objects.HoldOff
+	HoldOn               = objects.HoldOn
+	IfAbsent             = objects.IfAbsent
+	IfETag               = objects.IfETag
+	IfOtherETag          = objects.IfOtherETag
+	IfPresent            = objects.IfPresent
+	Known                = txn.Known
+	LaterForm            = objects.LaterForm
+	MaxAccessNameSize    = access.MaxAccessNameSize
+	MaxAttached          = access.MaxAttached
+	MaxDescriptionSize   = access.MaxDescriptionSize
+	MaxDurableChunks     = maintenance.MaxDurableChunks
+	MaxEventReason       = topology.MaxEventReason
+	MaxEvents            = topology.MaxEvents
+	MaxEventsAtOnce      = topology.MaxEventsAtOnce
+	MaxFreedEntries      = objects.MaxFreedEntries
+	MaxFreedParts        = objects.MaxFreedParts
+	MaxObjectSize        = txn.MaxObjectSize
+	MaxPartSize          = txn.MaxPartSize
+	MaxPolicySize        = access.MaxPolicySize
+	MaxProviderKeys      = access.MaxProviderKeys
+	MaxProviderText      = access.MaxProviderText
+	MaxProviderValues    = access.MaxProviderValues
+	MaxQuota             = objects.MaxQuota
+	KeepLimit            = objects.KeepLimit
+	MaxRepairAtOnce      = topology.MaxRepairAtOnce
+	MaxRepairBandwidth   = topology.MaxRepairBandwidth
+	MaxResealedKeys      = objects.MaxResealedKeys
+	MaxRetentionDays     = objects.MaxRetentionDays
+	MaxRetentionYears    = objects.MaxRetentionYears
+	MaxSettingSize       = objects.MaxSettingSize
+	MaxTrustClaims       = access.MaxTrustClaims
+	MaxTrustRuleSize     = access.MaxTrustRuleSize
+	MaxTrustRules        = access.MaxTrustRules
+	MinPartSize          = txn.MinPartSize
+	MinRepairBandwidth   = topology.MinRepairBandwidth
+	NullVersion          = objects.NullVersion
+	ObjectWriter         = objects.ObjectWriter
+	OwnerEnforced        = objects.OwnerEnforced
+	OwnerPreferred       = objects.OwnerPreferred
+	OwnershipDeleted     = objects.OwnershipDeleted
+	PolicyForm           = objects.PolicyForm
+	ProvisionBucket      = access.ProvisionBucket
+	ProvisionGroup       = access.ProvisionGroup
+	ProvisionKey         = access.ProvisionKey
+	ProvisionPolicy      = access.ProvisionPolicy
+	ProvisionProvider    = access.ProvisionProvider
+	ProvisionQuota       = access.ProvisionQuota
+	ProvisionUser        = access.ProvisionUser
+	ReadCurrent          = txn.ReadCurrent
+	ReadRecent           = txn.ReadRecent
+	RepairAtOnce         = topology.RepairAtOnce
+	RepairHurry          = topology.RepairHurry
+	RepairPause          = topology.RepairPause
+	RepairResume         = topology.RepairResume
+	RepairThrottle       = topology.RepairThrottle
+	RepairThrottleTotal  = topology.RepairThrottleTotal
+	RepairYield          = topology.RepairYield
+	RestoreAborted       = transfer.RestoreAborted
+	RestoreDone          = transfer.RestoreDone
+	RestoreRunning       = transfer.RestoreRunning
+	LimitedRoot          = access.LimitedRoot
+	RootUser             = access.RootUser
+	SettingACL           = objects.SettingACL
+	SettingCORS          = objects.SettingCORS
+	SettingEncryption    = objects.SettingEncryption
+	SettingLifecycle     = objects.SettingLifecycle
+	SettingLogging       = objects.SettingLogging
+	SettingMirror        = objects.SettingMirror
+	SettingNotification  = objects.SettingNotification
+	SettingOwnership     = objects.SettingOwnership
+	SettingPolicy        = objects.SettingPolicy
+	SettingPublicAccess  = objects.SettingPublicAccess
+	SettingReplication   = objects.SettingReplication
+	SettingTags          = objects.SettingTags
+	SettingVersioning    = objects.SettingVersioning
+	Unversioned          = objects.Unversioned
+	Version1             = txn.Version1
+	Version2             = txn.Version2
+	Version3             = txn.Version3
+	Version4             = txn.Version4
+	Version5             = txn.Version5
+	Version6             = txn.Version6
+	Version7             = txn.Version7
+	Version8             = txn.Version8
+	VersioningEnabled    = objects.VersioningEnabled
+	VersioningSuspended  = objects.VersioningSuspended
+	WishGone             = topology.WishGone
+	WishNoVote           = topology.WishNoVote
+	WishNone             = topology.WishNone
+	WishVote             = topology.WishVote
 )
 
 // Errors of the state machine.
 var (
-	ErrAccessChanged     = catalog.ErrAccessChanged
-	ErrAttemptFenced     = catalog.ErrAttemptFenced
-	ErrBeforeHorizon     = catalog.ErrBeforeHorizon
-	ErrBucketExists      = catalog.ErrBucketExists
-	ErrBucketReplaced    = catalog.ErrBucketReplaced
-	ErrBucketNotEmpty    = catalog.ErrBucketNotEmpty
-	ErrBucketNotFound    = catalog.ErrBucketNotFound
-	ErrBucketRestoring   = catalog.ErrBucketRestoring
-	ErrBucketState       = catalog.ErrBucketState
-	ErrClassChanged      = catalog.ErrClassChanged
-	ErrDomainTaken       = catalog.ErrDomainTaken
-	ErrDutyChanged       = catalog.ErrDutyChanged
-	ErrFull              = catalog.ErrFull
-	ErrFutureRestore     = catalog.ErrFutureRestore
-	ErrGroupsExist       = catalog.ErrGroupsExist
-	ErrIncarnationStale  = catalog.ErrIncarnationStale
-	ErrInvalid           = catalog.ErrInvalid
-	ErrInvalidVersionID  = catalog.ErrInvalidVersionID
-	ErrIssuerTaken       = catalog.ErrIssuerTaken
-	ErrKeyChanged        = catalog.ErrKeyChanged
-	ErrKeyExists         = catalog.ErrKeyExists
-	ErrKeyNotFound       = catalog.ErrKeyNotFound
-	ErrLockNotEnabled    = catalog.ErrLockNotEnabled
-	ErrMembersChanged    = catalog.ErrMembersChanged
-	ErrMembersUnsafe     = catalog.ErrMembersUnsafe
-	ErrNewer             = catalog.ErrNewer
-	ErrNoRestore         = catalog.ErrNoRestore
-	ErrNotAppendable     = catalog.ErrNotAppendable
-	ErrNotYet            = catalog.ErrNotYet
-	ErrObjectChanged     = catalog.ErrObjectChanged
-	ErrObjectLocked      = catalog.ErrObjectLocked
-	ErrObjectNotFound    = catalog.ErrObjectNotFound
-	ErrObjectTooLarge    = catalog.ErrObjectTooLarge
-	ErrOneCopy           = catalog.ErrOneCopy
-	ErrPartChanged       = catalog.ErrPartChanged
-	ErrPartMismatch      = catalog.ErrPartMismatch
-	ErrPartNotFound      = catalog.ErrPartNotFound
-	ErrPartTooSmall      = catalog.ErrPartTooSmall
-	ErrPolicyExists      = catalog.ErrPolicyExists
-	ErrPolicyInUse       = catalog.ErrPolicyInUse
-	ErrPolicyNotFound    = catalog.ErrPolicyNotFound
-	ErrPosition          = catalog.ErrPosition
-	ErrPrecondition      = catalog.ErrPrecondition
-	ErrProviderExists    = catalog.ErrProviderExists
-	ErrProviderInUse     = catalog.ErrProviderInUse
-	ErrProviderNotFound  = catalog.ErrProviderNotFound
-	ErrQuotaExceeded     = catalog.ErrQuotaExceeded
-	ErrRegistryHold      = catalog.ErrRegistryHold
-	ErrRemoved           = catalog.ErrRemoved
-	ErrRestoreChanged    = catalog.ErrRestoreChanged
-	ErrRestrictedFixed   = catalog.ErrRestrictedFixed
-	ErrRetentionPast     = catalog.ErrRetentionPast
-	ErrRoleWithKeys      = catalog.ErrRoleWithKeys
-	ErrSlotChanged       = catalog.ErrSlotChanged
-	ErrSlotsMoved        = catalog.ErrSlotsMoved
-	ErrTooManyDomains    = catalog.ErrTooManyDomains
-	ErrUnavailable       = catalog.ErrUnavailable
-	ErrUploadNotFound    = catalog.ErrUploadNotFound
-	ErrUserExists        = catalog.ErrUserExists
-	ErrUserGroupExists   = catalog.ErrUserGroupExists
-	ErrUserGroupInUse    = catalog.ErrUserGroupInUse
-	ErrUserGroupNotFound = catalog.ErrUserGroupNotFound
-	ErrUserInUse         = catalog.ErrUserInUse
-	ErrUserNotFound      = catalog.ErrUserNotFound
-	ErrVersionNotFound   = catalog.ErrVersionNotFound
-	ErrVersioned         = catalog.ErrVersioned
+	ErrAccessChanged     = txn.ErrAccessChanged
+	ErrAttemptFenced     = txn.ErrAttemptFenced
+	ErrBeforeHorizon     = txn.ErrBeforeHorizon
+	ErrBucketExists      = txn.ErrBucketExists
+	ErrBucketReplaced    = txn.ErrBucketReplaced
+	ErrBucketNotEmpty    = txn.ErrBucketNotEmpty
+	ErrBucketNotFound    = txn.ErrBucketNotFound
+	ErrBucketRestoring   = txn.ErrBucketRestoring
+	ErrBucketState       = txn.ErrBucketState
+	ErrClassChanged      = txn.ErrClassChanged
+	ErrDomainTaken       = txn.ErrDomainTaken
+	ErrDutyChanged       = txn.ErrDutyChanged
+	ErrFull              = txn.ErrFull
+	ErrFutureRestore     = txn.ErrFutureRestore
+	ErrGroupsExist       = txn.ErrGroupsExist
+	ErrIncarnationStale  = txn.ErrIncarnationStale
+	ErrInvalid           = txn.ErrInvalid
+	ErrInvalidVersionID  = txn.ErrInvalidVersionID
+	ErrIssuerTaken       = txn.ErrIssuerTaken
+	ErrKeyChanged        = txn.ErrKeyChanged
+	ErrKeyExists         = txn.ErrKeyExists
+	ErrKeyNotFound       = txn.ErrKeyNotFound
+	ErrLockNotEnabled    = txn.ErrLockNotEnabled
+	ErrMembersChanged    = txn.ErrMembersChanged
+	ErrMembersUnsafe     = txn.ErrMembersUnsafe
+	ErrNewer             = txn.ErrNewer
+	ErrNoRestore         = txn.ErrNoRestore
+	ErrNotAppendable     = txn.ErrNotAppendable
+	ErrNotYet            = txn.ErrNotYet
+	ErrObjectChanged     = txn.ErrObjectChanged
+	ErrObjectLocked      = txn.ErrObjectLocked
+	ErrObjectNotFound    = txn.ErrObjectNotFound
+	ErrObjectTooLarge    = txn.ErrObjectTooLarge
+	ErrOneCopy           = txn.ErrOneCopy
+	ErrPartChanged       = txn.ErrPartChanged
+	ErrPartMismatch      = txn.ErrPartMismatch
+	ErrPartNotFound      = txn.ErrPartNotFound
+	ErrPartTooSmall      = txn.ErrPartTooSmall
+	ErrPolicyExists      = txn.ErrPolicyExists
+	ErrPolicyInUse       = txn.ErrPolicyInUse
+	ErrPolicyNotFound    = txn.ErrPolicyNotFound
+	ErrPosition          = txn.ErrPosition
+	ErrPrecondition      = txn.ErrPrecondition
+	ErrProviderExists    = txn.ErrProviderExists
+	ErrProviderInUse     = txn.ErrProviderInUse
+	ErrProviderNotFound  = txn.ErrProviderNotFound
+	ErrQuotaExceeded     = txn.ErrQuotaExceeded
+	ErrRegistryHold      = txn.ErrRegistryHold
+	ErrRemoved           = txn.ErrRemoved
+	ErrRestoreChanged    = txn.ErrRestoreChanged
+	ErrRestrictedFixed   = txn.ErrRestrictedFixed
+	ErrRetentionPast     = txn.ErrRetentionPast
+	ErrRoleWithKeys      = txn.ErrRoleWithKeys
+	ErrSlotChanged       = txn.ErrSlotChanged
+	ErrSlotsMoved        = txn.ErrSlotsMoved
+	ErrTooManyDomains    = txn.ErrTooManyDomains
+	ErrUnavailable       = txn.ErrUnavailable
+	ErrUploadNotFound    = txn.ErrUploadNotFound
+	ErrUserExists        = txn.ErrUserExists
+	ErrUserGroupExists   = txn.ErrUserGroupExists
+	ErrUserGroupInUse    = txn.ErrUserGroupInUse
+	ErrUserGroupNotFound = txn.ErrUserGroupNotFound
+	ErrUserInUse         = txn.ErrUserInUse
+	ErrUserNotFound      = txn.ErrUserNotFound
+	ErrVersionNotFound   = txn.ErrVersionNotFound
+	ErrVersioned         = txn.ErrVersioned
 )
 
 // ReadOwnership decodes a document of SettingOwnership.
-func ReadOwnership(document []byte) Ownership { return catalog.ReadOwnership(document) }
+func ReadOwnership(document []byte) Ownership { return objects.ReadOwnership(document) }
 
 // NewNames returns the set of the given policy or group names.
-func NewNames(names ...string) Names { return catalog.NewNames(names...) }
+func NewNames(names ...string) Names { return access.NewNames(names...) }
 
 // NewTrustRules returns the list of the given rules.
-func NewTrustRules(rules ...TrustRule) TrustRules { return catalog.NewTrustRules(rules...) }
+func NewTrustRules(rules ...TrustRule) TrustRules { return access.NewTrustRules(rules...) }
 
 // NewEpoch returns a random epoch. Storing it in a user revokes the user's sessions.
-func NewEpoch() Epoch { return catalog.NewEpoch() }
+func NewEpoch() Epoch { return access.NewEpoch() }
 
 // IsBuiltinPolicy reports whether name is reserved for a policy that always exists and has no row.
-func IsBuiltinPolicy(name string) bool { return catalog.IsBuiltinPolicy(name) }
+func IsBuiltinPolicy(name string) bool { return access.IsBuiltinPolicy(name) }
 
 // CheckBackup verifies the checksums of a backup. Unlike VerifyBackup it does not compare rows
 // with each other, which is faster.
 func CheckBackup(r io.Reader) error {
-	return catalog.CheckBackup(r)
+	return verify.CheckBackup(r)
 }
 
 // VerifyBackup reads a backup to its end, every row of it, and compares rows that must agree. It
@@ -356,12 +364,12 @@ func CheckBackup(r io.Reader) error {
 // Pass a file, or another io.ReaderAt and io.Seeker, if you can: some rows are read twice. Any other
 // reader needs memory for the keys of versioned buckets, and some bad rows are only counted.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
-	return catalog.VerifyBackup(r, progress)
+	return verify.VerifyBackup(r, progress)
 }
 
 // PinBuckets returns a context for a request that began at the given time. The first bucket of each
 // name that BucketRights finds or CreateBucket creates with it is pinned: commands and queries with
 // that context return ErrBucketReplaced if the name has passed to another bucket.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
-	return catalog.PinBuckets(ctx, began)
+	return txn.PinBuckets(ctx, began)
 }

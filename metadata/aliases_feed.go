@@ -3,69 +3,71 @@ package metadata
 import (
 	"context"
 
-	"github.com/partstore/partstore/metadata/internal/catalog"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // Types of the change feed.
 //
 //nolint:revive // each is documented at its declaration
 type (
-	Advance         = catalog.Advance
-	BucketSync      = catalog.BucketSync
-	Cause           = catalog.Cause
-	ChangeType      = catalog.ChangeType
-	Consumer        = catalog.Consumer
-	ConsumerID      = catalog.ConsumerID
-	ConsumerKind    = catalog.ConsumerKind
-	ConsumerStatus  = catalog.ConsumerStatus
-	FeedEntry       = catalog.FeedEntry
-	FeedID          = catalog.FeedID
-	InactiveSetting = catalog.InactiveSetting
-	Watcher         = catalog.Watcher
-	Changes         = catalog.Changes
-	Listener        = catalog.Listener
-	ObjectSync      = catalog.ObjectSync
-	Origin          = catalog.Origin
-	Retry           = catalog.Retry
-	Scan            = catalog.Scan
-	StubState       = catalog.StubState
-	Subscription    = catalog.Subscription
+	Advance         = feeds.Advance
+	BucketSync      = objects.BucketSync
+	Cause           = txn.Cause
+	ChangeType      = objects.ChangeType
+	Consumer        = objects.Consumer
+	ConsumerID      = objects.ConsumerID
+	ConsumerKind    = objects.ConsumerKind
+	ConsumerStatus  = feeds.ConsumerStatus
+	FeedEntry       = objects.FeedEntry
+	FeedID          = objects.FeedID
+	InactiveSetting = feeds.InactiveSetting
+	Watcher         = objects.Watcher
+	Changes         = objects.Changes
+	Listener        = objects.Listener
+	ObjectSync      = objects.ObjectSync
+	Origin          = txn.Origin
+	Retry           = objects.Retry
+	Scan            = objects.Scan
+	StubState       = objects.StubState
+	Subscription    = objects.Subscription
 )
 
 // Constants of the change feed.
 const (
-	ChangePut            = catalog.ChangePut
-	ChangeCopy           = catalog.ChangeCopy
-	ChangeComplete       = catalog.ChangeComplete
-	ChangeDelete         = catalog.ChangeDelete
-	ChangeMarker         = catalog.ChangeMarker
-	ChangeTagsPut        = catalog.ChangeTagsPut
-	ChangeTagsDelete     = catalog.ChangeTagsDelete
-	ChangeAccess         = catalog.ChangeAccess
-	ChangeAbort          = catalog.ChangeAbort
-	CauseRequest         = catalog.CauseRequest
-	CauseForm            = catalog.CauseForm
-	CauseLifecycle       = catalog.CauseLifecycle
-	ConsumerNotification = catalog.ConsumerNotification
-	ConsumerReplication  = catalog.ConsumerReplication
-	NoStub               = catalog.NoStub
-	StubListed           = catalog.StubListed
-	StubDescribed        = catalog.StubDescribed
+	ChangePut            = objects.ChangePut
+	ChangeCopy           = objects.ChangeCopy
+	ChangeComplete       = objects.ChangeComplete
+	ChangeDelete         = objects.ChangeDelete
+	ChangeMarker         = objects.ChangeMarker
+	ChangeTagsPut        = objects.ChangeTagsPut
+	ChangeTagsDelete     = objects.ChangeTagsDelete
+	ChangeAccess         = objects.ChangeAccess
+	ChangeAbort          = objects.ChangeAbort
+	CauseRequest         = txn.CauseRequest
+	CauseForm            = txn.CauseForm
+	CauseLifecycle       = txn.CauseLifecycle
+	ConsumerNotification = objects.ConsumerNotification
+	ConsumerReplication  = objects.ConsumerReplication
+	NoStub               = objects.NoStub
+	StubListed           = objects.StubListed
+	StubDescribed        = objects.StubDescribed
 
-	EventFeedOverflow = catalog.EventFeedOverflow
-	MaxAdvanceKeys    = catalog.MaxAdvanceKeys
-	MaxSubscriptions  = catalog.MaxSubscriptions
-	SubscriptionForm  = catalog.SubscriptionForm
+	EventFeedOverflow = feeds.EventFeedOverflow
+	MaxAdvanceKeys    = feeds.MaxAdvanceKeys
+	MaxSubscriptions  = feeds.MaxSubscriptions
+	SubscriptionForm  = feeds.SubscriptionForm
 )
 
 // Errors of the change feed.
 var (
-	ErrConsumerChanged = catalog.ErrConsumerChanged
-	ErrFeedFull        = catalog.ErrFeedFull
+	ErrConsumerChanged = txn.ErrConsumerChanged
+	ErrFeedFull        = txn.ErrFeedFull
 )
 
 // WithOrigin returns a context whose commands report o as their origin in feed entries.
-func WithOrigin(ctx context.Context, o Origin) context.Context { return catalog.WithOrigin(ctx, o) }
+func WithOrigin(ctx context.Context, o Origin) context.Context { return txn.WithOrigin(ctx, o) }
 
 // OriginOf returns the origin that WithOrigin has set, or the zero value.
-func OriginOf(ctx context.Context) Origin { return catalog.OriginOf(ctx) }
+func OriginOf(ctx context.Context) Origin { return txn.OriginOf(ctx) }

@@ -2,64 +2,66 @@ package metadata
 
 import (
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // Types of migrations.
 //
 //nolint:revive // each is documented at its declaration
 type (
-	Amount           = catalog.Amount
-	Conclusion       = catalog.Conclusion
-	Content          = catalog.Content
-	Description      = catalog.Description
-	Fill             = catalog.Fill
-	ImportCursor     = catalog.ImportCursor
-	ListPosition     = catalog.ListPosition
-	Migration        = catalog.Migration
-	MigrationOutcome = catalog.MigrationOutcome
-	MigrationRequest = catalog.MigrationRequest
-	MigrationState   = catalog.MigrationState
-	SourceVersion    = catalog.SourceVersion
-	Stub             = catalog.Stub
-	StubQuery        = catalog.StubQuery
-	Verdict          = catalog.Verdict
+	Amount           = objects.Amount
+	Conclusion       = transfer.Conclusion
+	Content          = objects.Content
+	Description      = transfer.Description
+	Fill             = transfer.Fill
+	ImportCursor     = transfer.ImportCursor
+	ListPosition     = objects.ListPosition
+	Migration        = objects.Migration
+	MigrationOutcome = objects.MigrationOutcome
+	MigrationRequest = objects.MigrationRequest
+	MigrationState   = objects.MigrationState
+	SourceVersion    = objects.SourceVersion
+	Stub             = transfer.Stub
+	StubQuery        = transfer.StubQuery
+	Verdict          = transfer.Verdict
 )
 
 // Constants of migrations.
 const (
-	EventMigration     = catalog.EventMigration
-	MigrationIndexing  = catalog.MigrationIndexing
-	MigrationCopying   = catalog.MigrationCopying
-	MigrationFinished  = catalog.MigrationFinished
-	MigrationCanceling = catalog.MigrationCanceling
+	EventMigration     = transfer.EventMigration
+	MigrationIndexing  = objects.MigrationIndexing
+	MigrationCopying   = objects.MigrationCopying
+	MigrationFinished  = objects.MigrationFinished
+	MigrationCanceling = objects.MigrationCanceling
 
-	ConcludeCompared  = catalog.ConcludeCompared
-	ConcludeFinished  = catalog.ConcludeFinished
-	ConcludeUnchecked = catalog.ConcludeUnchecked
-	ConcludeCanceled  = catalog.ConcludeCanceled
+	ConcludeCompared  = transfer.ConcludeCompared
+	ConcludeFinished  = transfer.ConcludeFinished
+	ConcludeUnchecked = transfer.ConcludeUnchecked
+	ConcludeCanceled  = transfer.ConcludeCanceled
 
-	VerdictSame     = catalog.VerdictSame
-	VerdictSettled  = catalog.VerdictSettled
-	VerdictMissing  = catalog.VerdictMissing
-	VerdictNewer    = catalog.VerdictNewer
-	VerdictOlder    = catalog.VerdictOlder
-	VerdictConflict = catalog.VerdictConflict
-	VerdictUnknown  = catalog.VerdictUnknown
+	VerdictSame     = transfer.VerdictSame
+	VerdictSettled  = transfer.VerdictSettled
+	VerdictMissing  = transfer.VerdictMissing
+	VerdictNewer    = transfer.VerdictNewer
+	VerdictOlder    = transfer.VerdictOlder
+	VerdictConflict = transfer.VerdictConflict
+	VerdictUnknown  = transfer.VerdictUnknown
 )
 
 // Errors of migrations.
 var (
-	ErrBucketIndexing   = catalog.ErrBucketIndexing
-	ErrMigrating        = catalog.ErrMigrating
-	ErrMigrationChanged = catalog.ErrMigrationChanged
-	ErrNoMigration      = catalog.ErrNoMigration
-	ErrStub             = catalog.ErrStub
-	ErrStubGone         = catalog.ErrStubGone
-	ErrStubsLeft        = catalog.ErrStubsLeft
+	ErrBucketIndexing   = txn.ErrBucketIndexing
+	ErrMigrating        = txn.ErrMigrating
+	ErrMigrationChanged = txn.ErrMigrationChanged
+	ErrNoMigration      = txn.ErrNoMigration
+	ErrStub             = txn.ErrStub
+	ErrStubGone         = txn.ErrStubGone
+	ErrStubsLeft        = txn.ErrStubsLeft
 )
 
 // HiddenUpload returns the name of a hidden upload for a key. See Content.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
-	return catalog.HiddenUpload(bucket, key, id)
+	return objects.HiddenUpload(bucket, key, id)
 }

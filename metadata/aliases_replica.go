@@ -1,34 +1,38 @@
 package metadata
 
-import "github.com/partstore/partstore/metadata/internal/catalog"
+import (
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
 
 // Types for buckets in replica mode.
 //
 //nolint:revive // each is documented at its declaration
 type (
-	Checkpoint    = catalog.Checkpoint
-	Receipt       = catalog.Receipt
-	ReplicaReport = catalog.ReplicaReport
-	ReplicaState  = catalog.ReplicaState
-	ReplicaOp     = catalog.ReplicaOp
-	ReplicaWrite  = catalog.ReplicaWrite
+	Checkpoint    = transfer.Checkpoint
+	Receipt       = objects.Receipt
+	ReplicaReport = transfer.ReplicaReport
+	ReplicaState  = transfer.ReplicaState
+	ReplicaOp     = transfer.ReplicaOp
+	ReplicaWrite  = transfer.ReplicaWrite
 )
 
 // The operations on a replica.
 const (
-	ReplicaPut     = catalog.ReplicaPut
-	ReplicaUpdate  = catalog.ReplicaUpdate
-	ReplicaDelete  = catalog.ReplicaDelete
-	ReplicaRetain  = catalog.ReplicaRetain
-	ReplicaRecover = catalog.ReplicaRecover
+	ReplicaPut     = transfer.ReplicaPut
+	ReplicaUpdate  = transfer.ReplicaUpdate
+	ReplicaDelete  = transfer.ReplicaDelete
+	ReplicaRetain  = transfer.ReplicaRetain
+	ReplicaRecover = transfer.ReplicaRecover
 )
 
 // Errors about buckets in replica mode.
 var (
-	ErrReplicaBucket   = catalog.ErrReplicaBucket
-	ErrNotReplica      = catalog.ErrNotReplica
-	ErrOtherSource     = catalog.ErrOtherSource
-	ErrReplicaDiverged = catalog.ErrReplicaDiverged
-	ErrHistoryDiverged = catalog.ErrHistoryDiverged
-	ErrReplicated      = catalog.ErrReplicated
+	ErrReplicaBucket   = txn.ErrReplicaBucket
+	ErrNotReplica      = txn.ErrNotReplica
+	ErrOtherSource     = txn.ErrOtherSource
+	ErrReplicaDiverged = txn.ErrReplicaDiverged
+	ErrHistoryDiverged = txn.ErrHistoryDiverged
+	ErrReplicated      = txn.ErrReplicated
 )

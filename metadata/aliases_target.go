@@ -1,32 +1,36 @@
 package metadata
 
-import "github.com/partstore/partstore/metadata/internal/catalog"
+import (
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
 
 // Types of targets.
 //
 //nolint:revive // each is documented at its declaration
 type (
-	Comparison = catalog.Comparison
-	OnFull     = catalog.OnFull
-	Target     = catalog.Target
-	TargetType = catalog.TargetType
+	Comparison = transfer.Comparison
+	OnFull     = access.OnFull
+	Target     = access.Target
+	TargetType = access.TargetType
 )
 
 // Constants of targets.
 const (
-	MaxTargetCA    = catalog.MaxTargetCA
-	MaxTargetText  = catalog.MaxTargetText
-	MaxTargetUsers = catalog.MaxTargetUsers
-	OnFullBlock    = catalog.OnFullBlock
-	OnFullDrop     = catalog.OnFullDrop
-	TargetKafka    = catalog.TargetKafka
-	TargetNATS     = catalog.TargetNATS
-	TargetS3       = catalog.TargetS3
-	TargetWebhook  = catalog.TargetWebhook
+	MaxTargetCA    = access.MaxTargetCA
+	MaxTargetText  = access.MaxTargetText
+	MaxTargetUsers = access.MaxTargetUsers
+	OnFullBlock    = access.OnFullBlock
+	OnFullDrop     = access.OnFullDrop
+	TargetKafka    = access.TargetKafka
+	TargetNATS     = access.TargetNATS
+	TargetS3       = access.TargetS3
+	TargetWebhook  = access.TargetWebhook
 )
 
 // Errors about targets.
 var (
-	ErrTargetExists   = catalog.ErrTargetExists
-	ErrTargetNotFound = catalog.ErrTargetNotFound
+	ErrTargetExists   = txn.ErrTargetExists
+	ErrTargetNotFound = txn.ErrTargetNotFound
 )

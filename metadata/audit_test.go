@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
@@ -128,7 +129,7 @@ func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer state.Close()
-	if _, found, err := catalog.Audit(state.DB(), func(time.Duration) error { return nil }); err != nil || found.Failed() {
+	if _, found, err := verify.Audit(state.DB(), func(time.Duration) error { return nil }); err != nil || found.Failed() {
 		t.Errorf("audit of the restored rows = %+v, %v", found, err)
 	}
 }

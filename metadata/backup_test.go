@@ -5,7 +5,9 @@ import (
 	"testing"
 )
 
-func verify(b []byte) (BackupReport, error) { return VerifyBackup(bytes.NewReader(b), func(int) {}) }
+func verifyBytes(b []byte) (BackupReport, error) {
+	return VerifyBackup(bytes.NewReader(b), func(int) {})
+}
 
 // A backup has what was acknowledged before it was asked for, on any node, and
 // is of one instant though commits go on. A kind of row that the check does not
@@ -23,7 +25,7 @@ func TestBackupOfARunningClusterIsConsistent(t *testing.T) {
 		if err := c.nodes[(i+1)%3].Backup(t.Context(), &out); err != nil {
 			t.Fatalf("Backup: %v", err)
 		}
-		report, err := verify(out.Bytes())
+		report, err := verifyBytes(out.Bytes())
 		if err != nil || len(report.Problems) > 0 {
 			t.Fatalf("VerifyBackup = %v, %v", report.Problems, err)
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -50,7 +52,7 @@ func (r *Raft) exchange(ctx context.Context, to codec.Server, q request,
 	return answer{}, fmt.Errorf("%s: %w", to, errNotLeader)
 }
 
-func (r *Raft) callPropose(commands [][]byte) ([]catalog.Result, error) {
+func (r *Raft) callPropose(commands [][]byte) ([]txn.Result, error) {
 	leader, ctx, cancel, err := r.otherLeader()
 	if err != nil {
 		return nil, err
@@ -89,11 +91,11 @@ func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 		}
 		commands[i] = catalog.Proposal{Command: cmd, Needs: needs}
 	}
-	a := answer{results: make([]catalog.Result, len(commands))}
+	a := answer{results: make([]txn.Result, len(commands))}
 	for i, out := range r.local.submit(ctx, commands...) {
 		a.results[i] = out.result
 		if out.err != nil {
-			a.results[i] = catalog.Result{Code: catalog.CodeUnknown}
+			a.results[i] = txn.Result{Code: txn.CodeUnknown}
 		}
 	}
 	return r.reply(q, a)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
@@ -363,30 +365,30 @@ func testLogger() *slog.Logger {
 // recorder is a replica that keeps commands instead of proposing them.
 type recorder struct {
 	catalog.Replica
-	commands []catalog.Command
+	commands []txn.Command
 }
 
 func (*recorder) Knows(Version) bool { return true }
 
-func (r *recorder) Propose(_ context.Context, cmd catalog.Command) ([]byte, error) {
+func (r *recorder) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
 	r.commands = append(r.commands, cmd)
 	return nil, ErrUnavailable
 }
 
 // commandsOf returns the commands that calls proposes. Each call returns ErrUnavailable.
-func commandsOf(calls func(*catalog.Catalog)) []catalog.Command {
+func commandsOf(calls func(*catalog.Catalog)) []txn.Command {
 	r := &recorder{}
 	calls(catalog.New(r))
 	return r.commands
 }
 
 // commitCommand returns the command that commits a part.
-func commitCommand(ref UploadRef, p Part) catalog.Command {
+func commitCommand(ref UploadRef, p Part) txn.Command {
 	return commandsOf(func(c *catalog.Catalog) { _ = c.CommitPart(context.Background(), ref, p) })[0]
 }
 
 // bucketCommand returns a command that creates a bucket.
-func bucketCommand(name string) catalog.Command {
+func bucketCommand(name string) txn.Command {
 	return commandsOf(func(c *catalog.Catalog) { _ = c.CreateBucket(context.Background(), Bucket{Name: name}) })[0]
 }
 

@@ -8,11 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -138,7 +139,7 @@ func (d *digests) compute(ctx context.Context) (Digest, error) {
 	pinned := d.pending
 	d.mu.Unlock()
 	began, rested := time.Now(), time.Duration(0)
-	sum, result, err := catalog.Audit(pinned.rows, func(took time.Duration) error {
+	sum, result, err := verify.Audit(pinned.rows, func(took time.Duration) error {
 		from := time.Now()
 		defer func() { rested += time.Since(from) }()
 		return rest(ctx, took)

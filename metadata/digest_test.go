@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -227,9 +229,9 @@ func TestADigestCutsItsBatch(t *testing.T) {
 	}
 }
 
-func logOf(t *testing.T, index uint64, commands ...catalog.Command) *raft.Log {
+func logOf(t *testing.T, index uint64, commands ...txn.Command) *raft.Log {
 	t.Helper()
-	var p catalog.Pack
+	var p txn.Pack
 	for _, cmd := range commands {
 		b, err := catalog.EncodeCommand(cmd)
 		if err != nil {
@@ -237,5 +239,5 @@ func logOf(t *testing.T, index uint64, commands ...catalog.Command) *raft.Log {
 		}
 		p.Commands = append(p.Commands, b.Command)
 	}
-	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: catalog.EncodePack(p)}
+	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: txn.EncodePack(p)}
 }

@@ -6,8 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -77,11 +78,11 @@ func (e *elsewhere) missing() (time.Duration, bool) {
 // has none as soon as the cluster, or an operator, says so. Under scheme 1+0 there are none:
 // the operator has chosen to depend on one node.
 func (r *Raft) backers() (backers []codec.Server) {
-	topology, _ := r.LocalTopology()
-	if topology.Scheme() == layout.SingleCopy {
+	top, _ := r.LocalTopology()
+	if top.Scheme() == layout.SingleCopy {
 		return nil
 	}
-	leaving := catalog.LeavingNodes(topology)
+	leaving := topology.LeavingNodes(top)
 	for _, s := range r.servers() {
 		server := codec.ServerOf(s.ID)
 		if left, hasDrives := leaving[server.Node]; hasDrives && !left && server != r.self {

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
@@ -22,7 +24,7 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 	t.Helper()
 	members, err := r.Members(t.Context())
 	raise, err2 := catalog.EncodeCommand(&catalog.RaiseVersion{To: v, Members: members.Version})
-	_, err3 := r.proposePack(catalog.Pack{Commands: [][]byte{raise.Command}})
+	_, err3 := r.proposePack(txn.Pack{Commands: [][]byte{raise.Command}})
 	if err := errors.Join(err, err2, err3); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -29,13 +32,13 @@ type fsm struct {
 	stopped   func() bool              // true once the registry is out of service; nil: never
 	note      func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
 	displaced func(Displaced)          // see Config
-	hub       *catalog.Hub             // gets the changes for listeners; nil: nobody does
+	hub       *objects.Hub             // gets the changes for listeners; nil: nobody does
 	archiver  *archiver                // nil: the registry keeps no archive
 
 	changes   atomic.Uint64 // see Raft.Changes
 	unflushed atomic.Int64  // bytes of rows that were written since they were last flushed, at most
 
-	generations catalog.Generations
+	generations txn.Generations
 
 	applied  progress
 	time     atomic.Uint64 // registry time of the applied state
@@ -63,7 +66,7 @@ func (f *fsm) reload() error {
 		return err
 	}
 	if f.machine = m; f.hub != nil {
-		f.hub.Attach(m)
+		f.hub.Attach(m.Machine)
 	}
 	f.publish()
 	return nil
@@ -117,7 +120,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	}
 	before := f.machine.Position().Index
 	if err := f.applyGuarded(logs, answers); err != nil {
-		err = catalog.NewerError(snapshot.RowsError(err))
+		err = txn.NewerError(snapshot.RowsError(err))
 		f.failed = true
 		f.fail(err)
 		for i := range answers {
@@ -204,7 +207,7 @@ func (r *Raft) flushRows() {
 	}
 }
 
-func (f *fsm) applyOne(l *raft.Log) ([]catalog.Result, error) {
+func (f *fsm) applyOne(l *raft.Log) ([]txn.Result, error) {
 	switch l.Type {
 	case raft.LogCommand:
 		return f.machine.ApplyPack(l.Data)
@@ -270,7 +273,7 @@ func (f *fsm) restore(from *snapshot.Reader) error {
 	}
 	f.generations.BeginChange()
 	if err := f.state.Restore(from); err != nil {
-		err = catalog.NewerError(err)
+		err = txn.NewerError(err)
 		if errors.Is(err, ErrNewer) {
 			f.fail(err) // the leader has no other
 		}
@@ -294,7 +297,7 @@ func checkEntry(l *raft.Log) error {
 	if l.Type != raft.LogCommand {
 		return nil
 	}
-	if err := catalog.CheckPack(l.Data); err != nil {
+	if err := txn.CheckPack(l.Data); err != nil {
 		return fmt.Errorf("log entry %d, term %d: %w", l.Index, l.Term, err)
 	}
 	return nil

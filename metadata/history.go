@@ -3,6 +3,8 @@ package metadata
 import (
 	"errors"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
@@ -66,7 +68,7 @@ func checkReadIndex(index, had uint64) error {
 
 // followsRows is what rows must be to take the place of those of now.
 func followsRows(now, next pebble.Reader, index uint64) error {
-	at, err := catalog.ReadPosition(next)
+	at, err := txn.ReadPosition(next)
 	if err != nil {
 		return err
 	}

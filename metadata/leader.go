@@ -7,10 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -112,7 +113,7 @@ func (r *Raft) advanceTime() <-chan time.Time {
 	if _, ok := r.leads(); !ok {
 		return nil
 	}
-	if _, err := r.proposePack(catalog.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
+	if _, err := r.proposePack(txn.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
 		return nil // after an error, the next regular tick will do as well
 	}
 	return time.After(r.cfg.TickInterval / expiryTicks)
@@ -143,7 +144,7 @@ func (r *Raft) becomeReady() {
 	if ready || r.raft.State() != raft.Leader {
 		return
 	}
-	if _, err := r.proposePack(catalog.Pack{}); err != nil || r.raft.CurrentTerm() != term {
+	if _, err := r.proposePack(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {
 		return
 	}
 	r.lead.mu.Lock()

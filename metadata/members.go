@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -55,20 +56,20 @@ func (c MembersChange) takesOver() layout.NodeID {
 	return layout.NodeID{}
 }
 
-func (c MembersChange) wishes() []catalog.MemberWish {
+func (c MembersChange) wishes() []topology.MemberWish {
 	switch c.Verb {
 	case MembersPromote:
-		return []catalog.MemberWish{{Node: c.Node, Wish: WishVote}}
+		return []topology.MemberWish{{Node: c.Node, Wish: WishVote}}
 	case MembersDemote:
-		return []catalog.MemberWish{{Node: c.Node, Wish: WishNoVote}}
+		return []topology.MemberWish{{Node: c.Node, Wish: WishNoVote}}
 	case MembersUnwish:
-		return []catalog.MemberWish{{Node: c.Node, Wish: WishNone}}
+		return []topology.MemberWish{{Node: c.Node, Wish: WishNone}}
 	case MembersReplace:
 		if !c.By.IsZero() {
-			return []catalog.MemberWish{{Node: c.By, Wish: WishVote}, {Node: c.Node, Wish: WishGone}}
+			return []topology.MemberWish{{Node: c.By, Wish: WishVote}, {Node: c.Node, Wish: WishGone}}
 		}
 	}
-	return []catalog.MemberWish{{Node: c.Node, Wish: WishGone}}
+	return []topology.MemberWish{{Node: c.Node, Wish: WishGone}}
 }
 
 // Members is the membership of the registry at one instant.
@@ -105,7 +106,7 @@ func (r *Raft) Members(ctx context.Context) (m Members, err error) {
 
 // readServers returns Raft's configuration as last applied.
 func readServers(rows pebble.Reader) (raft.Configuration, error) {
-	row, err := catalog.ServersRow(rows)
+	row, err := topology.ServersRow(rows)
 	return decodeServers(row), err
 }
 
@@ -121,7 +122,7 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 	if err != nil {
 		return m, err
 	}
-	wishes, err := catalog.ReadWishes(rows)
+	wishes, err := topology.ReadWishes(rows)
 	if err != nil {
 		return m, err
 	}
@@ -336,11 +337,11 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		return errNotLeader
 	}
 	var repeated bool
-	var wishes catalog.WishList
+	var wishes topology.WishList
 	err := r.view(func(rows pebble.Reader) (err error) {
-		repeated, err = catalog.Decided(rows, q.id)
+		repeated, err = topology.Decided(rows, q.id)
 		if err == nil {
-			wishes, err = catalog.ReadWishes(rows)
+			wishes, err = topology.ReadWishes(rows)
 		}
 		return err
 	})
@@ -363,7 +364,7 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		}
 	}
 	change := q.change()
-	_, err = r.propose(ctx, &catalog.SetWishes{Request: q.id, Version: q.version, Wishes: change.wishes()})
+	_, err = r.propose(ctx, &topology.SetWishes{Request: q.id, Version: q.version, Wishes: change.wishes()})
 	if err == nil && !repeated {
 		r.log.Info("changing registry membership at an operator's request", "verb", q.verb.String(), "peer", q.node, "by", q.by, "version", q.version)
 	}
@@ -372,9 +373,9 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 
 // refusal is err, unless it comes of a change that was faster.
 func (r *Raft) refusal(err error, version uint64) error {
-	var now catalog.WishList
+	var now topology.WishList
 	look := r.view(func(rows pebble.Reader) (err error) {
-		now, err = catalog.ReadWishes(rows)
+		now, err = topology.ReadWishes(rows)
 		return err
 	})
 	if look == nil && now.Version != version {
@@ -383,7 +384,7 @@ func (r *Raft) refusal(err error, version uint64) error {
 	return err
 }
 
-func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes catalog.WishList) error {
+func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes topology.WishList) error {
 	if wishes.Of[s.Node] == WishGone {
 		return ErrRemoved
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
@@ -22,7 +24,7 @@ var errBusy = errors.New("too many commands are waiting")
 // outcome is what became of a command. With err the result is not known: the
 // command may or may not have been, or still be, applied.
 type outcome struct {
-	result catalog.Result
+	result txn.Result
 	err    error
 }
 
@@ -94,7 +96,7 @@ func (p *packer) take() (pack []*waiting) {
 	bytes, n := 0, 0
 	for _, w := range p.queue {
 		size := len(w.Command)
-		if len(pack) == catalog.MaxPackCommands || len(pack) > 0 && bytes+size > catalog.MaxPackBytes {
+		if len(pack) == txn.MaxPackCommands || len(pack) > 0 && bytes+size > txn.MaxPackBytes {
 			break
 		}
 		n++

@@ -4,12 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -132,9 +133,9 @@ func (r *Raft) takeStep(change memberChange, s seat) error {
 // seats are the servers with what the leader knows of them now. Everybody is
 // asked, at the same time.
 func (r *Raft) seats(ctx context.Context) ([]seat, error) {
-	var wishes catalog.WishList
+	var wishes topology.WishList
 	err := r.view(func(rows pebble.Reader) (err error) {
-		wishes, err = catalog.ReadWishes(rows)
+		wishes, err = topology.ReadWishes(rows)
 		return err
 	})
 	if err != nil {
@@ -142,8 +143,8 @@ func (r *Raft) seats(ctx context.Context) ([]seat, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.patience.now())
 	defer cancel()
-	topology, _ := r.LocalTopology()
-	leaving := catalog.LeavingNodes(topology)
+	top, _ := r.LocalTopology()
+	leaving := topology.LeavingNodes(top)
 	recent := min(r.lead.recent.Load(), r.fsm.applied.load())
 	return fanout.Map(r.servers(), func(server raft.Server) seat {
 		s := seat{server: server, node: codec.NodeOf(server.ID), votes: server.Suffrage == raft.Voter}

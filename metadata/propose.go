@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/metadata/internal/catalog"
@@ -43,7 +45,7 @@ func (r *Raft) pause(ctx context.Context, last error) error {
 // propose has a command decided, wherever the leader is. A command whose
 // outcome is unknown is proposed again: it has an ID of its own, and the state
 // machine decides it once.
-func (r *Raft) propose(ctx context.Context, cmd catalog.Command) ([]byte, error) {
+func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	p, err := catalog.EncodeCommand(cmd)
 	if err == nil {
 		err = r.Require(p.Needs)
@@ -85,7 +87,7 @@ func (r *Raft) flushToLog(commands []*waiting) {
 	if commands = r.refuseAlone(r.refuseGrowth(r.refuseNewer(commands))); len(commands) == 0 {
 		return
 	}
-	p := catalog.Pack{Time: r.clock(), Commands: make([][]byte, len(commands))}
+	p := txn.Pack{Time: r.clock(), Commands: make([][]byte, len(commands))}
 	for i, w := range commands {
 		p.Commands[i] = w.Command
 	}
@@ -104,16 +106,16 @@ func (r *Raft) flushToLog(commands []*waiting) {
 
 // proposePack makes a log entry of p and returns what became of its commands. It asks
 // nothing: commands go by flushToLog.
-func (r *Raft) proposePack(p catalog.Pack) ([]catalog.Result, error) {
+func (r *Raft) proposePack(p txn.Pack) ([]txn.Result, error) {
 	var future raft.ApplyFuture
 	apply := func() raft.Future {
-		future = r.raft.Apply(catalog.EncodePack(p), callTimeout)
+		future = r.raft.Apply(txn.EncodePack(p), callTimeout)
 		return future
 	}
 	if err := r.await(r.ctx, apply); err != nil {
 		return nil, err
 	}
-	results, ok := future.Response().([]catalog.Result)
+	results, ok := future.Response().([]txn.Result)
 	if !ok || len(results) != len(p.Commands) {
 		return nil, fmt.Errorf("%w: %v", ErrUnavailable, future.Response())
 	}
@@ -142,7 +144,7 @@ func (r *Raft) refuseGrowth(commands []*waiting) (rest []*waiting) {
 	}
 	for _, w := range commands {
 		if w.Grows() {
-			w.done <- outcome{result: catalog.FullResult()}
+			w.done <- outcome{result: txn.FullResult()}
 		} else {
 			rest = append(rest, w)
 		}
@@ -163,7 +165,7 @@ func (r *Raft) flushToLeader(commands []*waiting) {
 		return
 	}
 	for i, w := range commands {
-		if results[i].Code == catalog.CodeUnknown {
+		if results[i].Code == txn.CodeUnknown {
 			w.done <- outcome{err: errNotLeader}
 		} else {
 			w.done <- outcome{result: results[i]}

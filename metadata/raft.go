@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -77,7 +79,7 @@ func Open(cfg Config) (_ *Raft, err error) {
 	r := newRaft(cfg)
 	defer func() {
 		if err != nil {
-			err = errors.Join(fmt.Errorf("open registry: %w", disk.OpenFault(catalog.NewerError(snapshot.RowsError(err)))), r.Close())
+			err = errors.Join(fmt.Errorf("open registry: %w", disk.OpenFault(txn.NewerError(snapshot.RowsError(err)))), r.Close())
 		}
 	}()
 	if err := r.openCopy(); err != nil {
@@ -121,7 +123,7 @@ func (r *Raft) openCopy() (err error) {
 		return err
 	}
 	r.fsm.displaced, r.fsm.hub = cfg.Displaced, catalog.HubOf(r.Catalog)
-	r.fsm.hub.Attach(r.fsm.machine)
+	r.fsm.hub.Attach(r.fsm.machine.Machine)
 	r.fsm.stopped = func() bool { return r.ctx.Err() != nil && r.failure() != nil }
 	if r.marks, err = openMarks(cfg.fs, cfg.Dir, cfg.Cluster); err != nil {
 		return err

@@ -13,12 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
@@ -413,7 +415,7 @@ func (c *cluster) sameState() {
 func hashOf(t testing.TB, n *testNode) (h [32]byte) {
 	t.Helper()
 	err := n.view(func(rows pebble.Reader) (err error) {
-		h, _, err = catalog.Audit(rows, func(time.Duration) error { return nil })
+		h, _, err = verify.Audit(rows, func(time.Duration) error { return nil })
 		return err
 	})
 	if err != nil {
@@ -483,7 +485,7 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 	c.leader()
 	stock(t, n)
 	// As a newer binary would write it.
-	n.raft.Apply(catalog.EncodePack(catalog.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
+	n.raft.Apply(txn.EncodePack(txn.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
 	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 200") {
 		t.Errorf("Run = %v, want the reason", err)
 	}

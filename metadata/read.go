@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
@@ -17,9 +18,9 @@ import (
 // part of Raft's API.
 type replica struct{ *Raft }
 
-func (r replica) Propose(ctx context.Context, cmd catalog.Command) ([]byte, error) {
+func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	if r.Knows(Version7) {
-		cmd = catalog.Envelope(ctx, cmd, r.cfg.Now())
+		cmd = txn.Envelope(ctx, cmd, r.cfg.Now())
 	}
 	return r.propose(ctx, cmd)
 }
@@ -34,7 +35,7 @@ func (r replica) AwaitCopy(ctx context.Context, index uint64) error {
 	return r.awaitOtherAt(ctx, index)
 }
 
-func (r replica) Generations() *catalog.Generations { return &r.fsm.generations }
+func (r replica) Generations() *txn.Generations { return &r.fsm.generations }
 
 func (r replica) Sync(ctx context.Context) error { return r.sync(ctx) }
 
@@ -43,7 +44,7 @@ func (r replica) Recent() bool {
 	return synced != 0 && r.cfg.elapsed()-time.Duration(synced-1) <= RightsAge
 }
 
-func (r replica) Acquire() (catalog.Database, error) {
+func (r replica) Acquire() (txn.Database, error) {
 	g, ok := r.state.Acquire()
 	if !ok {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, errClosed)
@@ -51,7 +52,7 @@ func (r replica) Acquire() (catalog.Database, error) {
 	return g, nil
 }
 
-func (r replica) Release(db catalog.Database) { r.state.Release(db.(*snapshot.Database)) }
+func (r replica) Release(db txn.Database) { r.state.Release(db.(*snapshot.Database)) }
 
 func (r replica) ReadFailed(err error) error {
 	err = snapshot.RowsError(err)
@@ -63,7 +64,7 @@ func (r replica) ReadFailed(err error) error {
 }
 
 // view calls look with this node's rows, which may lag.
-func (r *Raft) view(look func(pebble.Reader) error) error { return catalog.View(replica{r}, look) }
+func (r *Raft) view(look func(pebble.Reader) error) error { return txn.View(replica{r}, look) }
 
 // inService reports, as ErrUnavailable, a copy that must not be used.
 func (r *Raft) inService() error {

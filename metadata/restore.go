@@ -8,6 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
@@ -41,7 +45,7 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 	if names, err := fs.List(cfg.Dir); err == nil && len(names) > 0 {
 		return report, fmt.Errorf("%w: directory %s is not empty", ErrInvalid, cfg.Dir)
 	}
-	if report.BackupInfo, err = catalog.ReadBackupHeader(r); err != nil {
+	if report.BackupInfo, err = verify.ReadBackupHeader(r); err != nil {
 		return report, err
 	}
 	if report.Cluster == cfg.Cluster {
@@ -57,7 +61,7 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 	}()
 	err = restoreRows(r, cfg, &report, progress, func(s *snapshot.State) error {
 		if len(report.IndexProblems) > 0 {
-			if err := catalog.DropIndex(s.DB()); err != nil {
+			if err := objects.DropIndex(s.DB()); err != nil {
 				return err
 			}
 		}
@@ -88,7 +92,7 @@ func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(ro
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	if _, _, err := catalog.VerifyRows(r, report, progress, s.DB()); err != nil {
+	if _, _, err := verify.VerifyRows(r, report, progress, s.DB()); err != nil {
 		return err
 	}
 	if len(report.Problems) > 0 {
@@ -98,7 +102,7 @@ func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(ro
 }
 
 // makeSnapshot makes the snapshot of restored rows that Raft starts from.
-func makeSnapshot(cfg Config, s *snapshot.State, rows catalog.Position, servers raft.Configuration) error {
+func makeSnapshot(cfg Config, s *snapshot.State, rows txn.Position, servers raft.Configuration) error {
 	snapshots, err := snapshot.OpenStore(cfg.snapshots())
 	if err != nil {
 		return err
@@ -118,15 +122,15 @@ func (r *Raft) Backup(ctx context.Context, w io.Writer) error {
 }
 
 // backUpRows writes a backup of this node's rows and returns their position.
-func (r *Raft) backUpRows(ctx context.Context, w io.Writer) (at catalog.Position, err error) {
+func (r *Raft) backUpRows(ctx context.Context, w io.Writer) (at txn.Position, err error) {
 	err = r.view(func(rows pebble.Reader) (err error) {
-		if at, err = catalog.ReadPosition(rows); err != nil {
+		if at, err = txn.ReadPosition(rows); err != nil {
 			return err
 		}
 		if at.Index == 0 {
 			return ErrUnavailable
 		}
-		return catalog.WriteBackup(&untilDone{ctx, r.ctx, w}, rows, BackupInfo{Cluster: r.cfg.Cluster, Index: at.Index, Created: time.Now()})
+		return verify.WriteBackup(&untilDone{ctx, r.ctx, w}, rows, BackupInfo{Cluster: r.cfg.Cluster, Index: at.Index, Created: time.Now()})
 	})
 	return at, err
 }

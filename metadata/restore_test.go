@@ -8,9 +8,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
 // A backup of a cluster becomes a registry that works: everything in it is
@@ -84,7 +85,7 @@ func TestRestoreRefusesWhatIsNoBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	info, err := catalog.ReadBackupHeader(bytes.NewReader(whole))
+	info, err := verify.ReadBackupHeader(bytes.NewReader(whole))
 	if err != nil {
 		t.Fatal(err)
 	}

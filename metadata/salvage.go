@@ -12,10 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -125,7 +127,7 @@ func (v *salvage) search(sources SalvageSources) (err error) {
 		errs = append(errs, v.addBackups(dir))
 	}
 	v.bases = append(v.bases, &base{name: "the log", write: func(w io.Writer) error {
-		return catalog.WriteBackup(w, nil, BackupInfo{Cluster: v.cfg.Cluster})
+		return verify.WriteBackup(w, nil, BackupInfo{Cluster: v.cfg.Cluster})
 	}})
 	for _, b := range v.bases {
 		b.reach = b.index
@@ -135,9 +137,9 @@ func (v *salvage) search(sources SalvageSources) (err error) {
 }
 
 func (v *salvage) addRows(path string) error {
-	var m catalog.Position
+	var m txn.Position
 	err := snapshot.ReadRows(v.cfg.fs, path, func(rows pebble.Reader) (err error) {
-		m, err = catalog.ReadPosition(rows)
+		m, err = txn.ReadPosition(rows)
 		return err
 	})
 	if err != nil || m.Index == 0 {
@@ -145,7 +147,7 @@ func (v *salvage) addRows(path string) error {
 	}
 	v.bases = append(v.bases, &base{name: path, index: m.Index, term: m.Term, write: func(w io.Writer) error {
 		return snapshot.ReadRows(v.cfg.fs, path, func(rows pebble.Reader) error {
-			return catalog.WriteBackup(w, rows, BackupInfo{Cluster: v.cfg.Cluster, Index: m.Index, Created: time.Now()})
+			return verify.WriteBackup(w, rows, BackupInfo{Cluster: v.cfg.Cluster, Index: m.Index, Created: time.Now()})
 		})
 	}})
 	return nil
@@ -164,7 +166,7 @@ func (v *salvage) addArchive() error {
 	if err != nil {
 		return err
 	}
-	info, err := catalog.ReadBackupHeader(file.backup())
+	info, err := verify.ReadBackupHeader(file.backup())
 	if err != nil || info.Cluster != v.cfg.Cluster {
 		return errors.Join(err, file.Close())
 	}
@@ -218,7 +220,7 @@ func (v *salvage) addBackup(path string) error {
 		return err
 	}
 	defer f.Close()
-	info, err := catalog.ReadBackupHeader(f)
+	info, err := verify.ReadBackupHeader(f)
 	if err != nil || info.Cluster != v.cfg.Cluster {
 		return err
 	}
@@ -258,12 +260,12 @@ func (v *salvage) entries(b *base, visit func(*raft.Log) error) error {
 
 // use verifies every row of a base, and makes s the copy that results from it.
 func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
-	var at catalog.Position
+	var at txn.Position
 	var servers []byte
 	report := BackupReport{BackupInfo: BackupInfo{Index: b.index}}
 	err := piped(ctx, b.write, func(r io.Reader) (err error) {
-		if _, err = catalog.ReadBackupHeader(r); err == nil {
-			at, servers, err = catalog.VerifyRows(r, &report, func(int) {}, nil)
+		if _, err = verify.ReadBackupHeader(r); err == nil {
+			at, servers, err = verify.VerifyRows(r, &report, func(int) {}, nil)
 		}
 		return err
 	})
@@ -319,17 +321,17 @@ func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 	if err := disk.MakeDir(cfg.fs, dir); err != nil {
 		return err
 	}
-	var rows catalog.Position
+	var rows txn.Position
 	err = piped(ctx, s.rows, func(r io.Reader) (err error) {
 		var report BackupReport
-		if report.BackupInfo, err = catalog.ReadBackupHeader(r); err != nil {
+		if report.BackupInfo, err = verify.ReadBackupHeader(r); err != nil {
 			return err
 		}
 		return restoreRows(r, cfg, &report, func(int) {}, func(state *snapshot.State) error {
 			if err := s.applyRest(cfg, state); err != nil {
 				return err
 			}
-			if rows, err = catalog.ReadPosition(state.DB()); err != nil {
+			if rows, err = txn.ReadPosition(state.DB()); err != nil {
 				return err
 			}
 			return makeSnapshot(cfg, state, rows, raft.Configuration{Servers: s.servers})

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -46,7 +48,7 @@ func fillKey(i int) string {
 }
 
 func fillClock(i int) layout.RegistryTime {
-	return layout.RegistryTime(i) * catalog.AttemptLifetime / objectsPerDay
+	return layout.RegistryTime(i) * txn.AttemptLifetime / objectsPerDay
 }
 
 func fillDate(at layout.RegistryTime) time.Time {
@@ -110,10 +112,10 @@ type localRows struct {
 	db *pebble.DB
 }
 
-func (localRows) Sync(context.Context) error           { return nil }
-func (l localRows) Acquire() (catalog.Database, error) { return l.db, nil }
-func (localRows) Release(catalog.Database)             {}
-func (localRows) ReadFailed(err error) error           { return err }
+func (localRows) Sync(context.Context) error       { return nil }
+func (l localRows) Acquire() (txn.Database, error) { return l.db, nil }
+func (localRows) Release(txn.Database)             {}
+func (localRows) ReadFailed(err error) error       { return err }
 
 func scaleServers() raft.Configuration {
 	self := codec.Server{Node: scaleNode, Generation: 1}
@@ -127,7 +129,7 @@ func (f *filler) bootstrap() {
 	for i := range groups {
 		groups[i] = layout.Group{ID: layout.GroupID(i), Epoch: 1, Slots: testGroups()[0].Slots}
 	}
-	commands := append([]catalog.Command{&catalog.RaiseVersion{To: catalog.Known}}, commandsOf(func(c *catalog.Catalog) {
+	commands := append([]txn.Command{&catalog.RaiseVersion{To: txn.Known}}, commandsOf(func(c *catalog.Catalog) {
 		_, _ = c.StartNode(ctx, testStart(1))
 		_ = c.CreateGroups(ctx, testScheme, groups)
 		_ = c.CreateBucket(ctx, Bucket{Name: fillBucket, Owner: "me"})
@@ -169,21 +171,21 @@ func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
 // preparePuts sends the log entries that create the objects from first to end, until ctx ends.
 func preparePuts(ctx context.Context, first, end int, groups []layout.Group, packs chan<- []byte) error {
 	defer close(packs)
-	for ; first < end && ctx.Err() == nil; first += catalog.MaxPackCommands {
-		p := catalog.Pack{Time: fillClock(first)}
+	for ; first < end && ctx.Err() == nil; first += txn.MaxPackCommands {
+		p := txn.Pack{Time: fillClock(first)}
 		for _, cmd := range commandsOf(func(c *catalog.Catalog) {
-			for i := first; i < min(first+catalog.MaxPackCommands, end); i++ {
+			for i := first; i < min(first+txn.MaxPackCommands, end); i++ {
 				_, _ = c.PutObject(ctx, fillPut(i, p.Time, groups))
 			}
 		}) {
-			b, err := catalog.EncodeCommand(catalog.Clocked(cmd, fillDate(p.Time)))
+			b, err := catalog.EncodeCommand(txn.Clocked(cmd, fillDate(p.Time)))
 			if err != nil {
 				return err
 			}
 			p.Commands = append(p.Commands, b.Command)
 		}
 		select {
-		case packs <- catalog.EncodePack(p):
+		case packs <- txn.EncodePack(p):
 		case <-ctx.Done():
 		}
 	}

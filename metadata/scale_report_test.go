@@ -18,10 +18,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
 var (
@@ -160,8 +161,8 @@ func reportObjects(t *testing.T) {
 // measureScans measures the work that reads all rows.
 func (r objectsReport) measureScans(objects int) {
 	r.measure("audit of the registry", 1, func() error {
-		return catalog.View(replica{r.Raft}, func(rows pebble.Reader) error {
-			_, result, err := catalog.Audit(rows, func(time.Duration) error { return nil })
+		return txn.View(replica{r.Raft}, func(rows pebble.Reader) error {
+			_, result, err := verify.Audit(rows, func(time.Duration) error { return nil })
 			if result.Failed() {
 				return fmt.Errorf("problems: %+v", result)
 			}

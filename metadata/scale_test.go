@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -101,7 +103,7 @@ func fillScale(t *testing.T, dir string, parts int) {
 		t.Fatal(err)
 	}
 	apply := func(calls func(*catalog.Catalog)) {
-		for commands := range slices.Chunk(commandsOf(calls), catalog.MaxPackCommands) {
+		for commands := range slices.Chunk(commandsOf(calls), txn.MaxPackCommands) {
 			index++
 			m.Begin()
 			results, err := m.ApplyPack(logOf(t, index, commands...).Data)

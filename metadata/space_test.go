@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
@@ -494,9 +496,9 @@ func inChild(t *testing.T) bool {
 
 // commitMany commits parts of an upload in full packs.
 func commitMany(t *testing.T, n *testNode, ref UploadRef, inc layout.Incarnation, from, count int) error {
-	for i := from; i < from+count; i += catalog.MaxPackCommands {
+	for i := from; i < from+count; i += txn.MaxPackCommands {
 		var commands []catalog.Proposal
-		for j := i; j < min(from+count, i+catalog.MaxPackCommands); j++ {
+		for j := i; j < min(from+count, i+txn.MaxPackCommands); j++ {
 			p := testPart(layout.PartNumber(j%10000), 5<<20, layout.NewAttemptID(inc, 0, uint64(j)))
 			enc, err := catalog.EncodeCommand(commitCommand(ref, p))
 			if err != nil {

@@ -10,11 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/journal"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -74,7 +76,7 @@ func OpenSurvivor(cfg Config) (_ *Survivor, err error) {
 	}
 	rows, db := s.r.fsm.machine.Position(), s.r.state.DB()
 	s.rows = func(w io.Writer) error {
-		return catalog.WriteBackup(w, db, BackupInfo{Cluster: cfg.Cluster, Index: rows.Index, Created: time.Now()})
+		return verify.WriteBackup(w, db, BackupInfo{Cluster: cfg.Cluster, Index: rows.Index, Created: time.Now()})
 	}
 	s.rest = func(visit func(*raft.Log) error) error {
 		return s.replay(max(s.r.journal.Log.First(), rows.Index+1), visit)
@@ -104,7 +106,7 @@ func onlyVoter(servers []raft.Server, self codec.Server) bool {
 func (s *Survivor) Report() SurvivorReport { return s.report }
 
 // look fills in the report, given the rows' last entry and configuration.
-func (s *Survivor) look(rows catalog.Position, c raft.Configuration) error {
+func (s *Survivor) look(rows txn.Position, c raft.Configuration) error {
 	cfg := s.r.cfg
 	s.report = SurvivorReport{
 		Cluster: cfg.Cluster, Node: s.r.self.Node, Generation: s.r.self.Generation,

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -98,7 +100,7 @@ func TestRecoveredCopyIsACluster(t *testing.T) {
 
 // appendEntry has a command in the log of a stopped node, as its leader had
 // sent it before it went.
-func appendEntry(t *testing.T, cfg Config, cmd catalog.Command) {
+func appendEntry(t *testing.T, cfg Config, cmd txn.Command) {
 	t.Helper()
 	cfg = cfg.withDefaults()
 	files := cfg.journal()
@@ -115,7 +117,7 @@ func appendEntry(t *testing.T, cfg Config, cmd catalog.Command) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry := raft.Log{Index: last.Index + 1, Term: last.Term, Type: raft.LogCommand, Data: catalog.EncodePack(catalog.Pack{Commands: [][]byte{encoded.Command}})}
+	entry := raft.Log{Index: last.Index + 1, Term: last.Term, Type: raft.LogCommand, Data: txn.EncodePack(txn.Pack{Commands: [][]byte{encoded.Command}})}
 	if err := errors.Join(j.Log.StoreLog(&entry), j.Close(), cfg.Raft.Close()); err != nil {
 		t.Fatal(err)
 	}

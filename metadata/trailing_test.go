@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/metadata/internal/catalog"
@@ -51,8 +53,8 @@ func TestTheLeaderTicksAgainWhileExpiredRowsAreLeft(t *testing.T) {
 	n := c.nodes[0]
 	stock(t, n)
 	for range 6 { // each refusal is remembered for a day
-		p := catalog.Pack{Time: n.clock()}
-		for range catalog.MaxPackCommands {
+		p := txn.Pack{Time: n.clock()}
+		for range txn.MaxPackCommands {
 			b, err := catalog.EncodeCommand(bucketCommand("b"))
 			if err != nil {
 				t.Fatal(err)
@@ -67,7 +69,7 @@ func TestTheLeaderTicksAgainWhileExpiredRowsAreLeft(t *testing.T) {
 		t.Error("an early tick although no row has expired")
 	}
 	n.lead.mu.Lock()
-	n.lead.base += 2 * catalog.AttemptLifetime
+	n.lead.base += 2 * txn.AttemptLifetime
 	n.lead.mu.Unlock()
 	for i, want := range []bool{true, true, false, false} { // 1,536 rows, 576 at a time
 		if early := n.advanceTime() != nil; early != want {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/fanout"
@@ -41,7 +43,7 @@ func (r *Raft) Knows(v Version) bool { return r.Version() >= v }
 
 // Require returns nil if all members know v, else ErrNotYet. It is for what has no
 // old form; a command asks by itself.
-func (r *Raft) Require(v Version) error { return catalog.Require(r.Version(), v) }
+func (r *Raft) Require(v Version) error { return txn.Require(r.Version(), v) }
 
 // Pledge runs save, which makes a pledge of this node durable. Meanwhile the node adds
 // no member, for it would have asked less of it.
@@ -88,7 +90,7 @@ func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if err != nil {
 		return err
 	}
-	results, err := r.proposePack(catalog.Pack{Time: r.clock(), Commands: [][]byte{p.Command}})
+	results, err := r.proposePack(txn.Pack{Time: r.clock(), Commands: [][]byte{p.Command}})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -251,7 +253,7 @@ func TestNothingNewerThanTheClusterReachesTheLog(t *testing.T) {
 		if b, err = lead.HandlePropose(t.Context(), b); err != nil || codec.Decode(b, a.code) != nil {
 			t.Fatalf("HandlePropose = %v", err)
 		}
-		if a.results[0].Code != catalog.CodeUnknown || lead.Version() != Version1 {
+		if a.results[0].Code != txn.CodeUnknown || lead.Version() != Version1 {
 			t.Errorf("a forwarded command: code %d, version %d", a.results[0].Code, lead.Version())
 		}
 		w.close()
@@ -345,9 +347,9 @@ func (p *promises) check() {
 	p.w.t.Helper()
 	for _, any := range p.w.running() {
 		var m Members
-		var v catalog.Position
+		var v txn.Position
 		err := any.view(func(rows pebble.Reader) (err error) {
-			if v, err = catalog.ReadPosition(rows); err == nil {
+			if v, err = txn.ReadPosition(rows); err == nil {
 				m, err = readMembers(rows)
 			}
 			return err

@@ -5,8 +5,9 @@ import (
 	"math"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -78,7 +79,7 @@ func (q *request) code(c *codec.Coder) {
 	c.Uint(&q.term)
 	switch q.kind {
 	case messagePropose:
-		codec.List(c, &q.commands, catalog.MaxPackCommands, codeCommandBytes)
+		codec.List(c, &q.commands, txn.MaxPackCommands, codeCommandBytes)
 	case messageMembers:
 		q.members.code(c)
 	case messageDigest:
@@ -101,15 +102,15 @@ type answer struct {
 	number uint64
 	status status
 
-	results []catalog.Result // messagePropose
-	index   uint64           // messageReadIndex: read index; messageTerm: applied index; messageDigest: of the digest, or 0; messageLogEnd
-	term    uint64           // messageTerm, messageLogEnd
-	room    room             // messageTerm
-	pace    time.Duration    // messageTerm: of the log; 0: not known
-	reason  string           // messageMembers, if refused
-	digest  [32]byte         // messageDigest
-	mark    mark             // messageMark
-	reached int              // messageReach
+	results []txn.Result  // messagePropose
+	index   uint64        // messageReadIndex: read index; messageTerm: applied index; messageDigest: of the digest, or 0; messageLogEnd
+	term    uint64        // messageTerm, messageLogEnd
+	room    room          // messageTerm
+	pace    time.Duration // messageTerm: of the log; 0: not known
+	reason  string        // messageMembers, if refused
+	digest  [32]byte      // messageDigest
+	mark    mark          // messageMark
+	reached int           // messageReach
 }
 
 func (a *answer) code(c *codec.Coder) {
@@ -120,7 +121,7 @@ func (a *answer) code(c *codec.Coder) {
 	c.Byte((*uint8)(&a.status))
 	switch a.kind {
 	case messagePropose:
-		codec.List(c, &a.results, catalog.MaxPackCommands, (*catalog.Result).Encode)
+		codec.List(c, &a.results, txn.MaxPackCommands, (*txn.Result).Encode)
 	case messageReadIndex:
 		c.Uint(&a.index)
 	case messageTerm:
@@ -153,7 +154,7 @@ func codeVersion(c *codec.Coder) {
 	}
 }
 
-func codeCommandBytes(b *[]byte, c *codec.Coder) { c.Bytes(b, catalog.MaxCommandSize) }
+func codeCommandBytes(b *[]byte, c *codec.Coder) { c.Bytes(b, txn.MaxCommandSize) }
 
 // receive reads a request and checks that it is meant for this registry.
 func (r *Raft) receive(b []byte, kinds ...messageKind) (request, error) {

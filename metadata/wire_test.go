@@ -5,7 +5,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/metadata/internal/catalog"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -54,7 +55,7 @@ func requestSamples() []request {
 // answerSamples are answers to them.
 func answerSamples() []answer {
 	return []answer{
-		{kind: messagePropose, results: []catalog.Result{{Code: 3}, {Payload: []byte("x")}}},
+		{kind: messagePropose, results: []txn.Result{{Code: 3}, {Payload: []byte("x")}}},
 		{kind: messageReadIndex, index: 7},
 		{kind: messageTerm, index: 1, term: 1000, room: roomNone, pace: 3},
 		{kind: messageDigest, index: 300, digest: [32]byte{1}},

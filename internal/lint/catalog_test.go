@@ -5,14 +5,15 @@ import (
 	"go/parser"
 	"go/token"
 	"slices"
+	"strings"
 	"testing"
 )
 
 const catalogDir = "metadata/internal/catalog"
 
-// rowWriters are the catalog's files that may write to Pebble: the one that maintains the index,
-// and the one that loads a backup, which brings its own index rows.
-var rowWriters = []string{catalogDir + "/write.go", catalogDir + "/backup.go"}
+// rowWriters are the catalog's files that may write to Pebble: the one for primary rows, the one for
+// their index, and the one that loads a backup, which brings its own index rows.
+var rowWriters = []string{catalogDir + "/txn/write.go", catalogDir + "/objects/indexwrite.go", catalogDir + "/verify/backup.go"}
 
 // pebbleWrites are the methods of pebble.Writer that change rows, with their numbers of arguments.
 var pebbleWrites = map[string]int{
@@ -20,18 +21,18 @@ var pebbleWrites = map[string]int{
 	"SetDeferred": 2, "MergeDeferred": 2, "DeleteDeferred": 1, "DeleteRangeDeferred": 2,
 }
 
-// A row that is written past Machine.put and Machine.delete would be missing from the index.
+// A row that is written past Machine.Put and Machine.Delete would be missing from the index.
 func TestCatalogWritesThroughPutAndDelete(t *testing.T) {
 	allowed := 0
 	for _, s := range sources(t) {
-		if s.dir != catalogDir || s.test {
+		if !strings.HasPrefix(s.dir, catalogDir) || s.test {
 			continue
 		}
 		writes := directWrites(s.file)
 		if slices.Contains(rowWriters, s.path) {
 			allowed += len(writes)
 		} else if len(writes) > 0 {
-			t.Errorf("%s calls %v; use put, set or delete of Machine, which maintain the index", s.path, writes)
+			t.Errorf("%s calls %v; use Put, Set or Delete of Machine, which maintain the index", s.path, writes)
 		}
 	}
 	if allowed == 0 {

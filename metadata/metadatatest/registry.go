@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -31,7 +33,7 @@ type Registry struct {
 	closed  bool
 	readers sync.WaitGroup
 
-	generations catalog.Generations
+	generations txn.Generations
 	rowsRead    *atomic.Int64 // nil: rows are not counted
 }
 
@@ -60,7 +62,7 @@ func New(t testing.TB, v metadata.Version) *Registry {
 	if err != nil {
 		t.Fatal(err)
 	}
-	catalog.HubOf(r.Catalog).Attach(r.machine)
+	catalog.HubOf(r.Catalog).Attach(r.machine.Machine)
 	return r
 }
 
@@ -81,7 +83,7 @@ func (r *Registry) SetClock(now func() time.Time) {
 
 // SetTime moves registry time forward. It starts at zero and does not advance otherwise.
 func (r *Registry) SetTime(now layout.RegistryTime) error {
-	_, err := r.apply(catalog.Pack{Time: now})
+	_, err := r.apply(txn.Pack{Time: now})
 	return err
 }
 
@@ -92,7 +94,7 @@ func (r *Registry) Now() layout.RegistryTime { return r.position().Time }
 func (r *Registry) Knows(v metadata.Version) bool { return r.position().Version >= v }
 
 // Require returns ErrNotYet unless the cluster has reached version v.
-func (r *Registry) Require(v metadata.Version) error { return catalog.Require(r.position().Version, v) }
+func (r *Registry) Require(v metadata.Version) error { return txn.Require(r.position().Version, v) }
 
 // Topology returns the nodes, stores and groups.
 func (r *Registry) Topology(context.Context) (metadata.Topology, error) {
@@ -107,7 +109,7 @@ func (r *Registry) LocalTopology() (metadata.Topology, uint64) {
 	return r.machine.Topology(layout.ClusterID{}), r.machine.TopologyVersion()
 }
 
-func (r *Registry) position() catalog.Position {
+func (r *Registry) position() txn.Position {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.machine.Position()
@@ -124,14 +126,14 @@ func (r *Registry) callHook(write bool) error {
 	return hook(write)
 }
 
-func (r *Registry) apply(p catalog.Pack) ([]catalog.Result, error) {
+func (r *Registry) apply(p txn.Pack) ([]txn.Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
 		return nil, metadata.ErrUnavailable
 	}
 	r.machine.Begin()
-	results, err := r.machine.ApplyPack(catalog.EncodePack(p))
+	results, err := r.machine.ApplyPack(txn.EncodePack(p))
 	if err != nil {
 		return nil, errors.Join(err, r.machine.Abandon())
 	}
@@ -148,10 +150,10 @@ func (replica) Recent() bool                   { return false }
 func (replica) InService() error               { return nil }
 func (replica) Freeable(context.Context) error { return nil }
 func (replica) ReadFailed(err error) error     { return err }
-func (r replica) Release(catalog.Database)     { r.readers.Done() }
+func (r replica) Release(txn.Database)         { r.readers.Done() }
 
 // Generations invalidates the caches while a hook is set, so that the hook sees every query.
-func (r replica) Generations() *catalog.Generations {
+func (r replica) Generations() *txn.Generations {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.hook != nil || r.closed {
@@ -160,7 +162,7 @@ func (r replica) Generations() *catalog.Generations {
 	return &r.generations
 }
 
-func (r replica) Acquire() (catalog.Database, error) {
+func (r replica) Acquire() (txn.Database, error) {
 	if err := r.callHook(false); err != nil {
 		return nil, err
 	}
@@ -176,13 +178,13 @@ func (r replica) Acquire() (catalog.Database, error) {
 	return r.db, nil
 }
 
-func (r replica) Propose(ctx context.Context, cmd catalog.Command) ([]byte, error) {
+func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	_, raises := cmd.(*catalog.RaiseVersion)
 	if r.Knows(metadata.Version7) {
 		r.mu.Lock()
 		clock := r.clock
 		r.mu.Unlock()
-		cmd = catalog.Envelope(ctx, cmd, clock())
+		cmd = txn.Envelope(ctx, cmd, clock())
 	}
 	p, err := catalog.EncodeCommand(cmd)
 	if err == nil && !raises {
@@ -194,7 +196,7 @@ func (r replica) Propose(ctx context.Context, cmd catalog.Command) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	results, err := r.apply(catalog.Pack{Commands: [][]byte{p.Command}})
+	results, err := r.apply(txn.Pack{Commands: [][]byte{p.Command}})
 	if err != nil {
 		return nil, err
 	}

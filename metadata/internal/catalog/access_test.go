@@ -14,37 +14,40 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 var sampleTime = time.Unix(1700000000, 123456000).UTC()
 
-func samplePolicy() *NamedPolicy {
-	return &NamedPolicy{Name: "logs", Document: []byte(`{"Statement":[]}`), Created: sampleTime}
+func samplePolicy() *access.NamedPolicy {
+	return &access.NamedPolicy{Name: "logs", Document: []byte(`{"Statement":[]}`), Created: sampleTime}
 }
 
-func sampleUserGroup() *UserGroup {
-	return &UserGroup{Name: "staff", Policies: NewNames("readonly", "logs"), Created: sampleTime}
+func sampleUserGroup() *access.UserGroup {
+	return &access.UserGroup{Name: "staff", Policies: access.NewNames("readonly", "logs"), Created: sampleTime}
 }
 
-func sampleProvider() *Provider {
-	return &Provider{
+func sampleProvider() *access.Provider {
+	return &access.Provider{
 		Name: "k8s", Issuer: "https://issuer.example", Audiences: []string{"partstore", "b"}, Claims: []string{"email"},
 		CAFile: "/ca", TokenFile: "/token", JWKSURL: "https://keys.example", JWKS: []byte("{}"), AllowHTTP: true,
 		ClientID: "console", ClientSecretFile: "/client-secret", Scopes: []string{"groups"},
 	}
 }
 
-func sampleRole() User {
-	return User{
-		ID: "usr-loki", Name: "loki", Created: sampleTime, Restricted: true, Disabled: true, Epoch: Epoch{1, 15: 2},
-		Policies: NewNames("logs", "admin"), Groups: NewNames("staff"),
-		Trust: Trust{Provider: "k8s", Rules: NewTrustRules(TrustRule{"sub": "a:*", "groups": "ü"}, TrustRule{"sub": "b"}), MaxDuration: time.Hour},
+func sampleRole() access.User {
+	return access.User{
+		ID: "usr-loki", Name: "loki", Created: sampleTime, Restricted: true, Disabled: true, Epoch: access.Epoch{1, 15: 2},
+		Policies: access.NewNames("logs", "admin"), Groups: access.NewNames("staff"),
+		Trust: access.Trust{Provider: "k8s", Rules: access.NewTrustRules(access.TrustRule{"sub": "a:*", "groups": "ü"}, access.TrustRule{"sub": "b"}), MaxDuration: time.Hour},
 	}
 }
 
-func sampleScopedKey() AccessKey {
-	return AccessKey{
+func sampleScopedKey() access.AccessKey {
+	return access.AccessKey{
 		ID: "SCOPED", User: "usr-1", Created: sampleTime, Sealed: []byte{9, 8, 7},
 		Scope: []byte(`{"Statement":[]}`), Expires: sampleTime.Add(time.Hour), Description: "for ü",
 	}
@@ -55,34 +58,34 @@ func sampleScopedKey() AccessKey {
 type cachingReplica struct {
 	Replica
 	b           *bench
-	generations Generations
-	proposed    []Command
+	generations txn.Generations
+	proposed    []txn.Command
 	snapshots   int
 	onRelease   func()
 }
 
-func (r *cachingReplica) Propose(_ context.Context, cmd Command) ([]byte, error) {
+func (r *cachingReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
 	r.proposed = append(r.proposed, cmd)
 	result := r.b.apply(cmd)[0]
 	r.b.Publish(&r.generations)
 	return result.Payload, result.Err()
 }
 
-func (r *cachingReplica) Knows(v Version) bool       { return r.b.meta.version() >= v }
-func (*cachingReplica) Sync(context.Context) error   { return nil }
-func (*cachingReplica) Recent() bool                 { return true }
-func (*cachingReplica) InService() error             { return nil }
-func (*cachingReplica) ReadFailed(err error) error   { return err }
-func (r *cachingReplica) Generations() *Generations  { return &r.generations }
-func (r *cachingReplica) Acquire() (Database, error) { r.snapshots++; return r.b.db, nil }
-func (r *cachingReplica) Release(Database) {
+func (r *cachingReplica) Knows(v txn.Version) bool       { return r.b.Meta.Version() >= v }
+func (*cachingReplica) Sync(context.Context) error       { return nil }
+func (*cachingReplica) Recent() bool                     { return true }
+func (*cachingReplica) InService() error                 { return nil }
+func (*cachingReplica) ReadFailed(err error) error       { return err }
+func (r *cachingReplica) Generations() *txn.Generations  { return &r.generations }
+func (r *cachingReplica) Acquire() (txn.Database, error) { r.snapshots++; return r.b.DB, nil }
+func (r *cachingReplica) Release(txn.Database) {
 	if f := r.onRelease; f != nil {
 		r.onRelease = nil
 		f()
 	}
 }
 
-func newCatalog(t *testing.T, v Version) (*Catalog, *cachingReplica) {
+func newCatalog(t *testing.T, v txn.Version) (*Catalog, *cachingReplica) {
 	r := &cachingReplica{b: newBench(t)}
 	r.b.must(&RaiseVersion{To: v})
 	r.b.Publish(&r.generations)
@@ -99,22 +102,22 @@ func noErrors(t testing.TB, errs ...error) {
 // newAccessBench has one access row of each kind.
 func newAccessBench(t *testing.T) *bench {
 	b := newBench(t)
-	b.must(&RaiseVersion{To: Version7})
-	b.must(&createItem{testRequest(1), samplePolicy()})
-	b.must(&createItem{testRequest(2), sampleUserGroup()})
-	b.must(&createItem{testRequest(3), sampleProvider()})
-	b.must(&createUser{testRequest(4), sampleRole()})
-	b.must(&createUser{testRequest(5), User{ID: "usr-1", Name: "William", Created: sampleTime, Groups: NewNames("staff")}})
-	b.must(&createKey{testRequest(6), sampleScopedKey()})
-	b.must(&disableRootKey{testRequest(7), "ROOT", sampleTime})
+	b.must(&RaiseVersion{To: txn.Version7})
+	b.must(&access.CreateItem{Request: testRequest(1), Item: samplePolicy()})
+	b.must(&access.CreateItem{Request: testRequest(2), Item: sampleUserGroup()})
+	b.must(&access.CreateItem{Request: testRequest(3), Item: sampleProvider()})
+	b.must(&access.CreateUser{Request: testRequest(4), User: sampleRole()})
+	b.must(&access.CreateUser{Request: testRequest(5), User: access.User{ID: "usr-1", Name: "William", Created: sampleTime, Groups: access.NewNames("staff")}})
+	b.must(&access.CreateKey{Request: testRequest(6), Key: sampleScopedKey()})
+	b.must(&access.DisableRootKey{Request: testRequest(7), ID: "ROOT", Created: sampleTime})
 	return b
 }
 
 func TestAccessRowEncodingIsStable(t *testing.T) {
 	b := newAccessBench(t)
 	var got bytes.Buffer
-	for _, kind := range []byte{rowItem, rowUser, rowAccess} {
-		noErrors(t, scan(b.db, []byte{kind}, func(k, v []byte) error {
+	for _, kind := range []byte{txn.RowItem, txn.RowUser, txn.RowAccess} {
+		noErrors(t, txn.Scan(b.DB, []byte{kind}, func(k, v []byte) error {
 			fmt.Fprintf(&got, "%q\n  %x\n", k, v)
 			return nil
 		}))
@@ -130,7 +133,7 @@ func TestAccessRowEncodingIsStable(t *testing.T) {
 
 func FuzzAccessRow(f *testing.F) {
 	role, key := sampleRole(), sampleScopedKey()
-	for _, code := range []func(*codec.Coder){role.code, key.code, samplePolicy().code, sampleUserGroup().code, sampleProvider().code} {
+	for _, code := range []func(*codec.Coder){role.Code, key.Code, samplePolicy().Code, sampleUserGroup().Code, sampleProvider().Code} {
 		b, err := codec.Encode(code)
 		if err != nil {
 			f.Fatal(err)
@@ -139,14 +142,14 @@ func FuzzAccessRow(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, row := range []interface {
-			code(*codec.Coder)
+			Code(*codec.Coder)
 			Validate() error
-		}{&User{}, &AccessKey{}, &NamedPolicy{}, &UserGroup{}, &Provider{}} {
-			if codec.Decode(b, row.code) != nil {
+		}{&access.User{}, &access.AccessKey{}, &access.NamedPolicy{}, &access.UserGroup{}, &access.Provider{}} {
+			if codec.Decode(b, row.Code) != nil {
 				continue
 			}
 			_ = row.Validate() // must not panic
-			if again, err := codec.Encode(row.code); err != nil || !bytes.Equal(again, b) {
+			if again, err := codec.Encode(row.Code); err != nil || !bytes.Equal(again, b) {
 				t.Fatalf("%x decodes to %+v, which encodes to %x, %v", b, row, again, err)
 			}
 		}
@@ -154,112 +157,112 @@ func FuzzAccessRow(f *testing.F) {
 }
 
 func TestEachNewFieldNeedsVersion7(t *testing.T) {
-	commands := []Command{
-		&createKey{Key: AccessKey{ID: "K", User: "u", Scope: []byte("{}")}},
-		&createKey{Key: AccessKey{ID: "K", User: "u", Expires: time.Unix(0, 0)}},
-		&changeKey{Key: AccessKey{ID: "K", User: "u", Description: "d"}},
-		&changeUser{User: User{ID: "u"}},
-		&createItem{Item: samplePolicy()}, &changeItem{Item: samplePolicy()}, &deleteItem{Kind: itemPolicy, Name: "logs"},
-		&disableRootKey{ID: "ROOT"},
+	commands := []txn.Command{
+		&access.CreateKey{Key: access.AccessKey{ID: "K", User: "u", Scope: []byte("{}")}},
+		&access.CreateKey{Key: access.AccessKey{ID: "K", User: "u", Expires: time.Unix(0, 0)}},
+		&access.ChangeKey{Key: access.AccessKey{ID: "K", User: "u", Description: "d"}},
+		&access.ChangeUser{User: access.User{ID: "u"}},
+		&access.CreateItem{Item: samplePolicy()}, &access.ChangeItem{Item: samplePolicy()}, &access.DeleteItem{Kind: access.ItemPolicy, Name: "logs"},
+		&access.DisableRootKey{ID: "ROOT"},
 	}
-	for _, u := range []User{
-		{Restricted: true}, {Disabled: true}, {Epoch: Epoch{1}}, {Policies: NewNames("admin")}, {Groups: NewNames("g")}, {Trust: Trust{MaxDuration: 1}},
+	for _, u := range []access.User{
+		{Restricted: true}, {Disabled: true}, {Epoch: access.Epoch{1}}, {Policies: access.NewNames("admin")}, {Groups: access.NewNames("g")}, {Trust: access.Trust{MaxDuration: 1}},
 	} {
 		u.ID = "u"
-		commands = append(commands, &createUser{User: u})
+		commands = append(commands, &access.CreateUser{User: u})
 	}
-	c, r := newCatalog(t, Version6)
+	c, r := newCatalog(t, txn.Version6)
 	for _, cmd := range commands {
-		if enc, err := EncodeCommand(cmd); err != nil || enc.Needs != Version7 {
+		if enc, err := EncodeCommand(cmd); err != nil || enc.Needs != txn.Version7 {
 			t.Errorf("%+v needs version %d, %v", cmd, enc.Needs, err)
 		}
-		r.b.want(cmd, ErrNotYet)
+		r.b.want(cmd, txn.ErrNotYet)
 	}
-	if n := r.b.rows(rowUser) + r.b.rows(rowAccess) + r.b.rows(rowItem) + r.b.rows(rowRequest); n != 0 {
+	if n := r.b.rows(txn.RowUser) + r.b.rows(txn.RowAccess) + r.b.rows(txn.RowItem) + r.b.rows(txn.RowRequest); n != 0 {
 		t.Errorf("refused commands wrote %d rows", n)
 	}
 
 	r.proposed = nil
-	noErrors(t, c.CreateUser(t.Context(), User{ID: "u"}), c.DisableRootKey(t.Context(), "ROOT", sampleTime))
+	noErrors(t, c.CreateUser(t.Context(), access.User{ID: "u"}), c.DisableRootKey(t.Context(), "ROOT", sampleTime))
 	for _, cmd := range r.proposed {
-		if enc, err := EncodeCommand(cmd); err != nil || enc.Needs != Version1 {
+		if enc, err := EncodeCommand(cmd); err != nil || enc.Needs != txn.Version1 {
 			t.Errorf("%+v needs version %d, %v", cmd, enc.Needs, err)
 		}
 	}
-	if u, err := c.User(t.Context(), "u"); err != nil || u.hasTail() {
+	if u, err := c.User(t.Context(), "u"); err != nil || u.HasTail() {
 		t.Errorf("user at version 6 = %+v, %v", u, err)
 	}
-	if p, err := c.RootPrincipal(t.Context(), "ROOT", ReadRecent); err != nil || !p.Key.Disabled {
+	if p, err := c.RootPrincipal(t.Context(), "ROOT", txn.ReadRecent); err != nil || !p.Key.Disabled {
 		t.Errorf("disabled root key at version 6 = %+v, %v", p, err)
 	}
 }
 
 func TestAccessLimits(t *testing.T) {
-	c, r := newCatalog(t, Version7)
+	c, r := newCatalog(t, txn.Version7)
 	ctx := t.Context()
-	names := func(n int) (all Names) {
+	names := func(n int) (all access.Names) {
 		for i := range n {
 			all = all.With(fmt.Sprint("n", i))
 		}
 		return all
 	}
 	text := func(n int) string { return strings.Repeat("x", n) }
-	role := func(rules ...TrustRule) User {
-		return User{ID: "r", Restricted: true, Trust: Trust{Provider: "o", Rules: NewTrustRules(rules...)}}
+	role := func(rules ...access.TrustRule) access.User {
+		return access.User{ID: "r", Restricted: true, Trust: access.Trust{Provider: "o", Rules: access.NewTrustRules(rules...)}}
 	}
-	provider := func(change func(*Provider)) error {
+	provider := func(change func(*access.Provider)) error {
 		p := sampleProvider()
 		change(p)
 		return c.CreateProvider(ctx, *p)
 	}
-	unrestricted := role(TrustRule{"sub": "a"})
+	unrestricted := role(access.TrustRule{"sub": "a"})
 	unrestricted.Restricted = false
 	for name, err := range map[string]error{
-		"too many policies":  c.CreateUser(ctx, User{ID: "u", Policies: names(MaxAttached + 1)}),
-		"too many groups":    c.ChangeUser(ctx, User{ID: "u"}, User{ID: "u", Groups: names(MaxAttached + 1)}),
-		"too many in group":  c.CreateUserGroup(ctx, UserGroup{Name: "g", Policies: names(MaxAttached + 1)}),
-		"empty attached":     c.CreateUser(ctx, User{ID: "u", Policies: NewNames("")}),
-		"restricted root":    c.CreateUser(ctx, User{ID: RootUser, Restricted: true}),
+		"too many policies":  c.CreateUser(ctx, access.User{ID: "u", Policies: names(access.MaxAttached + 1)}),
+		"too many groups":    c.ChangeUser(ctx, access.User{ID: "u"}, access.User{ID: "u", Groups: names(access.MaxAttached + 1)}),
+		"too many in group":  c.CreateUserGroup(ctx, access.UserGroup{Name: "g", Policies: names(access.MaxAttached + 1)}),
+		"empty attached":     c.CreateUser(ctx, access.User{ID: "u", Policies: access.NewNames("")}),
+		"restricted root":    c.CreateUser(ctx, access.User{ID: access.RootUser, Restricted: true}),
 		"unrestricted role":  c.CreateUser(ctx, unrestricted),
 		"no rules":           c.CreateUser(ctx, role()),
-		"empty rule":         c.CreateUser(ctx, role(TrustRule{"sub": "a"}, TrustRule{})),
-		"too many rules":     c.CreateUser(ctx, role(slices.Repeat([]TrustRule{{"sub": "a"}}, MaxTrustRules+1)...)),
-		"large rule":         c.CreateUser(ctx, role(TrustRule{"s": text(MaxTrustRuleSize)})),
-		"large scope":        c.CreateKey(ctx, AccessKey{ID: "K", Scope: make([]byte, MaxPolicySize+1)}),
-		"large description":  c.ChangeKey(ctx, AccessKey{ID: "K"}, AccessKey{ID: "K", Description: text(MaxDescriptionSize + 1)}),
-		"large policy":       c.CreatePolicy(ctx, NamedPolicy{Name: "p", Document: make([]byte, MaxPolicySize+1)}),
-		"empty policy":       c.CreatePolicy(ctx, NamedPolicy{Name: "p"}),
-		"reserved name":      c.CreatePolicy(ctx, NamedPolicy{Name: "readonly", Document: []byte("{}")}),
+		"empty rule":         c.CreateUser(ctx, role(access.TrustRule{"sub": "a"}, access.TrustRule{})),
+		"too many rules":     c.CreateUser(ctx, role(slices.Repeat([]access.TrustRule{{"sub": "a"}}, access.MaxTrustRules+1)...)),
+		"large rule":         c.CreateUser(ctx, role(access.TrustRule{"s": text(access.MaxTrustRuleSize)})),
+		"large scope":        c.CreateKey(ctx, access.AccessKey{ID: "K", Scope: make([]byte, access.MaxPolicySize+1)}),
+		"large description":  c.ChangeKey(ctx, access.AccessKey{ID: "K"}, access.AccessKey{ID: "K", Description: text(access.MaxDescriptionSize + 1)}),
+		"large policy":       c.CreatePolicy(ctx, access.NamedPolicy{Name: "p", Document: make([]byte, access.MaxPolicySize+1)}),
+		"empty policy":       c.CreatePolicy(ctx, access.NamedPolicy{Name: "p"}),
+		"reserved name":      c.CreatePolicy(ctx, access.NamedPolicy{Name: "readonly", Document: []byte("{}")}),
 		"deleted built-in":   c.DeletePolicy(ctx, "admin"),
-		"long name":          c.CreateUserGroup(ctx, UserGroup{Name: text(MaxAccessNameSize + 1)}),
-		"no issuer":          provider(func(p *Provider) { p.Issuer = "" }),
-		"no audience":        provider(func(p *Provider) { p.Audiences, p.ClientID = nil, "" }),
-		"too many audiences": provider(func(p *Provider) { p.Audiences = names(MaxProviderValues + 1).List() }),
-		"long claim":         provider(func(p *Provider) { p.Claims = []string{text(MaxProviderText + 1)} }),
-		"large JWKS":         provider(func(p *Provider) { p.JWKS = make([]byte, MaxProviderKeys+1) }),
+		"long name":          c.CreateUserGroup(ctx, access.UserGroup{Name: text(access.MaxAccessNameSize + 1)}),
+		"no issuer":          provider(func(p *access.Provider) { p.Issuer = "" }),
+		"no audience":        provider(func(p *access.Provider) { p.Audiences, p.ClientID = nil, "" }),
+		"too many audiences": provider(func(p *access.Provider) { p.Audiences = names(access.MaxProviderValues + 1).List() }),
+		"long claim":         provider(func(p *access.Provider) { p.Claims = []string{text(access.MaxProviderText + 1)} }),
+		"large JWKS":         provider(func(p *access.Provider) { p.JWKS = make([]byte, access.MaxProviderKeys+1) }),
 	} {
-		if !errors.As(err, new(InvalidAccessError)) || !errors.Is(err, ErrInvalid) {
+		if !errors.As(err, new(access.InvalidAccessError)) || !errors.Is(err, txn.ErrInvalid) {
 			t.Errorf("%s: %v, want an InvalidAccessError", name, err)
 		}
 	}
 	if len(r.proposed) > 0 {
 		t.Errorf("%d invalid commands were proposed", len(r.proposed))
 	}
-	r.b.want(&createUser{testRequest(1), unrestricted}, ErrInvalid)
-	r.b.want(&createItem{testRequest(2), &NamedPolicy{Name: "admin", Document: []byte("{}")}}, ErrInvalid)
+	r.b.want(&access.CreateUser{Request: testRequest(1), User: unrestricted}, txn.ErrInvalid)
+	r.b.want(&access.CreateItem{Request: testRequest(2), Item: &access.NamedPolicy{Name: "admin", Document: []byte("{}")}}, txn.ErrInvalid)
 
 	// The largest valid values fit in a command.
-	long, longs := text(MaxProviderText), slices.Repeat([]string{text(MaxProviderText)}, MaxProviderValues)
-	keys := make([]byte, MaxProviderKeys)
-	noErrors(t, c.CreateProvider(ctx, Provider{
+	long, longs := text(access.MaxProviderText), slices.Repeat([]string{text(access.MaxProviderText)}, access.MaxProviderValues)
+	keys := make([]byte, access.MaxProviderKeys)
+	noErrors(t, c.CreateProvider(ctx, access.Provider{
 		Name: "o", Issuer: long, Audiences: longs, Claims: longs, JWKSURL: long, CAFile: long, TokenFile: long, JWKS: keys,
 		ClientID: long, ClientSecretFile: long, Scopes: longs,
 	}))
-	for _, name := range names(MaxAttached).List() {
-		noErrors(t, c.CreatePolicy(ctx, NamedPolicy{Name: name, Document: make([]byte, MaxPolicySize)}), c.CreateUserGroup(ctx, UserGroup{Name: name}))
+	for _, name := range names(access.MaxAttached).List() {
+		noErrors(t, c.CreatePolicy(ctx, access.NamedPolicy{Name: name, Document: make([]byte, access.MaxPolicySize)}), c.CreateUserGroup(ctx, access.UserGroup{Name: name}))
 	}
-	largest := role(slices.Repeat([]TrustRule{{"s": text(MaxTrustRuleSize - 1)}}, MaxTrustRules)...)
-	largest.Policies, largest.Groups = names(MaxAttached), names(MaxAttached)
+	largest := role(slices.Repeat([]access.TrustRule{{"s": text(access.MaxTrustRuleSize - 1)}}, access.MaxTrustRules)...)
+	largest.Policies, largest.Groups = names(access.MaxAttached), names(access.MaxAttached)
 	noErrors(t, c.CreateUser(ctx, largest))
 }
 
@@ -268,7 +271,7 @@ func TestRefusalsNameTheOtherRow(t *testing.T) {
 	second := *sampleProvider()
 	second.Name = "second"
 	for want, err := range map[string]error{
-		`policy not found: "typo"`:                c.CreateUser(ctx, User{ID: "u", Policies: NewNames("admin", "typo")}),
+		`policy not found: "typo"`:                c.CreateUser(ctx, access.User{ID: "u", Policies: access.NewNames("admin", "typo")}),
 		`provider is in use: "user usr-loki"`:     c.DeleteProvider(ctx, "k8s"),
 		`another provider has this issuer: "k8s"`: c.CreateProvider(ctx, second),
 	} {
@@ -279,49 +282,49 @@ func TestRefusalsNameTheOtherRow(t *testing.T) {
 }
 
 func TestNamesAndRulesCompareByValue(t *testing.T) {
-	if NewNames("b", "a", "b") != NewNames("a").With("c", "b").Without("c") || NewNames("a").Without("a") != (Names{}) {
+	if access.NewNames("b", "a", "b") != access.NewNames("a").With("c", "b").Without("c") || access.NewNames("a").Without("a") != (access.Names{}) {
 		t.Error("equal sets differ")
 	}
-	if got := NewNames("a\x00b", "").List(); !slices.Equal(got, []string{"", "a\x00b"}) {
+	if got := access.NewNames("a\x00b", "").List(); !slices.Equal(got, []string{"", "a\x00b"}) {
 		t.Errorf("List = %q", got)
 	}
-	rules := []TrustRule{{"sub": "b", "aud": ""}, {}, {"sub": "a"}}
-	if got := NewTrustRules(rules...); !reflect.DeepEqual(got.List(), rules) || got != NewTrustRules(got.List()...) || NewTrustRules() != (TrustRules{}) {
+	rules := []access.TrustRule{{"sub": "b", "aud": ""}, {}, {"sub": "a"}}
+	if got := access.NewTrustRules(rules...); !reflect.DeepEqual(got.List(), rules) || got != access.NewTrustRules(got.List()...) || access.NewTrustRules() != (access.TrustRules{}) {
 		t.Errorf("rules = %v", got)
 	}
 }
 
 // A session is valid while its user has the epoch that the session recorded.
 func TestEpochs(t *testing.T) {
-	c, _ := newCatalog(t, Version7)
+	c, _ := newCatalog(t, txn.Version7)
 	ctx := t.Context()
-	user := func(id string) User {
+	user := func(id string) access.User {
 		u, err := c.User(ctx, id)
 		noErrors(t, err)
 		return u
 	}
-	role := User{ID: "r", Restricted: true, Trust: Trust{Provider: "k8s", Rules: NewTrustRules(TrustRule{"sub": "a"})}}
+	role := access.User{ID: "r", Restricted: true, Trust: access.Trust{Provider: "k8s", Rules: access.NewTrustRules(access.TrustRule{"sub": "a"})}}
 	noErrors(t, c.CreateProvider(ctx, *sampleProvider()), c.CreateUser(ctx, role))
 	first := user("r")
 	noErrors(t, c.DeleteUser(ctx, "r"), c.CreateUser(ctx, role))
 	second := user("r")
-	if first.Epoch == second.Epoch || first.Epoch == (Epoch{}) {
+	if first.Epoch == second.Epoch || first.Epoch == (access.Epoch{}) {
 		t.Errorf("epochs before and after deletion: %x, %x", first.Epoch, second.Epoch)
 	}
-	if err := c.ChangeUser(ctx, first, role); !errors.Is(err, ErrAccessChanged) {
+	if err := c.ChangeUser(ctx, first, role); !errors.Is(err, txn.ErrAccessChanged) {
 		t.Errorf("changing the deleted user = %v", err)
 	}
 
-	noErrors(t, c.CreateUser(ctx, User{ID: RootUser, Name: "root"}))
-	root := user(RootUser)
-	if root.Epoch != (Epoch{}) {
+	noErrors(t, c.CreateUser(ctx, access.User{ID: access.RootUser, Name: "root"}))
+	root := user(access.RootUser)
+	if root.Epoch != (access.Epoch{}) {
 		t.Error("writing root's row revoked its sessions")
 	}
 	revoked := root
-	revoked.Epoch = NewEpoch()
+	revoked.Epoch = access.NewEpoch()
 	noErrors(t, c.ChangeUser(ctx, root, revoked))
-	if err := c.DeleteUser(ctx, RootUser); !errors.Is(err, ErrUserInUse) || user(RootUser) != revoked {
-		t.Errorf("deleting root after a revocation = %v, root is %+v", err, user(RootUser))
+	if err := c.DeleteUser(ctx, access.RootUser); !errors.Is(err, txn.ErrUserInUse) || user(access.RootUser) != revoked {
+		t.Errorf("deleting root after a revocation = %v, root is %+v", err, user(access.RootUser))
 	}
 }
 
@@ -329,16 +332,16 @@ func TestBackupHasAccessRows(t *testing.T) {
 	b := newAccessBench(t)
 	restored := newBench(t)
 	in := bytes.NewReader(backupOf(t, b))
-	info, err := ReadBackupHeader(in)
-	report := BackupReport{BackupInfo: info}
-	_, _, err2 := VerifyRows(in, &report, func(int) {}, restored.db)
+	info, err := verify.ReadBackupHeader(in)
+	report := verify.BackupReport{BackupInfo: info}
+	_, _, err2 := verify.VerifyRows(in, &report, func(int) {}, restored.DB)
 	noErrors(t, err, err2)
 	if n := report.Rows; len(report.Problems) > 0 || n.Access != 3 || n.Users != 3 || n.Keys != 2 || restored.hash() != b.hash() {
 		t.Fatalf("report %+v; same rows: %t", report, restored.hash() == b.hash())
 	}
-	p, err := New(&cachingReplica{b: restored}).KeyPrincipal(t.Context(), "SCOPED", ReadCurrent)
+	p, err := New(&cachingReplica{b: restored}).KeyPrincipal(t.Context(), "SCOPED", txn.ReadCurrent)
 	noErrors(t, err)
-	if want := []NamedPolicy{*samplePolicy(), {Name: "readonly"}}; !reflect.DeepEqual(*p.Key, sampleScopedKey()) || !reflect.DeepEqual(p.Policies, want) {
+	if want := []access.NamedPolicy{*samplePolicy(), {Name: "readonly"}}; !reflect.DeepEqual(*p.Key, sampleScopedKey()) || !reflect.DeepEqual(p.Policies, want) {
 		t.Errorf("restored %+v with %+v", p.Key, p.Policies)
 	}
 }
@@ -351,26 +354,26 @@ func TestVerifyFindsBrokenAccessRows(t *testing.T) {
 		code func(*codec.Coder) // nil deletes the row
 		want string
 	}{
-		{itemKey(itemPolicy, "logs"), nil, `group staff refers to policy "logs"`},
-		{itemKey(itemPolicy, "logs"), nil, `user usr-loki refers to policy "logs"`},
-		{itemKey(itemGroup, "staff"), nil, `user usr-1 refers to group "staff"`},
-		{itemKey(itemProvider, "k8s"), nil, `refers to provider "k8s"`},
-		{itemKey(itemPolicy, "other"), samplePolicy().code, "under a different name"},
-		{itemKey(itemPolicy, "admin"), (&NamedPolicy{Name: "admin"}).code, "is built in"},
-		{itemKey(itemTarget, "t"), (&Target{Name: "t", Users: []string{"usr-gone"}}).code, `granted to user "usr-gone"`},
-		{itemKey(twin.id()), twin.code, "same issuer"},
-		{userKey(RootUser), (&User{ID: RootUser, Restricted: true}).code, "cannot be restricted"},
-		{accessKeyKey("K"), (&AccessKey{ID: "K", User: "usr-loki"}).code, "belongs to role"},
+		{access.ItemKey(access.ItemPolicy, "logs"), nil, `group staff refers to policy "logs"`},
+		{access.ItemKey(access.ItemPolicy, "logs"), nil, `user usr-loki refers to policy "logs"`},
+		{access.ItemKey(access.ItemGroup, "staff"), nil, `user usr-1 refers to group "staff"`},
+		{access.ItemKey(access.ItemProvider, "k8s"), nil, `refers to provider "k8s"`},
+		{access.ItemKey(access.ItemPolicy, "other"), samplePolicy().Code, "under a different name"},
+		{access.ItemKey(access.ItemPolicy, "admin"), (&access.NamedPolicy{Name: "admin"}).Code, "is built in"},
+		{access.ItemKey(access.ItemTarget, "t"), (&access.Target{Name: "t", Users: []string{"usr-gone"}}).Code, `granted to user "usr-gone"`},
+		{access.ItemKey(twin.ItemID()), twin.Code, "same issuer"},
+		{access.UserKey(access.RootUser), (&access.User{ID: access.RootUser, Restricted: true}).Code, "cannot be restricted"},
+		{access.AccessKeyKey("K"), (&access.AccessKey{ID: "K", User: "usr-loki"}).Code, "belongs to role"},
 	} {
 		b := newAccessBench(t)
 		before := b.hash()
 		if tc.code == nil {
-			noErrors(t, b.db.Delete(tc.key, pebble.NoSync))
+			noErrors(t, b.DB.Delete(tc.key, pebble.NoSync))
 		} else {
 			value, err := codec.Encode(tc.code)
-			noErrors(t, err, b.db.Set(tc.key, value, pebble.NoSync))
+			noErrors(t, err, b.DB.Set(tc.key, value, pebble.NoSync))
 		}
-		if report, err := verify(backupOf(t, b)); err != nil || !strings.Contains(strings.Join(report.Problems, "\n"), tc.want) {
+		if report, err := verifyBytes(backupOf(t, b)); err != nil || !strings.Contains(strings.Join(report.Problems, "\n"), tc.want) {
 			t.Errorf("row %q: %q, %v; want %q", tc.key, report.Problems, err, tc.want)
 		}
 		if b.hash() == before {
@@ -380,10 +383,10 @@ func TestVerifyFindsBrokenAccessRows(t *testing.T) {
 }
 
 func TestPrincipalWithAMissingPolicyIsAnError(t *testing.T) {
-	for _, key := range [][]byte{itemKey(itemPolicy, "logs"), itemKey(itemGroup, "staff")} {
+	for _, key := range [][]byte{access.ItemKey(access.ItemPolicy, "logs"), access.ItemKey(access.ItemGroup, "staff")} {
 		b := newAccessBench(t)
-		noErrors(t, b.db.Delete(key, pebble.NoSync))
-		if p, err := New(&cachingReplica{b: b}).KeyPrincipal(t.Context(), "SCOPED", ReadRecent); err == nil {
+		noErrors(t, b.DB.Delete(key, pebble.NoSync))
+		if p, err := New(&cachingReplica{b: b}).KeyPrincipal(t.Context(), "SCOPED", txn.ReadRecent); err == nil {
 			t.Errorf("without row %q: %+v", key, p)
 		}
 	}

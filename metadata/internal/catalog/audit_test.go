@@ -12,12 +12,16 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-func (b *bench) audit() AuditResult {
+func (b *bench) audit() maintenance.AuditResult {
 	b.t.Helper()
-	_, result, err := Audit(b.db, func(time.Duration) error { return nil })
+	_, result, err := verify.Audit(b.DB, func(time.Duration) error { return nil })
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -28,9 +32,9 @@ func (b *bench) audit() AuditResult {
 func (b *bench) plant(key, value []byte) {
 	b.t.Helper()
 	if value == nil {
-		noErrors(b.t, b.db.Delete(key, pebble.NoSync))
+		noErrors(b.t, b.DB.Delete(key, pebble.NoSync))
 	} else {
-		noErrors(b.t, b.db.Set(key, value, pebble.NoSync))
+		noErrors(b.t, b.DB.Set(key, value, pebble.NoSync))
 	}
 }
 
@@ -46,42 +50,42 @@ func encodeRow(t testing.TB, code func(*codec.Coder)) []byte {
 // newAuditBench is newVariedBench with an index, and an object whose last chunk is not durable.
 func newAuditBench(t testing.TB) (*bench, layout.Layout) {
 	b := newVariedBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	p := testPart(0, 1<<20, b.attempt(90))
 	p.Layout.Durable = 1<<(len(p.Layout.Slots)-1) - 1
-	b.must(&putObject{PutObject{Bucket: "b", Key: "degraded", ID: testUpload(90), Part: p}})
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "degraded", ID: testUpload(90), Part: p}})
 	return b, p.Layout
 }
 
 func TestAuditNamesPlantedFaults(t *testing.T) {
 	sound, l := newAuditBench(t)
-	if digest, found, err := Audit(sound.db, func(time.Duration) error { return nil }); err != nil || found.Failed() || found.Unsafe || digest != sound.hash() {
+	if digest, found, err := verify.Audit(sound.DB, func(time.Duration) error { return nil }); err != nil || found.Failed() || found.Unsafe || digest != sound.hash() {
 		t.Fatalf("Audit of sound rows = %x, %+v, %v", digest, found, err)
 	}
 	id, shared, slot := testUpload(90), testUpload(1), l.Slots[len(l.Slots)-1]
-	j := referenceKey(id, objectKey("b", "degraded"))
-	one := encodeRow(t, (&tally{Count: 1}).code)
+	j := objects.ReferenceKey(id, objects.ObjectKey("b", "degraded"))
+	one := encodeRow(t, (&objects.Tally{Count: 1}).Code)
 	for _, tc := range []struct {
 		name       string
 		key, value []byte
 		want       string
 		index      bool
 	}{
-		{"count too low", namesKey(shared), []byte{2}, fmt.Sprintf("upload %s is referenced by 3 objects, but its reference count is 2", shared), false},
-		{"count of an unshared upload", namesKey(id), []byte{2}, `reference count is 2; see object "degraded" in bucket "b"`, false},
-		{"count of a discarded upload", namesKey(testUpload(3)), []byte{2}, "referenced by 0 objects", false},
-		{"count of no upload", namesKey(testUpload(200)), []byte{2}, "referenced by 0 objects", false},
-		{"undecodable row", bucketKey("ghost"), []byte("?"), `row "bghost": malformed`, false},
+		{"count too low", objects.NamesKey(shared), []byte{2}, fmt.Sprintf("upload %s is referenced by 3 objects, but its reference count is 2", shared), false},
+		{"count of an unshared upload", objects.NamesKey(id), []byte{2}, `reference count is 2; see object "degraded" in bucket "b"`, false},
+		{"count of a discarded upload", objects.NamesKey(testUpload(3)), []byte{2}, "referenced by 0 objects", false},
+		{"count of no upload", objects.NamesKey(testUpload(200)), []byte{2}, "referenced by 0 objects", false},
+		{"undecodable row", txn.BucketKey("ghost"), []byte("?"), `row "bghost": malformed`, false},
 		{"missing j", j, nil, fmt.Sprintf(`j (upload %s, referenced by row "ob\x00degraded") is missing`, id), true},
-		{"extra j", referenceKey(id, objectKey("b", "ghost")), []byte{1, 1}, `"ob\x00ghost") should not exist`, true},
+		{"extra j", objects.ReferenceKey(id, objects.ObjectKey("b", "ghost")), []byte{1, 1}, `"ob\x00ghost") should not exist`, true},
 		{"wrong j", j, []byte{1, 1}, `degraded") has the wrong value`, true},
 		{"malformed j", []byte("j?"), []byte{}, `"j?" should not exist`, true},
-		{"missing y", pendingKey(l.Group, slot, id, 0), nil, fmt.Sprintf("slot %d, part 0 of upload %s) is missing", slot, id), true},
-		{"extra y", pendingKey(l.Group, slot, id, 7), []byte{}, fmt.Sprintf("part 7 of upload %s) should not exist", id), true},
-		{"missing Y", shapeOf(l).key(), nil, "durable 11111, small false) is off by -1 rows, -1048576 bytes", true},
-		{"extra Y", shape{Group: 9}.key(), one, "Y (group 9,", true},
-		{"wrong garbage count", garbageCountKey(), one, "Y (garbage queue) is off by -3 rows", true},
-		{"malformed Y", shape{Group: 9}.key(), []byte{0x80}, "is malformed", true},
+		{"missing y", objects.PendingKey(l.Group, slot, id, 0), nil, fmt.Sprintf("slot %d, part 0 of upload %s) is missing", slot, id), true},
+		{"extra y", objects.PendingKey(l.Group, slot, id, 7), []byte{}, fmt.Sprintf("part 7 of upload %s) should not exist", id), true},
+		{"missing Y", objects.ShapeOf(l).Key(), nil, "durable 11111, small false) is off by -1 rows, -1048576 bytes", true},
+		{"extra Y", objects.Shape{Group: 9}.Key(), one, "Y (group 9,", true},
+		{"wrong garbage count", objects.GarbageCountKey(), one, "Y (garbage queue) is off by -3 rows", true},
+		{"malformed Y", objects.Shape{Group: 9}.Key(), []byte{0x80}, "is malformed", true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b, _ := newAuditBench(t)
@@ -94,7 +98,7 @@ func TestAuditNamesPlantedFaults(t *testing.T) {
 			if !strings.Contains(strings.Join(named, "\n"), tc.want) || len(other) > 0 || !found.Unsafe || found.Index != b.index {
 				t.Errorf("Audit = %+v, want %q", found, tc.want)
 			}
-			if report, err := verify(backupOf(t, b)); len(report.Problems) == 0 && !errors.Is(err, codec.ErrMalformed) || len(report.Problems) > 0 && err != nil {
+			if report, err := verifyBytes(backupOf(t, b)); len(report.Problems) == 0 && !errors.Is(err, codec.ErrMalformed) || len(report.Problems) > 0 && err != nil {
 				t.Errorf("VerifyBackup = %q, %v", report.Problems, err)
 			}
 		})
@@ -104,7 +108,7 @@ func TestAuditNamesPlantedFaults(t *testing.T) {
 // A wrong counter does not say that chunks are unused, and no command corrects it.
 func TestWrongUsageDoesNotStopGarbageCollection(t *testing.T) {
 	b, _ := newAuditBench(t)
-	b.plant(usageKey("b"), []byte{9, 0})
+	b.plant(objects.UsageKey("b"), []byte{9, 0})
 	if found := b.audit(); !found.Failed() || found.Unsafe {
 		t.Errorf("Audit = %+v", found)
 	}
@@ -112,48 +116,48 @@ func TestWrongUsageDoesNotStopGarbageCollection(t *testing.T) {
 
 func TestRecordedAuditIsTheLatestAndFits(t *testing.T) {
 	b, _ := newAuditBench(t)
-	for i := range 2 * maxAuditProblems {
-		b.plant(referenceKey(testUpload(uint64(i)), objectKey("b", strings.Repeat("é", maxKeySize/2))), []byte{})
+	for i := range 2 * maintenance.MaxAuditProblems {
+		b.plant(objects.ReferenceKey(testUpload(uint64(i)), objects.ObjectKey("b", strings.Repeat("é", txn.MaxKeySize/2))), []byte{})
 	}
 	found := b.audit()
-	b.must(&recordAudit{found})
-	b.must(&recordAudit{AuditResult{Index: found.Index - 1}})
-	var stored AuditResult
-	_, err := getRow(b.db, auditKey(), stored.code)
-	if err != nil || len(stored.IndexProblems) != maxAuditProblems || !strings.HasSuffix(stored.IndexProblems[0], "should not exist") {
+	b.must(&maintenance.RecordAudit{Result: found})
+	b.must(&maintenance.RecordAudit{Result: maintenance.AuditResult{Index: found.Index - 1}})
+	var stored maintenance.AuditResult
+	_, err := txn.GetRow(b.DB, maintenance.AuditKey(), stored.Code)
+	if err != nil || len(stored.IndexProblems) != maintenance.MaxAuditProblems || !strings.HasSuffix(stored.IndexProblems[0], "should not exist") {
 		t.Errorf("stored %+v, %v", stored, err)
 	}
 }
 
 func TestAuditStopsWhenPaceFails(t *testing.T) {
 	b := newBench(t)
-	noErrors(t, syntheticRows(t, 2000, true, func(key, value []byte) error { return b.db.Set(key, value, pebble.NoSync) }))
-	if _, found, err := Audit(b.db, func(time.Duration) error { return io.ErrClosedPipe }); !errors.Is(err, io.ErrClosedPipe) || found.Failed() {
+	noErrors(t, syntheticRows(t, 2000, true, func(key, value []byte) error { return b.DB.Set(key, value, pebble.NoSync) }))
+	if _, found, err := verify.Audit(b.DB, func(time.Duration) error { return io.ErrClosedPipe }); !errors.Is(err, io.ErrClosedPipe) || found.Failed() {
 		t.Errorf("Audit = %+v, %v", found, err)
 	}
 }
 
 // With more bad rows than a second pass may keep, the rest are still counted.
 func TestLedgerNamesOnlyWhatFits(t *testing.T) {
-	first, second := newLedger(), newLedger()
-	fill := func(l *ledger) {
+	first, second := verify.NewLedger(), verify.NewLedger()
+	fill := func(l *verify.Ledger) {
 		for i := range 1000 {
-			l.add(fmt.Append(nil, i), tally{Count: 1})
+			l.Add(fmt.Append(nil, i), objects.Tally{Count: 1})
 		}
 	}
 	fill(first)
-	second.focusOn(first, ledgerBuckets*focusRows)
+	second.FocusOn(first, verify.LedgerBuckets*verify.FocusRows)
 	fill(second)
-	if len(second.entries) == 0 || len(second.entries) > 20 || second.unnamed() != first.unnamed()-1 {
-		t.Errorf("%d keys are named and %d of %d buckets are not", len(second.entries), second.unnamed(), first.unnamed())
+	if len(second.Entries) == 0 || len(second.Entries) > 20 || second.Unnamed() != first.Unnamed()-1 {
+		t.Errorf("%d keys are named and %d of %d buckets are not", len(second.Entries), second.Unnamed(), first.Unnamed())
 	}
 }
 
 // A reader that cannot seek gives the same report, if the backup is small.
 func TestSmallStreamNamesBadRows(t *testing.T) {
 	b, _ := newAuditBench(t)
-	b.plant(namesKey(testUpload(1)), nil)
-	report, err := VerifyBackup(bytes.NewBuffer(backupOf(t, b)), func(int) {})
+	b.plant(objects.NamesKey(testUpload(1)), nil)
+	report, err := verify.VerifyBackup(bytes.NewBuffer(backupOf(t, b)), func(int) {})
 	if err != nil || len(report.Problems) != 1 || !strings.Contains(report.Problems[0], "reference count is 0") {
 		t.Errorf("VerifyBackup = %q, %v", report.Problems, err)
 	}

@@ -9,10 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
@@ -21,15 +26,15 @@ import (
 func newVariedBench(t testing.TB) *bench {
 	b := newStockedBench(t)
 	done, open, gone := b.open(1, "done\x00"), b.open(2, "open"), b.open(3, "gone")
-	for i, ref := range []UploadRef{done, open, gone, done, open, done, done} {
-		p := testPart(layout.PartNumber(i), MinPartSize+int64(i), b.attempt(uint64(i)))
+	for i, ref := range []objects.UploadRef{done, open, gone, done, open, done, done} {
+		p := testPart(layout.PartNumber(i), txn.MinPartSize+int64(i), b.attempt(uint64(i)))
 		b.must(commitOf(ref, p))
 	}
 	b.must(commitOf(open, testPart(1, 7, b.attempt(77)))) // in place of the first
-	b.must(&abortUpload{gone})
-	b.must(&completeUpload{Request: testRequest(60), CompleteUpload: CompleteUpload{UploadRef: done, Parts: []CompletePart{{Number: 0}, {Number: 3}}}})
-	b.must(&putObject{PutObject{Bucket: "b", Key: "small", ID: testUpload(9), Part: testPart(0, 1, b.attempt(9))}})
-	b.must(&putObject{PutObject{Bucket: "b", Key: "small", ID: testUpload(10), Part: testPart(0, 1, b.attempt(10))}})
+	b.must(&objects.AbortUpload{Ref: gone})
+	b.must(&objects.CompleteUploadCommand{Request: testRequest(60), CompleteUpload: objects.CompleteUpload{UploadRef: done, Parts: []objects.CompletePart{{Number: 0}, {Number: 3}}}})
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "small", ID: testUpload(9), Part: testPart(0, 1, b.attempt(9))}})
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "small", ID: testUpload(10), Part: testPart(0, 1, b.attempt(10))}})
 	b.must(b.copyOf("done\x00", "copy"))
 	b.must(b.copyOf("copy", "done"))
 	b.must(b.copyOf("small", "small"))
@@ -38,14 +43,14 @@ func newVariedBench(t testing.TB) *bench {
 	return b
 }
 
-var testBackupInfo = BackupInfo{Cluster: layout.ClusterID{5}, Index: 0, Created: time.UnixMicro(1_700_000_000_123_456).UTC()}
+var testBackupInfo = verify.BackupInfo{Cluster: layout.ClusterID{5}, Index: 0, Created: time.UnixMicro(1_700_000_000_123_456).UTC()}
 
 func backupOf(t testing.TB, b *bench) []byte {
 	t.Helper()
 	info := testBackupInfo
 	info.Index = b.index
 	var out bytes.Buffer
-	if err := WriteBackup(&out, b.db, info); err != nil {
+	if err := verify.WriteBackup(&out, b.DB, info); err != nil {
 		t.Fatal(err)
 	}
 	return out.Bytes()
@@ -53,14 +58,14 @@ func backupOf(t testing.TB, b *bench) []byte {
 
 // verify counts the problems of the index as Problems too. It returns an error if the one pass over
 // a stream comes to another verdict than the passes over a file.
-func verify(b []byte) (BackupReport, error) {
-	report, err := VerifyBackup(bytes.NewReader(b), func(int) {})
+func verifyBytes(b []byte) (verify.BackupReport, error) {
+	report, err := verify.VerifyBackup(bytes.NewReader(b), func(int) {})
 	if err != nil {
 		return report, err
 	}
-	k, err := checker{stream: bytes.NewReader(b[backupHeaderSize:]), index: report.Index}.run()
-	if (k.problems == nil) != (report.Problems == nil) || (k.indexProblems == nil) != (report.IndexProblems == nil) {
-		err = errors.Join(err, fmt.Errorf("as a stream: %q, %q", k.problems, k.indexProblems))
+	k, err := verify.Checker{Stream: bytes.NewReader(b[verify.BackupHeaderSize:]), Index: report.Index}.Run()
+	if (k.Problems == nil) != (report.Problems == nil) || (k.IndexProblems == nil) != (report.IndexProblems == nil) {
+		err = errors.Join(err, fmt.Errorf("as a stream: %q, %q", k.Problems, k.IndexProblems))
 	}
 	report.Problems = append(report.Problems, report.IndexProblems...)
 	return report, err
@@ -68,7 +73,7 @@ func verify(b []byte) (BackupReport, error) {
 
 func TestBackupIsVerifiedWithoutARegistry(t *testing.T) {
 	b := newVariedBench(t)
-	report, err := verify(backupOf(t, b))
+	report, err := verifyBytes(backupOf(t, b))
 	if err != nil || len(report.Problems) > 0 {
 		t.Fatalf("VerifyBackup = %+v, %v", report, err)
 	}
@@ -103,7 +108,7 @@ func TestBackupOfAnEarlierFormatIsVerified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if report, err := verify(b); err != nil || len(report.Problems) > 0 || report.Rows.Parts != 9 {
+	if report, err := verifyBytes(b); err != nil || len(report.Problems) > 0 || report.Rows.Parts != 9 {
 		t.Errorf("VerifyBackup = %+v, %v", report, err)
 	}
 }
@@ -116,14 +121,14 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 	for i := range whole {
 		bad := bytes.Clone(whole)
 		bad[i] ^= 1 << r.IntN(8)
-		if report, err := verify(bad); !errors.Is(err, disk.ErrDamaged) {
+		if report, err := verifyBytes(bad); !errors.Is(err, disk.ErrDamaged) {
 			t.Fatalf("bit flipped in byte %d of %d: %+v, %v", i, len(bad), report, err)
 		}
-		if _, err := verify(whole[:i]); !errors.Is(err, disk.ErrDamaged) {
+		if _, err := verifyBytes(whole[:i]); !errors.Is(err, disk.ErrDamaged) {
 			t.Fatalf("cut to %d bytes: %v", i, err)
 		}
 	}
-	if _, err := verify(append(bytes.Clone(whole), 0)); !errors.Is(err, disk.ErrDamaged) {
+	if _, err := verifyBytes(append(bytes.Clone(whole), 0)); !errors.Is(err, disk.ErrDamaged) {
 		t.Errorf("one byte more: %v", err)
 	}
 }
@@ -131,7 +136,7 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 // Rows that are sound and contradict each other are found.
 func TestVerifyFindsRowsThatContradict(t *testing.T) {
 	part := func(id layout.UploadID, n layout.PartNumber) []byte {
-		enc, err := codec.Encode(func(c *codec.Coder) { p := testPart(n, 5, layout.AttemptID{1}); p.code(c) })
+		enc, err := codec.Encode(func(c *codec.Coder) { p := testPart(n, 5, layout.AttemptID{1}); p.Code(c) })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -143,83 +148,83 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 		want   string
 	}{
 		{"a part nothing names", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(partKey(testUpload(50), 4), part(testUpload(50), 4), nil)
+			return w.Set(objects.PartKey(testUpload(50), 4), part(testUpload(50), 4), nil)
 		}, "are not referenced"},
 		{"a part that is not counted", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(partKey(testUpload(2), 9), part(testUpload(2), 9), nil)
+			return w.Set(objects.PartKey(testUpload(2), 9), part(testUpload(2), 9), nil)
 		}, "has a part count of"},
 		{"a count of an upload that ended", func(_ *bench, w *pebble.Batch) error {
 			one := 1
-			enc, err := codec.Encode((&partCount{Parts: one}).code)
-			return errors.Join(err, w.Set(countKey(testUpload(1)), enc, nil))
+			enc, err := codec.Encode((&objects.PartCount{Parts: one}).Code)
+			return errors.Join(err, w.Set(objects.CountKey(testUpload(1)), enc, nil))
 		}, "has a part count of"},
 		{"a part under another number", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(partKey(testUpload(2), 5), part(testUpload(2), 4), nil)
+			return w.Set(objects.PartKey(testUpload(2), 5), part(testUpload(2), 4), nil)
 		}, "under a different number"},
 		{"an object without a part", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(partKey(testUpload(1), 3), nil)
+			return w.Delete(objects.PartKey(testUpload(1), 3), nil)
 		}, "has 2 parts"},
 		{"an object without its bucket", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(bucketKey("b"), nil)
+			return w.Delete(txn.BucketKey("b"), nil)
 		}, "which does not exist"},
 		{"an upload that is not listed", func(_ *bench, w *pebble.Batch) error {
-			return w.DeleteRange([]byte{rowListing}, []byte{rowListing + 1}, nil)
+			return w.DeleteRange([]byte{txn.RowListing}, []byte{txn.RowListing + 1}, nil)
 		}, "is not listed"},
 		{"an upload that is listed and gone", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(uploadKey(testUpload(2)), nil)
+			return w.Delete(objects.UploadKey(testUpload(2)), nil)
 		}, "listed and not open"},
 		{"a group with a strange store", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(storeKey(layout.StoreID{1, 3}), nil)
+			return w.Delete(topology.StoreKey(layout.StoreID{1, 3}), nil)
 		}, "references drive"},
 		{"a part in a group that is none", func(_ *bench, w *pebble.Batch) error {
-			return w.DeleteRange(groupKey(0), groupKey(9), nil)
+			return w.DeleteRange(topology.GroupKey(0), topology.GroupKey(9), nil)
 		}, "in group 0, which does not exist"},
 		{"garbage that is an object", func(b *bench, w *pebble.Batch) error {
-			enc, err := codec.Encode((&Garbage{Upload: testUpload(1)}).code)
-			return errors.Join(err, w.Set(garbageKey(1, 999), enc, nil))
+			enc, err := codec.Encode((&objects.Garbage{Upload: testUpload(1)}).Code)
+			return errors.Join(err, w.Set(objects.GarbageKey(1, 999), enc, nil))
 		}, "more than one state"},
 		{"parts left to garbage that is gone", func(_ *bench, w *pebble.Batch) error {
-			return w.DeleteRange([]byte{rowGarbage}, []byte{rowGarbage + 1}, nil)
+			return w.DeleteRange([]byte{txn.RowGarbage}, []byte{txn.RowGarbage + 1}, nil)
 		}, "left parts to the garbage queue"},
 		{"parts left to garbage nobody knows of", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(restKey(testUpload(1)), nil)
+			return w.Delete(objects.RestKey(testUpload(1)), nil)
 		}, "inconsistent position"},
 		{"fewer parts left than are said to be", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(partKey(testUpload(1), 5), nil)
+			return w.Delete(objects.PartKey(testUpload(1), 5), nil)
 		}, "there are 1"},
 		{"a bucket with less than it is said to have", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(usageKey("b"), []byte{9, 0}, nil)
+			return w.Set(objects.UsageKey("b"), []byte{9, 0}, nil)
 		}, "counters say 9"},
 		{"a bucket nobody counted", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(usageKey("b"), nil)
+			return w.Delete(objects.UsageKey("b"), nil)
 		}, "counters say 0 objects of 0"},
 		{"a copy nobody counts", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(namesKey(testUpload(1)), nil)
+			return w.Delete(objects.NamesKey(testUpload(1)), nil)
 		}, "is referenced by 3 objects, but its reference count is 0"},
 		{"a copy too many", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(objectKey("b", "copy"), nil)
+			return w.Delete(objects.ObjectKey("b", "copy"), nil)
 		}, "is referenced by 2 objects, but its reference count is 3"},
 		{"a count of one", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(namesKey(testUpload(10)), []byte{1}, nil)
+			return w.Set(objects.NamesKey(testUpload(10)), []byte{1}, nil)
 		}, "invalid reference count of 1"},
 		{"a copy that is longer", func(b *bench, w *pebble.Batch) error {
-			o, err := findObject(b.db, "b", "copy")
+			o, err := findObject(b.DB, "b", "copy")
 			o.Size++
-			enc, encErr := codec.Encode(o.code)
-			return errors.Join(err, encErr, w.Set(objectKey("b", "copy"), enc, nil))
+			enc, encErr := codec.Encode(o.Code)
+			return errors.Join(err, encErr, w.Set(objects.ObjectKey("b", "copy"), enc, nil))
 		}, "share an upload but differ"},
 		{"a part that expires", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(expiryKey(5, partKey(testUpload(1), 0)), nil, nil)
+			return w.Set(txn.ExpiryKey(5, objects.PartKey(testUpload(1), 0)), nil, nil)
 		}, "unexpected expiry entry"},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newVariedBench(t)
-			batch := b.db.NewBatch()
+			batch := b.DB.NewBatch()
 			if err := errors.Join(tc.change(b, batch), batch.Commit(pebble.NoSync)); err != nil {
 				t.Fatal(err)
 			}
-			report, err := verify(backupOf(t, b))
+			report, err := verifyBytes(backupOf(t, b))
 			if got := fmt.Sprint(report.Problems); err != nil || !strings.Contains(got, tc.want) {
 				t.Errorf("problems = %s, %v; want one with %q", got, err, tc.want)
 			}
@@ -230,7 +235,7 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 func FuzzBackup(f *testing.F) {
 	f.Add(backupOf(f, newVariedBench(f)))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if report, err := verify(b); err == nil && report.Rows.Parts > len(b) {
+		if report, err := verifyBytes(b); err == nil && report.Rows.Parts > len(b) {
 			t.Fatalf("%+v out of %d bytes", report, len(b))
 		}
 	})

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // cpuTime is what this process has used, all nodes together. Unlike the
@@ -22,16 +25,16 @@ func cpuTime() time.Duration {
 
 // BenchmarkApply is the state machine alone, in packs of 64.
 func BenchmarkApply(b *testing.B) {
-	kinds := map[string]func(s *bench, ref UploadRef, i uint64) Command{
-		"createUpload": func(_ *bench, ref UploadRef, i uint64) Command {
+	kinds := map[string]func(s *bench, ref objects.UploadRef, i uint64) txn.Command{
+		"createUpload": func(_ *bench, ref objects.UploadRef, i uint64) txn.Command {
 			ref.ID = testUpload(1000 + i)
-			return &createUpload{Upload{UploadRef: ref}}
+			return &objects.CreateUpload{Upload: objects.Upload{UploadRef: ref}}
 		},
-		"commitPart": func(s *bench, ref UploadRef, i uint64) Command {
+		"commitPart": func(s *bench, ref objects.UploadRef, i uint64) txn.Command {
 			return commitOf(ref, testPart(layout.PartNumber(i%10000), 5<<20, s.attempt(i)))
 		},
-		"putObject": func(s *bench, _ UploadRef, i uint64) Command {
-			return &putObject{PutObject{Bucket: "b", Key: fmt.Sprint(i), ID: testUpload(1000 + i), Part: testPart(0, 1, s.attempt(i))}}
+		"putObject": func(s *bench, _ objects.UploadRef, i uint64) txn.Command {
+			return &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprint(i), ID: testUpload(1000 + i), Part: testPart(0, 1, s.attempt(i))}}
 		},
 	}
 	kinds["putObjectWithFeed"] = kinds["putObject"]
@@ -39,14 +42,14 @@ func BenchmarkApply(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			s := newStockedBench(b)
 			ref := s.open(1, "k")
-			s.must(&RaiseVersion{To: Version7})
+			s.must(&RaiseVersion{To: txn.Version7})
 			if name == "putObjectWithFeed" {
-				s.must(&subscribe{Request: testRequest(900), Bucket: "b", Kind: ConsumerNotification, Document: []byte{SubscriptionForm}, Subscriptions: []Subscription{{Target: "hook"}}})
+				s.must(&feeds.Subscribe{Request: testRequest(900), Bucket: "b", Kind: objects.ConsumerNotification, Document: []byte{feeds.SubscriptionForm}, Subscriptions: []objects.Subscription{{Target: "hook"}}})
 			}
 			before := cpuTime()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += 64 {
-				var commands []Command
+				var commands []txn.Command
 				for j := range 64 {
 					commands = append(commands, make(s, ref, uint64(i+j)))
 				}
@@ -72,20 +75,20 @@ func BenchmarkComplete(b *testing.B) {
 			for n := range b.N {
 				b.StopTimer()
 				ref := s.open(uint64(n+1), "k")
-				complete := CompleteUpload{UploadRef: ref}
-				for from := 0; from < partsPerUpload; from += MaxPackCommands {
-					var commits []Command
-					for i := from; i < min(partsPerUpload, from+MaxPackCommands); i++ {
+				complete := objects.CompleteUpload{UploadRef: ref}
+				for from := 0; from < partsPerUpload; from += txn.MaxPackCommands {
+					var commits []txn.Command
+					for i := from; i < min(partsPerUpload, from+txn.MaxPackCommands); i++ {
 						commits = append(commits, commitOf(ref, scalePart(i, s.attempt(uint64(n*partsPerUpload+i)))))
 					}
 					s.apply(commits...)
 				}
 				for i := 0; i < partsPerUpload; i += of.step {
-					complete.Parts = append(complete.Parts, CompletePart{Number: layout.PartNumber(i)})
+					complete.Parts = append(complete.Parts, objects.CompletePart{Number: layout.PartNumber(i)})
 				}
 				before := cpuTime()
 				b.StartTimer()
-				s.must(&completeUpload{Request: testRequest(uint64(n)), CompleteUpload: complete, byRow: of.byRow})
+				s.must(&objects.CompleteUploadCommand{Request: testRequest(uint64(n)), CompleteUpload: complete, ByRow: of.byRow})
 				cpu += cpuTime() - before
 			}
 			b.ReportMetric(float64(cpu.Microseconds())/1000/float64(b.N), "cpu-ms/op")
@@ -96,7 +99,7 @@ func BenchmarkComplete(b *testing.B) {
 const partsPerUpload = 10_000
 
 // scalePart is a part as they really are: no two compress well.
-func scalePart(i int, attempt layout.AttemptID) Part {
+func scalePart(i int, attempt layout.AttemptID) objects.Part {
 	p := testPart(layout.PartNumber(i%partsPerUpload), 5<<20, attempt)
 	p.Modified = time.UnixMicro(1_700_000_000_000_000 + int64(i)*7_919_137%1_000_000_000_000).UTC()
 	p.Layout.Group = layout.GroupID(i % 2)

@@ -3,156 +3,24 @@ package catalog
 import (
 	"fmt"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/codec"
-)
-
-// A Command is one change to the registry. On the log and between nodes it is
-//
-//	offset  size  field
-//	0       1     command version: 1; since Version7 2 or 3; since Version8 4
-//	1       1     kind
-//	2       8     from version 2 on: the proposer's wall clock, microseconds since 1970
-//	        ...   in version 3: the Origin
-//	        ...   in version 4: whether an Origin follows, that Origin, and the pinned buckets
-//	        ...   fields of the kind, in the order its code method visits them
-//
-// A node that meets a version or a kind it does not know must not guess: it
-// would drift from its peers. It stops (see metadata/fsm.go).
-type Command interface {
-	kind() commandKind
-	code(*codec.Coder)
-	apply(*Machine) (Result, error)
-}
-
-type commandKind uint8
-
-// Kinds and version are part of the log format and must not change.
-const (
-	commandVersion        = 1
-	clockedCommandVersion = 2
-	originCommandVersion  = 3
-	pinnedCommandVersion  = 4
-
-	kindCreateBucket   commandKind = 1
-	kindDeleteBucket   commandKind = 2
-	kindCreateUpload   commandKind = 3
-	kindCommitPart     commandKind = 4
-	kindCompleteUpload commandKind = 5
-	kindAbortUpload    commandKind = 6
-	kindPutObject      commandKind = 7
-	kindDeleteObject   commandKind = 8
-	kindStartNode      commandKind = 9
-	kindCreateGroups   commandKind = 10
-	kindSetWishes      commandKind = 11
-	kindTakeDigest     commandKind = 12
-	kindCopyObject     commandKind = 13
-	kindAppendObject   commandKind = 14
-
-	kindCreateUser    commandKind = 32
-	kindDeleteUser    commandKind = 33
-	kindCreateKey     commandKind = 34
-	kindChangeKey     commandKind = 35
-	kindDeleteKey     commandKind = 36
-	kindChangeSetting commandKind = 37
-	kindBindDomain    commandKind = 38
-	kindUnbindDomain  commandKind = 39
-	kindExpireObject  commandKind = 40
-
-	kindFreeGarbage   commandKind = 64
-	kindRecordDurable commandKind = 65
-	kindRecordEvents  commandKind = 66
-	kindChangeRepair  commandKind = 67
-
-	kindSetDuty    commandKind = 80
-	kindMoveSlot   commandKind = 81
-	kindSettleSlot commandKind = 82
-
-	kindCompleteLeaving commandKind = 83
-
-	kindWidenPart commandKind = 84
-
-	kindMoveSlotOn   commandKind = 85
-	kindUnsettleSlot commandKind = 86
-
-	kindRaiseVersion commandKind = 87
-
-	kindResealKeys commandKind = 88
-
-	kindAddGroups    commandKind = 89
-	kindSetClass     commandKind = 90
-	kindChangeGroups commandKind = 91
-	kindReencodePart commandKind = 92
-	kindEndGroups    commandKind = 93
-
-	kindCloseClass commandKind = 94
-
-	kindCreateBucketWithPolicy commandKind = 95
-
-	kindChangeUser     commandKind = 96
-	kindCreateItem     commandKind = 97
-	kindChangeItem     commandKind = 98
-	kindDeleteItem     commandKind = 99
-	kindDisableRootKey commandKind = 100
-
-	kindProvision commandKind = 101
-
-	kindConfigureBucket commandKind = 102
-	kindDeleteVersions  commandKind = 103
-	kindChangeVersion   commandKind = 104
-	kindCopyVersion     commandKind = 105
-
-	kindSetUserQuota commandKind = 107
-
-	kindSetHold commandKind = 112
-
-	kindSubscribe    commandKind = 120
-	kindAdvance      commandKind = 121
-	kindTrimFeed     commandKind = 122
-	kindSetFeedFull  commandKind = 123
-	kindControlFeeds commandKind = 124
-
-	kindBeginRestore commandKind = 109
-	kindStepRestore  commandKind = 110
-	kindHaltRestore  commandKind = 111
-
-	kindStartMigration     commandKind = 131
-	kindChangeMigration    commandKind = 132
-	kindIndexStubs         commandKind = 133
-	kindCancelMigration    commandKind = 134
-	kindDescribeStub       commandKind = 135
-	kindFillStub           commandKind = 136
-	kindFailStub           commandKind = 137
-	kindDropStub           commandKind = 138
-	kindCreateHiddenUpload commandKind = 139
-	kindCatchUp            commandKind = 150
-	kindConcludeMigration  commandKind = 151
-
-	kindBuildIndex commandKind = 114
-	kindClearIndex commandKind = 115
-
-	kindSplitGroups commandKind = 116
-
-	kindSetReplica   commandKind = 140
-	kindWriteReplica commandKind = 141
-
-	kindReportToReplica commandKind = 142
-	kindSaveCheckpoint  commandKind = 143
-	kindRestartConsumer commandKind = 144
-	kindMarkDamaged     commandKind = 145
-
-	kindRecordAudit commandKind = 118
-	kindRecount     commandKind = 119
-
-	kindRecordComparison commandKind = 160
 )
 
 // kinds is what there is to know of each kind of command.
 var kinds = [256]struct {
-	empty func() Command // to be decoded; nil: nobody knows the kind
+	empty func() txn.Command // to be decoded; nil: nobody knows the kind
 
 	// since is the version of the cluster from which on such commands may be in the log.
 	// Without one they are refused; RaiseVersion is not, as it takes another way.
-	since Version
+	since txn.Version
 
 	// grows says that a command adds more to the registry than it takes away. A Complete
 	// does not: the part rows stay what they are.
@@ -162,121 +30,121 @@ var kinds = [256]struct {
 	// away. It is answered though no other has it; see metadata/elsewhere.go.
 	mends bool
 }{
-	kindCreateBucket:    {empty: func() Command { return &createBucket{} }, since: Version1, grows: true},
-	kindDeleteBucket:    {empty: func() Command { return &deleteBucket{} }, since: Version1},
-	kindCreateUpload:    {empty: func() Command { return &createUpload{} }, since: Version1, grows: true},
-	kindCommitPart:      {empty: func() Command { return &commitPart{} }, since: Version1, grows: true},
-	kindCompleteUpload:  {empty: func() Command { return &completeUpload{byRow: true} }, since: Version1},
-	kindCompleteLeaving: {empty: func() Command { return &completeUpload{} }, since: Version1},
-	kindAbortUpload:     {empty: func() Command { return &abortUpload{} }, since: Version1},
-	kindPutObject:       {empty: func() Command { return &putObject{} }, since: Version1, grows: true},
-	kindDeleteObject:    {empty: func() Command { return &deleteObject{} }, since: Version1},
-	kindStartNode:       {empty: func() Command { return &startNode{} }, since: Version1, mends: true},
-	kindCreateGroups:    {empty: func() Command { return &createGroups{} }, since: Version1, mends: true},
-	kindSetWishes:       {empty: func() Command { return &SetWishes{} }, since: Version1, mends: true},
-	kindTakeDigest:      {empty: func() Command { return &TakeDigest{} }, since: Version1, mends: true},
-	kindCopyObject:      {empty: func() Command { return &copyObject{} }, since: Version1, grows: true},
-	kindAppendObject:    {empty: func() Command { return &appendObject{} }, since: Version1, grows: true},
-	kindCreateUser:      {empty: func() Command { return &createUser{} }, since: Version1, grows: true, mends: true},
-	kindDeleteUser:      {empty: func() Command { return &deleteUser{} }, since: Version1, mends: true},
-	kindCreateKey:       {empty: func() Command { return &createKey{} }, since: Version1, grows: true, mends: true},
-	kindChangeKey:       {empty: func() Command { return &changeKey{} }, since: Version1, mends: true},
-	kindDeleteKey:       {empty: func() Command { return &deleteKey{} }, since: Version1, mends: true},
-	kindChangeSetting:   {empty: func() Command { return &changeSetting{} }, since: Version1, grows: true},
-	kindBindDomain:      {empty: func() Command { return &bindDomain{} }, since: Version1, grows: true},
-	kindUnbindDomain:    {empty: func() Command { return &unbindDomain{} }, since: Version1},
-	kindExpireObject:    {empty: func() Command { return &expireObject{} }, since: Version1},
-	kindFreeGarbage:     {empty: func() Command { return &freeGarbage{} }, since: Version1, mends: true},
-	kindRecordDurable:   {empty: func() Command { return &recordDurable{} }, since: Version1, mends: true},
-	kindRecordEvents:    {empty: func() Command { return &recordEvents{} }, since: Version1, mends: true},
-	kindChangeRepair:    {empty: func() Command { return &changeRepair{} }, since: Version1, mends: true},
-	kindSetDuty:         {empty: func() Command { return &setDuty{} }, since: Version1, mends: true},
-	kindMoveSlot:        {empty: func() Command { return &moveSlot{one: true} }, since: Version1, mends: true},
-	kindMoveSlotOn:      {empty: func() Command { return &moveSlot{} }, since: Version1, mends: true},
-	kindSettleSlot:      {empty: func() Command { return &settleSlot{} }, since: Version1, mends: true},
-	kindUnsettleSlot:    {empty: func() Command { return &unsettleSlot{} }, since: Version1, mends: true},
-	kindWidenPart:       {empty: func() Command { return &widenPart{} }, since: Version1, grows: true},
-	kindResealKeys:      {empty: func() Command { return &resealKeys{} }, since: Version2, mends: true},
-	kindAddGroups:       {empty: func() Command { return &addGroups{} }, since: Version3, mends: true},
-	kindSetClass:        {empty: func() Command { return &setClass{} }, since: Version3, mends: true},
-	kindChangeGroups:    {empty: func() Command { return &changeGroups{} }, since: Version3, mends: true},
-	kindReencodePart:    {empty: func() Command { return &reencodePart{} }, since: Version3, grows: true},
-	kindEndGroups:       {empty: func() Command { return &endGroups{} }, since: Version3, mends: true},
-	kindCloseClass:      {empty: func() Command { return &closeClass{} }, since: Version4, mends: true},
-	kindRaiseVersion:    {empty: func() Command { return &RaiseVersion{} }},
+	txn.KindCreateBucket:    {empty: func() txn.Command { return &objects.CreateBucket{} }, since: txn.Version1, grows: true},
+	txn.KindDeleteBucket:    {empty: func() txn.Command { return &deleteBucket{} }, since: txn.Version1},
+	txn.KindCreateUpload:    {empty: func() txn.Command { return &objects.CreateUpload{} }, since: txn.Version1, grows: true},
+	txn.KindCommitPart:      {empty: func() txn.Command { return &objects.CommitPart{} }, since: txn.Version1, grows: true},
+	txn.KindCompleteUpload:  {empty: func() txn.Command { return &objects.CompleteUploadCommand{ByRow: true} }, since: txn.Version1},
+	txn.KindCompleteLeaving: {empty: func() txn.Command { return &objects.CompleteUploadCommand{} }, since: txn.Version1},
+	txn.KindAbortUpload:     {empty: func() txn.Command { return &objects.AbortUpload{} }, since: txn.Version1},
+	txn.KindPutObject:       {empty: func() txn.Command { return &objects.PutObjectCommand{} }, since: txn.Version1, grows: true},
+	txn.KindDeleteObject:    {empty: func() txn.Command { return &objects.DeleteObject{} }, since: txn.Version1},
+	txn.KindStartNode:       {empty: func() txn.Command { return &topology.StartNodeCommand{} }, since: txn.Version1, mends: true},
+	txn.KindCreateGroups:    {empty: func() txn.Command { return &topology.CreateGroups{} }, since: txn.Version1, mends: true},
+	txn.KindSetWishes:       {empty: func() txn.Command { return &topology.SetWishes{} }, since: txn.Version1, mends: true},
+	txn.KindTakeDigest:      {empty: func() txn.Command { return &TakeDigest{} }, since: txn.Version1, mends: true},
+	txn.KindCopyObject:      {empty: func() txn.Command { return &objects.CopyObjectCommand{} }, since: txn.Version1, grows: true},
+	txn.KindAppendObject:    {empty: func() txn.Command { return &objects.AppendObjectCommand{} }, since: txn.Version1, grows: true},
+	txn.KindCreateUser:      {empty: func() txn.Command { return &access.CreateUser{} }, since: txn.Version1, grows: true, mends: true},
+	txn.KindDeleteUser:      {empty: func() txn.Command { return &deleteUser{} }, since: txn.Version1, mends: true},
+	txn.KindCreateKey:       {empty: func() txn.Command { return &access.CreateKey{} }, since: txn.Version1, grows: true, mends: true},
+	txn.KindChangeKey:       {empty: func() txn.Command { return &access.ChangeKey{} }, since: txn.Version1, mends: true},
+	txn.KindDeleteKey:       {empty: func() txn.Command { return &access.DeleteKey{} }, since: txn.Version1, mends: true},
+	txn.KindChangeSetting:   {empty: func() txn.Command { return &feeds.ChangeSetting{} }, since: txn.Version1, grows: true},
+	txn.KindBindDomain:      {empty: func() txn.Command { return &objects.BindDomain{} }, since: txn.Version1, grows: true},
+	txn.KindUnbindDomain:    {empty: func() txn.Command { return &objects.UnbindDomain{} }, since: txn.Version1},
+	txn.KindExpireObject:    {empty: func() txn.Command { return &objects.ExpireObject{} }, since: txn.Version1},
+	txn.KindFreeGarbage:     {empty: func() txn.Command { return &objects.FreeGarbage{} }, since: txn.Version1, mends: true},
+	txn.KindRecordDurable:   {empty: func() txn.Command { return &maintenance.RecordDurable{} }, since: txn.Version1, mends: true},
+	txn.KindRecordEvents:    {empty: func() txn.Command { return &topology.RecordEvents{} }, since: txn.Version1, mends: true},
+	txn.KindChangeRepair:    {empty: func() txn.Command { return &topology.ChangeRepair{} }, since: txn.Version1, mends: true},
+	txn.KindSetDuty:         {empty: func() txn.Command { return &topology.SetDuty{} }, since: txn.Version1, mends: true},
+	txn.KindMoveSlot:        {empty: func() txn.Command { return &topology.MoveSlotCommand{One: true} }, since: txn.Version1, mends: true},
+	txn.KindMoveSlotOn:      {empty: func() txn.Command { return &topology.MoveSlotCommand{} }, since: txn.Version1, mends: true},
+	txn.KindSettleSlot:      {empty: func() txn.Command { return &topology.SettleSlot{} }, since: txn.Version1, mends: true},
+	txn.KindUnsettleSlot:    {empty: func() txn.Command { return &topology.UnsettleSlot{} }, since: txn.Version1, mends: true},
+	txn.KindWidenPart:       {empty: func() txn.Command { return &maintenance.WidenPart{} }, since: txn.Version1, grows: true},
+	txn.KindResealKeys:      {empty: func() txn.Command { return &objects.ResealKeys{} }, since: txn.Version2, mends: true},
+	txn.KindAddGroups:       {empty: func() txn.Command { return &topology.AddGroups{} }, since: txn.Version3, mends: true},
+	txn.KindSetClass:        {empty: func() txn.Command { return &topology.SetClass{} }, since: txn.Version3, mends: true},
+	txn.KindChangeGroups:    {empty: func() txn.Command { return &topology.ChangeGroups{} }, since: txn.Version3, mends: true},
+	txn.KindReencodePart:    {empty: func() txn.Command { return &maintenance.ReencodePart{} }, since: txn.Version3, grows: true},
+	txn.KindEndGroups:       {empty: func() txn.Command { return &maintenance.EndGroups{} }, since: txn.Version3, mends: true},
+	txn.KindCloseClass:      {empty: func() txn.Command { return &maintenance.CloseClass{} }, since: txn.Version4, mends: true},
+	txn.KindRaiseVersion:    {empty: func() txn.Command { return &RaiseVersion{} }},
 
-	kindCreateBucketWithPolicy: {empty: func() Command { return &createBucketWithPolicy{} }, since: Version7, grows: true},
+	txn.KindCreateBucketWithPolicy: {empty: func() txn.Command { return &createBucketWithPolicy{} }, since: txn.Version7, grows: true},
 
 	// Changes do not count as growth: they may revoke access, which must work in a full registry.
-	kindChangeUser:     {empty: func() Command { return &changeUser{} }, since: Version7, mends: true},
-	kindCreateItem:     {empty: func() Command { return &createItem{} }, since: Version7, grows: true, mends: true},
-	kindChangeItem:     {empty: func() Command { return &changeItem{} }, since: Version7, mends: true},
-	kindDeleteItem:     {empty: func() Command { return &deleteItem{} }, since: Version7, mends: true},
-	kindDisableRootKey: {empty: func() Command { return &disableRootKey{} }, since: Version7, mends: true},
+	txn.KindChangeUser:     {empty: func() txn.Command { return &access.ChangeUser{} }, since: txn.Version7, mends: true},
+	txn.KindCreateItem:     {empty: func() txn.Command { return &access.CreateItem{} }, since: txn.Version7, grows: true, mends: true},
+	txn.KindChangeItem:     {empty: func() txn.Command { return &access.ChangeItem{} }, since: txn.Version7, mends: true},
+	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, mends: true},
+	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, mends: true},
 
 	// A full registry must not keep showing an outdated result.
-	kindRecordComparison: {empty: func() Command { return &recordComparison{} }, since: Version8},
+	txn.KindRecordComparison: {empty: func() txn.Command { return &transfer.RecordComparison{} }, since: txn.Version8},
 
-	kindSplitGroups: {empty: func() Command { return &splitGroups{} }, since: Version7, mends: true},
+	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, mends: true},
 
-	kindSetReplica:   {empty: func() Command { return &setReplica{} }, since: Version7, mends: true},
-	kindWriteReplica: {empty: func() Command { return &writeReplica{} }, since: Version7, grows: true},
+	txn.KindSetReplica:   {empty: func() txn.Command { return &transfer.SetReplica{} }, since: txn.Version7, mends: true},
+	txn.KindWriteReplica: {empty: func() txn.Command { return &transfer.WriteReplica{} }, since: txn.Version7, grows: true},
 
-	kindReportToReplica: {empty: func() Command { return &reportToReplica{} }, since: Version8},
-	kindSaveCheckpoint:  {empty: func() Command { return &saveCheckpoint{} }, since: Version8},
-	kindRestartConsumer: {empty: func() Command { return &restartConsumer{} }, since: Version8},
-	kindMarkDamaged:     {empty: func() Command { return &markDamaged{} }, since: Version8},
+	txn.KindReportToReplica: {empty: func() txn.Command { return &transfer.ReportToReplica{} }, since: txn.Version8},
+	txn.KindSaveCheckpoint:  {empty: func() txn.Command { return &transfer.SaveCheckpoint{} }, since: txn.Version8},
+	txn.KindRestartConsumer: {empty: func() txn.Command { return &feeds.RestartConsumer{} }, since: txn.Version8},
+	txn.KindMarkDamaged:     {empty: func() txn.Command { return &transfer.MarkDamaged{} }, since: txn.Version8},
 
-	kindSetUserQuota: {empty: func() Command { return &setUserQuota{} }, since: Version7, mends: true},
+	txn.KindSetUserQuota: {empty: func() txn.Command { return &objects.SetUserQuota{} }, since: txn.Version7, mends: true},
 
-	kindProvision: {empty: func() Command { return &provision{} }, since: Version7, grows: true, mends: true},
-	kindSetHold:   {empty: func() Command { return &setHold{} }, since: Version7, mends: true},
+	txn.KindProvision: {empty: func() txn.Command { return &provision{} }, since: txn.Version7, grows: true, mends: true},
+	txn.KindSetHold:   {empty: func() txn.Command { return &objects.SetHold{} }, since: txn.Version7, mends: true},
 
 	// A full registry must still let versions be deleted and locks be extended.
-	kindConfigureBucket: {empty: func() Command { return &configureBucket{} }, since: Version7},
-	kindDeleteVersions:  {empty: func() Command { return &deleteVersions{} }, since: Version7},
-	kindChangeVersion:   {empty: func() Command { return &changeVersion{} }, since: Version7},
-	kindCopyVersion:     {empty: func() Command { return &copyObject{SourceID: NullVersion} }, since: Version7, grows: true},
+	txn.KindConfigureBucket: {empty: func() txn.Command { return &objects.ConfigureBucket{} }, since: txn.Version7},
+	txn.KindDeleteVersions:  {empty: func() txn.Command { return &objects.DeleteVersions{} }, since: txn.Version7},
+	txn.KindChangeVersion:   {empty: func() txn.Command { return &objects.ChangeVersion{} }, since: txn.Version7},
+	txn.KindCopyVersion:     {empty: func() txn.Command { return &objects.CopyObjectCommand{SourceID: objects.NullVersion} }, since: txn.Version7, grows: true},
 
 	// A restore closes its bucket, so it must be possible to abort it whenever there is a leader.
-	kindBeginRestore: {empty: func() Command { return &beginRestore{} }, since: Version7, grows: true},
-	kindStepRestore:  {empty: func() Command { return &stepRestore{} }, since: Version7, grows: true},
-	kindHaltRestore:  {empty: func() Command { return &haltRestore{} }, since: Version7, mends: true},
+	txn.KindBeginRestore: {empty: func() txn.Command { return &transfer.BeginRestore{} }, since: txn.Version7, grows: true},
+	txn.KindStepRestore:  {empty: func() txn.Command { return &transfer.StepRestore{} }, since: txn.Version7, grows: true},
+	txn.KindHaltRestore:  {empty: func() txn.Command { return &transfer.HaltRestore{} }, since: txn.Version7, mends: true},
 
 	// A migration closes its bucket too. Reading a stub describes it, which must work in a full registry.
-	kindStartMigration:     {empty: func() Command { return &startMigration{} }, since: Version7, grows: true},
-	kindChangeMigration:    {empty: func() Command { return &changeMigration{} }, since: Version7, mends: true},
-	kindIndexStubs:         {empty: func() Command { return &indexStubs{} }, since: Version7, grows: true},
-	kindCancelMigration:    {empty: func() Command { return &cancelMigration{} }, since: Version7, mends: true},
-	kindDescribeStub:       {empty: func() Command { return &describeStub{} }, since: Version7},
-	kindFillStub:           {empty: func() Command { return &fillStub{} }, since: Version7, grows: true},
-	kindFailStub:           {empty: func() Command { return &failStub{} }, since: Version7},
-	kindDropStub:           {empty: func() Command { return &dropStub{} }, since: Version7},
-	kindCreateHiddenUpload: {empty: func() Command { return &createHiddenUpload{} }, since: Version7, grows: true},
-	kindCatchUp:            {empty: func() Command { return &catchUp{} }, since: Version8, grows: true},
-	kindConcludeMigration:  {empty: func() Command { return &concludeMigration{} }, since: Version8, mends: true},
+	txn.KindStartMigration:     {empty: func() txn.Command { return &transfer.StartMigration{} }, since: txn.Version7, grows: true},
+	txn.KindChangeMigration:    {empty: func() txn.Command { return &transfer.ChangeMigration{} }, since: txn.Version7, mends: true},
+	txn.KindIndexStubs:         {empty: func() txn.Command { return &transfer.IndexStubs{} }, since: txn.Version7, grows: true},
+	txn.KindCancelMigration:    {empty: func() txn.Command { return &transfer.CancelMigration{} }, since: txn.Version7, mends: true},
+	txn.KindDescribeStub:       {empty: func() txn.Command { return &transfer.DescribeStub{} }, since: txn.Version7},
+	txn.KindFillStub:           {empty: func() txn.Command { return &transfer.FillStub{} }, since: txn.Version7, grows: true},
+	txn.KindFailStub:           {empty: func() txn.Command { return &transfer.FailStub{} }, since: txn.Version7},
+	txn.KindDropStub:           {empty: func() txn.Command { return &transfer.DropStub{} }, since: txn.Version7},
+	txn.KindCreateHiddenUpload: {empty: func() txn.Command { return &objects.CreateHiddenUpload{} }, since: txn.Version7, grows: true},
+	txn.KindCatchUp:            {empty: func() txn.Command { return &transfer.CatchUp{} }, since: txn.Version8, grows: true},
+	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, mends: true},
 
 	// A full registry must still let feeds drain.
-	kindSubscribe:    {empty: func() Command { return &subscribe{} }, since: Version7, grows: true},
-	kindAdvance:      {empty: func() Command { return &advance{} }, since: Version7},
-	kindTrimFeed:     {empty: func() Command { return &trimFeed{} }, since: Version7},
-	kindSetFeedFull:  {empty: func() Command { return &setFeedFull{} }, since: Version7},
-	kindControlFeeds: {empty: func() Command { return &controlFeeds{} }, since: Version7, mends: true},
+	txn.KindSubscribe:    {empty: func() txn.Command { return &feeds.Subscribe{} }, since: txn.Version7, grows: true},
+	txn.KindAdvance:      {empty: func() txn.Command { return &feeds.AdvanceCommand{} }, since: txn.Version7},
+	txn.KindTrimFeed:     {empty: func() txn.Command { return &feeds.TrimFeed{} }, since: txn.Version7},
+	txn.KindSetFeedFull:  {empty: func() txn.Command { return &feeds.SetFeedFull{} }, since: txn.Version7},
+	txn.KindControlFeeds: {empty: func() txn.Command { return &feeds.ControlFeeds{} }, since: txn.Version7, mends: true},
 
 	// A damaged index stops garbage collection, so a full registry must be able to clear it.
-	kindBuildIndex: {empty: func() Command { return &buildIndex{} }, since: Version7, grows: true, mends: true},
-	kindClearIndex: {empty: func() Command { return &clearIndex{} }, since: Version7, mends: true},
+	txn.KindBuildIndex: {empty: func() txn.Command { return &maintenance.BuildIndex{} }, since: txn.Version7, grows: true, mends: true},
+	txn.KindClearIndex: {empty: func() txn.Command { return &maintenance.ClearIndex{} }, since: txn.Version7, mends: true},
 
-	kindRecordAudit: {empty: func() Command { return &recordAudit{} }, since: Version7, mends: true},
-	kindRecount:     {empty: func() Command { return &correctCount{} }, since: Version7, mends: true},
+	txn.KindRecordAudit: {empty: func() txn.Command { return &maintenance.RecordAudit{} }, since: txn.Version7, mends: true},
+	txn.KindRecount:     {empty: func() txn.Command { return &verify.CorrectCount{} }, since: txn.Version7, mends: true},
 }
 
-// since is never for a kind that nobody gave a version.
-func (k commandKind) since() Version {
+// kindSince is never for a kind that nobody gave a version.
+func kindSince(k txn.Kind) txn.Version {
 	if v := kinds[k].since; v != 0 {
 		return v
 	}
-	return never
+	return txn.Never
 }
 
 // Grows reports whether an encoded command adds to the registry.
@@ -287,20 +155,20 @@ func (p Proposal) Grows() bool {
 // onlyRemoves reports whether a command of a kind that usually grows deletes a setting, or a version
 // of a replica.
 func (p Proposal) onlyRemoves() bool {
-	if kind := commandKind(p.Command[1]); kind != kindChangeSetting && kind != kindSubscribe && kind != kindWriteReplica {
+	if kind := txn.Kind(p.Command[1]); kind != txn.KindChangeSetting && kind != txn.KindSubscribe && kind != txn.KindWriteReplica {
 		return false
 	}
 	cmd, _, _ := DecodeCommand(p.Command)
-	if x, ok := cmd.(*clocked); ok {
+	if x, ok := cmd.(*txn.ClockedCommand); ok {
 		cmd = x.Command
 	}
 	switch x := cmd.(type) {
-	case *changeSetting:
+	case *feeds.ChangeSetting:
 		return len(x.Document) == 0
-	case *subscribe:
+	case *feeds.Subscribe:
 		return len(x.Document) == 0
-	case *writeReplica:
-		return x.Op == ReplicaDelete
+	case *transfer.WriteReplica:
+		return x.Op == transfer.ReplicaDelete
 	}
 	return false
 }
@@ -311,69 +179,50 @@ func (p Proposal) Mends() bool { return len(p.Command) >= 2 && kinds[p.Command[1
 // Proposal is an encoded command that may get into the log.
 type Proposal struct {
 	Command []byte
-	Needs   Version // that the cluster must have
+	Needs   txn.Version // that the cluster must have
 }
 
 // EncodeCommand returns the command's bytes. Values that no node would accept
 // are refused here, with ErrInvalid.
-func EncodeCommand(cmd Command) (Proposal, error) {
-	c := &codec.Coder{Buf: []byte{commandVersion, byte(cmd.kind())}, Needs: uint8(cmd.kind().since())}
-	if x, ok := cmd.(*clocked); ok {
-		c.Buf[0] = x.version()
+func EncodeCommand(cmd txn.Command) (Proposal, error) {
+	c := &codec.Coder{Buf: []byte{txn.CommandVersion, byte(cmd.CommandKind())}, Needs: uint8(kindSince(cmd.CommandKind()))}
+	if x, ok := cmd.(*txn.ClockedCommand); ok {
+		c.Buf[0] = x.Version()
 	}
-	cmd.code(c)
-	if c.Err == nil && len(c.Buf) > MaxCommandSize {
+	cmd.Code(c)
+	if c.Err == nil && len(c.Buf) > txn.MaxCommandSize {
 		c.Fail("command of %d bytes", len(c.Buf))
 	}
 	if c.Err != nil {
-		return Proposal{}, fmt.Errorf("%w: %w", ErrInvalid, c.Err)
+		return Proposal{}, fmt.Errorf("%w: %w", txn.ErrInvalid, c.Err)
 	}
-	return Proposal{c.Buf, Version(c.Needs)}, nil
+	return Proposal{c.Buf, txn.Version(c.Needs)}, nil
 }
 
 // DecodeCommand also returns the version that the command needs.
-func DecodeCommand(b []byte) (Command, Version, error) {
-	if len(b) < 2 || len(b) > MaxCommandSize {
-		return nil, never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))
+func DecodeCommand(b []byte) (txn.Command, txn.Version, error) {
+	if len(b) < 2 || len(b) > txn.MaxCommandSize {
+		return nil, txn.Never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))
 	}
-	if b[0] < commandVersion || b[0] > pinnedCommandVersion {
-		return nil, never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], pinnedCommandVersion)
+	if b[0] < txn.CommandVersion || b[0] > txn.PinnedCommandVersion {
+		return nil, txn.Never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], txn.PinnedCommandVersion)
 	}
 	empty := kinds[b[1]].empty
 	if empty == nil {
-		return nil, never, fmt.Errorf("%w: command kind %d is unknown", codec.ErrMalformed, b[1])
+		return nil, txn.Never, fmt.Errorf("%w: command kind %d is unknown", codec.ErrMalformed, b[1])
 	}
 	cmd := empty()
 	switch b[0] {
-	case clockedCommandVersion:
-		cmd = &clocked{Command: cmd}
-	case originCommandVersion:
-		cmd = &clocked{Command: cmd, origin: &Origin{}}
-	case pinnedCommandVersion:
-		cmd = &clocked{Command: cmd, pinned: true}
+	case txn.ClockedCommandVersion:
+		cmd = &txn.ClockedCommand{Command: cmd}
+	case txn.OriginCommandVersion:
+		cmd = &txn.ClockedCommand{Command: cmd, Origin: &txn.Origin{}}
+	case txn.PinnedCommandVersion:
+		cmd = &txn.ClockedCommand{Command: cmd, Pinned: true}
 	}
-	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(cmd.kind().since())}
-	if err := c.DecodeAll(cmd.code); err != nil {
-		return nil, never, fmt.Errorf("command kind %d: %w", b[1], err)
+	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(kindSince(cmd.CommandKind()))}
+	if err := c.DecodeAll(cmd.Code); err != nil {
+		return nil, txn.Never, fmt.Errorf("command kind %d: %w", b[1], err)
 	}
-	return cmd, Version(c.Needs), nil
+	return cmd, txn.Version(c.Needs), nil
 }
-
-// Bounds of what a coder accepts. They keep a command decodable by everybody,
-// whatever the protocol layer above allows.
-const (
-	maxNameSize    = 255  // bytes of a bucket, node or zone name, or user ID
-	maxKeySize     = 4096 // bytes of an object key
-	maxHeaders     = 640
-	maxHeaderBytes = 40 << 10 // of all names and values of one object
-	oldHeaders     = 128      // these two are the limits below Version8
-	oldHeaderBytes = 16 << 10
-	maxTags        = 10
-	maxTagBytes    = 16 << 10
-	maxDataKeySize = 255 // bytes, sealed
-	maxSlots       = 255
-	maxStores      = 1024
-	maxGroups      = 4096
-	maxWishes      = 2         // in one command
-	MaxCommandSize = 480 << 10 // below Raft's advice of 512 KiB for an entry
-)

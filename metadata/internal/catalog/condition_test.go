@@ -3,21 +3,24 @@ package catalog
 import (
 	"errors"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 func TestConditions(t *testing.T) {
-	o := &Object{ETag: "1"}
+	o := &objects.Object{ETag: "1"}
 	for _, tc := range []struct {
-		i              Condition
+		i              objects.Condition
 		missing, there error
 	}{
-		{Condition{}, nil, nil},
-		{Condition{Kind: IfAbsent}, nil, ErrPrecondition},
-		{Condition{Kind: IfPresent}, ErrObjectNotFound, nil},
-		{Condition{Kind: IfETag, ETag: "1"}, ErrObjectNotFound, nil},
-		{Condition{Kind: IfETag, ETag: "2"}, ErrObjectNotFound, ErrPrecondition},
-		{Condition{Kind: IfOtherETag, ETag: "1"}, nil, ErrPrecondition},
-		{Condition{Kind: IfOtherETag, ETag: "2"}, nil, nil},
+		{objects.Condition{}, nil, nil},
+		{objects.Condition{Kind: objects.IfAbsent}, nil, txn.ErrPrecondition},
+		{objects.Condition{Kind: objects.IfPresent}, txn.ErrObjectNotFound, nil},
+		{objects.Condition{Kind: objects.IfETag, ETag: "1"}, txn.ErrObjectNotFound, nil},
+		{objects.Condition{Kind: objects.IfETag, ETag: "2"}, txn.ErrObjectNotFound, txn.ErrPrecondition},
+		{objects.Condition{Kind: objects.IfOtherETag, ETag: "1"}, nil, txn.ErrPrecondition},
+		{objects.Condition{Kind: objects.IfOtherETag, ETag: "2"}, nil, nil},
 	} {
 		if missing, there := tc.i.Judge(nil), tc.i.Judge(o); !errors.Is(missing, tc.missing) || !errors.Is(there, tc.there) {
 			t.Errorf("%+v: %v of nothing, %v of an object; want %v, %v", tc.i, missing, there, tc.missing, tc.there)
@@ -28,37 +31,37 @@ func TestConditions(t *testing.T) {
 // Every command that makes an object judges what is there when it takes effect. A refused
 // one changes nothing, and stays refused when what it wanted has come true.
 func TestCommandsJudgeWhatTheyReplace(t *testing.T) {
-	absent := Condition{Kind: IfAbsent}
+	absent := objects.Condition{Kind: objects.IfAbsent}
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(1, 5, b.attempt(1))))
 	b.putSmall(2, "source")
-	commands := func(n uint64) []Command {
+	commands := func(n uint64) []txn.Command {
 		c := b.copyOf("source", "k")
 		c.If = absent
-		return []Command{
-			&putObject{PutObject{Bucket: "b", Key: "k", ID: testUpload(10 + n), Part: testPart(0, 7, b.attempt(10+n)), If: absent}},
+		return []txn.Command{
+			&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: testUpload(10 + n), Part: testPart(0, 7, b.attempt(10+n)), If: absent}},
 			c,
-			&completeUpload{Request: testRequest(100 + n), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}}, If: absent}},
+			&objects.CompleteUploadCommand{Request: testRequest(100 + n), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}, If: absent}},
 		}
 	}
 	b.putSmall(3, "k")
 	refused := commands(0)
-	before := b.rows(rowObject)
+	before := b.rows(txn.RowObject)
 	for _, cmd := range refused {
-		b.want(cmd, ErrPrecondition)
+		b.want(cmd, txn.ErrPrecondition)
 	}
-	b.must(&deleteObject{Request: testRequest(90), Bucket: "b", Key: "k"})
+	b.must(&objects.DeleteObject{Request: testRequest(90), Bucket: "b", Key: "k"})
 	for _, cmd := range refused {
-		b.want(cmd, ErrPrecondition)
+		b.want(cmd, txn.ErrPrecondition)
 	}
-	if after := b.rows(rowObject); after != before-1 || b.rows(rowUpload) != 1 {
-		t.Errorf("%d objects, %d before one was deleted; %d open uploads", after, before, b.rows(rowUpload))
+	if after := b.rows(txn.RowObject); after != before-1 || b.rows(txn.RowUpload) != 1 {
+		t.Errorf("%d objects, %d before one was deleted; %d open uploads", after, before, b.rows(txn.RowUpload))
 	}
 	for n, cmd := range commands(1) {
 		b.must(cmd)
 		b.must(cmd)
-		b.want(commands(uint64(n) + 2)[n], map[bool]error{true: ErrPrecondition}[n < 2])
-		b.must(&deleteObject{Request: testRequest(uint64(n) + 91), Bucket: "b", Key: "k"})
+		b.want(commands(uint64(n) + 2)[n], map[bool]error{true: txn.ErrPrecondition}[n < 2])
+		b.must(&objects.DeleteObject{Request: testRequest(uint64(n) + 91), Bucket: "b", Key: "k"})
 	}
 }

@@ -6,28 +6,30 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // copyOf is a command that copies within bucket "b" what is there now.
-func (b *bench) copyOf(from, to string) *copyObject {
+func (b *bench) copyOf(from, to string) *objects.CopyObjectCommand {
 	b.t.Helper()
-	o, err := findObject(b.db, "b", from)
+	o, err := findObject(b.DB, "b", from)
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	v, err := asSeen(o)
+	v, err := objects.AsSeen(o)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	b.requests++
-	return &copyObject{
+	return &objects.CopyObjectCommand{
 		Request: testRequest(1<<40 + b.requests), From: v, Bucket: "b", Key: to,
-		Headers: Headers{"content-type": "copied"}, Modified: time.Unix(1_800_000_000+int64(b.requests), 0).UTC(),
+		Headers: objects.Headers{"content-type": "copied"}, Modified: time.Unix(1_800_000_000+int64(b.requests), 0).UTC(),
 	}
 }
 
-func (b *bench) moveOf(from, to string) *copyObject {
+func (b *bench) moveOf(from, to string) *objects.CopyObjectCommand {
 	b.t.Helper()
 	x := b.copyOf(from, to)
 	x.Move = true
@@ -37,7 +39,7 @@ func (b *bench) moveOf(from, to string) *copyObject {
 // copyAnyhow copies or moves an object, if it is there.
 func (b *bench) copyAnyhow(from, to string, move bool) {
 	b.t.Helper()
-	if _, err := findObject(b.db, "b", from); err != nil {
+	if _, err := findObject(b.DB, "b", from); err != nil {
 		return
 	}
 	x := b.copyOf(from, to)
@@ -49,10 +51,10 @@ func (b *bench) copyAnyhow(from, to string, move bool) {
 func (b *bench) garbage() map[layout.UploadID]bool {
 	b.t.Helper()
 	ids := map[layout.UploadID]bool{}
-	err := scan(b.db, []byte{rowGarbage}, func(_, value []byte) error {
-		var g Garbage
-		err := codec.Decode(value, g.code)
-		if g.extent() == garbageWhole {
+	err := txn.Scan(b.DB, []byte{txn.RowGarbage}, func(_, value []byte) error {
+		var g objects.Garbage
+		err := codec.Decode(value, g.Code)
+		if g.Extent() == objects.GarbageWhole {
 			ids[g.Upload] = true
 		}
 		return err
@@ -67,9 +69,9 @@ func (b *bench) garbage() map[layout.UploadID]bool {
 func (b *bench) checkObjects() {
 	b.t.Helper()
 	garbage := b.garbage()
-	err := scan(b.db, []byte{rowObject}, func(key, value []byte) error {
-		var o Object
-		err := codec.Decode(value, o.code)
+	err := txn.Scan(b.DB, []byte{txn.RowObject}, func(key, value []byte) error {
+		var o objects.Object
+		err := codec.Decode(value, o.Code)
 		if garbage[o.ID] {
 			b.t.Fatalf("object %q names parts that are garbage", key)
 		}
@@ -82,7 +84,7 @@ func (b *bench) checkObjects() {
 
 func (b *bench) putSmall(id uint64, key string) layout.UploadID {
 	b.t.Helper()
-	b.must(&putObject{PutObject{Bucket: "b", Key: key, ID: testUpload(id), Part: testPart(0, 7, b.attempt(id))}})
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: key, ID: testUpload(id), Part: testPart(0, 7, b.attempt(id))}})
 	return testUpload(id)
 }
 
@@ -91,7 +93,7 @@ func (b *bench) putSmall(id uint64, key string) layout.UploadID {
 func TestPartsGoWithTheLastName(t *testing.T) {
 	remove := func(b *bench, key string) {
 		b.requests++
-		b.must(&deleteObject{Request: testRequest(1<<41 + b.requests), Bucket: "b", Key: key})
+		b.must(&objects.DeleteObject{Request: testRequest(1<<41 + b.requests), Bucket: "b", Key: key})
 	}
 	b := newStockedBench(t)
 	id := b.putSmall(1, "one")
@@ -107,7 +109,7 @@ func TestPartsGoWithTheLastName(t *testing.T) {
 	if b.garbage()[id] {
 		t.Fatal("garbage while one name is left")
 	}
-	o, err := findObject(b.db, "b", "four")
+	o, err := findObject(b.DB, "b", "four")
 	if err != nil || o.ID != id || o.Key != "four" || o.Size != 7 || o.Parts != 1 {
 		t.Fatalf("the last name is of %+v, %v", o, err)
 	}
@@ -115,7 +117,7 @@ func TestPartsGoWithTheLastName(t *testing.T) {
 	if !b.garbage()[id] || b.garbage()[testUpload(2)] {
 		t.Fatalf("garbage: %v", b.garbage())
 	}
-	if n, err := getRow(b.db, namesKey(id), nil); n || err != nil {
+	if n, err := txn.GetRow(b.DB, objects.NamesKey(id), nil); n || err != nil {
 		t.Errorf("a count is left: %v, %v", n, err)
 	}
 }
@@ -125,43 +127,43 @@ func TestCopyIsOfWhatWasRead(t *testing.T) {
 	b.putSmall(1, "one")
 	stale := b.copyOf("one", "two")
 	b.must(b.copyOf("one", "one")) // other headers
-	b.want(stale, ErrObjectChanged)
+	b.want(stale, txn.ErrObjectChanged)
 	fresh := b.moveOf("one", "two")
 	first := b.must(fresh)
 	second := b.must(fresh) // proposed twice, though the source is gone
 	if string(first.Payload) != string(second.Payload) {
 		t.Error("a repeat has another answer")
 	}
-	b.want(stale, ErrObjectChanged) // a refusal is as final
-	if _, err := findObject(b.db, "b", "one"); !errors.Is(err, ErrObjectNotFound) {
+	b.want(stale, txn.ErrObjectChanged) // a refusal is as final
+	if _, err := findObject(b.DB, "b", "one"); !errors.Is(err, txn.ErrObjectNotFound) {
 		t.Errorf("source of the move: %v", err)
 	}
 	gone := b.copyOf("two", "three")
-	b.must(&deleteObject{Request: testRequest(77), Bucket: "b", Key: "two"})
-	b.want(gone, ErrObjectChanged)
+	b.must(&objects.DeleteObject{Request: testRequest(77), Bucket: "b", Key: "two"})
+	b.want(gone, txn.ErrObjectChanged)
 	b.putSmall(2, "one")
 	nowhere := b.copyOf("one", "two")
 	nowhere.Bucket = "nowhere"
-	b.want(nowhere, ErrBucketNotFound)
+	b.want(nowhere, txn.ErrBucketNotFound)
 	unnamed := b.copyOf("one", "two")
 	unnamed.Key = ""
-	b.want(unnamed, ErrInvalid)
+	b.want(unnamed, txn.ErrInvalid)
 }
 
 func TestCopyHasItsOwnHeaders(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&createBucket{Request: testRequest(9), Bucket: Bucket{Name: "other"}})
+	b.must(&objects.CreateBucket{Request: testRequest(9), Bucket: objects.Bucket{Name: "other"}})
 	b.putSmall(1, "one")
 	x := b.copyOf("one", "two")
 	x.Bucket = "other"
 	b.must(x)
-	source, err := findObject(b.db, "b", "one")
+	source, err := findObject(b.DB, "b", "one")
 	if err != nil || len(source.Headers) != 0 {
 		t.Errorf("source: %+v, %v", source, err)
 	}
-	o, err := findObject(b.db, "other", "two")
+	o, err := findObject(b.DB, "other", "two")
 	if err != nil || o.Headers["content-type"] != "copied" || !o.Modified.Equal(x.Modified) || o.ETag != source.ETag || o.Bucket != "other" {
 		t.Errorf("copy: %+v, %v", o, err)
 	}
-	b.want(&deleteBucket{Request: testRequest(10), Name: "other"}, ErrBucketNotEmpty)
+	b.want(&deleteBucket{Request: testRequest(10), Name: "other"}, txn.ErrBucketNotEmpty)
 }

@@ -3,13 +3,16 @@ package catalog
 import (
 	"fmt"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // allDataKeys goes through the rows in steps, and does something between them.
-func (b *bench) allDataKeys(limit int, between func()) (keys []HeldKey, rows int) {
+func (b *bench) allDataKeys(limit int, between func()) (keys []objects.HeldKey, rows int) {
 	b.t.Helper()
-	for after := []byte{rowUpload}; after != nil; between() {
-		found, seen, next, err := dataKeys(b.db, after, limit)
+	for after := []byte{txn.RowUpload}; after != nil; between() {
+		found, seen, next, err := objects.DataKeys(b.DB, after, limit)
 		if err != nil {
 			b.t.Fatal(err)
 		}
@@ -21,21 +24,21 @@ func (b *bench) allDataKeys(limit int, between func()) (keys []HeldKey, rows int
 func stockDataKeys(t *testing.T) *bench {
 	b := newStockedBench(t)
 	for n := range uint64(5) {
-		key := Optional{DataKey: []byte{1, byte(n)}}
+		key := objects.Optional{DataKey: []byte{1, byte(n)}}
 		if n == 2 {
 			key.DataKey = nil
 		}
-		b.must(&putObject{PutObject{Bucket: "b", Key: fmt.Sprint("object", n), ID: testUpload(n + 1), Part: testPart(0, 5, b.attempt(n)), Optional: key}})
-		b.must(&createUpload{Upload{UploadRef: UploadRef{Bucket: "b", Key: fmt.Sprint("upload", n), ID: testUpload(n + 10)}, Optional: key}})
+		b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprint("object", n), ID: testUpload(n + 1), Part: testPart(0, 5, b.attempt(n)), Optional: key}})
+		b.must(&objects.CreateUpload{Upload: objects.Upload{UploadRef: objects.UploadRef{Bucket: "b", Key: fmt.Sprint("upload", n), ID: testUpload(n + 10)}, Optional: key}})
 	}
 	return b
 }
 
 // reseal gives keys the seals of a generation.
-func reseal(generation byte, keys []HeldKey) *resealKeys {
-	x := &resealKeys{}
+func reseal(generation byte, keys []objects.HeldKey) *objects.ResealKeys {
+	x := &objects.ResealKeys{}
 	for _, k := range keys {
-		x.Keys = append(x.Keys, ResealedKey{k, []byte{generation, k.DataKey[1]}})
+		x.Keys = append(x.Keys, objects.ResealedKey{HeldKey: k, Sealed: []byte{generation, k.DataKey[1]}})
 	}
 	return x
 }
@@ -43,7 +46,7 @@ func reseal(generation byte, keys []HeldKey) *resealKeys {
 func TestDataKeysAreFoundAndResealed(t *testing.T) {
 	for _, limit := range []int{1, 3, 5, 100} {
 		b := stockDataKeys(t)
-		want := func(done int, generation, rest byte) (keys []HeldKey) {
+		want := func(done int, generation, rest byte) (keys []objects.HeldKey) {
 			t.Helper()
 			keys, rows := b.allDataKeys(limit, func() {})
 			if len(keys) != 8 || rows != 10 {
@@ -68,12 +71,12 @@ func TestDataKeysAreFoundAndResealed(t *testing.T) {
 // An upload that becomes an object while its key is looked for is met all the same.
 func TestDataKeysOfUploadsThatEndMeanwhile(t *testing.T) {
 	b := stockDataKeys(t)
-	ref := UploadRef{Bucket: "b", Key: "upload4", ID: testUpload(14)}
+	ref := objects.UploadRef{Bucket: "b", Key: "upload4", ID: testUpload(14)}
 	b.must(commitOf(ref, testPart(1, 5, b.attempt(20))))
 	step := 0
 	keys, _ := b.allDataKeys(1, func() {
 		if step++; step == 1 {
-			b.must(&completeUpload{Request: testRequest(50), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}}}})
+			b.must(&objects.CompleteUploadCommand{Request: testRequest(50), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}})
 		}
 	})
 	met := 0
@@ -89,10 +92,10 @@ func TestDataKeysOfUploadsThatEndMeanwhile(t *testing.T) {
 
 func TestResealingKeepsTheACL(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&putObject{PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: Optional{DataKey: []byte{1, 1}, PublicRead: true}}})
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: objects.Optional{DataKey: []byte{1, 1}, PublicRead: true}}})
 	keys, _ := b.allDataKeys(10, func() {})
 	b.must(reseal(2, keys))
-	if o, err := findObject(b.db, "b", "k"); err != nil || o.DataKey[0] != 2 || !o.PublicRead {
+	if o, err := findObject(b.DB, "b", "k"); err != nil || o.DataKey[0] != 2 || !o.PublicRead {
 		t.Errorf("after resealing: %+v, %v", o.Optional, err)
 	}
 }

@@ -19,7 +19,7 @@ func BenchmarkDigest(b *testing.B) {
 	}
 	b.ResetTimer()
 	for range b.N {
-		if _, err := stateHash(s.db); err != nil {
+		if _, err := stateHash(s.DB); err != nil {
 			b.Fatal(err)
 		}
 	}

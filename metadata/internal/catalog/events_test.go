@@ -9,6 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -16,12 +18,12 @@ import (
 // each only once.
 func TestEventsAreARing(t *testing.T) {
 	b := newStockedBench(t)
-	const total = MaxEvents + 137
+	const total = topology.MaxEvents + 137
 	for n := 0; n < total; {
-		x := &recordEvents{Request: testRequest(uint64(1000 + n))}
-		for range min(1+n%MaxEventsAtOnce, total-n) {
+		x := &topology.RecordEvents{Request: testRequest(uint64(1000 + n))}
+		for range min(1+n%topology.MaxEventsAtOnce, total-n) {
 			n++
-			x.Events = append(x.Events, Event{Kind: EventHealClear, Reason: fmt.Sprint(n), Sequence: 7, Time: 1 << 50})
+			x.Events = append(x.Events, topology.Event{Kind: topology.EventHealClear, Reason: fmt.Sprint(n), Sequence: 7, Time: 1 << 50})
 		}
 		b.must(x)
 		b.must(x) // a repeat
@@ -29,17 +31,17 @@ func TestEventsAreARing(t *testing.T) {
 			b.checkEvents(n, n)
 		}
 	}
-	b.checkEvents(total, MaxEvents)
-	if rows := b.rows(rowEvent); rows != MaxEvents+1 {
+	b.checkEvents(total, topology.MaxEvents)
+	if rows := b.rows(txn.RowEvent); rows != topology.MaxEvents+1 {
 		t.Errorf("%d rows of events", rows)
 	}
-	if report, err := verify(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
 		t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
-	if err := b.db.Set(eventKey(total+1), nil, pebble.NoSync); err != nil {
+	if err := b.DB.Set(topology.EventRowKey(total+1), nil, pebble.NoSync); err != nil {
 		t.Fatal(err)
 	}
-	if report, err := verify(backupOf(t, b)); err == nil && len(report.Problems) == 0 {
+	if report, err := verifyBytes(backupOf(t, b)); err == nil && len(report.Problems) == 0 {
 		t.Error("an event after the last one is no problem")
 	}
 }
@@ -47,8 +49,8 @@ func TestEventsAreARing(t *testing.T) {
 // checkEvents wants the last ones of so many, the newest with the highest number.
 func (b *bench) checkEvents(total, kept int) {
 	b.t.Helper()
-	for _, limit := range []int{-1, 0, 1, 10, MaxEvents, 1 << 40} {
-		events, now, err := lastEvents(b.db, limit)
+	for _, limit := range []int{-1, 0, 1, 10, topology.MaxEvents, 1 << 40} {
+		events, now, err := topology.LastEvents(b.DB, limit)
 		if err != nil || len(events) != max(0, min(limit, kept)) {
 			b.t.Fatalf("%d of %d events, %v", len(events), kept, err)
 		}
@@ -62,11 +64,11 @@ func (b *bench) checkEvents(total, kept int) {
 
 func TestEventsNeedAKind(t *testing.T) {
 	b := newStockedBench(t)
-	b.want(&recordEvents{Request: testRequest(70), Events: []Event{{Kind: EventRebuilt}, {Reason: "of what kind?"}}}, ErrInvalid)
-	if events, _, err := lastEvents(b.db, 10); err != nil || len(events) > 0 {
+	b.want(&topology.RecordEvents{Request: testRequest(70), Events: []topology.Event{{Kind: topology.EventRebuilt}, {Reason: "of what kind?"}}}, txn.ErrInvalid)
+	if events, _, err := topology.LastEvents(b.DB, 10); err != nil || len(events) > 0 {
 		t.Errorf("%v, %v", events, err)
 	}
-	if _, err := EncodeCommand(&recordEvents{Events: []Event{{Kind: "x", Reason: strings.Repeat("x", MaxEventReason+1)}}}); err == nil {
+	if _, err := EncodeCommand(&topology.RecordEvents{Events: []topology.Event{{Kind: "x", Reason: strings.Repeat("x", topology.MaxEventReason+1)}}}); err == nil {
 		t.Error("a reason above the limit was encoded")
 	}
 }
@@ -76,63 +78,63 @@ func TestEventsNeedAKind(t *testing.T) {
 func TestRepairPolicy(t *testing.T) {
 	b := newStockedBench(t)
 	for n, step := range []struct {
-		change RepairChange
-		want   RepairPolicy
+		change topology.RepairChange
+		want   topology.RepairPolicy
 		events int
 	}{
-		{RepairChange{Verb: RepairResume}, RepairPolicy{}, 0},
-		{RepairChange{Verb: RepairThrottle, Limit: 5 << 20}, RepairPolicy{Bandwidth: 5 << 20}, 1},
-		{RepairChange{Verb: RepairPause}, RepairPolicy{Paused: true, Bandwidth: 5 << 20}, 2},
-		{RepairChange{Verb: RepairPause}, RepairPolicy{Paused: true, Bandwidth: 5 << 20}, 2},
-		{RepairChange{Verb: RepairThrottle}, RepairPolicy{Paused: true}, 3},
-		{RepairChange{Verb: RepairResume}, RepairPolicy{}, 4},
-		{RepairChange{Verb: RepairThrottleTotal, Limit: 9 << 20}, RepairPolicy{Total: 9 << 20}, 5},
-		{RepairChange{Verb: RepairThrottle, Limit: 7}, RepairPolicy{Total: 9 << 20, Bandwidth: 7}, 6},
-		{RepairChange{Verb: RepairAtOnce, Limit: 12}, RepairPolicy{Total: 9 << 20, Bandwidth: 7, AtOnce: 12}, 7},
-		{RepairChange{Verb: RepairThrottleTotal}, RepairPolicy{Bandwidth: 7, AtOnce: 12}, 8},
-		{RepairChange{Verb: RepairAtOnce}, RepairPolicy{Bandwidth: 7}, 9},
-		{RepairChange{Verb: RepairHurry}, RepairPolicy{Bandwidth: 7, Hurries: true}, 10},
-		{RepairChange{Verb: RepairYield}, RepairPolicy{Bandwidth: 7}, 11},
+		{topology.RepairChange{Verb: topology.RepairResume}, topology.RepairPolicy{}, 0},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: 5 << 20}, topology.RepairPolicy{Bandwidth: 5 << 20}, 1},
+		{topology.RepairChange{Verb: topology.RepairPause}, topology.RepairPolicy{Paused: true, Bandwidth: 5 << 20}, 2},
+		{topology.RepairChange{Verb: topology.RepairPause}, topology.RepairPolicy{Paused: true, Bandwidth: 5 << 20}, 2},
+		{topology.RepairChange{Verb: topology.RepairThrottle}, topology.RepairPolicy{Paused: true}, 3},
+		{topology.RepairChange{Verb: topology.RepairResume}, topology.RepairPolicy{}, 4},
+		{topology.RepairChange{Verb: topology.RepairThrottleTotal, Limit: 9 << 20}, topology.RepairPolicy{Total: 9 << 20}, 5},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: 7}, topology.RepairPolicy{Total: 9 << 20, Bandwidth: 7}, 6},
+		{topology.RepairChange{Verb: topology.RepairAtOnce, Limit: 12}, topology.RepairPolicy{Total: 9 << 20, Bandwidth: 7, AtOnce: 12}, 7},
+		{topology.RepairChange{Verb: topology.RepairThrottleTotal}, topology.RepairPolicy{Bandwidth: 7, AtOnce: 12}, 8},
+		{topology.RepairChange{Verb: topology.RepairAtOnce}, topology.RepairPolicy{Bandwidth: 7}, 9},
+		{topology.RepairChange{Verb: topology.RepairHurry}, topology.RepairPolicy{Bandwidth: 7, Hurries: true}, 10},
+		{topology.RepairChange{Verb: topology.RepairYield}, topology.RepairPolicy{Bandwidth: 7}, 11},
 	} {
 		step.change.Node = testNodeID(1)
-		x := &changeRepair{Request: testRequest(uint64(10 + n)), Change: step.change}
+		x := &topology.ChangeRepair{Request: testRequest(uint64(10 + n)), Change: step.change}
 		b.must(x)
 		b.must(x)
-		var p RepairPolicy
-		if _, err := getRow(b.db, repairKey(), p.code); err != nil || p != step.want {
+		var p topology.RepairPolicy
+		if _, err := txn.GetRow(b.DB, topology.RepairKey(), p.Code); err != nil || p != step.want {
 			t.Errorf("step %d: %+v, %v; want %+v", n, p, err, step.want)
 		}
-		events, _, err := lastEvents(b.db, 20)
+		events, _, err := topology.LastEvents(b.DB, 20)
 		if err != nil || len(events) != step.events {
 			t.Errorf("step %d: %d events, %v", n, len(events), err)
 		}
 	}
-	b.want(&changeRepair{Request: testRequest(90), Change: RepairChange{}}, ErrInvalid)
-	b.want(&changeRepair{Request: testRequest(91), Change: RepairChange{Verb: RepairThrottle, Limit: MaxRepairBandwidth + 1}}, ErrInvalid)
-	b.want(&changeRepair{Request: testRequest(92), Change: RepairChange{Verb: RepairThrottleTotal, Limit: MaxRepairBandwidth + 1}}, ErrInvalid)
-	b.want(&changeRepair{Request: testRequest(93), Change: RepairChange{Verb: RepairAtOnce, Limit: MaxRepairAtOnce + 1}}, ErrInvalid)
+	b.want(&topology.ChangeRepair{Request: testRequest(90), Change: topology.RepairChange{}}, txn.ErrInvalid)
+	b.want(&topology.ChangeRepair{Request: testRequest(91), Change: topology.RepairChange{Verb: topology.RepairThrottle, Limit: topology.MaxRepairBandwidth + 1}}, txn.ErrInvalid)
+	b.want(&topology.ChangeRepair{Request: testRequest(92), Change: topology.RepairChange{Verb: topology.RepairThrottleTotal, Limit: topology.MaxRepairBandwidth + 1}}, txn.ErrInvalid)
+	b.want(&topology.ChangeRepair{Request: testRequest(93), Change: topology.RepairChange{Verb: topology.RepairAtOnce, Limit: topology.MaxRepairAtOnce + 1}}, txn.ErrInvalid)
 }
 
 // A policy without the later bounds is written as it was before there were any.
 func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
 	for _, row := range []struct {
 		bytes  string
-		policy RepairPolicy
+		policy topology.RepairPolicy
 	}{
-		{"\x01\x05", RepairPolicy{Paused: true, Bandwidth: 5}},
-		{"\x00\x05\x07", RepairPolicy{Bandwidth: 5, Total: 7}},
-		{"\x00\x05\x07\x09", RepairPolicy{Bandwidth: 5, Total: 7, AtOnce: 9}},
-		{"\x00\x05\x00\x09", RepairPolicy{Bandwidth: 5, AtOnce: 9}},
-		{"\x00\x05\x00\x00\x01", RepairPolicy{Bandwidth: 5, Hurries: true}},
+		{"\x01\x05", topology.RepairPolicy{Paused: true, Bandwidth: 5}},
+		{"\x00\x05\x07", topology.RepairPolicy{Bandwidth: 5, Total: 7}},
+		{"\x00\x05\x07\x09", topology.RepairPolicy{Bandwidth: 5, Total: 7, AtOnce: 9}},
+		{"\x00\x05\x00\x09", topology.RepairPolicy{Bandwidth: 5, AtOnce: 9}},
+		{"\x00\x05\x00\x00\x01", topology.RepairPolicy{Bandwidth: 5, Hurries: true}},
 	} {
-		got, err := codec.Encode(row.policy.code)
-		var back RepairPolicy
-		if err != nil || string(got) != row.bytes || codec.Decode([]byte(row.bytes), back.code) != nil || back != row.policy {
+		got, err := codec.Encode(row.policy.Code)
+		var back topology.RepairPolicy
+		if err != nil || string(got) != row.bytes || codec.Decode([]byte(row.bytes), back.Code) != nil || back != row.policy {
 			t.Errorf("%+v is %x, %v, and %x is %+v", row.policy, got, err, row.bytes, back)
 		}
 	}
 	for _, row := range []string{"\x00\x05\x00", "\x00\x05\x07\x00", "\x00\x05\x07\x09\x00"} {
-		if err := codec.Decode([]byte(row), new(RepairPolicy).code); err == nil {
+		if err := codec.Decode([]byte(row), new(topology.RepairPolicy).Code); err == nil {
 			t.Errorf("a bound of 0 has two forms: %x", row)
 		}
 	}
@@ -141,19 +143,19 @@ func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
 // A node moves its share of the total, and never more than its own bound.
 func TestTotalIsShared(t *testing.T) {
 	for _, tc := range []struct {
-		policy RepairPolicy
+		policy topology.RepairPolicy
 		nodes  int
 		want   int64
 	}{
-		{RepairPolicy{}, 6, 100},
-		{RepairPolicy{Bandwidth: 300}, 6, 300},
-		{RepairPolicy{Total: 240}, 6, 40},
-		{RepairPolicy{Total: 240}, 4, 60},
-		{RepairPolicy{Total: 6000}, 6, 100},
-		{RepairPolicy{Total: 6000, Bandwidth: 30}, 6, 30},
-		{RepairPolicy{Total: 60, Bandwidth: 30}, 6, 10},
-		{RepairPolicy{Total: 5}, 6, 1},
-		{RepairPolicy{Total: 60}, 0, 60},
+		{topology.RepairPolicy{}, 6, 100},
+		{topology.RepairPolicy{Bandwidth: 300}, 6, 300},
+		{topology.RepairPolicy{Total: 240}, 6, 40},
+		{topology.RepairPolicy{Total: 240}, 4, 60},
+		{topology.RepairPolicy{Total: 6000}, 6, 100},
+		{topology.RepairPolicy{Total: 6000, Bandwidth: 30}, 6, 30},
+		{topology.RepairPolicy{Total: 60, Bandwidth: 30}, 6, 10},
+		{topology.RepairPolicy{Total: 5}, 6, 1},
+		{topology.RepairPolicy{Total: 60}, 0, 60},
 	} {
 		if got := tc.policy.BandwidthOr(100, tc.nodes); got != tc.want {
 			t.Errorf("%+v on %d nodes: %d, want %d", tc.policy, tc.nodes, got, tc.want)
@@ -164,7 +166,7 @@ func TestTotalIsShared(t *testing.T) {
 // What all nodes make at once is no more than the bound, unless they are more.
 func TestAtOnceIsShared(t *testing.T) {
 	for bound := range uint64(40) {
-		p := RepairPolicy{AtOnce: bound}
+		p := topology.RepairPolicy{AtOnce: bound}
 		for nodes := 1; nodes < 45; nodes++ {
 			got := p.AtOnceOf(nodes)
 			if bound > 0 && (got < 1 || got*nodes > max(int(bound), nodes) || (got+1)*nodes <= int(bound)) || bound == 0 && got != 0 {
@@ -178,24 +180,24 @@ func TestAtOnceIsShared(t *testing.T) {
 func TestLimitsThatMakeNoSense(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
-		change RepairChange
+		change topology.RepairChange
 		says   string // "": it makes sense
 	}{
-		{RepairChange{Verb: RepairPause}, ""},
-		{RepairChange{Verb: RepairThrottle}, ""},
-		{RepairChange{Verb: RepairThrottle, Limit: 10}, "64 KiB/s"},
-		{RepairChange{Verb: RepairThrottle, Limit: 64<<10 - 1}, "64 KiB/s"},
-		{RepairChange{Verb: RepairThrottle, Limit: 64 << 10}, ""},
-		{RepairChange{Verb: RepairThrottle, Limit: MaxRepairBandwidth}, ""},
-		{RepairChange{Verb: RepairThrottle, Limit: MaxRepairBandwidth + 1}, "the maximum is"},
-		{RepairChange{Verb: RepairThrottleTotal, Limit: 10}, "64 KiB/s"},
-		{RepairChange{Verb: RepairAtOnce}, ""},
-		{RepairChange{Verb: RepairAtOnce, Limit: 5}, "the minimum is 6"},
-		{RepairChange{Verb: RepairAtOnce, Limit: 6}, ""},
-		{RepairChange{Verb: RepairAtOnce, Limit: MaxRepairAtOnce + 1}, "the maximum is"},
+		{topology.RepairChange{Verb: topology.RepairPause}, ""},
+		{topology.RepairChange{Verb: topology.RepairThrottle}, ""},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: 10}, "64 KiB/s"},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: 64<<10 - 1}, "64 KiB/s"},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: 64 << 10}, ""},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: topology.MaxRepairBandwidth}, ""},
+		{topology.RepairChange{Verb: topology.RepairThrottle, Limit: topology.MaxRepairBandwidth + 1}, "the maximum is"},
+		{topology.RepairChange{Verb: topology.RepairThrottleTotal, Limit: 10}, "64 KiB/s"},
+		{topology.RepairChange{Verb: topology.RepairAtOnce}, ""},
+		{topology.RepairChange{Verb: topology.RepairAtOnce, Limit: 5}, "the minimum is 6"},
+		{topology.RepairChange{Verb: topology.RepairAtOnce, Limit: 6}, ""},
+		{topology.RepairChange{Verb: topology.RepairAtOnce, Limit: topology.MaxRepairAtOnce + 1}, "the maximum is"},
 	} {
 		err := tc.change.Check(6)
-		if tc.says == "" && err != nil || tc.says != "" && (!errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), tc.says)) {
+		if tc.says == "" && err != nil || tc.says != "" && (!errors.Is(err, txn.ErrInvalid) || !strings.Contains(err.Error(), tc.says)) {
 			t.Errorf("%+v: %v, want %q", tc.change, err, tc.says)
 		}
 	}
@@ -205,12 +207,12 @@ func TestLimitsThatMakeNoSense(t *testing.T) {
 func TestDutyIsAnEvent(t *testing.T) {
 	b := newStockedBench(t)
 	var id layout.StoreID
-	for id = range b.stores {
+	for id = range b.Stores {
 		break
 	}
-	b.must(&setDuty{Request: testRequest(50), Duty: Duty{Store: id, State: DutyOut, Reason: "away for 10m"}})
-	events, _, err := lastEvents(b.db, 10)
-	if err != nil || len(events) != 1 || events[0].Store != id || events[0].Node != b.stores[id].Node || events[0].Reason != "out: away for 10m" {
+	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: id, State: topology.DutyOut, Reason: "away for 10m"}})
+	events, _, err := topology.LastEvents(b.DB, 10)
+	if err != nil || len(events) != 1 || events[0].Store != id || events[0].Node != b.Stores[id].Node || events[0].Reason != "out: away for 10m" {
 		t.Errorf("%+v, %v", events, err)
 	}
 }

@@ -6,18 +6,20 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // benchReplica applies what a Catalog proposes to a bench, in a cluster of a given version.
 type benchReplica struct {
 	Replica
 	bench   *bench
-	version Version
+	version txn.Version
 }
 
-func (r benchReplica) Knows(v Version) bool { return v <= r.version }
+func (r benchReplica) Knows(v txn.Version) bool { return v <= r.version }
 
-func (r benchReplica) Propose(_ context.Context, cmd Command) ([]byte, error) {
+func (r benchReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
 	p, err := EncodeCommand(cmd)
 	if err != nil || p.Needs != r.version {
 		r.bench.t.Errorf("%T needs version %d, want %d: %v", cmd, p.Needs, r.version, err)
@@ -29,24 +31,24 @@ func (r benchReplica) Propose(_ context.Context, cmd Command) ([]byte, error) {
 func TestEventsStoreWallClockTime(t *testing.T) {
 	b := newStockedBench(t)
 	var store layout.StoreID
-	for store = range b.stores {
+	for store = range b.Stores {
 		break
 	}
 	happened := time.Date(2026, 3, 1, 8, 0, 0, 0, time.UTC)
 	before := time.Now().Truncate(time.Microsecond)
-	for i, v := range []Version{Version1, Version7} {
-		r := &Catalog{replica: benchReplica{bench: b, version: v}}
+	for i, v := range []txn.Version{txn.Version1, txn.Version7} {
+		r := New(benchReplica{bench: b, version: v})
 		for _, err := range []error{
-			r.RecordEvents(t.Context(), layout.NewRequestID(), []Event{{Kind: EventUser}, {Kind: EventKey, At: happened}}),
-			r.SetDuty(t.Context(), Duty{Store: store, State: DutyOut, Version: uint64(i)}),
-			r.do(t.Context(), &changeRepair{Request: layout.NewRequestID(), Change: RepairChange{Verb: RepairPause + RepairVerb(i)}, At: r.eventTime()}),
+			r.RecordEvents(t.Context(), layout.NewRequestID(), []topology.Event{{Kind: topology.EventUser}, {Kind: topology.EventKey, At: happened}}),
+			r.SetDuty(t.Context(), topology.Duty{Store: store, State: topology.DutyOut, Version: uint64(i)}),
+			r.db.Do(t.Context(), &topology.ChangeRepair{Request: layout.NewRequestID(), Change: topology.RepairChange{Verb: topology.RepairPause + topology.RepairVerb(i)}, At: topology.EventTime(r.db)}),
 		} {
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	events, _, err := lastEvents(b.db, 100)
+	events, _, err := topology.LastEvents(b.DB, 100)
 	if err != nil || len(events) != 8 {
 		t.Fatalf("%+v, %v", events, err)
 	}
@@ -54,14 +56,14 @@ func TestEventsStoreWallClockTime(t *testing.T) {
 		ok := !e.At.Before(before) && !e.At.After(time.Now())
 		if i < 4 {
 			ok = e.At.IsZero()
-		} else if e.Kind == EventKey {
+		} else if e.Kind == topology.EventKey {
 			ok = e.At.Equal(happened)
 		}
 		if !ok {
 			t.Errorf("event %d has the wrong time: %+v", i, e)
 		}
 	}
-	if report, err := verify(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
 		t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
 }

@@ -3,33 +3,36 @@ package catalog
 import (
 	"errors"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // A lifecycle rule selects an object by the tags that its scan saw. If they change before
 // the delete is applied, the object stays.
 func TestRetaggedObjectDoesNotExpire(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&putObject{PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: Optional{Tags: Tags{"keep": "no"}}}})
-	scanned, err := findObject(b.db, "b", "k")
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: objects.Optional{Tags: objects.Tags{"keep": "no"}}}})
+	scanned, err := findObject(b.DB, "b", "k")
 	if err != nil {
 		t.Fatal(err)
 	}
 	retag := b.moveOf("k", "k")
-	retag.Headers, retag.Modified, retag.Tags = scanned.Headers, scanned.Modified, Tags{"keep": "yes"}
+	retag.Headers, retag.Modified, retag.Tags = scanned.Headers, scanned.Modified, objects.Tags{"keep": "yes"}
 	b.must(retag)
 
-	expire := func(request uint64, seen seenObject) error {
-		p, err := EncodeCommand(&expireObject{Request: testRequest(request), From: seen})
+	expire := func(request uint64, seen objects.SeenObject) error {
+		p, err := EncodeCommand(&objects.ExpireObject{Request: testRequest(request), From: seen})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return b.applyBytes(EncodePack(Pack{Time: b.now, Commands: [][]byte{p.Command}}))[0].Err()
+		return b.applyBytes(txn.EncodePack(txn.Pack{Time: b.now, Commands: [][]byte{p.Command}}))[0].Err()
 	}
-	if err := expire(1<<40, retag.From); !errors.Is(err, ErrObjectNotFound) {
+	if err := expire(1<<40, retag.From); !errors.Is(err, txn.ErrObjectNotFound) {
 		t.Fatalf("with the old tags: %v, want ErrObjectNotFound", err)
 	}
 	scanned.Tags = retag.Tags
-	current, err := asSeen(scanned)
+	current, err := objects.AsSeen(scanned)
 	if err != nil {
 		t.Fatal(err)
 	}

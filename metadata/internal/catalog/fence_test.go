@@ -8,6 +8,10 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -23,15 +27,15 @@ type coordinator struct {
 // try is an attempt at a part whose commit may be proposed at any time, any
 // number of times.
 type try struct {
-	ref    UploadRef
-	part   Part
-	judged bool          // its chunks were deleted
-	sent   bool          // its commit has been proposed
-	append *appendObject // nil: it is a part of an upload
-	widen  *widenPart    // not nil: it is to take the place of a narrower one
+	ref    objects.UploadRef
+	part   objects.Part
+	judged bool                         // its chunks were deleted
+	sent   bool                         // its commit has been proposed
+	append *objects.AppendObjectCommand // nil: it is a part of an upload
+	widen  *maintenance.WidenPart       // not nil: it is to take the place of a narrower one
 }
 
-func (x *try) command() Command {
+func (x *try) command() txn.Command {
 	switch {
 	case x.append != nil:
 		return x.append
@@ -58,20 +62,20 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 		request := uint64(1000)
 		start := func(c *coordinator) {
 			request++
-			got := b.must(&startNode{StartNode{Request: testRequest(request), Node: c.node}})
+			got := b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(request), Node: c.node}})
 			if err := codec.Decode(got.Payload, func(x *codec.Coder) { x.Uint32((*uint32)(&c.incarnation)) }); err != nil {
 				t.Fatal(err)
 			}
 			if slices.ContainsFunc(c.tries, func(x *try) bool { return !x.sent }) {
 				crashes++ // its chunks are there, and their commit, if it comes, comes late
 			}
-			c.now, c.tries = b.meta.time, nil
+			c.now, c.tries = b.Meta.Time, nil
 		}
 		coordinators := []*coordinator{{node: testNodeID(2)}, {node: testNodeID(3)}, {node: testNodeID(4)}}
 		for _, c := range coordinators {
 			start(c)
 		}
-		var refs []UploadRef
+		var refs []objects.UploadRef
 		var tries []*try
 		judged, late := 0, 0
 		byAttempt := map[layout.AttemptID]*try{}
@@ -83,8 +87,8 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 			ref := refs[len(refs)-1-r.IntN(min(len(refs), 4))]
 			switch n := r.IntN(20); {
 			case n < 5:
-				shape := []func(layout.PartNumber, int64, layout.AttemptID) Part{testPart, narrowPart}[r.IntN(2)]
-				p := shape(layout.PartNumber(r.IntN(3)), MinPartSize, layout.NewAttemptID(c.incarnation, c.now, step))
+				shape := []func(layout.PartNumber, int64, layout.AttemptID) objects.Part{testPart, narrowPart}[r.IntN(2)]
+				p := shape(layout.PartNumber(r.IntN(3)), txn.MinPartSize, layout.NewAttemptID(c.incarnation, c.now, step))
 				x := b.widening(r, p.Layout.Attempt)
 				if x == nil || n < 3 {
 					x = &try{ref: ref, part: p}
@@ -94,7 +98,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				x := tries[len(tries)-1-r.IntN(min(len(tries), []int{3, 60}[r.IntN(2)]))]
 				x.sent = true
 				got := b.apply(x.command())[0].Err()
-				if got != nil && !errors.Is(got, ErrUploadNotFound) && !errors.Is(got, ErrAttemptFenced) && !errors.Is(got, ErrPosition) && !errors.Is(got, ErrPartChanged) {
+				if got != nil && !errors.Is(got, txn.ErrUploadNotFound) && !errors.Is(got, txn.ErrAttemptFenced) && !errors.Is(got, txn.ErrPosition) && !errors.Is(got, txn.ErrPartChanged) {
 					t.Fatalf("step %d: %T = %v", step, x.command(), got)
 				}
 				if x.judged {
@@ -103,21 +107,21 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				if x.widen != nil && got == nil {
 					widened++
 				}
-				if errors.Is(got, ErrPartChanged) && !x.judged { // whoever hears that deletes the chunks at once
+				if errors.Is(got, txn.ErrPartChanged) && !x.judged { // whoever hears that deletes the chunks at once
 					x.judged = true
 					judged++
 				}
 			case n < 12:
-				b.must(&abortUpload{ref})
+				b.must(&objects.AbortUpload{Ref: ref})
 			case n < 13:
 				request++
-				list := []CompletePart{{Number: layout.PartNumber(r.IntN(3))}}
-				b.apply(&completeUpload{Request: testRequest(request), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: list}})
+				list := []objects.CompletePart{{Number: layout.PartNumber(r.IntN(3))}}
+				b.apply(&objects.CompleteUploadCommand{Request: testRequest(request), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: list}})
 			case n < 14 && r.IntN(4) == 0:
-				x := &try{part: testPart(0, MinPartSize, layout.NewAttemptID(c.incarnation, c.now, step))}
-				app := b.appendOf("log", 9000+step, MinPartSize)
+				x := &try{part: testPart(0, txn.MinPartSize, layout.NewAttemptID(c.incarnation, c.now, step))}
+				app := b.appendOf("log", 9000+step, txn.MinPartSize)
 				x.part.Number, app.Part.Layout.Attempt = app.Part.Number, x.part.Layout.Attempt
-				x.ref, x.append = UploadRef{Bucket: "b", Key: "log", ID: app.ID}, app
+				x.ref, x.append = objects.UploadRef{Bucket: "b", Key: "log", ID: app.ID}, app
 				tries, byAttempt[x.part.Layout.Attempt], c.tries = append(tries, x), x, append(c.tries, x)
 			case n < 14 && r.IntN(3) > 0:
 				request++
@@ -125,12 +129,12 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				b.copyAnyhow([]string{"copy 1", "copy 2"}[r.IntN(2)], "k", r.IntN(2) == 0)
 				b.copyAnyhow("log", "log.1", true)
 				if r.IntN(2) == 0 {
-					b.must(&deleteObject{Request: testRequest(request + 1<<32), Bucket: "b", Key: "k"})
+					b.must(&objects.DeleteObject{Request: testRequest(request + 1<<32), Bucket: "b", Key: "k"})
 				}
 			case n < 14:
 				start(c)
 			case n < 16:
-				b.now += layout.RegistryTime(r.Int64N(int64(AttemptLifetime) / 2))
+				b.now += layout.RegistryTime(r.Int64N(int64(txn.AttemptLifetime) / 2))
 				b.apply()
 			case n < 17 && r.IntN(2) == 0 && len(b.queue()) > 0:
 				for _, a := range b.collect(r) {
@@ -140,7 +144,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 					}
 				}
 			case n < 17:
-				c.now = b.meta.time // the others have not heard of it
+				c.now = b.Meta.Time // the others have not heard of it
 			case n < 18 && r.IntN(20) == 0:
 				b = b.reborn()
 			case len(tries) > 0:
@@ -151,9 +155,9 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 					}
 				}
 			}
-			err := scan(b.db, []byte{rowPart}, func(_, v []byte) error {
-				var p Part
-				err := codec.Decode(v, p.code)
+			err := txn.Scan(b.DB, []byte{txn.RowPart}, func(_, v []byte) error {
+				var p objects.Part
+				err := codec.Decode(v, p.Code)
 				if x := byAttempt[p.Layout.Attempt]; x != nil && x.judged {
 					t.Fatalf("step %d: a record names %s, whose chunks were collected", step, p.Layout.Attempt)
 				}
@@ -164,7 +168,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 			}
 			b.checkObjects()
 		}
-		b.now += 2 * AttemptLifetime
+		b.now += 2 * txn.AttemptLifetime
 		b.apply()
 		free := map[*try]bool{}
 		for _, x := range b.judge(tries, &decisions) {
@@ -201,17 +205,17 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 // an object or garbage; nil if none is narrow.
 func (b *bench) widening(r *rand.Rand, attempt layout.AttemptID) *try {
 	b.t.Helper()
-	parts, err := allParts(b.db, nil, 1000)
+	parts, err := maintenance.AllParts(b.DB, nil, 1000)
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	parts = slices.DeleteFunc(parts, func(p OwnedPart) bool { return !p.Layout.Narrow(layout.Scheme{Data: 4, Parity: 2}) })
+	parts = slices.DeleteFunc(parts, func(p maintenance.OwnedPart) bool { return !p.Layout.Narrow(layout.Scheme{Data: 4, Parity: 2}) })
 	if len(parts) == 0 {
 		return nil
 	}
 	now := parts[r.IntN(len(parts))]
 	wide := testPart(now.Number, now.Size, attempt)
-	return &try{ref: UploadRef{ID: now.Upload}, part: wide, widen: wider(now.Upload, now.Part, attempt)}
+	return &try{ref: objects.UploadRef{ID: now.Upload}, part: wide, widen: wider(now.Upload, now.Part, attempt)}
 }
 
 // collect works a piece of the garbage queue off, and returns the attempts whose
@@ -227,12 +231,12 @@ func (b *bench) collect(r *rand.Rand) (attempts []layout.AttemptID) {
 	for _, p := range f.Parts {
 		attempts = append(attempts, p.Attempt)
 	}
-	b.must(&freeGarbage{[]FreedGarbage{f}})
+	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{f}})
 	return attempts
 }
 
 // partOf is the attempt of an entry for one part, else none.
-func partOf(g Garbage) (a layout.AttemptID) {
+func partOf(g objects.Garbage) (a layout.AttemptID) {
 	if g.Part != nil {
 		a = g.Part.Layout.Attempt
 	}
@@ -254,7 +258,7 @@ func (b *bench) judge(tries []*try, decisions *int) (free []*try) {
 	for i, x := range tries {
 		attempts[i] = x.part.Layout.Attempt
 	}
-	verdict, err := collectable(b.db, attempts)
+	verdict, err := maintenance.Collectable(b.DB, attempts)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -270,8 +274,8 @@ func (b *bench) judge(tries []*try, decisions *int) (free []*try) {
 // names reports whether a part row names the attempt.
 func (b *bench) names(x *try) bool {
 	b.t.Helper()
-	var p Part
-	found, err := getRow(b.db, partKey(x.ref.ID, x.part.Number), p.code)
+	var p objects.Part
+	found, err := txn.GetRow(b.DB, objects.PartKey(x.ref.ID, x.part.Number), p.Code)
 	if err != nil {
 		b.t.Fatal(err)
 	}

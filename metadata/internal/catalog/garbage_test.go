@@ -10,15 +10,18 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // queue is the garbage queue of a bench.
-func (b *bench) queue() (entries []Garbage) {
+func (b *bench) queue() (entries []objects.Garbage) {
 	b.t.Helper()
-	err := scan(b.db, []byte{rowGarbage}, func(k, v []byte) error {
-		entries = append(entries, Garbage{})
-		return decodeGarbage(k, v, &entries[len(entries)-1])
+	err := txn.Scan(b.DB, []byte{txn.RowGarbage}, func(k, v []byte) error {
+		entries = append(entries, objects.Garbage{})
+		return objects.DecodeGarbage(k, v, &entries[len(entries)-1])
 	})
 	if err != nil {
 		b.t.Fatal(err)
@@ -27,15 +30,15 @@ func (b *bench) queue() (entries []Garbage) {
 }
 
 // freed is the entry with those of its parts that come after a number.
-func (b *bench) freed(g Garbage, after, limit int) FreedGarbage {
+func (b *bench) freed(g objects.Garbage, after, limit int) objects.FreedGarbage {
 	b.t.Helper()
-	f := FreedGarbage{Since: g.Since, Sequence: g.Sequence, Upload: g.Upload}
-	parts, err := garbageParts(b.db, &g, after, limit)
+	f := objects.FreedGarbage{Since: g.Since, Sequence: g.Sequence, Upload: g.Upload}
+	parts, err := objects.GarbageParts(b.DB, &g, after, limit)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	for _, p := range parts {
-		f.Parts = append(f.Parts, FreedPart{p.Number, p.Layout.Attempt})
+		f.Parts = append(f.Parts, objects.FreedPart{Number: p.Number, Attempt: p.Layout.Attempt})
 	}
 	return f
 }
@@ -49,26 +52,26 @@ func TestGarbageIsTakenAwayInPieces(t *testing.T) {
 		b.must(commitOf(ref, testPart(i, 1, b.attempt(uint64(i)))))
 	}
 	b.must(commitOf(ref, testPart(0, 2, b.attempt(9)))) // in place of the first
-	b.must(&abortUpload{ref})
+	b.must(&objects.AbortUpload{Ref: ref})
 	entries := b.queue()
 	if len(entries) != 2 || entries[0].Part == nil || entries[1].Part != nil {
 		t.Fatalf("queue = %+v", entries)
 	}
 	single, whole := b.freed(entries[0], -1, 9), entries[1]
 	for _, want := range []int{3, 1, 0} {
-		piece := &freeGarbage{[]FreedGarbage{b.freed(whole, -1, 2), single}}
+		piece := &objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(whole, -1, 2), single}}
 		for range 2 {
 			b.must(piece)
 		}
-		if got := b.rows(rowPart); got != want {
+		if got := b.rows(txn.RowPart); got != want {
 			t.Fatalf("%d part rows, want %d", got, want)
 		}
 		if got, left := len(b.queue()), min(want, 1); got != left {
 			t.Fatalf("%d entries with %d part rows", got, want)
 		}
 	}
-	b.must(&abortUpload{b.open(2, "without parts")})
-	b.must(&freeGarbage{[]FreedGarbage{b.freed(b.queue()[0], -1, 9)}})
+	b.must(&objects.AbortUpload{Ref: b.open(2, "without parts")})
+	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(b.queue()[0], -1, 9)}})
 	if len(b.queue()) != 0 {
 		t.Error("the entry of an upload without parts stays")
 	}
@@ -83,47 +86,47 @@ func TestCompleteDoesNotTouchWhatItDoesNotName(t *testing.T) {
 		b := newStockedBench(t)
 		ref := b.open(1, "k")
 		for n := range all {
-			b.must(commitOf(ref, testPart(layout.PartNumber(n), MinPartSize, b.attempt(uint64(n)))))
+			b.must(commitOf(ref, testPart(layout.PartNumber(n), txn.MinPartSize, b.attempt(uint64(n)))))
 		}
-		x := &completeUpload{Request: testRequest(70), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}, {Number: 3}}}}
+		x := &objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}, {Number: 3}}}}
 		rows := map[string][]byte{}
-		err := scan(b.db, partsPrefix(ref.ID), func(key, value []byte) error {
-			if n, _ := partNumberOf(key); n != 1 && n != 3 {
+		err := txn.Scan(b.DB, objects.PartsPrefix(ref.ID), func(key, value []byte) error {
+			if n, _ := objects.PartNumberOf(key); n != 1 && n != 3 {
 				rows[string(key)] = slices.Clone(value)
 			}
 			return nil
 		})
 		for key := range rows {
-			err = errors.Join(err, b.db.Set([]byte(key), []byte("not a part"), pebble.NoSync)) // whoever reads it says so
+			err = errors.Join(err, b.DB.Set([]byte(key), []byte("not a part"), pebble.NoSync)) // whoever reads it says so
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		b.Begin()
-		if r, err := x.apply(b.Machine); err != nil || r.Err() != nil {
+		if r, err := x.Apply(b.Machine.Machine); err != nil || r.Err() != nil {
 			t.Fatal(err, r.Err())
 		}
-		written[all] = b.batch.Count()
+		written[all] = b.Batch.Count()
 		if err := b.Commit(b.index, 1); err != nil {
 			t.Fatal(err)
 		}
-		o, err := findObject(b.db, "b", "k")
-		if got, partsErr := objectParts(b.db, &o); err != nil || partsErr != nil || len(got) != 2 || got[0].Number != 1 || got[1].Number != 3 {
+		o, err := findObject(b.DB, "b", "k")
+		if got, partsErr := objects.ObjectParts(b.DB, &o); err != nil || partsErr != nil || len(got) != 2 || got[0].Number != 1 || got[1].Number != 3 {
 			t.Fatalf("the object has %v, %v, %v", got, err, partsErr)
 		}
 		for key, value := range rows {
-			if err := b.db.Set([]byte(key), value, pebble.NoSync); err != nil {
+			if err := b.DB.Set([]byte(key), value, pebble.NoSync); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for left := all - 2; left > 0; left = max(0, left-50) {
-			if rest := b.queue()[0]; rest.left != left {
-				t.Fatalf("%d parts left of %d", rest.left, left)
+			if rest := b.queue()[0]; rest.Left != left {
+				t.Fatalf("%d parts left of %d", rest.Left, left)
 			}
-			b.must(&freeGarbage{[]FreedGarbage{b.freed(b.queue()[0], -1, 50)}})
+			b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(b.queue()[0], -1, 50)}})
 		}
-		if b.rows(rowGarbage)+b.rows(rowRest) != 0 || b.rows(rowPart) != 2 {
-			t.Errorf("%d entries and %d part rows when all is freed", b.rows(rowGarbage), b.rows(rowPart))
+		if b.rows(txn.RowGarbage)+b.rows(txn.RowRest) != 0 || b.rows(txn.RowPart) != 2 {
+			t.Errorf("%d entries and %d part rows when all is freed", b.rows(txn.RowGarbage), b.rows(txn.RowPart))
 		}
 	}
 	if written[4] != written[parts] {
@@ -138,21 +141,21 @@ func TestWhatAnObjectLeftIsQueuedOnce(t *testing.T) {
 	for n := range layout.PartNumber(3) {
 		b.must(commitOf(ref, testPart(n, 1, b.attempt(uint64(n)))))
 	}
-	b.must(&completeUpload{Request: testRequest(70), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}}}})
-	late := &freeGarbage{[]FreedGarbage{b.freed(b.queue()[0], -1, 9)}}
+	b.must(&objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}})
+	late := &objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(b.queue()[0], -1, 9)}}
 	b.must(b.copyOf("k", "copy"))
-	b.must(&deleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
-	if q := b.queue(); len(q) != 1 || q[0].extent() != garbageRest {
+	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
+	if q := b.queue(); len(q) != 1 || q[0].Extent() != objects.GarbageRest {
 		t.Fatalf("the copy has lost what it names: %v", q)
 	}
-	b.must(&deleteObject{Request: testRequest(72), Bucket: "b", Key: "copy"})
+	b.must(&objects.DeleteObject{Request: testRequest(72), Bucket: "b", Key: "copy"})
 	b.must(late) // the sweep that knew the entry before
-	if q := b.queue(); len(q) != 1 || q[0].extent() != garbageWhole || b.rows(rowRest) != 0 || b.rows(rowPart) != 3 {
-		t.Fatalf("queue = %v, with %d part rows", q, b.rows(rowPart))
+	if q := b.queue(); len(q) != 1 || q[0].Extent() != objects.GarbageWhole || b.rows(txn.RowRest) != 0 || b.rows(txn.RowPart) != 3 {
+		t.Fatalf("queue = %v, with %d part rows", q, b.rows(txn.RowPart))
 	}
-	b.must(&freeGarbage{[]FreedGarbage{b.freed(b.queue()[0], -1, 9)}})
-	if len(b.queue()) != 0 || b.rows(rowPart) != 0 {
-		t.Errorf("%d entries, %d part rows", len(b.queue()), b.rows(rowPart))
+	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(b.queue()[0], -1, 9)}})
+	if len(b.queue()) != 0 || b.rows(txn.RowPart) != 0 {
+		t.Errorf("%d entries, %d part rows", len(b.queue()), b.rows(txn.RowPart))
 	}
 }
 
@@ -163,13 +166,13 @@ func TestCompleteByRowIsWhatItWas(t *testing.T) {
 	for n := range layout.PartNumber(3) {
 		b.must(commitOf(ref, testPart(n, 1, b.attempt(uint64(n)))))
 	}
-	b.must(&completeUpload{byRow: true, Request: testRequest(70), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}}}})
+	b.must(&objects.CompleteUploadCommand{ByRow: true, Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}})
 	q := b.queue()
-	if len(q) != 2 || q[0].Part == nil || q[0].Part.Number != 0 || q[1].Part == nil || q[1].Part.Number != 2 || b.rows(rowAttempt) != 2 || b.rows(rowPart) != 1 {
+	if len(q) != 2 || q[0].Part == nil || q[0].Part.Number != 0 || q[1].Part == nil || q[1].Part.Number != 2 || b.rows(txn.RowAttempt) != 2 || b.rows(txn.RowPart) != 1 {
 		t.Errorf("queue = %v", q)
 	}
-	if b.meta.format != 0 && b.meta.format != oldestFormat {
-		t.Errorf("rows of format %d", b.meta.format)
+	if b.Meta.Format != 0 && b.Meta.Format != txn.OldestFormat {
+		t.Errorf("rows of format %d", b.Meta.Format)
 	}
 }
 
@@ -181,14 +184,14 @@ func TestPartSetIsASet(t *testing.T) {
 	t.Parallel()
 	r := testrand.New(t)
 	for range 50 {
-		var s PartSet
+		var s objects.PartSet
 		has := map[int]bool{}
 		for range r.IntN(40) {
 			n := r.IntN(int(layout.MaxPartNumber) + 1)
 			if r.IntN(2) == 0 {
 				n = min(n, r.IntN(20))
 			}
-			s, has[n] = s.with(layout.PartNumber(n)), true
+			s, has[n] = s.With(layout.PartNumber(n)), true
 		}
 		nextIn, nextOut := int(layout.MaxPartNumber)+1, int(layout.MaxPartNumber)+1
 		for n := int(layout.MaxPartNumber); n >= 0; n-- {
@@ -197,8 +200,8 @@ func TestPartSetIsASet(t *testing.T) {
 			} else {
 				nextOut = n
 			}
-			if s.Has(layout.PartNumber(n)) != has[n] || s.next(n, true) != nextIn || s.next(n, false) != nextOut {
-				t.Fatalf("of %d in %v: %t, %d, %d", n, s, s.Has(layout.PartNumber(n)), s.next(n, true), s.next(n, false))
+			if s.Has(layout.PartNumber(n)) != has[n] || s.Next(n, true) != nextIn || s.Next(n, false) != nextOut {
+				t.Fatalf("of %d in %v: %t, %d, %d", n, s, s.Has(layout.PartNumber(n)), s.Next(n, true), s.Next(n, false))
 			}
 		}
 	}
@@ -210,13 +213,13 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(0, 1, b.attempt(1))))
 	b.must(commitOf(ref, testPart(0, 1, b.attempt(2))))
-	b.must(&abortUpload{b.open(2, "j")})
+	b.must(&objects.AbortUpload{Ref: b.open(2, "j")})
 	good, other := b.freed(b.queue()[0], -1, 1), b.queue()[1]
-	for name, bad := range map[string]FreedGarbage{
+	for name, bad := range map[string]objects.FreedGarbage{
 		"another upload":  {Since: other.Since, Sequence: other.Sequence, Upload: testUpload(77)},
-		"parts of a part": {Since: good.Since, Sequence: good.Sequence, Upload: good.Upload, Parts: []FreedPart{{}}},
+		"parts of a part": {Since: good.Since, Sequence: good.Sequence, Upload: good.Upload, Parts: []objects.FreedPart{{}}},
 	} {
-		b.want(&freeGarbage{[]FreedGarbage{good, bad}}, ErrInvalid)
+		b.want(&objects.FreeGarbage{Freed: []objects.FreedGarbage{good, bad}}, txn.ErrInvalid)
 		if n := len(b.queue()); n != 2 {
 			t.Errorf("%s: %d entries left", name, n)
 		}
@@ -226,24 +229,24 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 	for n := range layout.PartNumber(2) {
 		b.must(commitOf(kept, testPart(n, 1, b.attempt(10+uint64(n)))))
 	}
-	b.must(&completeUpload{Request: testRequest(70), CompleteUpload: CompleteUpload{UploadRef: kept, Parts: []CompletePart{{Number: 1}}}})
+	b.must(&objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: kept, Parts: []objects.CompletePart{{Number: 1}}}})
 	rest := b.queue()[2]
 	bad := b.freed(rest, -1, 9)
-	bad.Parts = append(bad.Parts, FreedPart{1, b.attempt(11)})
-	b.want(&freeGarbage{[]FreedGarbage{good, bad}}, ErrInvalid)
-	if len(b.queue()) != 3 || b.rows(rowPart) != 3 {
-		t.Errorf("a part that an object names: %d entries and %d part rows left", len(b.queue()), b.rows(rowPart))
+	bad.Parts = append(bad.Parts, objects.FreedPart{Number: 1, Attempt: b.attempt(11)})
+	b.want(&objects.FreeGarbage{Freed: []objects.FreedGarbage{good, bad}}, txn.ErrInvalid)
+	if len(b.queue()) != 3 || b.rows(txn.RowPart) != 3 {
+		t.Errorf("a part that an object names: %d entries and %d part rows left", len(b.queue()), b.rows(txn.RowPart))
 	}
-	b.must(&freeGarbage{[]FreedGarbage{b.freed(rest, -1, 9)}})
-	b.must(&deleteObject{Request: testRequest(71), Bucket: "b", Key: "i"})
-	b.must(&freeGarbage{[]FreedGarbage{b.freed(b.queue()[2], -1, 9)}})
+	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(rest, -1, 9)}})
+	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "i"})
+	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(b.queue()[2], -1, 9)}})
 	// An open upload is nobody's garbage, whatever the queue says.
-	enc, err := codec.Encode((&Garbage{Upload: ref.ID}).code)
-	if err != nil || b.db.Set(garbageKey(5, 999), enc, pebble.NoSync) != nil {
+	enc, err := codec.Encode((&objects.Garbage{Upload: ref.ID}).Code)
+	if err != nil || b.DB.Set(objects.GarbageKey(5, 999), enc, pebble.NoSync) != nil {
 		t.Fatal(err)
 	}
-	b.want(&freeGarbage{[]FreedGarbage{b.freed(Garbage{Since: 5, Sequence: 999, Upload: ref.ID}, -1, 9)}}, ErrInvalid)
-	if b.rows(rowPart) != 1 {
+	b.want(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(objects.Garbage{Since: 5, Sequence: 999, Upload: ref.ID}, -1, 9)}}, txn.ErrInvalid)
+	if b.rows(txn.RowPart) != 1 {
 		t.Error("the part of an open upload is gone")
 	}
 }
@@ -251,31 +254,31 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 // The second check finds what the first cannot have queued.
 func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
 	b := newVariedBench(t) // upload 1 is an object, 2 is open, 3 was aborted, 10 replaced 9
-	live := testPart(0, MinPartSize, b.attempt(0))
-	entries := []Garbage{
+	live := testPart(0, txn.MinPartSize, b.attempt(0))
+	entries := []objects.Garbage{
 		{Upload: testUpload(1)}, {Upload: testUpload(2)}, {Upload: testUpload(3)}, {Upload: testUpload(9)}, {Upload: testUpload(10)},
 		{Upload: testUpload(1), Part: &live},
-		{Upload: testUpload(2), Kept: PartSet{}.with(1)}, // an upload that is open
+		{Upload: testUpload(2), Kept: objects.PartSet{}.With(1)}, // an upload that is open
 	}
-	var rest Garbage
+	var rest objects.Garbage
 	for _, g := range b.queue() {
-		switch g.extent() {
-		case garbagePart:
+		switch g.Extent() {
+		case objects.GarbagePart:
 			entries = append(entries, g)
-		case garbageRest:
+		case objects.GarbageRest:
 			rest = g
 		}
 	}
 	// What upload 1 left to its object, less, more, as much of something else.
-	for _, kept := range []PartSet{rest.Kept, PartSet{}.with(0), slices.Clone(rest.Kept).with(5), PartSet{}.with(0).with(5)} {
+	for _, kept := range []objects.PartSet{rest.Kept, objects.PartSet{}.With(0), slices.Clone(rest.Kept).With(5), objects.PartSet{}.With(0).With(5)} {
 		g := rest
 		g.Kept = kept
-		one, err := stillNamed(b.db, []Garbage{g})
+		one, err := maintenance.StillNamed(b.DB, []objects.Garbage{g})
 		if want := !slices.Equal(kept, rest.Kept); err != nil || one[0] != want {
 			t.Errorf("all but %v: %v, %v; want %t", kept, one, err, want)
 		}
 	}
-	got, err := stillNamed(b.db, entries)
+	got, err := maintenance.StillNamed(b.DB, entries)
 	want := []bool{true, true, false, false, true, true, true, false}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("stillNamed = %v, %v; want %v", got, err, want)
@@ -293,14 +296,14 @@ func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 	b, g := newStockedBench(t), &generator{Rand: r}
 	m := newModel(b)
 	m.freed = map[layout.UploadID]bool{}
-	var past []*freeGarbage
+	var past []*objects.FreeGarbage
 	for step := range 4000 {
 		if step%4 == 0 {
 			g.look(t, b, m)
 		}
 		cmd := g.command()
 		want := m.apply(cmd)
-		if got := b.apply(cmd)[0].Err(); got != want && !(got == ErrUploadNotFound && m.isLateCommit(cmd) || got == ErrPartChanged && m.isLateWidening(cmd)) { //nolint:errorlint // sentinels on both sides
+		if got := b.apply(cmd)[0].Err(); got != want && !(got == txn.ErrUploadNotFound && m.isLateCommit(cmd) || got == txn.ErrPartChanged && m.isLateWidening(cmd)) { //nolint:errorlint // sentinels on both sides
 			t.Fatalf("step %d: %T = %v, want %v", step, cmd, got, want)
 		}
 		if entries := b.queue(); len(entries) > 0 && r.IntN(3) == 0 {
@@ -332,18 +335,18 @@ func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 	for _, n := range parts {
 		named += n
 	}
-	if rows := b.rows(rowPart); rows != named || len(past) < 10 {
+	if rows := b.rows(txn.RowPart); rows != named || len(past) < 10 {
 		t.Errorf("%d part rows, uploads and objects have %d; %d times garbage was taken away", rows, named, len(past))
 	}
-	if report, err := verify(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
 		t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
 }
 
-func (m *model) noteFreed(before, after []Garbage) {
+func (m *model) noteFreed(before, after []objects.Garbage) {
 	for _, g := range before {
-		stays := slices.ContainsFunc(after, func(o Garbage) bool { return o.Sequence == g.Sequence })
-		if g.extent() == garbageWhole && !stays {
+		stays := slices.ContainsFunc(after, func(o objects.Garbage) bool { return o.Sequence == g.Sequence })
+		if g.Extent() == objects.GarbageWhole && !stays {
 			m.freed[g.Upload] = true
 		}
 	}
@@ -351,8 +354,8 @@ func (m *model) noteFreed(before, after []Garbage) {
 
 // isLateCommit reports whether a command commits a part of an upload that has
 // ended: its row, which alone could tell a repeat, may be gone by now.
-func (m *model) isLateCommit(cmd Command) bool {
-	c, ok := cmd.(*commitPart)
+func (m *model) isLateCommit(cmd txn.Command) bool {
+	c, ok := cmd.(*objects.CommitPart)
 	if !ok {
 		return false
 	}
@@ -362,12 +365,12 @@ func (m *model) isLateCommit(cmd Command) bool {
 
 // isLateWidening reports whether a command stores a part anew that nothing names: its
 // row may be gone by now.
-func (m *model) isLateWidening(cmd Command) bool {
-	var x WidenedPart
+func (m *model) isLateWidening(cmd txn.Command) bool {
+	var x maintenance.WidenedPart
 	switch cmd := cmd.(type) {
-	case *widenPart:
+	case *maintenance.WidenPart:
 		x = cmd.WidenedPart
-	case *reencodePart:
+	case *maintenance.ReencodePart:
 		x = cmd.WidenedPart
 	default:
 		return false
@@ -383,8 +386,8 @@ func (m *model) isLateWidening(cmd Command) bool {
 	return true
 }
 
-func (b *bench) freeSome(r *rand.Rand, entries []Garbage) *freeGarbage {
-	x := &freeGarbage{}
+func (b *bench) freeSome(r *rand.Rand, entries []objects.Garbage) *objects.FreeGarbage {
+	x := &objects.FreeGarbage{}
 	for range 1 + r.IntN(3) {
 		x.Freed = append(x.Freed, b.freed(entries[r.IntN(len(entries))], r.IntN(3)-1, 1+r.IntN(4)))
 	}

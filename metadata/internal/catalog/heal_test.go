@@ -6,15 +6,18 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // recorded has chunks recorded and returns of which the records say so.
-func (b *bench) recorded(chunks ...DurableChunk) (recorded []bool) {
+func (b *bench) recorded(chunks ...maintenance.DurableChunk) (recorded []bool) {
 	b.t.Helper()
-	payload := b.must(&recordDurable{chunks}).Payload
+	payload := b.must(&maintenance.RecordDurable{Chunks: chunks}).Payload
 	err := codec.Decode(payload, func(c *codec.Coder) {
-		codec.List(c, &recorded, MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })
+		codec.List(c, &recorded, maintenance.MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })
 	})
 	if err != nil {
 		b.t.Fatal(err)
@@ -22,10 +25,10 @@ func (b *bench) recorded(chunks ...DurableChunk) (recorded []bool) {
 	return recorded
 }
 
-func (b *bench) durable(ref UploadRef, n layout.PartNumber) uint32 {
+func (b *bench) durable(ref objects.UploadRef, n layout.PartNumber) uint32 {
 	b.t.Helper()
-	var p Part
-	if err := find(b.db, partKey(ref.ID, n), p.code, ErrPartNotFound); err != nil {
+	var p objects.Part
+	if err := txn.Find(b.DB, objects.PartKey(ref.ID, n), p.Code, txn.ErrPartNotFound); err != nil {
 		b.t.Fatal(err)
 	}
 	return p.Layout.Durable
@@ -36,27 +39,27 @@ func (b *bench) durable(ref UploadRef, n layout.PartNumber) uint32 {
 func TestRecordGainsTheChunkThatWasHealed(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
-	p := testPart(0, MinPartSize, b.attempt(1))
+	p := testPart(0, txn.MinPartSize, b.attempt(1))
 	p.Layout.Durable = 0b011111
 	b.must(commitOf(ref, p))
-	epoch := b.groups[p.Layout.Group].Epoch
-	chunk := func(change func(*DurableChunk)) DurableChunk {
-		d := DurableChunk{PartRef: PartRef{Upload: ref.ID, Number: 0, Attempt: p.Layout.Attempt}, Epoch: epoch, Index: 5}
+	epoch := b.Groups[p.Layout.Group].Epoch
+	chunk := func(change func(*maintenance.DurableChunk)) maintenance.DurableChunk {
+		d := maintenance.DurableChunk{PartRef: objects.PartRef{Upload: ref.ID, Number: 0, Attempt: p.Layout.Attempt}, Epoch: epoch, Index: 5}
 		change(&d)
 		return d
 	}
 	got := b.recorded(
-		chunk(func(d *DurableChunk) { d.Attempt = b.attempt(2) }),
-		chunk(func(d *DurableChunk) { d.Epoch++ }),
-		chunk(func(d *DurableChunk) { d.Index = 6 }),
-		chunk(func(d *DurableChunk) { d.Number = 1 }),
-		chunk(func(d *DurableChunk) { d.Upload = testUpload(9) }),
+		chunk(func(d *maintenance.DurableChunk) { d.Attempt = b.attempt(2) }),
+		chunk(func(d *maintenance.DurableChunk) { d.Epoch++ }),
+		chunk(func(d *maintenance.DurableChunk) { d.Index = 6 }),
+		chunk(func(d *maintenance.DurableChunk) { d.Number = 1 }),
+		chunk(func(d *maintenance.DurableChunk) { d.Upload = testUpload(9) }),
 	)
 	if slices.Contains(got, true) || b.durable(ref, 0) != 0b011111 {
 		t.Fatalf("recorded %v: %06b", got, b.durable(ref, 0))
 	}
 	for range 2 {
-		if got := b.recorded(chunk(func(*DurableChunk) {})); !got[0] || b.durable(ref, 0) != 0b111111 {
+		if got := b.recorded(chunk(func(*maintenance.DurableChunk) {})); !got[0] || b.durable(ref, 0) != 0b111111 {
 			t.Fatalf("recorded %v: %06b", got, b.durable(ref, 0))
 		}
 	}
@@ -68,12 +71,12 @@ func TestRecordGainsTheChunkThatWasHealed(t *testing.T) {
 
 func TestAllPartsAreListedOnce(t *testing.T) {
 	b := newVariedBench(t)
-	want := b.rows(rowPart)
+	want := b.rows(txn.RowPart)
 	for _, limit := range []int{1, 2, 100} {
-		seen := map[PartRef]bool{}
-		var last *OwnedPart
+		seen := map[objects.PartRef]bool{}
+		var last *maintenance.OwnedPart
 		for {
-			page, err := allParts(b.db, last, limit)
+			page, err := maintenance.AllParts(b.DB, last, limit)
 			if err != nil || len(page) > limit {
 				t.Fatalf("%d rows, %v", len(page), err)
 			}
@@ -81,7 +84,7 @@ func TestAllPartsAreListedOnce(t *testing.T) {
 				break
 			}
 			for _, p := range page {
-				seen[PartRef{p.Upload, p.Number, p.Layout.Attempt}] = true
+				seen[objects.PartRef{Upload: p.Upload, Number: p.Number, Attempt: p.Layout.Attempt}] = true
 			}
 			last = &page[len(page)-1]
 		}
@@ -106,17 +109,17 @@ func TestHealingMinglesWithEverythingElse(t *testing.T) {
 		if got := healed.apply(cmd)[0]; got.Code != want.Code {
 			t.Fatalf("step %d: %T = %v, want %v", step, cmd, got.Err(), want.Err())
 		}
-		if c, ok := cmd.(*commitPart); ok {
-			healed.recorded(DurableChunk{
-				PartRef: PartRef{Upload: c.Upload, Number: c.Part.Number, Attempt: c.Part.Layout.Attempt},
+		if c, ok := cmd.(*objects.CommitPart); ok {
+			healed.recorded(maintenance.DurableChunk{
+				PartRef: objects.PartRef{Upload: c.Upload, Number: c.Part.Number, Attempt: c.Part.Layout.Attempt},
 				Epoch:   1, Index: uint8(r.IntN(7)),
 			})
 		}
 	}
-	if report, err := verify(backupOf(t, healed)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, healed)); err != nil || len(report.Problems) > 0 {
 		t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
-	if plain.rows(rowPart) != healed.rows(rowPart) || plain.rows(rowGarbage) != healed.rows(rowGarbage) {
+	if plain.rows(txn.RowPart) != healed.rows(txn.RowPart) || plain.rows(txn.RowGarbage) != healed.rows(txn.RowGarbage) {
 		t.Error("healing changed which parts there are")
 	}
 }

@@ -12,16 +12,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
 // putRange puts the objects with numbers from up to, but not including, to.
-func (b *bench) putRange(from, to uint64, headers Headers) {
+func (b *bench) putRange(from, to uint64, headers objects.Headers) {
 	b.t.Helper()
 	for from < to {
-		var pack []Command
+		var pack []txn.Command
 		for ; from < to && len(pack) < 8; from++ {
-			pack = append(pack, &putObject{PutObject{
+			pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{
 				Bucket: "b", Key: fmt.Sprintf("k%05d", from), ID: testUpload(1000 + from), Part: testPart(0, 100, b.attempt(from)), Headers: headers,
 			}})
 		}
@@ -33,7 +37,7 @@ func (b *bench) putRange(from, to uint64, headers Headers) {
 	}
 }
 
-func (b *bench) wantIndex(want IndexStatus) {
+func (b *bench) wantIndex(want maintenance.IndexStatus) {
 	b.t.Helper()
 	if got, err := b.reader().IndexStatus(); err != nil || got != want {
 		b.t.Fatalf("index status = %+v, %v; want %+v", got, err, want)
@@ -43,90 +47,90 @@ func (b *bench) wantIndex(want IndexStatus) {
 
 func TestNewClusterIsIndexedFromTheStart(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	b.putRange(0, 3, nil)
-	b.wantIndex(IndexStatus{Complete: true})
-	if j, y, counters := b.rows(rowReference), b.rows(rowPending), b.rows(rowTally); j != 3 || y != 0 || counters != 1 {
+	b.wantIndex(maintenance.IndexStatus{Complete: true})
+	if j, y, counters := b.rows(txn.RowReference), b.rows(txn.RowPending), b.rows(txn.RowTally); j != 3 || y != 0 || counters != 1 {
 		t.Errorf("three healthy objects have %d rows j, %d rows y and %d rows Y; want 3, 0 and 1", j, y, counters)
 	}
 }
 
 func TestIndexIsBuiltInSteps(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&RaiseVersion{To: Version6})
+	b.must(&RaiseVersion{To: txn.Version6})
 	b.putRange(0, 1100, nil)
-	if n := b.rows(rowReference) + b.rows(rowPending) + b.rows(rowTally) + b.rows(rowIndex); n != 0 {
+	if n := b.rows(txn.RowReference) + b.rows(txn.RowPending) + b.rows(txn.RowTally) + b.rows(txn.RowIndex); n != 0 {
 		t.Fatalf("%d index rows below Version7", n)
 	}
-	b.must(&RaiseVersion{To: Version7})
-	b.must(&RaiseVersion{To: Version7})
-	b.wantIndex(IndexStatus{Rows: 1000})
+	b.must(&RaiseVersion{To: txn.Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
+	b.wantIndex(maintenance.IndexStatus{Rows: 1000})
 
-	step := &buildIndex{From: b.indexState.Cursor}
+	step := &maintenance.BuildIndex{From: b.IndexState.Cursor}
 	b.apply(
-		&deleteObject{layout.NewRequestID(), "b", "k00999"}, // the cursor's own row
-		&deleteObject{layout.NewRequestID(), "b", "k01000"}, // the next one
+		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k00999"}, // the cursor's own row
+		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k01000"}, // the next one
 		step, step,
 	)
-	b.wantIndex(IndexStatus{Rows: 2000})
+	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
 	b = b.reborn()
 	b.must(step)
-	b.wantIndex(IndexStatus{Rows: 2000})
-	b.must(&buildIndex{From: b.indexState.Cursor})
-	b.must(&buildIndex{}) // a complete index has no cursor either
-	b.wantIndex(IndexStatus{Complete: true, Rows: 2199})
+	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
+	b.must(&maintenance.BuildIndex{From: b.IndexState.Cursor})
+	b.must(&maintenance.BuildIndex{}) // a complete index has no cursor either
+	b.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 2199})
 }
 
 // Versions move between rows o and v, and so across the cursor in both directions.
 func TestVersionsCrossTheIndexCursor(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&RaiseVersion{To: Version7})
-	b.must(Clocked(&configureBucket{layout.NewRequestID(), BucketChange{Bucket: "b", Versioning: VersioningEnabled}}, testClock))
+	b.must(&RaiseVersion{To: txn.Version7})
+	b.must(txn.Clocked(&objects.ConfigureBucket{Request: layout.NewRequestID(), BucketChange: objects.BucketChange{Bucket: "b", Versioning: objects.VersioningEnabled}}, testClock))
 	puts := uint64(0)
 	put := func(key string) {
 		puts++
-		b.must(&putObject{PutObject{Bucket: "b", Key: key, ID: testUpload(puts), Part: narrowPart(0, 1<<20, b.attempt(puts))}})
+		b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: key, ID: testUpload(puts), Part: narrowPart(0, 1<<20, b.attempt(puts))}})
 	}
 	keys := []string{"a", "b", "c"}
 	for i := range 12 {
 		put(keys[i%3])
 	}
-	b.must(&clearIndex{layout.NewRequestID()})
-	b.indexStepRows = 3
+	b.must(&maintenance.ClearIndex{Request: layout.NewRequestID()})
+	b.IndexStepRows = 3
 	reached := map[byte]bool{}
-	for i := 0; !b.indexState.Complete; i++ {
+	for i := 0; !b.IndexState.Complete; i++ {
 		key := keys[i%3]
 		if i%2 == 0 {
 			put(key)
 		} else {
-			b.must(&deleteObject{layout.NewRequestID(), "b", key})
+			b.must(&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: key})
 		}
 		b.checkIndex()
-		current, err := currentVersion(b.db, "b", key)
+		current, err := objects.CurrentVersion(b.DB, "b", key)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.must(&deleteVersions{Request: layout.NewRequestID(), Bucket: "b", List: []versionDelete{{Key: key, ID: current.Version()}}})
-		b.must(&buildIndex{From: b.indexState.Cursor})
-		if b.checkIndex(); !b.indexState.Complete {
-			reached[b.indexState.Cursor[0]] = true
+		b.must(&objects.DeleteVersions{Request: layout.NewRequestID(), Bucket: "b", List: []objects.VersionDeleteEntry{{Key: key, ID: current.Version()}}})
+		b.must(&maintenance.BuildIndex{From: b.IndexState.Cursor})
+		if b.checkIndex(); !b.IndexState.Complete {
+			reached[b.IndexState.Cursor[0]] = true
 		}
 	}
-	if !reached[rowObject] || !reached[rowPart] || !reached[rowVersion] {
+	if !reached[txn.RowObject] || !reached[txn.RowPart] || !reached[txn.RowVersion] {
 		t.Errorf("the cursor stopped only at rows of the kinds %v", reached)
 	}
 }
 
 func TestIndexStepIsLimitedInBytes(t *testing.T) {
 	b := newStockedBench(t)
-	b.putRange(0, 100, Headers{"x": strings.Repeat("x", 16_000)})
-	b.must(&RaiseVersion{To: Version7})
-	b.wantIndex(IndexStatus{Rows: 66})
+	b.putRange(0, 100, objects.Headers{"x": strings.Repeat("x", 16_000)})
+	b.must(&RaiseVersion{To: txn.Version7})
+	b.wantIndex(maintenance.IndexStatus{Rows: 66})
 }
 
 func TestIndexCursorHoldsTheLongestKey(t *testing.T) {
-	longest := versionKey(strings.Repeat("b", maxNameSize), strings.Repeat("\x00", maxKeySize), 1)
-	if _, err := EncodeCommand(&buildIndex{From: longest}); err != nil {
+	longest := objects.VersionKey(strings.Repeat("b", txn.MaxNameSize), strings.Repeat("\x00", txn.MaxKeySize), 1)
+	if _, err := EncodeCommand(&maintenance.BuildIndex{From: longest}); err != nil {
 		t.Error(err)
 	}
 }
@@ -134,14 +138,14 @@ func TestIndexCursorHoldsTheLongestKey(t *testing.T) {
 // The order of a part's chunks is random, so it must not multiply the counters.
 func TestPartsInAnyOrderShareACounter(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	ref := b.open(1, "k")
 	for i := range 100 {
 		b.must(commitOf(ref, scalePart(i, b.attempt(uint64(i)))))
 	}
 	groups := layout.GroupID(0)
-	err := eachShape(b.db, func(s shape, n tally) {
-		if want := (tally{50, 50 * 5 << 20, 50 * 5 << 18, 0}); s.Group != groups || s.Durable != 0x3f || s.Small || n != want {
+	err := objects.EachShape(b.DB, func(s objects.Shape, n objects.Tally) {
+		if want := (objects.Tally{Count: 50, Bytes: 50 * 5 << 20, ChunkBytes: 50 * 5 << 18, Overhead: 0}); s.Group != groups || s.Durable != 0x3f || s.Small || n != want {
 			t.Errorf("shape %+v has %+v, want %+v", s, n, want)
 		}
 		groups++
@@ -155,11 +159,11 @@ func TestPartsInAnyOrderShareACounter(t *testing.T) {
 // believed, and is repaired by a reindex.
 func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(1, 5<<20, b.attempt(1))))
 	b.must(commitOf(ref, testPart(1, 5<<20, b.attempt(2))))
-	if err := b.db.DeleteRange([]byte{rowTally}, []byte{rowTally + 1}, pebble.NoSync); err != nil {
+	if err := b.DB.DeleteRange([]byte{txn.RowTally}, []byte{txn.RowTally + 1}, pebble.NoSync); err != nil {
 		t.Fatal(err)
 	}
 	queue, err := b.reader().Garbage(nil, 1)
@@ -168,51 +172,51 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	}
 	other := b.reborn()
 	var packs [][]byte
-	for _, cmd := range []Command{
+	for _, cmd := range []txn.Command{
 		commitOf(ref, narrowPart(1, 5<<20, b.attempt(3))),
 		commitOf(ref, testPart(2, 1<<20, b.attempt(4))),
-		&freeGarbage{[]FreedGarbage{{Since: queue[0].Since, Sequence: queue[0].Sequence, Upload: ref.ID}}},
-		&freeGarbage{[]FreedGarbage{{Since: queue[0].Since, Sequence: queue[0].Sequence + 1, Upload: ref.ID}}},
+		&objects.FreeGarbage{Freed: []objects.FreedGarbage{{Since: queue[0].Since, Sequence: queue[0].Sequence, Upload: ref.ID}}},
+		&objects.FreeGarbage{Freed: []objects.FreedGarbage{{Since: queue[0].Since, Sequence: queue[0].Sequence + 1, Upload: ref.ID}}},
 	} {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
 			t.Fatal(err)
 		}
-		packs = append(packs, EncodePack(Pack{Commands: [][]byte{enc.Command}}))
+		packs = append(packs, txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}}))
 		b.must(cmd)
 	}
 	if other.applyBytes(packs...); other.hash() != b.hash() {
 		t.Error("one batch and several batches give different rows")
 	}
-	if err := eachShape(b.db, func(shape, tally) {}); !errors.Is(err, errIndexDamaged) {
+	if err := objects.EachShape(b.DB, func(objects.Shape, objects.Tally) {}); !errors.Is(err, objects.ErrIndexDamaged) {
 		t.Errorf("eachShape = %v, want errIndexDamaged", err)
 	}
-	if n, err := garbageCount(b.db); !errors.Is(err, errIndexDamaged) {
+	if n, err := objects.GarbageCount(b.DB); !errors.Is(err, objects.ErrIndexDamaged) {
 		t.Errorf("garbageCount = %d, %v; want errIndexDamaged", n, err)
 	}
 	if len(b.indexDifferences()) == 0 {
 		t.Error("the recount does not notice the damage")
 	}
 
-	reindex := &clearIndex{layout.NewRequestID()}
+	reindex := &maintenance.ClearIndex{Request: layout.NewRequestID()}
 	b.apply(commitOf(ref, testPart(3, 1<<20, b.attempt(5))), reindex)
-	b.wantIndex(IndexStatus{})
-	b.apply(&buildIndex{}, reindex)
-	b.wantIndex(IndexStatus{Complete: true, Rows: 3})
+	b.wantIndex(maintenance.IndexStatus{})
+	b.apply(&maintenance.BuildIndex{}, reindex)
+	b.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 3})
 }
 
 // A backup has the cursor, so the restored registry continues the build.
 func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 	b := newStockedBench(t)
 	b.putRange(0, 600, nil)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	r := strings.NewReader(string(backupOf(t, b)))
-	info, err := ReadBackupHeader(r)
+	info, err := verify.ReadBackupHeader(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	db, report := memDB(t, vfs.NewMem()), BackupReport{BackupInfo: info}
-	if _, _, err := VerifyRows(r, &report, func(int) {}, db); err != nil || len(report.Problems) > 0 {
+	db, report := memDB(t, vfs.NewMem()), verify.BackupReport{BackupInfo: info}
+	if _, _, err := verify.VerifyRows(r, &report, func(int) {}, db); err != nil || len(report.Problems) > 0 {
 		t.Fatalf("VerifyRows: %v, %v", report.Problems, err)
 	}
 	if _, err := BeginHistory(db, nil); err != nil {
@@ -222,10 +226,10 @@ func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	restored := &bench{t: t, Machine: m, index: m.meta.index}
-	restored.wantIndex(IndexStatus{Rows: 1000})
-	restored.must(&buildIndex{From: m.indexState.Cursor})
-	restored.wantIndex(IndexStatus{Complete: true, Rows: 1200})
+	restored := &bench{t: t, Machine: m, index: m.Meta.Index}
+	restored.wantIndex(maintenance.IndexStatus{Rows: 1000})
+	restored.must(&maintenance.BuildIndex{From: m.IndexState.Cursor})
+	restored.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 1200})
 }
 
 // BenchmarkIndexedPut is the state machine's part of a small PUT to a random new key, with the
@@ -246,13 +250,13 @@ func BenchmarkIndexedPut(b *testing.B) {
 			for len(groups.Groups) < 32 {
 				groups.Groups = append(groups.Groups, layout.Group{ID: layout.GroupID(len(groups.Groups)), Epoch: 1, Slots: groups.Groups[0].Slots})
 			}
-			s.apply(start, groups, &createBucket{Request: testRequest(3), Bucket: Bucket{Name: "b"}}, &RaiseVersion{To: Version7})
+			s.apply(start, groups, &objects.CreateBucket{Request: testRequest(3), Bucket: objects.Bucket{Name: "b"}}, &RaiseVersion{To: txn.Version7})
 			if name != "with index" {
-				s.must(&clearIndex{layout.NewRequestID()})
+				s.must(&maintenance.ClearIndex{Request: layout.NewRequestID()})
 			}
 			r, before := rand.New(rand.NewPCG(1, 2)), cpuTime()
 			for i := 0; i < b.N; i += 8 {
-				var pack []Command
+				var pack []txn.Command
 				for j := range 8 {
 					p, first := testPart(0, 1<<10, s.attempt(uint64(i+j))), uint8(r.IntN(6))
 					p.Layout.Scheme, p.Layout.Group = layout.Scheme{Data: 1, Parity: 2}, layout.GroupID(r.IntN(32))
@@ -262,7 +266,7 @@ func BenchmarkIndexedPut(b *testing.B) {
 					if strings.HasPrefix(name, "random") {             // as releases up to version 6 made them
 						binary.BigEndian.PutUint64(id[:], r.Uint64())
 					}
-					pack = append(pack, &putObject{PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
+					pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
 				}
 				if err := s.apply(pack...)[0].Err(); err != nil {
 					b.Fatal(err)

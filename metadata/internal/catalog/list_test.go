@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -30,14 +32,14 @@ func (r countingRows) NewIter(o *pebble.IterOptions) (*pebble.Iterator, error) {
 func (b *bench) plantTrees(trees, leaves int) {
 	b.t.Helper()
 	for i := range trees {
-		batch := b.db.NewBatch()
+		batch := b.DB.NewBatch()
 		for j := range leaves {
-			o := Object{Bucket: "b", Key: fmt.Sprintf("tree%06d/leaf%06d", i, j), ETag: "e"}
-			value, err := codec.Encode(o.code)
+			o := objects.Object{Bucket: "b", Key: fmt.Sprintf("tree%06d/leaf%06d", i, j), ETag: "e"}
+			value, err := codec.Encode(o.Code)
 			id := testUpload(uint64(i*leaves + j))
 			err = errors.Join(err,
-				batch.Set(objectKey(o.Bucket, o.Key), value, nil),
-				batch.Set(listingKey(o.Bucket, o.Key, 1), id[:], nil))
+				batch.Set(objects.ObjectKey(o.Bucket, o.Key), value, nil),
+				batch.Set(objects.ListingKey(o.Bucket, o.Key, 1), id[:], nil))
 			if err != nil {
 				b.t.Fatal(err)
 			}
@@ -59,13 +61,13 @@ func TestListingSkipsSubTrees(t *testing.T) {
 	b := newStockedBench(t)
 	b.plantTrees(trees, leaves)
 	for _, marker := range []string{"", "tree000007/", "tree000007/leaf000003", "tree000007/leaf999999"} {
-		q := ListQuery{Delimiter: "/", Marker: marker, Limit: limit}
+		q := objects.ListQuery{Delimiter: "/", Marker: marker, Limit: limit}
 		first := "tree000000/"
 		if marker != "" {
 			first = "tree000008/"
 		}
 		keys := 0
-		page, err := listObjects(countingRows{b.db, &keys}, "b", q)
+		page, err := objects.ListObjects(countingRows{b.DB, &keys}, "b", q)
 		if err != nil || len(page.CommonPrefixes) != limit || page.CommonPrefixes[0] != first || page.Next == "" {
 			t.Fatalf("after %q: %+v, %v", marker, page, err)
 		}
@@ -73,7 +75,7 @@ func TestListingSkipsSubTrees(t *testing.T) {
 			t.Errorf("objects after %q: %d keys for a page of %d", marker, keys, limit)
 		}
 		keys = 0
-		uploads, err := listUploads(countingRows{b.db, &keys}, "b", q, "")
+		uploads, err := objects.ListUploads(countingRows{b.DB, &keys}, "b", q, "")
 		if err != nil || len(uploads.CommonPrefixes) != limit || uploads.CommonPrefixes[0] != first {
 			t.Fatalf("uploads after %q: %+v, %v", marker, uploads, err)
 		}
@@ -90,14 +92,14 @@ func TestListingPartsStartsAtTheMarker(t *testing.T) {
 	ref := b.open(1, "k")
 	for n := range layout.PartNumber(10_000) {
 		p := testPart(n, 1, b.attempt(uint64(n)))
-		value, err := codec.Encode(p.code)
-		if err = errors.Join(err, b.db.Set(partKey(ref.ID, n), value, pebble.NoSync)); err != nil {
+		value, err := codec.Encode(p.Code)
+		if err = errors.Join(err, b.DB.Set(objects.PartKey(ref.ID, n), value, pebble.NoSync)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, after := range []int{-1, 0, 4321, 8999} {
 		keys := 0
-		page, err := listParts(countingRows{b.db, &keys}, ref, after, limit)
+		page, err := objects.ListParts(countingRows{b.DB, &keys}, ref, after, limit)
 		if err != nil || len(page.Parts) != limit || int(page.Parts[0].Number) != after+1 {
 			t.Fatalf("after %d: %d parts, %v", after, len(page.Parts), err)
 		}
@@ -112,13 +114,13 @@ func TestListingPartsStartsAtTheMarker(t *testing.T) {
 func BenchmarkListObjectsOfAMillion(b *testing.B) {
 	s := newStockedBench(b)
 	s.plantTrees(2000, 500)
-	for name, q := range map[string]ListQuery{
+	for name, q := range map[string]objects.ListQuery{
 		"prefixes": {Delimiter: "/", Marker: "tree000500/", Limit: 1000},
 		"keys":     {Prefix: "tree0005", Marker: "tree000500/leaf000100", Limit: 1000},
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				page, err := listObjects(s.db, "b", q)
+				page, err := objects.ListObjects(s.DB, "b", q)
 				if err != nil || len(page.Objects)+len(page.CommonPrefixes) != 1000 {
 					b.Fatal(len(page.Objects), len(page.CommonPrefixes), err)
 				}
@@ -130,23 +132,23 @@ func BenchmarkListObjectsOfAMillion(b *testing.B) {
 func TestListBuckets(t *testing.T) {
 	b := newStockedBench(t)
 	for i, name := range []string{"a", "c", "d.e", "f", "g"} {
-		b.must(&createBucket{Request: testRequest(uint64(10 + i)), Bucket: Bucket{Name: name, Owner: []string{"me", "you"}[i%2]}})
+		b.must(&objects.CreateBucket{Request: testRequest(uint64(10 + i)), Bucket: objects.Bucket{Name: name, Owner: []string{"me", "you"}[i%2]}})
 	}
 	plain := func(name string) bool { return !strings.Contains(name, ".") }
 	for _, tc := range []struct {
-		q     BucketQuery
+		q     objects.BucketQuery
 		want  string
 		total int
 	}{
-		{BucketQuery{Limit: 10}, "a b c d.e f g", 6},
-		{BucketQuery{Limit: 2, Offset: 3}, "d.e f", 6},
-		{BucketQuery{Owner: "me", Limit: 10}, "a b d.e g", 4},
-		{BucketQuery{Owner: "me", Named: plain, Limit: 2, Offset: 1}, "b g", 3},
-		{BucketQuery{Owner: "me", Named: plain, Limit: math.MaxInt, Offset: 3}, "", 3},
-		{BucketQuery{Owner: "you"}, "", 2},
-		{BucketQuery{Owner: "m", Limit: 10}, "", 0},
+		{objects.BucketQuery{Limit: 10}, "a b c d.e f g", 6},
+		{objects.BucketQuery{Limit: 2, Offset: 3}, "d.e f", 6},
+		{objects.BucketQuery{Owner: "me", Limit: 10}, "a b d.e g", 4},
+		{objects.BucketQuery{Owner: "me", Named: plain, Limit: 2, Offset: 1}, "b g", 3},
+		{objects.BucketQuery{Owner: "me", Named: plain, Limit: math.MaxInt, Offset: 3}, "", 3},
+		{objects.BucketQuery{Owner: "you"}, "", 2},
+		{objects.BucketQuery{Owner: "m", Limit: 10}, "", 0},
 	} {
-		page, total, err := listBuckets(b.db, tc.q)
+		page, total, err := objects.ListBuckets(b.DB, tc.q)
 		var names []string
 		for _, b := range page {
 			names = append(names, b.Name)
@@ -161,15 +163,15 @@ func TestListBuckets(t *testing.T) {
 func BenchmarkListBuckets(b *testing.B) {
 	s := newStockedBench(b)
 	for i := range 10_000 {
-		x := Bucket{Name: fmt.Sprintf("bucket-%06d", i), Owner: "usr-12345678"}
-		value, err := codec.Encode(x.code)
-		if err = errors.Join(err, s.db.Set(bucketKey(x.Name), value, pebble.NoSync)); err != nil {
+		x := objects.Bucket{Name: fmt.Sprintf("bucket-%06d", i), Owner: "usr-12345678"}
+		value, err := codec.Encode(x.Code)
+		if err = errors.Join(err, s.DB.Set(txn.BucketKey(x.Name), value, pebble.NoSync)); err != nil {
 			b.Fatal(err)
 		}
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		page, total, err := listBuckets(s.db, BucketQuery{Owner: "usr-12345678", Limit: 200})
+		page, total, err := objects.ListBuckets(s.DB, objects.BucketQuery{Owner: "usr-12345678", Limit: 200})
 		if len(page) != 200 || total != 10_000 || err != nil {
 			b.Fatal(len(page), total, err)
 		}
@@ -183,7 +185,7 @@ func TestCountUploads(t *testing.T) {
 		bucket     string
 		most, want int
 	}{{"b", 1000, 100}, {"b", 100, 100}, {"b", 30, 30}, {"b", 0, 0}, {"a", 10, 0}, {"", 10, 0}, {"b\x00", 10, 0}} {
-		if got, err := countUploads(b.db, tc.bucket, tc.most); got != tc.want || err != nil {
+		if got, err := objects.CountUploads(b.DB, tc.bucket, tc.most); got != tc.want || err != nil {
 			t.Errorf("countUploads(%q, %d) = %d, %v, want %d", tc.bucket, tc.most, got, err, tc.want)
 		}
 	}

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"bytes"
-	"crypto/md5" // the protocol's ETag; nothing rests on it being hard to collide
+	"crypto/md5"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -10,11 +10,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/goleak"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
@@ -62,7 +69,7 @@ func openBench(t testing.TB, fs vfs.FS) *bench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &bench{t: t, Machine: m, fs: fs, index: m.meta.index, now: m.meta.time}
+	return &bench{t: t, Machine: m, fs: fs, index: m.Meta.Index, now: m.Meta.Time}
 }
 
 // newStockedBench has node 1 with six stores, groups of 4+2, and bucket "b".
@@ -72,14 +79,14 @@ func newStockedBench(t testing.TB) *bench {
 	start, groups := testTopology(1)
 	b.must(start)
 	b.must(groups)
-	b.must(&createBucket{Request: testRequest(3), Bucket: Bucket{Name: "b", Owner: "me"}})
+	b.must(&objects.CreateBucket{Request: testRequest(3), Bucket: objects.Bucket{Name: "b", Owner: "me"}})
 	return b
 }
 
 // apply has commands decided in one pack.
-func (b *bench) apply(commands ...Command) []Result {
+func (b *bench) apply(commands ...txn.Command) []txn.Result {
 	b.t.Helper()
-	p := Pack{Time: b.now}
+	p := txn.Pack{Time: b.now}
 	for _, cmd := range commands {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
@@ -87,10 +94,10 @@ func (b *bench) apply(commands ...Command) []Result {
 		}
 		p.Commands = append(p.Commands, enc.Command)
 	}
-	return b.applyBytes(EncodePack(p))
+	return b.applyBytes(txn.EncodePack(p))
 }
 
-func (b *bench) applyBytes(packs ...[]byte) (all []Result) {
+func (b *bench) applyBytes(packs ...[]byte) (all []txn.Result) {
 	b.t.Helper()
 	b.Begin()
 	for _, p := range packs {
@@ -107,7 +114,7 @@ func (b *bench) applyBytes(packs ...[]byte) (all []Result) {
 	return all
 }
 
-func (b *bench) must(cmd Command) Result {
+func (b *bench) must(cmd txn.Command) txn.Result {
 	b.t.Helper()
 	r := b.apply(cmd)[0]
 	if r.Err() != nil {
@@ -116,7 +123,7 @@ func (b *bench) must(cmd Command) Result {
 	return r
 }
 
-func (b *bench) want(cmd Command, want error) {
+func (b *bench) want(cmd txn.Command, want error) {
 	b.t.Helper()
 	if got := b.apply(cmd)[0].Err(); !errors.Is(got, want) {
 		b.t.Errorf("%T = %v, want %v", cmd, got, want)
@@ -125,7 +132,7 @@ func (b *bench) want(cmd Command, want error) {
 
 func (b *bench) hash() [32]byte {
 	b.t.Helper()
-	h, err := stateHash(b.db)
+	h, err := stateHash(b.DB)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -134,7 +141,7 @@ func (b *bench) hash() [32]byte {
 
 func (b *bench) rows(kind byte) (n int) {
 	b.t.Helper()
-	if err := scan(b.db, []byte{kind}, func(_, _ []byte) error { n++; return nil }); err != nil {
+	if err := txn.Scan(b.DB, []byte{kind}, func(_, _ []byte) error { n++; return nil }); err != nil {
 		b.t.Fatal(err)
 	}
 	return n
@@ -153,22 +160,22 @@ func testUpload(n uint64) (id layout.UploadID) {
 func testNodeID(n byte) (id layout.NodeID) { id[0] = n; return id }
 
 // testTopology is a node with six stores and two groups of them.
-func testTopology(node byte) (*startNode, *createGroups) {
-	s := &startNode{StartNode{Request: testRequest(uint64(node)), Node: testNodeID(node), Name: "n", Zone: "z"}}
+func testTopology(node byte) (*topology.StartNodeCommand, *topology.CreateGroups) {
+	s := &topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(uint64(node)), Node: testNodeID(node), Name: "n", Zone: "z"}}
 	var ids []layout.StoreID
 	for i := range byte(6) {
 		id := layout.StoreID{node, i + 1}
 		ids = append(ids, id)
-		s.Stores = append(s.Stores, Store{ID: id, CapacityBytes: 1 << 40})
+		s.Stores = append(s.Stores, topology.Store{ID: id, CapacityBytes: 1 << 40})
 	}
-	return s, &createGroups{
+	return s, &topology.CreateGroups{
 		Request: testRequest(2), Scheme: layout.Scheme{Data: 4, Parity: 2},
 		Groups: []layout.Group{{ID: 0, Epoch: 1, Slots: ids}, {ID: 1, Epoch: 1, Slots: ids}},
 	}
 }
 
-func testPart(n layout.PartNumber, size int64, attempt layout.AttemptID) Part {
-	p := Part{Number: n, Size: size, Modified: time.Unix(1700000000, 0).UTC(), ETag: md5.Sum(attempt[:])}
+func testPart(n layout.PartNumber, size int64, attempt layout.AttemptID) objects.Part {
+	p := objects.Part{Number: n, Size: size, Modified: time.Unix(1700000000, 0).UTC(), ETag: md5.Sum(attempt[:])}
 	p.Layout = layout.Layout{Attempt: attempt}
 	if size > 0 {
 		p.Layout = layout.Layout{
@@ -180,7 +187,7 @@ func testPart(n layout.PartNumber, size int64, attempt layout.AttemptID) Part {
 }
 
 // narrowPart is a part that was written while two stores of its group were down.
-func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) Part {
+func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) objects.Part {
 	p := testPart(n, size, attempt)
 	if size > 0 {
 		p.Layout.Scheme, p.Layout.Slots, p.Layout.Durable = layout.Scheme{Data: 2, Parity: 2}, []uint8{5, 3, 1, 0}, 0xf
@@ -189,23 +196,23 @@ func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) Part 
 }
 
 // wider is the command that gives a part the cluster's scheme.
-func wider(id layout.UploadID, p Part, attempt layout.AttemptID) *widenPart {
-	return &widenPart{WidenedPart{PartRef{id, p.Number, p.Layout.Attempt}, testPart(p.Number, p.Layout.Size, attempt).Layout}}
+func wider(id layout.UploadID, p objects.Part, attempt layout.AttemptID) *maintenance.WidenPart {
+	return &maintenance.WidenPart{WidenedPart: maintenance.WidenedPart{PartRef: objects.PartRef{Upload: id, Number: p.Number, Attempt: p.Layout.Attempt}, Layout: testPart(p.Number, p.Layout.Size, attempt).Layout}}
 }
 
-func (b *bench) open(n uint64, key string) UploadRef {
+func (b *bench) open(n uint64, key string) objects.UploadRef {
 	b.t.Helper()
-	ref := UploadRef{Bucket: "b", Key: key, ID: testUpload(n)}
-	b.must(&createUpload{Upload{UploadRef: ref, Created: time.Unix(5, 0), Headers: Headers{"content-type": "text/plain"}}})
+	ref := objects.UploadRef{Bucket: "b", Key: key, ID: testUpload(n)}
+	b.must(&objects.CreateUpload{Upload: objects.Upload{UploadRef: ref, Created: time.Unix(5, 0), Headers: objects.Headers{"content-type": "text/plain"}}})
 	return ref
 }
 
-func commitOf(ref UploadRef, p Part) *commitPart {
-	return &commitPart{Upload: ref.ID, Key: digestKey(ref.Bucket, ref.Key), Part: p}
+func commitOf(ref objects.UploadRef, p objects.Part) *objects.CommitPart {
+	return &objects.CommitPart{Upload: ref.ID, Key: objects.DigestKey(ref.Bucket, ref.Key), Part: p}
 }
 
 func (b *bench) attempt(seq uint64) layout.AttemptID {
-	return layout.NewAttemptID(b.meta.incarnation, b.meta.time, seq)
+	return layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, seq)
 }
 
 func TestSupersededAttemptIsNotReinstated(t *testing.T) {
@@ -215,31 +222,31 @@ func TestSupersededAttemptIsNotReinstated(t *testing.T) {
 	b.must(first)
 	b.must(second)
 	b.must(first) // again: its outcome was lost on the way
-	var p Part
-	if _, err := getRow(b.db, partKey(ref.ID, 1), p.code); err != nil || p.Size != 200 {
+	var p objects.Part
+	if _, err := txn.GetRow(b.DB, objects.PartKey(ref.ID, 1), p.Code); err != nil || p.Size != 200 {
 		t.Errorf("part after the repeat has %d bytes, %v; want the later attempt's 200", p.Size, err)
 	}
-	if n := b.rows(rowGarbage); n != 1 {
+	if n := b.rows(txn.RowGarbage); n != 1 {
 		t.Errorf("%d garbage rows, want the superseded part alone", n)
 	}
-	b.must(&abortUpload{ref})
+	b.must(&objects.AbortUpload{Ref: ref})
 	b.must(second) // committed before the abort, so it was committed
-	b.want(commitOf(ref, testPart(2, 100, b.attempt(3))), ErrUploadNotFound)
+	b.want(commitOf(ref, testPart(2, 100, b.attempt(3))), txn.ErrUploadNotFound)
 }
 
 func TestAttemptsAreFenced(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	old := b.attempt(1)
-	b.now = AttemptLifetime
+	b.now = txn.AttemptLifetime
 	b.must(commitOf(ref, testPart(1, 1, old))) // just in time
 	b.now++
-	b.want(commitOf(ref, testPart(2, 1, layout.NewAttemptID(1, 0, 2))), ErrAttemptFenced)
-	b.want(commitOf(ref, testPart(2, 1, layout.NewAttemptID(1, b.now+1, 3))), ErrAttemptFenced) // from the future
+	b.want(commitOf(ref, testPart(2, 1, layout.NewAttemptID(1, 0, 2))), txn.ErrAttemptFenced)
+	b.want(commitOf(ref, testPart(2, 1, layout.NewAttemptID(1, b.now+1, 3))), txn.ErrAttemptFenced) // from the future
 	live := layout.NewAttemptID(1, b.now, 4)
-	b.must(&startNode{StartNode{Request: testRequest(77), Node: testNodeID(1)}})
-	b.want(commitOf(ref, testPart(3, 1, live)), ErrAttemptFenced)
-	b.want(&putObject{PutObject{Bucket: "b", Key: "o", ID: testUpload(9), Part: testPart(0, 1, live)}}, ErrAttemptFenced)
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(77), Node: testNodeID(1)}})
+	b.want(commitOf(ref, testPart(3, 1, live)), txn.ErrAttemptFenced)
+	b.want(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "o", ID: testUpload(9), Part: testPart(0, 1, live)}}, txn.ErrAttemptFenced)
 	b.must(commitOf(ref, testPart(3, 1, layout.NewAttemptID(2, b.now, 1))))
 }
 
@@ -250,9 +257,9 @@ func TestCompleteRefusals(t *testing.T) {
 	for n, size := range map[layout.PartNumber]int64{0: 4 * mib, 1: 5 * mib, 2: 4*mib - 1, 3: 0} {
 		b.must(commitOf(ref, testPart(n, size, b.attempt(uint64(n)+1))))
 	}
-	list := func(numbers ...layout.PartNumber) (l []CompletePart) {
+	list := func(numbers ...layout.PartNumber) (l []objects.CompletePart) {
 		for _, n := range numbers {
-			l = append(l, CompletePart{Number: n})
+			l = append(l, objects.CompletePart{Number: n})
 		}
 		return l
 	}
@@ -260,29 +267,29 @@ func TestCompleteRefusals(t *testing.T) {
 	otherKey.Key = "other"
 	tests := []struct {
 		name string
-		ref  UploadRef
-		list []CompletePart
+		ref  objects.UploadRef
+		list []objects.CompletePart
 		want error
 	}{
-		{"no parts", ref, nil, ErrInvalid},
-		{"descending", ref, list(1, 0), ErrInvalid},
-		{"twice", ref, list(1, 1), ErrInvalid},
-		{"absent at the end", ref, list(0, 9), ErrPartNotFound},
-		{"absent in the middle, and the rest", ref, []CompletePart{{Number: 4}, {Number: 5}}, ErrPartNotFound},
-		{"other ETag", ref, []CompletePart{{Number: 0, ETag: &ETag{1}}}, ErrPartMismatch},
-		{"small in the middle", ref, list(0, 2, 3), ErrPartTooSmall},
-		{"other key", otherKey, list(0), ErrUploadNotFound},
-		{"other bucket", UploadRef{Bucket: "x", Key: "k", ID: ref.ID}, list(0), ErrBucketNotFound},
-		{"unknown", UploadRef{Bucket: "b", Key: "k", ID: testUpload(8)}, list(0), ErrUploadNotFound},
+		{"no parts", ref, nil, txn.ErrInvalid},
+		{"descending", ref, list(1, 0), txn.ErrInvalid},
+		{"twice", ref, list(1, 1), txn.ErrInvalid},
+		{"absent at the end", ref, list(0, 9), txn.ErrPartNotFound},
+		{"absent in the middle, and the rest", ref, []objects.CompletePart{{Number: 4}, {Number: 5}}, txn.ErrPartNotFound},
+		{"other ETag", ref, []objects.CompletePart{{Number: 0, ETag: &objects.ETag{1}}}, txn.ErrPartMismatch},
+		{"small in the middle", ref, list(0, 2, 3), txn.ErrPartTooSmall},
+		{"other key", otherKey, list(0), txn.ErrUploadNotFound},
+		{"other bucket", objects.UploadRef{Bucket: "x", Key: "k", ID: ref.ID}, list(0), txn.ErrBucketNotFound},
+		{"unknown", objects.UploadRef{Bucket: "b", Key: "k", ID: testUpload(8)}, list(0), txn.ErrUploadNotFound},
 	}
-	before := b.rows(rowPart)
+	before := b.rows(txn.RowPart)
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			b.want(&completeUpload{Request: layout.NewRequestID(), CompleteUpload: CompleteUpload{UploadRef: tc.ref, Parts: tc.list}}, tc.want)
+			b.want(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: objects.CompleteUpload{UploadRef: tc.ref, Parts: tc.list}}, tc.want)
 		})
 	}
-	if n := b.rows(rowPart); n != before || b.rows(rowUpload) != 1 {
-		t.Errorf("refusals left %d of %d part rows and %d uploads", n, before, b.rows(rowUpload))
+	if n := b.rows(txn.RowPart); n != before || b.rows(txn.RowUpload) != 1 {
+		t.Errorf("refusals left %d of %d part rows and %d uploads", n, before, b.rows(txn.RowUpload))
 	}
 }
 
@@ -291,40 +298,40 @@ func TestCompleteMakesTheObject(t *testing.T) {
 	ref := b.open(1, "k")
 	sums := []byte{}
 	for n := range layout.PartNumber(3) {
-		p := testPart(n, MinPartSize, b.attempt(uint64(n)+1))
+		p := testPart(n, txn.MinPartSize, b.attempt(uint64(n)+1))
 		if n != 1 {
 			sums = append(sums, p.ETag[:]...)
 		}
 		b.must(commitOf(ref, p))
 	}
-	complete := CompleteUpload{
-		UploadRef: ref, Parts: []CompletePart{{Number: 0}, {Number: 2}},
-		Headers: Headers{"x-qs-meta-a": "1"}, Modified: time.Unix(9, 0).UTC(),
+	complete := objects.CompleteUpload{
+		UploadRef: ref, Parts: []objects.CompletePart{{Number: 0}, {Number: 2}},
+		Headers: objects.Headers{"x-qs-meta-a": "1"}, Modified: time.Unix(9, 0).UTC(),
 	}
-	var o, again Object
-	if err := codec.Decode(b.must(&completeUpload{Request: layout.NewRequestID(), CompleteUpload: complete}).Payload, o.code); err != nil {
+	var o, again objects.Object
+	if err := codec.Decode(b.must(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: complete}).Payload, o.Code); err != nil {
 		t.Fatal(err)
 	}
 	sum := md5.Sum(sums)
-	want := Object{
-		Bucket: "b", Key: "k", ID: ref.ID, Size: 2 * MinPartSize, ETag: hex.EncodeToString(sum[:]) + "-2", Parts: 2,
-		Modified: complete.Modified, Headers: Headers{"content-type": "text/plain", "x-qs-meta-a": "1"},
+	want := objects.Object{
+		Bucket: "b", Key: "k", ID: ref.ID, Size: 2 * txn.MinPartSize, ETag: hex.EncodeToString(sum[:]) + "-2", Parts: 2,
+		Modified: complete.Modified, Headers: objects.Headers{"content-type": "text/plain", "x-qs-meta-a": "1"},
 	}
 	if fmt.Sprint(o) != fmt.Sprint(want) {
 		t.Errorf("object = %v, want %v", o, want)
 	}
-	if b.rows(rowPart) != 3 || b.rows(rowRest) != 1 || b.rows(rowUpload)+b.rows(rowListing) != 0 || b.rows(rowGarbage) != 1 {
-		t.Errorf("rows: %d parts, %d uploads, %d garbage", b.rows(rowPart), b.rows(rowUpload), b.rows(rowGarbage))
+	if b.rows(txn.RowPart) != 3 || b.rows(txn.RowRest) != 1 || b.rows(txn.RowUpload)+b.rows(txn.RowListing) != 0 || b.rows(txn.RowGarbage) != 1 {
+		t.Errorf("rows: %d parts, %d uploads, %d garbage", b.rows(txn.RowPart), b.rows(txn.RowUpload), b.rows(txn.RowGarbage))
 	}
 	// The same wish, later and even after the object is gone, has the same answer.
-	b.must(&deleteObject{Request: testRequest(50), Bucket: "b", Key: "k"})
+	b.must(&objects.DeleteObject{Request: testRequest(50), Bucket: "b", Key: "k"})
 	complete.Modified = time.Unix(99, 0)
-	if err := codec.Decode(b.must(&completeUpload{Request: layout.NewRequestID(), CompleteUpload: complete}).Payload, again.code); err != nil || fmt.Sprint(again) != fmt.Sprint(want) {
+	if err := codec.Decode(b.must(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: complete}).Payload, again.Code); err != nil || fmt.Sprint(again) != fmt.Sprint(want) {
 		t.Errorf("repeated Complete = %v, %v; want %v", again, err, want)
 	}
 	complete.Parts = complete.Parts[:1]
-	b.want(&completeUpload{Request: layout.NewRequestID(), CompleteUpload: complete}, ErrUploadNotFound)
-	b.must(&abortUpload{ref})
+	b.want(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: complete}, txn.ErrUploadNotFound)
+	b.must(&objects.AbortUpload{Ref: ref})
 }
 
 // A command that was refused, and of which a copy was held up on its way, is
@@ -332,18 +339,18 @@ func TestCompleteMakesTheObject(t *testing.T) {
 func TestARefusalIsFinal(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
-	complete := &completeUpload{Request: testRequest(20), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}}}}
-	create := &createUpload{Upload{UploadRef: UploadRef{Bucket: "later", Key: "k", ID: testUpload(2)}}}
-	put := &putObject{PutObject{Bucket: "later", Key: "k", ID: testUpload(3), Part: testPart(0, 0, b.attempt(1))}}
-	b.want(complete, ErrPartNotFound)
-	b.want(create, ErrBucketNotFound)
-	b.want(put, ErrBucketNotFound)
+	complete := &objects.CompleteUploadCommand{Request: testRequest(20), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}}
+	create := &objects.CreateUpload{Upload: objects.Upload{UploadRef: objects.UploadRef{Bucket: "later", Key: "k", ID: testUpload(2)}}}
+	put := &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "later", Key: "k", ID: testUpload(3), Part: testPart(0, 0, b.attempt(1))}}
+	b.want(complete, txn.ErrPartNotFound)
+	b.want(create, txn.ErrBucketNotFound)
+	b.want(put, txn.ErrBucketNotFound)
 	b.must(commitOf(ref, testPart(1, 1, b.attempt(2))))
-	b.must(&createBucket{Request: testRequest(21), Bucket: Bucket{Name: "later"}})
-	b.want(complete, ErrPartNotFound)
-	b.want(create, ErrBucketNotFound)
-	b.want(put, ErrBucketNotFound)
-	if n := b.rows(rowUpload); n != 1 {
+	b.must(&objects.CreateBucket{Request: testRequest(21), Bucket: objects.Bucket{Name: "later"}})
+	b.want(complete, txn.ErrPartNotFound)
+	b.want(create, txn.ErrBucketNotFound)
+	b.want(put, txn.ErrBucketNotFound)
+	if n := b.rows(txn.RowUpload); n != 1 {
 		t.Errorf("%d open uploads, want the one there was", n)
 	}
 	complete.Request = testRequest(22) // the client tries again
@@ -352,37 +359,37 @@ func TestARefusalIsFinal(t *testing.T) {
 
 func TestRequestsAreDecidedOnce(t *testing.T) {
 	b := newStockedBench(t)
-	create := &createBucket{Request: testRequest(10), Bucket: Bucket{Name: "c"}}
+	create := &objects.CreateBucket{Request: testRequest(10), Bucket: objects.Bucket{Name: "c"}}
 	b.must(create)
 	b.must(create)
-	b.want(&createBucket{Request: testRequest(11), Bucket: Bucket{Name: "c"}}, ErrBucketExists)
+	b.want(&objects.CreateBucket{Request: testRequest(11), Bucket: objects.Bucket{Name: "c"}}, txn.ErrBucketExists)
 	drop := &deleteBucket{Request: testRequest(12), Name: "c"}
 	b.must(drop)
 	b.must(drop)
 	b.must(create) // still the answer of then
-	b.want(&deleteBucket{Request: testRequest(13), Name: "c"}, ErrBucketNotFound)
+	b.want(&deleteBucket{Request: testRequest(13), Name: "c"}, txn.ErrBucketNotFound)
 
-	start := &startNode{StartNode{Request: testRequest(20), Node: testNodeID(7)}}
+	start := &topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(20), Node: testNodeID(7)}}
 	first := b.must(start)
 	if again := b.must(start); !bytes.Equal(first.Payload, again.Payload) {
 		t.Errorf("repeated StartNode gave %x after %x", again.Payload, first.Payload)
 	}
-	b.must(&startNode{StartNode{Request: testRequest(21), Node: testNodeID(7)}})
-	b.want(start, ErrIncarnationStale)
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(21), Node: testNodeID(7)}})
+	b.want(start, txn.ErrIncarnationStale)
 	_, groups := testTopology(1)
 	b.must(groups)
 	groups.Request = testRequest(22)
-	b.want(groups, ErrGroupsExist)
+	b.want(groups, txn.ErrGroupsExist)
 }
 
 func TestBucketWithContentStays(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k\x00")
-	b.want(&deleteBucket{Request: testRequest(10), Name: "b"}, ErrBucketNotEmpty)
+	b.want(&deleteBucket{Request: testRequest(10), Name: "b"}, txn.ErrBucketNotEmpty)
 	b.must(commitOf(ref, testPart(1, 0, b.attempt(1))))
-	b.must(&completeUpload{Request: testRequest(20), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 1}}}})
-	b.want(&deleteBucket{Request: testRequest(11), Name: "b"}, ErrBucketNotEmpty)
-	b.must(&deleteObject{Request: testRequest(12), Bucket: "b", Key: "k\x00"})
+	b.must(&objects.CompleteUploadCommand{Request: testRequest(20), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}})
+	b.want(&deleteBucket{Request: testRequest(11), Name: "b"}, txn.ErrBucketNotEmpty)
+	b.must(&objects.DeleteObject{Request: testRequest(12), Bucket: "b", Key: "k\x00"})
 	b.must(&deleteBucket{Request: testRequest(13), Name: "b"})
 }
 
@@ -391,45 +398,59 @@ func TestMemoryOfTheStateMachineEnds(t *testing.T) {
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(1, 1, b.attempt(1))))
 	b.must(commitOf(ref, testPart(1, 1, b.attempt(2))))
-	b.must(&abortUpload{ref})
-	if b.rows(rowExpiry) != b.rows(rowRequest)+b.rows(rowDone)+b.rows(rowAttempt) || b.rows(rowExpiry) == 0 {
-		t.Fatalf("%d expiry rows for %d+%d+%d rows", b.rows(rowExpiry), b.rows(rowRequest), b.rows(rowDone), b.rows(rowAttempt))
+	b.must(&objects.AbortUpload{Ref: ref})
+	if b.rows(txn.RowExpiry) != b.rows(txn.RowRequest)+b.rows(txn.RowDone)+b.rows(txn.RowAttempt) || b.rows(txn.RowExpiry) == 0 {
+		t.Fatalf("%d expiry rows for %d+%d+%d rows", b.rows(txn.RowExpiry), b.rows(txn.RowRequest), b.rows(txn.RowDone), b.rows(txn.RowAttempt))
 	}
-	b.now = AttemptLifetime
+	b.now = txn.AttemptLifetime
 	b.apply()
-	if n := b.rows(rowExpiry); n != 0 {
+	if n := b.rows(txn.RowExpiry); n != 0 {
 		t.Errorf("%d expiry rows left", n)
 	}
-	if n := b.rows(rowRequest) + b.rows(rowDone) + b.rows(rowAttempt); n != 0 {
+	if n := b.rows(txn.RowRequest) + b.rows(txn.RowDone) + b.rows(txn.RowAttempt); n != 0 {
 		t.Errorf("%d remembered rows left", n)
 	}
-	if b.apply(&abortUpload{ref}); b.meta.time != AttemptLifetime {
-		t.Errorf("registry time is %d", b.meta.time)
+	if b.apply(&objects.AbortUpload{Ref: ref}); b.Meta.Time != txn.AttemptLifetime {
+		t.Errorf("registry time is %d", b.Meta.Time)
 	}
 	b.now = 5
-	if b.apply(); b.meta.time != AttemptLifetime {
-		t.Errorf("registry time went back to %d", b.meta.time)
+	if b.apply(); b.Meta.Time != txn.AttemptLifetime {
+		t.Errorf("registry time went back to %d", b.Meta.Time)
 	}
 }
 
 func TestCommitPartIsSmall(t *testing.T) {
-	ref := UploadRef{Bucket: "bucket", Key: string(bytes.Repeat([]byte("k"), 1000)), ID: testUpload(1)}
-	cmd := commitOf(ref, testPart(9999, MaxPartSize, layout.NewAttemptID(1<<31, 1<<47, 1<<47)))
+	ref := objects.UploadRef{Bucket: "bucket", Key: string(bytes.Repeat([]byte("k"), 1000)), ID: testUpload(1)}
+	cmd := commitOf(ref, testPart(9999, txn.MaxPartSize, layout.NewAttemptID(1<<31, 1<<47, 1<<47)))
 	cmd.Part.Layout.Group = 1 << 20
 	enc, err := EncodeCommand(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(EncodePack(Pack{Time: 1 << 45, Commands: [][]byte{enc.Command}})); n > 200 {
+	if n := len(txn.EncodePack(txn.Pack{Time: 1 << 45, Commands: [][]byte{enc.Command}})); n > 200 {
 		t.Errorf("a log entry with one CommitPart has %d bytes, want at most 200", n)
 	}
 }
 
 // stateHash is the digest of an Audit, without the check.
 func stateHash(r pebble.Reader) ([32]byte, error) {
-	h := newRowHash()
-	err := scan(r, nil, h.add)
-	return h.sum(), err
+	h := verify.NewRowHash()
+	err := txn.Scan(r, nil, h.Add)
+	return h.Sum(), err
 }
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// The compiler cannot check this: Apply takes the machine of the command's own layer.
+func TestEveryCommandCanBeApplied(t *testing.T) {
+	for kind, k := range kinds {
+		if k.empty == nil {
+			continue
+		}
+		switch cmd := k.empty().(type) {
+		case commandOf[Machine], commandOf[objects.Machine], commandOf[access.Machine], commandOf[topology.Machine]:
+		default:
+			t.Errorf("kind %d: %T has no Apply method that dispatch knows", kind, cmd)
+		}
+	}
+}

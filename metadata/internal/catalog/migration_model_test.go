@@ -7,25 +7,28 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // migrationModel is what a migrating bucket should contain.
 type migrationModel struct {
 	*migrating
 	rng        *rand.Rand
-	versioning VersioningState
+	versioning objects.VersioningState
 	keys       [4][]*importedVersion // newest first
 	imported   []*importedVersion    // including those that are gone
-	want       Migration             // only its counters
+	want       objects.Migration     // only its counters
 }
 
 type importedVersion struct {
 	key          int
-	id           VersionID
+	id           objects.VersionID
 	size         int64
 	marker       bool
 	stub, failed bool
-	seen         Object // by the worker, right after indexing
+	seen         objects.Object // by the worker, right after indexing
 }
 
 func migrationModelKey(i int) string { return fmt.Sprint("k\x00", i) }
@@ -34,8 +37,8 @@ func migrationModelKey(i int) string { return fmt.Sprint("k\x00", i) }
 func TestMigrationAgainstAModel(t *testing.T) {
 	rng := testrand.New(t)
 	for round := range 12 {
-		source := VersioningState(round % 3)
-		m := &migrationModel{migrating: newMigrating(t, MigrationRequest{Versioning: source}), rng: rng, versioning: source}
+		source := objects.VersioningState(round % 3)
+		m := &migrationModel{migrating: newMigrating(t, objects.MigrationRequest{Versioning: source}), rng: rng, versioning: source}
 		m.importAll()
 		for range 40 {
 			m.step()
@@ -46,23 +49,23 @@ func TestMigrationAgainstAModel(t *testing.T) {
 }
 
 func (m *migrationModel) importAll() {
-	var listing []SourceVersion
+	var listing []objects.SourceVersion
 	for key := range m.keys {
 		count, null := 1, 0
-		if m.versioning != Unversioned {
+		if m.versioning != objects.Unversioned {
 			count, null = 1+m.rng.IntN(4), m.rng.IntN(5)
 		}
 		for i := range count {
-			v := &importedVersion{key: key, id: VersionID(fmt.Sprint("v.", i)), marker: m.versioning != Unversioned && m.rng.IntN(4) == 0}
+			v := &importedVersion{key: key, id: objects.VersionID(fmt.Sprint("v.", i)), marker: m.versioning != objects.Unversioned && m.rng.IntN(4) == 0}
 			if i == null {
-				v.id = NullVersion
+				v.id = objects.NullVersion
 			} else if m.rng.IntN(2) == 0 {
-				v.id = newVersionID(firstSeq-1-m.rng.Uint64N(4), testRequest(uint64(i)))[:16] + VersionID(fmt.Sprintf("%016x", i))
+				v.id = objects.NewVersionID(objects.FirstSeq-1-m.rng.Uint64N(4), testRequest(uint64(i)))[:16] + objects.VersionID(fmt.Sprintf("%016x", i))
 			}
 			if v.stub = !v.marker; v.stub {
 				v.size = 1 + m.rng.Int64N(100)
-				m.want.Total.add(1, v.size)
-				m.want.Left.add(1, v.size)
+				m.want.Total.Add(1, v.size)
+				m.want.Left.Add(1, v.size)
 				m.imported = append(m.imported, v)
 			}
 			s := listedAtSource(migrationModelKey(key), v.id, v.size, i)
@@ -80,18 +83,18 @@ func (m *migrationModel) importAll() {
 }
 
 // end takes a stub off the counters.
-func (m *migrationModel) end(v *importedVersion, outcome *Amount) {
+func (m *migrationModel) end(v *importedVersion, outcome *objects.Amount) {
 	if v.failed {
 		m.want.Failed--
 	}
 	if v.stub {
-		m.want.Left.add(-1, v.size)
-		outcome.add(1, v.size)
+		m.want.Left.Add(-1, v.size)
+		outcome.Add(1, v.size)
 	}
 	v.stub, v.failed = false, false
 }
 
-func (m *migrationModel) remove(key int, id VersionID, outcome *Amount) {
+func (m *migrationModel) remove(key int, id objects.VersionID, outcome *objects.Amount) {
 	if i := slices.IndexFunc(m.keys[key], func(v *importedVersion) bool { return v.id == id }); i >= 0 {
 		m.end(m.keys[key][i], outcome)
 		m.keys[key] = slices.Delete(m.keys[key], i, i+1)
@@ -99,10 +102,10 @@ func (m *migrationModel) remove(key int, id VersionID, outcome *Amount) {
 }
 
 func (m *migrationModel) push(v *importedVersion) {
-	if m.versioning != VersioningEnabled {
-		m.remove(v.key, NullVersion, &m.want.Replaced)
+	if m.versioning != objects.VersioningEnabled {
+		m.remove(v.key, objects.NullVersion, &m.want.Replaced)
 	}
-	if !v.marker || m.versioning != Unversioned {
+	if !v.marker || m.versioning != objects.Unversioned {
 		m.keys[v.key] = slices.Insert(m.keys[v.key], 0, v)
 	}
 }
@@ -121,7 +124,7 @@ func (m *migrationModel) step() {
 		m.destroy("m", migrationModelKey(key), id)
 		m.remove(key, id, &m.want.Replaced)
 	case action == 4:
-		m.versioning = VersioningEnabled + VersioningState(m.rng.IntN(2))
+		m.versioning = objects.VersioningEnabled + objects.VersioningState(m.rng.IntN(2))
 		m.setVersioning("m", m.versioning)
 	case action == 5:
 		m.ok(m.Reindex(ctx))
@@ -135,11 +138,11 @@ func (m *migrationModel) step() {
 func (m *migrationModel) work(v *importedVersion) {
 	ctx, want := m.t.Context(), error(nil)
 	if !v.stub {
-		want = ErrStubGone
+		want = txn.ErrStubGone
 	}
 	switch m.rng.IntN(5) {
 	case 0:
-		_, err := m.DescribeStub(ctx, v.seen, Description{Tags: Tags{"a": "1"}})
+		_, err := m.DescribeStub(ctx, v.seen, transfer.Description{Tags: objects.Tags{"a": "1"}})
 		m.is(err, want)
 	case 1, 2:
 		if m.is(m.FailStub(ctx, v.seen, "down"), want); v.stub && !v.failed {
@@ -159,10 +162,10 @@ func (m *migrationModel) work(v *importedVersion) {
 func (m *migrationModel) compare() {
 	var stubs, failed []string
 	for key, versions := range m.keys {
-		var ids []VersionID
+		var ids []objects.VersionID
 		for _, v := range versions {
 			o := m.version("m", migrationModelKey(key), v.id)
-			m.equal([]any{o.Size, o.DeleteMarker, o.Stub != NoStub}, []any{v.size, v.marker, v.stub})
+			m.equal([]any{o.Size, o.DeleteMarker, o.Stub != objects.NoStub}, []any{v.size, v.marker, v.stub})
 			if ids = append(ids, v.id); v.stub {
 				stubs = append(stubs, o.Key+string(v.id))
 			}
@@ -174,15 +177,17 @@ func (m *migrationModel) compare() {
 	}
 	m.equal(m.walk(false), stubs)
 	m.equal(m.walk(true), failed)
-	counters := func(j Migration) []any { return []any{j.Total, j.Left, j.Copied, j.Replaced, j.Dropped, j.Failed} }
+	counters := func(j objects.Migration) []any {
+		return []any{j.Total, j.Left, j.Copied, j.Replaced, j.Dropped, j.Failed}
+	}
 	m.equal(counters(m.reread()), counters(m.want))
-	if m.b.garbage()[Object{}.ID] {
+	if m.b.garbage()[objects.Object{}.ID] {
 		m.t.Fatal("a stub is in the garbage queue")
 	}
 }
 
 func (m *migrationModel) walk(failed bool) (names []string) {
-	for q := (StubQuery{Failed: failed, Limit: 2}); ; {
+	for q := (transfer.StubQuery{Failed: failed, Limit: 2}); ; {
 		page, err := m.Stubs(m.t.Context(), "m", q)
 		m.ok(err)
 		for _, s := range page {

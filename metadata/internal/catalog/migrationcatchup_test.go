@@ -8,42 +8,45 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-func catchUpSamples() []Command {
-	job := migrationRef{"photos", testRequest(131)}
-	return []Command{
-		&catchUp{job, MigrationCopying, SourceVersion{"ü", "v2", false, 7, "abc", time.Unix(1700000000, 0).UTC()}, VerdictNewer, "v3"},
-		&concludeMigration{testRequest(151), job, MigrationCopying, ConcludeUnchecked, 300},
+func catchUpSamples() []txn.Command {
+	job := transfer.MigrationRef{Bucket: "photos", ID: testRequest(131)}
+	return []txn.Command{
+		&transfer.CatchUp{Job: job, State: objects.MigrationCopying, Version: objects.SourceVersion{Key: "ü", VersionID: "v2", DeleteMarker: false, Size: 7, ETag: "abc", Modified: time.Unix(1700000000, 0).UTC()}, Verdict: transfer.VerdictNewer, Above: "v3"},
+		&transfer.ConcludeMigration{Request: testRequest(151), Job: job, State: objects.MigrationCopying, Conclusion: transfer.ConcludeUnchecked, Differences: 300},
 	}
 }
 
 // newTracked returns a migration at Version8 whose bucket is open.
-func newTracked(t *testing.T, q MigrationRequest, page ...SourceVersion) *migrating {
+func newTracked(t *testing.T, q objects.MigrationRequest, page ...objects.SourceVersion) *migrating {
 	w := newMigrating(t, q)
-	w.b.must(&RaiseVersion{To: Version8})
+	w.b.must(&RaiseVersion{To: txn.Version8})
 	w.index(false, page...)
-	w.conclude(ConcludeCompared)
+	w.conclude(transfer.ConcludeCompared)
 	return w
 }
 
-func (w *migrating) conclude(c Conclusion) {
+func (w *migrating) conclude(c transfer.Conclusion) {
 	w.t.Helper()
 	var err error
 	w.job, err = w.ConcludeMigration(w.t.Context(), w.job, c, 0)
 	w.ok(err)
 }
 
-func (w *migrating) wantVerdict(s SourceVersion, want Verdict) {
+func (w *migrating) wantVerdict(s objects.SourceVersion, want transfer.Verdict) {
 	w.t.Helper()
-	got, err := w.ClassifyVersions(w.t.Context(), w.job, []SourceVersion{s})
+	got, err := w.ClassifyVersions(w.t.Context(), w.job, []objects.SourceVersion{s})
 	w.ok(err)
-	w.equal(got, []Verdict{want})
+	w.equal(got, []transfer.Verdict{want})
 }
 
 func (w *migrating) imports() (names []string) {
 	w.t.Helper()
-	for at := (ImportCursor{}); !at.Done; {
+	for at := (transfer.ImportCursor{}); !at.Done; {
 		page, next, err := w.Imports(w.t.Context(), w.job, at, 2)
 		w.ok(err)
 		for _, s := range page {
@@ -55,8 +58,8 @@ func (w *migrating) imports() (names []string) {
 }
 
 func TestCatchUpNeverUndoesAClient(t *testing.T) {
-	old := func(key string) SourceVersion { return listedAtSource(key, "", 5, 3) }
-	w, ctx := newTracked(t, MigrationRequest{}, old("deleted"), old("dropped"), old("kept"), old("written")), t.Context()
+	old := func(key string) objects.SourceVersion { return listedAtSource(key, "", 5, 3) }
+	w, ctx := newTracked(t, objects.MigrationRequest{}, old("deleted"), old("dropped"), old("kept"), old("written")), t.Context()
 	w.ok(w.fill(w.version("m", "kept", "")))
 	w.ok(w.DeleteObject(ctx, "m", "deleted"))
 	w.ok(w.DeleteObject(ctx, "m", "never indexed"))
@@ -65,34 +68,34 @@ func TestCatchUpNeverUndoesAClient(t *testing.T) {
 	w.equal(w.imports(), []string{"kept null"})
 
 	for _, key := range []string{"deleted", "never indexed", "written"} {
-		w.wantVerdict(old(key), VerdictSettled)
-		w.wantVerdict(listedAtSource(key, "", 6, 1), VerdictSettled)
-		w.wantVerdict(listedAtSource(key, "", 6, -1), VerdictConflict)
-		w.is(w.ImportVersion(ctx, w.job, old(key), VerdictMissing, ""), ErrObjectChanged)
+		w.wantVerdict(old(key), transfer.VerdictSettled)
+		w.wantVerdict(listedAtSource(key, "", 6, 1), transfer.VerdictSettled)
+		w.wantVerdict(listedAtSource(key, "", 6, -1), transfer.VerdictConflict)
+		w.is(w.ImportVersion(ctx, w.job, old(key), transfer.VerdictMissing, ""), txn.ErrObjectChanged)
 	}
-	w.is(w.RemoveImport(ctx, w.job, *sourceVersionOf(new(w.version("m", "written", "")))), ErrObjectChanged)
-	w.wantVerdict(old("dropped"), VerdictSettled)
-	w.wantVerdict(listedAtSource("dropped", "", 6, 1), VerdictMissing)
-	w.wantVerdict(old("kept"), VerdictSame)
-	w.wantVerdict(listedAtSource("kept", "", 6, 4), VerdictOlder)
+	w.is(w.RemoveImport(ctx, w.job, *objects.SourceVersionOf(new(w.version("m", "written", "")))), txn.ErrObjectChanged)
+	w.wantVerdict(old("dropped"), transfer.VerdictSettled)
+	w.wantVerdict(listedAtSource("dropped", "", 6, 1), transfer.VerdictMissing)
+	w.wantVerdict(old("kept"), transfer.VerdictSame)
+	w.wantVerdict(listedAtSource("kept", "", 6, 4), transfer.VerdictOlder)
 
 	newer := listedAtSource("kept", "", 6, -1)
-	w.ok(w.ImportVersion(ctx, w.job, newer, VerdictNewer, ""))
-	w.equal([]any{w.reread().Total, w.job.Left, w.job.Copied, len(w.b.garbage())}, []any{Amount{4, 21}, Amount{1, 6}, Amount{}, 1})
+	w.ok(w.ImportVersion(ctx, w.job, newer, transfer.VerdictNewer, ""))
+	w.equal([]any{w.reread().Total, w.job.Left, w.job.Copied, len(w.b.garbage())}, []any{objects.Amount{Versions: 4, Bytes: 21}, objects.Amount{Versions: 1, Bytes: 6}, objects.Amount{}, 1})
 	w.ok(w.RemoveImport(ctx, w.job, newer))
 	w.equal(w.imports(), []string(nil))
 	w.consistent()
-	w.conclude(ConcludeFinished)
-	w.equal(w.b.rows(rowTrace), 0)
+	w.conclude(transfer.ConcludeFinished)
+	w.equal(w.b.rows(txn.RowTrace), 0)
 }
 
 func TestLateVersionsTakeTheirPlaces(t *testing.T) {
 	rng := testrand.New(t)
-	var source, indexed, late []SourceVersion
-	for i := range maxStubs + 40 { // renumbering takes two steps
-		s := listedAtSource("k", VersionID(fmt.Sprint("id", i)), 1, i+1)
+	var source, indexed, late []objects.SourceVersion
+	for i := range transfer.MaxStubs + 40 { // renumbering takes two steps
+		s := listedAtSource("k", objects.VersionID(fmt.Sprint("id", i)), 1, i+1)
 		s.DeleteMarker = rng.IntN(5) == 0
-		if source = append(source, s); i < 2 || i > maxStubs+35 || rng.IntN(30) == 0 {
+		if source = append(source, s); i < 2 || i > transfer.MaxStubs+35 || rng.IntN(30) == 0 {
 			late = append(late, s)
 		} else {
 			indexed = append(indexed, s)
@@ -100,74 +103,74 @@ func TestLateVersionsTakeTheirPlaces(t *testing.T) {
 	}
 	w, ctx := newTracked(t, versionedSource, indexed...), t.Context()
 	w.Catalog = New(&onceReplica{twiceReplica{twice: w.twice}})
-	stubs, err := w.Stubs(ctx, "m", StubQuery{Limit: 2})
+	stubs, err := w.Stubs(ctx, "m", transfer.StubQuery{Limit: 2})
 	w.ok(err)
 	w.ok(w.fill(stubs[0].Object))
 	w.ok(w.FailStub(ctx, stubs[1].Object, "down"))
-	var want []VersionID
-	var above VersionID
+	var want []objects.VersionID
+	var above objects.VersionID
 	for i, s := range source {
 		if slices.Contains(late, s) {
-			w.ok(w.ImportVersion(ctx, w.job, s, VerdictMissing, above))
+			w.ok(w.ImportVersion(ctx, w.job, s, transfer.VerdictMissing, above))
 		}
 		if want, above = append(want, s.VersionID), s.VersionID; i == 0 {
 			want = slices.Insert(want, 0, w.put("m", "k", 1).VersionID)
 		}
 	}
-	page, err := w.ObjectVersions(ctx, "m", VersionQuery{ListQuery: ListQuery{Limit: 1000}})
+	page, err := w.ObjectVersions(ctx, "m", objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 1000}})
 	w.ok(err)
-	if !slices.EqualFunc(page.Versions, want, func(v ListedVersion, id VersionID) bool { return v.VersionID == id }) {
+	if !slices.EqualFunc(page.Versions, want, func(v objects.ListedVersion, id objects.VersionID) bool { return v.VersionID == id }) {
 		t.Errorf("%d versions of %d, or in another order", len(page.Versions), len(want))
 	}
 	w.equal([]any{len(w.imports()), w.reread().Failed}, []any{len(source), int64(1)})
 	w.destroy("m", "k", source[5].VersionID)
-	w.wantVerdict(source[5], VerdictSettled)
+	w.wantVerdict(source[5], transfer.VerdictSettled)
 }
 
 // onceReplica applies each command once.
 type onceReplica struct{ twiceReplica }
 
-func (r *onceReplica) Propose(_ context.Context, cmd Command) ([]byte, error) {
-	result := r.twice.b.apply(Clocked(cmd, r.twice.clock))[0]
+func (r *onceReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
+	result := r.twice.b.apply(txn.Clocked(cmd, r.twice.clock))[0]
 	return result.Payload, result.Err()
 }
 
 func TestLocksSurviveDropsAndCatchUps(t *testing.T) {
 	here, there, copied := listedAtSource("a", "1", 1, 1), listedAtSource("b", "1", 1, 1), listedAtSource("c", "1", 1, 1)
 	w, ctx := newTracked(t, lockedSource, here, there, copied), t.Context()
-	held := Description{Lock: Lock{Hold: HoldOn}}
-	w.ok(w.FillStub(ctx, w.version("m", "c", ""), Fill{Content: w.content(1), Description: &held, SizeOnly: true}))
-	w.is(w.RemoveImport(ctx, w.job, copied), ErrObjectLocked)
+	held := transfer.Description{Lock: objects.Lock{Hold: objects.HoldOn}}
+	w.ok(w.FillStub(ctx, w.version("m", "c", ""), transfer.Fill{Content: w.content(1), Description: &held, SizeOnly: true}))
+	w.is(w.RemoveImport(ctx, w.job, copied), txn.ErrObjectLocked)
 	stub, err := w.DescribeStub(ctx, w.version("m", "b", ""), held)
 	w.ok(err)
 	w.ok(w.DropStub(ctx, stub))
 
-	stub, err = w.DescribeStub(ctx, w.version("m", "a", ""), Description{})
+	stub, err = w.DescribeStub(ctx, w.version("m", "a", ""), transfer.Description{})
 	w.ok(err)
-	w.ok(w.ChangeVersion(ctx, VersionChange{Seen: stub, Hold: HoldOn}))
-	w.is(w.DropStub(ctx, stub), ErrObjectLocked)
-	w.is(w.RemoveImport(ctx, w.job, here), ErrObjectLocked)
-	w.ok(w.ChangeVersion(ctx, VersionChange{Seen: w.version("m", "a", ""), Hold: HoldOff}))
+	w.ok(w.ChangeVersion(ctx, objects.VersionChange{Seen: stub, Hold: objects.HoldOn}))
+	w.is(w.DropStub(ctx, stub), txn.ErrObjectLocked)
+	w.is(w.RemoveImport(ctx, w.job, here), txn.ErrObjectLocked)
+	w.ok(w.ChangeVersion(ctx, objects.VersionChange{Seen: w.version("m", "a", ""), Hold: objects.HoldOff}))
 	w.ok(w.DropStub(ctx, stub))
 
-	w.conclude(ConcludeCanceled)
+	w.conclude(transfer.ConcludeCanceled)
 	unverified, err := w.UnverifiedCopies(ctx, "m", 10)
 	w.ok(err)
-	w.equal([]any{w.reread().Canceled, unverified}, []any{true, []SourceVersion{copied}})
+	w.equal([]any{w.reread().Canceled, unverified}, []any{true, []objects.SourceVersion{copied}})
 }
 
 func TestComparisonOfAnIndexFromVersion7(t *testing.T) {
-	old := func(key string) SourceVersion { return listedAtSource(key, "", 5, 3) }
-	w, ctx := newMigrating(t, MigrationRequest{}), t.Context()
+	old := func(key string) objects.SourceVersion { return listedAtSource(key, "", 5, 3) }
+	w, ctx := newMigrating(t, objects.MigrationRequest{}), t.Context()
 	w.index(true, old("a"), old("b"), old("c"))
 	w.ok(w.DeleteObject(ctx, "m", "a"))
-	w.equal(w.b.rows(rowTrace), 0)
-	w.b.must(&RaiseVersion{To: Version8})
+	w.equal(w.b.rows(txn.RowTrace), 0)
+	w.b.must(&RaiseVersion{To: txn.Version8})
 	w.ok(w.DeleteObject(ctx, "m", "b"))
-	for key, want := range map[string]Verdict{"a": VerdictUnknown, "b": VerdictSettled, "c": VerdictSame, "d": VerdictMissing} {
+	for key, want := range map[string]transfer.Verdict{"a": transfer.VerdictUnknown, "b": transfer.VerdictSettled, "c": transfer.VerdictSame, "d": transfer.VerdictMissing} {
 		w.wantVerdict(old(key), want)
 	}
-	w.ok(w.ImportVersion(ctx, w.job, listedAtSource("d", "", 5, -1), VerdictMissing, ""))
+	w.ok(w.ImportVersion(ctx, w.job, listedAtSource("d", "", 5, -1), transfer.VerdictMissing, ""))
 	w.ok(w.fill(w.version("m", "d", "")))
 	w.equal(w.imports(), []string{"c null", "d null"})
 }
@@ -175,8 +178,8 @@ func TestComparisonOfAnIndexFromVersion7(t *testing.T) {
 // A former leader may still be correcting the index when the bucket is open.
 func TestALateCorrectionOfTheIndexIsRefused(t *testing.T) {
 	s := listedAtSource("a", "", 1, 1)
-	w := newTracked(t, MigrationRequest{}, s)
+	w := newTracked(t, objects.MigrationRequest{}, s)
 	stale := w.job
-	stale.State = MigrationIndexing
-	w.is(w.RemoveImport(t.Context(), stale, s), ErrMigrationChanged)
+	stale.State = objects.MigrationIndexing
+	w.is(w.RemoveImport(t.Context(), stale, s), txn.ErrMigrationChanged)
 }

@@ -5,22 +5,26 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // A counter that overflows cannot be encoded, which would stop every node.
 func TestIndexRefusesSizesThatCouldOverflow(t *testing.T) {
 	t.Parallel()
-	w := newMigrating(t, MigrationRequest{})
-	var page []SourceVersion
-	for i := range maxIndexedBytes/MaxObjectSize + 1 {
-		page = append(page, listedAtSource(fmt.Sprintf("%05d", i), "", MaxObjectSize, 1))
+	w := newMigrating(t, objects.MigrationRequest{})
+	var page []objects.SourceVersion
+	for i := range transfer.MaxIndexedBytes/txn.MaxObjectSize + 1 {
+		page = append(page, listedAtSource(fmt.Sprintf("%05d", i), "", txn.MaxObjectSize, 1))
 	}
-	if _, err := w.IndexStubs(t.Context(), w.job, page, ListPosition{}, true); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "100 PiB") {
+	if _, err := w.IndexStubs(t.Context(), w.job, page, objects.ListPosition{}, true); !errors.Is(err, txn.ErrInvalid) || !strings.Contains(err.Error(), "100 PiB") {
 		t.Fatalf("IndexStubs = %v, want ErrInvalid with the limit", err)
 	}
 	last := len(page) - 1
 	w.index(false, page[:last]...)
-	if err := w.do(t.Context(), &indexStubs{Job: w.job.ref(), Step: w.job.step, Versions: page[last:]}); !errors.Is(err, ErrInvalid) {
+	if err := w.db.Do(t.Context(), &transfer.IndexStubs{Job: transfer.RefOfMigration(&w.job), Step: w.job.Step, Versions: page[last:]}); !errors.Is(err, txn.ErrInvalid) {
 		t.Errorf("the step above the limit = %v, want ErrInvalid", err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -28,7 +30,7 @@ var mustReach = []string{
 
 // follow applies a command to the model and compares the state machine's result. answers has the
 // results of earlier commands.
-func (m *model) follow(cmd Command, got Result, answers map[Command]Result) error {
+func (m *model) follow(cmd txn.Command, got txn.Result, answers map[txn.Command]txn.Result) error {
 	want := m.apply(cmd)
 	if !errors.Is(got.Err(), want) {
 		return fmt.Errorf("got %v, want %v", got.Err(), want) //nolint:errorlint // either may be nil
@@ -37,26 +39,26 @@ func (m *model) follow(cmd Command, got Result, answers map[Command]Result) erro
 	switch {
 	case !duplicate:
 		answers[cmd] = got
-	case got.Code != first.Code, cmd.kind() == kindRecordDurable, cmd.kind() == kindBuildIndex: // not every command remembers its result
+	case got.Code != first.Code, cmd.CommandKind() == txn.KindRecordDurable, cmd.CommandKind() == txn.KindBuildIndex: // not every command remembers its result
 	case !bytes.Equal(got.Payload, first.Payload):
 		return fmt.Errorf("a duplicate returned %x instead of %x", got.Payload, first.Payload)
-	case errors.Is(want, ErrQuotaExceeded):
+	case errors.Is(want, txn.ErrQuotaExceeded):
 		m.reached["a duplicate repeats a quota refusal"]++
 	}
 	if want != nil {
 		return nil
 	}
 	if m.made != nil {
-		var o Object
-		return cmp.Or(codec.Decode(got.Payload, o.code), m.sameVersion(&o, *m.made))
+		var o objects.Object
+		return cmp.Or(codec.Decode(got.Payload, o.Code), m.sameVersion(&o, *m.made))
 	}
 	if m.outcomes == nil {
 		return nil
 	}
-	results := make([]deleteResult, 1)
-	code := results[0].codeMarker
-	if _, many := cmd.(*deleteVersions); many {
-		results, code = nil, codeDeleteResults(&results)
+	results := make([]objects.DeleteResult, 1)
+	code := results[0].CodeMarker
+	if _, many := cmd.(*objects.DeleteVersions); many {
+		results, code = nil, objects.CodeDeleteResults(&results)
 	}
 	if err := codec.Decode(got.Payload, code); err != nil {
 		return err
@@ -64,7 +66,7 @@ func (m *model) follow(cmd Command, got Result, answers map[Command]Result) erro
 	return m.sameOutcomes(results)
 }
 
-func (m *model) sameOutcomes(results []deleteResult) error {
+func (m *model) sameOutcomes(results []objects.DeleteResult) error {
 	if len(results) != len(m.outcomes) {
 		return fmt.Errorf("got %d outcomes, want %d", len(results), len(m.outcomes))
 	}
@@ -83,8 +85,8 @@ func (m *model) sameOutcomes(results []deleteResult) error {
 }
 
 // sameID learns the ID of a version when it first appears, and compares it afterwards.
-func (m *model) sameID(id VersionID, want modelRow) error {
-	if m.idOf(want) == "" && id != NullVersion && id.Valid() {
+func (m *model) sameID(id objects.VersionID, want modelRow) error {
+	if m.idOf(want) == "" && id != objects.NullVersion && id.Valid() {
 		m.ids[want.serial] = id
 	}
 	if id == "" || id != m.idOf(want) {
@@ -93,7 +95,7 @@ func (m *model) sameID(id VersionID, want modelRow) error {
 	return nil
 }
 
-func (m *model) sameVersion(o *Object, want modelRow) error {
+func (m *model) sameVersion(o *objects.Object, want modelRow) error {
 	same := o.DeleteMarker == (want.payload == nil) && (o.DeleteMarker || o.ID == want.payload.ref.ID) &&
 		o.Size == want.size && o.Appendable == want.appendable && modelMark(o.Optional) == want.mark &&
 		o.Modified.Equal(want.modified) &&
@@ -124,23 +126,23 @@ func (m *model) compareBucket(t *testing.T, b *bench, name string) {
 		got.Quota != want.quota || got.Restoring != (want.restore != nil) {
 		t.Fatalf("bucket %+v, %v; want %+v", got, err, want)
 	}
-	var row usageRow
-	if _, err := getRow(b.db, usageKey(name), row.code); err != nil || !row.Stamp.Equal(want.stamp) || !row.Horizon.Equal(want.horizon) {
+	var row objects.UsageRow
+	if _, err := txn.GetRow(b.DB, objects.UsageKey(name), row.Code); err != nil || !row.Stamp.Equal(want.stamp) || !row.Horizon.Equal(want.horizon) {
 		t.Fatalf("bucket %s has stamp %s and horizon %s, %v; want %s and %s", name, row.Stamp, row.Horizon, err, want.stamp, want.horizon)
 	}
 	if want.restore != nil {
-		if _, err := c.ObjectVersion(t.Context(), name, "a", ""); !errors.Is(err, ErrBucketRestoring) {
+		if _, err := c.ObjectVersion(t.Context(), name, "a", ""); !errors.Is(err, txn.ErrBucketRestoring) {
 			t.Fatalf("a read during a restore of %s: %v", name, err)
 		}
 		return
 	}
-	page, err := c.ObjectVersions(t.Context(), name, VersionQuery{ListQuery: ListQuery{Limit: 100_000}})
+	page, err := c.ObjectVersions(t.Context(), name, objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 100_000}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	listed := page.Versions
 	for _, key := range slices.Sorted(slices.Values(modelKeys[1:])) {
-		if _, err := c.Object(t.Context(), name, key); !errors.Is(err, when(m.current(name, key) == nil, ErrObjectNotFound)) {
+		if _, err := c.Object(t.Context(), name, key); !errors.Is(err, when(m.current(name, key) == nil, txn.ErrObjectNotFound)) {
 			t.Fatalf("object %s/%q: %v; the model has %v", name, key, err, want.keys[key])
 		}
 		for at, v := range want.keys[key] {
@@ -166,13 +168,13 @@ func (m *model) compareBucket(t *testing.T, b *bench, name string) {
 }
 
 // compareVersions pages through a version listing, which may start in the middle of a key.
-func (m *model) compareVersions(t *testing.T, b *bench, list ListQuery, r *rand.Rand) {
+func (m *model) compareVersions(t *testing.T, b *bench, list objects.ListQuery, r *rand.Rand) {
 	t.Helper()
 	name := []string{"b", "c", "bb"}[r.IntN(3)]
 	if m.writable(name) != nil {
 		return
 	}
-	keys, q := m.buckets[name].keys, VersionQuery{ListQuery: list}
+	keys, q := m.buckets[name].keys, objects.VersionQuery{ListQuery: list}
 	q.Limit *= 1 + r.IntN(10)
 	var want, got []string
 	add := func(key string, versions []modelVersion) {
@@ -218,14 +220,17 @@ func (m *model) compareUsage(t *testing.T, b *bench) {
 	t.Helper()
 	got, err := b.reader().Usages(t.Context())
 	want := m.usage()
-	maps.DeleteFunc(want, func(name string, u Usage) bool { _, stored := got[name]; return !stored && u == Usage{} })
+	maps.DeleteFunc(want, func(name string, u objects.Usage) bool {
+		_, stored := got[name]
+		return !stored && u == objects.Usage{}
+	})
 	if err != nil || !maps.Equal(got, want) {
 		t.Fatalf("usage = %+v, %v; want %+v", got, err, want)
 	}
-	users, charged := map[string]UserQuota{}, m.charged()
+	users, charged := map[string]objects.UserQuota{}, m.charged()
 	for id, limit := range m.access.quotas {
 		used := charged[modelAccount{user: id}]
-		q := UserQuota{Quota: limit, Bytes: used.Bytes, Objects: used.Objects}
+		q := objects.UserQuota{Quota: limit, Bytes: used.Bytes, Objects: used.Objects}
 		for name, u := range m.usage() {
 			if m.access.owners[name] == id {
 				q.OtherRecords, q.UploadParts = q.OtherRecords+u.DeleteMarkers+u.Uploads, q.UploadParts+u.UploadParts
@@ -246,7 +251,7 @@ func (m *model) compareReferences(t *testing.T, b *bench) {
 		want[u.ref.ID]++
 	}
 	maps.DeleteFunc(want, func(_ layout.UploadID, n uint64) bool { return n == 1 })
-	err := scan(b.db, []byte{rowNames}, func(k, value []byte) error {
+	err := txn.Scan(b.DB, []byte{txn.RowNames}, func(k, value []byte) error {
 		var n uint64
 		err := codec.Decode(value, func(c *codec.Coder) { c.Uint(&n) })
 		got[layout.UploadID(k[1:])] = n

@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // feedModel extends the model with feeds. It derives the expected entries from how each command
@@ -21,29 +25,29 @@ import (
 type feedModel struct {
 	*model
 	rand     *rand.Rand
-	feeds    map[feedRef]*modelFeed
+	feeds    map[objects.FeedRef]*modelFeed
 	current  map[string]*modelFeed // by bucket
 	lastSeq  map[string]uint64     // by bucket name, across all its feeds
 	expected []*modelChange        // of the pack
-	listener *Listener
+	listener *objects.Listener
 
 	requests uint64
-	past     []Command
-	advances map[*advance]modelAdvance
+	past     []txn.Command
+	advances map[*feeds.AdvanceCommand]modelAdvance
 }
 
 type modelChange struct {
-	change      ChangeType
+	change      objects.ChangeType
 	bucket, key string
 	row         modelRow
 	request     string // of the origin
 	stored      bool   // the bucket has a feed
-	got         FeedEntry
+	got         objects.FeedEntry
 }
 
 // modelFeed never forgets an entry. Positions are numbers of entries.
 type modelFeed struct {
-	ref       feedRef
+	ref       objects.FeedRef
 	entries   []*modelChange
 	trimmed   int
 	consumers map[string]*modelConsumer
@@ -51,14 +55,14 @@ type modelFeed struct {
 }
 
 type modelConsumer struct {
-	kind     ConsumerKind
+	kind     objects.ConsumerKind
 	rules    string
 	cursor   int
 	revision int // rises with every change
-	advanced *advance
+	advanced *feeds.AdvanceCommand
 	lost     uint64
 	catchUp  bool
-	retries  map[string]Retry
+	retries  map[string]objects.Retry
 }
 
 // modelAdvance is what an advance was made from.
@@ -69,21 +73,21 @@ type modelAdvance struct {
 
 func newFeedModel(m *model, r *rand.Rand) *feedModel {
 	return &feedModel{
-		model: m, rand: r, feeds: map[feedRef]*modelFeed{}, current: map[string]*modelFeed{},
-		lastSeq: map[string]uint64{}, advances: map[*advance]modelAdvance{},
+		model: m, rand: r, feeds: map[objects.FeedRef]*modelFeed{}, current: map[string]*modelFeed{},
+		lastSeq: map[string]uint64{}, advances: map[*feeds.AdvanceCommand]modelAdvance{},
 	}
 }
 
 // listen must be called for every new machine.
 func (f *feedModel) listen(b *bench) {
 	c := b.reader()
-	HubOf(c).Attach(b.Machine)
+	HubOf(c).Attach(b.Machine.Machine)
 	f.listener = c.Listen("")
 }
 
 // envelope gives a command its time as the request ID.
-func (f *feedModel) envelope(cmd Command, now time.Time) Command {
-	return Envelope(WithOrigin(context.Background(), Origin{RequestID: now.String()}), cmd, now)
+func (f *feedModel) envelope(cmd txn.Command, now time.Time) txn.Command {
+	return txn.Envelope(txn.WithOrigin(context.Background(), txn.Origin{RequestID: now.String()}), cmd, now)
 }
 
 func (f *feedModel) request() layout.RequestID {
@@ -92,15 +96,15 @@ func (f *feedModel) request() layout.RequestID {
 }
 
 // mix inserts feed commands, and repeats of earlier ones, into a pack.
-func (f *feedModel) mix(t *testing.T, b *bench, g *generator, commands []Command) []Command {
+func (f *feedModel) mix(t *testing.T, b *bench, g *generator, commands []txn.Command) []txn.Command {
 	t.Helper()
-	if f.version < Version7 {
+	if f.version < txn.Version7 {
 		return commands
 	}
-	consumers, err := readConsumers(b.db, []byte{rowConsumer})
+	consumers, err := feeds.ReadConsumers(b.DB, []byte{txn.RowConsumer})
 	noErrors(t, err)
 	for range f.rand.IntN(3) {
-		var cmd Command
+		var cmd txn.Command
 		switch n := f.rand.IntN(10); {
 		case n == 0 && len(f.past) > 0:
 			cmd = f.past[len(f.past)-1-f.rand.IntN(min(len(f.past), 10))]
@@ -109,8 +113,8 @@ func (f *feedModel) mix(t *testing.T, b *bench, g *generator, commands []Command
 		case n < 8:
 			cmd = f.newAdvance(consumers[f.rand.IntN(len(consumers))], g)
 		default:
-			feed := f.feeds[consumers[f.rand.IntN(len(consumers))].feedRef()]
-			x := &trimFeed{Feed: feed.ref}
+			feed := f.feeds[consumers[f.rand.IntN(len(consumers))].FeedRef()]
+			x := &feeds.TrimFeed{Feed: feed.ref}
 			if len(feed.entries) > 0 && f.rand.IntN(3) == 0 {
 				x.Through = feed.entries[len(feed.entries)-1-f.rand.IntN(min(len(feed.entries), 20))].got.Seq
 			}
@@ -122,35 +126,35 @@ func (f *feedModel) mix(t *testing.T, b *bench, g *generator, commands []Command
 	return commands
 }
 
-func (f *feedModel) newSubscribe(bucket string) Command {
-	x := &subscribe{Request: f.request(), Bucket: bucket, Kind: ConsumerKind(1 + f.rand.IntN(2))}
+func (f *feedModel) newSubscribe(bucket string) txn.Command {
+	x := &feeds.Subscribe{Request: f.request(), Bucket: bucket, Kind: objects.ConsumerKind(1 + f.rand.IntN(2))}
 	for _, name := range []string{"t", "t2"} { // one is a prefix of the other
 		if f.rand.IntN(2) == 0 {
-			x.Subscriptions = append(x.Subscriptions, Subscription{fmt.Sprint(x.Kind, name), []byte{byte(f.rand.IntN(4) / 3)}})
-			x.Document = []byte{SubscriptionForm}
+			x.Subscriptions = append(x.Subscriptions, objects.Subscription{Target: fmt.Sprint(x.Kind, name), Rules: []byte{byte(f.rand.IntN(4) / 3)}})
+			x.Document = []byte{feeds.SubscriptionForm}
 		}
 	}
 	return x
 }
 
-func (f *feedModel) newAdvance(row consumerRow, g *generator) Command {
-	feed := f.feeds[row.feedRef()]
+func (f *feedModel) newAdvance(row feeds.ConsumerRow, g *generator) txn.Command {
+	feed := f.feeds[row.FeedRef()]
 	c := feed.consumers[row.Target]
 	to := min(len(feed.entries), c.cursor+f.rand.IntN(40))
-	x := &advance{f.request(), row.advanced, Advance{ID: row.ConsumerID, Epoch: row.Epoch, From: row.Cursor, To: row.Cursor}}
+	x := &feeds.AdvanceCommand{Request: f.request(), Previous: row.Advanced, Advance: feeds.Advance{ID: row.ConsumerID, Epoch: row.Epoch, From: row.Cursor, To: row.Cursor}}
 	if to > c.cursor {
 		x.To = feed.entries[to-1].got.Seq
 	}
-	if c.kind == ConsumerReplication {
+	if c.kind == objects.ConsumerReplication {
 		for range f.rand.IntN(4) {
 			since := time.Unix(1+f.rand.Int64N(6), 0).UTC()
-			x.Put = append(x.Put, Retry{Key: g.key(), Since: since, Error: []string{"", "refused"}[f.rand.IntN(2)]})
+			x.Put = append(x.Put, objects.Retry{Key: g.key(), Since: since, Error: []string{"", "refused"}[f.rand.IntN(2)]})
 		}
 		for range f.rand.IntN(12) {
 			x.Done = append(x.Done, g.key())
 		}
 		if f.rand.IntN(3) == 0 {
-			x.Scan = &Scan{}
+			x.Scan = &objects.Scan{}
 		}
 	}
 	f.advances[x] = modelAdvance{c, c.revision, to}
@@ -158,14 +162,14 @@ func (f *feedModel) newAdvance(row consumerRow, g *generator) Command {
 }
 
 // follow is model.follow for all commands.
-func (f *feedModel) follow(cmd Command, got Result, answers map[Command]Result) error {
+func (f *feedModel) follow(cmd txn.Command, got txn.Result, answers map[txn.Command]txn.Result) error {
 	var want error
 	switch x := cmd.(type) {
-	case *subscribe:
+	case *feeds.Subscribe:
 		want = f.once(x.Request, func() error { return f.subscribe(x) })
-	case *advance:
+	case *feeds.AdvanceCommand:
 		want = f.advance(x)
-	case *trimFeed:
+	case *feeds.TrimFeed:
 		f.trim(f.feeds[x.Feed], x.Through)
 	default:
 		return f.followOther(cmd, got, answers)
@@ -176,30 +180,30 @@ func (f *feedModel) follow(cmd Command, got Result, answers map[Command]Result) 
 	return nil
 }
 
-func (f *feedModel) subscribe(x *subscribe) error {
+func (f *feedModel) subscribe(x *feeds.Subscribe) error {
 	if f.buckets[x.Bucket] == nil {
-		return ErrBucketNotFound
+		return txn.ErrBucketNotFound
 	}
-	setting := [2]string{x.Bucket, string(subscribedSettings[x.Kind])}
+	setting := [2]string{x.Bucket, string(feeds.SubscribedSettings[x.Kind])}
 	if f.access.settings[setting] = string(x.Document); len(x.Document) == 0 {
 		delete(f.access.settings, setting)
 	}
 	feed := f.current[x.Bucket]
 	if feed == nil {
-		id, _ := digest16((&Bucket{Name: x.Bucket, Owner: f.access.owners[x.Bucket]}).codeBare)
-		feed = &modelFeed{ref: feedRef{x.Bucket, FeedID(binary.BigEndian.Uint64(id[:]))}, consumers: map[string]*modelConsumer{}}
+		id, _ := txn.Digest16((&objects.Bucket{Name: x.Bucket, Owner: f.access.owners[x.Bucket]}).CodeBare)
+		feed = &modelFeed{ref: objects.FeedRef{Bucket: x.Bucket, ID: objects.FeedID(binary.BigEndian.Uint64(id[:]))}, consumers: map[string]*modelConsumer{}}
 		for f.feeds[feed.ref] != nil {
 			feed.ref.ID++
 		}
 		f.feeds[feed.ref], f.current[x.Bucket] = feed, feed
 	}
 	maps.DeleteFunc(feed.consumers, func(target string, c *modelConsumer) bool {
-		return c.kind == x.Kind && !subscribes(x.Subscriptions, target)
+		return c.kind == x.Kind && !feeds.Subscribes(x.Subscriptions, target)
 	})
 	for _, s := range x.Subscriptions {
-		c := cmp.Or(feed.consumers[s.Target], &modelConsumer{kind: x.Kind, cursor: len(feed.entries), retries: map[string]Retry{}})
+		c := cmp.Or(feed.consumers[s.Target], &modelConsumer{kind: x.Kind, cursor: len(feed.entries), retries: map[string]objects.Retry{}})
 		if feed.consumers[s.Target] = c; c.rules != string(s.Rules) {
-			c.rules, c.revision, c.catchUp = string(s.Rules), c.revision+1, x.Kind == ConsumerReplication
+			c.rules, c.revision, c.catchUp = string(s.Rules), c.revision+1, x.Kind == objects.ConsumerReplication
 		}
 	}
 	if len(feed.consumers) == 0 {
@@ -209,16 +213,16 @@ func (f *feedModel) subscribe(x *subscribe) error {
 	return nil
 }
 
-func (f *feedModel) advance(x *advance) error {
-	feed, made := f.feeds[x.ID.feedRef()], f.advances[x]
+func (f *feedModel) advance(x *feeds.AdvanceCommand) error {
+	feed, made := f.feeds[x.ID.FeedRef()], f.advances[x]
 	switch c := made.consumer; {
 	case feed == nil || feed.consumers[x.ID.Target] != c:
-		return ErrConsumerChanged
+		return txn.ErrConsumerChanged
 	case c.advanced == x:
 		return nil
 	case c.revision != made.revision:
 		f.reached["an obsolete advance is refused"]++
-		return ErrConsumerChanged
+		return txn.ErrConsumerChanged
 	}
 	c := made.consumer
 	c.advanced, c.revision, c.cursor, c.catchUp = x, c.revision+1, made.to, c.catchUp && x.Scan == nil
@@ -239,10 +243,10 @@ func (f *feedModel) trim(feed *modelFeed, through uint64) {
 	lowest, retries := len(feed.entries), 0
 	for _, c := range feed.consumers {
 		if c.cursor < end {
-			if c.kind == ConsumerNotification && c.lost == 0 || c.kind == ConsumerReplication && !c.catchUp {
-				f.slots.note(Event{Kind: EventFeedOverflow})
+			if c.kind == objects.ConsumerNotification && c.lost == 0 || c.kind == objects.ConsumerReplication && !c.catchUp {
+				f.slots.note(topology.Event{Kind: feeds.EventFeedOverflow})
 			}
-			if c.catchUp = c.kind == ConsumerReplication; !c.catchUp {
+			if c.catchUp = c.kind == objects.ConsumerReplication; !c.catchUp {
 				c.lost += uint64(end - c.cursor)
 			}
 			c.cursor, c.revision = end, c.revision+1
@@ -256,7 +260,7 @@ func (f *feedModel) trim(feed *modelFeed, through uint64) {
 }
 
 // followOther applies a command to the model, and expects an entry for each difference.
-func (f *feedModel) followOther(cmd Command, got Result, answers map[Command]Result) error {
+func (f *feedModel) followOther(cmd txn.Command, got txn.Result, answers map[txn.Command]txn.Result) error {
 	before := map[string]map[string][]modelVersion{}
 	for name, b := range f.buckets {
 		before[name] = maps.Clone(b.keys)
@@ -266,15 +270,15 @@ func (f *feedModel) followOther(cmd Command, got Result, answers map[Command]Res
 		return err
 	}
 	switch x := cmd.(type) {
-	case *abortUpload:
+	case *objects.AbortUpload:
 		if len(f.uploads) < uploads {
-			f.expect(ChangeAbort, x.Ref.Bucket, x.Ref.Key, modelRow{null: true})
+			f.expect(objects.ChangeAbort, x.Ref.Bucket, x.Ref.Key, modelRow{null: true})
 		}
 		return nil
-	case *deleteVersions: // it may change a key several times
+	case *objects.DeleteVersions: // it may change a key several times
 		f.expectDeletes(x, before[x.Bucket])
 		return nil
-	case *copyObject: // a move reports its destination first
+	case *objects.CopyObjectCommand: // a move reports its destination first
 		if before[x.Bucket] != nil {
 			f.expectDifference(cmd, x.Bucket, x.Key, before[x.Bucket][x.Key])
 			before[x.Bucket][x.Key] = f.buckets[x.Bucket].keys[x.Key]
@@ -294,28 +298,28 @@ func (f *feedModel) followOther(cmd Command, got Result, answers map[Command]Res
 	return nil
 }
 
-func (f *feedModel) expectDeletes(x *deleteVersions, before map[string][]modelVersion) {
+func (f *feedModel) expectDeletes(x *objects.DeleteVersions, before map[string][]modelVersion) {
 	for i, outcome := range f.outcomes {
 		switch key := x.List[i].Key; {
 		case outcome.created != nil:
-			f.expect(ChangeMarker, x.Bucket, key, *outcome.created)
+			f.expect(objects.ChangeMarker, x.Bucket, key, *outcome.created)
 		case outcome.destroyed != nil:
-			f.expect(ChangeDelete, x.Bucket, key, *outcome.destroyed)
+			f.expect(objects.ChangeDelete, x.Bucket, key, *outcome.destroyed)
 			delete(before, key)
-		case outcome.err == nil && f.buckets[x.Bucket].versioning == Unversioned && len(before[key]) > 0:
-			f.expect(ChangeDelete, x.Bucket, key, before[key][0].modelRow)
+		case outcome.err == nil && f.buckets[x.Bucket].versioning == objects.Unversioned && len(before[key]) > 0:
+			f.expect(objects.ChangeDelete, x.Bucket, key, before[key][0].modelRow)
 			delete(before, key)
 		}
 	}
 }
 
-func (f *feedModel) expectDifference(cmd Command, bucket, key string, before []modelVersion) {
+func (f *feedModel) expectDifference(cmd txn.Command, bucket, key string, before []modelVersion) {
 	after := f.buckets[bucket].keys[key]
-	x, copies := cmd.(*copyObject)
+	x, copies := cmd.(*objects.CopyObjectCommand)
 	switch {
 	case len(after) == 0:
 		if len(before) > 0 {
-			f.expect(ChangeDelete, bucket, key, before[0].modelRow)
+			f.expect(objects.ChangeDelete, bucket, key, before[0].modelRow)
 		}
 	case len(before) > 0 && after[0].serial == before[0].serial,
 		copies && x.Move && x.From.Bucket == bucket && x.From.Key == key && len(before) > 0 && x.Bucket == bucket && x.Key == key && x.Modified.Equal(before[0].modified):
@@ -325,29 +329,29 @@ func (f *feedModel) expectDifference(cmd Command, bucket, key string, before []m
 			}
 		}
 	case after[0].payload == nil:
-		f.expect(ChangeMarker, bucket, key, after[0].modelRow)
-	case cmd.kind() == kindPutObject || cmd.kind() == kindAppendObject:
-		f.expect(ChangePut, bucket, key, after[0].modelRow)
-	case copies || cmd.kind() == kindStepRestore:
-		f.expect(ChangeCopy, bucket, key, after[0].modelRow)
+		f.expect(objects.ChangeMarker, bucket, key, after[0].modelRow)
+	case cmd.CommandKind() == txn.KindPutObject || cmd.CommandKind() == txn.KindAppendObject:
+		f.expect(objects.ChangePut, bucket, key, after[0].modelRow)
+	case copies || cmd.CommandKind() == txn.KindStepRestore:
+		f.expect(objects.ChangeCopy, bucket, key, after[0].modelRow)
 	default:
-		f.expect(ChangeComplete, bucket, key, after[0].modelRow)
+		f.expect(objects.ChangeComplete, bucket, key, after[0].modelRow)
 	}
 }
 
-func modelChangeInPlace(before, after modelRow) ChangeType {
+func modelChangeInPlace(before, after modelRow) objects.ChangeType {
 	switch was, is := strings.TrimSuffix(before.mark, modelPublic), strings.TrimSuffix(after.mark, modelPublic); {
 	case was != is && is == "":
-		return ChangeTagsDelete
+		return objects.ChangeTagsDelete
 	case was != is:
-		return ChangeTagsPut
+		return objects.ChangeTagsPut
 	case before.mark != after.mark || before.lock != after.lock:
-		return ChangeAccess
+		return objects.ChangeAccess
 	}
 	return 0
 }
 
-func (f *feedModel) expect(change ChangeType, bucket, key string, row modelRow) {
+func (f *feedModel) expect(change objects.ChangeType, bucket, key string, row modelRow) {
 	e := &modelChange{change: change, bucket: bucket, key: key, row: row}
 	if !f.now.IsZero() {
 		e.request = f.now.String()
@@ -362,7 +366,7 @@ func (f *feedModel) expect(change ChangeType, bucket, key string, row modelRow) 
 // compare checks what the listener got from the last pack, and then all rows of all feeds.
 func (f *feedModel) compare(t *testing.T, b *bench) {
 	t.Helper()
-	b.Publish(new(Generations))
+	b.Publish(new(txn.Generations))
 	for _, want := range f.expected {
 		if len(f.listener.C) == 0 {
 			t.Fatalf("no entry for %+v", want)
@@ -371,7 +375,7 @@ func (f *feedModel) compare(t *testing.T, b *bench) {
 		if got.Type != want.change || got.Bucket != want.bucket || got.Key != want.key || got.Size != want.row.size || got.Origin.RequestID != want.request {
 			t.Fatalf("entry %+v, want %+v", got, want)
 		}
-		noErrors(t, f.sameID(cmp.Or(got.VersionID, NullVersion), want.row))
+		noErrors(t, f.sameID(cmp.Or(got.VersionID, objects.NullVersion), want.row))
 		if want.got = got; want.stored {
 			if got.Seq <= f.lastSeq[got.Bucket] {
 				t.Fatalf("entry %+v follows change number %d", got, f.lastSeq[got.Bucket])
@@ -382,39 +386,39 @@ func (f *feedModel) compare(t *testing.T, b *bench) {
 	if f.expected = nil; len(f.listener.C) > 0 {
 		t.Fatalf("unexpected entry %+v", <-f.listener.C)
 	}
-	status, err := feedStatus(b.db)
+	status, err := feeds.FeedStatus(b.DB)
 	noErrors(t, err)
 	consumers, entries := 0, 0
 	for _, feed := range f.feeds {
 		consumers, entries = consumers+len(feed.consumers), entries+len(feed.entries)-feed.trimmed
 	}
-	if len(status) != consumers || b.rows(rowEntry) != entries {
-		t.Fatalf("%d consumers and %d entries, want %d and %d", len(status), b.rows(rowEntry), consumers, entries)
+	if len(status) != consumers || b.rows(txn.RowEntry) != entries {
+		t.Fatalf("%d consumers and %d entries, want %d and %d", len(status), b.rows(txn.RowEntry), consumers, entries)
 	}
 	for _, s := range status {
 		f.compareConsumer(t, b, s)
 	}
 }
 
-func (f *feedModel) compareConsumer(t *testing.T, b *bench, s ConsumerStatus) {
+func (f *feedModel) compareConsumer(t *testing.T, b *bench, s feeds.ConsumerStatus) {
 	t.Helper()
-	feed := f.feeds[s.feedRef()]
+	feed := f.feeds[s.FeedRef()]
 	c := feed.consumers[s.Target]
 	entries, err := b.reader().FeedEntries(t.Context(), s.ConsumerID, s.Cursor, 1<<20)
 	retries, err2 := b.reader().Retries(s.ConsumerID, "", 1<<20)
 	noErrors(t, err, err2)
-	if !slices.EqualFunc(entries, feed.entries[c.cursor:], func(got FeedEntry, want *modelChange) bool { return got == want.got }) {
+	if !slices.EqualFunc(entries, feed.entries[c.cursor:], func(got objects.FeedEntry, want *modelChange) bool { return got == want.got }) {
 		t.Fatalf("the backlog of %+v is %+v, want %d entries", s.ConsumerID, entries, len(feed.entries)-c.cursor)
 	}
-	var want ConsumerStatus
+	var want feeds.ConsumerStatus
 	if len(entries) > 0 {
 		want.Oldest = entries[0].Time
 	}
 	if c.catchUp {
-		want.include(s.Scan.Began)
+		want.Include(s.Scan.Began)
 	}
 	for _, r := range retries {
-		if want.include(r.Since); r != c.retries[r.Key] {
+		if want.Include(r.Since); r != c.retries[r.Key] {
 			t.Fatalf("retry %+v, want %+v", r, c.retries[r.Key])
 		}
 		if r.Error != "" {

@@ -7,6 +7,10 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // versionGenerator is the part of the generator that needs Version7.
@@ -18,10 +22,10 @@ type versionGenerator struct {
 	offset   time.Duration // by which all clocks are wrong
 
 	// As they were before this pack.
-	versions []Object
-	charged  map[modelAccount]Quota
+	versions []objects.Object
+	charged  map[modelAccount]objects.Quota
 	spans    map[string][2]time.Time // horizon and stamp
-	steps    []*stepRestore
+	steps    []*transfer.StepRestore
 }
 
 type modelAmbition uint8
@@ -71,7 +75,7 @@ func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
 			if m.idOf(want) == "" {
 				continue
 			}
-			v, err := findVersion(b.db, name, key, m.idOf(want))
+			v, err := objects.FindVersion(b.DB, name, key, m.idOf(want))
 			if err != nil || v == nil {
 				t.Fatalf("%s/%q: version %s is missing: %v", name, key, want, err)
 			}
@@ -95,7 +99,7 @@ func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
 		t.Fatal(err)
 	}
 	for range 2 { // an old leader and a new one
-		g.steps = append(g.steps, plan.step(at))
+		g.steps = append(g.steps, plan.Step(at))
 		if len(plan.Changes) > 0 {
 			plan.Changes = plan.Changes[:1+g.IntN(len(plan.Changes))]
 			plan.Next = plan.Changes[len(plan.Changes)-1].Key
@@ -103,8 +107,8 @@ func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
 	}
 }
 
-func modelSeen(o Object) seenObject {
-	v, err := asSeen(o)
+func modelSeen(o objects.Object) objects.SeenObject {
+	v, err := objects.AsSeen(o)
 	if err != nil {
 		panic(err)
 	}
@@ -112,46 +116,46 @@ func modelSeen(o Object) seenObject {
 }
 
 // versioned makes a command that concerns versions, locks, quotas or restores.
-func (g *generator) versioned() Command {
+func (g *generator) versioned() txn.Command {
 	g.next++
 	id := g.next + 100
 	request, bucket, key := testRequest(id), g.bucket(), g.keys[g.IntN(len(g.keys))]
 	switch n := g.IntN(100); {
 	case len(g.steps) > 0 && n == 0:
-		return &haltRestore{At: g.steps[g.IntN(len(g.steps))].At}
+		return &transfer.HaltRestore{At: g.steps[g.IntN(len(g.steps))].At}
 	case len(g.steps) > 0 && n < 25:
 		step := *g.steps[g.IntN(len(g.steps))]
 		return &step
 	case n < 2:
-		return &beginRestore{Request: request, RestoreRequest: g.restoreRequest(bucket)}
+		return &transfer.BeginRestore{Request: request, RestoreRequest: g.restoreRequest(bucket)}
 	case n < 9:
-		return &configureBucket{request, g.bucketChange(bucket)}
+		return &objects.ConfigureBucket{Request: request, BucketChange: g.bucketChange(bucket)}
 	case n < 10:
-		b := Bucket{Name: bucket, Owner: g.user(), ObjectLock: g.ambition[bucket] == getsLocks}
+		b := objects.Bucket{Name: bucket, Owner: g.user(), ObjectLock: g.ambition[bucket] == getsLocks}
 		if g.ambition[bucket] > staysUnversioned {
-			b.Versioning = VersioningEnabled
+			b.Versioning = objects.VersioningEnabled
 		}
-		return &createBucket{Request: request, Bucket: b}
+		return &objects.CreateBucket{Request: request, Bucket: b}
 	case n < 12:
 		user := g.user()
-		return &setUserQuota{request, UserLimit{user, g.quota(modelAccount{user: user})}}
+		return &objects.SetUserQuota{Request: request, UserLimit: objects.UserLimit{User: user, Quota: g.quota(modelAccount{user: user})}}
 	case n < 15:
-		ref := UploadRef{Bucket: bucket, Key: key, ID: testUpload(id)}
+		ref := objects.UploadRef{Bucket: bucket, Key: key, ID: testUpload(id)}
 		g.refs = append(g.refs, ref)
-		return &createUpload{Upload{UploadRef: ref, Optional: Optional{Lock: g.lock(bucket)}}}
+		return &objects.CreateUpload{Upload: objects.Upload{UploadRef: ref, Optional: objects.Optional{Lock: g.lock(bucket)}}}
 	case n < 20:
 		return commitOf(g.ref(), g.part())
 	case n < 23:
-		return &completeUpload{Request: request, CompleteUpload: CompleteUpload{UploadRef: g.ref(), Parts: []CompletePart{{Number: g.part().Number}}}}
+		return &objects.CompleteUploadCommand{Request: request, CompleteUpload: objects.CompleteUpload{UploadRef: g.ref(), Parts: []objects.CompletePart{{Number: g.part().Number}}}}
 	case n < 45 || len(g.versions) == 0:
-		put := &putObject{PutObject{Bucket: bucket, Key: key, ID: testUpload(id), Part: g.part()}}
+		put := &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: bucket, Key: key, ID: testUpload(id), Part: g.part()}}
 		if g.IntN(4) == 0 {
 			g.renew(put)
 		}
 		put.Lock = g.lock(bucket)
 		return put
 	case n < 52:
-		return &deleteObject{Request: request, Bucket: bucket, Key: key}
+		return &objects.DeleteObject{Request: request, Bucket: bucket, Key: key}
 	case n < 62:
 		return g.copyVersion(id, bucket, key)
 	case n < 80:
@@ -160,16 +164,16 @@ func (g *generator) versioned() Command {
 	return g.deleteVersions(id)
 }
 
-func (g *generator) anyVersion() Object { return g.versions[g.IntN(len(g.versions))] }
+func (g *generator) anyVersion() objects.Object { return g.versions[g.IntN(len(g.versions))] }
 
-func (g *generator) bucketChange(bucket string) BucketChange {
-	change := BucketChange{Bucket: bucket}
+func (g *generator) bucketChange(bucket string) objects.BucketChange {
+	change := objects.BucketChange{Bucket: bucket}
 	if g.ambition[bucket] > staysUnversioned && g.IntN(2) == 0 {
-		change.Versioning = []VersioningState{VersioningEnabled, VersioningEnabled, VersioningSuspended}[g.IntN(3)]
+		change.Versioning = []objects.VersioningState{objects.VersioningEnabled, objects.VersioningEnabled, objects.VersioningSuspended}[g.IntN(3)]
 	}
 	change.EnableLock = g.ambition[bucket] == getsLocks && g.IntN(4) == 0
 	if g.IntN(4) == 0 {
-		change.DefaultRetention = &[]DefaultRetention{{Mode: Governance, Years: 1}, {Mode: Compliance, Days: 1}, {}, {}, {}, {}}[g.IntN(6)]
+		change.DefaultRetention = &[]objects.DefaultRetention{{Mode: txn.Governance, Years: 1}, {Mode: txn.Compliance, Days: 1}, {}, {}, {}, {}}[g.IntN(6)]
 	}
 	if g.IntN(2) == 0 {
 		q := g.quota(modelAccount{bucket: bucket})
@@ -179,9 +183,9 @@ func (g *generator) bucketChange(bucket string) BucketChange {
 }
 
 // quota returns no limit, or limits close to the usage.
-func (g *generator) quota(a modelAccount) (q Quota) {
+func (g *generator) quota(a modelAccount) (q objects.Quota) {
 	if g.IntN(4) == 0 {
-		q.Bytes = max(1, g.charged[a].Bytes+MinPartSize*(g.Int64N(8)-1)+g.Int64N(3)-1)
+		q.Bytes = max(1, g.charged[a].Bytes+txn.MinPartSize*(g.Int64N(8)-1)+g.Int64N(3)-1)
 	}
 	if g.IntN(4) == 0 {
 		q.Objects = max(1, g.charged[a].Objects+g.Int64N(8)-1)
@@ -190,12 +194,12 @@ func (g *generator) quota(a modelAccount) (q Quota) {
 }
 
 // retention is short enough to end during the run, and may be over already.
-func (g *generator) retention() Retention {
+func (g *generator) retention() txn.Retention {
 	period := []time.Duration{0, 10 * time.Millisecond, 40 * time.Millisecond, 2 * time.Second}[g.IntN(4)]
-	return Retention{Mode: []LockMode{Governance, Compliance}[g.IntN(2)], Until: g.clock().Add(period).Truncate(time.Millisecond)}
+	return txn.Retention{Mode: []txn.LockMode{txn.Governance, txn.Compliance}[g.IntN(2)], Until: g.clock().Add(period).Truncate(time.Millisecond)}
 }
 
-func (g *generator) lock(bucket string) (l Lock) {
+func (g *generator) lock(bucket string) (l objects.Lock) {
 	if g.ambition[bucket] != getsLocks && g.IntN(20) > 0 {
 		return l
 	}
@@ -203,22 +207,22 @@ func (g *generator) lock(bucket string) (l Lock) {
 		l.Retention = g.retention()
 	}
 	if g.IntN(10) == 0 {
-		l.Hold = []LegalHold{HoldOn, HoldOff}[g.IntN(2)]
+		l.Hold = []objects.LegalHold{objects.HoldOn, objects.HoldOff}[g.IntN(2)]
 	}
 	return l
 }
 
-func (g *generator) copyVersion(id uint64, bucket, key string) Command {
+func (g *generator) copyVersion(id uint64, bucket, key string) txn.Command {
 	source := g.anyVersion()
-	x := &copyObject{Request: testRequest(id), From: modelSeen(source), Bucket: bucket, Key: key, Modified: time.Unix(int64(id), 0).UTC()}
+	x := &objects.CopyObjectCommand{Request: testRequest(id), From: modelSeen(source), Bucket: bucket, Key: key, Modified: time.Unix(int64(id), 0).UTC()}
 	if g.IntN(4) == 0 {
 		g.renew(x)
 	}
 	x.Lock = g.lock(bucket)
 	switch g.IntN(6) {
 	case 0:
-		x.Move, x.Bucket, x.Key, x.Modified, x.Lock = true, source.Bucket, source.Key, source.Modified, Lock{}
-		x.Tags = Tags{modelTag: fmt.Sprint("moved ", id)}
+		x.Move, x.Bucket, x.Key, x.Modified, x.Lock = true, source.Bucket, source.Key, source.Modified, objects.Lock{}
+		x.Tags = objects.Tags{modelTag: fmt.Sprint("moved ", id)}
 	case 1:
 		x.Move = true
 	case 2, 3, 4:
@@ -227,14 +231,14 @@ func (g *generator) copyVersion(id uint64, bucket, key string) Command {
 	return x
 }
 
-func (g *generator) changeVersion(id uint64) Command {
+func (g *generator) changeVersion(id uint64) txn.Command {
 	o := g.anyVersion()
-	x := &changeVersion{Request: testRequest(id), From: modelSeen(o), Bypass: g.IntN(3) == 0}
+	x := &objects.ChangeVersion{Request: testRequest(id), From: modelSeen(o), Bypass: g.IntN(3) == 0}
 	if g.IntN(4) > 0 {
 		x.ID = o.Version()
 	}
 	if g.IntN(4) == 0 {
-		x.Tags = &[]Tags{nil, {modelTag: fmt.Sprint("changed ", id)}}[g.IntN(2)]
+		x.Tags = &[]objects.Tags{nil, {modelTag: fmt.Sprint("changed ", id)}}[g.IntN(2)]
 	}
 	if public := g.IntN(2) == 0; g.IntN(6) == 0 {
 		x.PublicRead = &public
@@ -243,27 +247,27 @@ func (g *generator) changeVersion(id uint64) Command {
 		return x
 	}
 	if g.IntN(3) > 0 {
-		x.Retention = &[]Retention{{}, g.retention(), g.retention(), g.retention()}[g.IntN(4)]
+		x.Retention = &[]txn.Retention{{}, g.retention(), g.retention(), g.retention()}[g.IntN(4)]
 	}
 	if g.IntN(3) == 0 {
-		x.Hold = []LegalHold{HoldOn, HoldOff, HoldOff}[g.IntN(3)]
+		x.Hold = []objects.LegalHold{objects.HoldOn, objects.HoldOff, objects.HoldOff}[g.IntN(3)]
 	}
 	return x
 }
 
-func (g *generator) deleteVersions(id uint64) Command {
-	x := &deleteVersions{Request: testRequest(id), Bucket: g.anyVersion().Bucket, Bypass: g.IntN(3) == 0}
+func (g *generator) deleteVersions(id uint64) txn.Command {
+	x := &objects.DeleteVersions{Request: testRequest(id), Bucket: g.anyVersion().Bucket, Bypass: g.IntN(3) == 0}
 	for range 1 + g.IntN(5) {
 		o := g.anyVersion()
 		if o.Bucket != x.Bucket && len(x.List) > 0 {
 			continue
 		}
-		d := versionDelete{Key: o.Key, ID: o.Version(), When: DeleteWhen(max(0, g.IntN(7)-3))}
-		if seen := modelSeen(o); g.IntN(3) == 0 || d.When == DeleteCurrentIfSeen {
+		d := objects.VersionDeleteEntry{Key: o.Key, ID: o.Version(), When: objects.DeleteWhen(max(0, g.IntN(7)-3))}
+		if seen := modelSeen(o); g.IntN(3) == 0 || d.When == objects.DeleteCurrentIfSeen {
 			d.Seen = &seen.Digest
 		}
-		if d.When == DeleteAlways && g.IntN(8) == 0 {
-			d.ID = []VersionID{"", NullVersion}[g.IntN(2)]
+		if d.When == objects.DeleteAlways && g.IntN(8) == 0 {
+			d.ID = []objects.VersionID{"", objects.NullVersion}[g.IntN(2)]
 		}
 		x.List = append(x.List, d)
 	}
@@ -271,8 +275,8 @@ func (g *generator) deleteVersions(id uint64) Command {
 }
 
 // restoreRequest mostly picks a time between the horizon and the last change.
-func (g *generator) restoreRequest(bucket string) RestoreRequest {
-	q := RestoreRequest{Bucket: bucket, To: g.clock().Add(-time.Duration(g.IntN(100)) * time.Millisecond), Inexact: g.IntN(3) == 0}
+func (g *generator) restoreRequest(bucket string) transfer.RestoreRequest {
+	q := transfer.RestoreRequest{Bucket: bucket, To: g.clock().Add(-time.Duration(g.IntN(100)) * time.Millisecond), Inexact: g.IntN(3) == 0}
 	if span := g.spans[bucket]; !span[0].IsZero() && g.IntN(3) > 0 {
 		q.To = span[0].Add(time.Duration(g.Int64N(min(span[1].Sub(span[0]).Milliseconds(), 50)+3)-1) * time.Millisecond)
 	}

@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // growthModel is what groups are for, and where new parts go.
@@ -17,7 +20,7 @@ type growthModel struct {
 
 func newGrowthModel(b *bench) growthModel {
 	g := growthModel{purposes: map[layout.GroupID]layout.Purpose{}, class: layout.Class{Name: layout.StandardClass, Scheme: layout.Scheme{Data: 4, Parity: 2}}}
-	for _, group := range b.groups {
+	for _, group := range b.Groups {
 		g.purposes[group.ID] = layout.Purpose{Class: layout.StandardClass, Scheme: g.class.Scheme, Survives: layout.LevelNode}
 	}
 	return g
@@ -31,13 +34,13 @@ func (s *slotsModel) resolved(l layout.Layout) layout.Layout {
 
 func (s *slotsModel) isSplit(id layout.GroupID) bool { return s.purposes[id].Ended }
 
-func (s *slotsModel) split(x *splitGroups) error {
+func (s *slotsModel) split(x *topology.SplitGroups) error {
 	count := layout.GroupID(len(s.epoch))
 	switch {
 	case x.Version != s.class.Version:
-		return ErrClassChanged
+		return txn.ErrClassChanged
 	case x.First != count:
-		return ErrGroupsExist
+		return txn.ErrGroupsExist
 	}
 	s.splits = append(s.splits, make([]layout.Group, int(count)-len(s.splits))...)
 	for id := range count {
@@ -113,11 +116,11 @@ func (s *slotsModel) add(groups []layout.Group) error {
 		_, known := s.stores[g.Slots[0]]
 		_, second := s.stores[g.Slots[1]]
 		if !known || !second && !g.Slots[1].IsZero() || g.Slots[0] == g.Slots[1] || g.Survives > s.spread(g.Slots, g.Scheme) {
-			return ErrInvalid
+			return txn.ErrInvalid
 		}
 	}
 	if int(groups[0].ID) != len(s.epoch) {
-		return ErrGroupsExist
+		return txn.ErrGroupsExist
 	}
 	for _, g := range groups {
 		s.epoch[g.ID], s.purposes[g.ID] = g.Epoch, g.Purpose
@@ -139,7 +142,7 @@ func (s *slotsModel) filled(id layout.GroupID) {
 
 func (s *slotsModel) setClass(c layout.Class) error {
 	if s.class.Version != c.Version {
-		return ErrClassChanged
+		return txn.ErrClassChanged
 	}
 	for _, p := range s.purposes {
 		if p.Scheme == c.Scheme {
@@ -151,13 +154,13 @@ func (s *slotsModel) setClass(c layout.Class) error {
 			return nil
 		}
 	}
-	return ErrInvalid
+	return txn.ErrInvalid
 }
 
-func (s *slotsModel) changeGroups(changes []GroupChange) error {
+func (s *slotsModel) changeGroups(changes []topology.GroupChange) error {
 	for _, c := range changes {
 		if s.isSplit(c.Group) || s.epoch[c.Group] != c.Epoch || c.Survives > s.level(c.Group) {
-			return ErrSlotChanged
+			return txn.ErrSlotChanged
 		}
 	}
 	for _, c := range changes {
@@ -172,36 +175,36 @@ func (s *slotsModel) changeGroups(changes []GroupChange) error {
 func (s *slotsModel) compareGrowth(t *testing.T, b *bench, fresh *Machine) {
 	t.Helper()
 	purposes := map[layout.GroupID]layout.Purpose{}
-	for _, g := range fresh.groups {
+	for _, g := range fresh.Groups {
 		purposes[g.ID] = g.Purpose
-		if fresh.isOld(g) != (s.isSplit(g.ID) || g.Scheme != s.class.Scheme) {
-			t.Fatalf("group %d of %s is old: %t; new parts are of %s", g.ID, g.Scheme, fresh.isOld(g), s.class.Scheme)
+		if fresh.IsOld(g) != (s.isSplit(g.ID) || g.Scheme != s.class.Scheme) {
+			t.Fatalf("group %d of %s is old: %t; new parts are of %s", g.ID, g.Scheme, fresh.IsOld(g), s.class.Scheme)
 		}
 	}
-	if !maps.Equal(purposes, s.purposes) || fresh.class(layout.StandardClass) != s.class {
-		t.Fatalf("purposes %+v of class %+v; want %+v of %+v", purposes, fresh.classes, s.purposes, s.class)
+	if !maps.Equal(purposes, s.purposes) || fresh.Class(layout.StandardClass) != s.class {
+		t.Fatalf("purposes %+v of class %+v; want %+v of %+v", purposes, fresh.Classes, s.purposes, s.class)
 	}
-	parts, err := allParts(b.db, nil, 1<<20)
+	parts, err := maintenance.AllParts(b.DB, nil, 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range parts {
-		if err := fresh.groups[s.resolved(p.Layout).Group].Check(p.Layout); err != nil {
+		if err := fresh.Groups[s.resolved(p.Layout).Group].Check(p.Layout); err != nil {
 			t.Fatalf("part %d of %s: %v", p.Number, p.Upload, err)
 		}
 	}
 }
 
 // growth makes a command about groups as a whole.
-func (g *generator) growth(id uint64) Command {
+func (g *generator) growth(id uint64) txn.Command {
 	request := testRequest(id)
 	late := uint32(max(0, g.IntN(6)-4))
-	if g.version >= Version7 && len(g.groups) < 30 && g.IntN(8) == 0 {
-		return &splitGroups{request, layout.StandardClass, g.class, layout.GroupID(len(g.groups) + int(late))}
+	if g.version >= txn.Version7 && len(g.groups) < 30 && g.IntN(8) == 0 {
+		return &topology.SplitGroups{Request: request, Class: layout.StandardClass, Version: g.class, First: layout.GroupID(len(g.groups) + int(late))}
 	}
 	switch g.IntN(3) {
 	case 0:
-		x := &addGroups{Request: request}
+		x := &topology.AddGroups{Request: request}
 		for i := range 1 + g.IntN(2) {
 			group := layout.Group{ID: layout.GroupID(len(g.groups) + i + int(late)), Epoch: 1, Slots: []layout.StoreID{{1, byte(1 + g.IntN(9))}, {}}}
 			group.Purpose = layout.Purpose{Class: layout.StandardClass, Scheme: layout.Scheme{Data: 1, Parity: 1}}
@@ -213,8 +216,8 @@ func (g *generator) growth(id uint64) Command {
 		return x
 	case 1:
 		scheme := []layout.Scheme{{Data: 4, Parity: 2}, {Data: 1, Parity: 1}, {Data: 2, Parity: 1}}[g.IntN(3)]
-		return &setClass{request, layout.Class{Name: layout.StandardClass, Scheme: scheme, Auto: g.IntN(2) == 0, Version: g.class + uint64(late)}}
+		return &topology.SetClass{Request: request, Class: layout.Class{Name: layout.StandardClass, Scheme: scheme, Auto: g.IntN(2) == 0, Version: g.class + uint64(late)}}
 	}
 	group := g.groups[g.IntN(len(g.groups))]
-	return &changeGroups{request, []GroupChange{{group.ID, group.Epoch - late, layout.Level(g.IntN(4))}}}
+	return &topology.ChangeGroups{Request: request, Changes: []topology.GroupChange{{Group: group.ID, Epoch: group.Epoch - late, Survives: layout.Level(g.IntN(4))}}}
 }

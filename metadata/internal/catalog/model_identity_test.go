@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // identityModel is the access rows of Version7 as maps. Each step calls the Catalog and returns
@@ -22,15 +24,15 @@ type identityModel struct {
 	c *Catalog
 	r *cachingReplica
 
-	users     map[string]User
-	keys      map[string]AccessKey
-	policies  map[string]NamedPolicy
-	groups    map[string]UserGroup
-	providers map[string]Provider
+	users     map[string]access.User
+	keys      map[string]access.AccessKey
+	policies  map[string]access.NamedPolicy
+	groups    map[string]access.UserGroup
+	providers map[string]access.Provider
 }
 
 var (
-	modelUsers   = []string{"u1", "u2", "u3", RootUser}
+	modelUsers   = []string{"u1", "u2", "u3", access.RootUser}
 	modelKeyIDs  = []string{"K1", "K2"}
 	modelNames   = []string{"a", "b", "c"}
 	modelIssuers = []string{"https://1", "https://2"}
@@ -38,8 +40,8 @@ var (
 
 func (m *identityModel) pick(from []string) string { return from[m.IntN(len(from))] }
 
-func (m *identityModel) some(from ...string) Names {
-	return NewNames(slices.DeleteFunc(slices.Clone(from), func(string) bool { return m.IntN(5) > 0 })...)
+func (m *identityModel) some(from ...string) access.Names {
+	return access.NewNames(slices.DeleteFunc(slices.Clone(from), func(string) bool { return m.IntN(5) > 0 })...)
 }
 
 func when(condition bool, err error) error {
@@ -53,7 +55,7 @@ func anyValue[V any](rows map[string]V, is func(V) bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(rows)), is)
 }
 
-func lacks[V any](rows map[string]V, names Names) bool {
+func lacks[V any](rows map[string]V, names access.Names) bool {
 	return slices.ContainsFunc(names.List(), func(name string) bool { _, ok := rows[name]; return !ok })
 }
 
@@ -82,7 +84,7 @@ func (x modelItem[T]) step(ctx context.Context, r *rand.Rand) (got, want error) 
 	case 1:
 		got, want = x.change(ctx, old, x.value), cmp.Or(when(!found, x.absent), x.conflict)
 	case 2:
-		got, want = x.change(ctx, x.value, x.value), cmp.Or(when(!found, x.absent), when(!reflect.DeepEqual(old, x.value), ErrAccessChanged))
+		got, want = x.change(ctx, x.value, x.value), cmp.Or(when(!found, x.absent), when(!reflect.DeepEqual(old, x.value), txn.ErrAccessChanged))
 	default:
 		got, want = x.create(ctx, x.value), cmp.Or(when(found, x.exists), x.conflict)
 	}
@@ -96,40 +98,40 @@ func (m *identityModel) itemStep(ctx context.Context) (got, want error) {
 	name := m.pick(modelNames)
 	switch m.IntN(3) {
 	case 0:
-		return modelItem[NamedPolicy]{
-			m.policies, name, NamedPolicy{Name: name, Document: []byte{byte(m.IntN(3))}}, nil,
-			anyValue(m.users, func(u User) bool { return u.Policies.Has(name) }) || anyValue(m.groups, func(g UserGroup) bool { return g.Policies.Has(name) }),
-			m.c.CreatePolicy, m.c.ChangePolicy, m.c.DeletePolicy, ErrPolicyNotFound, ErrPolicyExists, ErrPolicyInUse,
+		return modelItem[access.NamedPolicy]{
+			m.policies, name, access.NamedPolicy{Name: name, Document: []byte{byte(m.IntN(3))}}, nil,
+			anyValue(m.users, func(u access.User) bool { return u.Policies.Has(name) }) || anyValue(m.groups, func(g access.UserGroup) bool { return g.Policies.Has(name) }),
+			m.c.CreatePolicy, m.c.ChangePolicy, m.c.DeletePolicy, txn.ErrPolicyNotFound, txn.ErrPolicyExists, txn.ErrPolicyInUse,
 		}.step(ctx, m.Rand)
 	case 1:
-		g := UserGroup{Name: name, Policies: m.some("a", "b", "c", "admin")}
-		return modelItem[UserGroup]{
-			m.groups, name, g, when(lacks(m.policies, g.Policies.Without("admin")), ErrPolicyNotFound),
-			anyValue(m.users, func(u User) bool { return u.Groups.Has(name) }),
-			m.c.CreateUserGroup, m.c.ChangeUserGroup, m.c.DeleteUserGroup, ErrUserGroupNotFound, ErrUserGroupExists, ErrUserGroupInUse,
+		g := access.UserGroup{Name: name, Policies: m.some("a", "b", "c", "admin")}
+		return modelItem[access.UserGroup]{
+			m.groups, name, g, when(lacks(m.policies, g.Policies.Without("admin")), txn.ErrPolicyNotFound),
+			anyValue(m.users, func(u access.User) bool { return u.Groups.Has(name) }),
+			m.c.CreateUserGroup, m.c.ChangeUserGroup, m.c.DeleteUserGroup, txn.ErrUserGroupNotFound, txn.ErrUserGroupExists, txn.ErrUserGroupInUse,
 		}.step(ctx, m.Rand)
 	}
-	p := Provider{Name: name, Issuer: m.pick(modelIssuers), Audiences: []string{m.pick(modelNames)}}
+	p := access.Provider{Name: name, Issuer: m.pick(modelIssuers), Audiences: []string{m.pick(modelNames)}}
 	old := m.providers[name]
-	got, want = modelItem[Provider]{
-		m.providers, name, p, when(anyValue(m.providers, func(o Provider) bool { return o.Issuer == p.Issuer && o.Name != name }), ErrIssuerTaken),
-		anyValue(m.users, func(u User) bool { return u.Trust.Provider == name }),
-		m.c.CreateProvider, m.c.ChangeProvider, m.c.DeleteProvider, ErrProviderNotFound, ErrProviderExists, ErrProviderInUse,
+	got, want = modelItem[access.Provider]{
+		m.providers, name, p, when(anyValue(m.providers, func(o access.Provider) bool { return o.Issuer == p.Issuer && o.Name != name }), txn.ErrIssuerTaken),
+		anyValue(m.users, func(u access.User) bool { return u.Trust.Provider == name }),
+		m.c.CreateProvider, m.c.ChangeProvider, m.c.DeleteProvider, txn.ErrProviderNotFound, txn.ErrProviderExists, txn.ErrProviderInUse,
 	}.step(ctx, m.Rand)
 	for id, u := range m.users {
 		if u.Trust.Provider == name && !reflect.DeepEqual(m.providers[name], old) {
 			next := sha256.Sum256(u.Epoch[:])
-			u.Epoch = Epoch(next[:])
+			u.Epoch = access.Epoch(next[:])
 			m.users[id] = u
 		}
 	}
 	return got, want
 }
 
-func (m *identityModel) user(id string) (User, bool) {
+func (m *identityModel) user(id string) (access.User, bool) {
 	u, stored := m.users[id]
-	if !stored && id == RootUser {
-		return User{ID: RootUser, Name: "root"}, true
+	if !stored && id == access.RootUser {
+		return access.User{ID: access.RootUser, Name: "root"}, true
 	}
 	return u, stored
 }
@@ -138,36 +140,36 @@ func (m *identityModel) userStep(ctx context.Context) (got, want error) {
 	id := m.pick(modelUsers)
 	old, found := m.user(id)
 	_, stored := m.users[id]
-	hasKeys := anyValue(m.keys, func(k AccessKey) bool { return k.User == id })
-	u := User{ID: id, Restricted: id != RootUser && m.IntN(4) > 0, Disabled: m.IntN(2) == 0, Policies: m.some("a", "b", "c", "admin"), Groups: m.some(modelNames...)}
+	hasKeys := anyValue(m.keys, func(k access.AccessKey) bool { return k.User == id })
+	u := access.User{ID: id, Restricted: id != access.RootUser && m.IntN(4) > 0, Disabled: m.IntN(2) == 0, Policies: m.some("a", "b", "c", "admin"), Groups: m.some(modelNames...)}
 	if u.Restricted && m.IntN(2) == 0 {
-		u.Trust = Trust{Provider: m.pick(modelNames), Rules: NewTrustRules(TrustRule{"sub": m.pick(modelNames)})}
+		u.Trust = access.Trust{Provider: m.pick(modelNames), Rules: access.NewTrustRules(access.TrustRule{"sub": m.pick(modelNames)})}
 	}
 	conflict := cmp.Or(
-		when(found && u.Restricted != old.Restricted, ErrRestrictedFixed),
-		when(lacks(m.policies, u.Policies.Without("admin")), ErrPolicyNotFound),
-		when(lacks(m.groups, u.Groups), ErrUserGroupNotFound),
-		when(u.IsRole() && lacks(m.providers, NewNames(u.Trust.Provider)), ErrProviderNotFound),
-		when(u.IsRole() && hasKeys, ErrRoleWithKeys),
+		when(found && u.Restricted != old.Restricted, txn.ErrRestrictedFixed),
+		when(lacks(m.policies, u.Policies.Without("admin")), txn.ErrPolicyNotFound),
+		when(lacks(m.groups, u.Groups), txn.ErrUserGroupNotFound),
+		when(u.IsRole() && lacks(m.providers, access.NewNames(u.Trust.Provider)), txn.ErrProviderNotFound),
+		when(u.IsRole() && hasKeys, txn.ErrRoleWithKeys),
 	)
-	var request Epoch
+	var request access.Epoch
 	switch n := m.IntN(7); n {
 	case 0:
-		if want = cmp.Or(when(!stored, ErrUserNotFound), when(hasKeys || id == RootUser && old.hasTail(), ErrUserInUse)); want == nil {
+		if want = cmp.Or(when(!stored, txn.ErrUserNotFound), when(hasKeys || id == access.RootUser && old.HasTail(), txn.ErrUserInUse)); want == nil {
 			delete(m.users, id)
 		}
 		return m.c.DeleteUser(ctx, id), want
 	case 1, 2:
-		got, want = m.c.CreateUser(ctx, u), cmp.Or(when(stored, ErrUserExists), conflict)
-		request = Epoch(m.r.proposed[len(m.r.proposed)-1].(*createUser).Request)
+		got, want = m.c.CreateUser(ctx, u), cmp.Or(when(stored, txn.ErrUserExists), conflict)
+		request = access.Epoch(m.r.proposed[len(m.r.proposed)-1].(*access.CreateUser).Request)
 	default:
 		was := old
 		was.Disabled = was.Disabled != (n == 3)
-		u.Epoch = []Epoch{{}, old.Epoch, NewEpoch()}[m.IntN(3)]
-		got, want = m.c.ChangeUser(ctx, was, u), cmp.Or(when(!found, ErrUserNotFound), when(was != old, ErrAccessChanged), conflict)
-		request = Epoch(m.r.proposed[len(m.r.proposed)-1].(*changeUser).Request)
+		u.Epoch = []access.Epoch{{}, old.Epoch, access.NewEpoch()}[m.IntN(3)]
+		got, want = m.c.ChangeUser(ctx, was, u), cmp.Or(when(!found, txn.ErrUserNotFound), when(was != old, txn.ErrAccessChanged), conflict)
+		request = access.Epoch(m.r.proposed[len(m.r.proposed)-1].(*access.ChangeUser).Request)
 	}
-	if revokes := u.Epoch != (Epoch{}) && u.Epoch != old.Epoch; !revokes {
+	if revokes := u.Epoch != (access.Epoch{}) && u.Epoch != old.Epoch; !revokes {
 		if u.Epoch = old.Epoch; !found || u.Trust != old.Trust {
 			u.Epoch = request
 		}
@@ -179,22 +181,22 @@ func (m *identityModel) userStep(ctx context.Context) (got, want error) {
 }
 
 func (m *identityModel) keyStep(ctx context.Context) (got, want error) {
-	k := AccessKey{ID: m.pick(modelKeyIDs), User: m.pick(modelUsers), Disabled: m.IntN(2) == 0, Scope: [][]byte{nil, {1}, {2}}[m.IntN(3)]}
+	k := access.AccessKey{ID: m.pick(modelKeyIDs), User: m.pick(modelUsers), Disabled: m.IntN(2) == 0, Scope: [][]byte{nil, {1}, {2}}[m.IntN(3)]}
 	old, found := m.keys[k.ID]
 	switch m.IntN(6) {
 	case 0:
 		delete(m.keys, k.ID)
-		return m.c.DeleteKey(ctx, k.ID), when(!found, ErrKeyNotFound)
+		return m.c.DeleteKey(ctx, k.ID), when(!found, txn.ErrKeyNotFound)
 	case 1:
-		k = AccessKey{ID: k.ID, User: RootUser, Disabled: true}
-		if got, want = m.c.DisableRootKey(ctx, k.ID, k.Created), when(found, ErrKeyExists); want == nil {
-			m.users[RootUser], _ = m.user(RootUser)
+		k = access.AccessKey{ID: k.ID, User: access.RootUser, Disabled: true}
+		if got, want = m.c.DisableRootKey(ctx, k.ID, k.Created), when(found, txn.ErrKeyExists); want == nil {
+			m.users[access.RootUser], _ = m.user(access.RootUser)
 		}
 	case 2:
-		got, want = m.c.ChangeKey(ctx, old, k), cmp.Or(when(!found, ErrKeyNotFound), when(old.User != k.User, ErrInvalid))
+		got, want = m.c.ChangeKey(ctx, old, k), cmp.Or(when(!found, txn.ErrKeyNotFound), when(old.User != k.User, txn.ErrInvalid))
 	default:
 		u, stored := m.users[k.User]
-		got, want = m.c.CreateKey(ctx, k), cmp.Or(when(!stored, ErrUserNotFound), when(found, ErrKeyExists), when(u.IsRole(), ErrRoleWithKeys))
+		got, want = m.c.CreateKey(ctx, k), cmp.Or(when(!stored, txn.ErrUserNotFound), when(found, txn.ErrKeyExists), when(u.IsRole(), txn.ErrRoleWithKeys))
 	}
 	if want == nil {
 		m.keys[k.ID] = k
@@ -203,15 +205,15 @@ func (m *identityModel) keyStep(ctx context.Context) (got, want error) {
 }
 
 // principal returns nil for a user that does not exist.
-func (m *identityModel) principal(k *AccessKey, id string) *Principal {
+func (m *identityModel) principal(k *access.AccessKey, id string) *access.Principal {
 	u, found := m.user(id)
 	if !found {
 		return nil
 	}
-	p := &Principal{Key: k, User: u}
+	p := &access.Principal{Key: k, User: u}
 	for _, name := range []string{"a", "admin", "b", "c"} {
-		if u.Policies.Has(name) || anyValue(m.groups, func(g UserGroup) bool { return u.Groups.Has(g.Name) && g.Policies.Has(name) }) {
-			p.Policies = append(p.Policies, NamedPolicy{Name: name, Document: m.policies[name].Document})
+		if u.Policies.Has(name) || anyValue(m.groups, func(g access.UserGroup) bool { return u.Groups.Has(g.Name) && g.Policies.Has(name) }) {
+			p.Policies = append(p.Policies, access.NamedPolicy{Name: name, Document: m.policies[name].Document})
 		}
 	}
 	return p
@@ -241,27 +243,27 @@ func (m *identityModel) compare(t *testing.T) {
 	equals(byName(m.groups), nil)(m.c.UserGroups(ctx))
 	equals(byName(m.providers), nil)(m.c.Providers(ctx))
 	for _, id := range modelUsers {
-		equals(m.principal(nil, id), ErrUserNotFound)(m.c.UserPrincipal(ctx, id, ReadRecent))
+		equals(m.principal(nil, id), txn.ErrUserNotFound)(m.c.UserPrincipal(ctx, id, txn.ReadRecent))
 	}
 	for _, id := range modelKeyIDs {
 		k := m.keys[id]
-		equals(m.principal(&k, k.User), ErrKeyNotFound)(m.c.KeyPrincipal(ctx, id, ReadRecent))
-		equals(m.principal(&AccessKey{ID: id, User: RootUser, Disabled: k.Disabled}, RootUser), nil)(m.c.RootPrincipal(ctx, id, ReadRecent))
+		equals(m.principal(&k, k.User), txn.ErrKeyNotFound)(m.c.KeyPrincipal(ctx, id, txn.ReadRecent))
+		equals(m.principal(&access.AccessKey{ID: id, User: access.RootUser, Disabled: k.Disabled}, access.RootUser), nil)(m.c.RootPrincipal(ctx, id, txn.ReadRecent))
 	}
 	for _, issuer := range modelIssuers {
-		var want *ProviderRoles
+		var want *access.ProviderRoles
 		for _, p := range m.providers {
 			if p.Issuer != issuer {
 				continue
 			}
-			want = &ProviderRoles{Provider: p}
+			want = &access.ProviderRoles{Provider: p}
 			for _, u := range byName(m.users) {
 				if u.Trust.Provider == p.Name {
 					want.Roles = append(want.Roles, u)
 				}
 			}
 		}
-		equals(want, ErrProviderNotFound)(m.c.ProviderRoles(ctx, issuer, ReadRecent))
+		equals(want, txn.ErrProviderNotFound)(m.c.ProviderRoles(ctx, issuer, txn.ReadRecent))
 	}
 }
 
@@ -274,10 +276,10 @@ func TestAccessRowsFollowTheModel(t *testing.T) {
 	for round := range 6 {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
 			m := &identityModel{
-				Rand: random, users: map[string]User{}, keys: map[string]AccessKey{},
-				policies: map[string]NamedPolicy{}, groups: map[string]UserGroup{}, providers: map[string]Provider{},
+				Rand: random, users: map[string]access.User{}, keys: map[string]access.AccessKey{},
+				policies: map[string]access.NamedPolicy{}, groups: map[string]access.UserGroup{}, providers: map[string]access.Provider{},
 			}
-			m.c, m.r = newCatalog(t, Version7)
+			m.c, m.r = newCatalog(t, txn.Version7)
 			var results []error
 			for step := range 500 {
 				steps := []func(context.Context) (error, error){m.itemStep, m.itemStep, m.userStep, m.userStep, m.keyStep}
@@ -290,7 +292,7 @@ func TestAccessRowsFollowTheModel(t *testing.T) {
 				m.r.b.want(m.r.proposed[again], results[again])
 				m.compare(t)
 			}
-			if report, err := verify(backupOf(t, m.r.b)); err != nil || len(report.Problems) > 0 {
+			if report, err := verifyBytes(backupOf(t, m.r.b)); err != nil || len(report.Problems) > 0 {
 				t.Errorf("row check: %q, %v", report.Problems, err)
 			}
 		})

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -66,19 +69,19 @@ func (r *recount) part(key string, size int64, l layout.Layout, groups []layout.
 func (r *recount) row(key string, value []byte, groups []layout.Group) (err error) {
 	switch key[0] {
 	case 'g':
-		var g Garbage
-		err = codec.Decode(value, g.code)
+		var g objects.Garbage
+		err = codec.Decode(value, g.Code)
 		if r.count("Y", 0, 0, 0); g.Part == nil {
 			r.rows["j"+string(g.Upload[:])+key] = ""
 		}
 	case 'o', 'v':
-		v := versionRow{current: key[0] == 'o'}
-		if err = codec.Decode(value, v.code); !v.DeleteMarker {
+		v := objects.VersionRow{Current: key[0] == 'o'}
+		if err = codec.Decode(value, v.Code); !v.DeleteMarker {
 			r.rows["j"+string(v.ID[:])+key] = varints(int64(v.Parts), v.Size)
 		}
 	case 'p':
-		var p Part
-		err = codec.Decode(value, p.code)
+		var p objects.Part
+		err = codec.Decode(value, p.Code)
 		r.part(key, p.Size, p.Layout, groups)
 	}
 	return err
@@ -87,19 +90,19 @@ func (r *recount) row(key string, value []byte, groups []layout.Group) (err erro
 // indexDifferences compares the stored index with a recount of the rows up to its cursor.
 func (b *bench) indexDifferences() (differences []string) {
 	b.t.Helper()
-	state, err := readIndexState(b.db)
+	state, err := objects.ReadIndexState(b.DB)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	want, got := recount{map[string]string{}, map[string][4]int64{}}, map[string]string{}
-	err = scan(b.db, nil, func(key, value []byte) error {
+	err = txn.Scan(b.DB, nil, func(key, value []byte) error {
 		if key[0] == 'j' || key[0] == 'y' || key[0] == 'Y' {
 			got[string(key)] = string(value)
 		}
 		if !state.Complete && string(key) > string(state.Cursor) {
 			return nil
 		}
-		return want.row(string(key), value, b.groups)
+		return want.row(string(key), value, b.Groups)
 	})
 	if err != nil {
 		b.t.Fatal(err)
@@ -122,7 +125,7 @@ func (b *bench) indexDifferences() (differences []string) {
 func (b *bench) checkIndex() {
 	b.t.Helper()
 	if d := b.indexDifferences(); len(d) > 0 {
-		b.t.Fatalf("with cursor %q, %d index rows differ from a recount, such as %s", b.indexState.Cursor, len(d), slices.Min(d))
+		b.t.Fatalf("with cursor %q, %d index rows differ from a recount, such as %s", b.IndexState.Cursor, len(d), slices.Min(d))
 	}
 }
 
@@ -131,7 +134,7 @@ func (b *bench) checkIndex() {
 type indexDisturber struct {
 	*rand.Rand
 	stepRows int
-	sent     []Command
+	sent     []txn.Command
 }
 
 func newIndexDisturber(r *rand.Rand) *indexDisturber {
@@ -141,20 +144,20 @@ func newIndexDisturber(r *rand.Rand) *indexDisturber {
 // shorten makes the machines take short steps.
 func (d *indexDisturber) shorten(benches ...*bench) {
 	for _, b := range benches {
-		b.indexStepRows = d.stepRows
+		b.IndexStepRows = d.stepRows
 	}
 }
 
 // mix inserts steps, duplicates and now and then a reindex.
-func (d *indexDisturber) mix(b *bench, commands []Command) []Command {
-	if b.meta.version() < Version7 {
+func (d *indexDisturber) mix(b *bench, commands []txn.Command) []txn.Command {
+	if b.Meta.Version() < txn.Version7 {
 		return commands
 	}
 	for range d.IntN(4) {
-		var cmd Command = &buildIndex{From: b.indexState.Cursor}
+		var cmd txn.Command = &maintenance.BuildIndex{From: b.IndexState.Cursor}
 		switch n := d.IntN(100); {
-		case n < 3 && (b.indexState.Complete || d.IntN(10) == 0):
-			cmd = &clearIndex{Request: testRequest(1<<60 + uint64(len(d.sent)))}
+		case n < 3 && (b.IndexState.Complete || d.IntN(10) == 0):
+			cmd = &maintenance.ClearIndex{Request: testRequest(1<<60 + uint64(len(d.sent)))}
 		case n < 25 && len(d.sent) > 0:
 			cmd = d.sent[d.IntN(len(d.sent))]
 		}
@@ -168,7 +171,7 @@ func (d *indexDisturber) mix(b *bench, commands []Command) []Command {
 func (m *model) compareIndex(t *testing.T, b *bench) {
 	t.Helper()
 	b.checkIndex()
-	switch s := b.indexState; {
+	switch s := b.IndexState; {
 	case s.Complete:
 		m.reached["the index is complete"]++
 	case len(s.Cursor) > 0:

@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // modelState is what a client could read in a bucket at one log index.
@@ -35,25 +39,25 @@ func (b *modelBucket) record() {
 
 // modelRestore is a running restore.
 type modelRestore struct {
-	RestoreRequest
+	transfer.RestoreRequest
 	id     layout.RequestID
 	cursor string
 	want   map[string]*modelUpload // the bucket at the end; nil if the time is before the horizon
 }
 
-func (m *model) beginRestore(x *beginRestore) error {
+func (m *model) beginRestore(x *transfer.BeginRestore) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
 	b := m.buckets[x.Bucket]
 	stamp := slices.MaxFunc([]time.Time{m.clock(b), b.stamp.Add(time.Millisecond)}, time.Time.Compare)
 	switch {
-	case b.versioning != VersioningEnabled:
-		return ErrBucketState
+	case b.versioning != objects.VersioningEnabled:
+		return txn.ErrBucketState
 	case !x.To.Before(stamp):
-		return ErrFutureRestore
+		return txn.ErrFutureRestore
 	case x.To.Before(b.horizon) && !x.Inexact:
-		return ErrBeforeHorizon
+		return txn.ErrBeforeHorizon
 	}
 	b.stamp, b.restore = stamp, &modelRestore{RestoreRequest: x.RestoreRequest, id: x.Request}
 	if x.To.Before(b.horizon) {
@@ -76,22 +80,22 @@ func (m *model) beginRestore(x *beginRestore) error {
 	return nil
 }
 
-func (m *model) stepRestore(x *stepRestore) error {
+func (m *model) stepRestore(x *transfer.StepRestore) error {
 	b := m.buckets[x.At.Bucket]
 	if b == nil || b.restore == nil || b.restore.id != x.At.ID || b.restore.cursor != x.At.Cursor {
-		return ErrRestoreChanged
+		return txn.ErrRestoreChanged
 	}
 	r := b.restore
 	for _, key := range slices.Sorted(maps.Keys(b.keys)) {
 		if strings.HasPrefix(key, r.Prefix) && key > r.cursor && (x.Next == "" || key <= x.Next) {
-			m.restoreKey(b, key, slices.ContainsFunc(x.Changes, func(c RestoreChange) bool { return c.Key == key }))
+			m.restoreKey(b, key, slices.ContainsFunc(x.Changes, func(c transfer.RestoreChange) bool { return c.Key == key }))
 		}
 	}
 	if r.cursor = x.Next; x.Next != "" {
 		return nil
 	}
 	b.restore = nil
-	m.slots.note(Event{Kind: EventBucketRestore})
+	m.slots.note(topology.Event{Kind: transfer.EventBucketRestore})
 	if r.want == nil {
 		m.reached["an inexact restore ends"]++
 		return nil
@@ -103,7 +107,7 @@ func (m *model) stepRestore(x *stepRestore) error {
 	return nil
 }
 
-// restoreKey decides without the leader's plan, except where two versions have the same payload and
+// RestoreKey decides without the leader's plan, except where two versions have the same payload and
 // tags: they may still differ in fields that the model does not have.
 func (m *model) restoreKey(b *modelBucket, key string, planned bool) {
 	versions, to := b.keys[key], b.restore.To
@@ -120,10 +124,10 @@ func (m *model) restoreKey(b *modelBucket, key string, planned bool) {
 	m.reached["a restore changes a key"]++
 }
 
-func (m *model) abortRestore(at restorePosition) error {
+func (m *model) abortRestore(at transfer.RestorePosition) error {
 	b := m.buckets[at.Bucket]
 	if b == nil || b.restore == nil || b.restore.id != at.ID {
-		return ErrRestoreChanged
+		return txn.ErrRestoreChanged
 	}
 	b.restore = nil
 	return nil

@@ -7,6 +7,12 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // slotsModel is who holds which slots, the duties of stores, what operators want of
@@ -18,10 +24,10 @@ type slotsModel struct {
 	moves  map[modelSlot]layout.Move      // the last of each
 	past   map[modelSlot][]layout.StoreID // who held an unsettled slot before its former holder
 	epoch  map[layout.GroupID]uint32
-	duties map[layout.StoreID]Duty
+	duties map[layout.StoreID]topology.Duty
 	growthModel
-	policy RepairPolicy
-	events []Event
+	policy topology.RepairPolicy
+	events []topology.Event
 }
 
 type modelSlot struct {
@@ -33,12 +39,12 @@ type modelSlot struct {
 func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
 		stores: map[layout.StoreID]layout.NodeID{}, holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
-		epoch: map[layout.GroupID]uint32{}, duties: map[layout.StoreID]Duty{}, growthModel: newGrowthModel(b),
+		epoch: map[layout.GroupID]uint32{}, duties: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
 	}
-	for id, store := range b.stores {
+	for id, store := range b.Stores {
 		s.stores[id] = store.Node
 	}
-	for _, g := range b.groups {
+	for _, g := range b.Groups {
 		s.epoch[g.ID] = g.Epoch
 		for i, holder := range g.Slots {
 			s.holder[modelSlot{g.ID, uint8(i)}] = holder
@@ -61,41 +67,41 @@ func (s *slotsModel) forget(l layout.Layout) layout.Layout {
 	return l
 }
 
-func (s *slotsModel) note(e Event) {
+func (s *slotsModel) note(e topology.Event) {
 	e.Sequence, e.Time = uint64(len(s.events)+1), s.now
 	s.events = append(s.events, e)
 }
 
-func (m *model) applySlots(cmd Command) error {
+func (m *model) applySlots(cmd txn.Command) error {
 	s := m.slots
 	switch x := cmd.(type) {
-	case *setDuty:
+	case *topology.SetDuty:
 		return m.once(x.Request, func() error { return s.setDuty(x.Duty) })
-	case *moveSlot:
+	case *topology.MoveSlotCommand:
 		return m.once(x.Request, func() error { return s.move(x.MoveSlot) })
-	case *settleSlot:
+	case *topology.SettleSlot:
 		return s.settle(x.SettledSlot)
-	case *unsettleSlot:
+	case *topology.UnsettleSlot:
 		return m.once(x.Request, func() error { return s.unsettle(x.UnsettledSlot) })
-	case *recordDurable:
+	case *maintenance.RecordDurable:
 		for _, d := range x.Chunks {
 			m.recordDurable(d)
 		}
 		return nil
-	case *changeRepair:
+	case *topology.ChangeRepair:
 		return m.once(x.Request, func() error {
 			s.change(x.Change)
 			return nil
 		})
-	case *addGroups:
+	case *topology.AddGroups:
 		return m.once(x.Request, func() error { return s.add(x.Groups) })
-	case *splitGroups:
+	case *topology.SplitGroups:
 		return m.once(x.Request, func() error { return s.split(x) })
-	case *setClass:
+	case *topology.SetClass:
 		return m.once(x.Request, func() error { return s.setClass(x.Class) })
-	case *changeGroups:
+	case *topology.ChangeGroups:
 		return m.once(x.Request, func() error { return s.changeGroups(x.Changes) })
-	case *recordEvents:
+	case *topology.RecordEvents:
 		return m.once(x.Request, func() error {
 			for _, e := range x.Events {
 				s.note(e)
@@ -106,40 +112,40 @@ func (m *model) applySlots(cmd Command) error {
 	return m.applyAccess(cmd)
 }
 
-func (s *slotsModel) setDuty(d Duty) error {
+func (s *slotsModel) setDuty(d topology.Duty) error {
 	node, known := s.stores[d.Store]
 	switch {
 	case !known:
-		return ErrInvalid
+		return txn.ErrInvalid
 	case s.duties[d.Store].Version != d.Version:
-		return ErrDutyChanged
+		return txn.ErrDutyChanged
 	}
 	d.Version++
 	d.Since = s.now
 	s.duties[d.Store] = d
-	s.note(Event{Kind: EventDuty, Node: node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
+	s.note(topology.Event{Kind: topology.EventDuty, Node: node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
 	return nil
 }
 
-func (s *slotsModel) move(x MoveSlot) error {
+func (s *slotsModel) move(x topology.MoveSlot) error {
 	if s.isSplit(x.Group) {
-		return ErrSlotChanged
+		return txn.ErrSlotChanged
 	}
 	at := modelSlot{x.Group, x.Slot}
 	holder, known := s.holder[at]
 	if _, exists := s.stores[x.To]; !exists || !known {
-		return ErrInvalid
+		return txn.ErrInvalid
 	}
 	if s.epoch[x.Group] != x.Epoch {
-		return ErrSlotChanged
+		return txn.ErrSlotChanged
 	}
 	for other, h := range s.holder {
 		if other.group == x.Group && h == x.To {
-			return ErrSlotChanged
+			return txn.ErrSlotChanged
 		}
 	}
-	if s.duties[x.To].State != DutyIn {
-		return ErrDutyChanged
+	if s.duties[x.To].State != topology.DutyIn {
+		return txn.ErrDutyChanged
 	}
 	s.epoch[x.Group]++
 	if holder.IsZero() {
@@ -158,20 +164,20 @@ func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 	if former := s.moves[at].Former; !former.IsZero() && former != s.holder[at] {
 		s.past[at] = append(s.past[at], former)
 	}
-	s.past[at] = slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool { return store == now || s.duties[store].State == DutyDead })
+	s.past[at] = slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool { return store == now || s.duties[store].State == topology.DutyDead })
 }
 
-func (s *slotsModel) settle(x SettledSlot) error {
+func (s *slotsModel) settle(x topology.SettledSlot) error {
 	if s.isSplit(x.Group) {
-		return ErrSlotChanged
+		return txn.ErrSlotChanged
 	}
 	at := modelSlot{x.Group, x.Slot}
 	move := s.moves[at]
 	switch _, known := s.holder[at]; {
 	case !known:
-		return ErrInvalid
+		return txn.ErrInvalid
 	case move.Epoch != x.Epoch:
-		return ErrSlotChanged
+		return txn.ErrSlotChanged
 	case !move.Former.IsZero():
 		move.Former, move.Settled = layout.StoreID{}, s.now
 		s.moves[at] = move
@@ -180,22 +186,22 @@ func (s *slotsModel) settle(x SettledSlot) error {
 	return nil
 }
 
-func (s *slotsModel) unsettle(x UnsettledSlot) error {
+func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 	if s.isSplit(x.Group) {
-		return ErrSlotChanged
+		return txn.ErrSlotChanged
 	}
 	at := modelSlot{x.Group, x.Slot}
 	holder, known := s.holder[at]
 	if _, exists := s.stores[x.With]; !exists || !known {
-		return ErrInvalid
+		return txn.ErrInvalid
 	}
 	move := s.moves[at]
 	if s.epoch[x.Group] != x.Epoch || holder == x.With || holder.IsZero() || move.Former == holder {
-		return ErrSlotChanged
+		return txn.ErrSlotChanged
 	}
 	for _, former := range append(slices.Clone(s.past[at]), move.Former) {
-		if state := s.duties[former].State; !former.IsZero() && (state == DutyIn || state == DutyDraining) {
-			return ErrSlotChanged
+		if state := s.duties[former].State; !former.IsZero() && (state == topology.DutyIn || state == topology.DutyDraining) {
+			return txn.ErrSlotChanged
 		}
 	}
 	s.remember(at, x.With)
@@ -204,33 +210,33 @@ func (s *slotsModel) unsettle(x UnsettledSlot) error {
 	return nil
 }
 
-func (s *slotsModel) change(c RepairChange) {
+func (s *slotsModel) change(c topology.RepairChange) {
 	before := s.policy
 	switch c.Verb {
-	case RepairPause, RepairResume:
-		s.policy.Paused = c.Verb == RepairPause
-	case RepairHurry, RepairYield:
-		s.policy.Hurries = c.Verb == RepairHurry
-	case RepairThrottle:
+	case topology.RepairPause, topology.RepairResume:
+		s.policy.Paused = c.Verb == topology.RepairPause
+	case topology.RepairHurry, topology.RepairYield:
+		s.policy.Hurries = c.Verb == topology.RepairHurry
+	case topology.RepairThrottle:
 		s.policy.Bandwidth = c.Limit
-	case RepairThrottleTotal:
+	case topology.RepairThrottleTotal:
 		s.policy.Total = c.Limit
-	case RepairAtOnce:
+	case topology.RepairAtOnce:
 		s.policy.AtOnce = c.Limit
 	}
 	if s.policy != before {
-		s.note(Event{Kind: EventRepairChanged, Node: c.Node})
+		s.note(topology.Event{Kind: topology.EventRepairChanged, Node: c.Node})
 	}
 }
 
-// recordDurable has the record of a part name a chunk, if the record is the one that
+// RecordDurable has the record of a part name a chunk, if the record is the one that
 // was meant and the slot is the same store's since.
-func (m *model) recordDurable(d DurableChunk) {
+func (m *model) recordDurable(d maintenance.DurableChunk) {
 	u := m.every[d.Upload]
 	if u == nil {
 		return
 	}
-	for _, parts := range []map[layout.PartNumber]Part{u.parts, u.rest} {
+	for _, parts := range []map[layout.PartNumber]objects.Part{u.parts, u.rest} {
 		p, found := parts[d.Number]
 		l := m.slots.resolved(p.Layout)
 		if found && l.Attempt == d.Attempt && int(d.Index) < len(l.Slots) && m.slots.moves[modelSlot{l.Group, l.Slots[d.Index]}].Epoch <= d.Epoch && d.Epoch <= m.slots.epoch[l.Group] && d.Epoch > 0 {
@@ -242,39 +248,39 @@ func (m *model) recordDurable(d DurableChunk) {
 
 func (s *slotsModel) compare(t *testing.T, b *bench) {
 	t.Helper()
-	fresh, err := OpenMachine(b.db) // what the rows say, not what is kept besides
+	fresh, err := OpenMachine(b.DB) // what the rows say, not what is kept besides
 	if err != nil {
 		t.Fatal(err)
 	}
 	for at, holder := range s.holder {
-		if g := fresh.groups[at.group]; g.Slots[at.slot] != holder || g.Move(at.slot) != s.moves[at] || g.Epoch != s.epoch[at.group] {
+		if g := fresh.Groups[at.group]; g.Slots[at.slot] != holder || g.Move(at.slot) != s.moves[at] || g.Epoch != s.epoch[at.group] {
 			t.Fatalf("slot %+v = %+v; want %s since %+v, epoch %d", at, g, holder, s.moves[at], s.epoch[at.group])
 		}
-		if formers := fresh.groups[at.group].Formers(at.slot); len(formers) > 0 && !slices.Equal(formers[1:], s.past[at]) {
+		if formers := fresh.Groups[at.group].Formers(at.slot); len(formers) > 0 && !slices.Equal(formers[1:], s.past[at]) {
 			t.Fatalf("slot %+v was held by %v; want %v before the last", at, formers, s.past[at])
 		}
 	}
 	s.compareGrowth(t, b, fresh)
-	if !maps.Equal(fresh.duties, s.duties) {
-		t.Fatalf("duties %+v, want %+v", fresh.duties, s.duties)
+	if !maps.Equal(fresh.Duties, s.duties) {
+		t.Fatalf("duties %+v, want %+v", fresh.Duties, s.duties)
 	}
-	var p RepairPolicy
-	if _, err := getRow(b.db, repairKey(), p.code); err != nil || p != s.policy {
+	var p topology.RepairPolicy
+	if _, err := txn.GetRow(b.DB, topology.RepairKey(), p.Code); err != nil || p != s.policy {
 		t.Fatalf("policy %+v, %v; want %+v", p, err, s.policy)
 	}
-	events, _, err := lastEvents(b.db, MaxEvents)
+	events, _, err := topology.LastEvents(b.DB, topology.MaxEvents)
 	for i, e := range events {
-		if e.Kind == EventRepairChanged || e.Kind == EventBucketClock || e.Kind == EventBucketRestore || e.Kind == EventFeedOverflow {
+		if e.Kind == topology.EventRepairChanged || e.Kind == topology.EventBucketClock || e.Kind == transfer.EventBucketRestore || e.Kind == feeds.EventFeedOverflow {
 			events[i].Reason, events[i].At = "", time.Time{} // words
 		}
 	}
-	if want := s.events[max(0, len(s.events)-MaxEvents):]; err != nil || !slices.Equal(events, want) {
+	if want := s.events[max(0, len(s.events)-topology.MaxEvents):]; err != nil || !slices.Equal(events, want) {
 		t.Fatalf("events %+v, %v; want %+v", events, err, want)
 	}
 }
 
 // slotChange makes a command about slots and what is decided about stores.
-func (g *generator) slotChange(id uint64) Command {
+func (g *generator) slotChange(id uint64) txn.Command {
 	request := testRequest(id)
 	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last is none
 	group := g.groups[g.IntN(len(g.groups))]
@@ -282,29 +288,29 @@ func (g *generator) slotChange(id uint64) Command {
 	late := uint32(max(0, g.IntN(6)-4))
 	switch g.IntN(9) {
 	case 0:
-		d := Duty{Store: store, State: DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.duties[store].Version}
+		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.duties[store].Version}
 		if g.IntN(2) == 0 {
-			d.State = DutyIn // else there is soon nowhere to go
+			d.State = topology.DutyIn // else there is soon nowhere to go
 		}
-		return &setDuty{Request: request, Duty: d}
+		return &topology.SetDuty{Request: request, Duty: d}
 	case 1, 2, 3:
-		return &moveSlot{Request: request, MoveSlot: MoveSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, To: store, Reason: "test"}}
+		return &topology.MoveSlotCommand{Request: request, MoveSlot: topology.MoveSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, To: store, Reason: "test"}}
 	case 4:
-		return &settleSlot{SettledSlot{Group: group.ID, Slot: slot, Epoch: group.Move(slot).Epoch + late}}
+		return &topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: group.ID, Slot: slot, Epoch: group.Move(slot).Epoch + late}}
 	case 8:
-		return &unsettleSlot{request, UnsettledSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, With: store}}
+		return &topology.UnsettleSlot{Request: request, UnsettledSlot: topology.UnsettledSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, With: store}}
 	case 5:
-		verbs := RepairAtOnce
-		if g.version >= Version6 {
-			verbs = RepairYield
+		verbs := topology.RepairAtOnce
+		if g.version >= txn.Version6 {
+			verbs = topology.RepairYield
 		}
-		return &changeRepair{Request: request, Change: RepairChange{Verb: RepairVerb(1 + g.IntN(int(verbs))), Limit: uint64(g.IntN(3)), Node: testNodeID(1)}}
+		return &topology.ChangeRepair{Request: request, Change: topology.RepairChange{Verb: topology.RepairVerb(1 + g.IntN(int(verbs))), Limit: uint64(g.IntN(3)), Node: testNodeID(1)}}
 	case 6:
-		return &recordEvents{Request: request, Events: []Event{{Kind: EventSlotsMove, Store: store, Reason: "test"}, {Kind: EventRebuilt}}}
+		return &topology.RecordEvents{Request: request, Events: []topology.Event{{Kind: topology.EventSlotsMove, Store: store, Reason: "test"}, {Kind: topology.EventRebuilt}}}
 	}
 	if len(g.rows) == 0 {
-		return &recordDurable{}
+		return &maintenance.RecordDurable{}
 	}
 	p := g.rows[g.IntN(len(g.rows))]
-	return &recordDurable{[]DurableChunk{{PartRef: PartRef{p.Upload, p.Number, p.Layout.Attempt}, Epoch: group.Epoch - late, Index: slot}}}
+	return &maintenance.RecordDurable{Chunks: []maintenance.DurableChunk{{PartRef: objects.PartRef{Upload: p.Upload, Number: p.Number, Attempt: p.Layout.Attempt}, Epoch: group.Epoch - late, Index: slot}}}
 }

@@ -17,6 +17,11 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -37,12 +42,12 @@ type model struct {
 	freed   map[layout.UploadID]bool // were garbage, and are nothing now
 	etags   map[string]modelPayload
 
-	version Version           // of the cluster
-	now     time.Time         // of the command; zero if it has no clock
-	stamped []*modelBucket    // by the command
-	serial  int               // of the last version
-	ids     map[int]VersionID // by serial number
-	reached map[string]int    // how often each rare case occurred
+	version txn.Version               // of the cluster
+	now     time.Time                 // of the command; zero if it has no clock
+	stamped []*modelBucket            // by the command
+	serial  int                       // of the last version
+	ids     map[int]objects.VersionID // by serial number
+	reached map[string]int            // how often each rare case occurred
 
 	// What the last command must return, unless it was a duplicate.
 	made     *modelRow
@@ -50,17 +55,17 @@ type model struct {
 }
 
 type modelUpload struct {
-	ref   UploadRef
+	ref   objects.UploadRef
 	order int
-	parts map[layout.PartNumber]Part
+	parts map[layout.PartNumber]objects.Part
 	size  int64
-	rest  map[layout.PartNumber]Part // what Complete did not name
+	rest  map[layout.PartNumber]objects.Part // what Complete did not name
 
-	tag       string    // of an open upload
-	lock      Lock      // likewise
-	uncounted bool      // it has a part from before Version7
-	tracked   bool      // it was opened at Version8
-	made      *modelRow // by Complete
+	tag       string       // of an open upload
+	lock      objects.Lock // likewise
+	uncounted bool         // it has a part from before Version7
+	tracked   bool         // it was opened at Version8
+	made      *modelRow    // by Complete
 }
 
 func newModel(b *bench) *model {
@@ -70,7 +75,7 @@ func newModel(b *bench) *model {
 		access:  newAccessModel(),
 		slots:   newSlotsModel(b),
 		digests: map[[16]byte]modelRow{}, every: map[layout.UploadID]*modelUpload{},
-		etags: map[string]modelPayload{}, ids: map[int]VersionID{}, reached: map[string]int{},
+		etags: map[string]modelPayload{}, ids: map[int]objects.VersionID{}, reached: map[string]int{},
 	}
 }
 
@@ -93,50 +98,50 @@ func (m *model) firmly(id string, decide func() error) error {
 	return err
 }
 
-func (m *model) apply(cmd Command) error {
+func (m *model) apply(cmd txn.Command) error {
 	m.made, m.outcomes, m.stamped = nil, nil, nil
 	switch x := cmd.(type) {
-	case *buildIndex, *clearIndex:
+	case *maintenance.BuildIndex, *maintenance.ClearIndex:
 		return nil
-	case *configureBucket:
+	case *objects.ConfigureBucket:
 		return m.once(x.Request, func() error { return m.configure(x.BucketChange) })
-	case *deleteVersions:
+	case *objects.DeleteVersions:
 		return m.once(x.Request, func() error { return m.deleteVersions(x) })
-	case *changeVersion:
+	case *objects.ChangeVersion:
 		return m.once(x.Request, func() error { return m.changeVersion(x) })
-	case *setUserQuota:
+	case *objects.SetUserQuota:
 		return m.once(x.Request, func() error { return m.access.setQuota(x.User, x.Quota) })
-	case *beginRestore:
+	case *transfer.BeginRestore:
 		return m.once(x.Request, func() error { return m.beginRestore(x) })
-	case *stepRestore:
+	case *transfer.StepRestore:
 		return m.stepRestore(x)
-	case *haltRestore:
+	case *transfer.HaltRestore:
 		return m.abortRestore(x.At)
-	case *createBucket:
+	case *objects.CreateBucket:
 		return m.once(x.Request, func() error { return m.createBucket(x.Bucket) })
 	case *deleteBucket:
 		return m.once(x.Request, func() error { return m.deleteBucket(x.Name) })
-	case *createUpload:
+	case *objects.CreateUpload:
 		return m.firmly(x.Upload.ID.String(), func() error { return m.createUpload(x.Upload) })
-	case *commitPart:
+	case *objects.CommitPart:
 		return m.commitPart(x)
-	case *completeUpload:
+	case *objects.CompleteUploadCommand:
 		return m.firmly(fmt.Sprint(x.Request), func() error { return m.complete(x) })
-	case *abortUpload:
+	case *objects.AbortUpload:
 		return m.abort(x.Ref)
-	case *putObject:
+	case *objects.PutObjectCommand:
 		return m.firmly(x.ID.String(), func() error { return m.put(x) })
-	case *deleteObject:
+	case *objects.DeleteObject:
 		return m.once(x.Request, func() error { return m.deleteObject(x.Bucket, x.Key) })
-	case *expireObject:
+	case *objects.ExpireObject:
 		return m.once(x.Request, func() error { return m.expire(x.From) })
-	case *appendObject:
+	case *objects.AppendObjectCommand:
 		return m.once(x.Request, func() error { return m.append(x) })
-	case *copyObject:
+	case *objects.CopyObjectCommand:
 		return m.once(x.Request, func() error { return m.copy(x) })
-	case *widenPart:
+	case *maintenance.WidenPart:
 		return m.storeAnew(x.WidenedPart, false)
-	case *reencodePart:
+	case *maintenance.ReencodePart:
 		return m.storeAnew(x.WidenedPart, true)
 	}
 	return m.applySlots(cmd)
@@ -148,42 +153,42 @@ func (m *model) deleteBucket(name string) error {
 	}
 	for _, u := range m.uploads {
 		if u.ref.Bucket == name {
-			return ErrBucketNotEmpty
+			return txn.ErrBucketNotEmpty
 		}
 	}
 	if len(m.buckets[name].keys) > 0 {
-		return ErrBucketNotEmpty
+		return txn.ErrBucketNotEmpty
 	}
 	delete(m.buckets, name)
 	m.access.forget(name)
 	return nil
 }
 
-func (m *model) createUpload(upload Upload) error {
+func (m *model) createUpload(upload objects.Upload) error {
 	ref := upload.UploadRef
 	if _, ended := m.ended[ref.ID]; ended || m.uploads[ref.ID] != nil {
 		return nil
 	}
 	if m.buckets[ref.Bucket] == nil {
-		return ErrBucketNotFound
+		return txn.ErrBucketNotFound
 	}
 	lock, err := m.startLock(m.buckets[ref.Bucket], upload.Lock)
 	if err != nil {
 		return err
 	}
 	m.order++
-	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]Part{}, tag: modelMark(upload.Optional), lock: lock, tracked: m.version >= Version8}
+	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]objects.Part{}, tag: modelMark(upload.Optional), lock: lock, tracked: m.version >= txn.Version8}
 	m.uploads[ref.ID], m.every[ref.ID] = u, u
 	return nil
 }
 
-func (m *model) commitPart(x *commitPart) error {
+func (m *model) commitPart(x *objects.CommitPart) error {
 	if m.seen[x.Part.Layout.Attempt] {
 		return nil
 	}
 	u := m.uploads[x.Upload]
-	if u == nil || digestKey(u.ref.Bucket, u.ref.Key) != x.Key {
-		return ErrUploadNotFound
+	if u == nil || objects.DigestKey(u.ref.Bucket, u.ref.Key) != x.Key {
+		return txn.ErrUploadNotFound
 	}
 	return m.firmly(x.Part.Layout.Attempt.String(), func() error {
 		p, err := m.place(x.Part)
@@ -195,7 +200,7 @@ func (m *model) commitPart(x *commitPart) error {
 			u.parts = before
 			return err
 		}
-		u.uncounted = u.uncounted || m.version < Version7
+		u.uncounted = u.uncounted || m.version < txn.Version7
 		m.seen[x.Part.Layout.Attempt] = true
 		return nil
 	})
@@ -203,19 +208,19 @@ func (m *model) commitPart(x *commitPart) error {
 
 // place is a part without the chunks whose slots moved meanwhile; too few left are
 // an error.
-func (m *model) place(p Part) (Part, error) {
+func (m *model) place(p objects.Part) (objects.Part, error) {
 	if p.Layout = m.slots.forget(p.Layout); len(p.Layout.Slots) > 0 && p.Layout.DurableCount() < m.slots.quorum(p.Layout) {
-		return p, ErrSlotsMoved
+		return p, txn.ErrSlotsMoved
 	}
 	return p, nil
 }
 
-func (m *model) abort(ref UploadRef) error {
+func (m *model) abort(ref objects.UploadRef) error {
 	if _, ended := m.ended[ref.ID]; ended {
 		return nil
 	}
 	if m.buckets[ref.Bucket] == nil {
-		return ErrBucketNotFound
+		return txn.ErrBucketNotFound
 	}
 	if u := m.uploads[ref.ID]; u != nil && u.ref == ref {
 		delete(m.uploads, ref.ID)
@@ -224,33 +229,33 @@ func (m *model) abort(ref UploadRef) error {
 	return nil
 }
 
-func (m *model) complete(x *completeUpload) error {
+func (m *model) complete(x *objects.CompleteUploadCommand) error {
 	wish := fmt.Sprint(x.UploadRef, x.Parts, x.ETag, x.Headers)
 	if w, ended := m.ended[x.ID]; ended && w == wish {
 		m.made = m.every[x.ID].made
 		return nil
 	} else if ended {
-		return ErrUploadNotFound
+		return txn.ErrUploadNotFound
 	}
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
 	u := m.uploads[x.ID]
 	if u == nil || u.ref != x.UploadRef {
-		return ErrUploadNotFound
+		return txn.ErrUploadNotFound
 	}
 	if err := m.judge(x.If, x.Bucket, x.Key); err != nil {
 		return err
 	}
-	kept := map[layout.PartNumber]Part{}
+	kept := map[layout.PartNumber]objects.Part{}
 	u.size = 0 // an earlier Complete may have been refused
 	for i, want := range x.Parts {
 		p, ok := u.parts[want.Number]
 		if !ok {
-			return ErrPartNotFound
+			return txn.ErrPartNotFound
 		}
-		if i < len(x.Parts)-1 && p.Size < MinPartSize {
-			return ErrPartTooSmall
+		if i < len(x.Parts)-1 && p.Size < txn.MinPartSize {
+			return txn.ErrPartTooSmall
 		}
 		kept[want.Number] = p
 		u.size += p.Size
@@ -263,9 +268,9 @@ func (m *model) complete(x *completeUpload) error {
 		m.uploads[x.ID] = u
 		return err
 	}
-	if !x.byRow {
+	if !x.ByRow {
 		u.rest = maps.Clone(u.parts)
-		maps.DeleteFunc(u.rest, func(n layout.PartNumber, _ Part) bool { _, named := kept[n]; return named })
+		maps.DeleteFunc(u.rest, func(n layout.PartNumber, _ objects.Part) bool { _, named := kept[n]; return named })
 	}
 	u.parts, u.made = kept, m.made
 	m.ended[x.ID] = wish
@@ -279,7 +284,7 @@ func (m *model) create(bucket, key string, v modelRow) {
 }
 
 // find returns the position of a version that is as it was seen, or -1.
-func (m *model) find(v seenObject) int {
+func (m *model) find(v objects.SeenObject) int {
 	b := m.buckets[v.Bucket]
 	if b == nil {
 		return -1
@@ -295,19 +300,19 @@ func (m *model) deleteObject(bucket, key string) error {
 	return err
 }
 
-func (m *model) expire(seen seenObject) error {
+func (m *model) expire(seen objects.SeenObject) error {
 	if m.find(seen) != 0 || m.current(seen.Bucket, seen.Key) == nil {
-		return ErrObjectNotFound
+		return txn.ErrObjectNotFound
 	}
 	return m.deleteObject(seen.Bucket, seen.Key)
 }
 
-func (m *model) append(x *appendObject) error {
+func (m *model) append(x *objects.AppendObjectCommand) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
 	if m.buckets[x.Bucket].versioning != 0 {
-		return ErrVersioned
+		return txn.ErrVersioned
 	}
 	part, err := m.place(x.Part)
 	if err != nil {
@@ -316,21 +321,21 @@ func (m *model) append(x *appendObject) error {
 	old := m.current(x.Bucket, x.Key)
 	exists := old != nil
 	if !exists && !x.Create {
-		return ErrPosition
+		return txn.ErrPosition
 	}
-	ref := UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}
-	v := modelRow{payload: &modelUpload{ref: ref, parts: map[layout.PartNumber]Part{}}, appendable: true}
+	ref := objects.UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}
+	v := modelRow{payload: &modelUpload{ref: ref, parts: map[layout.PartNumber]objects.Part{}}, appendable: true}
 	if exists {
 		v = old.modelRow
 	}
 	u := v.payload
 	switch {
 	case !v.appendable:
-		return ErrNotAppendable
+		return txn.ErrNotAppendable
 	case exists == x.Create || u.ref.ID != x.ID || v.size != x.Position:
-		return ErrPosition
+		return txn.ErrPosition
 	case len(u.parts) != int(x.Part.Number):
-		return ErrInvalid
+		return txn.ErrInvalid
 	}
 	if x.Part.Size == 0 && exists {
 		return nil
@@ -346,7 +351,7 @@ func (m *model) append(x *appendObject) error {
 	return nil
 }
 
-func (m *model) copy(x *copyObject) error {
+func (m *model) copy(x *objects.CopyObjectCommand) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
@@ -355,22 +360,22 @@ func (m *model) copy(x *copyObject) error {
 	}
 	at := m.find(x.From)
 	if at < 0 || at > 0 && x.SourceID == "" || m.digests[x.From.Digest].payload == nil {
-		return ErrObjectChanged
+		return txn.ErrObjectChanged
 	}
 	from, inPlace := m.buckets[x.From.Bucket], x.From.Bucket == x.Bucket && x.From.Key == x.Key
 	source := from.keys[x.From.Key][at].modelRow
 	switch {
 	case source.appendable && !x.Move:
-		return ErrInvalid
+		return txn.ErrInvalid
 	case from.restore != nil:
-		return ErrBucketRestoring
+		return txn.ErrBucketRestoring
 	case x.Move && inPlace && from.versioning != 0 && x.Modified.Equal(source.modified): // how earlier releases set tags
 		source.mark = modelMark(x.Optional)
 		from.replace(x.Key, at, source)
 		m.made = &source
 		return nil
-	case x.Move && !inPlace && (source.lock.Hold == HoldOn || m.retains(from, source.lock, false)):
-		return ErrObjectLocked
+	case x.Move && !inPlace && (source.lock.Hold == objects.HoldOn || m.retains(from, source.lock, false)):
+		return txn.ErrObjectLocked
 	}
 	lock, err := m.startLock(m.buckets[x.Bucket], x.Lock)
 	if err != nil {
@@ -390,13 +395,13 @@ func (m *model) copy(x *copyObject) error {
 	})
 }
 
-func (m *model) storeAnew(x WidenedPart, any bool) error {
+func (m *model) storeAnew(x maintenance.WidenedPart, any bool) error {
 	if m.seen[x.Layout.Attempt] {
 		return nil
 	}
 	u := m.every[x.Upload]
 	if u == nil {
-		return ErrPartChanged
+		return txn.ErrPartChanged
 	}
 	parts := u.parts
 	if _, named := parts[x.Number]; !named {
@@ -404,13 +409,13 @@ func (m *model) storeAnew(x WidenedPart, any bool) error {
 	}
 	switch p, found := parts[x.Number]; {
 	case !found || p.Layout.Attempt != x.Attempt:
-		return ErrPartChanged
-	case p.Size == 0, p.Size <= layout.SmallPartSize && m.version < Version7, any && m.slots.purposes[x.Layout.Group].Scheme != m.slots.class.Scheme,
+		return txn.ErrPartChanged
+	case p.Size == 0, p.Size <= layout.SmallPartSize && m.version < txn.Version7, any && m.slots.purposes[x.Layout.Group].Scheme != m.slots.class.Scheme,
 		!any && !p.Layout.Narrow(m.slots.purposes[p.Layout.Group].Scheme):
-		return ErrInvalid
+		return txn.ErrInvalid
 	case m.slots.forget(x.Layout).Durable != x.Layout.Durable, m.refused[x.Layout.Attempt.String()] != nil:
-		m.refused[x.Layout.Attempt.String()] = ErrSlotsMoved // even if the group becomes current again
-		return ErrSlotsMoved
+		m.refused[x.Layout.Attempt.String()] = txn.ErrSlotsMoved // even if the group becomes current again
+		return txn.ErrSlotsMoved
 	default:
 		p.Layout = x.Layout
 		parts[x.Number], m.seen[x.Layout.Attempt] = p, true
@@ -418,7 +423,7 @@ func (m *model) storeAnew(x WidenedPart, any bool) error {
 	}
 }
 
-func (m *model) put(x *putObject) error {
+func (m *model) put(x *objects.PutObjectCommand) error {
 	if w, ended := m.ended[x.ID]; ended && w == "put" {
 		return nil
 	}
@@ -436,7 +441,7 @@ func (m *model) put(x *putObject) error {
 	if err != nil {
 		return err
 	}
-	u := &modelUpload{ref: UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}, parts: map[layout.PartNumber]Part{0: part}}
+	u := &modelUpload{ref: objects.UploadRef{Bucket: x.Bucket, Key: x.Key, ID: x.ID}, parts: map[layout.PartNumber]objects.Part{0: part}}
 	err = m.withinQuota(func() {
 		m.create(x.Bucket, x.Key, modelRow{payload: u, size: x.Part.Size, mark: modelMark(x.Optional), modified: x.Part.Modified, lock: lock})
 	})
@@ -453,37 +458,37 @@ type modelPayload struct {
 	size int64
 }
 
-func (m *model) judge(i Condition, bucket, key string) error {
+func (m *model) judge(i objects.Condition, bucket, key string) error {
 	u := m.current(bucket, key)
-	if i.Kind == 0 || u == nil && (i.Kind == IfAbsent || i.Kind == IfOtherETag) {
+	if i.Kind == 0 || u == nil && (i.Kind == objects.IfAbsent || i.Kind == objects.IfOtherETag) {
 		return nil
 	}
 	if u == nil {
-		return ErrObjectNotFound
+		return txn.ErrObjectNotFound
 	}
 	same := m.etags[i.ETag] == modelPayload{u.payload, u.size}
-	if i.Kind == IfPresent || i.Kind == IfETag && same || i.Kind == IfOtherETag && !same {
+	if i.Kind == objects.IfPresent || i.Kind == objects.IfETag && same || i.Kind == objects.IfOtherETag && !same {
 		return nil
 	}
-	return ErrPrecondition
+	return txn.ErrPrecondition
 }
 
 // generator makes commands that often touch what earlier ones touched.
 type generator struct {
 	*rand.Rand
 	next uint64
-	refs []UploadRef
-	past []Command
-	seen []seenObject   // objects as they were before this pack
-	ends []AppendObject // and where the appendable ones end
-	rows []OwnedPart    // some part rows as they were then
+	refs []objects.UploadRef
+	past []txn.Command
+	seen []objects.SeenObject    // objects as they were before this pack
+	ends []objects.AppendObject  // and where the appendable ones end
+	rows []maintenance.OwnedPart // some part rows as they were then
 
-	version Version  // makes what this one has; 0: Version1
-	etags   []string // of objects as they were before this pack
+	version txn.Version // makes what this one has; 0: Version1
+	etags   []string    // of objects as they were before this pack
 
 	now    layout.RegistryTime
 	groups []layout.Group // as they were then; nil: slots do not move
-	duties map[layout.StoreID]Duty
+	duties map[layout.StoreID]topology.Duty
 	class  uint64 // version of the class
 
 	*versionGenerator // nil: no versioning, locks or quotas. Needs Version7.
@@ -492,23 +497,23 @@ type generator struct {
 // look reads what copies may be made of, and tells the model.
 func (g *generator) look(t *testing.T, b *bench, m *model) {
 	g.seen, g.ends, g.etags = g.seen[:0], g.ends[:0], append(g.etags[:0], "nobody's")
-	err := scan(b.db, []byte{rowObject}, func(_, value []byte) error {
-		var o Object
-		err := codec.Decode(value, o.code)
-		v, versionErr := asSeen(o)
+	err := txn.Scan(b.DB, []byte{txn.RowObject}, func(_, value []byte) error {
+		var o objects.Object
+		err := codec.Decode(value, o.Code)
+		v, versionErr := objects.AsSeen(o)
 		g.seen, g.etags = append(g.seen, v), append(g.etags, o.ETag)
 		if u := m.current(o.Bucket, o.Key); u != nil {
 			m.digests[v.Digest], m.etags[o.ETag] = u.modelRow, modelPayload{u.payload, u.size}
 		}
 		if o.Appendable {
-			g.ends = append(g.ends, AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: Part{Number: layout.PartNumber(o.Parts)}})
+			g.ends = append(g.ends, objects.AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: objects.Part{Number: layout.PartNumber(o.Parts)}})
 		}
 		return errors.Join(err, versionErr)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g.rows, err = allParts(b.db, &OwnedPart{Upload: testUpload(g.Uint64N(g.next + 101))}, 20); err != nil {
+	if g.rows, err = maintenance.AllParts(b.DB, &maintenance.OwnedPart{Upload: testUpload(g.Uint64N(g.next + 101))}, 20); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -519,9 +524,9 @@ func (g *generator) key() string { return modelKeys[1+g.IntN(len(modelKeys)-1)] 
 
 func (g *generator) bucket() string { return []string{"b", "b", "b", "c", "bb"}[g.IntN(5)] }
 
-func (g *generator) ref() UploadRef {
+func (g *generator) ref() objects.UploadRef {
 	if len(g.refs) == 0 || g.IntN(50) == 0 {
-		return UploadRef{Bucket: g.bucket(), Key: g.key(), ID: testUpload(1 << 40)}
+		return objects.UploadRef{Bucket: g.bucket(), Key: g.key(), ID: testUpload(1 << 40)}
 	}
 	ref := g.refs[len(g.refs)-1-g.IntN(min(len(g.refs), 8))]
 	if g.IntN(30) == 0 {
@@ -530,9 +535,9 @@ func (g *generator) ref() UploadRef {
 	return ref
 }
 
-func (g *generator) part() Part {
+func (g *generator) part() objects.Part {
 	g.next++
-	size := []int64{0, 1, MinPartSize - 1, MinPartSize, MinPartSize + 1}[g.IntN(5)]
+	size := []int64{0, 1, txn.MinPartSize - 1, txn.MinPartSize, txn.MinPartSize + 1}[g.IntN(5)]
 	shape := testPart
 	if g.IntN(3) == 0 {
 		shape = narrowPart
@@ -554,17 +559,17 @@ func (g *generator) attempt(sequence uint64) layout.AttemptID {
 	return layout.NewAttemptID(1, g.now-min(g.now, layout.RegistryTime(g.IntN(3))), sequence)
 }
 
-func (g *generator) command() Command {
+func (g *generator) command() txn.Command {
 	if len(g.past) > 0 && g.IntN(4) == 0 {
 		if g.versionGenerator != nil && g.IntN(10) == 0 {
 			return g.past[g.IntN(len(g.past))] // delayed for long, perhaps across the upgrade
 		}
 		return g.past[len(g.past)-1-g.IntN(min(len(g.past), 60))]
 	}
-	var cmd Command
+	var cmd txn.Command
 	if g.versionGenerator != nil && g.IntN(3) > 0 {
 		cmd = g.versioned()
-	} else if cmd = g.fresh(); g.version >= Version2 && g.IntN(2) == 0 {
+	} else if cmd = g.fresh(); g.version >= txn.Version2 && g.IntN(2) == 0 {
 		g.renew(cmd)
 	}
 	g.past = append(g.past, cmd)
@@ -574,7 +579,7 @@ func (g *generator) command() Command {
 const modelTag, modelPublic = "tag", " public"
 
 // modelMark is what the model remembers of the optional fields: the tag and the ACL.
-func modelMark(o Optional) string {
+func modelMark(o objects.Optional) string {
 	if o.PublicRead {
 		return o.Tags[modelTag] + modelPublic
 	}
@@ -582,35 +587,35 @@ func modelMark(o Optional) string {
 }
 
 // renew gives a command what came with Version2.
-func (g *generator) renew(cmd Command) {
+func (g *generator) renew(cmd txn.Command) {
 	g.next++
-	optional := Optional{Tags: Tags{modelTag: fmt.Sprint(g.next)}, PublicRead: g.version >= Version7 && g.next%3 == 0}
+	optional := objects.Optional{Tags: objects.Tags{modelTag: fmt.Sprint(g.next)}, PublicRead: g.version >= txn.Version7 && g.next%3 == 0}
 	if g.IntN(2) == 0 {
-		optional.Checksum, optional.Owner = Checksum{Algorithm: checksum.CRC32, Sum: []byte{1, 2, 3, byte(g.next)}}, g.user()
+		optional.Checksum, optional.Owner = objects.Checksum{Algorithm: checksum.CRC32, Sum: []byte{1, 2, 3, byte(g.next)}}, g.user()
 	}
-	condition := Condition{Kind: ConditionKind(g.IntN(int(IfOtherETag) + 1))}
-	if condition.Kind >= IfETag {
+	condition := objects.Condition{Kind: objects.ConditionKind(g.IntN(int(objects.IfOtherETag) + 1))}
+	if condition.Kind >= objects.IfETag {
 		condition.ETag = g.etags[g.IntN(len(g.etags))]
 	}
 	switch x := cmd.(type) {
-	case *createUpload:
+	case *objects.CreateUpload:
 		x.Upload.Optional = optional
-	case *commitPart:
+	case *objects.CommitPart:
 		x.Part.Checksum = optional.Checksum
-	case *completeUpload:
+	case *objects.CompleteUploadCommand:
 		x.If = condition
-	case *putObject:
+	case *objects.PutObjectCommand:
 		x.Optional, x.If = optional, condition
-	case *copyObject:
+	case *objects.CopyObjectCommand:
 		x.Optional, x.If = optional, condition
 	}
 }
 
-func (g *generator) fresh() Command {
+func (g *generator) fresh() txn.Command {
 	g.next++
 	id := g.next + 100
 	switch n := g.IntN(38); {
-	case n == 37 && len(g.groups) > 0 && g.version >= Version3:
+	case n == 37 && len(g.groups) > 0 && g.version >= txn.Version3:
 		return g.growth(id)
 	case n >= 35 && len(g.groups) > 0:
 		return g.slotChange(id)
@@ -620,50 +625,50 @@ func (g *generator) fresh() Command {
 			p.Number++
 		}
 		x := wider(p.Upload, p.Part, g.attempt(1<<40+id)) // no other command's
-		if g.version >= Version3 && g.IntN(2) == 0 {
-			return &reencodePart{x.WidenedPart}
+		if g.version >= txn.Version3 && g.IntN(2) == 0 {
+			return &maintenance.ReencodePart{WidenedPart: x.WidenedPart}
 		}
 		return x
 	case n >= 28:
-		return &appendObject{Request: testRequest(id), AppendObject: g.appendix(id)}
+		return &objects.AppendObjectCommand{Request: testRequest(id), AppendObject: g.appendix(id)}
 	case n >= 24 && len(g.seen) > 0:
-		return &copyObject{
+		return &objects.CopyObjectCommand{
 			Request: testRequest(id), From: g.seen[g.IntN(len(g.seen))], Bucket: g.bucket(), Key: g.key(),
 			Modified: time.Unix(int64(id), 0).UTC(), Move: g.IntN(3) == 0,
 		}
 	case n >= 20:
 		return g.access(id)
 	case n == 0:
-		return &createBucket{Request: testRequest(id), Bucket: Bucket{Name: g.bucket(), Owner: g.user()}}
+		return &objects.CreateBucket{Request: testRequest(id), Bucket: objects.Bucket{Name: g.bucket(), Owner: g.user()}}
 	case n == 1:
 		return &deleteBucket{Request: testRequest(id), Name: g.bucket()}
 	case n < 6:
-		ref := UploadRef{Bucket: g.bucket(), Key: g.key(), ID: testUpload(id)}
+		ref := objects.UploadRef{Bucket: g.bucket(), Key: g.key(), ID: testUpload(id)}
 		g.refs = append(g.refs, ref)
-		return &createUpload{Upload{UploadRef: ref, Created: time.Unix(int64(id), 0).UTC()}}
+		return &objects.CreateUpload{Upload: objects.Upload{UploadRef: ref, Created: time.Unix(int64(id), 0).UTC()}}
 	case n < 13:
 		return commitOf(g.ref(), g.part())
 	case n < 15:
-		c := CompleteUpload{UploadRef: g.ref()}
+		c := objects.CompleteUpload{UploadRef: g.ref()}
 		for n := range layout.PartNumber(4) {
 			if g.IntN(3) == 0 || n == 3 && len(c.Parts) == 0 {
-				c.Parts = append(c.Parts, CompletePart{Number: n})
+				c.Parts = append(c.Parts, objects.CompletePart{Number: n})
 			}
 		}
-		return &completeUpload{Request: testRequest(id), CompleteUpload: c, byRow: g.IntN(4) == 0}
+		return &objects.CompleteUploadCommand{Request: testRequest(id), CompleteUpload: c, ByRow: g.IntN(4) == 0}
 	case n < 16:
-		return &abortUpload{g.ref()}
+		return &objects.AbortUpload{Ref: g.ref()}
 	case n < 18:
-		return &putObject{PutObject{Bucket: g.bucket(), Key: g.key(), ID: testUpload(id), Part: g.part()}}
+		return &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: g.bucket(), Key: g.key(), ID: testUpload(id), Part: g.part()}}
 	default:
-		return &deleteObject{Request: testRequest(id), Bucket: g.bucket(), Key: g.key()}
+		return &objects.DeleteObject{Request: testRequest(id), Bucket: g.bucket(), Key: g.key()}
 	}
 }
 
 // appendix continues an appendable object, or begins one where there may be
 // another.
-func (g *generator) appendix(id uint64) (a AppendObject) {
-	a = AppendObject{Bucket: g.bucket(), Key: g.key(), Create: true, ID: testUpload(id)}
+func (g *generator) appendix(id uint64) (a objects.AppendObject) {
+	a = objects.AppendObject{Bucket: g.bucket(), Key: g.key(), Create: true, ID: testUpload(id)}
 	if len(g.ends) > 0 && g.IntN(4) > 0 {
 		a = g.ends[g.IntN(len(g.ends))]
 	}
@@ -703,23 +708,23 @@ func TestStateMachineFollowsTheModel(t *testing.T) {
 // followTheModel is one registry's life, in small packs or in large ones. It starts at Version6
 // and is upgraded on the way. It returns how many commands there were.
 func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done int) {
-	one, two, g := newSpareBench(t), newSpareBench(t), &generator{Rand: r, version: Version6}
+	one, two, g := newSpareBench(t), newSpareBench(t), &generator{Rand: r, version: txn.Version6}
 	one.must(&RaiseVersion{To: g.version})
 	two.must(&RaiseVersion{To: g.version})
 	m := newModel(one)
 	m.version, m.reached = g.version, reached
 	largest, upgrade := []int{5, 20, 60}[r.IntN(3)], r.IntN(150)
 	var pending [][]byte // what two has yet to apply, in other batches than one
-	answers, index := map[Command]Result{}, newIndexDisturber(r)
+	answers, index := map[txn.Command]txn.Result{}, newIndexDisturber(r)
 	feeds := newFeedModel(m, r)
 	feeds.listen(one)
 	for step := range 400 {
 		index.shorten(one, two)
 		g.look(t, one, m)
-		g.groups, g.duties, g.class = slices.Clone(one.groups), maps.Clone(one.duties), one.class(layout.StandardClass).Version
+		g.groups, g.duties, g.class = slices.Clone(one.Groups), maps.Clone(one.Duties), one.Class(layout.StandardClass).Version
 		g.now = layout.RegistryTime(step + 3) // no attempt begins at 0, which marks a class as closed
 		m.slots.now = g.now
-		var commands []Command
+		var commands []txn.Command
 		if g.versionGenerator != nil {
 			g.lookAtVersions(t, one, m)
 		}
@@ -727,7 +732,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			commands = append(commands, g.command())
 		}
 		commands = feeds.mix(t, one, g, index.mix(one, commands))
-		p, clocks := Pack{Time: g.now}, make([]time.Time, len(commands))
+		p, clocks := txn.Pack{Time: g.now}, make([]time.Time, len(commands))
 		for i, cmd := range commands {
 			if g.versionGenerator != nil && r.IntN(50) > 0 { // the others come from a node that has not seen the upgrade yet
 				clocks[i] = g.clock()
@@ -740,8 +745,8 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			p.Commands = append(p.Commands, enc.Command)
 		}
 		done += len(commands)
-		pending = append(pending, EncodePack(p))
-		for i, got := range one.applyBytes(EncodePack(p)) {
+		pending = append(pending, txn.EncodePack(p))
+		for i, got := range one.applyBytes(txn.EncodePack(p)) {
 			m.now = clocks[i]
 			if err := feeds.follow(commands[i], got, answers); err != nil {
 				t.Fatalf("step %d, clock %s: %T %+v: %v", step, m.now.Format(time.RFC3339Nano), commands[i], commands[i], err)
@@ -756,9 +761,9 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			}
 		}
 		if step == upgrade {
-			one.must(&RaiseVersion{To: Known})
-			two.must(&RaiseVersion{To: Known})
-			m.version, g.version, g.versionGenerator = Known, Known, newVersionGenerator(r)
+			one.must(&RaiseVersion{To: txn.Known})
+			two.must(&RaiseVersion{To: txn.Known})
+			m.version, g.version, g.versionGenerator = txn.Known, txn.Known, newVersionGenerator(r)
 		}
 		if r.IntN(25) == 0 {
 			one = one.reborn()
@@ -772,7 +777,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		}
 	}
 	m.compare(t, one, r)
-	if report, err := verify(backupOf(t, one)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, one)); err != nil || len(report.Problems) > 0 {
 		t.Fatalf("a backup has problems: %v, %v", report.Problems, err)
 	}
 	return done
@@ -782,7 +787,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 func (b *bench) reborn() *bench {
 	b.t.Helper()
 	other := vfs.NewMem()
-	if err := errors.Join(b.db.Flush(), b.db.Checkpoint("copy")); err != nil {
+	if err := errors.Join(b.DB.Flush(), b.DB.Checkpoint("copy")); err != nil {
 		b.t.Fatal(err)
 	}
 	if _, err := vfs.Clone(b.fs, other, "copy", ""); err != nil {
@@ -812,7 +817,7 @@ func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 	m.compareGarbage(t, b)
 	m.compareUsage(t, b)
 	for _, u := range m.uploads {
-		parts, err := appendParts(nil, b.db, u.ref.ID, 0, nil, false, maxParts)
+		parts, err := objects.AppendParts(nil, b.DB, u.ref.ID, 0, nil, false, txn.MaxParts)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -820,7 +825,7 @@ func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 		m.comparePages(t, b, u, 1+r.IntN(5))
 	}
 	for range 5 {
-		q := ListQuery{Limit: 1 + r.IntN(6), Delimiter: []string{"", "/", "\x00", "a/"}[r.IntN(4)]}
+		q := objects.ListQuery{Limit: 1 + r.IntN(6), Delimiter: []string{"", "/", "\x00", "a/"}[r.IntN(4)]}
 		if r.IntN(2) == 0 {
 			q.Prefix = modelKeys[r.IntN(len(modelKeys))]
 		}
@@ -845,7 +850,7 @@ func (m *model) compareGarbage(t *testing.T, b *bench) {
 	for id := range m.freed {
 		delete(want, id)
 	}
-	rest := map[layout.UploadID]map[layout.PartNumber]Part{}
+	rest := map[layout.UploadID]map[layout.PartNumber]objects.Part{}
 	for u := range m.payloads() {
 		delete(want, u.ref.ID)
 		if len(u.rest) > 0 {
@@ -853,10 +858,10 @@ func (m *model) compareGarbage(t *testing.T, b *bench) {
 		}
 	}
 	for _, g := range b.queue() {
-		switch g.extent() {
-		case garbageWhole:
+		switch g.Extent() {
+		case objects.GarbageWhole:
 			got[g.Upload]++
-		case garbageRest:
+		case objects.GarbageRest:
 			m.compareRest(t, b, g, rest[g.Upload])
 			delete(rest, g.Upload)
 		}
@@ -869,11 +874,11 @@ func (m *model) compareGarbage(t *testing.T, b *bench) {
 	}
 }
 
-func (m *model) compareRest(t *testing.T, b *bench, g Garbage, want map[layout.PartNumber]Part) {
+func (m *model) compareRest(t *testing.T, b *bench, g objects.Garbage, want map[layout.PartNumber]objects.Part) {
 	t.Helper()
-	parts, err := garbageParts(b.db, &g, -1, maxParts)
-	if err != nil || len(parts) != g.left || len(parts) == 0 || m.freed == nil && len(parts) != len(want) {
-		t.Fatalf("%d of %d parts left of upload %s, which had %d, %v", len(parts), g.left, g.Upload, len(want), err)
+	parts, err := objects.GarbageParts(b.DB, &g, -1, txn.MaxParts)
+	if err != nil || len(parts) != g.Left || len(parts) == 0 || m.freed == nil && len(parts) != len(want) {
+		t.Fatalf("%d of %d parts left of upload %s, which had %d, %v", len(parts), g.Left, g.Upload, len(want), err)
 	}
 	for _, p := range parts {
 		if want[p.Number].Layout.Attempt != p.Layout.Attempt {
@@ -882,7 +887,7 @@ func (m *model) compareRest(t *testing.T, b *bench, g Garbage, want map[layout.P
 	}
 }
 
-func compareParts(t *testing.T, got []Part, u *modelUpload) {
+func compareParts(t *testing.T, got []objects.Part, u *modelUpload) {
 	t.Helper()
 	if len(got) != len(u.parts) {
 		t.Fatalf("parts of %+v = %v; want %v", u.ref, got, u.parts)
@@ -899,7 +904,7 @@ func (m *model) comparePages(t *testing.T, b *bench, u *modelUpload, limit int) 
 	t.Helper()
 	var got []layout.PartNumber
 	for after := -1; ; after = int(got[len(got)-1]) {
-		page, err := listParts(b.db, u.ref, after, limit)
+		page, err := objects.ListParts(b.DB, u.ref, after, limit)
 		if err != nil || page.Total != len(u.parts) {
 			t.Fatalf("parts of %+v after %d: %d in all, %v; want %d", u.ref, after, page.Total, err, len(u.parts))
 		}
@@ -917,7 +922,7 @@ func (m *model) comparePages(t *testing.T, b *bench, u *modelUpload, limit int) 
 
 // naive is what a listing should show: keys, with "/" and the prefix for
 // groups, in order.
-func naive(keys []string, q ListQuery) (lines []string) {
+func naive(keys []string, q objects.ListQuery) (lines []string) {
 	for _, key := range keys {
 		if !strings.HasPrefix(key, q.Prefix) {
 			continue
@@ -941,7 +946,7 @@ func naive(keys []string, q ListQuery) (lines []string) {
 	return lines
 }
 
-func (m *model) compareObjects(t *testing.T, b *bench, q ListQuery) {
+func (m *model) compareObjects(t *testing.T, b *bench, q objects.ListQuery) {
 	t.Helper()
 	if m.writable("b") != nil {
 		return
@@ -956,7 +961,7 @@ func (m *model) compareObjects(t *testing.T, b *bench, q ListQuery) {
 	want, start := naive(keys, q), q
 	var got []string
 	for {
-		page, err := listObjects(b.db, "b", q)
+		page, err := objects.ListObjects(b.DB, "b", q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -983,7 +988,7 @@ func after(line string) string {
 	return key
 }
 
-func (m *model) compareUploads(t *testing.T, b *bench, q ListQuery) {
+func (m *model) compareUploads(t *testing.T, b *bench, q objects.ListQuery) {
 	t.Helper()
 	if m.buckets["b"] == nil {
 		return
@@ -1006,7 +1011,7 @@ func (m *model) compareUploads(t *testing.T, b *bench, q ListQuery) {
 	}
 	start, afterID := q, ""
 	for {
-		page, err := listUploads(b.db, "b", q, afterID)
+		page, err := objects.ListUploads(b.DB, "b", q, afterID)
 		if err != nil {
 			t.Fatal(err)
 		}

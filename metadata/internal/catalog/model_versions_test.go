@@ -9,15 +9,18 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // modelBucket keeps each key as a list of versions. It has no counters and no index: usage is
 // always recounted. The lists are never changed in place, so a shallow copy is a snapshot.
 type modelBucket struct {
-	versioning VersioningState
+	versioning objects.VersioningState
 	objectLock bool
-	retention  DefaultRetention
-	quota      Quota
+	retention  objects.DefaultRetention
+	quota      objects.Quota
 	keys       map[string][]modelVersion // newest first
 
 	stamp, horizon time.Time
@@ -42,7 +45,7 @@ type modelRow struct {
 	appendable bool
 	mark       string // see modelMark
 	modified   time.Time
-	lock       Lock
+	lock       objects.Lock
 }
 
 func newModelBucket() *modelBucket { return &modelBucket{keys: map[string][]modelVersion{}} }
@@ -74,23 +77,23 @@ func (m *model) payloads() iter.Seq[*modelUpload] {
 func (m *model) writable(bucket string) error {
 	switch b := m.buckets[bucket]; {
 	case b == nil:
-		return ErrBucketNotFound
+		return txn.ErrBucketNotFound
 	case b.restore != nil:
-		return ErrBucketRestoring
+		return txn.ErrBucketRestoring
 	}
 	return nil
 }
 
 // idOf returns "" if no result or listing has shown the ID yet.
-func (m *model) idOf(v modelRow) VersionID {
+func (m *model) idOf(v modelRow) objects.VersionID {
 	if v.null {
-		return NullVersion
+		return objects.NullVersion
 	}
 	return m.ids[v.serial]
 }
 
 // indexOf returns the position of a version in the list of its key, or -1.
-func (m *model) indexOf(b *modelBucket, key string, id VersionID) int {
+func (m *model) indexOf(b *modelBucket, key string, id objects.VersionID) int {
 	return slices.IndexFunc(b.keys[key], func(v modelVersion) bool { return id == "" || m.idOf(v.modelRow) == id })
 }
 
@@ -112,7 +115,7 @@ func (m *model) tick(b *modelBucket) {
 	case b.stamp.Sub(now) > 15*time.Minute:
 		b.stamp, b.horizon, b.base = now, now, m.serial
 		b.past = []modelState{b.state()}
-		m.slots.note(Event{Kind: EventBucketClock})
+		m.slots.note(topology.Event{Kind: topology.EventBucketClock})
 		m.reached["a clock is corrected"]++
 	case now.After(b.stamp):
 		b.stamp = now
@@ -127,9 +130,9 @@ func (m *model) push(bucket, key string, v modelRow) modelRow {
 		v.modified, v.appendable = b.stamp, false
 	}
 	m.serial++
-	v.serial, v.null = m.serial, b.versioning != VersioningEnabled
+	v.serial, v.null = m.serial, b.versioning != objects.VersioningEnabled
 	if d := b.retention; d.Mode != 0 && v.lock.Mode == 0 && v.payload != nil {
-		v.lock.Retention = Retention{Mode: d.Mode, Until: b.stamp.AddDate(d.Years, 0, d.Days)}
+		v.lock.Retention = txn.Retention{Mode: d.Mode, Until: b.stamp.AddDate(d.Years, 0, d.Days)}
 		v.lock.NotBefore = m.slots.now + layout.RegistryTime(v.lock.Until.Sub(b.stamp).Milliseconds())
 		m.reached["default retention applies"]++
 	}
@@ -137,7 +140,7 @@ func (m *model) push(bucket, key string, v modelRow) modelRow {
 	if len(old) > 0 {
 		old[0].superseded, old[0].appendable = b.stamp, false
 	}
-	if at := m.indexOf(b, key, NullVersion); v.null && at >= 0 {
+	if at := m.indexOf(b, key, objects.NullVersion); v.null && at >= 0 {
 		b.forget(old, at)
 		old = slices.Delete(old, at, at+1)
 		if at > 0 {
@@ -194,27 +197,27 @@ func (b *modelBucket) replace(key string, at int, v modelRow) {
 	b.keys[key][at].modelRow = v
 }
 
-func (m *model) createBucket(x Bucket) error {
+func (m *model) createBucket(x objects.Bucket) error {
 	if m.buckets[x.Name] != nil {
-		return ErrBucketExists
+		return txn.ErrBucketExists
 	}
 	m.buckets[x.Name], m.access.owners[x.Name] = newModelBucket(), x.Owner
-	return m.configure(BucketChange{Bucket: x.Name, Versioning: x.Versioning, EnableLock: x.ObjectLock})
+	return m.configure(objects.BucketChange{Bucket: x.Name, Versioning: x.Versioning, EnableLock: x.ObjectLock})
 }
 
-func (m *model) configure(x BucketChange) error {
+func (m *model) configure(x objects.BucketChange) error {
 	b := m.buckets[x.Bucket]
 	if b == nil {
-		return ErrBucketNotFound
+		return txn.ErrBucketNotFound
 	}
 	versioning, lock := cmp.Or(x.Versioning, b.versioning), b.objectLock || x.EnableLock
 	switch {
 	case b.restore != nil && versioning != b.versioning:
-		return ErrBucketRestoring
-	case lock && versioning != VersioningEnabled:
-		return ErrBucketState
+		return txn.ErrBucketRestoring
+	case lock && versioning != objects.VersioningEnabled:
+		return txn.ErrBucketState
 	case !lock && x.DefaultRetention != nil:
-		return ErrLockNotEnabled
+		return txn.ErrLockNotEnabled
 	}
 	if b.versioning == 0 && versioning != 0 {
 		if b.stamp = m.clock(b); b.stamp.IsZero() {
@@ -239,7 +242,7 @@ type modelOutcome struct {
 	err       error
 }
 
-func (m *model) deleteVersions(x *deleteVersions) error {
+func (m *model) deleteVersions(x *objects.DeleteVersions) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
@@ -249,49 +252,49 @@ func (m *model) deleteVersions(x *deleteVersions) error {
 	return nil
 }
 
-func (m *model) deleteVersion(bucket string, d versionDelete, bypass bool) modelOutcome {
+func (m *model) deleteVersion(bucket string, d objects.VersionDeleteEntry, bypass bool) modelOutcome {
 	b := m.buckets[bucket]
-	if d.When == DeleteCurrentIfSeen {
+	if d.When == objects.DeleteCurrentIfSeen {
 		d.ID = ""
 	}
 	at := m.indexOf(b, d.Key, d.ID)
 	switch {
 	case d.ID == "" && d.Seen == nil:
 		return m.remove(bucket, d.Key)
-	case b.versioning == 0 && d.ID != "" && d.ID != NullVersion:
-		return modelOutcome{err: ErrInvalidVersionID}
+	case b.versioning == 0 && d.ID != "" && d.ID != objects.NullVersion:
+		return modelOutcome{err: txn.ErrInvalidVersionID}
 	case at < 0 || d.ID == "" && m.current(bucket, d.Key) == nil:
 		return modelOutcome{}
 	}
 	v := b.keys[d.Key][at].modelRow
 	switch {
 	case d.Seen != nil && m.digests[*d.Seen] != v,
-		d.When == DeleteIfNoncurrent && at == 0,
-		d.When == DeleteIfLoneMarker && (v.payload != nil || len(b.keys[d.Key]) > 1):
-		return modelOutcome{err: ErrObjectChanged}
+		d.When == objects.DeleteIfNoncurrent && at == 0,
+		d.When == objects.DeleteIfLoneMarker && (v.payload != nil || len(b.keys[d.Key]) > 1):
+		return modelOutcome{err: txn.ErrObjectChanged}
 	case d.ID == "":
 		return m.remove(bucket, d.Key)
-	case v.lock.Hold == HoldOn || m.retains(b, v.lock, bypass):
-		return modelOutcome{err: ErrObjectLocked}
-	case v.lock.Mode == Compliance:
+	case v.lock.Hold == objects.HoldOn || m.retains(b, v.lock, bypass):
+		return modelOutcome{err: txn.ErrObjectLocked}
+	case v.lock.Mode == txn.Compliance:
 		m.reached["a version is deleted after its compliance retention"]++
-	case d.When == DeleteIfLoneMarker:
+	case d.When == objects.DeleteIfLoneMarker:
 		m.reached["a lone marker expires"]++
 	}
 	m.destroy(b, d.Key, at)
 	return modelOutcome{destroyed: &v}
 }
 
-func (m *model) changeVersion(x *changeVersion) error {
+func (m *model) changeVersion(x *objects.ChangeVersion) error {
 	if err := m.writable(x.From.Bucket); err != nil {
 		return err
 	}
 	b, v, at := m.buckets[x.From.Bucket], m.digests[x.From.Digest], m.find(x.From)
 	switch {
 	case !b.objectLock && (x.Retention != nil || x.Hold != 0):
-		return ErrLockNotEnabled
+		return txn.ErrLockNotEnabled
 	case at < 0 || at > 0 && x.ID == "" || v.payload == nil:
-		return ErrObjectChanged
+		return txn.ErrObjectChanged
 	}
 	if x.Retention != nil {
 		var err error
@@ -301,7 +304,7 @@ func (m *model) changeVersion(x *changeVersion) error {
 	}
 	v.lock.Hold = cmp.Or(x.Hold, v.lock.Hold)
 	tag, public := strings.CutSuffix(v.mark, modelPublic)
-	optional := Optional{Tags: Tags{modelTag: tag}, PublicRead: public}
+	optional := objects.Optional{Tags: objects.Tags{modelTag: tag}, PublicRead: public}
 	if x.Tags != nil {
 		optional.Tags = *x.Tags
 	}
@@ -314,8 +317,8 @@ func (m *model) changeVersion(x *changeVersion) error {
 }
 
 // retains reports whether retention still protects a version. Both clocks must have passed it.
-func (m *model) retains(b *modelBucket, l Lock, bypass bool) bool {
-	if l.Mode == 0 || l.Mode == Governance && bypass {
+func (m *model) retains(b *modelBucket, l objects.Lock, bypass bool) bool {
+	if l.Mode == 0 || l.Mode == txn.Governance && bypass {
 		return false
 	}
 	dated, timed := m.clock(b).Before(l.Until), m.slots.now < l.NotBefore
@@ -326,20 +329,20 @@ func (m *model) retains(b *modelBucket, l Lock, bypass bool) bool {
 }
 
 // startLock validates a requested lock, and starts its period in registry time.
-func (m *model) startLock(b *modelBucket, l Lock) (Lock, error) {
+func (m *model) startLock(b *modelBucket, l objects.Lock) (objects.Lock, error) {
 	switch {
-	case l != Lock{} && !b.objectLock:
-		return l, ErrLockNotEnabled
+	case l != objects.Lock{} && !b.objectLock:
+		return l, txn.ErrLockNotEnabled
 	case l.Mode != 0 && !l.Until.After(m.clock(b)):
-		return l, ErrRetentionPast
+		return l, txn.ErrRetentionPast
 	case l.Mode != 0:
 		l.NotBefore = m.slots.now + layout.RegistryTime(l.Until.Sub(m.clock(b)).Milliseconds())
 	}
 	return l, nil
 }
 
-func (m *model) changeRetention(b *modelBucket, old Lock, to Retention, bypass bool) (Lock, error) {
-	l, err := m.startLock(b, Lock{Retention: to, Hold: old.Hold})
+func (m *model) changeRetention(b *modelBucket, old objects.Lock, to txn.Retention, bypass bool) (objects.Lock, error) {
+	l, err := m.startLock(b, objects.Lock{Retention: to, Hold: old.Hold})
 	switch {
 	case err != nil || !m.retains(b, old, false):
 	case to.Mode == old.Mode && to.Until.Unix() >= old.Until.Unix():
@@ -348,16 +351,16 @@ func (m *model) changeRetention(b *modelBucket, old Lock, to Retention, bypass b
 		}
 		m.reached["a retention is extended"]++
 	case m.retains(b, old, bypass):
-		err = ErrObjectLocked
+		err = txn.ErrObjectLocked
 	}
 	return l, err
 }
 
 // usage recounts all buckets.
-func (m *model) usage() map[string]Usage {
-	all := map[string]Usage{}
+func (m *model) usage() map[string]objects.Usage {
+	all := map[string]objects.Usage{}
 	for name, b := range m.buckets {
-		var u Usage
+		var u objects.Usage
 		for _, versions := range b.keys {
 			for at := range versions {
 				switch v := &versions[at]; {
@@ -391,11 +394,11 @@ func (m *model) usage() map[string]Usage {
 type modelAccount struct{ bucket, user string }
 
 // charged returns what counts against the quota of each bucket and owner.
-func (m *model) charged() map[modelAccount]Quota {
-	all := map[modelAccount]Quota{}
+func (m *model) charged() map[modelAccount]objects.Quota {
+	all := map[modelAccount]objects.Quota{}
 	for name, u := range m.usage() {
 		for _, a := range []modelAccount{{bucket: name}, {user: m.access.owners[name]}} {
-			all[a] = Quota{Bytes: all[a].Bytes + u.Bytes + u.NoncurrentBytes + u.UploadBytes, Objects: all[a].Objects + u.Objects + u.NoncurrentObjects}
+			all[a] = objects.Quota{Bytes: all[a].Bytes + u.Bytes + u.NoncurrentBytes + u.UploadBytes, Objects: all[a].Objects + u.Objects + u.NoncurrentObjects}
 		}
 	}
 	return all
@@ -421,17 +424,17 @@ func (m *model) withinQuota(change func()) error {
 			}
 			m.slots.events = m.slots.events[:events]
 			m.reached["a "+kind+" quota is exceeded"]++
-			return ErrQuotaExceeded
+			return txn.ErrQuotaExceeded
 		}
 	}
 	return nil
 }
 
-func (a *accessModel) setQuota(user string, q Quota) error {
+func (a *accessModel) setQuota(user string, q objects.Quota) error {
 	if _, found := a.users[user]; !found {
-		return ErrUserNotFound
+		return txn.ErrUserNotFound
 	}
-	if a.quotas[user] = q; q == (Quota{}) {
+	if a.quotas[user] = q; q == (objects.Quota{}) {
 		delete(a.quotas, user)
 	}
 	return nil

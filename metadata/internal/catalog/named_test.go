@@ -6,18 +6,21 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // The index gives the answers of the scan, for real entries and for every kind of wrong one.
 func TestStillNamedIsTheSameWithTheIndex(t *testing.T) {
 	b := newVariedBench(t) // upload 1 is an object that keeps parts 0 and 3, 2 is open, 10 is an object
 	b.Begin()
-	for _, g := range []Garbage{
+	for _, g := range []objects.Garbage{
 		{Upload: testUpload(1)}, {Upload: testUpload(2)}, {Upload: testUpload(10)}, {Upload: testUpload(99)},
-		{Upload: testUpload(1), Kept: PartSet{}.with(0), left: 3},
-		{Upload: testUpload(1), Kept: PartSet{}.with(0).with(5), left: 2},
+		{Upload: testUpload(1), Kept: objects.PartSet{}.With(0), Left: 3},
+		{Upload: testUpload(1), Kept: objects.PartSet{}.With(0).With(5), Left: 2},
 	} {
-		if err := b.put(garbageKey(b.meta.time, b.nextSequence()), g.code); err != nil {
+		if err := b.Put(objects.GarbageKey(b.Meta.Time, b.NextSequence()), g.Code); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -26,23 +29,23 @@ func TestStillNamedIsTheSameWithTheIndex(t *testing.T) {
 	}
 	want := []bool{false, false, false, false, true, true, true, false, true, true}
 	for _, how := range []string{"scan", "index"} {
-		if got, err := stillNamed(b.db, b.queue()); err != nil || !slices.Equal(got, want) {
+		if got, err := maintenance.StillNamed(b.DB, b.queue()); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %v, %v; want %v", how, got, err, want)
 		}
-		b.must(&RaiseVersion{To: Version7})
+		b.must(&RaiseVersion{To: txn.Version7})
 	}
 }
 
 func TestStillNamedReadsOnlyTheRowsOfItsEntries(t *testing.T) {
 	var steps [2]int
-	for i, objects := range []int{10, 1000} {
-		l := newListBench(newBench(t), Unversioned)
-		for n := range objects {
+	for i, count := range []int{10, 1000} {
+		l := newListBench(newBench(t), objects.Unversioned)
+		for n := range count {
 			l.write("b", fmt.Sprint(n))
 		}
 		l.erase("b", "0")
 		l.flush()
-		if named, err := stillNamed(countingRows{l.db, &steps[i]}, l.bench.queue()); err != nil || !slices.Equal(named, []bool{false}) {
+		if named, err := maintenance.StillNamed(countingRows{l.DB, &steps[i]}, l.bench.queue()); err != nil || !slices.Equal(named, []bool{false}) {
 			t.Errorf("%v, %v", named, err)
 		}
 	}
@@ -53,13 +56,13 @@ func TestStillNamedReadsOnlyTheRowsOfItsEntries(t *testing.T) {
 
 func TestOnlyUnlistedPartsOfAnObjectAreDiscarded(t *testing.T) {
 	b := newVariedBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	for _, tc := range []struct {
 		upload    uint64
 		number    layout.PartNumber
 		discarded bool
 	}{{1, 0, false}, {1, 3, false}, {1, 5, true}, {2, 1, false}, {3, 2, true}, {9, 0, true}, {10, 0, false}, {99, 0, true}} {
-		if got, err := discardedPart(b.db, testUpload(tc.upload), tc.number); err != nil || got != tc.discarded {
+		if got, err := maintenance.DiscardedPart(b.DB, testUpload(tc.upload), tc.number); err != nil || got != tc.discarded {
 			t.Errorf("%+v: %t, %v", tc, got, err)
 		}
 	}

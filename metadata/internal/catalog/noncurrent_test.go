@@ -12,6 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -26,36 +29,36 @@ func (s *stack) request() (id [16]byte) {
 	return testRequest(1<<41 + s.requests)
 }
 
-func (s *stack) configure(change BucketChange) {
+func (s *stack) configure(change objects.BucketChange) {
 	s.t.Helper()
 	change.Bucket = "b"
-	s.must(Clocked(&configureBucket{s.request(), change}, time.Unix(1_800_000_000, 0)))
+	s.must(txn.Clocked(&objects.ConfigureBucket{Request: s.request(), BucketChange: change}, time.Unix(1_800_000_000, 0)))
 }
 
 // write adds a version whose data key has the given generation.
-func (s *stack) write(key string, generation byte) (o Object) {
+func (s *stack) write(key string, generation byte) (o objects.Object) {
 	s.t.Helper()
 	s.written++
-	r := s.must(&putObject{PutObject{
+	r := s.must(&objects.PutObjectCommand{PutObject: objects.PutObject{
 		Bucket: "b", Key: key, ID: testUpload(s.written), Part: testPart(0, 5, s.attempt(s.written)),
-		Optional: Optional{DataKey: []byte{generation, byte(s.written)}},
+		Optional: objects.Optional{DataKey: []byte{generation, byte(s.written)}},
 	}})
-	if err := codec.Decode(r.Payload, o.code); err != nil {
+	if err := codec.Decode(r.Payload, o.Code); err != nil {
 		s.t.Fatal(err)
 	}
 	return o
 }
 
 // remove deletes a version, or adds a marker if id is "". It reports whether the version is gone.
-func (s *stack) remove(key string, id VersionID) bool {
+func (s *stack) remove(key string, id objects.VersionID) bool {
 	s.t.Helper()
-	s.must(&deleteVersions{Request: s.request(), Bucket: "b", List: []versionDelete{{Key: key, ID: id}}})
+	s.must(&objects.DeleteVersions{Request: s.request(), Bucket: "b", List: []objects.VersionDeleteEntry{{Key: key, ID: id}}})
 	return s.find(key, id) == nil
 }
 
-func (s *stack) find(key string, id VersionID) *versionRow {
+func (s *stack) find(key string, id objects.VersionID) *objects.VersionRow {
 	s.t.Helper()
-	v, err := findVersion(s.db, "b", key, id)
+	v, err := objects.FindVersion(s.DB, "b", key, id)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -68,13 +71,13 @@ var stackKeys = []string{"a", "a\x00", "a\x00\x01", "a\x01", "b"}
 // newStack has a null version and three more of each key, and a delete marker on top of key "b".
 func newStack(t *testing.T) *stack {
 	s := &stack{bench: newStockedBench(t)}
-	s.must(&RaiseVersion{To: Version7})
+	s.must(&RaiseVersion{To: txn.Version7})
 	for round := range 4 {
 		for _, key := range stackKeys {
 			s.write(key, 1)
 		}
 		if round == 0 {
-			s.configure(BucketChange{Versioning: VersioningEnabled})
+			s.configure(objects.BucketChange{Versioning: objects.VersioningEnabled})
 		}
 	}
 	s.remove("b", "")
@@ -83,10 +86,10 @@ func newStack(t *testing.T) *stack {
 
 func TestGarbageOfANoncurrentVersionIsStillNamed(t *testing.T) {
 	s := newStack(t)
-	gone, underMarker := s.write("gone", 1), s.find("b", NullVersion)
+	gone, underMarker := s.write("gone", 1), s.find("b", objects.NullVersion)
 	s.remove("gone", gone.VersionID)
-	planted := []Garbage{{Upload: gone.ID}, {Upload: s.find("a", "").ID}, {Upload: s.find("a", NullVersion).ID}, {Upload: underMarker.ID}}
-	if named, err := stillNamed(s.db, planted); err != nil || !slices.Equal(named, []bool{false, true, true, true}) {
+	planted := []objects.Garbage{{Upload: gone.ID}, {Upload: s.find("a", "").ID}, {Upload: s.find("a", objects.NullVersion).ID}, {Upload: underMarker.ID}}
+	if named, err := maintenance.StillNamed(s.DB, planted); err != nil || !slices.Equal(named, []bool{false, true, true, true}) {
 		t.Errorf("deleted, current, noncurrent and hidden versions are named: %v, %v", named, err)
 	}
 }
@@ -123,8 +126,8 @@ func TestResealingMissesNoVersionThatMoves(t *testing.T) {
 				}
 			}
 		}
-		for after := []byte{rowUpload}; after != nil; {
-			keys, _, next, err := dataKeys(s.db, after, 1+rnd.IntN(3))
+		for after := []byte{txn.RowUpload}; after != nil; {
+			keys, _, next, err := objects.DataKeys(s.DB, after, 1+rnd.IntN(3))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -133,12 +136,12 @@ func TestResealingMissesNoVersionThatMoves(t *testing.T) {
 			disturb()
 			after = next
 		}
-		err := eachStoredVersion(s.db, func(o *Object) {
+		err := maintenance.EachStoredVersion(s.DB, func(o *objects.Object) {
 			if o.DataKey[0] != 2 {
 				t.Errorf("version %s of %q still needs the old key", o.Version(), o.Key)
 			}
 		})
-		if report, verifyErr := verify(backupOf(t, s.bench)); err != nil || verifyErr != nil || len(report.Problems) > 0 {
+		if report, verifyErr := verifyBytes(backupOf(t, s.bench)); err != nil || verifyErr != nil || len(report.Problems) > 0 {
 			t.Fatalf("%v, %v, %v", err, verifyErr, report.Problems)
 		}
 	}
@@ -147,18 +150,18 @@ func TestResealingMissesNoVersionThatMoves(t *testing.T) {
 func TestRestoreSkipsChangeNumbersAndHoldsLockBuckets(t *testing.T) {
 	for _, lock := range []bool{false, true} {
 		s := newStack(t)
-		s.configure(BucketChange{EnableLock: lock})
-		s.must(&createBucket{Request: s.request(), Bucket: Bucket{Name: "plain"}})
-		s.must(&putObject{PutObject{Bucket: "plain", Key: "k", ID: testUpload(900), Part: testPart(0, 5, s.attempt(900))}})
+		s.configure(objects.BucketChange{EnableLock: lock})
+		s.must(&objects.CreateBucket{Request: s.request(), Bucket: objects.Bucket{Name: "plain"}})
+		s.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "plain", Key: "k", ID: testUpload(900), Part: testPart(0, 5, s.attempt(900))}})
 		last := s.write("a", 1)
-		if _, err := BeginHistory(s.db, nil); err != nil {
+		if _, err := BeginHistory(s.DB, nil); err != nil {
 			t.Fatal(err)
 		}
-		if next := s.write("a", 1); next.Seq != last.Seq+seqGap+1 {
+		if next := s.write("a", 1); next.Seq != last.Seq+objects.SeqGap+1 {
 			t.Errorf("change number %d follows %d", next.Seq, last.Seq)
 		}
-		s.must(&deleteObject{Request: s.request(), Bucket: "plain", Key: "k"})
-		if _, err := findObject(s.db, "plain", "k"); !errors.Is(err, ErrObjectNotFound) {
+		s.must(&objects.DeleteObject{Request: s.request(), Bucket: "plain", Key: "k"})
+		if _, err := findObject(s.DB, "plain", "k"); !errors.Is(err, txn.ErrObjectNotFound) {
 			t.Errorf("a delete in a bucket without object lock: %v", err)
 		}
 		if !s.remove("b", s.find("b", "").VersionID) {
@@ -167,10 +170,10 @@ func TestRestoreSkipsChangeNumbersAndHoldsLockBuckets(t *testing.T) {
 		if gone := s.remove("a", last.VersionID); gone == lock {
 			t.Errorf("object lock %t: version deleted %t", lock, gone)
 		}
-		if report, err := verify(backupOf(t, s.bench)); err != nil || len(report.Problems) > 0 || (len(report.LockBuckets) == 1) != lock {
+		if report, err := verifyBytes(backupOf(t, s.bench)); err != nil || len(report.Problems) > 0 || (len(report.LockBuckets) == 1) != lock {
 			t.Errorf("object lock %t: %+v, %v", lock, report, err)
 		}
-		s.must(&setHold{Request: s.request()})
+		s.must(&objects.SetHold{Request: s.request()})
 		if !s.remove("a", last.VersionID) {
 			t.Error("a version cannot be deleted after the release")
 		}
@@ -181,14 +184,14 @@ func TestRestoreSkipsChangeNumbersAndHoldsLockBuckets(t *testing.T) {
 func TestRestoreOfAnUnversionedRegistryAddsNothing(t *testing.T) {
 	b := newVariedBench(t)
 	usage := func() (all [][]byte) {
-		if err := scan(b.db, []byte{rowUsage}, func(_, v []byte) error { all = append(all, bytes.Clone(v)); return nil }); err != nil {
+		if err := txn.Scan(b.DB, []byte{txn.RowUsage}, func(_, v []byte) error { all = append(all, bytes.Clone(v)); return nil }); err != nil {
 			t.Fatal(err)
 		}
 		return all
 	}
 	before := usage()
-	if _, err := BeginHistory(b.db, nil); err != nil || b.rows(rowHold) != 0 || !slices.EqualFunc(usage(), before, bytes.Equal) {
-		t.Errorf("%d holds, usage %x, was %x: %v", b.rows(rowHold), usage(), before, err)
+	if _, err := BeginHistory(b.DB, nil); err != nil || b.rows(txn.RowHold) != 0 || !slices.EqualFunc(usage(), before, bytes.Equal) {
+		t.Errorf("%d holds, usage %x, was %x: %v", b.rows(txn.RowHold), usage(), before, err)
 	}
 }
 
@@ -196,57 +199,61 @@ func TestVerifyFindsVersionsThatContradict(t *testing.T) {
 	type change = func(*stack) error
 	set := func(s *stack, key []byte, code func(*codec.Coder)) error {
 		value, err := codec.Encode(code)
-		return errors.Join(err, s.db.Set(key, value, pebble.NoSync))
+		return errors.Join(err, s.DB.Set(key, value, pebble.NoSync))
 	}
-	drop := func(key []byte) change { return func(s *stack) error { return s.db.Delete(key, pebble.NoSync) } }
+	drop := func(key []byte) change { return func(s *stack) error { return s.DB.Delete(key, pebble.NoSync) } }
 	// write stores a changed copy of a version under the key that follows from the change.
-	write := func(key string, id VersionID, edit func(*versionRow)) change {
+	write := func(key string, id objects.VersionID, edit func(*objects.VersionRow)) change {
 		return func(s *stack) error {
 			v := s.find(key, id)
 			edit(v)
-			return set(s, v.key(), v.code)
+			return set(s, v.RowKey(), v.Code)
 		}
 	}
-	counters := func(edit func(*usageRow)) change {
+	counters := func(edit func(*objects.UsageRow)) change {
 		return func(s *stack) error {
-			var u usageRow
-			_, err := getRow(s.db, usageKey("b"), u.code)
+			var u objects.UsageRow
+			_, err := txn.GetRow(s.DB, objects.UsageKey("b"), u.Code)
 			edit(&u)
-			return errors.Join(err, set(s, usageKey("b"), u.code))
+			return errors.Join(err, set(s, objects.UsageKey("b"), u.Code))
 		}
 	}
-	bucket := func(b Bucket) change { return func(s *stack) error { return set(s, bucketKey("b"), b.code) } }
+	bucket := func(b objects.Bucket) change {
+		return func(s *stack) error { return set(s, txn.BucketKey("b"), b.Code) }
+	}
 	for _, tc := range []struct {
 		want   string
 		change change
 	}{
 		{"", func(*stack) error { return nil }},
-		{"has no current version", drop(markerKey("b", "b"))},
-		{"cannot be found by its ID", drop(versionIDKey("b", "a", NullVersion))},
-		{"has no noncurrent version", drop(versionKey("b", "a", 0))},
-		{"are not referenced", drop(versionKey("b", "a", 0))},
-		{"two current versions", write("b", "", func(v *versionRow) { v.Key = "a" })},
-		{"is not older than the current", write("a", "", func(v *versionRow) { v.current = false })},
-		{"its reference count is 0", write("a", NullVersion, func(v *versionRow) { v.Seq = 5 })},
-		{"second null version", write("a", NullVersion, func(v *versionRow) { v.Seq = 5 })},
-		{"does not match its change number", write("a", "", func(v *versionRow) { v.Seq-- })},
-		{"noncurrent and appendable", write("a", NullVersion, func(v *versionRow) { v.Appendable = true })},
-		{"has data or a lock", write("b", "", func(v *versionRow) { v.Size = 1 })},
-		{"but no object lock", write("a", NullVersion, func(v *versionRow) { v.Lock.Hold = HoldOn })},
-		{"which does not exist", write("b", "", func(v *versionRow) { v.Bucket = "other" })},
-		{"under a different key", func(s *stack) error { return set(s, versionKey("b", "a", 1), s.find("a", NullVersion).code) }},
-		{"counters say 17, 80 and 1", counters(func(u *usageRow) { u.NoncurrentObjects++ })},
-		{"counters say 16, 81 and 1", counters(func(u *usageRow) { u.NoncurrentBytes++ })},
-		{"counters say 16, 80 and 0", counters(func(u *usageRow) { u.DeleteMarkers-- })},
-		{"but its counter is at", counters(func(u *usageRow) { u.Seq-- })},
-		{"was never versioned", bucket(Bucket{Name: "b"})},
-		{"versioning is not enabled", bucket(Bucket{Name: "b", Versioning: VersioningSuspended, ObjectLock: true})},
+		{"has no current version", drop(objects.MarkerKey("b", "b"))},
+		{"cannot be found by its ID", drop(objects.VersionIDKey("b", "a", objects.NullVersion))},
+		{"has no noncurrent version", drop(objects.VersionKey("b", "a", 0))},
+		{"are not referenced", drop(objects.VersionKey("b", "a", 0))},
+		{"two current versions", write("b", "", func(v *objects.VersionRow) { v.Key = "a" })},
+		{"is not older than the current", write("a", "", func(v *objects.VersionRow) { v.Current = false })},
+		{"its reference count is 0", write("a", objects.NullVersion, func(v *objects.VersionRow) { v.Seq = 5 })},
+		{"second null version", write("a", objects.NullVersion, func(v *objects.VersionRow) { v.Seq = 5 })},
+		{"does not match its change number", write("a", "", func(v *objects.VersionRow) { v.Seq-- })},
+		{"noncurrent and appendable", write("a", objects.NullVersion, func(v *objects.VersionRow) { v.Appendable = true })},
+		{"has data or a lock", write("b", "", func(v *objects.VersionRow) { v.Size = 1 })},
+		{"but no object lock", write("a", objects.NullVersion, func(v *objects.VersionRow) { v.Lock.Hold = objects.HoldOn })},
+		{"which does not exist", write("b", "", func(v *objects.VersionRow) { v.Bucket = "other" })},
+		{"under a different key", func(s *stack) error {
+			return set(s, objects.VersionKey("b", "a", 1), s.find("a", objects.NullVersion).Code)
+		}},
+		{"counters say 17, 80 and 1", counters(func(u *objects.UsageRow) { u.NoncurrentObjects++ })},
+		{"counters say 16, 81 and 1", counters(func(u *objects.UsageRow) { u.NoncurrentBytes++ })},
+		{"counters say 16, 80 and 0", counters(func(u *objects.UsageRow) { u.DeleteMarkers-- })},
+		{"but its counter is at", counters(func(u *objects.UsageRow) { u.Seq-- })},
+		{"was never versioned", bucket(objects.Bucket{Name: "b"})},
+		{"versioning is not enabled", bucket(objects.Bucket{Name: "b", Versioning: objects.VersioningSuspended, ObjectLock: true})},
 	} {
 		s := newStack(t)
 		if err := tc.change(s); err != nil {
 			t.Fatalf("%q: %v", tc.want, err)
 		}
-		report, err := verify(backupOf(t, s.bench))
+		report, err := verifyBytes(backupOf(t, s.bench))
 		if got := fmt.Sprint(report.Problems); err != nil || !strings.Contains(got, tc.want) || tc.want == "" && (got != "[]" || report.Rows.Versions != 17) {
 			t.Errorf("%+v, %v; want a problem with %q", report, err, tc.want)
 		}

@@ -6,13 +6,15 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-func crc32Of(text string) Checksum {
+func crc32Of(text string) objects.Checksum {
 	h := checksum.CRC32.New()
 	h.Write([]byte(text))
-	return Checksum{Algorithm: checksum.CRC32, Sum: h.Sum(nil)}
+	return objects.Checksum{Algorithm: checksum.CRC32, Sum: h.Sum(nil)}
 }
 
 // The object of an upload has what the upload was given, and the checksum that it wants
@@ -20,36 +22,36 @@ func crc32Of(text string) Checksum {
 func TestCompleteCarriesWhatTheUploadHas(t *testing.T) {
 	tests := []struct {
 		name  string
-		want  Checksum // of the upload
-		parts []Checksum
+		want  objects.Checksum // of the upload
+		parts []objects.Checksum
 		sum   string // of the object; "" for none
 	}{
-		{"full object", Checksum{Algorithm: checksum.CRC32}, []Checksum{crc32Of("hello"), crc32Of("world")}, "+esgrQ=="},
-		{"composite", Checksum{Algorithm: checksum.CRC32, Composite: true}, []Checksum{crc32Of("hello"), crc32Of("world")}, "wpn7tg=="},
-		{"none is wanted", Checksum{}, []Checksum{crc32Of("hello"), crc32Of("world")}, ""},
-		{"one part has none", Checksum{Algorithm: checksum.CRC32}, []Checksum{crc32Of("hello"), {}}, ""},
-		{"another algorithm", Checksum{Algorithm: checksum.CRC32C}, []Checksum{crc32Of("hello"), crc32Of("world")}, ""},
-		{"not to be had", Checksum{Algorithm: checksum.SHA1}, []Checksum{{Algorithm: checksum.SHA1, Sum: make([]byte, 20)}}, ""},
+		{"full object", objects.Checksum{Algorithm: checksum.CRC32}, []objects.Checksum{crc32Of("hello"), crc32Of("world")}, "+esgrQ=="},
+		{"composite", objects.Checksum{Algorithm: checksum.CRC32, Composite: true}, []objects.Checksum{crc32Of("hello"), crc32Of("world")}, "wpn7tg=="},
+		{"none is wanted", objects.Checksum{}, []objects.Checksum{crc32Of("hello"), crc32Of("world")}, ""},
+		{"one part has none", objects.Checksum{Algorithm: checksum.CRC32}, []objects.Checksum{crc32Of("hello"), {}}, ""},
+		{"another algorithm", objects.Checksum{Algorithm: checksum.CRC32C}, []objects.Checksum{crc32Of("hello"), crc32Of("world")}, ""},
+		{"not to be had", objects.Checksum{Algorithm: checksum.SHA1}, []objects.Checksum{{Algorithm: checksum.SHA1, Sum: make([]byte, 20)}}, ""},
 	}
 	for i, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newStockedBench(t)
-			ref := UploadRef{Bucket: "b", Key: "k", ID: testUpload(1)}
-			has := Optional{Checksum: tc.want, Tags: Tags{"a": "1"}, Owner: "me", DataKey: []byte{1, 2}, PublicRead: true, UploadACL: "public-read"}
-			b.must(&createUpload{Upload{UploadRef: ref, Optional: has}})
-			complete := CompleteUpload{UploadRef: ref}
+			ref := objects.UploadRef{Bucket: "b", Key: "k", ID: testUpload(1)}
+			has := objects.Optional{Checksum: tc.want, Tags: objects.Tags{"a": "1"}, Owner: "me", DataKey: []byte{1, 2}, PublicRead: true, UploadACL: "public-read"}
+			b.must(&objects.CreateUpload{Upload: objects.Upload{UploadRef: ref, Optional: has}})
+			complete := objects.CompleteUpload{UploadRef: ref}
 			for n, sum := range tc.parts {
 				p := testPart(layout.PartNumber(n), 5, b.attempt(uint64(n)))
 				if n < len(tc.parts)-1 {
-					p = testPart(layout.PartNumber(n), MinPartSize, b.attempt(uint64(n)))
+					p = testPart(layout.PartNumber(n), txn.MinPartSize, b.attempt(uint64(n)))
 				}
 				p.Checksum = sum
 				b.must(commitOf(ref, p))
-				complete.Parts = append(complete.Parts, CompletePart{Number: p.Number})
+				complete.Parts = append(complete.Parts, objects.CompletePart{Number: p.Number})
 			}
-			var o Object
-			r := b.must(&completeUpload{Request: testRequest(uint64(100 + i)), CompleteUpload: complete})
-			if err := codec.Decode(r.Payload, o.code); err != nil {
+			var o objects.Object
+			r := b.must(&objects.CompleteUploadCommand{Request: testRequest(uint64(100 + i)), CompleteUpload: complete})
+			if err := codec.Decode(r.Payload, o.Code); err != nil {
 				t.Fatal(err)
 			}
 			if got := checksum.Encode(o.Checksum.Sum); got != tc.sum || tc.sum != "" && o.Checksum.Composite != tc.want.Composite {
@@ -67,11 +69,11 @@ func TestCompleteCarriesWhatTheUploadHas(t *testing.T) {
 // longer payload has no checksum any more.
 func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
 	b := newStockedBench(t)
-	has := Optional{Checksum: crc32Of("hello"), Tags: Tags{"a": "1"}, Owner: "me", DataKey: []byte{1, 2}, PublicRead: true}
-	b.must(&putObject{PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: has}})
-	optional := func(key string) Optional {
+	has := objects.Optional{Checksum: crc32Of("hello"), Tags: objects.Tags{"a": "1"}, Owner: "me", DataKey: []byte{1, 2}, PublicRead: true}
+	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: has}})
+	optional := func(key string) objects.Optional {
 		t.Helper()
-		o, err := findObject(b.db, "b", key)
+		o, err := findObject(b.DB, "b", key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,11 +81,11 @@ func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
 	}
 
 	b.must(b.copyOf("k", "plain"))
-	if got, want := optional("plain"), (Optional{Checksum: has.Checksum, DataKey: has.DataKey}); !reflect.DeepEqual(got, want) {
+	if got, want := optional("plain"), (objects.Optional{Checksum: has.Checksum, DataKey: has.DataKey}); !reflect.DeepEqual(got, want) {
 		t.Errorf("a copy has %+v, want %+v", got, want)
 	}
 	other := b.copyOf("k", "other")
-	other.Optional = Optional{Checksum: Checksum{Algorithm: checksum.SHA1, Sum: make([]byte, 20)}, Tags: Tags{"b": "2"}, Owner: "you", DataKey: []byte{3}}
+	other.Optional = objects.Optional{Checksum: objects.Checksum{Algorithm: checksum.SHA1, Sum: make([]byte, 20)}, Tags: objects.Tags{"b": "2"}, Owner: "you", DataKey: []byte{3}}
 	b.must(other)
 	if got := optional("other"); !reflect.DeepEqual(got, other.Optional) {
 		t.Errorf("a copy has %+v, and was given %+v", got, other.Optional)
@@ -98,7 +100,7 @@ func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
 		t.Errorf("nothing was appended, and there is %+v", got)
 	}
 	b.must(b.appendOf("log", 2, 5))
-	has.Checksum, has.PublicRead = Checksum{}, false
+	has.Checksum, has.PublicRead = objects.Checksum{}, false
 	if got := optional("log"); !reflect.DeepEqual(got, has) {
 		t.Errorf("after an append there is %+v, want %+v", got, has)
 	}
@@ -106,17 +108,17 @@ func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
 
 // Earlier releases cannot decode a SHA-512 checksum, so no command may carry one before Version7.
 func TestSHA512NeedsVersion7(t *testing.T) {
-	for algorithm, want := range map[checksum.Algorithm]Version{checksum.SHA256: Version2, checksum.SHA512: Version7} {
-		sum := Checksum{Algorithm: algorithm, Sum: algorithm.New().Sum(nil)}
+	for algorithm, want := range map[checksum.Algorithm]txn.Version{checksum.SHA256: txn.Version2, checksum.SHA512: txn.Version7} {
+		sum := objects.Checksum{Algorithm: algorithm, Sum: algorithm.New().Sum(nil)}
 		part := testPart(1, 5, layout.AttemptID{})
 		part.Checksum = sum
 		for _, code := range []func(*codec.Coder){
-			(&commitPart{Part: part}).code,
-			(&putObject{PutObject{Part: part, Optional: Optional{Checksum: sum}}}).code,
-			(&createUpload{Upload{Optional: Optional{Checksum: Checksum{Algorithm: algorithm, Composite: true}}}}).code,
+			(&objects.CommitPart{Part: part}).Code,
+			(&objects.PutObjectCommand{PutObject: objects.PutObject{Part: part, Optional: objects.Optional{Checksum: sum}}}).Code,
+			(&objects.CreateUpload{Upload: objects.Upload{Optional: objects.Optional{Checksum: objects.Checksum{Algorithm: algorithm, Composite: true}}}}).Code,
 		} {
 			var c codec.Coder
-			if code(&c); Version(c.Needs) != want {
+			if code(&c); txn.Version(c.Needs) != want {
 				t.Errorf("a command with %v needs version %d, want %d", algorithm, c.Needs, want)
 			}
 		}
@@ -125,7 +127,7 @@ func TestSHA512NeedsVersion7(t *testing.T) {
 
 // The second byte of flags needs Version7, has one form, and leaves 0x20 and 0x40 unused.
 func TestSecondByteOfFlags(t *testing.T) {
-	for encoded, want := range map[string]*Optional{
+	for encoded, want := range map[string]*objects.Optional{
 		"\x80\x01":             {PublicRead: true},
 		"\x88\x03\x01o\x03acl": {Owner: "o", PublicRead: true, UploadACL: "acl"},
 		"\x80":                 nil,
@@ -135,8 +137,8 @@ func TestSecondByteOfFlags(t *testing.T) {
 		"\xa0\x01":             nil,
 		"\xc0\x01":             nil,
 	} {
-		var got Optional
-		err := codec.Decode([]byte(encoded), got.codeAlone)
+		var got objects.Optional
+		err := codec.Decode([]byte(encoded), got.CodeAlone)
 		if want == nil {
 			if err == nil {
 				t.Errorf("%q decodes as %+v", encoded, got)
@@ -144,7 +146,7 @@ func TestSecondByteOfFlags(t *testing.T) {
 			continue
 		}
 		var c codec.Coder
-		if want.codeAlone(&c); err != nil || !reflect.DeepEqual(got, *want) || string(c.Buf) != encoded || Version(c.Needs) != Version7 {
+		if want.CodeAlone(&c); err != nil || !reflect.DeepEqual(got, *want) || string(c.Buf) != encoded || txn.Version(c.Needs) != txn.Version7 {
 			t.Errorf("%q decodes as %+v, %v; %+v encodes as %q and needs version %d", encoded, got, err, want, c.Buf, c.Needs)
 		}
 	}
@@ -152,8 +154,8 @@ func TestSecondByteOfFlags(t *testing.T) {
 
 // Each value has one form: a flag that says nothing here is refused.
 func TestNoFlagIsForNothing(t *testing.T) {
-	owner := Optional{Owner: "o"} // coded as the flags, a length and a letter
-	for _, cmd := range []Command{&createUpload{Upload{Optional: owner}}, &appendObject{AppendObject: AppendObject{Optional: owner}}} {
+	owner := objects.Optional{Owner: "o"} // coded as the flags, a length and a letter
+	for _, cmd := range []txn.Command{&objects.CreateUpload{Upload: objects.Upload{Optional: owner}}, &objects.AppendObjectCommand{AppendObject: objects.AppendObject{Optional: owner}}} {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
 			t.Fatal(err)
@@ -161,7 +163,7 @@ func TestNoFlagIsForNothing(t *testing.T) {
 		if _, _, err := DecodeCommand(enc.Command); err != nil {
 			t.Errorf("%T: %v", cmd, err)
 		}
-		enc.Command[len(enc.Command)-3] |= byte(flagOwn)
+		enc.Command[len(enc.Command)-3] |= byte(objects.FlagOwn)
 		if got, _, err := DecodeCommand(enc.Command); err == nil {
 			t.Errorf("with a flag more: decoded %+v", got)
 		}

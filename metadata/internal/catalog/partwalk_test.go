@@ -5,21 +5,24 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 func TestLayoutsDecodeInPlace(t *testing.T) {
-	parts, err := allParts(newVariedBench(t).db, nil, 1000)
+	parts, err := maintenance.AllParts(newVariedBench(t).DB, nil, 1000)
 	if err != nil || len(parts) == 0 {
 		t.Fatal(len(parts), err)
 	}
-	got := layout.Layout{Slots: make([]uint8, maxSlots)}
+	got := layout.Layout{Slots: make([]uint8, txn.MaxSlots)}
 	for _, p := range parts {
-		b, err := codec.Encode(func(c *codec.Coder) { codeLayout(c, &p.Layout) })
+		b, err := codec.Encode(func(c *codec.Coder) { objects.CodeLayout(c, &p.Layout) })
 		c := &codec.Coder{Decoding: true}
 		allocs := testing.AllocsPerRun(1, func() {
 			c.Buf = b
-			decodeLayoutInPlace(c, &got)
+			maintenance.DecodeLayoutInPlace(c, &got)
 		})
 		want := p.Layout
 		want.Slots = append([]uint8{}, want.Slots...)

@@ -8,26 +8,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
-
-// Position says how much of the log a set of rows includes.
-type Position struct {
-	Index, Term uint64 // of the last entry; zero for empty rows
-	Time        layout.RegistryTime
-	Version     Version // of the cluster
-}
-
-func (m *meta) position() Position { return Position{m.index, m.term, m.time, m.version()} }
-
-// Position returns the position of the machine's rows.
-func (m *Machine) Position() Position { return m.meta.position() }
-
-// ReadPosition returns the position of rows.
-func ReadPosition(rows pebble.Reader) (Position, error) {
-	var m meta
-	_, err := getRow(rows, metaKey(), m.code)
-	return m.position(), err
-}
 
 // successorSample is how many rows MissingRow looks for.
 const successorSample = 1000
@@ -37,7 +20,7 @@ const successorSample = 1000
 // AttemptLifetime, their names are random, and nothing but time takes them away: if the latest of
 // them are there, so is all that came before.
 func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing []byte, err error) {
-	it, err := before.NewIter(&pebble.IterOptions{LowerBound: []byte{rowExpiry}, UpperBound: []byte{rowExpiry + 1}})
+	it, err := before.NewIter(&pebble.IterOptions{LowerBound: []byte{txn.RowExpiry}, UpperBound: []byte{txn.RowExpiry + 1}})
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +29,7 @@ func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing 
 		if len(key) < 10 || layout.RegistryTime(binary.BigEndian.Uint64(key[1:])) <= then {
 			break // it may be gone by now, as those before it
 		}
-		if there, err := getRow(after, key, nil); err != nil {
+		if there, err := txn.GetRow(after, key, nil); err != nil {
 			return nil, errors.Join(err, it.Close())
 		} else if !there {
 			missing = bytes.Clone(key[9:])
@@ -70,17 +53,17 @@ const firstTerm = 1
 // BeginHistory changes the rows that are of the old history alone: who the
 // servers are, what was wished of them, and how far incarnations and versions went. It also
 // pauses the consumers of all feeds.
-func BeginHistory(db *pebble.DB, servers []byte) (Position, error) {
+func BeginHistory(db *pebble.DB, servers []byte) (txn.Position, error) {
 	m, err := OpenMachine(db)
 	if err != nil {
-		return Position{}, err
+		return txn.Position{}, err
 	}
 	m.Begin()
-	m.meta.incarnation += layout.Incarnation(incarnationGap)
-	err = errors.Join(m.deleteKind(rowWish), m.SetServers(servers), m.skipLostVersions(), m.controlFeeds("", feedPause))
+	m.Meta.Incarnation += layout.Incarnation(incarnationGap)
+	err = errors.Join(m.DeleteKind(txn.RowWish), m.SetServers(servers), m.SkipLostVersions(), feeds.ControlAll(m.Machine, "", feeds.FeedPause))
 	if err != nil {
-		return Position{}, errors.Join(err, m.Abandon())
+		return txn.Position{}, errors.Join(err, m.Abandon())
 	}
-	err = m.Commit(m.meta.index, firstTerm)
+	err = m.Commit(m.Meta.Index, firstTerm)
 	return m.Position(), err
 }

@@ -7,136 +7,50 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
-
-// ProvisionKind is the kind of item that a provisioning record is about.
-type ProvisionKind uint8
-
-// The kinds. The values are part of the formats.
-const (
-	ProvisionBucket   ProvisionKind = 'b'
-	ProvisionKey      ProvisionKind = 'k'
-	ProvisionUser     ProvisionKind = 'u' // also a role
-	ProvisionQuota    ProvisionKind = 'q' // of a user
-	ProvisionPolicy                 = ProvisionKind(itemPolicy)
-	ProvisionGroup                  = ProvisionKind(itemGroup)
-	ProvisionProvider               = ProvisionKind(itemProvider)
-)
-
-// ProvisionID identifies an item. The name of a user or a key is its ID.
-type ProvisionID struct {
-	Kind ProvisionKind
-	Name string
-}
-
-func (id ProvisionID) recordKey() []byte {
-	return append([]byte{rowProvision, byte(id.Kind)}, id.Name...)
-}
-
-// ProvisionItem is a *BucketSettings, *AccessKey, *User, *UserLimit, *NamedPolicy, *UserGroup or *Provider.
-type ProvisionItem interface {
-	code(*codec.Coder)
-	provisionID() ProvisionID
-}
-
-func (b *BucketSettings) provisionID() ProvisionID { return ProvisionID{ProvisionBucket, b.Name} }
-func (k *AccessKey) provisionID() ProvisionID      { return ProvisionID{ProvisionKey, k.ID} }
-func (u *User) provisionID() ProvisionID           { return ProvisionID{ProvisionUser, u.ID} }
-func (p *NamedPolicy) provisionID() ProvisionID    { return ProvisionID{ProvisionPolicy, p.Name} }
-func (g *UserGroup) provisionID() ProvisionID      { return ProvisionID{ProvisionGroup, g.Name} }
-func (p *Provider) provisionID() ProvisionID       { return ProvisionID{ProvisionProvider, p.Name} }
-
-// empty returns an item to decode into, and the key of its row. It returns nil for an unknown kind.
-func (id ProvisionID) empty() (ProvisionItem, []byte) {
-	switch id.Kind {
-	case ProvisionBucket:
-		return &BucketSettings{}, bucketKey(id.Name)
-	case ProvisionKey:
-		return &AccessKey{}, accessKeyKey(id.Name)
-	case ProvisionUser:
-		return &User{}, userKey(id.Name)
-	case ProvisionQuota:
-		return &UserLimit{User: id.Name}, quotaKey(id.Name)
-	case ProvisionPolicy:
-		return &NamedPolicy{}, itemKey(itemPolicy, id.Name)
-	case ProvisionGroup:
-		return &UserGroup{}, itemKey(itemGroup, id.Name)
-	case ProvisionProvider:
-		return &Provider{}, itemKey(itemProvider, id.Name)
-	}
-	return nil, nil
-}
-
-// BucketSettings is a bucket with the settings that provisioning reads or writes.
-type BucketSettings struct {
-	Bucket
-	Policy, CORS, Ownership, PublicAccess []byte // nil if not set
-}
-
-type namedSetting struct {
-	name     Setting
-	document *[]byte
-}
-
-func (b *BucketSettings) settings() []namedSetting {
-	return []namedSetting{{SettingPolicy, &b.Policy}, {SettingCORS, &b.CORS}, {SettingOwnership, &b.Ownership}, {SettingPublicAccess, &b.PublicAccess}}
-}
-
-func (b *BucketSettings) code(c *codec.Coder) {
-	b.codeBare(c)
-	for _, s := range b.settings() {
-		codeSetting(s.document)(c)
-	}
-	b.codeTail(c)
-}
 
 // Provisioned is an item with its provisioning record. The record outlives the item, so that a
 // restart does not create a deleted item again.
 type Provisioned struct {
-	Revision uint64        // the highest that was applied to the item; 0 without a record
-	Item     ProvisionItem // nil if it does not exist
-}
-
-func codeRevision(revision *uint64) func(*codec.Coder) {
-	return func(c *codec.Coder) {
-		if c.Uint(revision); *revision == 0 {
-			c.Fail("provisioning revision 0")
-		}
-	}
+	Revision uint64                // the highest that was applied to the item; 0 without a record
+	Item     objects.ProvisionItem // nil if it does not exist
 }
 
 func (p Provisioned) digest() ([16]byte, error) {
-	return digest16(func(c *codec.Coder) {
+	return txn.Digest16(func(c *codec.Coder) {
 		if c.Uint(&p.Revision); p.Item != nil {
-			p.Item.code(c)
+			p.Item.Code(c)
 		}
 	})
 }
 
-func getProvisioned(rows pebble.Reader, id ProvisionID) (p Provisioned, err error) {
-	it, key := id.empty()
+func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, err error) {
+	it, key := objects.EmptyItem(id)
 	if it == nil {
-		return p, ErrInvalid
+		return p, txn.ErrInvalid
 	}
-	code := it.code
-	if b, ok := it.(*BucketSettings); ok {
-		code = b.Bucket.code
-		for _, s := range b.settings() {
-			if _, err := getRow(rows, settingKey(id.Name, s.name), codeSetting(s.document)); err != nil {
+	code := it.Code
+	if b, ok := it.(*objects.BucketSettings); ok {
+		code = b.Bucket.Code
+		for _, s := range b.Settings() {
+			if _, err := txn.GetRow(rows, objects.SettingKey(id.Name, s.Name), objects.CodeSetting(s.Document)); err != nil {
 				return p, err
 			}
 		}
 	}
-	limit, isLimit := it.(*UserLimit)
+	limit, isLimit := it.(*objects.UserLimit)
 	if isLimit {
-		code = limit.decodeRow
+		code = limit.DecodeRow
 	}
-	found, err := getRow(rows, key, code)
+	found, err := txn.GetRow(rows, key, code)
 	if found || isLimit { // no row means no limit
 		p.Item = it
 	}
-	_, err2 := getRow(rows, id.recordKey(), codeRevision(&p.Revision))
+	_, err2 := txn.GetRow(rows, id.RecordKey(), access.CodeRevision(&p.Revision))
 	return p, errors.Join(err, err2)
 }
 
@@ -146,119 +60,108 @@ type provision struct {
 	Request  layout.RequestID
 	Was      [16]byte // digest of the item and its record
 	Revision uint64
-	Item     ProvisionItem
+	Item     objects.ProvisionItem
 }
 
-func (*provision) kind() commandKind { return kindProvision }
-func (x *provision) code(c *codec.Coder) {
+func (*provision) CommandKind() txn.Kind { return txn.KindProvision }
+func (x *provision) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Fixed(x.Was[:])
-	codeRevision(&x.Revision)(c)
-	var id ProvisionID
+	access.CodeRevision(&x.Revision)(c)
+	var id access.ProvisionID
 	if x.Item != nil {
-		id = x.Item.provisionID()
+		id = x.Item.ProvisionID()
 	}
 	if c.Byte((*uint8)(&id.Kind)); c.Decoding {
-		x.Item, _ = id.empty()
+		x.Item, _ = objects.EmptyItem(id)
 	}
 	if x.Item == nil {
 		c.Fail("provisioning kind %#x is unknown", id.Kind)
 		return
 	}
-	x.Item.code(c)
+	x.Item.Code(c)
 }
 
-func (x *provision) apply(m *Machine) (Result, error) {
-	return m.onceSince(Version7, x.Request, func() (Result, error) {
-		id := x.Item.provisionID()
-		old, err := getProvisioned(m.batch, id)
+func (x *provision) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		id := x.Item.ProvisionID()
+		old, err := getProvisioned(m.Batch, id)
 		if err != nil {
-			return Result{}, err
+			return txn.Result{}, err
 		}
 		if is, err := old.digest(); err != nil || is != x.Was {
-			return refuse(ErrAccessChanged), err
+			return txn.Refuse(txn.ErrAccessChanged), err
 		}
-		if r, err := x.put(m, old.Item); refused(r, err) {
+		if r, err := x.put(m, old.Item); access.Refused(r, err) {
 			return r, err
 		}
-		return Result{}, m.put(id.recordKey(), codeRevision(new(max(old.Revision, x.Revision))))
+		return txn.Result{}, m.Put(id.RecordKey(), access.CodeRevision(new(max(old.Revision, x.Revision))))
 	})
 }
 
 // put writes the item. A refusal writes nothing.
-func (x *provision) put(m *Machine, old ProvisionItem) (Result, error) {
+func (x *provision) put(m *Machine, old objects.ProvisionItem) (txn.Result, error) {
 	switch it := x.Item.(type) {
-	case *BucketSettings:
-		was, _ := old.(*BucketSettings)
+	case *objects.BucketSettings:
+		was, _ := old.(*objects.BucketSettings)
 		return m.putBucketSettings(was, it)
-	case *User:
-		return m.putUser(*it, x.Request)
-	case *UserLimit:
-		return m.putUserQuota(it.User, it.Quota)
-	case *AccessKey:
-		if it.User == RootUser && it.ID != "" && old == nil {
-			if err := m.registerRoot(it.Created); err != nil {
-				return Result{}, err
+	case *access.User:
+		return m.PutUser(*it, x.Request)
+	case *objects.UserLimit:
+		return m.PutUserQuota(it.User, it.Quota)
+	case *access.AccessKey:
+		if it.User == access.RootUser && it.ID != "" && old == nil {
+			if err := m.RegisterRoot(it.Created); err != nil {
+				return txn.Result{}, err
 			}
 		}
-		return m.putKey(*it)
+		return m.PutKey(*it)
 	}
-	return m.putItem(x.Item.(item))
+	return m.PutItem(x.Item.(access.Item))
 }
 
 // putBucketSettings creates a bucket if old is nil, and replaces its settings.
-func (m *Machine) putBucketSettings(old, b *BucketSettings) (Result, error) {
+func (m *Machine) putBucketSettings(old, b *objects.BucketSettings) (txn.Result, error) {
 	if old == nil {
-		if _, found, err := getUser(m.batch, b.Owner); err != nil || !found {
-			return refuseAbout(ErrUserNotFound, b.Owner), err
+		if _, found, err := access.GetUser(m.Batch, b.Owner); err != nil || !found {
+			return access.RefuseAbout(txn.ErrUserNotFound, b.Owner), err
 		}
-		if r, err := (&createBucket{Bucket: b.Bucket}).create(m); refused(r, err) {
+		if r, err := (&objects.CreateBucket{Bucket: b.Bucket}).Create(m.Machine); access.Refused(r, err) {
 			return r, err
 		}
 	} else if old.Owner != b.Owner {
-		return refuse(ErrInvalid), nil
-	} else if r, err := m.provisionVersioning(&b.Bucket); refused(r, err) {
+		return txn.Refuse(txn.ErrInvalid), nil
+	} else if r, err := m.provisionVersioning(&b.Bucket); access.Refused(r, err) {
 		return r, err
 	}
 	var err error
-	for _, s := range b.settings() {
-		if key := settingKey(b.Name, s.name); len(*s.document) == 0 {
-			err = errors.Join(err, m.delete(key))
+	for _, s := range b.Settings() {
+		if key := objects.SettingKey(b.Name, s.Name); len(*s.Document) == 0 {
+			err = errors.Join(err, m.Delete(key))
 		} else {
-			err = errors.Join(err, m.put(key, codeSetting(s.document)))
+			err = errors.Join(err, m.Put(key, objects.CodeSetting(s.Document)))
 		}
 	}
-	return Result{}, err
+	return txn.Result{}, err
 }
 
 // provisionVersioning gives an existing bucket the settings that are stored in its own row.
-func (m *Machine) provisionVersioning(want *Bucket) (Result, error) {
-	b, r, err := m.openBucket(want.Name)
-	if refused(r, err) {
+func (m *Machine) provisionVersioning(want *objects.Bucket) (txn.Result, error) {
+	b, r, err := m.OpenBucket(want.Name)
+	if access.Refused(r, err) {
 		return r, err
 	}
-	change := BucketChange{Versioning: want.Versioning, EnableLock: want.ObjectLock, Quota: &want.Quota}
+	change := objects.BucketChange{Versioning: want.Versioning, EnableLock: want.ObjectLock, Quota: &want.Quota}
 	if want.DefaultRetention != b.DefaultRetention {
 		change.DefaultRetention = &want.DefaultRetention
 	}
-	return b.configure(change)
-}
-
-// provisionRecord checks a row of kind rowProvision. Its item may have been deleted.
-func (k *rowCheck) provisionRecord(key, value []byte) error {
-	if len(key) < 2 {
-		return codec.ErrMalformed
-	}
-	if it, _ := (ProvisionID{Kind: ProvisionKind(key[0])}).empty(); it == nil {
-		return codec.ErrMalformed
-	}
-	return codec.Decode(value, codeRevision(new(uint64)))
+	return b.Configure(change)
 }
 
 // Provisioned reads items and their provisioning records from one snapshot.
-func (r *Catalog) Provisioned(ctx context.Context, ids ...ProvisionID) (map[ProvisionID]Provisioned, error) {
-	return query(ctx, r, func(rows pebble.Reader) (all map[ProvisionID]Provisioned, err error) {
-		all = map[ProvisionID]Provisioned{}
+func (r *Catalog) Provisioned(ctx context.Context, ids ...access.ProvisionID) (map[access.ProvisionID]Provisioned, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (all map[access.ProvisionID]Provisioned, err error) {
+		all = map[access.ProvisionID]Provisioned{}
 		for _, id := range ids {
 			if all[id], err = getProvisioned(rows, id); err != nil {
 				return nil, err
@@ -270,10 +173,10 @@ func (r *Catalog) Provisioned(ctx context.Context, ids ...ProvisionID) (map[Prov
 
 // Provision creates or replaces an item, and raises its record to the revision, in one step. It
 // returns ErrAccessChanged if the item or its record no longer equals was.
-func (r *Catalog) Provision(ctx context.Context, was Provisioned, revision uint64, it ProvisionItem) error {
+func (r *Catalog) Provision(ctx context.Context, was Provisioned, revision uint64, it objects.ProvisionItem) error {
 	digest, err := was.digest()
 	if err != nil {
 		return err
 	}
-	return r.doAbout(ctx, &provision{Request: layout.NewRequestID(), Was: digest, Revision: revision, Item: it})
+	return access.DoAbout(ctx, r.db, &provision{Request: layout.NewRequestID(), Was: digest, Revision: revision, Item: it})
 }

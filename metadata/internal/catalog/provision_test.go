@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
 // Callers with stale reads and mixed revisions write a bucket, a key and a policy, which are also
@@ -17,31 +21,31 @@ func TestProvisioningFollowsTheModel(t *testing.T) {
 		t.Skip("shares no memory")
 	}
 	random, ctx := testrand.New(t), t.Context()
-	c, r := newCatalog(t, Version7)
+	c, r := newCatalog(t, txn.Version7)
 	created := time.Unix(1700000000, 0).UTC()
-	ids := []ProvisionID{{ProvisionBucket, "photos"}, {ProvisionKey, "K1"}, {ProvisionPolicy, "p"}}
-	model := map[ProvisionID]Provisioned{ids[0]: {}, ids[1]: {}, ids[2]: {}}
-	earlier := map[ProvisionID][]Provisioned{}
+	ids := []access.ProvisionID{{Kind: access.ProvisionBucket, Name: "photos"}, {Kind: access.ProvisionKey, Name: "K1"}, {Kind: access.ProvisionPolicy, Name: "p"}}
+	model := map[access.ProvisionID]Provisioned{ids[0]: {}, ids[1]: {}, ids[2]: {}}
+	earlier := map[access.ProvisionID][]Provisioned{}
 	var results []error
 	for step := range 600 {
 		id, document := ids[random.IntN(len(ids))], []byte{byte(1 + random.IntN(2))}
-		now, owner := model[id], []string{RootUser, RootUser, RootUser, "usr-absent"}[random.IntN(4)]
+		now, owner := model[id], []string{access.RootUser, access.RootUser, access.RootUser, "usr-absent"}[random.IntN(4)]
 		earlier[id] = append(earlier[id], now)
 		was := earlier[id][max(0, len(earlier[id])-1-random.IntN(3)/2)]
 
-		var it ProvisionItem
+		var it objects.ProvisionItem
 		var remove func() error
-		refusal := cmp.Or(when(owner != RootUser && now.Item != nil, ErrInvalid), when(owner != RootUser, ErrUserNotFound))
-		absent := ErrPolicyNotFound
+		refusal := cmp.Or(when(owner != access.RootUser && now.Item != nil, txn.ErrInvalid), when(owner != access.RootUser, txn.ErrUserNotFound))
+		absent := txn.ErrPolicyNotFound
 		switch id.Kind {
-		case ProvisionBucket:
-			it = &BucketSettings{Bucket: Bucket{Name: id.Name, Owner: owner, Created: created}, Policy: document, CORS: [][]byte{nil, document}[random.IntN(2)]}
-			remove, absent = func() error { return c.DeleteBucket(ctx, id.Name) }, ErrBucketNotFound
-		case ProvisionKey:
-			it = &AccessKey{ID: id.Name, User: owner, Created: created, Sealed: document}
-			remove, absent = func() error { return c.DeleteKey(ctx, id.Name) }, ErrKeyNotFound
+		case access.ProvisionBucket:
+			it = &objects.BucketSettings{Bucket: objects.Bucket{Name: id.Name, Owner: owner, Created: created}, Policy: document, CORS: [][]byte{nil, document}[random.IntN(2)]}
+			remove, absent = func() error { return c.DeleteBucket(ctx, id.Name) }, txn.ErrBucketNotFound
+		case access.ProvisionKey:
+			it = &access.AccessKey{ID: id.Name, User: owner, Created: created, Sealed: document}
+			remove, absent = func() error { return c.DeleteKey(ctx, id.Name) }, txn.ErrKeyNotFound
 		default:
-			it, refusal = &NamedPolicy{Name: id.Name, Document: document, Created: created}, nil
+			it, refusal = &access.NamedPolicy{Name: id.Name, Document: document, Created: created}, nil
 			remove = func() error { return c.DeletePolicy(ctx, id.Name) }
 		}
 
@@ -50,7 +54,7 @@ func TestProvisioningFollowsTheModel(t *testing.T) {
 			got, want = remove(), when(now.Item == nil, absent)
 			model[id] = Provisioned{Revision: now.Revision}
 		} else {
-			got, want = c.Provision(ctx, was, revision, it), cmp.Or(when(!reflect.DeepEqual(was, now), ErrAccessChanged), refusal)
+			got, want = c.Provision(ctx, was, revision, it), cmp.Or(when(!reflect.DeepEqual(was, now), txn.ErrAccessChanged), refusal)
 			if want == nil {
 				model[id] = Provisioned{max(now.Revision, revision), it}
 			}
@@ -65,21 +69,21 @@ func TestProvisioningFollowsTheModel(t *testing.T) {
 			t.Fatalf("step %d: got %+v, %v; want %+v", step, state, err, model)
 		}
 	}
-	if report, err := verify(backupOf(t, r.b)); err != nil || len(report.Problems) > 0 || r.b.rows(rowProvision) != len(ids) {
-		t.Errorf("backup with %d records: %q, %v", r.b.rows(rowProvision), report.Problems, err)
+	if report, err := verifyBytes(backupOf(t, r.b)); err != nil || len(report.Problems) > 0 || r.b.rows(txn.RowProvision) != len(ids) {
+		t.Errorf("backup with %d records: %q, %v", r.b.rows(txn.RowProvision), report.Problems, err)
 	}
 }
 
 func TestProvisioningNeedsVersion7(t *testing.T) {
-	c, r := newCatalog(t, Version6)
-	if err := c.Provision(t.Context(), Provisioned{}, 1, &User{ID: "usr-1"}); !errors.Is(err, ErrNotYet) || r.b.rows(rowProvision) != 0 {
+	c, r := newCatalog(t, txn.Version6)
+	if err := c.Provision(t.Context(), Provisioned{}, 1, &access.User{ID: "usr-1"}); !errors.Is(err, txn.ErrNotYet) || r.b.rows(txn.RowProvision) != 0 {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestRowCheckRefusesMalformedRecords(t *testing.T) {
 	for key, value := range map[string]string{"V": "\x01", "Vk": "\x01", "V?name": "\x01", "VkK1": "\x00", "VkK2": ""} {
-		if err := newRowCheck(nil).row([]byte(key), []byte(value)); err == nil {
+		if err := verify.NewRowCheck(nil).Row([]byte(key), []byte(value)); err == nil {
 			t.Errorf("row %q with the value %q was accepted", key, value)
 		}
 	}

@@ -3,12 +3,17 @@ package catalog
 import (
 	"bytes"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
 // recountAll applies each correction twice, and returns how many there were.
 func (b *bench) recountAll() int {
 	b.t.Helper()
-	wrong, err := findMiscounts(b.t.Context(), b.db)
+	wrong, err := verify.FindMiscounts(b.t.Context(), b.DB)
 	noErrors(b.t, err)
 	for i := range wrong {
 		b.must(&wrong[i])
@@ -22,8 +27,8 @@ func (b *bench) recountAll() int {
 
 // queuedUploads counts the garbage entries that give up all parts of an upload.
 func (b *bench) queuedUploads() (n int) {
-	noErrors(b.t, each(b.db, rowGarbage, (*Garbage).code, func(g Garbage) {
-		if g.extent() == garbageWhole {
+	noErrors(b.t, txn.Each(b.DB, txn.RowGarbage, (*objects.Garbage).Code, func(g objects.Garbage) {
+		if g.Extent() == objects.GarbageWhole {
 			n++
 		}
 	}))
@@ -33,7 +38,7 @@ func (b *bench) queuedUploads() (n int) {
 func (b *bench) deleteKeys(keys []string) {
 	for _, key := range keys {
 		b.requests++
-		b.must(&deleteObject{Request: testRequest(1<<41 + b.requests), Bucket: "b", Key: key})
+		b.must(&objects.DeleteObject{Request: testRequest(1<<41 + b.requests), Bucket: "b", Key: key})
 	}
 }
 
@@ -62,7 +67,7 @@ func TestRecountCorrectsCountsAndTheGarbageQueue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newSharedBench(t)
 			before := b.queuedUploads()
-			b.plant(namesKey(testUpload(90)), tc.count)
+			b.plant(objects.NamesKey(testUpload(90)), tc.count)
 			b.deleteKeys(keys[:tc.deleted])
 			if !b.audit().Unsafe || b.recountAll() != 1 {
 				t.Fatalf("the fault was not found: %+v", b.audit())
@@ -89,40 +94,40 @@ func TestRecountFreesNothingInDoubt(t *testing.T) {
 	})
 	t.Run("a lost object row", func(t *testing.T) {
 		b, _ := newAuditBench(t)
-		b.plant(objectKey("b", "degraded"), nil)
-		b.plant(referenceKey(id, objectKey("b", "degraded")), nil)
+		b.plant(objects.ObjectKey("b", "degraded"), nil)
+		b.plant(objects.ReferenceKey(id, objects.ObjectKey("b", "degraded")), nil)
 		if n := b.recountAll(); n != 0 || !b.audit().Unsafe {
 			t.Errorf("%d corrections, %+v", n, b.audit())
 		}
 	})
 	t.Run("an object row with a damaged upload ID", func(t *testing.T) {
 		b, _ := newAuditBench(t)
-		key, other := objectKey("b", "degraded"), testUpload(91)
-		row, closer, err := b.db.Get(key)
+		key, other := objects.ObjectKey("b", "degraded"), testUpload(91)
+		row, closer, err := b.DB.Get(key)
 		noErrors(t, err)
 		damaged := bytes.Replace(row, id[:], other[:], 1)
 		noErrors(t, closer.Close())
 		b.plant(key, damaged)
-		b.plant(referenceKey(id, key), nil) // as after a reindex
-		if wrong, err := findMiscounts(t.Context(), b.db); err != nil || len(wrong) != 0 || !b.audit().Unsafe {
+		b.plant(objects.ReferenceKey(id, key), nil) // as after a reindex
+		if wrong, err := verify.FindMiscounts(t.Context(), b.DB); err != nil || len(wrong) != 0 || !b.audit().Unsafe {
 			t.Errorf("findMiscounts = %+v, %v; audit: %+v", wrong, err, b.audit())
 		}
 	})
 	t.Run("a lost index row", func(t *testing.T) {
 		b := newSharedBench(t)
-		b.plant(namesKey(id), nil)
-		b.plant(referenceKey(id, objectKey("b", "x")), nil)
-		wrong, err := findMiscounts(t.Context(), b.db)
-		if err != nil || len(wrong) != 1 || wrong[0] != (correctCount{id, 3}) {
+		b.plant(objects.NamesKey(id), nil)
+		b.plant(objects.ReferenceKey(id, objects.ObjectKey("b", "x")), nil)
+		wrong, err := verify.FindMiscounts(t.Context(), b.DB)
+		if err != nil || len(wrong) != 1 || wrong[0] != (verify.CorrectCount{Upload: id, Objects: 3}) {
 			t.Fatalf("findMiscounts = %+v, %v", wrong, err)
 		}
-		b.want(&wrong[0], ErrInvalid)
+		b.want(&wrong[0], txn.ErrInvalid)
 	})
 	t.Run("an outdated count, an open upload, no index", func(t *testing.T) {
 		b := newSharedBench(t)
-		b.want(&correctCount{id, 2}, ErrInvalid)
-		b.want(&correctCount{testUpload(2), 0}, ErrInvalid)
-		b.must(&clearIndex{testRequest(119)})
-		b.want(&correctCount{id, 0}, ErrInvalid)
+		b.want(&verify.CorrectCount{Upload: id, Objects: 2}, txn.ErrInvalid)
+		b.want(&verify.CorrectCount{Upload: testUpload(2), Objects: 0}, txn.ErrInvalid)
+		b.must(&maintenance.ClearIndex{Request: testRequest(119)})
+		b.want(&verify.CorrectCount{Upload: id, Objects: 0}, txn.ErrInvalid)
 	})
 }

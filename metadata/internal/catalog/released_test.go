@@ -12,6 +12,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/released"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -21,12 +24,12 @@ import (
 func TestReleaseDecidesTheSame(t *testing.T) {
 	released.Beside(t, func(t *testing.T, old *released.Reader) {
 		r, rounds := testrand.New(t), 8
-		if Version(old.Version) < Version6 {
+		if txn.Version(old.Version) < txn.Version6 {
 			rounds = 3
 		}
 		for round := range rounds {
 			live := liveBeside
-			if Version(old.Version) >= Version7 && round%2 == 1 {
+			if txn.Version(old.Version) >= txn.Version7 && round%2 == 1 {
 				live = versionsBeside
 			}
 			t.Run(fmt.Sprint("round ", round), func(t *testing.T) { live(t, r, old) })
@@ -40,9 +43,9 @@ type beside struct {
 	old *released.Reader
 }
 
-func (b *beside) apply(commands ...Command) []Result {
+func (b *beside) apply(commands ...txn.Command) []txn.Result {
 	b.t.Helper()
-	p := Pack{Time: b.now}
+	p := txn.Pack{Time: b.now}
 	for _, cmd := range commands {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
@@ -50,16 +53,16 @@ func (b *beside) apply(commands ...Command) []Result {
 		}
 		p.Commands = append(p.Commands, enc.Command)
 	}
-	got := b.applyBytes(EncodePack(p))
-	want, err := b.old.Ask("pack", EncodePack(p))
+	got := b.applyBytes(txn.EncodePack(p))
+	want, err := b.old.Ask("pack", txn.EncodePack(p))
 	if err != nil {
 		b.t.Fatalf("%s: %v", names(commands), err)
 	}
 	for i, cmd := range commands {
-		var was Result
+		var was txn.Result
 		c := &codec.Coder{Buf: want, Decoding: true}
 		if i == 0 {
-			c.Count(0, MaxPackCommands)
+			c.Count(0, txn.MaxPackCommands)
 		}
 		if was.Encode(c); c.Err != nil {
 			b.t.Fatal(c.Err)
@@ -87,11 +90,11 @@ func (b *beside) otherRows() string {
 		return err.Error()
 	}
 	was := map[string]string{}
-	if err := readBackupRows(bytes.NewReader(all[backupHeaderSize:]), func(k, v []byte) error { was[string(k)] = string(v); return nil }); err != nil {
+	if err := verify.ReadBackupRows(bytes.NewReader(all[verify.BackupHeaderSize:]), func(k, v []byte) error { was[string(k)] = string(v); return nil }); err != nil {
 		return err.Error()
 	}
 	var out bytes.Buffer
-	if err := scan(b.db, nil, func(k, v []byte) error {
+	if err := txn.Scan(b.DB, nil, func(k, v []byte) error {
 		if old, ok := was[string(k)]; !ok || old != string(v) {
 			fmt.Fprintf(&out, "row %q\n is %x\nwas %x\n", k, v, old)
 		}
@@ -106,7 +109,7 @@ func (b *beside) otherRows() string {
 	return out.String()
 }
 
-func names(commands []Command) (all string) {
+func names(commands []txn.Command) (all string) {
 	for _, cmd := range commands {
 		all += fmt.Sprintf("%T ", cmd)
 	}
@@ -117,8 +120,8 @@ func names(commands []Command) (all string) {
 // kinds of command, garbage that is taken away, a day that passes, and backups
 // that each reads of the other.
 func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
-	b, g := &beside{newSpareBench(t), old}, &generator{Rand: r, version: Version(old.Version)}
-	if g.version > Version1 {
+	b, g := &beside{newSpareBench(t), old}, &generator{Rand: r, version: txn.Version(old.Version)}
+	if g.version > txn.Version1 {
 		b.must(&RaiseVersion{To: g.version})
 	}
 	if _, err := old.Ask("load", backupOf(t, b.bench)); err != nil {
@@ -128,16 +131,16 @@ func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	for step := range 300 {
 		b.now += layout.RegistryTime(r.IntN(3))
 		if r.IntN(100) == 0 {
-			b.now += AttemptLifetime
+			b.now += txn.AttemptLifetime
 		}
-		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.groups), maps.Clone(b.duties), b.class(layout.StandardClass).Version
+		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
 		g.look(t, b.bench, m)
-		var commands []Command
+		var commands []txn.Command
 		for range 1 + r.IntN(20) {
 			commands = append(commands, g.command())
 		}
 		if entries := b.queue(); len(entries) > 0 && r.IntN(3) == 0 {
-			commands = append([]Command{b.freeSome(r, entries)}, commands...)
+			commands = append([]txn.Command{b.freeSome(r, entries)}, commands...)
 		}
 		if r.IntN(5) == 0 {
 			commands = append(commands, g.rare(uint64(step)))
@@ -153,27 +156,27 @@ func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 // origin of each command. The generator derives those from the model, so the model follows along.
 func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	b := &beside{newSpareBench(t), old}
-	g := &generator{Rand: r, version: Version(old.Version), versionGenerator: newVersionGenerator(r)}
+	g := &generator{Rand: r, version: txn.Version(old.Version), versionGenerator: newVersionGenerator(r)}
 	b.must(&RaiseVersion{To: g.version})
 	if _, err := old.Ask("load", backupOf(t, b.bench)); err != nil {
 		t.Fatal(err)
 	}
 	m := newModel(b.bench)
 	m.version, m.reached = g.version, map[string]int{}
-	feeds, answers := newFeedModel(m, r), map[Command]Result{}
+	feeds, answers := newFeedModel(m, r), map[txn.Command]txn.Result{}
 	feeds.listen(b.bench)
 	for step := range 300 {
 		b.now = layout.RegistryTime(step + 3)
 		g.look(t, b.bench, m)
-		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.groups), maps.Clone(b.duties), b.class(layout.StandardClass).Version
+		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
 		m.slots.now = b.now
 		g.lookAtVersions(t, b.bench, m)
-		var commands []Command
+		var commands []txn.Command
 		for range 1 + r.IntN(20) {
 			commands = append(commands, g.command())
 		}
 		commands = feeds.mix(t, b.bench, g, commands)
-		clocks, wrapped := make([]time.Time, len(commands)), make([]Command, len(commands))
+		clocks, wrapped := make([]time.Time, len(commands)), make([]txn.Command, len(commands))
 		for i, cmd := range commands {
 			clocks[i] = g.clock()
 			wrapped[i] = feeds.envelope(cmd, clocks[i])
@@ -192,17 +195,17 @@ func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 }
 
 // rare makes a command that the model does not know.
-func (g *generator) rare(step uint64) Command {
+func (g *generator) rare(step uint64) txn.Command {
 	request := testRequest(1<<50 + step)
 	switch g.IntN(4) {
 	case 0:
-		return &startNode{StartNode{Request: request, Node: testNodeID(byte(20 + g.IntN(3))), Name: "rare", Zone: "z", Stores: []Store{{ID: layout.StoreID{2, byte(g.IntN(3))}}}}}
+		return &topology.StartNodeCommand{StartNode: topology.StartNode{Request: request, Node: testNodeID(byte(20 + g.IntN(3))), Name: "rare", Zone: "z", Stores: []topology.Store{{ID: layout.StoreID{2, byte(g.IntN(3))}}}}}
 	case 1:
 		_, groups := testTopology(1)
 		groups.Request = request
 		return groups
 	case 2:
-		return &SetWishes{Request: request, Version: g.Uint64N(5), Wishes: []MemberWish{{testNodeID(byte(20 + g.IntN(3))), Wish(g.IntN(int(WishGone) + 1))}}}
+		return &topology.SetWishes{Request: request, Version: g.Uint64N(5), Wishes: []topology.MemberWish{{Node: testNodeID(byte(20 + g.IntN(3))), Wish: topology.Wish(g.IntN(int(topology.WishGone) + 1))}}}
 	default:
 		return &TakeDigest{}
 	}
@@ -220,7 +223,7 @@ func (b *beside) exchange() {
 		b.t.Fatal(err)
 	}
 	b.compareRows("with a backup of this program")
-	if !bytes.Equal(mine[backupHeaderSize:], theirs[backupHeaderSize:]) {
+	if !bytes.Equal(mine[verify.BackupHeaderSize:], theirs[verify.BackupHeaderSize:]) {
 		b.t.Fatal("the release writes other backups")
 	}
 }
@@ -234,7 +237,7 @@ func repeatCommands(t *testing.T, old *released.Reader) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if enc.Needs <= Version(old.Version) {
+		if enc.Needs <= txn.Version(old.Version) {
 			old.Repeats("command", enc.Command)
 		}
 	}

@@ -12,6 +12,9 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // restoreBench is bucket "b" behind a Catalog whose clock the test sets.
@@ -25,13 +28,13 @@ type restoreBench struct {
 
 func newRestoreBench(t testing.TB) *restoreBench {
 	x := &restoreBench{cachingReplica: &cachingReplica{b: newStockedBench(t)}, t: t, clock: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)}
-	x.b.must(&RaiseVersion{To: Version7})
+	x.b.must(&RaiseVersion{To: txn.Version7})
 	x.c = New(x)
 	return x
 }
 
-func (x *restoreBench) Propose(ctx context.Context, cmd Command) ([]byte, error) {
-	return x.cachingReplica.Propose(ctx, Clocked(cmd, x.clock))
+func (x *restoreBench) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
+	return x.cachingReplica.Propose(ctx, txn.Clocked(cmd, x.clock))
 }
 
 func (x *restoreBench) want(got, want error) {
@@ -47,26 +50,26 @@ func (x *restoreBench) mark() time.Time {
 	return x.clock.Add(-time.Second)
 }
 
-func (x *restoreBench) versioning(state VersioningState) {
+func (x *restoreBench) versioning(state objects.VersioningState) {
 	x.t.Helper()
-	x.want(x.c.ConfigureBucket(x.t.Context(), BucketChange{Bucket: "b", Versioning: state}), nil)
+	x.want(x.c.ConfigureBucket(x.t.Context(), objects.BucketChange{Bucket: "b", Versioning: state}), nil)
 }
 
-func (x *restoreBench) request(key string) PutObject {
+func (x *restoreBench) request(key string) objects.PutObject {
 	x.serial++
-	return PutObject{Bucket: "b", Key: key, ID: testUpload(1000 + x.serial), Part: testPart(0, 1, x.b.attempt(x.serial))}
+	return objects.PutObject{Bucket: "b", Key: key, ID: testUpload(1000 + x.serial), Part: testPart(0, 1, x.b.attempt(x.serial))}
 }
 
-func (x *restoreBench) put(key string) Object {
+func (x *restoreBench) put(key string) objects.Object {
 	x.t.Helper()
 	o, err := x.c.PutObject(x.t.Context(), x.request(key))
 	x.want(err, nil)
 	return o
 }
 
-func (x *restoreBench) destroy(o Object) {
+func (x *restoreBench) destroy(o objects.Object) {
 	x.t.Helper()
-	outcomes, err := x.c.DeleteVersions(x.t.Context(), "b", []VersionDelete{{Key: o.Key, ID: o.Version()}}, false)
+	outcomes, err := x.c.DeleteVersions(x.t.Context(), "b", []objects.VersionDelete{{Key: o.Key, ID: o.Version()}}, false)
 	x.want(err, nil)
 	x.want(outcomes[0].Err, nil)
 }
@@ -74,7 +77,7 @@ func (x *restoreBench) destroy(o Object) {
 // state maps each key to the upload that holds its data.
 func (x *restoreBench) state() map[string]layout.UploadID {
 	x.t.Helper()
-	page, err := x.c.Objects(x.t.Context(), "b", ListQuery{Limit: 1 << 20})
+	page, err := x.c.Objects(x.t.Context(), "b", objects.ListQuery{Limit: 1 << 20})
 	x.want(err, nil)
 	state := map[string]layout.UploadID{}
 	for _, o := range page.Objects {
@@ -90,7 +93,7 @@ func (x *restoreBench) wantState(want map[string]layout.UploadID) {
 	}
 }
 
-func (x *restoreBench) begin(req RestoreRequest) BucketRestore {
+func (x *restoreBench) begin(req transfer.RestoreRequest) transfer.BucketRestore {
 	x.t.Helper()
 	req.Bucket = "b"
 	r, err := x.c.BeginRestore(x.t.Context(), req)
@@ -99,31 +102,31 @@ func (x *restoreBench) begin(req RestoreRequest) BucketRestore {
 }
 
 // step also delivers the step a second time.
-func (x *restoreBench) step(r BucketRestore) BucketRestore {
+func (x *restoreBench) step(r transfer.BucketRestore) transfer.BucketRestore {
 	x.t.Helper()
 	ctx := x.t.Context()
 	plan, err := x.c.PlanRestore(ctx, r.RestoreRequest, r.Cursor)
 	x.want(err, nil)
 	x.want(x.c.StepRestore(ctx, r, plan), nil)
-	x.want(x.c.StepRestore(ctx, r, plan), ErrRestoreChanged)
+	x.want(x.c.StepRestore(ctx, r, plan), txn.ErrRestoreChanged)
 	r, err = x.c.BucketRestore(ctx, "b")
 	x.want(err, nil)
 	return r
 }
 
-func (x *restoreBench) finish(r BucketRestore) BucketRestore {
+func (x *restoreBench) finish(r transfer.BucketRestore) transfer.BucketRestore {
 	x.t.Helper()
-	for r.State == RestoreRunning {
+	for r.State == transfer.RestoreRunning {
 		r = x.step(r)
 	}
 	return r
 }
 
-func (x *restoreBench) restore(req RestoreRequest) BucketRestore {
+func (x *restoreBench) restore(req transfer.RestoreRequest) transfer.BucketRestore {
 	x.t.Helper()
-	parts, garbage := x.b.rows(rowPart), x.b.rows(rowGarbage)
+	parts, garbage := x.b.rows(txn.RowPart), x.b.rows(txn.RowGarbage)
 	r := x.finish(x.begin(req))
-	if x.b.rows(rowPart) != parts || x.b.rows(rowGarbage) != garbage {
+	if x.b.rows(txn.RowPart) != parts || x.b.rows(txn.RowGarbage) != garbage {
 		x.t.Fatal("the restore created or discarded parts")
 	}
 	return r
@@ -131,7 +134,7 @@ func (x *restoreBench) restore(req RestoreRequest) BucketRestore {
 
 func (x *restoreBench) problems() []string {
 	x.t.Helper()
-	report, err := verify(backupOf(x.t, x.b))
+	report, err := verifyBytes(backupOf(x.t, x.b))
 	x.want(err, nil)
 	return report.Problems
 }
@@ -149,15 +152,15 @@ func TestRestoreGivesARecordedState(t *testing.T) {
 	keys := []string{"a", "a\x00", "a\x00\x01", "a/", "a/b", "b", "\xff"}
 	for range 20 {
 		x := newRestoreBench(t)
-		versions := []Object{x.put("a"), x.put("b")}
-		x.versioning(VersioningEnabled)
+		versions := []objects.Object{x.put("a"), x.put("b")}
+		x.versioning(objects.VersioningEnabled)
 		type snapshot struct {
 			stamp time.Time
 			state map[string]layout.UploadID
 		}
 		var history []snapshot
 		record := func() {
-			_, u, err := x.c.bucketHistory(ctx, "b")
+			_, u, err := transfer.BucketHistory(ctx, x.c.db, "b")
 			x.want(err, nil)
 			history = append(history, snapshot{u.Stamp, x.state()})
 		}
@@ -169,15 +172,15 @@ func TestRestoreGivesARecordedState(t *testing.T) {
 			case n < 75:
 				deleted, err := x.c.DeleteCurrent(ctx, "b", key, nil)
 				x.want(err, nil)
-				versions = append(versions, Object{Key: key, VersionID: deleted.VersionID})
+				versions = append(versions, objects.Object{Key: key, VersionID: deleted.VersionID})
 			case n < 80:
 				x.destroy(versions[rnd.IntN(len(versions))])
 			case n < 82:
-				x.versioning(VersioningSuspended)
+				x.versioning(objects.VersioningSuspended)
 			default:
-				x.versioning(VersioningEnabled)
-				req := RestoreRequest{Bucket: "b", To: history[rnd.IntN(len(history))].stamp, Prefix: []string{"", "", "a/", "a\x00"}[rnd.IntN(4)]}
-				if err := x.c.CheckRestore(ctx, req, x.clock); errors.Is(err, ErrBeforeHorizon) {
+				x.versioning(objects.VersioningEnabled)
+				req := transfer.RestoreRequest{Bucket: "b", To: history[rnd.IntN(len(history))].stamp, Prefix: []string{"", "", "a/", "a\x00"}[rnd.IntN(4)]}
+				if err := x.c.CheckRestore(ctx, req, x.clock); errors.Is(err, txn.ErrBeforeHorizon) {
 					req.To, _ = x.c.RestoreHorizon(ctx, "b")
 				}
 				then := history[slices.IndexFunc(append(history, snapshot{stamp: req.To.Add(1)}), func(s snapshot) bool { return s.stamp.After(req.To) })-1]
@@ -194,7 +197,7 @@ func TestRestoreGivesARecordedState(t *testing.T) {
 				}
 				if n%2 == 0 {
 					record()
-					x.restore(RestoreRequest{To: r.UndoTo()})
+					x.restore(transfer.RestoreRequest{To: r.UndoTo()})
 					x.wantState(before)
 				}
 			}
@@ -205,42 +208,42 @@ func TestRestoreGivesARecordedState(t *testing.T) {
 
 func TestRestoreRefusals(t *testing.T) {
 	x, ctx := newRestoreBench(t), t.Context()
-	refuses := func(req RestoreRequest, want error) {
+	refuses := func(req transfer.RestoreRequest, want error) {
 		t.Helper()
 		_, err := x.c.BeginRestore(ctx, req)
 		x.want(err, want)
 		x.want(x.c.CheckRestore(ctx, req, x.clock), want)
 	}
 	early := x.mark()
-	refuses(RestoreRequest{Bucket: "absent", To: early}, ErrBucketNotFound)
-	refuses(RestoreRequest{Bucket: "b", To: early, Inexact: true}, ErrBucketState)
-	x.versioning(VersioningEnabled)
+	refuses(transfer.RestoreRequest{Bucket: "absent", To: early}, txn.ErrBucketNotFound)
+	refuses(transfer.RestoreRequest{Bucket: "b", To: early, Inexact: true}, txn.ErrBucketState)
+	x.versioning(objects.VersioningEnabled)
 	old := x.put("k")
 	to := x.mark()
 	x.put("k")
-	x.versioning(VersioningSuspended)
-	refuses(RestoreRequest{Bucket: "b", To: to}, ErrBucketState)
-	x.versioning(VersioningEnabled)
-	refuses(RestoreRequest{Bucket: "b", To: early}, ErrBeforeHorizon)
-	refuses(RestoreRequest{Bucket: "b", To: x.clock.Add(time.Millisecond), Inexact: true}, ErrFutureRestore)
+	x.versioning(objects.VersioningSuspended)
+	refuses(transfer.RestoreRequest{Bucket: "b", To: to}, txn.ErrBucketState)
+	x.versioning(objects.VersioningEnabled)
+	refuses(transfer.RestoreRequest{Bucket: "b", To: early}, txn.ErrBeforeHorizon)
+	refuses(transfer.RestoreRequest{Bucket: "b", To: x.clock.Add(time.Millisecond), Inexact: true}, txn.ErrFutureRestore)
 	_, err := x.c.AbortRestore(ctx, "b")
-	x.want(err, ErrNoRestore)
+	x.want(err, txn.ErrNoRestore)
 
-	r := x.begin(RestoreRequest{To: to})
-	refuses(r.RestoreRequest, ErrBucketRestoring)
+	r := x.begin(transfer.RestoreRequest{To: to})
+	refuses(r.RestoreRequest, txn.ErrBucketRestoring)
 	_, err = x.c.Object(ctx, "b", "k")
-	x.want(err, ErrBucketRestoring)
-	_, err = x.c.Objects(ctx, "b", ListQuery{Limit: 1})
-	x.want(err, ErrBucketRestoring)
+	x.want(err, txn.ErrBucketRestoring)
+	_, err = x.c.Objects(ctx, "b", objects.ListQuery{Limit: 1})
+	x.want(err, txn.ErrBucketRestoring)
 	_, err = x.c.PutObject(ctx, x.request("other"))
-	x.want(err, ErrBucketRestoring)
-	x.want(x.c.DeleteObject(ctx, "b", "k"), ErrBucketRestoring)
-	x.want(x.c.DeleteBucket(ctx, "b"), ErrBucketRestoring)
-	x.want(x.c.ConfigureBucket(ctx, BucketChange{Bucket: "b", Versioning: VersioningSuspended}), ErrBucketRestoring)
+	x.want(err, txn.ErrBucketRestoring)
+	x.want(x.c.DeleteObject(ctx, "b", "k"), txn.ErrBucketRestoring)
+	x.want(x.c.DeleteBucket(ctx, "b"), txn.ErrBucketRestoring)
+	x.want(x.c.ConfigureBucket(ctx, objects.BucketChange{Bucket: "b", Versioning: objects.VersioningSuspended}), txn.ErrBucketRestoring)
 
-	good := RestoreChange{Key: "k", Seq: old.Seq}
-	for _, changes := range [][]RestoreChange{{good, good}, {good, {Key: "l", Seq: 1}}, {{Key: "k", Seq: old.Seq, DataKey: []byte("x")}}} {
-		x.want(x.c.StepRestore(ctx, r, RestorePlan{Changes: changes}), ErrInvalid)
+	good := transfer.RestoreChange{Key: "k", Seq: old.Seq}
+	for _, changes := range [][]transfer.RestoreChange{{good, good}, {good, {Key: "l", Seq: 1}}, {{Key: "k", Seq: old.Seq, DataKey: []byte("x")}}} {
+		x.want(x.c.StepRestore(ctx, r, transfer.RestorePlan{Changes: changes}), txn.ErrInvalid)
 	}
 	x.wantConsistent() // as in a backup taken now
 	x.finish(r)
@@ -254,8 +257,8 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 		t.Skip("shares no memory")
 	}
 	x, ctx := newRestoreBench(t), t.Context()
-	x.versioning(VersioningEnabled)
-	key := func(i int) string { return fmt.Sprintf("%0*d", maxKeySize, i) }
+	x.versioning(objects.VersioningEnabled)
+	key := func(i int) string { return fmt.Sprintf("%0*d", txn.MaxKeySize, i) }
 	for i := range 130 { // more than MaxCommandSize together
 		x.put(key(i))
 	}
@@ -263,7 +266,7 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	for i := range 130 {
 		x.put(key(i))
 	}
-	first := x.step(x.begin(RestoreRequest{To: to}))
+	first := x.step(x.begin(transfer.RestoreRequest{To: to}))
 	x.want(x.c.StallRestore(ctx, first, strings.Repeat("é", 1000)), nil)
 	if running, _ := x.c.RunningRestores(); len(running) != 1 || running[0].Problem == "" {
 		t.Fatalf("%d running restores, or no problem", len(running))
@@ -274,28 +277,28 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	late, err := x.c.PlanRestore(ctx, first.RestoreRequest, first.Cursor)
 	x.want(err, nil)
 	aborted, err := x.c.AbortRestore(ctx, "b")
-	if x.want(err, nil); aborted.State != RestoreAborted || maps.Equal(x.state(), then) {
+	if x.want(err, nil); aborted.State != transfer.RestoreAborted || maps.Equal(x.state(), then) {
 		t.Fatalf("state %d after %d keys", aborted.State, aborted.Restored)
 	}
-	x.want(x.c.StepRestore(ctx, first, late), ErrRestoreChanged)
+	x.want(x.c.StepRestore(ctx, first, late), txn.ErrRestoreChanged)
 
-	second := x.step(x.begin(RestoreRequest{To: to}))
+	second := x.step(x.begin(transfer.RestoreRequest{To: to}))
 	first.Cursor = second.Cursor // a delayed command of the first must not affect the second
-	x.want(x.c.StepRestore(ctx, first, RestorePlan{}), ErrRestoreChanged)
-	x.want(x.c.do(ctx, &haltRestore{At: first.position()}), ErrRestoreChanged)
+	x.want(x.c.StepRestore(ctx, first, transfer.RestorePlan{}), txn.ErrRestoreChanged)
+	x.want(x.c.db.Do(ctx, &transfer.HaltRestore{At: first.Position()}), txn.ErrRestoreChanged)
 	if second = x.finish(second); aborted.Restored+second.Restored != 130 || second.Checked != 130 {
 		t.Errorf("restored %d and then %d of %d keys, want each of 130 once", aborted.Restored, second.Restored, second.Checked)
 	}
 	x.wantState(then)
 	x.wantConsistent()
-	if !kinds[kindHaltRestore].mends || kinds[kindHaltRestore].grows {
+	if !kinds[txn.KindHaltRestore].mends || kinds[txn.KindHaltRestore].grows {
 		t.Error("an abort must be accepted in a full registry, and with one of two nodes offline")
 	}
 }
 
 func TestInexactRestoreSkipsKnownGaps(t *testing.T) {
 	x := newRestoreBench(t)
-	x.versioning(VersioningEnabled)
+	x.versioning(objects.VersioningEnabled)
 	x.put("gap")
 	x.mark()
 	lost, kept := x.put("gap"), x.put("whole")
@@ -303,8 +306,8 @@ func TestInexactRestoreSkipsKnownGaps(t *testing.T) {
 	latest := x.put("gap")
 	x.put("whole")
 	x.destroy(lost)
-	x.want(x.c.CheckRestore(t.Context(), RestoreRequest{Bucket: "b", To: to}, x.clock), ErrBeforeHorizon)
-	if r := x.restore(RestoreRequest{To: to, Inexact: true}); r.Skipped != 1 || r.Restored != 1 {
+	x.want(x.c.CheckRestore(t.Context(), transfer.RestoreRequest{Bucket: "b", To: to}, x.clock), txn.ErrBeforeHorizon)
+	if r := x.restore(transfer.RestoreRequest{To: to, Inexact: true}); r.Skipped != 1 || r.Restored != 1 {
 		t.Errorf("%+v", r)
 	}
 	x.wantState(map[string]layout.UploadID{"gap": latest.ID, "whole": kept.ID})
@@ -312,61 +315,61 @@ func TestInexactRestoreSkipsKnownGaps(t *testing.T) {
 
 func TestRestoreKeepsLocksAndIgnoresTheQuota(t *testing.T) {
 	x, ctx := newRestoreBench(t), t.Context()
-	x.want(x.c.ConfigureBucket(ctx, BucketChange{Bucket: "b", Versioning: VersioningEnabled, EnableLock: true}), nil)
+	x.want(x.c.ConfigureBucket(ctx, objects.BucketChange{Bucket: "b", Versioning: objects.VersioningEnabled, EnableLock: true}), nil)
 	held := x.request("k")
-	held.Lock.Hold = HoldOn
+	held.Lock.Hold = objects.HoldOn
 	old, err := x.c.PutObject(ctx, held)
 	x.want(err, nil)
 	to := x.mark()
-	x.want(x.c.ConfigureBucket(ctx, BucketChange{Bucket: "b", DefaultRetention: &DefaultRetention{Mode: Compliance, Days: 1}, Quota: &Quota{Objects: 3}}), nil)
-	locked := []Object{old, x.put("k"), x.put("new")}
+	x.want(x.c.ConfigureBucket(ctx, objects.BucketChange{Bucket: "b", DefaultRetention: &objects.DefaultRetention{Mode: txn.Compliance, Days: 1}, Quota: &objects.Quota{Objects: 3}}), nil)
+	locked := []objects.Object{old, x.put("k"), x.put("new")}
 	x.mark()
-	r := x.restore(RestoreRequest{To: to})
+	r := x.restore(transfer.RestoreRequest{To: to})
 	x.wantState(map[string]layout.UploadID{"k": old.ID})
 	now, err := x.c.Object(ctx, "b", "k")
-	if x.want(err, nil); now.Lock.Hold != 0 || now.Lock.Mode != Compliance || !now.Lock.Until.Equal(r.Stamp.AddDate(0, 0, 1)) {
+	if x.want(err, nil); now.Lock.Hold != 0 || now.Lock.Mode != txn.Compliance || !now.Lock.Until.Equal(r.Stamp.AddDate(0, 0, 1)) {
 		t.Errorf("the restored version has the lock %+v, want only the default retention", now.Lock)
 	}
 	for _, o := range append(locked, now) {
-		outcomes, err := x.c.DeleteVersions(ctx, "b", []VersionDelete{{Key: o.Key, ID: o.Version()}}, true)
+		outcomes, err := x.c.DeleteVersions(ctx, "b", []objects.VersionDelete{{Key: o.Key, ID: o.Version()}}, true)
 		x.want(err, nil)
-		x.want(outcomes[0].Err, ErrObjectLocked)
+		x.want(outcomes[0].Err, txn.ErrObjectLocked)
 	}
 }
 
 func TestRestoredAppendableObjectSharesItsParts(t *testing.T) {
 	x, ctx := newRestoreBench(t), t.Context()
 	p := x.request("log")
-	old, err := x.c.AppendObject(ctx, AppendObject{Bucket: "b", Key: "log", Create: true, ID: p.ID, Part: p.Part})
+	old, err := x.c.AppendObject(ctx, objects.AppendObject{Bucket: "b", Key: "log", Create: true, ID: p.ID, Part: p.Part})
 	x.want(err, nil)
-	x.versioning(VersioningEnabled)
+	x.versioning(objects.VersioningEnabled)
 	to := x.mark()
 	x.want(x.c.DeleteObject(ctx, "b", "log"), nil)
-	x.restore(RestoreRequest{To: to})
+	x.restore(transfer.RestoreRequest{To: to})
 	x.destroy(old)
 	now, parts, err := x.c.ObjectParts(ctx, "b", "log")
-	if x.want(err, nil); now.Appendable || now.ETag != old.ETag || len(parts) != 1 || x.b.rows(rowGarbage) != 0 {
-		t.Errorf("%+v with %d parts, and %d garbage entries", now, len(parts), x.b.rows(rowGarbage))
+	if x.want(err, nil); now.Appendable || now.ETag != old.ETag || len(parts) != 1 || x.b.rows(txn.RowGarbage) != 0 {
+		t.Errorf("%+v with %d parts, and %d garbage entries", now, len(parts), x.b.rows(txn.RowGarbage))
 	}
 	x.wantConsistent()
 }
 
 func TestRestoreBisectsTheVersionsOfAKey(t *testing.T) {
 	x := newRestoreBench(t)
-	versions := []Object{x.put("k")}
-	x.versioning(VersioningEnabled)
+	versions := []objects.Object{x.put("k")}
+	x.versioning(objects.VersioningEnabled)
 	times := []time.Time{x.mark()}
 	for range 500 {
 		versions, times = append(versions, x.put("k")), append(times, x.mark())
 	}
 	for i := range 500 {
-		cursor, err := newVersionCursor(x.b.db, "b", "")
+		cursor, err := objects.NewVersionCursor(x.b.DB, "b", "")
 		x.want(err, nil)
-		cursor.seek("k")
-		past := pastState{to: times[i], base: versions[1].Seq - 1}
-		v, _, err := past.noncurrent(cursor, versions[500].Seq)
-		stats := cursor.older.Stats()
-		x.want(errors.Join(err, cursor.close()), nil)
+		cursor.Seek("k")
+		past := transfer.PastState{To: times[i], Base: versions[1].Seq - 1}
+		v, _, err := past.Noncurrent(cursor, versions[500].Seq)
+		stats := cursor.Older.Stats()
+		x.want(errors.Join(err, cursor.Close()), nil)
 		if moves := stats.ForwardSeekCount[0] + stats.ForwardStepCount[0]; v == nil || v.ID != versions[i].ID || moves > 72 {
 			t.Fatalf("version %d: found %+v in %d moves", i, v, moves)
 		}
@@ -375,18 +378,18 @@ func TestRestoreBisectsTheVersionsOfAKey(t *testing.T) {
 
 func TestRestoreRowEndsWithItsBucket(t *testing.T) {
 	x := newRestoreBench(t)
-	x.versioning(VersioningEnabled)
-	x.restore(RestoreRequest{To: x.mark()})
+	x.versioning(objects.VersioningEnabled)
+	x.restore(transfer.RestoreRequest{To: x.mark()})
 	x.want(x.c.DeleteBucket(t.Context(), "b"), nil)
 	x.wantConsistent()
 
 	x.b.Begin()
-	x.want(x.b.put(restoreKey("b"), (&BucketRestore{RestoreRequest: RestoreRequest{Bucket: "b"}}).code), nil)
+	x.want(x.b.Put(transfer.RestoreKey("b"), (&transfer.BucketRestore{RestoreRequest: transfer.RestoreRequest{Bucket: "b"}}).Code), nil)
 	x.want(x.b.Commit(x.b.index, 1), nil)
 	if len(x.problems()) != 1 {
 		t.Errorf("a restore without a bucket: %q", x.problems())
 	}
-	x.want(x.c.CreateBucket(t.Context(), Bucket{Name: "b"}), nil)
+	x.want(x.c.CreateBucket(t.Context(), objects.Bucket{Name: "b"}), nil)
 	if len(x.problems()) != 1 {
 		t.Errorf("a running restore of an open bucket: %q", x.problems())
 	}
@@ -395,8 +398,8 @@ func TestRestoreRowEndsWithItsBucket(t *testing.T) {
 // BenchmarkRestore restores a bucket of b.N keys, all of which were deleted, without Raft.
 func BenchmarkRestore(b *testing.B) {
 	x := newRestoreBench(b)
-	x.versioning(VersioningEnabled)
-	deletes := make([]VersionDelete, b.N)
+	x.versioning(objects.VersioningEnabled)
+	deletes := make([]objects.VersionDelete, b.N)
 	for i := range deletes {
 		deletes[i].Key = x.put(fmt.Sprint("photos/", i)).Key
 		x.proposed = nil
@@ -405,7 +408,7 @@ func BenchmarkRestore(b *testing.B) {
 	_, err := x.c.DeleteVersions(b.Context(), "b", deletes, false)
 	x.want(err, nil)
 	b.ResetTimer()
-	if r := x.finish(x.begin(RestoreRequest{To: to})); r.Restored != int64(b.N) {
+	if r := x.finish(x.begin(transfer.RestoreRequest{To: to})); r.Restored != int64(b.N) {
 		b.Fatalf("%+v", r)
 	}
 }

@@ -6,15 +6,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
 const tapeKeys = 20_000 // several pages
 
 func tapeKey(i int) []byte { return fmt.Appendf(nil, "%06d%s", i, strings.Repeat("x", i%100)) }
 
-func recordKeys(c *cursors, from, to int) {
+func recordKeys(c *verify.Cursors, from, to int) {
 	for i := from; i < to; i++ {
-		c.remember(rowObject, tapeKey(i), uint64(i)<<20)
+		c.Remember(txn.RowObject, tapeKey(i), uint64(i)<<20)
 	}
 }
 
@@ -25,26 +28,26 @@ func TestTapeReturnsWhatWasAdded(t *testing.T) {
 			if t.Setenv("TMPDIR", dir); temp == "missing" {
 				t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
 			}
-			var c cursors
+			var c verify.Cursors
 			recordKeys(&c, 0, tapeKeys/2)
-			recorded := c.tapes[rowObject]
+			recorded := c.Tapes[txn.RowObject]
 			if temp == "fills up" {
-				recorded.file = readOnlyCopy(t, recorded.file)
+				recorded.File = readOnlyCopy(t, recorded.File)
 			}
 			recordKeys(&c, tapeKeys/2, tapeKeys)
-			if (len(recorded.stored) > 0) != (temp != "missing") || (len(recorded.pages) > 1) != (temp != "writable") {
-				t.Errorf("%d pages are in the file and %d in memory", len(recorded.stored), len(recorded.pages))
+			if (len(recorded.Stored) > 0) != (temp != "missing") || (len(recorded.Pages) > 1) != (temp != "writable") {
+				t.Errorf("%d pages are in the file and %d in memory", len(recorded.Stored), len(recorded.Pages))
 			}
 			if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
 				t.Errorf("a killed process would leave %v, %v", left, err)
 			}
-			at := c.open(rowObject)
+			at := c.Open(txn.RowObject)
 			for i := range tapeKeys {
-				if !at.seek(tapeKey(i)) || at.summary() != uint64(i)<<20 {
-					t.Fatalf("key %d: at %q", i, at.key)
+				if !at.Seek(tapeKey(i)) || at.Summary() != uint64(i)<<20 {
+					t.Fatalf("key %d: at %q", i, at.Key)
 				}
 			}
-			noErrors(t, c.close())
+			noErrors(t, c.Close())
 		})
 	}
 }
@@ -62,12 +65,12 @@ func readOnlyCopy(t *testing.T, f *os.File) *os.File {
 }
 
 func TestDamagedTapeIsAnError(t *testing.T) {
-	var c cursors
+	var c verify.Cursors
 	recordKeys(&c, 0, tapeKeys)
-	_, err := c.tapes[rowObject].file.WriteAt([]byte("?"), tapePageSize+100)
+	_, err := c.Tapes[txn.RowObject].File.WriteAt([]byte("?"), verify.TapePageSize+100)
 	noErrors(t, err)
-	found := c.open(rowObject).seek(tapeKey(tapeKeys - 1))
-	if err := c.close(); found || err == nil || !strings.Contains(err.Error(), "is damaged") {
+	found := c.Open(txn.RowObject).Seek(tapeKey(tapeKeys - 1))
+	if err := c.Close(); found || err == nil || !strings.Contains(err.Error(), "is damaged") {
 		t.Errorf("found the last key: %t, %v", found, err)
 	}
 }

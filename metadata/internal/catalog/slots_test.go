@@ -8,6 +8,10 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // newSpareBench is a stocked bench with two stores more than slots: 1/7 and 1/8.
@@ -19,68 +23,68 @@ func newSpareBench(t testing.TB) *bench {
 }
 
 func (b *bench) addSpares() {
-	b.must(&startNode{StartNode{Request: testRequest(8), Node: testNodeID(8), Name: "s", Zone: "z", Stores: []Store{
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(8), Node: testNodeID(8), Name: "s", Zone: "z", Stores: []topology.Store{
 		{ID: layout.StoreID{1, 7}, CapacityBytes: 1 << 40}, {ID: layout.StoreID{1, 8}, CapacityBytes: 1 << 40},
 	}}})
 }
 
-func (b *bench) move(request uint64, slot uint8, epoch uint32, to byte) *moveSlot {
-	return &moveSlot{Request: testRequest(request), MoveSlot: MoveSlot{Slot: slot, Epoch: epoch, To: layout.StoreID{1, to}, Reason: "test"}}
+func (b *bench) move(request uint64, slot uint8, epoch uint32, to byte) *topology.MoveSlotCommand {
+	return &topology.MoveSlotCommand{Request: testRequest(request), MoveSlot: topology.MoveSlot{Slot: slot, Epoch: epoch, To: layout.StoreID{1, to}, Reason: "test"}}
 }
 
 func TestDutyIsVersioned(t *testing.T) {
 	b := newSpareBench(t)
 	store := layout.StoreID{1, 2}
-	out := &setDuty{Request: testRequest(50), Duty: Duty{Store: store, State: DutyOut, Reason: "absent"}}
+	out := &topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: store, State: topology.DutyOut, Reason: "absent"}}
 	b.now = 70
 	b.must(out)
 	b.must(out) // a repeat is not another decision
-	b.want(&setDuty{Request: testRequest(51), Duty: Duty{Store: store, State: DutyIn}}, ErrDutyChanged)
-	b.want(&setDuty{Request: testRequest(52), Duty: Duty{Store: layout.StoreID{9}}}, ErrInvalid)
-	want := Duty{Store: store, State: DutyOut, Version: 1, Reason: "absent", Since: 70}
+	b.want(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Store: store, State: topology.DutyIn}}, txn.ErrDutyChanged)
+	b.want(&topology.SetDuty{Request: testRequest(52), Duty: topology.Duty{Store: layout.StoreID{9}}}, txn.ErrInvalid)
+	want := topology.Duty{Store: store, State: topology.DutyOut, Version: 1, Reason: "absent", Since: 70}
 	if got := b.Topology(layout.ClusterID{}).Duty(store); got != want {
 		t.Errorf("duty %+v, want %+v", got, want)
 	}
-	again, err := OpenMachine(b.db)
-	if err != nil || again.duties[store] != want {
-		t.Errorf("after a restart: %+v, %v", again.duties[store], err)
+	again, err := OpenMachine(b.DB)
+	if err != nil || again.Duties[store] != want {
+		t.Errorf("after a restart: %+v, %v", again.Duties[store], err)
 	}
 }
 
 func TestSlotChangesHandsOnceAndSettles(t *testing.T) {
 	b := newSpareBench(t)
 	before := b.Topology(layout.ClusterID{})
-	b.want(b.move(60, 2, 9, 7), ErrSlotChanged) // another epoch
-	b.want(b.move(61, 2, 1, 4), ErrSlotChanged) // holds a slot already
-	b.want(b.move(62, 2, 1, 99), ErrInvalid)    // no store
-	b.want(b.move(63, 9, 1, 7), ErrInvalid)     // no slot
-	b.must(&setDuty{Request: testRequest(64), Duty: Duty{Store: layout.StoreID{1, 8}, State: DutyDraining}})
-	b.want(b.move(65, 2, 1, 8), ErrDutyChanged)
+	b.want(b.move(60, 2, 9, 7), txn.ErrSlotChanged) // another epoch
+	b.want(b.move(61, 2, 1, 4), txn.ErrSlotChanged) // holds a slot already
+	b.want(b.move(62, 2, 1, 99), txn.ErrInvalid)    // no store
+	b.want(b.move(63, 9, 1, 7), txn.ErrInvalid)     // no slot
+	b.must(&topology.SetDuty{Request: testRequest(64), Duty: topology.Duty{Store: layout.StoreID{1, 8}, State: topology.DutyDraining}})
+	b.want(b.move(65, 2, 1, 8), txn.ErrDutyChanged)
 
 	b.now = 1000
 	move := b.move(66, 2, 1, 7)
 	b.must(move)
 	b.must(move)
-	g := b.groups[0]
+	g := b.Groups[0]
 	if g.Epoch != 2 || g.Slots[2] != (layout.StoreID{1, 7}) || g.Move(2) != (layout.Move{Former: layout.StoreID{1, 3}, Epoch: 2, At: 1000}) || !g.Unsettled(2) {
 		t.Fatalf("group %+v", g)
 	}
 	if before.Groups[0].Slots[2] != (layout.StoreID{1, 3}) {
 		t.Error("a topology that was handed out changed")
 	}
-	b.want(&settleSlot{SettledSlot{Slot: 2, Epoch: 1}}, ErrSlotChanged)
-	b.want(&settleSlot{SettledSlot{Slot: 1, Epoch: 2}}, ErrSlotChanged)
+	b.want(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2, Epoch: 1}}, txn.ErrSlotChanged)
+	b.want(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 1, Epoch: 2}}, txn.ErrSlotChanged)
 	b.now = 2000
 	for range 2 {
-		b.must(&settleSlot{SettledSlot{Slot: 2, Epoch: 2}})
+		b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2, Epoch: 2}})
 		b.now = 3000
 	}
-	if g := b.groups[0]; g.Unsettled(2) || g.Move(2).Settled != 2000 {
+	if g := b.Groups[0]; g.Unsettled(2) || g.Move(2).Settled != 2000 {
 		t.Errorf("group %+v", g)
 	}
-	again, err := OpenMachine(b.db)
-	if err != nil || !reflect.DeepEqual(again.groups, b.groups) {
-		t.Errorf("after a restart: %+v, %v; want %+v", again.groups, err, b.groups)
+	again, err := OpenMachine(b.DB)
+	if err != nil || !reflect.DeepEqual(again.Groups, b.Groups) {
+		t.Errorf("after a restart: %+v, %v; want %+v", again.Groups, err, b.Groups)
 	}
 }
 
@@ -89,36 +93,36 @@ func TestSlotChangesHandsOnceAndSettles(t *testing.T) {
 // earlier build remembers one of them.
 func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 	for name, tc := range map[string]struct {
-		former DutyState // of the store the slot was moved from first
+		former topology.DutyState // of the store the slot was moved from first
 		to     byte
 		want   []byte
 		one    byte
 	}{
-		"still there":     {DutyDraining, 8, []byte{7, 3}, 3},
-		"out":             {DutyOut, 8, []byte{7, 3}, 7},
-		"and comes back":  {DutyIn, 3, []byte{7}, 7},
-		"dead, to others": {DutyDead, 8, []byte{7}, 7},
+		"still there":     {topology.DutyDraining, 8, []byte{7, 3}, 3},
+		"out":             {topology.DutyOut, 8, []byte{7, 3}, 7},
+		"and comes back":  {topology.DutyIn, 3, []byte{7}, 7},
+		"dead, to others": {topology.DutyDead, 8, []byte{7}, 7},
 	} {
 		for _, one := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, one %t", name, one), func(t *testing.T) {
 				b := newSpareBench(t)
 				b.must(b.move(60, 2, 1, 7))
-				b.must(&setDuty{Request: testRequest(61), Duty: Duty{Store: layout.StoreID{1, 3}, State: tc.former}})
+				b.must(&topology.SetDuty{Request: testRequest(61), Duty: topology.Duty{Store: layout.StoreID{1, 3}, State: tc.former}})
 				on := b.move(62, 2, 2, tc.to)
-				if on.one = one; one {
+				if on.One = one; one {
 					tc.want = []byte{tc.one}
 				}
 				b.must(on)
 				var got []byte
-				for _, s := range b.groups[0].Formers(2) {
+				for _, s := range b.Groups[0].Formers(2) {
 					got = append(got, s[1])
 				}
 				if !slices.Equal(got, tc.want) {
 					t.Errorf("former holders %v, want %v", got, tc.want)
 				}
-				b.must(&settleSlot{SettledSlot{Slot: 2, Epoch: 3}})
-				if left := b.groups[0].Formers(2); left != nil || b.groups[0].Past != nil {
-					t.Errorf("settled, and %v may have chunks; %v", left, b.groups[0].Past)
+				b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2, Epoch: 3}})
+				if left := b.Groups[0].Formers(2); left != nil || b.Groups[0].Past != nil {
+					t.Errorf("settled, and %v may have chunks; %v", left, b.Groups[0].Past)
 				}
 			})
 		}
@@ -129,7 +133,7 @@ func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 	b := newSpareBench(t)
 	first, second := b.move(60, 2, 1, 7), b.move(61, 2, 2, 8)
-	settled := func(x *moveSlot) bool { return b.Topology(layout.ClusterID{}).settled(x.MoveSlot) }
+	settled := func(x *topology.MoveSlotCommand) bool { return b.Topology(layout.ClusterID{}).Settled(x.MoveSlot) }
 	if !settled(first) || settled(second) {
 		t.Errorf("at epoch 1: settled %t, %t", settled(first), settled(second))
 	}
@@ -137,7 +141,7 @@ func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 	if settled(first) || settled(second) {
 		t.Errorf("at epoch 2: settled %t, %t", settled(first), settled(second))
 	}
-	b.must(&settleSlot{SettledSlot{Slot: 2, Epoch: 2}})
+	b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2, Epoch: 2}})
 	if !settled(second) {
 		t.Error("at epoch 2, settled: not settled")
 	}
@@ -147,18 +151,18 @@ func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 // had all chunks is among it.
 func TestPastHoldersHaveABound(t *testing.T) {
 	b := newSpareBench(t)
-	first := b.groups[0].Slots[2]
-	for i := range uint32(2 * maxPast) {
+	first := b.Groups[0].Slots[2]
+	for i := range uint32(2 * topology.MaxPast) {
 		id := layout.StoreID{2, byte(i)}
-		b.must(&startNode{StartNode{Request: testRequest(uint64(1000 + i)), Node: testNodeID(9), Name: "t", Zone: "z", Stores: []Store{{ID: id}}}})
-		b.must(&moveSlot{Request: testRequest(uint64(2000 + i)), MoveSlot: MoveSlot{Slot: 2, Epoch: 1 + i, To: id}})
+		b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(uint64(1000 + i)), Node: testNodeID(9), Name: "t", Zone: "z", Stores: []topology.Store{{ID: id}}}})
+		b.must(&topology.MoveSlotCommand{Request: testRequest(uint64(2000 + i)), MoveSlot: topology.MoveSlot{Slot: 2, Epoch: 1 + i, To: id}})
 	}
-	formers := b.groups[0].Formers(2)
-	if len(formers) != 1+maxPast || !slices.Contains(formers, first) {
+	formers := b.Groups[0].Formers(2)
+	if len(formers) != 1+topology.MaxPast || !slices.Contains(formers, first) {
 		t.Errorf("%d former holders, the first among them: %t", len(formers), slices.Contains(formers, first))
 	}
-	if again, err := OpenMachine(b.db); err != nil || !reflect.DeepEqual(again.groups, b.groups) {
-		t.Errorf("after a restart: %+v, %v; want %+v", again.groups, err, b.groups)
+	if again, err := OpenMachine(b.DB); err != nil || !reflect.DeepEqual(again.Groups, b.Groups) {
+		t.Errorf("after a restart: %+v, %v; want %+v", again.Groups, err, b.Groups)
 	}
 }
 
@@ -168,33 +172,33 @@ func TestPastHoldersHaveABound(t *testing.T) {
 func TestSlotIsUnsettledByAStoreThatHasItsChunks(t *testing.T) {
 	b := newSpareBench(t)
 	request := uint64(60)
-	unsettle := func(slot uint8, epoch uint32, with byte) *unsettleSlot {
+	unsettle := func(slot uint8, epoch uint32, with byte) *topology.UnsettleSlot {
 		request++
-		return &unsettleSlot{testRequest(request), UnsettledSlot{Slot: slot, Epoch: epoch, With: layout.StoreID{1, with}}}
+		return &topology.UnsettleSlot{Request: testRequest(request), UnsettledSlot: topology.UnsettledSlot{Slot: slot, Epoch: epoch, With: layout.StoreID{1, with}}}
 	}
-	b.want(unsettle(2, 9, 7), ErrSlotChanged) // another epoch
-	b.want(unsettle(2, 1, 3), ErrSlotChanged) // the holder
-	b.want(unsettle(2, 1, 99), ErrInvalid)    // no store
-	b.want(unsettle(9, 1, 7), ErrInvalid)     // no slot
+	b.want(unsettle(2, 9, 7), txn.ErrSlotChanged) // another epoch
+	b.want(unsettle(2, 1, 3), txn.ErrSlotChanged) // the holder
+	b.want(unsettle(2, 1, 99), txn.ErrInvalid)    // no store
+	b.want(unsettle(9, 1, 7), txn.ErrInvalid)     // no slot
 	b.must(unsettle(2, 1, 7))
-	if g := b.groups[0]; g.Epoch != 1 || g.Slots[2] != (layout.StoreID{1, 3}) || g.Move(2) != (layout.Move{Former: layout.StoreID{1, 7}}) {
+	if g := b.Groups[0]; g.Epoch != 1 || g.Slots[2] != (layout.StoreID{1, 3}) || g.Move(2) != (layout.Move{Former: layout.StoreID{1, 7}}) {
 		t.Fatalf("group %+v", g)
 	}
-	b.want(unsettle(2, 1, 8), ErrSlotChanged)
-	b.must(&setDuty{Request: testRequest(50), Duty: Duty{Store: layout.StoreID{1, 7}, State: DutyOut}})
+	b.want(unsettle(2, 1, 8), txn.ErrSlotChanged)
+	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: layout.StoreID{1, 7}, State: topology.DutyOut}})
 	b.must(unsettle(2, 1, 8))
 
 	ref := b.open(1, "k")
-	b.must(commitOf(ref, testPart(0, MinPartSize, b.attempt(1))))
+	b.must(commitOf(ref, testPart(0, txn.MinPartSize, b.attempt(1))))
 	if got := b.durable(ref, 0); got != 0b111111 {
 		t.Errorf("a commit to the same holder is recorded as durable %06b", got)
 	}
 	b.now = 2000
-	b.must(&settleSlot{SettledSlot{Slot: 2}})
-	if g := b.groups[0]; g.Move(2) != (layout.Move{Settled: 2000}) {
+	b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2}})
+	if g := b.Groups[0]; g.Move(2) != (layout.Move{Settled: 2000}) {
 		t.Errorf("settled group %+v", g)
 	}
-	if report, err := verify(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
 		t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
 }
@@ -210,7 +214,7 @@ func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 	if early.Began() != 1000 {
 		t.Fatalf("attempt began at %d", early.Began())
 	}
-	first, second := testPart(1, MinPartSize, early), testPart(2, MinPartSize, early)
+	first, second := testPart(1, txn.MinPartSize, early), testPart(2, txn.MinPartSize, early)
 	b.must(commitOf(ref, first))
 	b.must(b.move(60, 2, 1, 7)) // in the same instant
 	if b.durable(ref, 1) != 0b111111 {
@@ -220,19 +224,19 @@ func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 	if got := b.durable(ref, 2); got != 0b111011 {
 		t.Errorf("durable %06b", got)
 	}
-	if got, want := b.displaced, []Displaced{{PartRef{ref.ID, 2, early}, 2, b.groups[0].Slots[2]}}; !slices.Equal(got, want) {
+	if got, want := b.Displaced, []objects.Displaced{{PartRef: objects.PartRef{Upload: ref.ID, Number: 2, Attempt: early}, Index: 2, Holder: b.Groups[0].Slots[2]}}; !slices.Equal(got, want) {
 		t.Errorf("displaced %v, want %v", got, want)
 	}
 	b.must(b.move(61, 4, 2, 8))
-	third := commitOf(ref, testPart(3, MinPartSize, early))
-	b.want(third, ErrSlotsMoved)
-	b.want(third, ErrSlotsMoved)
-	b.want(&putObject{PutObject{Bucket: "b", Key: "o", ID: testUpload(77), Part: testPart(0, 5, early)}}, ErrSlotsMoved)
-	b.want(&appendObject{Request: testRequest(70), AppendObject: AppendObject{Bucket: "b", Key: "a", Create: true, ID: testUpload(78), Part: testPart(0, 5, early)}}, ErrSlotsMoved)
+	third := commitOf(ref, testPart(3, txn.MinPartSize, early))
+	b.want(third, txn.ErrSlotsMoved)
+	b.want(third, txn.ErrSlotsMoved)
+	b.want(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "o", ID: testUpload(77), Part: testPart(0, 5, early)}}, txn.ErrSlotsMoved)
+	b.want(&objects.AppendObjectCommand{Request: testRequest(70), AppendObject: objects.AppendObject{Bucket: "b", Key: "a", Create: true, ID: testUpload(78), Part: testPart(0, 5, early)}}, txn.ErrSlotsMoved)
 
 	b.now = 1001
 	b.apply()
-	b.must(commitOf(ref, testPart(4, MinPartSize, b.attempt(2))))
+	b.must(commitOf(ref, testPart(4, txn.MinPartSize, b.attempt(2))))
 	if got := b.durable(ref, 4); got != 0b111111 {
 		t.Errorf("durable %06b of an attempt that began later", got)
 	}
@@ -243,11 +247,11 @@ func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 	b := newSpareBench(t)
 	ref := b.open(1, "k")
-	p := testPart(0, MinPartSize, b.attempt(1))
+	p := testPart(0, txn.MinPartSize, b.attempt(1))
 	p.Layout.Durable = 0b011111
 	b.must(commitOf(ref, p))
-	chunk := func(epoch uint32) DurableChunk {
-		return DurableChunk{PartRef: PartRef{Upload: ref.ID, Number: 0, Attempt: p.Layout.Attempt}, Epoch: epoch, Index: 5}
+	chunk := func(epoch uint32) maintenance.DurableChunk {
+		return maintenance.DurableChunk{PartRef: objects.PartRef{Upload: ref.ID, Number: 0, Attempt: p.Layout.Attempt}, Epoch: epoch, Index: 5}
 	}
 	b.must(b.move(60, 5, 1, 7))
 	b.must(b.move(61, 1, 2, 8))
@@ -271,22 +275,22 @@ func TestMovesMingleWithEverythingElse(t *testing.T) {
 	for step := range 3000 {
 		switch slot := uint8(r.IntN(6)); r.IntN(60) {
 		case 0:
-			group := b.groups[r.IntN(2)]
-			b.apply(&moveSlot{Request: testRequest(uint64(10_000 + step)), MoveSlot: MoveSlot{
+			group := b.Groups[r.IntN(2)]
+			b.apply(&topology.MoveSlotCommand{Request: testRequest(uint64(10_000 + step)), MoveSlot: topology.MoveSlot{
 				Group: group.ID, Slot: slot, Epoch: group.Epoch - uint32(r.IntN(2)), To: layout.StoreID{1, byte(1 + r.IntN(8))},
 			}})
 		case 1:
-			b.apply(&settleSlot{SettledSlot{Group: layout.GroupID(r.IntN(2)), Slot: slot, Epoch: b.groups[0].Move(slot).Epoch}})
+			b.apply(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: layout.GroupID(r.IntN(2)), Slot: slot, Epoch: b.Groups[0].Move(slot).Epoch}})
 		case 2:
-			d := b.duties[layout.StoreID{1, 1 + slot}]
-			d.Store, d.State = layout.StoreID{1, 1 + slot}, DutyState(r.IntN(4))
-			b.apply(&setDuty{Request: testRequest(uint64(10_000 + step)), Duty: d})
+			d := b.Duties[layout.StoreID{1, 1 + slot}]
+			d.Store, d.State = layout.StoreID{1, 1 + slot}, topology.DutyState(r.IntN(4))
+			b.apply(&topology.SetDuty{Request: testRequest(uint64(10_000 + step)), Duty: d})
 		}
 		cmd := g.command()
-		c, commits := cmd.(*commitPart)
-		var before, after Part
+		c, commits := cmd.(*objects.CommitPart)
+		var before, after objects.Part
 		if commits {
-			if _, err := getRow(b.db, partKey(c.Upload, c.Part.Number), before.code); err != nil {
+			if _, err := txn.GetRow(b.DB, objects.PartKey(c.Upload, c.Part.Number), before.Code); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -294,23 +298,23 @@ func TestMovesMingleWithEverythingElse(t *testing.T) {
 		if !commits || refused != nil || before.Layout.Attempt == c.Part.Layout.Attempt {
 			continue
 		}
-		found, err := getRow(b.db, partKey(c.Upload, c.Part.Number), after.code)
+		found, err := txn.GetRow(b.DB, objects.PartKey(c.Upload, c.Part.Number), after.Code)
 		if err != nil {
 			t.Fatal(err)
 		}
 		l := after.Layout
 		for i, slot := range l.Slots {
-			move := b.groups[l.Group].Move(slot)
+			move := b.Groups[l.Group].Move(slot)
 			if found && l.Attempt == c.Part.Layout.Attempt && l.IsDurable(i) && move.Epoch > 0 && l.Attempt.Began() <= move.At {
 				t.Fatalf("step %d: attempt of %d names chunk %d, whose slot moved at %d", step, l.Attempt.Began(), i, move.At)
 			}
 		}
 	}
-	again, err := OpenMachine(b.db)
-	if err != nil || !reflect.DeepEqual(again.groups, b.groups) || !reflect.DeepEqual(again.duties, b.duties) {
-		t.Errorf("after a restart: %+v, %v; want %+v", again.groups, err, b.groups)
+	again, err := OpenMachine(b.DB)
+	if err != nil || !reflect.DeepEqual(again.Groups, b.Groups) || !reflect.DeepEqual(again.Duties, b.Duties) {
+		t.Errorf("after a restart: %+v, %v; want %+v", again.Groups, err, b.Groups)
 	}
-	if report, err := verify(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(t, b)); err != nil || len(report.Problems) > 0 {
 		t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
 }

@@ -7,6 +7,10 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -14,16 +18,16 @@ import (
 func newSplitBench(t *testing.T) *bench {
 	t.Helper()
 	b := newSpareBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	return b
 }
 
-func (b *bench) split(request uint64) *splitGroups {
-	return &splitGroups{testRequest(request), layout.StandardClass, b.class(layout.StandardClass).Version, layout.GroupID(len(b.groups))}
+func (b *bench) split(request uint64) *topology.SplitGroups {
+	return &topology.SplitGroups{Request: testRequest(request), Class: layout.StandardClass, Version: b.Class(layout.StandardClass).Version, First: layout.GroupID(len(b.Groups))}
 }
 
 // partIn returns a new part that is recorded in group 0, and that the first split gives to a half.
-func (b *bench) partIn(half layout.GroupID, number layout.PartNumber) Part {
+func (b *bench) partIn(half layout.GroupID, number layout.PartNumber) objects.Part {
 	for sequence := uint64(number) << 16; ; sequence++ {
 		p := testPart(number, 5<<20, b.attempt(sequence))
 		if layout.Resolve([]layout.Group{{Halves: 2}}, p.Layout) == half {
@@ -34,7 +38,7 @@ func (b *bench) partIn(half layout.GroupID, number layout.PartNumber) Part {
 
 func (b *bench) mustVerify() {
 	b.t.Helper()
-	if report, err := verify(backupOf(b.t.(*testing.T), b)); err != nil || len(report.Problems) > 0 {
+	if report, err := verifyBytes(backupOf(b.t.(*testing.T), b)); err != nil || len(report.Problems) > 0 {
 		b.t.Errorf("a backup has problems: %v, %v", report.Problems, err)
 	}
 }
@@ -47,14 +51,14 @@ func TestASplitCopiesSlotsAndMoves(t *testing.T) {
 	b.must(b.move(61, 0, 2, 8)) // so there is a past holder
 	before := b.Topology(layout.ClusterID{}).Groups
 	split := b.split(62)
-	if enc, err := EncodeCommand(split); err != nil || enc.Needs != Version7 {
+	if enc, err := EncodeCommand(split); err != nil || enc.Needs != txn.Version7 {
 		t.Errorf("a split needs version %d, %v", enc.Needs, err)
 	}
 	b.must(split)
 	b.must(split) // a duplicate
-	b.want(&splitGroups{testRequest(63), layout.StandardClass, 0, 2}, ErrGroupsExist)
-	b.want(&splitGroups{testRequest(64), layout.StandardClass, 1, 6}, ErrClassChanged)
-	b.want(&splitGroups{testRequest(65), "OTHER", 0, 6}, ErrInvalid)
+	b.want(&topology.SplitGroups{Request: testRequest(63), Class: layout.StandardClass, Version: 0, First: 2}, txn.ErrGroupsExist)
+	b.want(&topology.SplitGroups{Request: testRequest(64), Class: layout.StandardClass, Version: 1, First: 6}, txn.ErrClassChanged)
+	b.want(&topology.SplitGroups{Request: testRequest(65), Class: "OTHER", Version: 0, First: 6}, txn.ErrInvalid)
 
 	b = b.reborn()
 	after := b.Topology(layout.ClusterID{}).Groups
@@ -76,14 +80,14 @@ func TestCommandsAboutASplitGroupAreRefused(t *testing.T) {
 	b.must(b.split(61))
 	for i, epoch := range []uint32{2, 3} {
 		request := uint64(70 + 10*i)
-		b.want(&settleSlot{SettledSlot{Epoch: epoch}}, ErrSlotChanged)
-		b.want(b.move(request, 1, epoch, 8), ErrSlotChanged)
-		b.want(&unsettleSlot{testRequest(request + 1), UnsettledSlot{Slot: 1, Epoch: epoch, With: layout.StoreID{1, 8}}}, ErrSlotChanged)
-		b.want(&changeGroups{testRequest(request + 2), []GroupChange{{Epoch: epoch}}}, ErrSlotChanged)
+		b.want(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Epoch: epoch}}, txn.ErrSlotChanged)
+		b.want(b.move(request, 1, epoch, 8), txn.ErrSlotChanged)
+		b.want(&topology.UnsettleSlot{Request: testRequest(request + 1), UnsettledSlot: topology.UnsettledSlot{Slot: 1, Epoch: epoch, With: layout.StoreID{1, 8}}}, txn.ErrSlotChanged)
+		b.want(&topology.ChangeGroups{Request: testRequest(request + 2), Changes: []topology.GroupChange{{Epoch: epoch}}}, txn.ErrSlotChanged)
 	}
-	b.must(&settleSlot{SettledSlot{Group: 3, Epoch: 2}})
-	if !b.groups[2].Unsettled(0) || b.groups[3].Unsettled(0) {
-		t.Errorf("after settling the second half: %+v", b.groups[2:4])
+	b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: 3, Epoch: 2}})
+	if !b.Groups[2].Unsettled(0) || b.Groups[3].Unsettled(0) {
+		t.Errorf("after settling the second half: %+v", b.Groups[2:4])
 	}
 }
 
@@ -104,12 +108,12 @@ func TestAStaleNodeCommitsAcrossASplitAndAMove(t *testing.T) {
 	if a, c := b.durable(ref, 1), b.durable(ref, 2); a != 0x3f || c != 0x3e {
 		t.Errorf("durable chunks %#x and %#x, want 0x3f and 0x3e", a, c)
 	}
-	part := PartRef{ref.ID, 2, moves.Layout.Attempt}
-	if _, _, displaced := b.TakeChanges(); !slices.Equal(displaced, []Displaced{{part, 0, layout.StoreID{1, 7}}}) {
+	part := objects.PartRef{Upload: ref.ID, Number: 2, Attempt: moves.Layout.Attempt}
+	if _, _, displaced := b.TakeChanges(); !slices.Equal(displaced, []objects.Displaced{{PartRef: part, Index: 0, Holder: layout.StoreID{1, 7}}}) {
 		t.Errorf("displaced chunks %+v", displaced)
 	}
 	for _, step := range []struct{ epoch, want uint32 }{{1, 0x3e}, {2, 0x3e}, {3, 0x3f}} {
-		b.must(&recordDurable{[]DurableChunk{{PartRef: part, Epoch: step.epoch}}})
+		b.must(&maintenance.RecordDurable{Chunks: []maintenance.DurableChunk{{PartRef: part, Epoch: step.epoch}}})
 		if got := b.durable(ref, 2); got != step.want {
 			t.Errorf("after a report at epoch %d: durable chunks %#x, want %#x", step.epoch, got, step.want)
 		}
@@ -117,7 +121,7 @@ func TestAStaleNodeCommitsAcrossASplitAndAMove(t *testing.T) {
 	move = b.move(62, 1, 3, 8)
 	move.Group = 3
 	b.must(move)
-	b.want(commitOf(ref, refused), ErrSlotsMoved)
+	b.want(commitOf(ref, refused), txn.ErrSlotsMoved)
 }
 
 // After a scheme change, a half ends only when no part resolves to it, whatever ID is recorded.
@@ -127,25 +131,25 @@ func TestHalvesEndWhenTheyAreEmpty(t *testing.T) {
 	p := b.partIn(3, 1)
 	b.must(commitOf(ref, p))
 	b.must(b.split(60))
-	b.must(&reencodePart{wider(ref.ID, p, b.partIn(2, 2).Layout.Attempt).WidenedPart}) // placed before the split
+	b.must(&maintenance.ReencodePart{WidenedPart: wider(ref.ID, p, b.partIn(2, 2).Layout.Attempt).WidenedPart}) // placed before the split
 	pair := layout.Scheme{Data: 1, Parity: 1}
-	b.must(&addGroups{Request: testRequest(61), Groups: []layout.Group{{
-		ID: 6, Epoch: 1, Slots: b.groups[2].Slots[:2], Purpose: layout.Purpose{Class: layout.StandardClass, Scheme: pair},
+	b.must(&topology.AddGroups{Request: testRequest(61), Groups: []layout.Group{{
+		ID: 6, Epoch: 1, Slots: b.Groups[2].Slots[:2], Purpose: layout.Purpose{Class: layout.StandardClass, Scheme: pair},
 	}}})
-	b.must(&setClass{testRequest(62), layout.Class{Name: layout.StandardClass, Scheme: pair}})
+	b.must(&topology.SetClass{Request: testRequest(62), Class: layout.Class{Name: layout.StandardClass, Scheme: pair}})
 	b.must(b.split(63))
-	if len(b.groups) != 9 || b.groups[2].IsSplit() {
-		t.Errorf("old groups were split: %+v", b.groups)
+	if len(b.Groups) != 9 || b.Groups[2].IsSplit() {
+		t.Errorf("old groups were split: %+v", b.Groups)
 	}
 	empty := map[layout.GroupID]bool{2: true, 3: true, 4: true, 5: true}
-	if err := keepNamed(b.db, b.groups, empty); err != nil || !reflect.DeepEqual(empty, map[layout.GroupID]bool{4: true, 5: true}) {
+	if err := maintenance.KeepNamed(b.DB, b.Groups, empty); err != nil || !reflect.DeepEqual(empty, map[layout.GroupID]bool{4: true, 5: true}) {
 		t.Errorf("empty groups %v, %v; but group 2 has a part, and 3 has garbage", empty, err)
 	}
-	b.must(&closeClass{testRequest(64), layout.StandardClass, 1})
-	b.must(&endGroups{testRequest(65), layout.StandardClass, 2, []layout.GroupID{4, 5}})
+	b.must(&maintenance.CloseClass{Request: testRequest(64), Class: layout.StandardClass, Version: 1})
+	b.must(&maintenance.EndGroups{Request: testRequest(65), Class: layout.StandardClass, Version: 2, Groups: []layout.GroupID{4, 5}})
 	late := b.partIn(2, 3)
 	late.Layout.Group = 1
-	b.want(commitOf(ref, late), ErrSlotsMoved)
+	b.want(commitOf(ref, late), txn.ErrSlotsMoved)
 	b.reborn().mustVerify()
 }
 
@@ -154,8 +158,8 @@ func TestSplitsStopAtTheGroupLimit(t *testing.T) {
 	for groups := 2; groups < layout.MaxGroups; groups *= 2 {
 		b.must(b.split(uint64(100 + groups)))
 	}
-	b.want(b.split(60), ErrInvalid)
-	if got, want := len(b.reborn().groups), 2*layout.MaxGroups-2; got != want {
+	b.want(b.split(60), txn.ErrInvalid)
+	if got, want := len(b.reborn().Groups), 2*layout.MaxGroups-2; got != want {
 		t.Errorf("%d group IDs, want %d", got, want)
 	}
 }
@@ -170,7 +174,7 @@ func TestTheRowOfASplitGroup(t *testing.T) {
 		purpose + "\x01\x05": codec.ErrMalformed, // no second half
 	} {
 		g := layout.Group{ID: 1}
-		if err := codec.Decode([]byte(row), codePurposeRow(&g, 6)); !errors.Is(err, want) || err == nil && g.Halves != 4 {
+		if err := codec.Decode([]byte(row), topology.CodePurposeRow(&g, 6)); !errors.Is(err, want) || err == nil && g.Halves != 4 {
 			t.Errorf("%q: %+v, %v; want %v", row, g, err, want)
 		}
 	}

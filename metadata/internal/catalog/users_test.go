@@ -3,17 +3,21 @@ package catalog
 import (
 	"errors"
 	"testing"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // A bucket that ends takes its settings and domains along, so that the next
 // owner of the name does not find them.
 func TestSettingsEndWithTheirBucket(t *testing.T) {
 	b := newStockedBench(t)
-	b.must(&changeSetting{Request: testRequest(10), Bucket: "b", Setting: SettingPolicy, Document: []byte("x")})
-	b.must(&bindDomain{Request: testRequest(11), Domain: Domain{Name: "a.example", Bucket: "b"}})
+	b.must(&feeds.ChangeSetting{Request: testRequest(10), Bucket: "b", Setting: objects.SettingPolicy, Document: []byte("x")})
+	b.must(&objects.BindDomain{Request: testRequest(11), Domain: objects.Domain{Name: "a.example", Bucket: "b"}})
 	b.must(&deleteBucket{Request: testRequest(12), Name: "b"})
-	for _, key := range [][]byte{settingKey("b", SettingPolicy), domainKey("a.example")} {
-		if found, err := getRow(b.db, key, nil); found || err != nil {
+	for _, key := range [][]byte{objects.SettingKey("b", objects.SettingPolicy), objects.DomainKey("a.example")} {
+		if found, err := txn.GetRow(b.DB, key, nil); found || err != nil {
 			t.Errorf("row %q outlives its bucket (%v)", key, err)
 		}
 	}
@@ -21,16 +25,16 @@ func TestSettingsEndWithTheirBucket(t *testing.T) {
 
 func TestDomainsOfOneBucketAreBounded(t *testing.T) {
 	b := newStockedBench(t)
-	bind := func(n int) Result {
+	bind := func(n int) txn.Result {
 		name := string([]byte{'a' + byte(n/26), 'a' + byte(n%26)})
-		return b.apply(&bindDomain{Request: testRequest(uint64(1000 + n)), Domain: Domain{Name: name, Bucket: "b"}})[0]
+		return b.apply(&objects.BindDomain{Request: testRequest(uint64(1000 + n)), Domain: objects.Domain{Name: name, Bucket: "b"}})[0]
 	}
-	for n := range maxDomains {
+	for n := range objects.MaxDomains {
 		if err := bind(n).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := bind(maxDomains).Err(); !errors.Is(err, ErrTooManyDomains) {
+	if err := bind(objects.MaxDomains).Err(); !errors.Is(err, txn.ErrTooManyDomains) {
 		t.Errorf("one domain too many = %v", err)
 	}
 }
@@ -44,23 +48,23 @@ func TestSealedParts(t *testing.T) {
 		want            error
 	}{
 		{100, 100, nil}, {100, 116, nil}, {5 << 20, 5<<20 + 80*16, nil},
-		{100, 115, ErrInvalid}, {100, 132, ErrInvalid}, {116, 100, ErrInvalid}, {5 << 20, 5<<20 + 79*16, ErrInvalid},
+		{100, 115, txn.ErrInvalid}, {100, 132, txn.ErrInvalid}, {116, 100, txn.ErrInvalid}, {5 << 20, 5<<20 + 79*16, txn.ErrInvalid},
 	} {
 		p := testPart(0, tc.stored, b.attempt(uint64(n+1)))
-		p.Size, p.Salt = tc.payload, Salt{byte(n), 31: 1}
+		p.Size, p.Salt = tc.payload, objects.Salt{byte(n), 31: 1}
 		if tc.payload == tc.stored {
-			p.Salt = Salt{}
+			p.Salt = objects.Salt{}
 		}
 		id := testUpload(uint64(500 + n))
-		got := b.apply(&putObject{PutObject{Bucket: "b", Key: "k", ID: id, Part: p}})[0].Err()
+		got := b.apply(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: id, Part: p}})[0].Err()
 		if !errors.Is(got, tc.want) {
 			t.Errorf("payload of %d stored as %d: %v, want %v", tc.payload, tc.stored, got, tc.want)
 		}
 		if tc.want != nil {
 			continue
 		}
-		var kept Part
-		if found, err := getRow(b.db, partKey(id, 0), kept.code); !found || err != nil || kept.Salt != p.Salt || kept.Size != p.Size || kept.Sealed() != (p.Salt != Salt{}) {
+		var kept objects.Part
+		if found, err := txn.GetRow(b.DB, objects.PartKey(id, 0), kept.Code); !found || err != nil || kept.Salt != p.Salt || kept.Size != p.Size || kept.Sealed() != (p.Salt != objects.Salt{}) {
 			t.Errorf("kept as %+v, %v", kept, err)
 		}
 	}

@@ -19,6 +19,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
@@ -30,45 +33,49 @@ var auditObjects = flag.Int("audit-objects", 200_000, "objects in BenchmarkVerif
 // needs no memory for them, and is much faster than commands.
 func syntheticRows(t testing.TB, n int, versioned bool, visit func(key, value []byte) error) (err error) {
 	b := newStockedBench(t)
-	b.must(&RaiseVersion{To: Version7})
+	b.must(&RaiseVersion{To: txn.Version7})
 	put := func(key []byte, code func(*codec.Coder)) {
 		if err == nil {
 			err = visit(key, encodeRow(t, code))
 		}
 	}
 	part := testPart(0, 1024, b.attempt(1))
-	object := func(i int, seq uint64) *Object {
-		o := &Object{Bucket: "b", Key: fmt.Sprintf("photos/%09d/%08x.jpg", i, uint32(i)*2654435761), ID: testUpload(uint64(i)), Size: part.Size, Parts: 1, ETag: "0123456789abcdef0123456789abcdef"}
+	object := func(i int, seq uint64) *objects.Object {
+		o := &objects.Object{Bucket: "b", Key: fmt.Sprintf("photos/%09d/%08x.jpg", i, uint32(i)*2654435761), ID: testUpload(uint64(i)), Size: part.Size, Parts: 1, ETag: "0123456789abcdef0123456789abcdef"}
 		if versioned {
-			o.Seq, o.VersionID = seq, newVersionID(seq, o.ID)
+			o.Seq, o.VersionID = seq, objects.NewVersionID(seq, o.ID)
 		}
 		return o
 	}
-	usage := usageRow{Usage: Usage{Objects: int64(n), Bytes: int64(n) * part.Size}}
+	usage := objects.UsageRow{Usage: objects.Usage{Objects: int64(n), Bytes: int64(n) * part.Size}}
 	if versioned {
-		b.plant(bucketKey("b"), encodeRow(t, (&Bucket{Name: "b", Versioning: VersioningEnabled}).code))
+		b.plant(txn.BucketKey("b"), encodeRow(t, (&objects.Bucket{Name: "b", Versioning: objects.VersioningEnabled}).Code))
 		usage.Seq, usage.NoncurrentObjects, usage.NoncurrentBytes = 2, usage.Objects, usage.Bytes
 	}
-	b.plant(usageKey("b"), encodeRow(t, usage.code))
-	b.plant(shapeOf(part.Layout).key(), encodeRow(t, (&tally{int64(n), usage.Bytes, int64(n) * tallyOf(&part).ChunkBytes, 0}).code))
-	ref := reference{1, part.Size}
-	rows := map[byte]func(o *Object, i int){
-		rowDone:   func(o *Object, _ int) { put(doneKey(o.ID), (&doneRow{object: o}).code) },
-		rowObject: func(o *Object, _ int) { put(objectKey("b", o.Key), o.code) },
-		rowPart:   func(o *Object, _ int) { put(partKey(o.ID, 0), part.code) },
-		rowExpiry: func(o *Object, _ int) { put(expiryKey(2*AttemptLifetime, doneKey(o.ID)), func(*codec.Coder) {}) },
-		rowReference: func(o *Object, _ int) {
-			if put(referenceKey(o.ID, objectKey("b", o.Key)), ref.code); versioned {
-				put(referenceKey(o.ID, versionKey("b", o.Key, 1)), ref.code)
+	b.plant(objects.UsageKey("b"), encodeRow(t, usage.Code))
+	b.plant(objects.ShapeOf(part.Layout).Key(), encodeRow(t, (&objects.Tally{Count: int64(n), Bytes: usage.Bytes, ChunkBytes: int64(n) * objects.TallyOf(&part).ChunkBytes, Overhead: 0}).Code))
+	ref := objects.Reference{Parts: 1, Size: part.Size}
+	rows := map[byte]func(o *objects.Object, i int){
+		txn.RowDone:   func(o *objects.Object, _ int) { put(objects.DoneKey(o.ID), (&objects.DoneRow{Object: o}).Code) },
+		txn.RowObject: func(o *objects.Object, _ int) { put(objects.ObjectKey("b", o.Key), o.Code) },
+		txn.RowPart:   func(o *objects.Object, _ int) { put(objects.PartKey(o.ID, 0), part.Code) },
+		txn.RowExpiry: func(o *objects.Object, _ int) {
+			put(txn.ExpiryKey(2*txn.AttemptLifetime, objects.DoneKey(o.ID)), func(*codec.Coder) {})
+		},
+		txn.RowReference: func(o *objects.Object, _ int) {
+			if put(objects.ReferenceKey(o.ID, objects.ObjectKey("b", o.Key)), ref.Code); versioned {
+				put(objects.ReferenceKey(o.ID, objects.VersionKey("b", o.Key, 1)), ref.Code)
 			}
 		},
 	}
 	if versioned {
-		rows[rowNames] = func(o *Object, _ int) { put(namesKey(o.ID), func(c *codec.Coder) { c.Count(2, 2) }) }
-		rows[rowVersion] = func(o *Object, i int) { put(versionKey("b", o.Key, 1), (&versionRow{Object: *object(i, 1)}).code) }
+		rows[txn.RowNames] = func(o *objects.Object, _ int) { put(objects.NamesKey(o.ID), func(c *codec.Coder) { c.Count(2, 2) }) }
+		rows[txn.RowVersion] = func(o *objects.Object, i int) {
+			put(objects.VersionKey("b", o.Key, 1), (&objects.VersionRow{Object: *object(i, 1)}).Code)
+		}
 	}
 	for kind := byte('A'); kind <= 'z' && err == nil; kind++ {
-		err = scan(b.db, []byte{kind}, visit)
+		err = txn.Scan(b.DB, []byte{kind}, visit)
 		for i := 0; i < n && rows[kind] != nil; i++ {
 			rows[kind](object(i, 2), i)
 		}
@@ -82,9 +89,9 @@ func writeSyntheticBackup(t testing.TB, n int, versioned bool) *os.File {
 	noErrors(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	var header bytes.Buffer
-	noErrors(t, WriteBackup(&header, nil, BackupInfo{Index: 4})) // the commands of syntheticRows
+	noErrors(t, verify.WriteBackup(&header, nil, verify.BackupInfo{Index: 4})) // the commands of syntheticRows
 	out := bufio.NewWriter(f)
-	_, _ = out.Write(header.Bytes()[:backupHeaderSize])
+	_, _ = out.Write(header.Bytes()[:verify.BackupHeaderSize])
 	var frame []byte
 	rows := uint32(0)
 	flush := func(sum uint32) {
@@ -93,7 +100,7 @@ func writeSyntheticBackup(t testing.TB, n int, versioned bool) *os.File {
 		frame = frame[:0]
 	}
 	noErrors(t, syntheticRows(t, n, versioned, func(key, value []byte) error {
-		if rows++; len(frame) >= frameTarget {
+		if rows++; len(frame) >= verify.FrameTarget {
 			flush(crc32.Checksum(frame, codec.Castagnoli))
 		}
 		frame = append(binary.AppendUvarint(frame, uint64(len(key))), key...)
@@ -112,7 +119,7 @@ func verifySynthetic(t testing.TB, f *os.File, n int, stream bool, sample func()
 	if stream {
 		r = io.MultiReader(r)
 	}
-	report, err := VerifyBackup(r, func(rows int) {
+	report, err := verify.VerifyBackup(r, func(rows int) {
 		if rows%(n/4) == 0 {
 			sample()
 		}
@@ -136,7 +143,7 @@ func TestVerifyKeepsNothingForAnObject(t *testing.T) {
 	live := func(f *os.File, n int, stream bool) (most int64) {
 		runtime.GC()
 		before, rows := memoryMetric("/gc/heap/live:bytes"), 0
-		check := checker{source: backupSource(f, backupHeaderSize), index: 4, visit: func(_, _ []byte) error {
+		check := verify.Checker{Source: verify.BackupSource(f, verify.BackupHeaderSize), Index: 4, Visit: func(_, _ []byte) error {
 			if rows++; rows%(n/2) == 0 {
 				runtime.GC()
 				most = max(most, memoryMetric("/gc/heap/live:bytes")-before)
@@ -144,11 +151,11 @@ func TestVerifyKeepsNothingForAnObject(t *testing.T) {
 			return nil
 		}}
 		if stream { // VerifyBackup would buffer a stream this small
-			check.source, check.stream = nil, io.NewSectionReader(f, backupHeaderSize, 1<<50)
+			check.Source, check.Stream = nil, io.NewSectionReader(f, verify.BackupHeaderSize, 1<<50)
 		}
-		k, err := check.run()
-		if err != nil || k.counts.Objects != n || len(k.problems)+len(k.indexProblems) > 0 {
-			t.Fatalf("%+v, %q, %q, %v", k.counts, k.problems, k.indexProblems, err)
+		k, err := check.Run()
+		if err != nil || k.Counts.Objects != n || len(k.Problems)+len(k.IndexProblems) > 0 {
+			t.Fatalf("%+v, %q, %q, %v", k.Counts, k.Problems, k.IndexProblems, err)
 		}
 		return most
 	}
@@ -196,9 +203,9 @@ func BenchmarkAudit(b *testing.B) {
 	noErrors(b, err)
 	defer db.Close()
 	f := writeSyntheticBackup(b, *auditObjects, false)
-	noErrors(b, loadRows(io.NewSectionReader(f, backupHeaderSize, 1<<50), db, func(_, _ []byte) error { return nil }), db.Flush())
+	noErrors(b, verify.LoadRows(io.NewSectionReader(f, verify.BackupHeaderSize, 1<<50), db, func(_, _ []byte) error { return nil }), db.Flush())
 	measure(b, func(sample func()) {
-		if _, found, err := Audit(db, func(time.Duration) error { sample(); return nil }); err != nil || found.Failed() {
+		if _, found, err := verify.Audit(db, func(time.Duration) error { sample(); return nil }); err != nil || found.Failed() {
 			b.Fatalf("Audit = %+v, %v", found, err)
 		}
 	})

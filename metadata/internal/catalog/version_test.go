@@ -6,36 +6,39 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
 // A new value in a command of an old kind says what it needs, in both directions.
-type wideBucket struct{ createBucket }
+type wideBucket struct{ objects.CreateBucket }
 
-func (x *wideBucket) code(c *codec.Coder) {
-	needs(c, Known+1)
-	x.createBucket.code(c)
+func (x *wideBucket) Code(c *codec.Coder) {
+	txn.Needs(c, txn.Known+1)
+	x.CreateBucket.Code(c)
 }
 
 func TestANewValueNeedsItsVersion(t *testing.T) {
-	enc, err := EncodeCommand(&wideBucket{createBucket{Bucket: Bucket{Name: "b"}}})
-	if err != nil || enc.Needs != Known+1 {
+	enc, err := EncodeCommand(&wideBucket{objects.CreateBucket{Bucket: objects.Bucket{Name: "b"}}})
+	if err != nil || enc.Needs != txn.Known+1 {
 		t.Fatalf("encodeCommand: needs %d, %v", enc.Needs, err)
 	}
 	c := &codec.Coder{Buf: enc.Command[2:], Decoding: true}
-	if err := c.DecodeAll((&wideBucket{}).code); err != nil || Version(c.Needs) != Known+1 {
+	if err := c.DecodeAll((&wideBucket{}).Code); err != nil || txn.Version(c.Needs) != txn.Known+1 {
 		t.Errorf("decoded: needs %d, %v", c.Needs, err)
 	}
-	if v := commandKind(250).since(); v != never {
+	if v := kindSince(txn.Kind(250)); v != txn.Never {
 		t.Errorf("a kind without a version needs %d", v)
 	}
 }
 
 // A document of a later form waits for its version; others are as old as settings are.
 func TestALaterFormNeedsItsVersion(t *testing.T) {
-	for document, want := range map[string]Version{"": Version1, "{}": Version1, string(rune(LaterForm)) + "{}": Version2, string(rune(PolicyForm)) + "{}": Version7} {
-		cmd := &changeSetting{Bucket: "b", Setting: SettingPolicy, Document: []byte(document)}
+	for document, want := range map[string]txn.Version{"": txn.Version1, "{}": txn.Version1, string(rune(objects.LaterForm)) + "{}": txn.Version2, string(rune(objects.PolicyForm)) + "{}": txn.Version7} {
+		cmd := &feeds.ChangeSetting{Bucket: "b", Setting: objects.SettingPolicy, Document: []byte(document)}
 		enc, err := EncodeCommand(cmd)
 		_, decoded, err2 := DecodeCommand(enc.Command)
 		if err != nil || err2 != nil || enc.Needs != want || decoded != want {
@@ -48,28 +51,28 @@ func TestALaterFormNeedsItsVersion(t *testing.T) {
 // service, and are no damage.
 func TestANewerRegistryWaitsForItsProgram(t *testing.T) {
 	b := newBench(t)
-	b.must(&RaiseVersion{To: Known})
-	b.meta.format = formatOf(Known)
+	b.must(&RaiseVersion{To: txn.Known})
+	b.Meta.Format = txn.FormatOf(txn.Known)
 	b.Begin()
-	_, err := b.ApplyPack(EncodePack(Pack{Commands: [][]byte{mustEncode(t, &RaiseVersion{To: Known + 1})}}))
-	if !errors.Is(err, ErrNewer) || errors.Is(err, disk.ErrDamaged) {
+	_, err := b.ApplyPack(txn.EncodePack(txn.Pack{Commands: [][]byte{mustEncode(t, &RaiseVersion{To: txn.Known + 1})}}))
+	if !errors.Is(err, txn.ErrNewer) || errors.Is(err, disk.ErrDamaged) {
 		t.Errorf("an entry that raises the version above the known = %v, want ErrNewer", err)
 	}
 	if err := b.Abandon(); err != nil {
 		t.Fatal(err)
 	}
-	value, err := codec.Encode(b.meta.code)
+	value, err := codec.Encode(b.Meta.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
 	value[0]++
-	var m meta
-	if err := NewerError(codec.Decode(value, m.code)); !errors.Is(err, ErrNewer) {
+	var m txn.Meta
+	if err := txn.NewerError(codec.Decode(value, m.Code)); !errors.Is(err, txn.ErrNewer) {
 		t.Errorf("rows of a later version = %v, want ErrNewer", err)
 	}
 }
 
-func mustEncode(t *testing.T, cmd Command) []byte {
+func mustEncode(t *testing.T, cmd txn.Command) []byte {
 	t.Helper()
 	enc, err := EncodeCommand(cmd)
 	if err != nil {

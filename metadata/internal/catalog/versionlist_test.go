@@ -15,6 +15,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
@@ -23,7 +25,7 @@ type listBench struct {
 	*bench
 	catalog *Catalog
 	serial  uint64
-	queued  []Command
+	queued  []txn.Command
 }
 
 // listReplica is as much of a Replica as listings and deletes need.
@@ -32,24 +34,24 @@ type listReplica struct {
 	*bench
 }
 
-func (listReplica) Sync(context.Context) error   { return nil }
-func (listReplica) Knows(Version) bool           { return true }
-func (listReplica) Release(Database)             {}
-func (listReplica) ReadFailed(err error) error   { return err }
-func (r listReplica) Acquire() (Database, error) { return r.db, nil }
-func (r listReplica) Propose(_ context.Context, cmd Command) ([]byte, error) {
+func (listReplica) Sync(context.Context) error       { return nil }
+func (listReplica) Knows(txn.Version) bool           { return true }
+func (listReplica) Release(txn.Database)             {}
+func (listReplica) ReadFailed(err error) error       { return err }
+func (r listReplica) Acquire() (txn.Database, error) { return r.DB, nil }
+func (r listReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
 	result := r.apply(cmd)[0]
 	return result.Payload, result.Err()
 }
 
-func newListBench(b *bench, state VersioningState) *listBench {
+func newListBench(b *bench, state objects.VersioningState) *listBench {
 	l := &listBench{bench: b, catalog: New(listReplica{bench: b}), serial: 1000}
 	start, groups := testTopology(1)
 	b.must(start)
 	b.must(groups)
-	b.must(&RaiseVersion{To: Version7})
-	for bucket, state := range map[string]VersioningState{"a": VersioningEnabled, "b": state, "bb": VersioningEnabled} {
-		l.check(l.catalog.CreateBucket(b.t.Context(), Bucket{Name: bucket, Versioning: state}))
+	b.must(&RaiseVersion{To: txn.Version7})
+	for bucket, state := range map[string]objects.VersioningState{"a": objects.VersioningEnabled, "b": state, "bb": objects.VersioningEnabled} {
+		l.check(l.catalog.CreateBucket(b.t.Context(), objects.Bucket{Name: bucket, Versioning: state}))
 	}
 	for _, bucket := range []string{"a", "bb"} {
 		l.write(bucket, "a")
@@ -70,17 +72,17 @@ func (l *listBench) check(err error) {
 // write queues a put. The size of the object identifies it.
 func (l *listBench) write(bucket, key string) int64 {
 	l.serial++
-	l.queue(&putObject{PutObject{Bucket: bucket, Key: key, ID: testUpload(l.serial), Part: testPart(0, int64(l.serial), l.attempt(l.serial))}})
+	l.queue(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: bucket, Key: key, ID: testUpload(l.serial), Part: testPart(0, int64(l.serial), l.attempt(l.serial))}})
 	return int64(l.serial)
 }
 
 func (l *listBench) erase(bucket, key string) {
 	l.serial++
-	l.queue(&deleteObject{Request: testRequest(l.serial), Bucket: bucket, Key: key})
+	l.queue(&objects.DeleteObject{Request: testRequest(l.serial), Bucket: bucket, Key: key})
 }
 
-func (l *listBench) queue(cmd Command) {
-	if l.queued = append(l.queued, cmd); len(l.queued) == MaxPackCommands {
+func (l *listBench) queue(cmd txn.Command) {
+	if l.queued = append(l.queued, cmd); len(l.queued) == txn.MaxPackCommands {
 		l.flush()
 	}
 }
@@ -93,7 +95,7 @@ func (l *listBench) flush() {
 }
 
 // pages lists everything that a query selects, and calls between after each page.
-func (l *listBench) pages(q VersionQuery, between func(VersionPage)) (entries []string) {
+func (l *listBench) pages(q objects.VersionQuery, between func(objects.VersionPage)) (entries []string) {
 	for {
 		page, err := l.catalog.ObjectVersions(l.t.Context(), "b", q)
 		l.check(err)
@@ -126,19 +128,19 @@ type listedModel struct {
 // randomHistory writes through all states of versioning, and returns the versions in listing order.
 func (l *listBench) randomHistory(r *rand.Rand) (all []listedModel) {
 	keys := []string{"a", "a\x00", "a\x00\x01", "a\x01", "a/", "a/b", "a/b/c", "a/c", "a0", "b\xff", "b\xff\xff/x", "c/d"}
-	for _, state := range []VersioningState{Unversioned, VersioningEnabled, VersioningSuspended, VersioningEnabled}[:1+r.IntN(4)] {
-		if state != Unversioned {
-			l.check(l.catalog.ConfigureBucket(l.t.Context(), BucketChange{Bucket: "b", Versioning: state}))
+	for _, state := range []objects.VersioningState{objects.Unversioned, objects.VersioningEnabled, objects.VersioningSuspended, objects.VersioningEnabled}[:1+r.IntN(4)] {
+		if state != objects.Unversioned {
+			l.check(l.catalog.ConfigureBucket(l.t.Context(), objects.BucketChange{Bucket: "b", Versioning: state}))
 		}
 		for range 15 {
-			v := listedModel{key: keys[r.IntN(len(keys))], null: state != VersioningEnabled}
+			v := listedModel{key: keys[r.IntN(len(keys))], null: state != objects.VersioningEnabled}
 			if r.IntN(3) == 0 {
 				l.erase("b", v.key)
 			} else {
 				v.size = l.write("b", v.key)
 			}
 			all = slices.DeleteFunc(all, func(old listedModel) bool { return old.key == v.key && old.null && v.null })
-			if state != Unversioned || v.size > 0 {
+			if state != objects.Unversioned || v.size > 0 {
 				all = slices.Insert(all, 0, v)
 			}
 		}
@@ -150,9 +152,9 @@ func (l *listBench) randomHistory(r *rand.Rand) (all []listedModel) {
 
 func TestVersionListingEqualsTheHistory(t *testing.T) {
 	for seed := range uint64(20) {
-		l := newListBench(newBench(t), Unversioned)
+		l := newListBench(newBench(t), objects.Unversioned)
 		all := l.randomHistory(rand.New(rand.NewPCG(seed, 0)))
-		for _, q := range []ListQuery{
+		for _, q := range []objects.ListQuery{
 			{}, {Prefix: "a"}, {Prefix: "a\x00"}, {Prefix: "none"}, {Marker: "a/"}, {Prefix: "b", Marker: "a"}, {Prefix: "a", Marker: "b"},
 			{Delimiter: "/"}, {Prefix: "a/", Delimiter: "/"}, {Delimiter: "\xff"}, {Delimiter: "\x00"}, {Delimiter: "/", Marker: "a/b"},
 		} {
@@ -170,7 +172,7 @@ func TestVersionListingEqualsTheHistory(t *testing.T) {
 			}
 			for _, q.Limit = range []int{1, 2, 3, 1000} {
 				last := ""
-				got := l.pages(VersionQuery{ListQuery: q}, func(page VersionPage) {
+				got := l.pages(objects.VersionQuery{ListQuery: q}, func(page objects.VersionPage) {
 					for _, v := range page.Versions {
 						if v.Latest != (v.Key != last) || v.DeleteMarker != (v.Size == 0) {
 							t.Errorf("seed %d, %+v: %+v after key %q", seed, q, v, last)
@@ -190,15 +192,15 @@ func TestVersionListingEqualsTheHistory(t *testing.T) {
 // A client that deletes what it lists sees every version, although its markers no longer exist.
 func TestListAndDeleteSkipsNothing(t *testing.T) {
 	for seed := range uint64(60) {
-		l, r := newListBench(newBench(t), Unversioned), rand.New(rand.NewPCG(seed, 1))
+		l, r := newListBench(newBench(t), objects.Unversioned), rand.New(rand.NewPCG(seed, 1))
 		all, everything := l.randomHistory(r), seed%2 == 0
 		seen, repeats := map[[2]string]bool{}, 0
-		l.pages(VersionQuery{ListQuery: ListQuery{Limit: 1 + r.IntN(4)}}, func(page VersionPage) {
+		l.pages(objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 1 + r.IntN(4)}}, func(page objects.VersionPage) {
 			for _, v := range page.Versions {
 				if id := [2]string{v.Key, string(v.Version())}; seen[id] {
 					repeats++
 				} else if seen[id] = true; everything || r.IntN(2) == 0 {
-					outcomes, err := l.catalog.DeleteVersions(t.Context(), "b", []VersionDelete{{Key: v.Key, ID: v.Version()}}, false)
+					outcomes, err := l.catalog.DeleteVersions(t.Context(), "b", []objects.VersionDelete{{Key: v.Key, ID: v.Version()}}, false)
 					l.check(err)
 					l.check(outcomes[0].Err)
 				}
@@ -214,16 +216,16 @@ func TestListAndDeleteSkipsNothing(t *testing.T) {
 }
 
 func TestVersionListingRefusals(t *testing.T) {
-	l := newListBench(newBench(t), VersioningEnabled)
+	l := newListBench(newBench(t), objects.VersioningEnabled)
 	for _, tc := range []struct {
 		bucket string
-		q      VersionQuery
+		q      objects.VersionQuery
 		want   error
 	}{
-		{"none", VersionQuery{}, ErrBucketNotFound},
-		{"b", VersionQuery{VersionMarker: NullVersion}, ErrInvalidVersionID},
-		{"b", VersionQuery{ListQuery{Marker: "k"}, "1"}, ErrInvalidVersionID},
-		{"a", VersionQuery{}, nil},
+		{"none", objects.VersionQuery{}, txn.ErrBucketNotFound},
+		{"b", objects.VersionQuery{VersionMarker: objects.NullVersion}, txn.ErrInvalidVersionID},
+		{"b", objects.VersionQuery{ListQuery: objects.ListQuery{Marker: "k"}, VersionMarker: "1"}, txn.ErrInvalidVersionID},
+		{"a", objects.VersionQuery{}, nil},
 	} {
 		if page, err := l.catalog.ObjectVersions(t.Context(), tc.bucket, tc.q); !errors.Is(err, tc.want) || len(page.Versions) > 0 || page.NextKey != "" {
 			t.Errorf("%+v: %+v, %v", tc, page, err)
@@ -256,17 +258,17 @@ var histories = map[string]func(l *listBench, n int){
 // The rows that a page steps over, tombstones included, do not depend on the size of the history.
 func TestVersionPageReadsOnlyItsOwnRows(t *testing.T) {
 	for name, write := range histories {
-		l := newListBench(newBench(t), VersioningEnabled)
+		l := newListBench(newBench(t), objects.VersioningEnabled)
 		write(l, 2000)
 		l.write("b", "z")
 		l.flush()
-		all, err := listVersions(l.db, "b", VersionQuery{ListQuery: ListQuery{Limit: math.MaxInt}})
+		all, err := objects.ListVersions(l.DB, "b", objects.VersionQuery{ListQuery: objects.ListQuery{Limit: math.MaxInt}})
 		l.check(err)
 		middle := all.Versions[1500]
-		for _, q := range []VersionQuery{{}, {ListQuery{Marker: middle.Key}, middle.VersionID}, {ListQuery: ListQuery{Delimiter: "/"}}} {
+		for _, q := range []objects.VersionQuery{{}, {ListQuery: objects.ListQuery{Marker: middle.Key}, VersionMarker: middle.VersionID}, {ListQuery: objects.ListQuery{Delimiter: "/"}}} {
 			steps := 0
 			q.Limit = 10
-			if page, err := listVersions(countingRows{l.db, &steps}, "b", q); err != nil || len(page.Versions) == 0 || steps > 5*q.Limit {
+			if page, err := objects.ListVersions(countingRows{l.DB, &steps}, "b", q); err != nil || len(page.Versions) == 0 || steps > 5*q.Limit {
 				t.Errorf("%s, %+v: %d versions in %d steps, %v", name, q, len(page.Versions), steps, err)
 			}
 		}
@@ -274,10 +276,10 @@ func TestVersionPageReadsOnlyItsOwnRows(t *testing.T) {
 }
 
 func TestListingOfDeletedKeysReadsNoRows(t *testing.T) {
-	l, steps := newListBench(newBench(t), VersioningEnabled), 0
+	l, steps := newListBench(newBench(t), objects.VersioningEnabled), 0
 	histories["markers"](l, 100)
 	l.flush()
-	if page, err := listObjects(countingRows{l.db, &steps}, "b", ListQuery{Limit: 10}); err != nil || len(page.Objects)+steps > 0 {
+	if page, err := objects.ListObjects(countingRows{l.DB, &steps}, "b", objects.ListQuery{Limit: 10}); err != nil || len(page.Objects)+steps > 0 {
 		t.Errorf("%d objects in %d steps, %v", len(page.Objects), steps, err)
 	}
 }
@@ -298,7 +300,7 @@ func BenchmarkListing(b *testing.B) {
 			}
 			defer db.Close()
 			m, err := OpenMachine(db)
-			l := newListBench(&bench{t: b, Machine: m}, VersioningEnabled)
+			l := newListBench(&bench{t: b, Machine: m}, objects.VersioningEnabled)
 			l.check(err)
 			for i := range 1000 {
 				l.write("b", fmt.Sprintf("z/%07d", i))
@@ -319,7 +321,7 @@ func BenchmarkListing(b *testing.B) {
 }
 
 func (l *listBench) measurePages(b *testing.B, when string) {
-	q := ListQuery{Limit: 1000}
+	q := objects.ListQuery{Limit: 1000}
 	b.Run(when+"/objects", func(b *testing.B) {
 		for b.Loop() {
 			if page, err := l.catalog.Objects(b.Context(), "b", q); err != nil || len(page.Objects) != q.Limit {
@@ -329,7 +331,7 @@ func (l *listBench) measurePages(b *testing.B, when string) {
 	})
 	b.Run(when+"/versions", func(b *testing.B) {
 		for b.Loop() {
-			if page, err := l.catalog.ObjectVersions(b.Context(), "b", VersionQuery{ListQuery: q}); err != nil || len(page.Versions) != q.Limit {
+			if page, err := l.catalog.ObjectVersions(b.Context(), "b", objects.VersionQuery{ListQuery: q}); err != nil || len(page.Versions) != q.Limit {
 				b.Fatalf("%d versions, %v", len(page.Versions), err)
 			}
 		}

@@ -5,12 +5,16 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
 // row is a part as its record says.
-func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p Part) {
+func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p objects.Part) {
 	b.t.Helper()
-	if err := find(b.db, partKey(id, n), p.code, ErrPartNotFound); err != nil {
+	if err := txn.Find(b.DB, objects.PartKey(id, n), p.Code, txn.ErrPartNotFound); err != nil {
 		b.t.Fatal(err)
 	}
 	return p
@@ -21,16 +25,16 @@ func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p Part) {
 func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
-	sealed := narrowPart(1, layout.SealedSize(MinPartSize), b.attempt(2))
-	sealed.Size, sealed.Salt = MinPartSize, Salt{7}
-	first := commitOf(ref, narrowPart(0, MinPartSize, b.attempt(1)))
+	sealed := narrowPart(1, layout.SealedSize(txn.MinPartSize), b.attempt(2))
+	sealed.Size, sealed.Salt = txn.MinPartSize, objects.Salt{7}
+	first := commitOf(ref, narrowPart(0, txn.MinPartSize, b.attempt(1)))
 	b.must(first)
 	b.must(commitOf(ref, sealed))
 	open := wider(ref.ID, first.Part, b.attempt(3))
 	b.must(open) // of an upload that is open
-	b.must(&completeUpload{Request: testRequest(70), CompleteUpload: CompleteUpload{UploadRef: ref, Parts: []CompletePart{{Number: 0}, {Number: 1}}}})
+	b.must(&objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 0}, {Number: 1}}}})
 	b.must(b.copyOf("k", "copy"))
-	b.must(&deleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
+	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
 	shared := wider(ref.ID, sealed, b.attempt(4))
 	for range 2 {
 		b.must(shared)
@@ -38,8 +42,8 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	}
 	b.must(first) // a repeat that comes late takes nothing back
 	for _, want := range []struct {
-		was   Part
-		wider *widenPart
+		was   objects.Part
+		wider *maintenance.WidenPart
 	}{{first.Part, open}, {sealed, shared}} {
 		p := want.was
 		p.Layout = want.wider.Layout
@@ -47,24 +51,24 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 			t.Errorf("part %d is %+v, want %+v", p.Number, got, p)
 		}
 	}
-	o, err := findObject(b.db, "b", "copy")
-	if parts, partsErr := objectParts(b.db, &o); err != nil || partsErr != nil || len(parts) != 2 || parts[1].Layout.Attempt != shared.Layout.Attempt {
+	o, err := findObject(b.DB, "b", "copy")
+	if parts, partsErr := objects.ObjectParts(b.DB, &o); err != nil || partsErr != nil || len(parts) != 2 || parts[1].Layout.Attempt != shared.Layout.Attempt {
 		t.Errorf("the copy has %+v, %v, %v", parts, err, partsErr)
 	}
 	q := b.queue()
 	if len(q) != 2 || !reflect.DeepEqual(*q[0].Part, first.Part) || !reflect.DeepEqual(*q[1].Part, sealed) {
 		t.Fatalf("queue = %+v", q)
 	}
-	named, err := stillNamed(b.db, append(q, Garbage{Upload: ref.ID, Part: &Part{Layout: shared.Layout}}))
+	named, err := maintenance.StillNamed(b.DB, append(q, objects.Garbage{Upload: ref.ID, Part: &objects.Part{Layout: shared.Layout}}))
 	if err != nil || named[0] || named[1] || !named[2] {
 		t.Errorf("named: %v, %v", named, err)
 	}
-	b.must(&deleteObject{Request: testRequest(72), Bucket: "b", Key: "copy"})
+	b.must(&objects.DeleteObject{Request: testRequest(72), Bucket: "b", Key: "copy"})
 	for _, g := range b.queue() {
-		b.must(&freeGarbage{[]FreedGarbage{b.freed(g, -1, 9)}})
+		b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(g, -1, 9)}})
 	}
-	if b.rows(rowPart) != 0 || b.rows(rowGarbage) != 0 {
-		t.Errorf("%d part rows and %d entries are left", b.rows(rowPart), b.rows(rowGarbage))
+	if b.rows(txn.RowPart) != 0 || b.rows(txn.RowGarbage) != 0 {
+		t.Errorf("%d part rows and %d entries are left", b.rows(txn.RowPart), b.rows(txn.RowGarbage))
 	}
 }
 
@@ -73,16 +77,16 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 func TestWideningIsDoneOnceItWasDone(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
-	narrow := narrowPart(0, MinPartSize, b.attempt(1))
+	narrow := narrowPart(0, txn.MinPartSize, b.attempt(1))
 	b.must(commitOf(ref, narrow))
 	x := wider(ref.ID, narrow, b.attempt(2))
 	b.must(x)
-	again := commitOf(ref, narrowPart(0, MinPartSize, b.attempt(3)))
+	again := commitOf(ref, narrowPart(0, txn.MinPartSize, b.attempt(3)))
 	b.must(again)
 	b.must(x)
-	b.want(wider(ref.ID, narrow, b.attempt(4)), ErrPartChanged)
-	if p := b.row(ref.ID, 0); !reflect.DeepEqual(p, again.Part) || b.rows(rowGarbage) != 2 {
-		t.Errorf("the part is %+v, with %d entries of garbage", p, b.rows(rowGarbage))
+	b.want(wider(ref.ID, narrow, b.attempt(4)), txn.ErrPartChanged)
+	if p := b.row(ref.ID, 0); !reflect.DeepEqual(p, again.Part) || b.rows(txn.RowGarbage) != 2 {
+		t.Errorf("the part is %+v, with %d entries of garbage", p, b.rows(txn.RowGarbage))
 	}
 }
 
@@ -91,49 +95,49 @@ func TestWideningIsDoneOnceItWasDone(t *testing.T) {
 func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
-	narrow, full := narrowPart(0, MinPartSize, b.attempt(1)), testPart(1, MinPartSize, b.attempt(2))
+	narrow, full := narrowPart(0, txn.MinPartSize, b.attempt(1)), testPart(1, txn.MinPartSize, b.attempt(2))
 	b.must(commitOf(ref, narrow))
 	b.must(commitOf(ref, full))
 	b.must(commitOf(ref, testPart(2, 0, b.attempt(3))))
 	early := b.attempt(4)
 	b.now += 10
-	b.must(&startNode{StartNode{Request: testRequest(77), Node: testNodeID(1)}})
-	b.must(&startNode{StartNode{Request: testRequest(78), Node: testNodeID(2), Stores: []Store{{ID: layout.StoreID{9}, Node: testNodeID(2)}}}})
-	stale := layout.NewAttemptID(b.meta.incarnation, b.meta.time, 1) // until the slot moves
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(77), Node: testNodeID(1)}})
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(78), Node: testNodeID(2), Stores: []topology.Store{{ID: layout.StoreID{9}, Node: testNodeID(2)}}}})
+	stale := layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, 1) // until the slot moves
 	b.now += 10
-	b.must(&moveSlot{Request: testRequest(79), MoveSlot: MoveSlot{Slot: 4, Epoch: 1, To: layout.StoreID{9}}})
+	b.must(&topology.MoveSlotCommand{Request: testRequest(79), MoveSlot: topology.MoveSlot{Slot: 4, Epoch: 1, To: layout.StoreID{9}}})
 	b.now += 10
 	b.apply()
-	want := func(err error, change func(*widenPart)) {
+	want := func(err error, change func(*maintenance.WidenPart)) {
 		t.Helper()
 		x := wider(ref.ID, narrow, b.attempt(5))
 		change(x)
 		b.want(x, err)
-		if p := b.row(ref.ID, 0); err != nil && !reflect.DeepEqual(p, narrow) || b.rows(rowGarbage) > 0 && err != nil {
-			t.Errorf("%v: the part is %+v, with %d entries of garbage", err, p, b.rows(rowGarbage))
+		if p := b.row(ref.ID, 0); err != nil && !reflect.DeepEqual(p, narrow) || b.rows(txn.RowGarbage) > 0 && err != nil {
+			t.Errorf("%v: the part is %+v, with %d entries of garbage", err, p, b.rows(txn.RowGarbage))
 		}
 	}
-	want(ErrPartChanged, func(x *widenPart) { x.Attempt = b.attempt(6) })
-	want(ErrPartChanged, func(x *widenPart) { x.Number = 9 })
-	want(ErrPartChanged, func(x *widenPart) { x.Upload = testUpload(9) })
-	want(ErrInvalid, func(x *widenPart) { x.Number, x.Attempt = 1, full.Layout.Attempt })
-	want(ErrInvalid, func(x *widenPart) { *x = *wider(ref.ID, b.row(ref.ID, 2), b.attempt(5)) })
-	want(ErrInvalid, func(x *widenPart) { x.Layout.Size++ })
-	want(ErrInvalid, func(x *widenPart) { x.Layout.Durable = 0x1f })
-	want(ErrInvalid, func(x *widenPart) { x.Layout.Slots = []uint8{0, 1, 2, 3, 4, 6} })
-	want(ErrInvalid, func(x *widenPart) { x.Layout.Group = 99 })
-	want(ErrInvalid, func(x *widenPart) {
+	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Attempt = b.attempt(6) })
+	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Number = 9 })
+	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Upload = testUpload(9) })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Number, x.Attempt = 1, full.Layout.Attempt })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { *x = *wider(ref.ID, b.row(ref.ID, 2), b.attempt(5)) })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Size++ })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Durable = 0x1f })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Slots = []uint8{0, 1, 2, 3, 4, 6} })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Group = 99 })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) {
 		x.Layout.Scheme, x.Layout.Slots, x.Layout.Durable = layout.Scheme{Data: 3, Parity: 2}, []uint8{0, 1, 2, 3, 4}, 0x1f
 	})
-	want(ErrAttemptFenced, func(x *widenPart) { x.Layout.Attempt = early })
-	want(ErrSlotsMoved, func(x *widenPart) { x.Layout.Attempt = stale })
-	want(nil, func(*widenPart) {})
+	want(txn.ErrAttemptFenced, func(x *maintenance.WidenPart) { x.Layout.Attempt = early })
+	want(txn.ErrSlotsMoved, func(x *maintenance.WidenPart) { x.Layout.Attempt = stale })
+	want(nil, func(*maintenance.WidenPart) {})
 }
 
 // A small part may always be widened to copies, and from version 7 also to its group's scheme.
 func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
-	for _, version := range []Version{Version6, Version7} {
-		for scheme, accepted := range map[layout.Scheme]bool{{Data: 1, Parity: 2}: true, {Data: 4, Parity: 2}: version == Version7, {Data: 3, Parity: 2}: false} {
+	for _, version := range []txn.Version{txn.Version6, txn.Version7} {
+		for scheme, accepted := range map[layout.Scheme]bool{{Data: 1, Parity: 2}: true, {Data: 4, Parity: 2}: version == txn.Version7, {Data: 3, Parity: 2}: false} {
 			b := newStockedBench(t)
 			b.must(&RaiseVersion{To: version})
 			ref, p := b.open(1, "k"), testPart(0, layout.SmallPartSize, b.attempt(1))
@@ -144,7 +148,7 @@ func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
 			if accepted {
 				b.must(x)
 			} else {
-				b.want(x, ErrInvalid)
+				b.want(x, txn.ErrInvalid)
 			}
 		}
 	}

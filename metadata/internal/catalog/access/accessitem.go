@@ -1,0 +1,330 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Limits of the access rows. Sizes are in bytes.
+const (
+	MaxAccessNameSize  = 128      // name of a policy, user group or provider
+	MaxAttached        = 10       // policies of a user or group; groups of a user
+	MaxPolicySize      = 20 << 10 // a named policy, or the scope of a key
+	MaxDescriptionSize = 1024     // of a key
+	MaxTrustRules      = 32       // of a role
+	MaxTrustClaims     = 16       // of a trust rule
+	MaxTrustRuleSize   = 2048     // claim names and patterns of a trust rule together
+	MaxProviderValues  = 16       // audiences, and exposed claims
+	MaxProviderText    = 2048     // an issuer, audience, claim name or file name
+	MaxProviderKeys    = 128 << 10
+)
+
+// ItemKind is the second byte of the key of a RowItem. The values are part of the formats.
+type ItemKind uint8
+
+const (
+	ItemGroup    ItemKind = 'g'
+	ItemProvider ItemKind = 'o'
+	ItemPolicy   ItemKind = 'p'
+	ItemTarget   ItemKind = 't'
+)
+
+// Item is a named policy, a user group, a provider or a target.
+type Item interface {
+	ItemID() (ItemKind, string)
+	Code(*codec.Coder)
+	// Validate checks what can be checked without other rows.
+	Validate() error
+	// check refuses an item that contradicts other rows.
+	check(pebble.Reader) (txn.Result, error)
+}
+
+var ItemKinds = map[ItemKind]struct {
+	Noun                  string
+	Empty                 func() Item
+	absent, exists, inUse error
+}{
+	ItemGroup:    {"group", func() Item { return &UserGroup{} }, txn.ErrUserGroupNotFound, txn.ErrUserGroupExists, txn.ErrUserGroupInUse},
+	ItemProvider: {"provider", func() Item { return &Provider{} }, txn.ErrProviderNotFound, txn.ErrProviderExists, txn.ErrProviderInUse},
+	ItemPolicy:   {"policy", func() Item { return &NamedPolicy{} }, txn.ErrPolicyNotFound, txn.ErrPolicyExists, txn.ErrPolicyInUse},
+	ItemTarget:   {"target", func() Item { return &Target{} }, txn.ErrTargetNotFound, txn.ErrTargetExists, nil}, // usedBy finds nothing
+}
+
+func ItemKey(kind ItemKind, name string) []byte {
+	return append([]byte{txn.RowItem, byte(kind)}, name...)
+}
+
+// codeKind reports whether the kind is known.
+func codeKind(c *codec.Coder, kind *ItemKind) bool {
+	c.Byte((*uint8)(kind))
+	_, known := ItemKinds[*kind]
+	if !known {
+		c.Fail("access item kind %#x is unknown", *kind)
+	}
+	return known
+}
+
+// codeItem codes an item of any kind in a command.
+func codeItem(c *codec.Coder, it *Item) {
+	var kind ItemKind
+	if *it != nil {
+		kind, _ = (*it).ItemID()
+	}
+	if !codeKind(c, &kind) {
+		return
+	}
+	if c.Decoding {
+		*it = ItemKinds[kind].Empty()
+	}
+	(*it).Code(c)
+}
+
+// InvalidAccessError reports a user, key, policy, group or provider that breaks a rule or a limit.
+// Its text is meant for the operator. It matches ErrInvalid.
+type InvalidAccessError string
+
+func (e InvalidAccessError) Error() string { return string(e) }
+
+// Unwrap returns ErrInvalid.
+func (InvalidAccessError) Unwrap() error { return txn.ErrInvalid }
+
+func invalid(format string, args ...any) error {
+	return InvalidAccessError(fmt.Sprintf(format, args...))
+}
+
+func validateName(noun, name string) error {
+	if name == "" || len(name) > MaxAccessNameSize || strings.IndexByte(name, 0) >= 0 {
+		return invalid("a %s name must have 1 to %d bytes and no NUL", noun, MaxAccessNameSize)
+	}
+	return nil
+}
+
+func validateAttached(noun string, names Names) error {
+	list := names.List()
+	if len(list) > MaxAttached {
+		return invalid("at most %d %s names can be attached, not %d", MaxAttached, noun, len(list))
+	}
+	for _, name := range list {
+		if err := validateName(noun, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RefuseAbout is refuse with the name of the row that is missing or in the way.
+func RefuseAbout(err error, name string) txn.Result {
+	r := txn.Refuse(err)
+	r.Payload = []byte(name)
+	return r
+}
+
+// DoAbout is do for a command that uses RefuseAbout.
+func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
+	name, err := db.Propose(ctx, cmd)
+	if err != nil && len(name) > 0 {
+		return fmt.Errorf("%w: %q", err, name)
+	}
+	return err
+}
+
+// OnceSince is once for a command that must not write below version v.
+func (m *Machine) OnceSince(v txn.Version, id layout.RequestID, decide func() (txn.Result, error)) (txn.Result, error) {
+	if m.Meta.Version() < v {
+		return txn.Refuse(txn.ErrNotYet), nil
+	}
+	return m.Once(id, decide)
+}
+
+// Refused reports whether a step of a command ended it.
+func Refused(r txn.Result, err error) bool { return err != nil || r.Code != txn.CodeOK }
+
+// requireItems refuses a name that is neither stored nor built in.
+func requireItems(rows pebble.Reader, kind ItemKind, names ...string) (txn.Result, error) {
+	for _, name := range names {
+		if kind == ItemPolicy && IsBuiltinPolicy(name) {
+			continue
+		}
+		if found, err := txn.GetRow(rows, ItemKey(kind, name), nil); err != nil || !found {
+			return RefuseAbout(ItemKinds[kind].absent, name), err
+		}
+	}
+	return txn.Result{}, nil
+}
+
+// PutItem creates or replaces an item. A refusal writes nothing.
+func (m *Machine) PutItem(it Item) (txn.Result, error) {
+	if it.Validate() != nil {
+		return txn.Refuse(txn.ErrInvalid), nil //nolint:nilerr // a refusal is a result
+	}
+	if r, err := it.check(m.Batch); Refused(r, err) {
+		return r, err
+	}
+	if p, ok := it.(*Provider); ok {
+		if err := m.revokeIfChanged(p); err != nil {
+			return txn.Result{}, err
+		}
+	}
+	return txn.Result{}, m.Put(ItemKey(it.ItemID()), it.Code)
+}
+
+type CreateItem struct {
+	Request layout.RequestID
+	Item    Item
+}
+
+func (*CreateItem) CommandKind() txn.Kind { return txn.KindCreateItem }
+func (x *CreateItem) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	codeItem(c, &x.Item)
+}
+
+func (x *CreateItem) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		kind, name := x.Item.ItemID()
+		if found, err := m.Has(ItemKey(kind, name)); err != nil || found {
+			return RefuseAbout(ItemKinds[kind].exists, name), err
+		}
+		return m.PutItem(x.Item)
+	})
+}
+
+// ChangeItem replaces an item that is still as the caller saw it.
+type ChangeItem struct {
+	Request layout.RequestID
+	Was     [16]byte // digest of the row
+	Item    Item
+}
+
+func (*ChangeItem) CommandKind() txn.Kind { return txn.KindChangeItem }
+func (x *ChangeItem) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.Fixed(x.Was[:])
+	codeItem(c, &x.Item)
+}
+
+func (x *ChangeItem) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		kind, name := x.Item.ItemID()
+		old := ItemKinds[kind].Empty()
+		if found, err := m.Get(ItemKey(kind, name), old.Code); err != nil || !found {
+			return RefuseAbout(ItemKinds[kind].absent, name), err
+		}
+		if is, err := txn.Digest16(old.Code); err != nil || is != x.Was {
+			return txn.Refuse(txn.ErrAccessChanged), err
+		}
+		return m.PutItem(x.Item)
+	})
+}
+
+type DeleteItem struct {
+	Request layout.RequestID
+	Kind    ItemKind
+	Name    string
+}
+
+func (*DeleteItem) CommandKind() txn.Kind { return txn.KindDeleteItem }
+func (x *DeleteItem) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	codeKind(c, &x.Kind)
+	c.String(&x.Name, MaxAccessNameSize)
+}
+
+func (x *DeleteItem) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		key := ItemKey(x.Kind, x.Name)
+		if found, err := m.Has(key); err != nil || !found {
+			return RefuseAbout(ItemKinds[x.Kind].absent, x.Name), err
+		}
+		if by, err := usedBy(m.Batch, x.Kind, x.Name); err != nil || by != "" {
+			return RefuseAbout(ItemKinds[x.Kind].inUse, by), err
+		}
+		return txn.Result{}, m.Delete(key)
+	})
+}
+
+// usedBy describes a user or group that refers to an item, or returns "". Items are deleted too
+// rarely to keep an index.
+func usedBy(rows pebble.Reader, kind ItemKind, name string) (by string, err error) {
+	if kind == ItemPolicy {
+		err = eachItem(rows, func(g UserGroup) {
+			if g.Policies.Has(name) {
+				by = "group " + g.Name
+			}
+		})
+	}
+	err = errors.Join(err, txn.Each(rows, txn.RowUser, (*User).Code, func(u User) {
+		if slices.Contains(u.References(kind), name) {
+			by = "user " + u.ID
+		}
+	}))
+	return by, err
+}
+
+// itemOf constrains P to be a pointer to the item type T.
+type itemOf[T any] interface {
+	*T
+	Item
+}
+
+// eachItem visits the items of one type by name.
+func eachItem[T any, P itemOf[T]](rows pebble.Reader, visit func(T)) error {
+	return txn.Scan(rows, ItemKey(P(new(T)).ItemID()), func(_, value []byte) error {
+		var it T
+		err := codec.Decode(value, P(&it).Code)
+		visit(it)
+		return err
+	})
+}
+
+func listItems[T any, P itemOf[T]](ctx context.Context, r *Catalog) ([]T, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (all []T, err error) {
+		err = eachItem[T, P](rows, func(it T) { all = append(all, it) })
+		return all, err
+	})
+}
+
+func findItem[T any, P itemOf[T]](ctx context.Context, r *Catalog, name string) (T, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (it T, err error) {
+		kind, _ := P(&it).ItemID()
+		found, err := txn.GetRow(rows, ItemKey(kind, name), P(&it).Code)
+		if err == nil && !found {
+			err = fmt.Errorf("%w: %q", ItemKinds[kind].absent, name)
+		}
+		return it, err
+	})
+}
+
+func (r *Catalog) createItem(ctx context.Context, it Item) error {
+	if err := it.Validate(); err != nil {
+		return err
+	}
+	return DoAbout(ctx, r.db, &CreateItem{Request: layout.NewRequestID(), Item: it})
+}
+
+func (r *Catalog) changeItem(ctx context.Context, was, it Item) error {
+	if err := it.Validate(); err != nil {
+		return err
+	}
+	digest, err := txn.Digest16(was.Code)
+	if err != nil {
+		return err
+	}
+	return DoAbout(ctx, r.db, &ChangeItem{Request: layout.NewRequestID(), Was: digest, Item: it})
+}
+
+func (r *Catalog) deleteItem(ctx context.Context, kind ItemKind, name string) error {
+	if err := validateName(ItemKinds[kind].Noun, name); err != nil {
+		return err
+	}
+	return DoAbout(ctx, r.db, &DeleteItem{Request: layout.NewRequestID(), Kind: kind, Name: name})
+}

@@ -1,0 +1,281 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// AccessKey is a credential of a user. Its secret is sealed before it comes
+// here, by a key that no registry holds.
+type AccessKey struct {
+	ID       string
+	User     string // user ID
+	Disabled bool   // refused like an unknown key until it is enabled again
+	Created  time.Time
+	Sealed   []byte
+
+	// The fields below need Version7.
+
+	Scope       []byte    // an identity policy that limits the key; nil for no limit
+	Expires     time.Time // zero for never
+	Description string
+}
+
+// Configured reports whether the secret of the key is in the settings of nodes. The
+// registry has such a key only while it is disabled, and only from Version5 on.
+func (k *AccessKey) Configured() bool { return len(k.Sealed) == 0 }
+
+const (
+	maxKeyIDSize  = 128
+	maxSealedSize = 512
+)
+
+func (k *AccessKey) hasTail() bool {
+	return len(k.Scope) > 0 || !k.Expires.IsZero() || k.Description != ""
+}
+
+// Code must come last in a row or command.
+func (k *AccessKey) Code(c *codec.Coder) {
+	c.String(&k.ID, maxKeyIDSize)
+	c.String(&k.User, txn.MaxNameSize)
+	c.Bool(&k.Disabled)
+	c.Time(&k.Created)
+	c.Bytes(&k.Sealed, maxSealedSize)
+	codeTail(c, k.hasTail, func() {
+		c.Bytes(&k.Scope, MaxPolicySize)
+		txn.NeedsForPolicy(c, k.Scope)
+		c.Time(&k.Expires)
+		c.String(&k.Description, MaxDescriptionSize)
+	})
+}
+
+// Validate returns an InvalidAccessError if the registry cannot store the key.
+func (k *AccessKey) Validate() error {
+	switch {
+	case k.ID == "" || len(k.ID) > maxKeyIDSize:
+		return invalid("an access key ID must have 1 to %d bytes", maxKeyIDSize)
+	case len(k.Scope) > MaxPolicySize:
+		return invalid("the scope of a key can have at most %d bytes, not %d", MaxPolicySize, len(k.Scope))
+	case len(k.Description) > MaxDescriptionSize:
+		return invalid("the description of a key can have at most %d bytes", MaxDescriptionSize)
+	}
+	return nil
+}
+
+// PutKey creates or replaces a key. A refusal writes nothing.
+func (m *Machine) PutKey(k AccessKey) (txn.Result, error) {
+	var u User
+	var old AccessKey
+	userFound, err := m.Get(UserKey(k.User), u.Code)
+	found, err2 := m.Get(AccessKeyKey(k.ID), old.Code)
+	switch err = errors.Join(err, err2); {
+	case err != nil || k.ID == "" || found && old.User != k.User:
+		return txn.Refuse(txn.ErrInvalid), err
+	case !userFound:
+		return txn.Refuse(txn.ErrUserNotFound), nil
+	case u.IsRole():
+		return txn.Refuse(txn.ErrRoleWithKeys), nil
+	}
+	return txn.Result{}, m.Put(AccessKeyKey(k.ID), k.Code)
+}
+
+// keyOf returns the ID of one of a user's keys, or "".
+func keyOf(rows pebble.Reader, user string) (id string, err error) {
+	err = txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) {
+		if k.User == user {
+			id = k.ID
+		}
+	})
+	return id, err
+}
+
+func AccessKeyKey(id string) []byte { return txn.RowKey(txn.RowAccess, []byte(id)) }
+
+type CreateKey struct {
+	Request layout.RequestID
+	Key     AccessKey
+}
+
+func (*CreateKey) CommandKind() txn.Kind { return txn.KindCreateKey }
+func (x *CreateKey) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	x.Key.Code(c)
+}
+
+func (x *CreateKey) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(tailVersion(x.Key.hasTail()), x.Request, func() (txn.Result, error) {
+		if x.Key.ID == "" {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if found, err := m.Has(UserKey(x.Key.User)); err != nil || !found {
+			return txn.Refuse(txn.ErrUserNotFound), err
+		}
+		if found, err := m.Has(AccessKeyKey(x.Key.ID)); err != nil || found {
+			return txn.Refuse(txn.ErrKeyExists), err
+		}
+		return m.PutKey(x.Key)
+	})
+}
+
+// DisableRootKey records that the root key in the nodes' settings is disabled. Unlike CreateUser and
+// CreateKey, it is accepted when the registry is full.
+type DisableRootKey struct {
+	Request layout.RequestID
+	ID      string
+	Created time.Time
+}
+
+func (*DisableRootKey) CommandKind() txn.Kind { return txn.KindDisableRootKey }
+func (x *DisableRootKey) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.ID, maxKeyIDSize)
+	c.Time(&x.Created)
+}
+
+func (x *DisableRootKey) key() AccessKey {
+	return AccessKey{ID: x.ID, User: RootUser, Disabled: true, Created: x.Created}
+}
+
+func (x *DisableRootKey) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		if x.ID == "" {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if found, err := m.Has(AccessKeyKey(x.ID)); err != nil || found {
+			return txn.Refuse(txn.ErrKeyExists), err
+		}
+		if err := m.RegisterRoot(x.Created); err != nil {
+			return txn.Result{}, err
+		}
+		return m.PutKey(x.key())
+	})
+}
+
+// ChangeKey replaces a key that is still as the caller saw it.
+type ChangeKey struct {
+	Request layout.RequestID
+	Was     [16]byte // digest of the row
+	Key     AccessKey
+}
+
+func (*ChangeKey) CommandKind() txn.Kind { return txn.KindChangeKey }
+func (x *ChangeKey) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.Fixed(x.Was[:])
+	x.Key.Code(c)
+}
+
+func (x *ChangeKey) Apply(m *Machine) (txn.Result, error) {
+	return m.OnceSince(tailVersion(x.Key.hasTail()), x.Request, func() (txn.Result, error) {
+		var k AccessKey
+		if found, err := m.Get(AccessKeyKey(x.Key.ID), k.Code); err != nil || !found {
+			return txn.Refuse(txn.ErrKeyNotFound), err
+		}
+		is, err := txn.Digest16(k.Code)
+		if err != nil {
+			return txn.Result{}, err
+		}
+		switch {
+		case is != x.Was:
+			return txn.Refuse(txn.ErrKeyChanged), nil
+		case k.User != x.Key.User:
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		return txn.Result{}, m.Put(AccessKeyKey(x.Key.ID), x.Key.Code)
+	})
+}
+
+type DeleteKey struct {
+	Request layout.RequestID
+	ID      string
+}
+
+func (*DeleteKey) CommandKind() txn.Kind { return txn.KindDeleteKey }
+func (x *DeleteKey) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.ID, maxKeyIDSize)
+}
+
+func (x *DeleteKey) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if found, err := m.Has(AccessKeyKey(x.ID)); err != nil || !found {
+			return txn.Refuse(txn.ErrKeyNotFound), err
+		}
+		return txn.Result{}, m.Delete(AccessKeyKey(x.ID))
+	})
+}
+
+// CreateKey makes an access key of a user.
+func (r *Catalog) CreateKey(ctx context.Context, k AccessKey) error {
+	if err := k.Validate(); err != nil {
+		return err
+	}
+	return r.db.Do(ctx, &CreateKey{Request: layout.NewRequestID(), Key: k})
+}
+
+// DisableRootKey disables the root key in the nodes' settings, and DeleteKey enables it again. It
+// returns ErrKeyExists if the ID has a row. From Version7 it also works when the registry is full.
+func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) error {
+	cmd := &DisableRootKey{Request: layout.NewRequestID(), ID: id, Created: now}
+	if r.db.Replica.Knows(txn.Version7) {
+		return r.db.Do(ctx, cmd)
+	}
+	root := implicitRoot()
+	root.Created = now
+	if err := r.CreateUser(ctx, root); err != nil && !errors.Is(err, txn.ErrUserExists) {
+		return err
+	}
+	return r.CreateKey(ctx, cmd.key())
+}
+
+// ChangeKey replaces a key if it is still what it was.
+func (r *Catalog) ChangeKey(ctx context.Context, was, k AccessKey) error {
+	if err := k.Validate(); err != nil {
+		return err
+	}
+	digest, err := txn.Digest16(was.Code)
+	if err != nil {
+		return err
+	}
+	return r.db.Do(ctx, &ChangeKey{Request: layout.NewRequestID(), Was: digest, Key: k})
+}
+
+// DeleteKey ends an access key.
+func (r *Catalog) DeleteKey(ctx context.Context, id string) error {
+	return r.db.Do(ctx, &DeleteKey{Request: layout.NewRequestID(), ID: id})
+}
+
+// Keys returns all access keys by ID.
+func (r *Catalog) Keys(ctx context.Context) (keys []AccessKey, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		return txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) { keys = append(keys, k) })
+	})
+	return keys, err
+}
+
+// Key finds an access key. A positive answer may be as old as RightsAge, a negative
+// one is a fact.
+func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {
+	look := func(rows pebble.Reader) error {
+		return txn.Find(rows, AccessKeyKey(id), k.Code, txn.ErrKeyNotFound)
+	}
+	err = r.db.Recent(ctx, txn.ErrKeyNotFound, look)
+	return k, err
+}
+
+// KeyDisabled reports whether there is a disabled access key of an ID. Either answer may be
+// as old as RightsAge.
+func (r *Catalog) KeyDisabled(ctx context.Context, id string) (bool, error) {
+	var k AccessKey
+	err := r.db.Recent(ctx, nil, func(rows pebble.Reader) error {
+		return txn.Find(rows, AccessKeyKey(id), k.Code, nil)
+	})
+	return k.Disabled, err
+}

@@ -1,0 +1,128 @@
+package access
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Provider is an OpenID Connect provider whose tokens can assume roles.
+type Provider struct {
+	Name      string
+	Issuer    string   // no two providers have the same
+	Audiences []string // a token must have one of them
+	Claims    []string // exposed as policy variables, in addition to sub
+	CAFile    string   // a file on every node with the PEM certificates to trust when fetching
+	TokenFile string   // a file on every node with a bearer token for fetching
+	JWKSURL   string   // where to fetch the keys, instead of using discovery
+	JWKS      []byte   // static keys, used instead of discovery
+	AllowHTTP bool
+
+	ClientID         string   // of the console; if it is empty, the console does not offer the provider
+	ClientSecretFile string   // a file on every node; empty for a public client
+	Scopes           []string // requested in addition to openid, profile and email
+}
+
+func (p *Provider) ItemID() (ItemKind, string) { return ItemProvider, p.Name }
+func (p *Provider) Code(c *codec.Coder) {
+	c.String(&p.Name, MaxAccessNameSize)
+	c.String(&p.Issuer, MaxProviderText)
+	CodeStrings(c, &p.Audiences, MaxProviderValues, MaxProviderText)
+	CodeStrings(c, &p.Claims, MaxProviderValues, MaxProviderText)
+	c.String(&p.CAFile, MaxProviderText)
+	c.String(&p.TokenFile, MaxProviderText)
+	c.String(&p.JWKSURL, MaxProviderText)
+	c.Bytes(&p.JWKS, MaxProviderKeys)
+	c.Bool(&p.AllowHTTP)
+	c.String(&p.ClientID, MaxProviderText)
+	c.String(&p.ClientSecretFile, MaxProviderText)
+	CodeStrings(c, &p.Scopes, MaxProviderValues, MaxProviderText)
+}
+
+// Validate returns an InvalidAccessError if the registry cannot store the provider.
+func (p *Provider) Validate() error {
+	texts := slices.Concat([]string{p.Issuer, p.CAFile, p.TokenFile, p.JWKSURL, p.ClientID, p.ClientSecretFile}, p.Audiences, p.Claims, p.Scopes)
+	switch {
+	case p.Issuer == "" || len(p.Audiences) == 0 && p.ClientID == "":
+		return invalid("a provider needs an issuer, and an audience or a client ID")
+	case max(len(p.Audiences), len(p.Claims), len(p.Scopes)) > MaxProviderValues:
+		return invalid("a provider can have at most %d audiences, %[1]d claims and %[1]d scopes", MaxProviderValues)
+	case slices.ContainsFunc(texts, func(s string) bool { return len(s) > MaxProviderText }):
+		return invalid("a URL, audience, claim, client ID, scope or file name can have at most %d bytes", MaxProviderText)
+	case len(p.JWKS) > MaxProviderKeys:
+		return invalid("a provider's JWKS can have at most %d bytes", MaxProviderKeys)
+	}
+	return validateName("provider", p.Name)
+}
+
+func (p *Provider) check(rows pebble.Reader) (r txn.Result, err error) {
+	err = eachItem(rows, func(other Provider) {
+		if other.Issuer == p.Issuer && other.Name != p.Name {
+			r = RefuseAbout(txn.ErrIssuerTaken, other.Name)
+		}
+	})
+	return r, err
+}
+
+// Equal reports whether two providers have the same name and settings.
+func (p *Provider) Equal(q *Provider) bool {
+	return p.Name == q.Name && p.Issuer == q.Issuer && slices.Equal(p.Audiences, q.Audiences) && slices.Equal(p.Claims, q.Claims) &&
+		p.CAFile == q.CAFile && p.TokenFile == q.TokenFile && p.JWKSURL == q.JWKSURL && bytes.Equal(p.JWKS, q.JWKS) && p.AllowHTTP == q.AllowHTTP &&
+		p.ClientID == q.ClientID && p.ClientSecretFile == q.ClientSecretFile && slices.Equal(p.Scopes, q.Scopes)
+}
+
+// revokeIfChanged gives the roles of a provider new epochs if p differs from the stored row. Their
+// sessions came from tokens that p might not accept.
+func (m *Machine) revokeIfChanged(p *Provider) error {
+	var old Provider
+	if found, err := m.Get(ItemKey(p.ItemID()), old.Code); err != nil || !found || old.Equal(p) {
+		return err
+	}
+	var roles []User
+	err := txn.Each(m.Batch, txn.RowUser, (*User).Code, func(u User) {
+		if u.Trust.Provider == p.Name {
+			roles = append(roles, u)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, role := range roles {
+		next := sha256.Sum256(role.Epoch[:]) // deterministic, and never an earlier epoch
+		role.Epoch = Epoch(next[:])
+		if err := m.Put(UserKey(role.ID), role.Code); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CreateProvider creates a provider.
+func (r *Catalog) CreateProvider(ctx context.Context, p Provider) error { return r.createItem(ctx, &p) }
+
+// ChangeProvider replaces a provider, or returns ErrAccessChanged if it no longer equals was. Any
+// change revokes the sessions of its roles.
+func (r *Catalog) ChangeProvider(ctx context.Context, was, p Provider) error {
+	return r.changeItem(ctx, &was, &p)
+}
+
+// DeleteProvider deletes a provider that is not in use.
+func (r *Catalog) DeleteProvider(ctx context.Context, name string) error {
+	return r.deleteItem(ctx, ItemProvider, name)
+}
+
+// Provider finds a stored provider.
+func (r *Catalog) Provider(ctx context.Context, name string) (Provider, error) {
+	return findItem[Provider](ctx, r, name)
+}
+
+// Providers returns every stored provider, by name.
+func (r *Catalog) Providers(ctx context.Context) ([]Provider, error) {
+	return listItems[Provider](ctx, r)
+}

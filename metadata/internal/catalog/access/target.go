@@ -1,0 +1,187 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Limits of a target. Sizes are in bytes.
+const (
+	MaxTargetUsers  = 1000
+	MaxTargetText   = 4096 // its URL, or any other text
+	MaxTargetCA     = 64 << 10
+	maxTargetSealed = 64 << 10
+)
+
+// TargetType is the protocol of a target. The values are part of the formats.
+type TargetType string
+
+// The types of targets. All but TargetS3 receive notifications.
+const (
+	TargetWebhook TargetType = "webhook"
+	TargetNATS    TargetType = "nats"
+	TargetKafka   TargetType = "kafka"
+	TargetS3      TargetType = "s3"
+)
+
+// OnFull says what happens when the backlog of a notification target reaches its limit. The values
+// are part of the formats.
+type OnFull string
+
+// The values of OnFull.
+const (
+	OnFullDrop  OnFull = "drop"  // lose the oldest notifications
+	OnFullBlock OnFull = "block" // refuse writes to the bucket
+)
+
+// Target is a server that the operator allows nodes to contact. Package node/target checks which
+// fields a type needs.
+type Target struct {
+	Name   string
+	Type   TargetType
+	URL    string   // without user, password and query, which are in Sealed
+	Users  []string // IDs of the users who may use it, besides root
+	OnFull OnFull   // empty for TargetS3
+	CA     string   // PEM certificates to trust instead of the public CAs
+	Sealed []byte   // the encrypted credentials; empty if there are none
+
+	Topic     string // a Kafka topic or a NATS subject
+	JetStream bool
+	SASL      string // Kafka's mechanism
+
+	Bucket      string
+	Region      string
+	AccessKeyID string
+	Bandwidth   int64 // bytes per second; 0 for no limit
+
+	// These need Version8.
+	VirtualHost     bool // the bucket is addressed as BUCKET.HOST
+	HasSessionToken bool // Sealed contains one, which an earlier release would not send
+}
+
+func (t *Target) ItemID() (ItemKind, string) { return ItemTarget, t.Name }
+
+func (t *Target) texts() []*string {
+	return []*string{(*string)(&t.Type), &t.URL, (*string)(&t.OnFull), &t.Topic, &t.SASL, &t.Bucket, &t.Region, &t.AccessKeyID}
+}
+
+func (t *Target) Code(c *codec.Coder) {
+	c.String(&t.Name, MaxAccessNameSize)
+	for _, text := range t.texts() {
+		c.String(text, MaxTargetText)
+	}
+	CodeStrings(c, &t.Users, MaxTargetUsers, txn.MaxNameSize)
+	c.String(&t.CA, MaxTargetCA)
+	c.Bytes(&t.Sealed, maxTargetSealed)
+	c.Bool(&t.JetStream)
+	c.Size(&t.Bandwidth)
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !t.VirtualHost && !t.HasSessionToken {
+		return
+	}
+	txn.Needs(c, txn.Version8)
+	c.Bool(&t.VirtualHost)
+	c.Bool(&t.HasSessionToken)
+	if !t.VirtualHost && !t.HasSessionToken {
+		c.Fail("the target has an empty tail")
+	}
+}
+
+// Validate returns an InvalidAccessError if the registry cannot store the target.
+func (t *Target) Validate() error {
+	switch {
+	case slices.ContainsFunc(t.texts(), func(s *string) bool { return len(*s) > MaxTargetText }):
+		return invalid("the URL and other settings of a target can have at most %d bytes each", MaxTargetText)
+	case len(t.Users) > MaxTargetUsers:
+		return invalid("a target can be granted to at most %d users", MaxTargetUsers)
+	case slices.ContainsFunc(t.Users, func(id string) bool { return len(id) > txn.MaxNameSize }):
+		return invalid("a user ID can have at most %d bytes", txn.MaxNameSize)
+	case len(t.CA) > MaxTargetCA:
+		return invalid("the CA certificates of a target can have at most %d bytes", MaxTargetCA)
+	case len(t.Sealed) > maxTargetSealed:
+		return invalid("the credentials of a target can have at most %d bytes", maxTargetSealed)
+	case t.Bandwidth < 0:
+		return invalid("the bandwidth of a target cannot be negative")
+	}
+	return validateName("target", t.Name)
+}
+
+func (t *Target) check(rows pebble.Reader) (txn.Result, error) {
+	for _, id := range t.Users {
+		if _, found, err := GetUser(rows, id); err != nil || !found {
+			return RefuseAbout(txn.ErrUserNotFound, id), err
+		}
+	}
+	return txn.Result{}, nil
+}
+
+// LimitedRoot stands for a key or session of root that has a scope or a session policy. No user has this ID.
+const LimitedRoot = RootUser + " (limited)"
+
+// Grants reports whether a user may use the target. Root may use every target, but LimitedRoot only
+// those that name root.
+func (t *Target) Grants(user string) bool {
+	if user == LimitedRoot {
+		return slices.Contains(t.Users, RootUser)
+	}
+	return user == RootUser || slices.Contains(t.Users, user)
+}
+
+// RevokeTargets removes a deleted user from all targets, so that a new user with the same ID does
+// not inherit the grants.
+func (m *Machine) RevokeTargets(user string) error {
+	targets, err := allTargets(m.Batch)
+	for _, t := range targets {
+		if err == nil && slices.Contains(t.Users, user) {
+			t.Users = slices.DeleteFunc(t.Users, func(id string) bool { return id == user })
+			err = m.Put(ItemKey(t.ItemID()), t.Code)
+		}
+	}
+	return err
+}
+
+func allTargets(rows pebble.Reader) (all []Target, err error) {
+	err = eachItem(rows, func(t Target) { all = append(all, t) })
+	return all, err
+}
+
+// CreateTarget creates a target. Its users must exist.
+func (r *Catalog) CreateTarget(ctx context.Context, t Target) error { return r.createItem(ctx, &t) }
+
+// ChangeTarget replaces a target, or returns ErrAccessChanged if it no longer equals was.
+func (r *Catalog) ChangeTarget(ctx context.Context, was, t Target) error {
+	return r.changeItem(ctx, &was, &t)
+}
+
+// DeleteTarget deletes a target, even if buckets use it.
+func (r *Catalog) DeleteTarget(ctx context.Context, name string) error {
+	return r.deleteItem(ctx, ItemTarget, name)
+}
+
+// Target finds a target.
+func (r *Catalog) Target(ctx context.Context, name string) (Target, error) {
+	return findItem[Target](ctx, r, name)
+}
+
+// RecentTarget is Target, but a target that it finds may be as old as RightsAge. It is cheap enough
+// for each delivery.
+func (r *Catalog) RecentTarget(ctx context.Context, name string) (t Target, err error) {
+	err = r.db.Recent(ctx, txn.ErrTargetNotFound, func(rows pebble.Reader) error {
+		return txn.Find(rows, ItemKey(ItemTarget, name), t.Code, txn.ErrTargetNotFound)
+	})
+	if errors.Is(err, txn.ErrTargetNotFound) {
+		err = fmt.Errorf("%w: %q", err, name)
+	}
+	return t, err
+}
+
+// Targets returns every target, by name.
+func (r *Catalog) Targets(ctx context.Context) ([]Target, error) {
+	return txn.Query(ctx, r.db, allTargets)
+}

@@ -1,0 +1,62 @@
+package access
+
+import (
+	"context"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// UserGroup gives its policies to the users that list it in User.Groups.
+type UserGroup struct {
+	Name     string
+	Policies Names
+	Created  time.Time
+}
+
+func (g *UserGroup) ItemID() (ItemKind, string) { return ItemGroup, g.Name }
+func (g *UserGroup) Code(c *codec.Coder) {
+	c.String(&g.Name, MaxAccessNameSize)
+	g.Policies.Code(c)
+	c.Time(&g.Created)
+}
+
+// Validate returns an InvalidAccessError if the registry cannot store the group.
+func (g *UserGroup) Validate() error {
+	if err := validateName("group", g.Name); err != nil {
+		return err
+	}
+	return validateAttached("policy", g.Policies)
+}
+
+func (g *UserGroup) check(rows pebble.Reader) (txn.Result, error) {
+	return requireItems(rows, ItemPolicy, g.Policies.List()...)
+}
+
+// CreateUserGroup creates a user group.
+func (r *Catalog) CreateUserGroup(ctx context.Context, g UserGroup) error {
+	return r.createItem(ctx, &g)
+}
+
+// ChangeUserGroup replaces a user group, or returns ErrAccessChanged if it no longer equals was.
+func (r *Catalog) ChangeUserGroup(ctx context.Context, was, g UserGroup) error {
+	return r.changeItem(ctx, &was, &g)
+}
+
+// DeleteUserGroup deletes a user group that is not in use.
+func (r *Catalog) DeleteUserGroup(ctx context.Context, name string) error {
+	return r.deleteItem(ctx, ItemGroup, name)
+}
+
+// UserGroup finds a stored user group.
+func (r *Catalog) UserGroup(ctx context.Context, name string) (UserGroup, error) {
+	return findItem[UserGroup](ctx, r, name)
+}
+
+// UserGroups returns every stored user group, by name.
+func (r *Catalog) UserGroups(ctx context.Context) ([]UserGroup, error) {
+	return listItems[UserGroup](ctx, r)
+}

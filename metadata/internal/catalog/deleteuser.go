@@ -1,0 +1,58 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+type deleteUser struct {
+	Request layout.RequestID
+	ID      string
+}
+
+func (*deleteUser) CommandKind() txn.Kind { return txn.KindDeleteUser }
+func (x *deleteUser) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.ID, txn.MaxNameSize)
+}
+
+func (x *deleteUser) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		var u access.User
+		if found, err := m.Get(access.UserKey(x.ID), u.Code); err != nil || !found {
+			return txn.Refuse(txn.ErrUserNotFound), err
+		}
+		if u.ID == access.RootUser && u.HasTail() {
+			return txn.Refuse(txn.ErrUserInUse), nil // root would still exist, with its revoked sessions valid again
+		}
+		used, err := m.userInUse(x.ID)
+		if err != nil || used {
+			return txn.Refuse(txn.ErrUserInUse), err
+		}
+		if x.ID != access.RootUser { // root exists without a row, and keeps its quota
+			err = errors.Join(m.DeleteUserQuota(x.ID), m.RevokeTargets(x.ID))
+		}
+		return txn.Result{}, errors.Join(err, m.Delete(access.UserKey(x.ID)))
+	})
+}
+
+// userInUse reports whether a key or a bucket is of the user. Users are deleted
+// too rarely to keep an index for it.
+func (m *Machine) userInUse(id string) (used bool, err error) {
+	err = errors.Join(
+		txn.Each(m.Batch, txn.RowAccess, (*access.AccessKey).Code, func(k access.AccessKey) { used = used || k.User == id }),
+		txn.Each(m.Batch, txn.RowBucket, (*objects.Bucket).Code, func(b objects.Bucket) { used = used || b.Owner == id }),
+	)
+	return used, err
+}
+
+// DeleteUser ends a user who has neither keys nor buckets.
+func (r *Catalog) DeleteUser(ctx context.Context, id string) error {
+	return r.db.Do(ctx, &deleteUser{Request: layout.NewRequestID(), ID: id})
+}

@@ -1,0 +1,139 @@
+package feeds
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// ConsumerRow is a consumer as it is stored. Its ID is in the key. Owner and Deleted are in the
+// RowFeed, and Rules have their own row because they are large and rarely change.
+type ConsumerRow struct {
+	objects.Consumer
+	Advanced layout.RequestID // the last Advance
+	Retries  RetrySummary
+}
+
+func (x *ConsumerRow) Code(c *codec.Coder) {
+	codec.Uint(c, &x.Kind, objects.ConsumerReplication)
+	c.Uint(&x.Epoch)
+	c.Uint(&x.Cursor)
+	c.Bool(&x.Paused)
+	c.Uint(&x.Lost)
+	c.Uint(&x.LostSeen)
+	c.String(&x.Error, objects.MaxFeedError)
+	x.Scan.Code(c)
+	c.Fixed(x.Advanced[:])
+	x.Retries.Code(c)
+	txn.CodeEnd(c, &x.Receipt, (*objects.Receipt).Code)
+}
+
+// DecodeConsumer decodes a RowConsumer. The key lacks its first byte.
+func DecodeConsumer(key, value []byte) (c ConsumerRow, err error) {
+	ref, target, err := objects.SplitFeedKey(key)
+	c.ConsumerID = objects.ConsumerID{Bucket: ref.Bucket, Feed: ref.ID, Target: string(target)}
+	err = cmp.Or(err, codec.Decode(value, c.Code))
+	return c, err
+}
+
+// ReadConsumers returns the rows of the consumers with a key prefix.
+func ReadConsumers(rows pebble.Reader, prefix []byte) (all []ConsumerRow, err error) {
+	err = txn.Scan(rows, prefix, func(key, value []byte) error {
+		c, err := DecodeConsumer(key[1:], value)
+		all = append(all, c)
+		return err
+	})
+	return all, err
+}
+
+// complete reads the fields that are stored in other rows, and returns the state of the feed.
+func (x *ConsumerRow) complete(rows pebble.Reader) (objects.FeedRow, error) {
+	feed, err := objects.ReadFeed(rows, x.FeedRef())
+	x.Owner, x.Deleted = feed.Owner, feed.Deleted
+	return feed, cmp.Or(err, x.readRules(rows))
+}
+
+func (x *ConsumerRow) readRules(rows pebble.Reader) error {
+	_, err := txn.GetRow(rows, x.Key(txn.RowRules), objects.CodeSetting(&x.Rules))
+	return err
+}
+
+func PutConsumer(m *objects.Machine, c *ConsumerRow) error {
+	return m.Put(c.Key(txn.RowConsumer), c.Code)
+}
+
+// resetConsumer stores a consumer with a new Epoch, which makes every pending Advance fail. Epochs
+// are never reused, not even for a consumer that is removed and added again.
+func resetConsumer(m *objects.Machine, c *ConsumerRow) error {
+	c.Epoch = m.NextSequence()
+	return PutConsumer(m, c)
+}
+
+func removeConsumer(m *objects.Machine, c *ConsumerRow) error {
+	err := errors.Join(m.Delete(c.Key(txn.RowConsumer)), m.Delete(c.Key(txn.RowRules)))
+	if c.Retries.Count == 0 {
+		return err
+	}
+	prefix := c.RetryKey("")
+	return errors.Join(err, deleteRange(m, prefix, txn.Successor(prefix)))
+}
+
+// FewRows is the largest number of rows that deleteRange deletes one by one. Each range tombstone
+// slows down all reads of the registry until it is compacted, so small deletes must not leave one.
+const FewRows = 256
+
+// deleteRange deletes the rows from one key up to, but not including, another of the same kind.
+func deleteRange(m *objects.Machine, from, to []byte) error {
+	var keys [][]byte
+	err := txn.ScanRange(m.Batch, from, to, func(key, _ []byte) error {
+		if keys = append(keys, bytes.Clone(key)); len(keys) > FewRows {
+			return txn.ErrStop
+		}
+		return nil
+	})
+	if len(keys) > FewRows {
+		return errors.Join(err, m.DeleteSpan(from, to))
+	}
+	for _, key := range keys {
+		err = errors.Join(err, m.Delete(key))
+	}
+	return err
+}
+
+// Consumers returns the consumers of all feeds in this node's copy, which may lag. They are sorted
+// by bucket, and include those of deleted buckets.
+func (r *Catalog) Consumers() ([]objects.Consumer, error) {
+	return r.consumers([]byte{txn.RowConsumer})
+}
+
+// BucketConsumers returns the consumers of a bucket in this node's copy, which may lag. Without
+// consumers it costs one cache lookup.
+func (r *Catalog) BucketConsumers(bucket string) ([]objects.Consumer, error) {
+	b, err := r.objects.LocalBucketRights(bucket)
+	if errors.Is(err, txn.ErrBucketNotFound) || err == nil && b.Feed == 0 {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.consumers(b.FeedRef().Key(txn.RowConsumer))
+}
+
+func (r *Catalog) consumers(prefix []byte) (all []objects.Consumer, err error) {
+	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+		found, err := ReadConsumers(rows, prefix)
+		for i := 0; i < len(found) && err == nil; i++ {
+			_, err = found[i].complete(rows)
+			all = append(all, found[i].Consumer)
+		}
+		return err
+	})
+	return all, err
+}

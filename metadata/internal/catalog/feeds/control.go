@@ -1,0 +1,109 @@
+package feeds
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// feedAction is what ControlFeeds does to each consumer. The values are part of the log format.
+type feedAction uint8
+
+const (
+	FeedPause feedAction = iota
+	FeedResume
+	feedClearLost
+)
+
+// changes reports whether the action has an effect on c.
+func (a feedAction) changes(c ConsumerRow) bool {
+	if a == feedClearLost {
+		return c.LostSeen != c.Lost
+	}
+	return c.Paused == (a == FeedResume)
+}
+
+// ControlFeeds changes the consumers of all feeds of a bucket, or of all buckets.
+type ControlFeeds struct {
+	Request layout.RequestID
+	Bucket  string // "" for all
+	Action  feedAction
+}
+
+func (*ControlFeeds) CommandKind() txn.Kind { return txn.KindControlFeeds }
+func (x *ControlFeeds) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.Bucket, txn.MaxNameSize)
+	codec.Uint(c, &x.Action, feedClearLost)
+}
+
+func (x *ControlFeeds) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) { return txn.Result{}, ControlAll(m, x.Bucket, x.Action) })
+}
+
+func ControlAll(m *objects.Machine, bucket string, action feedAction) error {
+	consumers, err := ReadConsumers(m.Batch, objects.FeedsPrefix(txn.RowConsumer, bucket))
+	for i := 0; i < len(consumers) && err == nil; i++ {
+		switch c := &consumers[i]; {
+		case !action.changes(*c):
+		case action == feedClearLost:
+			c.LostSeen = c.Lost
+			err = PutConsumer(m, c)
+		default:
+			if c.Paused = action == FeedPause; !c.Paused && c.Kind == objects.ConsumerReplication {
+				c.Scan.BeginCatchUp(c.Cursor, m.Now) // the destination may have changes that the restore undid
+			}
+			err = resetConsumer(m, c)
+		}
+	}
+	return err
+}
+
+// Rescan starts a catch-up scan for each replication consumer, after changes that have no entries.
+func Rescan(b *objects.BucketState) error {
+	consumers, err := ReadConsumers(b.M.Batch, b.FeedRef().Key(txn.RowConsumer))
+	for i := range consumers {
+		if c := &consumers[i]; c.Kind == objects.ConsumerReplication {
+			c.Scan.BeginCatchUp(0, b.M.Now) // imported versions have no Changed
+			err = errors.Join(err, resetConsumer(b.M, c))
+		}
+	}
+	return err
+}
+
+// ControlFeeds proposes nothing if no consumer would change, so it works at every cluster version.
+func (r *Catalog) controlFeeds(ctx context.Context, bucket string, action feedAction) error {
+	due, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) {
+		consumers, err := ReadConsumers(rows, objects.FeedsPrefix(txn.RowConsumer, bucket))
+		if err == nil && len(consumers) == 0 && bucket != "" {
+			err = txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound)
+		}
+		return slices.ContainsFunc(consumers, action.changes), err
+	})
+	if err != nil || !due {
+		return err
+	}
+	return r.db.Do(ctx, &ControlFeeds{layout.NewRequestID(), bucket, action})
+}
+
+// PauseFeeds pauses all consumers, as a registry restore does. Replication would otherwise delete
+// from the destination what the restored registry lacks.
+func (r *Catalog) PauseFeeds(ctx context.Context) error { return r.controlFeeds(ctx, "", FeedPause) }
+
+// ResumeFeed resumes the paused consumers of a bucket, or of all buckets for "". Replication
+// starts with a catch-up scan.
+func (r *Catalog) ResumeFeed(ctx context.Context, bucket string) error {
+	return r.controlFeeds(ctx, bucket, FeedResume)
+}
+
+// ClearLost sets LostSeen to Lost for the consumers of a bucket, or of all buckets for "".
+func (r *Catalog) ClearLost(ctx context.Context, bucket string) error {
+	return r.controlFeeds(ctx, bucket, feedClearLost)
+}

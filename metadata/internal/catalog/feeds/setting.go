@@ -1,0 +1,54 @@
+package feeds
+
+import (
+	"context"
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// ChangeSetting sets a bucket's document, or removes it if it is empty.
+type ChangeSetting struct {
+	Request  layout.RequestID
+	Bucket   string
+	Setting  objects.Setting
+	Document []byte
+}
+
+func (*ChangeSetting) CommandKind() txn.Kind { return txn.KindChangeSetting }
+func (x *ChangeSetting) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.Bucket, txn.MaxNameSize)
+	c.String((*string)(&x.Setting), txn.MaxNameSize)
+	c.Bytes(&x.Document, objects.MaxSettingSize)
+	if len(x.Document) > 0 && x.Document[0] == objects.LaterForm {
+		txn.Needs(c, txn.Version2)
+	}
+	if len(x.Document) > 0 && (x.Document[0] == objects.PolicyForm || x.Document[0] == SubscriptionForm) {
+		txn.Needs(c, txn.Version7)
+	}
+}
+
+func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if x.Setting == "" {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if kind := slices.Index(SubscribedSettings[:], x.Setting); kind > 0 { // its consumers must not outlive their document
+			return (&Subscribe{Bucket: x.Bucket, Kind: objects.ConsumerKind(kind), Document: x.Document}).store(m)
+		}
+		if found, err := m.Has(txn.BucketKey(x.Bucket)); err != nil || !found {
+			return txn.Refuse(txn.ErrBucketNotFound), err
+		}
+		return txn.Result{}, m.PutSetting(x.Bucket, x.Setting, x.Document)
+	})
+}
+
+// ChangeSetting sets a document of a bucket, or removes it if it is empty. For the notification and
+// replication settings it also removes their consumers; see Subscribe.
+func (r *Catalog) ChangeSetting(ctx context.Context, bucket string, s objects.Setting, document []byte) error {
+	return r.db.Do(ctx, &ChangeSetting{Request: layout.NewRequestID(), Bucket: bucket, Setting: s, Document: document})
+}

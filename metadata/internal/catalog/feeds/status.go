@@ -1,0 +1,108 @@
+package feeds
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// ConsumerStatus says how far a consumer is behind.
+type ConsumerStatus struct {
+	objects.Consumer
+	Head           uint64 // the change number of the feed's last entry
+	BacklogEntries int64  // above the cursor
+	BacklogBytes   int64
+	Retries        int64 // keys that are set aside
+	Failed         int64 // those of them with an Error
+
+	// Oldest is the time of the oldest change that is not delivered, including those that a Retry or
+	// a catch-up scan covers. It is zero if there is none.
+	Oldest time.Time
+
+	FeedBytes int64 // of all stored entries of the feed, including delivered ones
+	FeedFull  bool
+	Waiting   bool // the bucket is being migrated or restored
+
+	Versioning objects.VersioningState // of the bucket
+}
+
+// FeedStatus returns the status of every consumer in this node's copy, which may lag. It reads a
+// few rows for each consumer, whatever its backlog is.
+func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
+	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
+		all, err = FeedStatus(rows)
+		return err
+	})
+	return all, err
+}
+
+func FeedStatus(rows pebble.Reader) ([]ConsumerStatus, error) {
+	consumers, err := ReadConsumers(rows, []byte{txn.RowConsumer})
+	all := make([]ConsumerStatus, len(consumers))
+	for i := 0; i < len(consumers) && err == nil; i++ {
+		all[i], err = consumers[i].status(rows)
+	}
+	return all, err
+}
+
+func (x *ConsumerRow) status(rows pebble.Reader) (ConsumerStatus, error) {
+	feed, err := x.complete(rows)
+	if err != nil {
+		return ConsumerStatus{}, err
+	}
+	next, err := feed.EntryAfter(rows, x.FeedRef(), x.Cursor)
+	s := ConsumerStatus{
+		Consumer: x.Consumer, Head: feed.Head, Oldest: next.Time, Retries: x.Retries.Count, Failed: x.Retries.Failed,
+		BacklogEntries: feed.End.Entries - next.Offset.Entries, BacklogBytes: feed.End.Bytes - next.Offset.Bytes,
+		FeedBytes: feed.End.Bytes - feed.Start.Bytes,
+	}
+	if s.Include(x.Retries.Oldest); x.Scan.CatchUp {
+		s.Include(x.Scan.Began)
+	}
+	var b objects.Bucket
+	_, err2 := txn.GetRow(rows, txn.BucketKey(x.Bucket), b.Code)
+	if b.Feed == x.Feed {
+		s.FeedFull, s.Waiting, s.Versioning = b.FeedFull, b.Migrating || b.Restoring, b.Versioning
+	}
+	return s, errors.Join(err, err2)
+}
+
+// Include accounts for an undelivered change, unless its time is zero.
+func (s *ConsumerStatus) Include(t time.Time) {
+	if !t.IsZero() && (s.Oldest.IsZero() || t.Before(s.Oldest)) {
+		s.Oldest = t
+	}
+}
+
+// InactiveSetting is a document that an earlier release stored. It has no effect until it is put again.
+type InactiveSetting struct {
+	Bucket  string
+	Setting objects.Setting
+}
+
+// InactiveSettings returns the notification, replication, mirror and logging documents that do not
+// begin with SubscriptionForm, from this node's copy.
+func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
+	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+		return txn.Scan(rows, []byte{txn.RowSetting}, func(key, value []byte) error {
+			bucket, name, _ := strings.Cut(string(key[1:]), "\x00")
+			s := objects.Setting(name)
+			if s != objects.SettingNotification && s != objects.SettingReplication && s != objects.SettingMirror && s != objects.SettingLogging {
+				return nil
+			}
+			var document []byte
+			err := codec.Decode(value, objects.CodeSetting(&document))
+			if len(document) > 0 && document[0] != SubscriptionForm {
+				inactive = append(inactive, InactiveSetting{bucket, s})
+			}
+			return err
+		})
+	})
+	return inactive, err
+}

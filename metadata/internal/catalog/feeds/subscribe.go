@@ -1,0 +1,209 @@
+package feeds
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// SubscriptionForm begins a notification, replication, mirror or logging document that takes
+// effect. It needs Version7. Documents from earlier releases lack it, and stay inactive.
+const SubscriptionForm = 8
+
+// MaxSubscriptions limits the targets of one bucket setting.
+const MaxSubscriptions = 16
+
+// SubscribedSettings has the setting that defines the consumers of each kind.
+var SubscribedSettings = [...]objects.Setting{objects.ConsumerNotification: objects.SettingNotification, objects.ConsumerReplication: objects.SettingReplication}
+
+// Subscribe stores a setting together with its consumers.
+type Subscribe struct {
+	Request       layout.RequestID
+	Bucket        string
+	Kind          objects.ConsumerKind
+	Document      []byte
+	Subscriptions []objects.Subscription
+	Replaces      [sha256.Size]byte // since Version8: if set, the digest that the stored document must have
+}
+
+func (*Subscribe) CommandKind() txn.Kind { return txn.KindSubscribe }
+func (x *Subscribe) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.Bucket, txn.MaxNameSize)
+	codec.Uint(c, &x.Kind, objects.ConsumerReplication)
+	c.Bytes(&x.Document, objects.MaxSettingSize)
+	codec.List(c, &x.Subscriptions, MaxSubscriptions, func(s *objects.Subscription, c *codec.Coder) {
+		c.String(&s.Target, txn.MaxNameSize)
+		c.Bytes(&s.Rules, objects.MaxSettingSize)
+	})
+	txn.CodeEnd(c, &x.Replaces, func(digest *[sha256.Size]byte, c *codec.Coder) {
+		txn.Needs(c, txn.Version8)
+		c.Fixed(digest[:])
+	})
+}
+
+func (x *Subscribe) valid() bool {
+	for i, s := range x.Subscriptions {
+		if s.Target == "" || strings.IndexByte(s.Target, 0) >= 0 || Subscribes(x.Subscriptions[:i], s.Target) {
+			return false
+		}
+	}
+	return x.Kind != 0 && (len(x.Subscriptions) == 0 || len(x.Document) > 0)
+}
+
+func Subscribes(list []objects.Subscription, target string) bool {
+	return slices.ContainsFunc(list, func(s objects.Subscription) bool { return s.Target == target })
+}
+
+func (x *Subscribe) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) { return x.store(m) })
+}
+
+func (x *Subscribe) store(m *objects.Machine) (txn.Result, error) {
+	if !x.valid() {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	b, r, err := m.OpenBucket(x.Bucket)
+	if access.Refused(r, err) {
+		return r, err
+	}
+	if x.Replaces != ([sha256.Size]byte{}) {
+		var stored []byte
+		if _, err := m.Get(objects.SettingKey(x.Bucket, SubscribedSettings[x.Kind]), objects.CodeSetting(&stored)); err != nil || sha256.Sum256(stored) != x.Replaces {
+			return txn.Refuse(txn.ErrConsumerChanged), err
+		}
+	}
+	if b.Feed != 0 || len(x.Subscriptions) > 0 {
+		if r, err := x.replaceConsumers(b); access.Refused(r, err) {
+			return r, err
+		}
+	}
+	return txn.Result{}, m.PutSetting(x.Bucket, SubscribedSettings[x.Kind], x.Document)
+}
+
+// replaceConsumers also starts the feed for the first consumer, and removes it with the last one.
+func (x *Subscribe) replaceConsumers(b *objects.BucketState) (txn.Result, error) {
+	m := b.M
+	old, err := ReadConsumers(m.Batch, b.FeedRef().Key(txn.RowConsumer))
+	if err != nil || slices.ContainsFunc(old, func(c ConsumerRow) bool { return c.Kind != x.Kind && Subscribes(x.Subscriptions, c.Target) }) {
+		return txn.Refuse(txn.ErrInvalid), err
+	}
+	if b.Feed == 0 {
+		if err := startFeed(b); err != nil {
+			return txn.Result{}, err
+		}
+	}
+	feed, err := objects.ReadFeed(m.Batch, b.FeedRef())
+	if err != nil {
+		return txn.Result{}, err
+	}
+	left := len(x.Subscriptions)
+	for i := range old {
+		if c := &old[i]; c.Kind != x.Kind {
+			left++
+		} else if !Subscribes(x.Subscriptions, c.Target) {
+			err = errors.Join(err, removeConsumer(m, c))
+		}
+	}
+	for _, s := range x.Subscriptions {
+		err = errors.Join(err, x.setConsumer(b, s, &feed))
+	}
+	if x.Kind == objects.ConsumerReplication {
+		b.Replicated = len(x.Subscriptions) > 0
+	} else if len(x.Subscriptions) == 0 {
+		b.FeedFull = false // only notifications block
+	}
+	if left == 0 {
+		err = errors.Join(err, removeFeed(m, b.FeedRef(), &feed))
+		b.Feed, b.FeedFull = 0, false
+	}
+	return txn.Result{}, errors.Join(err, b.SaveBucket())
+}
+
+// setConsumer adds a consumer at the head of the feed, or changes its rules.
+func (x *Subscribe) setConsumer(b *objects.BucketState, s objects.Subscription, feed *objects.FeedRow) error {
+	m := b.M
+	c := ConsumerRow{Consumer: objects.Consumer{ConsumerID: objects.ConsumerID{Bucket: b.Name, Feed: b.Feed, Target: s.Target}, Kind: x.Kind, Cursor: feed.Head}}
+	found, err := m.Get(c.Key(txn.RowConsumer), c.Code)
+	if err = errors.Join(err, c.readRules(m.Batch)); err != nil || found && bytes.Equal(c.Rules, s.Rules) {
+		return err
+	}
+	if c.Kind == objects.ConsumerReplication {
+		c.Scan.BeginCatchUp(0, m.Now)
+	}
+	return errors.Join(resetConsumer(m, &c), m.Put(c.Key(txn.RowRules), objects.CodeSetting(&s.Rules)))
+}
+
+// lastFeedSeqKey is the row with the highest change number of any feed that has lost its bucket.
+// New feeds start above it, so the numbers of a re-created bucket rise even if clocks are wrong.
+func lastFeedSeqKey() []byte { return []byte{txn.RowFeed} }
+
+func retireSeq(m *objects.Machine, seq uint64) error {
+	var last uint64
+	if _, err := m.Get(lastFeedSeqKey(), objects.CodeSeq(&last)); err != nil || last >= seq {
+		return err
+	}
+	return m.Put(lastFeedSeqKey(), objects.CodeSeq(&seq))
+}
+
+// startFeed gives the bucket an empty feed, and change numbers if it has none yet. The ID is
+// derived from the bucket, because a replica stays bound to it when the consumers change.
+func startFeed(b *objects.BucketState) error {
+	var last uint64
+	if _, err := b.M.Get(lastFeedSeqKey(), objects.CodeSeq(&last)); err != nil {
+		return err
+	}
+	b.Seq = max(b.Seq, last, objects.FirstSeq, uint64(max(0, b.M.Now.UnixMicro())))
+	id, err := txn.Digest16(b.CodeBare)
+	if err != nil {
+		return err
+	}
+	for b.Feed = objects.FeedID(binary.BigEndian.Uint64(id[:])); ; b.Feed++ {
+		taken, err := b.M.Has(b.FeedRef().Key(txn.RowFeed))
+		if err != nil {
+			return err
+		}
+		if !taken && b.Feed != 0 {
+			feed := objects.FeedRow{Owner: b.Owner, Trimmed: b.Seq, Head: b.Seq, Time: b.Now()}
+			return b.M.Put(b.FeedRef().Key(txn.RowFeed), feed.Code)
+		}
+	}
+}
+
+// removeFeed deletes a feed whose consumers have been removed.
+func removeFeed(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow) error {
+	return errors.Join(retireSeq(m, feed.Head), deleteEntries(m, ref, feed, feed.Head), m.Delete(ref.Key(txn.RowFeed)))
+}
+
+// Subscribe stores a bucket's notification or replication setting, or deletes it if the document is
+// empty, and replaces the consumers of that kind in the same step.
+//
+// A consumer that stays keeps its cursor and backlog, and a new one starts at the head. A
+// replication consumer that is new or has new rules gets a catch-up scan. The targets must be
+// distinct, at most MaxSubscriptions, and not in use for the other kind.
+func (r *Catalog) Subscribe(ctx context.Context, bucket string, kind objects.ConsumerKind, document []byte, subs []objects.Subscription) error {
+	if len(document) == 0 && len(subs) == 0 && kind != 0 && kind <= objects.ConsumerReplication && !r.db.Replica.Knows(txn.Version7) {
+		return r.ChangeSetting(ctx, bucket, SubscribedSettings[kind], nil) // deleting works at every version
+	}
+	err := r.db.Do(ctx, &Subscribe{Request: layout.NewRequestID(), Bucket: bucket, Kind: kind, Document: document, Subscriptions: subs})
+	if err == nil {
+		_ = r.db.Replica.Sync(ctx) // as in ConfigureBucket
+	}
+	return err
+}
+
+// Resubscribe is Subscribe on condition that the stored document is still was. Otherwise it returns
+// ErrConsumerChanged. It needs Version8.
+func (r *Catalog) Resubscribe(ctx context.Context, bucket string, kind objects.ConsumerKind, was, document []byte, subs []objects.Subscription) error {
+	return r.db.Do(ctx, &Subscribe{layout.NewRequestID(), bucket, kind, document, subs, sha256.Sum256(was)})
+}

@@ -1,0 +1,126 @@
+package maintenance
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// OwnedPart is a part record and the upload it belongs to.
+type OwnedPart struct {
+	Upload layout.UploadID
+	objects.Part
+}
+
+// AllParts lists up to limit part rows of this node's copy that come after one
+// of them (nil: from the start), in an order of no meaning. Rows of discarded
+// uploads are among them until their chunks are gone.
+func (r *Catalog) AllParts(after *OwnedPart, limit int) (parts []OwnedPart, err error) {
+	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+		parts, err = AllParts(rows, after, limit)
+		return err
+	})
+	return parts, err
+}
+
+func AllParts(rows pebble.Reader, after *OwnedPart, limit int) (parts []OwnedPart, err error) {
+	from := []byte{txn.RowPart}
+	if after != nil {
+		from = append(objects.PartKey(after.Upload, after.Number), 0)
+	}
+	err = txn.ScanRange(rows, from, []byte{txn.RowPart + 1}, func(k, v []byte) error {
+		var p OwnedPart
+		if len(parts) >= limit {
+			return txn.ErrStop
+		}
+		if len(k) != 1+len(p.Upload)+2 {
+			return codec.ErrMalformed
+		}
+		copy(p.Upload[:], k[1:])
+		err := codec.Decode(v, p.Part.Code)
+		parts = append(parts, p)
+		return err
+	})
+	return parts, err
+}
+
+// DurableChunk is a chunk that a store reported durable after its part was
+// committed.
+type DurableChunk struct {
+	objects.PartRef
+	Epoch uint32 // of the part's group: since then the slot must not have changed hands
+	Index uint8
+}
+
+// MaxDurableChunks bounds one call of RecordDurable.
+const MaxDurableChunks = 256
+
+// RecordDurable has part records name chunks that are durable now, and reports
+// for each whether its record does. It does not if the record is another by now,
+// or is gone, or if the chunk's slot has changed hands.
+func (r *Catalog) RecordDurable(ctx context.Context, chunks []DurableChunk) (recorded []bool, err error) {
+	err = r.db.ProposeFor(ctx, &RecordDurable{chunks}, func(c *codec.Coder) {
+		codec.List(c, &recorded, MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })
+	})
+	if err == nil && len(recorded) != len(chunks) {
+		err = fmt.Errorf("%w: %d results for %d chunks", codec.ErrMalformed, len(recorded), len(chunks))
+	}
+	return recorded, err
+}
+
+// RecordDurable needs no memory of having been done: doing it again changes
+// nothing.
+type RecordDurable struct {
+	Chunks []DurableChunk
+}
+
+func (*RecordDurable) CommandKind() txn.Kind { return txn.KindRecordDurable }
+func (x *RecordDurable) Code(c *codec.Coder) {
+	codec.List(c, &x.Chunks, MaxDurableChunks, func(d *DurableChunk, c *codec.Coder) {
+		c.Fixed(d.Upload[:])
+		codec.Uint(c, &d.Number, layout.MaxPartNumber)
+		c.Fixed(d.Attempt[:])
+		c.Uint32(&d.Epoch)
+		c.Byte(&d.Index)
+	})
+}
+
+func (x *RecordDurable) Apply(m *objects.Machine) (r txn.Result, err error) {
+	recorded := make([]bool, len(x.Chunks))
+	for i, d := range x.Chunks {
+		if recorded[i], err = d.record(m); err != nil {
+			return r, err
+		}
+	}
+	r.Payload, err = codec.Encode(func(c *codec.Coder) {
+		codec.List(c, &recorded, MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })
+	})
+	return r, err
+}
+
+func (d *DurableChunk) record(m *objects.Machine) (bool, error) {
+	key := objects.PartKey(d.Upload, d.Number)
+	var p objects.Part
+	found, err := m.Get(key, p.Code)
+	if !found || err != nil {
+		return false, err
+	}
+	l := &p.Layout
+	if l.Attempt != d.Attempt || int(d.Index) >= len(l.Slots) {
+		return false, nil
+	}
+	if g := m.GroupOf(*l); d.Epoch > g.Epoch || d.Epoch < max(g.Move(l.Slots[d.Index]).Epoch, 1) {
+		return false, nil // the slot was another store's
+	}
+	if l.IsDurable(int(d.Index)) {
+		return true, nil
+	}
+	l.Durable |= 1 << d.Index
+	return true, m.Put(key, p.Code)
+}

@@ -1,0 +1,194 @@
+package objects
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Bucket is a named set of objects and uploads.
+type Bucket struct {
+	Name    string
+	Owner   string // user ID of the creator
+	Created time.Time
+
+	// The rest needs Version7.
+	Versioning       VersioningState
+	ObjectLock       bool // implies VersioningEnabled
+	DefaultRetention DefaultRetention
+	Quota            Quota
+	Restoring        bool // a point-in-time restore is running: objects can be neither read nor written
+	BucketSync
+}
+
+func (b *Bucket) Code(c *codec.Coder) {
+	b.CodeBare(c)
+	b.CodeTail(c)
+}
+
+// CodeBare codes what every bucket has.
+func (b *Bucket) CodeBare(c *codec.Coder) {
+	c.String(&b.Name, txn.MaxNameSize)
+	c.String(&b.Owner, txn.MaxNameSize)
+	c.Time(&b.Created)
+}
+
+func (b *Bucket) bare() Bucket { return Bucket{Name: b.Name, Owner: b.Owner, Created: b.Created} }
+
+func (b *Bucket) identity() txn.BucketIdentity {
+	return txn.BucketIdentity{Name: b.Name, Owner: b.Owner, Created: b.Created}
+}
+
+// CodeTail codes the other fields at the end of a command or row. If all are zero there is no byte.
+func (b *Bucket) CodeTail(c *codec.Coder) {
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *b == b.bare() {
+		return
+	}
+	txn.Needs(c, txn.Version7)
+	codec.Uint(c, &b.Versioning, VersioningSuspended)
+	c.Bool(&b.ObjectLock)
+	b.DefaultRetention.Code(c)
+	b.Quota.Code(c)
+	c.Bool(&b.Restoring)
+	txn.CodeEnd(c, &b.BucketSync, (*BucketSync).Code)
+	if *b == b.bare() {
+		c.Fail("the bucket has an empty tail")
+	}
+}
+
+// ReadOnly returns why clients may not change the objects of the bucket at present, or nil.
+func (b Bucket) ReadOnly() error {
+	switch {
+	case b.Replica:
+		return txn.ErrReplicaBucket
+	case b.FeedFull:
+		return txn.ErrFeedFull
+	}
+	return nil
+}
+
+// Closed returns why the objects of the bucket can be neither read nor written at present, or nil.
+func (b Bucket) Closed() error {
+	switch {
+	case b.Restoring:
+		return txn.ErrBucketRestoring
+	case b.Indexing:
+		return txn.ErrBucketIndexing
+	}
+	return nil
+}
+
+// readableBucket returns a bucket whose objects may be read.
+func readableBucket(rows pebble.Reader, name string) (b Bucket, err error) {
+	if err = txn.Find(rows, txn.BucketKey(name), b.Code, txn.ErrBucketNotFound); err == nil {
+		err = b.Closed()
+	}
+	return b, err
+}
+
+type CreateBucket struct {
+	Request layout.RequestID
+	Bucket  Bucket
+}
+
+func (*CreateBucket) CommandKind() txn.Kind { return txn.KindCreateBucket }
+func (x *CreateBucket) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	x.Bucket.Code(c)
+}
+
+func (x *CreateBucket) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) { return x.Create(m) })
+}
+
+func (x *CreateBucket) Create(m *Machine) (txn.Result, error) {
+	want := &x.Bucket
+	if want.Name == "" || strings.IndexByte(want.Name, 0) >= 0 || want.Restoring || want.BucketSync != (BucketSync{}) {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	if found, err := m.Has(txn.BucketKey(want.Name)); err != nil || found {
+		return txn.Refuse(txn.ErrBucketExists), err
+	}
+	change := BucketChange{Versioning: want.Versioning, EnableLock: want.ObjectLock, Quota: &want.Quota}
+	if want.ObjectLock && want.Versioning == Unversioned {
+		change.Versioning = VersioningEnabled
+	}
+	if want.DefaultRetention.Mode != 0 {
+		change.DefaultRetention = &want.DefaultRetention
+	}
+	return (&BucketState{M: m, Bucket: want.bare()}).Configure(change)
+}
+
+// BucketIsEmpty reports whether a bucket has no versions, delete markers or open uploads.
+func (m *Machine) BucketIsEmpty(name string) (bool, error) {
+	// A key with noncurrent versions also has a current object or marker.
+	for _, prefix := range [][]byte{objectsPrefix(name), markersPrefix(name), ListingsPrefix(name)} {
+		if none, err := txn.Empty(m.Batch, prefix); err != nil || !none {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// CreateBucket makes a bucket with all its settings in one step. ObjectLock also enables versioning.
+func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
+	if err := r.db.Do(ctx, &CreateBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
+		return err
+	}
+	return txn.Pin(ctx, b.identity(), 0) // no table with a bucket has that generation
+}
+
+// Bucket finds a bucket.
+func (r *Catalog) Bucket(ctx context.Context, name string) (b Bucket, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		return txn.Find(rows, txn.BucketKey(name), b.Code, txn.ErrBucketNotFound)
+	})
+	return b, err
+}
+
+// BucketQuery asks for a page of buckets.
+type BucketQuery struct {
+	Owner         string            // "" for everybody's
+	Named         func(string) bool // nil for any name
+	Offset, Limit int
+}
+
+// Buckets returns a page of buckets by name, and the number there are in all.
+func (r *Catalog) Buckets(ctx context.Context, q BucketQuery) (page []Bucket, total int, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		page, total, err = ListBuckets(rows, q)
+		return err
+	})
+	return page, total, err
+}
+
+// ListBuckets reads no more of a bucket that is not on the page than whether it counts.
+func ListBuckets(rows pebble.Reader, q BucketQuery) (page []Bucket, total int, err error) {
+	err = txn.Scan(rows, []byte{txn.RowBucket}, func(key, v []byte) error {
+		owner, err := bucketOwner(v)
+		if err != nil || q.Owner != "" && string(owner) != q.Owner || q.Named != nil && !q.Named(string(key[1:])) {
+			return err
+		}
+		if total++; total <= q.Offset || len(page) >= q.Limit {
+			return nil
+		}
+		var b Bucket
+		err = codec.Decode(v, b.Code)
+		page = append(page, b)
+		return err
+	})
+	return page, total, err
+}
+
+// bucketOwner is in place in the value of a bucket's row.
+func bucketOwner(value []byte) ([]byte, error) {
+	c := codec.Coder{Buf: value, Decoding: true}
+	c.Take(c.Count(0, txn.MaxNameSize)) // the name
+	return c.Take(c.Count(0, txn.MaxNameSize)), c.Err
+}

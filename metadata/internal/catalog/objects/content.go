@@ -1,0 +1,249 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Content is stored data that no object references yet: one part, or all parts of a hidden upload.
+// A command gives it to a version whose ETag, time and ID come from another store.
+type Content struct {
+	ID layout.UploadID // fresh for one part; otherwise that of the hidden upload
+
+	Parts int // how many parts the hidden upload must have; 0 for one part
+
+	// These are only for one part. A hidden upload has its own.
+	Part    Part // Number is ignored; Checksum becomes the version's
+	DataKey []byte
+}
+
+func (x *Content) Code(c *codec.Coder) {
+	c.Fixed(x.ID[:])
+	if codec.Uint(c, &x.Parts, txn.MaxParts); x.Parts > 0 {
+		return
+	}
+	x.Part.codeBare(c)
+	c.Bytes(&x.DataKey, txn.MaxDataKeySize)
+	CodeOptionalChecksum(c, &x.Part.Checksum)
+}
+
+func CodeOptionalChecksum(c *codec.Coder, sum *Checksum) {
+	present := sum.Algorithm != 0
+	if c.Bool(&present); present {
+		sum.Code(c)
+	}
+}
+
+// A hidden upload belongs to no bucket, so no client can list or address it, and no feed reports
+// it. Its Bucket is "", and its Key is "bucket/key" of the version that it is for. Quotas count only
+// those for a replica: a migration's versions are counted from the moment they are indexed.
+
+// HiddenUpload returns the name of a hidden upload for a key.
+func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
+	name := bucket + "/" + key
+	return UploadRef{Key: name[:min(len(name), txn.MaxKeySize)], ID: id}
+}
+
+func (r UploadRef) Hidden() bool { return r.Bucket == "" }
+
+// Destination returns the bucket and key that a hidden upload is for.
+func (r UploadRef) Destination() (bucket, key string) {
+	bucket, key, _ = strings.Cut(r.Key, "/")
+	return bucket, key
+}
+
+// ChargedBucket returns the bucket in whose usage the upload may be.
+func (r UploadRef) ChargedBucket() string {
+	if r.Hidden() {
+		r.Bucket, _ = r.Destination()
+	}
+	return r.Bucket
+}
+
+// CheckContent checks that o can take the content, and sets the ID, size, part count and data key
+// of o, and its checksum if the content has one. It writes nothing. The command must remember its
+// result (see once), and call AdoptContent after its last check.
+func (m *Machine) CheckContent(x *Content, o *Object) (txn.Result, error) {
+	if x.Parts > 0 {
+		return m.checkHiddenUpload(x, o)
+	}
+	x.Part.Number = layout.MinPartNumber
+	if used, err := m.used(x.ID); used || err != nil || x.ID == (layout.UploadID{}) || !m.PartIsValid(&x.Part) {
+		return txn.Refuse(txn.ErrInvalid), err
+	}
+	if !m.AttemptMayCommit(x.Part.Layout.Attempt) {
+		return txn.Refuse(txn.ErrAttemptFenced), nil
+	}
+	if !m.ForgetMoved(&x.Part.Layout) {
+		return txn.Refuse(txn.ErrSlotsMoved), nil
+	}
+	o.takeContent(x.ID, x.Part.Size, 1, x.DataKey, x.Part.Checksum)
+	return txn.Result{}, nil
+}
+
+func (m *Machine) checkHiddenUpload(x *Content, o *Object) (txn.Result, error) {
+	var u UploadRow
+	if open, err := m.Get(UploadKey(x.ID), u.Code); err != nil || !open || u.UploadRef != HiddenUpload(o.Bucket, o.Key, x.ID) {
+		return txn.Refuse(txn.ErrUploadNotFound), err
+	}
+	parts, err := AppendParts(nil, m.Batch, x.ID, 0, nil, false, txn.MaxParts)
+	if err != nil || len(parts) != x.Parts {
+		return txn.Refuse(txn.ErrPartNotFound), err
+	}
+	var size int64
+	var sums []checksum.Part
+	for i := range parts {
+		p := &parts[i]
+		if size += p.Size; u.Checksum.Algorithm != 0 && p.Checksum.Algorithm == u.Checksum.Algorithm {
+			sums = append(sums, checksum.Part{Sum: p.Checksum.Sum, Size: p.Size})
+		}
+	}
+	if size > txn.MaxObjectSize {
+		return txn.Refuse(txn.ErrObjectTooLarge), nil
+	}
+	if len(sums) < len(parts) {
+		sums = nil
+	}
+	o.takeContent(x.ID, size, len(parts), u.DataKey, u.Checksum.OfParts(sums))
+	return txn.Result{}, nil
+}
+
+func (o *Object) takeContent(id layout.UploadID, size int64, parts int, dataKey []byte, sum Checksum) {
+	o.ID, o.Size, o.Parts, o.DataKey = id, size, parts, dataKey
+	if len(sum.Sum) > 0 {
+		o.Checksum = sum
+	}
+}
+
+// AdoptContent makes the parts that CheckContent accepted those of one version.
+func (b *BucketState) AdoptContent(x *Content) error {
+	m := b.M
+	if x.Parts == 0 {
+		part := x.Part
+		part.Checksum = Checksum{} // the version has it
+		return m.putNewPart(x.ID, &part)
+	}
+	var u UploadRow
+	if err := txn.Find(m.Batch, UploadKey(x.ID), u.Code, codec.ErrMalformed); err != nil {
+		return err
+	}
+	count, err := m.UploadCount(x.ID)
+	b.use(Usage{}.Minus(count.Usage()))
+	return errors.Join(err, m.endUpload(&u, DoneRow{seq: u.seq}))
+}
+
+// AbortHiddenUploads aborts those that are in the usage of a bucket which is being deleted.
+func (b *BucketState) AbortHiddenUploads() error {
+	if b.Uploads == 0 {
+		return nil
+	}
+	var open []UploadRow
+	err := eachHiddenUpload(b.M.Batch, b.Name+"/", func(u UploadRow) error {
+		open = append(open, UploadRow{Upload: Upload{UploadRef: u.UploadRef}, seq: u.seq})
+		return nil
+	})
+	for i := 0; i < len(open) && err == nil; i++ {
+		var count PartCount
+		if count, err = b.M.UploadCount(open[i].ID); count.Tracked {
+			err = b.abort(&open[i], count)
+		}
+	}
+	return err
+}
+
+// eachHiddenUpload visits the hidden uploads whose Key has a prefix.
+func eachHiddenUpload(rows pebble.Reader, prefix string, visit func(UploadRow) error) error {
+	return txn.Scan(rows, append(ListingsPrefix(""), prefix...), func(_, value []byte) error {
+		var u UploadRow
+		if err := codec.Decode(value, func(c *codec.Coder) { c.Fixed(u.ID[:]) }); err != nil {
+			return err
+		}
+		if err := txn.Find(rows, UploadKey(u.ID), u.Code, codec.ErrMalformed); err != nil {
+			return err
+		}
+		return visit(u)
+	})
+}
+
+// ImportLock accepts the lock that a version has in another store. Unlike in acceptLock, its date may have passed.
+func (b *BucketState) ImportLock(l *Lock) txn.Result {
+	if l.NotBefore = 0; *l != (Lock{}) && !b.ObjectLock {
+		return txn.Refuse(txn.ErrLockNotEnabled)
+	}
+	if l.Mode != 0 && l.Until.After(b.Now()) {
+		l.NotBefore = b.M.notBefore(b.Now(), l.Until)
+	}
+	return txn.Result{}
+}
+
+type CreateHiddenUpload struct{ Upload Upload }
+
+func (*CreateHiddenUpload) CommandKind() txn.Kind { return txn.KindCreateHiddenUpload }
+func (x *CreateHiddenUpload) Code(c *codec.Coder) {
+	x.Upload.codeBare(c)
+	x.Upload.Optional.CodeAlone(c)
+}
+
+func (x *CreateHiddenUpload) Apply(m *Machine) (txn.Result, error) {
+	return m.Firmly(txn.RefusalKey(x.Upload.ID), func() (txn.Result, error) {
+		u := UploadRow{Upload: x.Upload}
+		if !u.Hidden() || u.ID == (layout.UploadID{}) {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		used, err := m.used(u.ID)
+		ended, endedErr := m.Has(DoneKey(u.ID))
+		if err := errors.Join(err, endedErr); used || ended || err != nil {
+			return txn.Result{}, err // a repeat
+		}
+		b, r, err := m.OpenBucket(u.ChargedBucket())
+		if access.Refused(r, err) {
+			return r, err
+		}
+		return b.openUpload(&u, b.Replica)
+	})
+}
+
+// CreateHiddenUpload opens an upload that is named by HiddenUpload. CommitPart adds parts of any
+// size to it. It ends when a command adopts it as Content, or with AbortUpload.
+func (r *Catalog) CreateHiddenUpload(ctx context.Context, u Upload) error {
+	return r.db.Do(ctx, &CreateHiddenUpload{u})
+}
+
+// FindHiddenUpload returns an open hidden upload, or ErrUploadNotFound.
+func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (Upload, error) {
+		var u UploadRow
+		if found, err := txn.GetRow(rows, UploadKey(ref.ID), u.Code); err != nil || found && u.Hidden() && u.UploadRef == ref {
+			return u.Upload, err
+		}
+		return Upload{}, txn.ErrUploadNotFound
+	})
+}
+
+// IdleHiddenUploads returns the hidden uploads that were created, and got their last part, before a time.
+func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (idle []UploadRef, err error) {
+		err = eachHiddenUpload(rows, "", func(u UploadRow) error {
+			parts, err := AppendParts(nil, rows, u.ID, 0, nil, false, txn.MaxParts)
+			last := u.Created
+			for i := range parts {
+				last = txn.Later(last, parts[i].Modified)
+			}
+			if last.Before(before) {
+				idle = append(idle, u.UploadRef)
+			}
+			return err
+		})
+		return idle, err
+	})
+}

@@ -1,0 +1,144 @@
+package objects
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Domain is a host name under which clients reach a bucket.
+type Domain struct {
+	Name    string // lower case, without port or root dot
+	Bucket  string
+	Type    string
+	Created time.Time
+}
+
+// MaxDomains bounds the domains of one bucket.
+const MaxDomains = 100
+
+func (d *Domain) Code(c *codec.Coder) {
+	c.String(&d.Name, txn.MaxNameSize)
+	c.String(&d.Bucket, txn.MaxNameSize)
+	c.String(&d.Type, txn.MaxNameSize)
+	c.Time(&d.Created)
+}
+
+func DomainKey(name string) []byte { return txn.RowKey(txn.RowDomain, []byte(name)) }
+
+// BindDomain gives a free domain to a bucket. One that the bucket has is
+// changed.
+type BindDomain struct {
+	Request layout.RequestID
+	Domain  Domain
+}
+
+func (*BindDomain) CommandKind() txn.Kind { return txn.KindBindDomain }
+func (x *BindDomain) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	x.Domain.Code(c)
+}
+
+func (x *BindDomain) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if x.Domain.Name == "" || strings.IndexByte(x.Domain.Name, 0) >= 0 {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if found, err := m.Has(txn.BucketKey(x.Domain.Bucket)); err != nil || !found {
+			return txn.Refuse(txn.ErrBucketNotFound), err
+		}
+		var d Domain
+		if found, err := m.Get(DomainKey(x.Domain.Name), d.Code); err != nil || found && d.Bucket != x.Domain.Bucket {
+			return txn.Refuse(txn.ErrDomainTaken), err
+		}
+		bound, err := domainsOf(m.Batch, x.Domain.Bucket)
+		if err != nil || len(bound) >= MaxDomains && d.Name == "" {
+			return txn.Refuse(txn.ErrTooManyDomains), err
+		}
+		return txn.Result{}, m.Put(DomainKey(x.Domain.Name), x.Domain.Code)
+	})
+}
+
+// UnbindDomain takes a domain from a bucket; it is done if the bucket does not
+// have it.
+type UnbindDomain struct {
+	Request layout.RequestID
+	Bucket  string
+	Name    string
+}
+
+func (*UnbindDomain) CommandKind() txn.Kind { return txn.KindUnbindDomain }
+func (x *UnbindDomain) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.Bucket, txn.MaxNameSize)
+	c.String(&x.Name, txn.MaxNameSize)
+}
+
+func (x *UnbindDomain) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if found, err := m.Has(txn.BucketKey(x.Bucket)); err != nil || !found {
+			return txn.Refuse(txn.ErrBucketNotFound), err
+		}
+		var d Domain
+		if found, err := m.Get(DomainKey(x.Name), d.Code); err != nil || !found || d.Bucket != x.Bucket {
+			return txn.Result{}, err
+		}
+		return txn.Result{}, m.Delete(DomainKey(x.Name))
+	})
+}
+
+// domainsOf returns the domains of a bucket, or all if bucket is empty.
+func domainsOf(rows pebble.Reader, bucket string) (domains []Domain, err error) {
+	err = txn.Each(rows, txn.RowDomain, (*Domain).Code, func(d Domain) {
+		if bucket == "" || d.Bucket == bucket {
+			domains = append(domains, d)
+		}
+	})
+	return domains, err
+}
+
+// BindDomain gives a domain to a bucket, unless another has it.
+func (r *Catalog) BindDomain(ctx context.Context, d Domain) error {
+	return r.db.Do(ctx, &BindDomain{Request: layout.NewRequestID(), Domain: d})
+}
+
+// UnbindDomain takes a domain from a bucket; it succeeds if the bucket does not
+// have it.
+func (r *Catalog) UnbindDomain(ctx context.Context, bucket, name string) error {
+	return r.db.Do(ctx, &UnbindDomain{Request: layout.NewRequestID(), Bucket: bucket, Name: name})
+}
+
+// Domains returns the domains of a bucket, or of all if bucket is empty, by name.
+func (r *Catalog) Domains(ctx context.Context, bucket string) (domains []Domain, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		if bucket != "" {
+			if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {
+				return err
+			}
+		}
+		domains, err = domainsOf(rows, bucket)
+		return err
+	})
+	return domains, err
+}
+
+// DomainBucket returns the bucket a domain was bound to at some instant up to
+// RightsAge ago, "" if to none.
+func (r *Catalog) DomainBucket(ctx context.Context, name string) (bucket string, err error) {
+	if r.db.Replica.Recent() {
+		err = r.db.Replica.InService()
+	} else {
+		err = r.db.Replica.Sync(ctx)
+	}
+	var d Domain
+	if err == nil {
+		_, err = txn.LocalRow(r.db.Replica, DomainKey(name), d.Code)
+	}
+	return d.Bucket, err
+}

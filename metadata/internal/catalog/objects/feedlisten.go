@@ -1,0 +1,198 @@
+package objects
+
+import (
+	"cmp"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+// EntryHeaders returns the headers of the version that a feed entry describes, from the local rows.
+// It returns nil if the version was deleted or replaced, or if the bucket's name now belongs to
+// another owner.
+func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err error) {
+	err = txn.View(r.db.Replica, func(rows pebble.Reader) error {
+		var b Bucket
+		if err := txn.Find(rows, txn.BucketKey(e.Bucket), b.Code, txn.ErrBucketNotFound); err != nil || b.Owner != owner {
+			return err
+		}
+		o, err := ReadVersion(rows, e.Bucket, e.Key, cmp.Or(e.VersionID, NullVersion))
+		if err != nil || o.DeleteMarker || o.ETag != e.ETag {
+			return err
+		}
+		if headers = o.Headers; headers == nil {
+			headers = Headers{}
+		}
+		return nil
+	})
+	// A new bucket with the same name may have no versioning, or be closed.
+	for _, gone := range []error{txn.ErrBucketNotFound, txn.ErrObjectNotFound, txn.ErrVersionNotFound, txn.ErrInvalidVersionID, txn.ErrBucketRestoring, txn.ErrBucketIndexing} {
+		if errors.Is(err, gone) {
+			return nil, nil
+		}
+	}
+	return headers, err
+}
+
+// ListenerBuffer is how many entries a listener may fall behind. It holds several of the largest
+// requests, which delete 1,000 objects.
+const ListenerBuffer = 4096
+
+// A Listener receives changes as this node applies them. It needs no consumer and stores nothing.
+type Listener struct {
+	// C is closed when entries would be missed: the buffer is full, the node installs a snapshot, or
+	// the registry closes. In a bucket without a feed, Seq comes from this node and only rises.
+	C <-chan FeedEntry
+
+	c      chan FeedEntry
+	bucket string
+	hub    *Hub
+}
+
+// Close stops the listener and closes C. It may be called more than once.
+func (l *Listener) Close() {
+	l.hub.mu.Lock()
+	defer l.hub.mu.Unlock()
+	l.hub.remove(l)
+}
+
+// A Hub passes committed changes from a Machine to the listeners and the feed worker of its node.
+// It never waits for them.
+type Hub struct {
+	Signal    chan struct{}
+	listening atomic.Bool // there are listeners; otherwise the machine collects no entries
+
+	mu        sync.Mutex
+	Listeners map[string]map[*Listener]struct{} // by bucket
+	lastSeq   uint64                            // given to an entry without one
+	closed    bool
+
+	Watchers     map[string]map[*Watcher]struct{} // by bucket
+	watchedBytes int                              // of the changes in their queues
+}
+
+// HubOf returns the Hub that serves r's Listen and FeedSignal.
+func HubOf(r *Catalog) *Hub { return &r.hub }
+
+// Attach makes Publish pass m's changes to h. It closes the current listeners, because the rows of
+// m may include changes that they have not seen.
+func (h *Hub) Attach(m *Machine) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.removeAll()
+	m.hub = h
+}
+
+// Close closes all current and future listeners.
+func (h *Hub) Close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.removeAll()
+	h.closed = true
+}
+
+func (h *Hub) removeAll() {
+	for _, set := range h.Listeners {
+		for l := range set {
+			h.remove(l)
+		}
+	}
+	for _, set := range h.Watchers {
+		for w := range set {
+			h.removeWatcher(w)
+		}
+	}
+}
+
+func (h *Hub) remove(l *Listener) {
+	set := h.Listeners[l.bucket]
+	if _, open := set[l]; !open {
+		return
+	}
+	if delete(set, l); len(set) == 0 {
+		delete(h.Listeners, l.bucket)
+	}
+	h.listening.Store(len(h.Listeners)+len(h.Watchers) > 0)
+	close(l.c)
+}
+
+// announce keeps an entry until its batch is committed, if anybody listens.
+func (m *Machine) announce(b *Bucket, e FeedEntry) {
+	if m.hub == nil || !m.hub.listening.Load() {
+		return
+	}
+	id := b.identity()
+	if n := len(m.announced); n == m.committed || m.announced[n-1].Identity != id {
+		m.announced = append(m.announced, &Changes{Identity: id})
+	}
+	last := m.announced[len(m.announced)-1]
+	last.Entries = append(last.Entries, e)
+}
+
+// publishFeeds passes on what the committed batches have changed, and may wake the feed worker.
+func (m *Machine) publishFeeds(wake bool) {
+	announced := m.announced
+	m.announced, m.committed = nil, 0
+	for _, c := range announced {
+		m.hub.Deliver(c)
+	}
+	if wake && m.hub != nil {
+		select {
+		case m.hub.Signal <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (h *Hub) Deliver(c *Changes) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	defer h.deliverToWatchers(c)
+	for i := range c.Entries {
+		e := &c.Entries[i]
+		if e.Time.IsZero() { // the command has no clock
+			e.Time = time.Now().UTC()
+		}
+		if e.Seq == 0 {
+			h.lastSeq = max(h.lastSeq+1, uint64(e.Time.UnixMicro()))
+			e.Seq = h.lastSeq
+		}
+		for _, bucket := range [...]string{e.Bucket, ""} {
+			for l := range h.Listeners[bucket] {
+				select {
+				case l.c <- *e:
+				default:
+					h.remove(l)
+				}
+			}
+		}
+	}
+}
+
+// Listen returns a listener for the changes of a bucket, or of all buckets for "". It matches by
+// name, so it also sees a bucket that is deleted and created again. The caller must close it.
+func (r *Catalog) Listen(bucket string) *Listener {
+	h, c := &r.hub, make(chan FeedEntry, ListenerBuffer)
+	l := &Listener{C: c, c: c, bucket: bucket, hub: h}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		close(c)
+		return l
+	}
+	if h.Listeners[bucket] == nil {
+		h.Listeners[bucket] = map[*Listener]struct{}{}
+	}
+	h.Listeners[bucket][l] = struct{}{}
+	h.listening.Store(true)
+	return l
+}
+
+// FeedSignal returns a channel that has a token after this node has applied a change to a feed, a
+// consumer, a bucket or a bucket setting. Only one goroutine may receive from it.
+func (r *Catalog) FeedSignal() <-chan struct{} { return HubOf(r).Signal }

@@ -1,0 +1,148 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"unsafe"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+const (
+	// watcherBacklog is how many entries a Watcher may fall behind.
+	watcherBacklog = 16 << 10
+
+	// maxWatchedBytes limits the entries that all watchers of a node have yet to take.
+	maxWatchedBytes = 32 << 20
+)
+
+// Changes are consecutive changes of one bucket. They are shared and must not be modified.
+type Changes struct {
+	Entries []FeedEntry
+
+	Identity txn.BucketIdentity
+	bytes    int
+	watchers int // that have yet to take them; guarded by Hub.mu
+}
+
+// Bucket returns the name, owner and creation time that the bucket had.
+func (c *Changes) Bucket() Bucket {
+	return Bucket{Name: c.Identity.Name, Owner: c.Identity.Owner, Created: c.Identity.Created}
+}
+
+// Pin is PinBuckets, with the bucket of the changes already pinned.
+func (c *Changes) Pin(ctx context.Context) context.Context {
+	return context.WithValue(ctx, txn.PinsKey{}, &txn.Pins{Buckets: []txn.BucketIdentity{c.Identity}})
+}
+
+// A Watcher is a Listener that has no buffer of its own: all watchers of a bucket share its entries.
+type Watcher struct {
+	hub    *Hub
+	bucket string
+	ready  chan struct{}
+
+	// These are guarded by Hub.mu.
+	queue          []*Changes
+	entries, bytes int // in the queue
+	closed         bool
+}
+
+// Watch returns a Watcher for the changes of a bucket, or of all buckets for "". The caller must close it.
+func (r *Catalog) Watch(bucket string) *Watcher {
+	h := &r.hub
+	w := &Watcher{hub: h, bucket: bucket, ready: make(chan struct{}, 1)}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		h.removeWatcher(w)
+		return w
+	}
+	if h.Watchers[bucket] == nil {
+		h.Watchers[bucket] = map[*Watcher]struct{}{}
+	}
+	h.Watchers[bucket][w] = struct{}{}
+	h.listening.Store(true)
+	return w
+}
+
+// Ready has a token when Take has something to report.
+func (w *Watcher) Ready() <-chan struct{} { return w.ready }
+
+// Take returns the changes since the last call. ok is false once changes would be missed: the watcher
+// fell too far behind, the node installed a snapshot, or the registry or the watcher was closed.
+func (w *Watcher) Take() (changes []*Changes, ok bool) {
+	w.hub.mu.Lock()
+	defer w.hub.mu.Unlock()
+	return w.take(), !w.closed
+}
+
+// Close stops the watcher. It may be called more than once.
+func (w *Watcher) Close() {
+	w.hub.mu.Lock()
+	defer w.hub.mu.Unlock()
+	w.hub.removeWatcher(w)
+}
+
+func (w *Watcher) take() []*Changes {
+	queue := w.queue
+	for _, c := range queue {
+		if c.watchers--; c.watchers == 0 {
+			w.hub.watchedBytes -= c.bytes
+		}
+	}
+	w.queue, w.entries, w.bytes = nil, 0, 0
+	return queue
+}
+
+func (w *Watcher) wake() {
+	select {
+	case w.ready <- struct{}{}:
+	default:
+	}
+}
+
+func (h *Hub) removeWatcher(w *Watcher) {
+	w.take()
+	w.closed = true
+	w.wake()
+	if delete(h.Watchers[w.bucket], w); len(h.Watchers[w.bucket]) == 0 {
+		delete(h.Watchers, w.bucket)
+	}
+	h.listening.Store(len(h.Listeners)+len(h.Watchers) > 0)
+}
+
+// deliverToWatchers queues changes. If that takes too much memory, it closes the watchers that are
+// furthest behind.
+func (h *Hub) deliverToWatchers(c *Changes) {
+	for i := range c.Entries {
+		e := &c.Entries[i]
+		c.bytes += int(unsafe.Sizeof(*e)) + len(e.Key) + len(e.Origin.UserAgent)
+	}
+	for _, bucket := range [...]string{c.Identity.Name, ""} {
+		for w := range h.Watchers[bucket] {
+			if w.entries+len(c.Entries) > watcherBacklog {
+				h.removeWatcher(w)
+				continue
+			}
+			w.queue, w.entries, w.bytes = append(w.queue, c), w.entries+len(c.Entries), w.bytes+c.bytes
+			c.watchers++
+			w.wake()
+		}
+	}
+	if c.watchers > 0 {
+		h.watchedBytes += c.bytes
+	}
+	if h.watchedBytes <= maxWatchedBytes {
+		return
+	}
+	var all []*Watcher
+	for _, set := range h.Watchers {
+		all = slices.AppendSeq(all, maps.Keys(set))
+	}
+	slices.SortFunc(all, func(a, b *Watcher) int { return cmp.Compare(b.bytes, a.bytes) })
+	for i := 0; h.watchedBytes > maxWatchedBytes; i++ {
+		h.removeWatcher(all[i])
+	}
+}

@@ -1,0 +1,117 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+// PartSelection says which parts of an object a reader needs: those that hold Length bytes from
+// Offset on, or else the Nth.
+type PartSelection struct {
+	Offset, Length int64
+	Nth            int // counted from 1, whatever the part numbers are; 0 selects by bytes
+}
+
+// PartRun is a sequence of consecutive parts of an object.
+type PartRun struct {
+	Parts  []Part
+	Before int   // how many parts precede them
+	Offset int64 // of the first, in the object
+}
+
+// fewParts is how many part rows are cheaper to read than to cache.
+const fewParts = 4
+
+// VersionRun is VersionParts for a reader of a range. The run has at least the selected parts that
+// exist. choose is called at most once, and must not block.
+func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id VersionID, choose func(*Object) PartSelection) (Object, PartRun, error) {
+	var run PartRun
+	o, err := r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
+		if o.Parts <= fewParts {
+			run.Parts, err = ObjectParts(rows, o)
+		} else {
+			run, err = r.readRun(rows, o, choose(o))
+		}
+		return err
+	})
+	return o, run, err
+}
+
+// PartOffsets locates the parts of an object. That never changes for an upload ID, a part count and
+// a size. Layouts do change, so they are not cached.
+type PartOffsets struct {
+	numbers []layout.PartNumber
+	starts  []int64 // and the size of the object at the end
+}
+
+const partOffsetBytes = 2 + 8
+
+func offsetsOf(parts []Part) PartOffsets {
+	x := PartOffsets{make([]layout.PartNumber, len(parts)), make([]int64, len(parts)+1)}
+	for i := range parts {
+		x.numbers[i], x.starts[i+1] = parts[i].Number, x.starts[i]+parts[i].Size
+	}
+	return x
+}
+
+// find returns the positions of the selected parts: from first up to, but not including, end.
+func (x PartOffsets) find(s PartSelection) (first, end int) {
+	count := len(x.numbers)
+	if s.Nth != 0 {
+		return min(max(s.Nth-1, 0), count), min(max(s.Nth, 0), count)
+	}
+	first, _ = slices.BinarySearch(x.starts[1:], s.Offset+1)
+	end, _ = slices.BinarySearch(x.starts[:count], s.Offset+s.Length)
+	return first, max(first, end)
+}
+
+// readRun reads only the selected rows, unless the object's offsets are not cached.
+func (r *Catalog) readRun(rows pebble.Reader, o *Object, s PartSelection) (PartRun, error) {
+	key := string(txn.Be64(txn.Be64(o.ID[:], uint64(o.Parts)), uint64(o.Size)))
+	x, cached := r.offsets.Get(0, key)
+	if !cached {
+		parts, err := ObjectParts(rows, o)
+		if err != nil {
+			return PartRun{}, err
+		}
+		if x = offsetsOf(parts); x.starts[len(parts)] != o.Size {
+			return PartRun{}, fmt.Errorf("object %q of %d bytes has parts of %d bytes", o.Key, o.Size, x.starts[len(parts)])
+		}
+		r.offsets.Add(0, key, x, len(parts)*partOffsetBytes)
+		first, end := x.find(s)
+		return PartRun{slices.Clone(parts[first:end]), first, x.starts[first]}, nil // a slow download must not hold the others
+	}
+	first, end := x.find(s)
+	run := PartRun{Before: first, Offset: x.starts[first]}
+	if first == end {
+		return run, nil
+	}
+	kept, err := keptParts(rows, o.ID)
+	if err != nil {
+		return run, err
+	}
+	run.Parts, err = AppendParts(make([]Part, 0, end-first), rows, o.ID, int(x.numbers[first]), kept, kept != nil, end-first)
+	if err == nil && !x.describes(run, end) {
+		err = fmt.Errorf("object %q: part records %d to %d are missing or have changed", o.Key, x.numbers[first], x.numbers[end-1])
+	}
+	return run, err
+}
+
+// describes reports whether a run that should end before position end is what x says.
+func (x PartOffsets) describes(run PartRun, end int) bool {
+	if run.Before+len(run.Parts) != end {
+		return false
+	}
+	for i := range run.Parts {
+		if p, at := &run.Parts[i], run.Before+i; p.Number != x.numbers[at] || p.Size != x.starts[at+1]-x.starts[at] {
+			return false
+		}
+	}
+	return true
+}

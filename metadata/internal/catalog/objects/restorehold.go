@@ -1,0 +1,100 @@
+package objects
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// A restored registry lacks the retention extensions and legal holds that came after its backup.
+// So while row H exists, no version in a bucket with object lock is destroyed, and the operator
+// has time to apply them again. The row has no value.
+
+func holdKey() []byte { return []byte{txn.RowHold} }
+
+// SeqGap is how far a restore advances the change number of each bucket that has one, so that
+// no number of a lost version or feed entry is used again.
+const SeqGap = 1 << 32
+
+// SkipLostVersions advances the change numbers by SeqGap, and starts the hold if any bucket has
+// object lock. It writes nothing to rows from before Version7.
+func (m *Machine) SkipLostVersions() error {
+	err := txn.Scan(m.DB, []byte{txn.RowUsage}, func(key, value []byte) error {
+		var u UsageRow
+		if err := codec.Decode(value, u.Code); err != nil || u.Seq == 0 {
+			return err
+		}
+		u.Seq += SeqGap
+		return m.Put(key, u.Code)
+	})
+	if err != nil {
+		return err
+	}
+	if locks, err := anyLockBucket(m.DB); err != nil || !locks {
+		return err
+	}
+	return m.Set(holdKey(), nil)
+}
+
+func anyLockBucket(rows pebble.Reader) (found bool, err error) {
+	err = txn.Each(rows, txn.RowBucket, (*Bucket).Code, func(b Bucket) { found = found || b.ObjectLock })
+	return found, err
+}
+
+// SetHold starts or ends the hold.
+type SetHold struct {
+	Request layout.RequestID
+	Held    bool
+}
+
+func (*SetHold) CommandKind() txn.Kind { return txn.KindSetHold }
+func (x *SetHold) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.Bool(&x.Held)
+}
+
+func (x *SetHold) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if x.Held {
+			return txn.Result{}, m.Set(holdKey(), nil)
+		}
+		return txn.Result{}, m.Delete(holdKey())
+	})
+}
+
+// HoldVersions keeps every version in buckets with object lock until ReleaseVersions. It does
+// nothing if there is no such bucket.
+func (r *Catalog) HoldVersions(ctx context.Context) error {
+	needed, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) {
+		held, heldErr := txn.GetRow(rows, holdKey(), nil)
+		locks, err := anyLockBucket(rows)
+		return locks && !held, errors.Join(heldErr, err)
+	})
+	if err != nil || !needed {
+		return err
+	}
+	return r.db.Do(ctx, &SetHold{Request: layout.NewRequestID(), Held: true})
+}
+
+// ReleaseVersions ends the hold that a restore or HoldVersions started. Without a hold it proposes
+// nothing, so it works at every cluster version.
+func (r *Catalog) ReleaseVersions(ctx context.Context) error {
+	held, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) { return txn.GetRow(rows, holdKey(), nil) })
+	if err != nil || !held {
+		return err
+	}
+	return r.db.Do(ctx, &SetHold{Request: layout.NewRequestID()})
+}
+
+// VersionsHeld reports whether the hold is in effect in this node's copy, which may lag.
+func (r *Catalog) VersionsHeld() (bool, error) {
+	if err := r.db.Replica.InService(); err != nil {
+		return false, err
+	}
+	return txn.LocalRow(r.db.Replica, holdKey(), nil)
+}

@@ -1,0 +1,178 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Setting names a document that a bucket's owner keeps with the bucket. What
+// is in it is the business of the layer above.
+type Setting string
+
+// The settings of a bucket.
+const (
+	SettingACL          Setting = "acl"
+	SettingCORS         Setting = "cors"
+	SettingPolicy       Setting = "policy"
+	SettingLifecycle    Setting = "lifecycle"
+	SettingNotification Setting = "notification"
+	SettingMirror       Setting = "mirror"
+	SettingLogging      Setting = "logging"
+	SettingReplication  Setting = "replication"
+	SettingVersioning   Setting = "versioning"
+	SettingPublicAccess Setting = "publicAccess"
+	SettingTags         Setting = "tags"
+	SettingEncryption   Setting = "encryption" // there if whatever is written to the bucket is to be encrypted
+	SettingOwnership    Setting = "ownership"  // see Ownership
+)
+
+// LaterForm begins a document of a form that came with Version2. Older programs take
+// every document for one of theirs.
+const LaterForm = 2
+
+// PolicyForm begins an S3 bucket policy in the format that came with Version7, in which
+// every S3 action counts.
+const PolicyForm = 7
+
+// MaxSettingSize bounds one document, in bytes.
+const MaxSettingSize = 128 << 10
+
+func settingsPrefix(bucket string) []byte {
+	return append(txn.RowKey(txn.RowSetting, []byte(bucket)), 0)
+}
+func SettingKey(bucket string, s Setting) []byte {
+	return append(settingsPrefix(bucket), s...)
+}
+
+func CodeSetting(document *[]byte) func(*codec.Coder) {
+	return func(c *codec.Coder) { c.Bytes(document, MaxSettingSize) }
+}
+
+func (m *Machine) PutSetting(bucket string, s Setting, document []byte) error {
+	if len(document) == 0 {
+		return m.Delete(SettingKey(bucket, s))
+	}
+	return m.Put(SettingKey(bucket, s), CodeSetting(&document))
+}
+
+// ForgetSettings deletes what a bucket that ends was given.
+func (m *Machine) ForgetSettings(bucket string) error {
+	var keys [][]byte
+	err := txn.Scan(m.Batch, settingsPrefix(bucket), func(k, _ []byte) error {
+		keys = append(keys, append([]byte(nil), k...))
+		return nil
+	})
+	domains, err2 := domainsOf(m.Batch, bucket)
+	for _, d := range domains {
+		keys = append(keys, DomainKey(d.Name))
+	}
+	err = errors.Join(err, err2)
+	for _, key := range keys {
+		err = errors.Join(err, m.Delete(key))
+	}
+	return err
+}
+
+// Setting returns a document of a bucket, nil if it is not set.
+func (r *Catalog) Setting(ctx context.Context, bucket string, s Setting) (document []byte, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {
+			return err
+		}
+		_, err := txn.GetRow(rows, SettingKey(bucket, s), CodeSetting(&document))
+		return err
+	})
+	return document, err
+}
+
+// Encrypts reports whether what is written to a bucket is to be encrypted, as of some
+// instant up to RightsAge ago. A bucket that is not there does not ask for it.
+func (r *Catalog) Encrypts(ctx context.Context, bucket string) (encrypts bool, err error) {
+	return bucketEncrypts.Run(ctx, r.db, &r.encrypts, bucket, txn.ReadRecent)
+}
+
+var bucketEncrypts = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, Load: func(rows pebble.Reader, bucket string) (bool, int, error) {
+	encrypts, err := txn.GetRow(rows, SettingKey(bucket, SettingEncryption), nil)
+	return encrypts, 0, err
+}}
+
+// BucketsWith returns the documents of all buckets that have this one.
+func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[string][]byte, err error) {
+	documents = map[string][]byte{}
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		return txn.Scan(rows, []byte{txn.RowSetting}, func(k, v []byte) error {
+			bucket, name, _ := strings.Cut(string(k[1:]), "\x00")
+			if Setting(name) != s {
+				return nil
+			}
+			var document []byte
+			err := codec.Decode(v, CodeSetting(&document))
+			documents[bucket] = document
+			return err
+		})
+	})
+	return documents, err
+}
+
+// BucketRights is a bucket with the documents that say who may do what in it;
+// a document that was never set is nil.
+type BucketRights struct {
+	Bucket
+	ACL, Policy []byte
+	Public      []byte // what is closed to everybody; nil too if nothing can be public
+	CORS        []byte // and what browsers may show to whom
+	Lifecycle   []byte // so that a response can say when an object expires
+	Ownership   Ownership
+	Mirror      []byte // where missing objects are fetched from
+	Logging     []byte // where requests are logged
+}
+
+// BucketRights finds a bucket and who may do what in it. A positive answer may be
+// as old as RightsAge, a negative one is a fact. The documents are shared and must not be modified.
+// It pins the bucket; see PinBuckets.
+func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, error) {
+	generation := r.db.Replica.Generations().Of(txn.BucketTable)
+	b, err := BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadRecent)
+	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil { // this node may not have the pinned bucket yet
+		if b, err = BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadCurrent); err == nil {
+			err = txn.Pin(ctx, b.identity(), generation)
+		}
+	}
+	if err != nil {
+		return BucketRights{}, err
+	}
+	return *b, nil
+}
+
+// LocalBucketRights is BucketRights from this node's copy, however old it is. It never waits.
+func (r *Catalog) LocalBucketRights(name string) (*BucketRights, error) {
+	return BucketRightsQuery.Local(r.db, &r.rights, name)
+}
+
+var BucketRightsQuery = txn.CachedQuery[*BucketRights]{Table: txn.BucketTable, Absent: txn.ErrBucketNotFound, Load: loadBucketRights}
+
+func loadBucketRights(rows pebble.Reader, name string) (*BucketRights, int, error) {
+	b := &BucketRights{}
+	if err := txn.Find(rows, txn.BucketKey(name), b.Bucket.Code, txn.ErrBucketNotFound); err != nil {
+		return nil, 0, err
+	}
+	_, err := txn.GetRow(rows, SettingKey(name, SettingACL), CodeSetting(&b.ACL))
+	_, err2 := txn.GetRow(rows, SettingKey(name, SettingPolicy), CodeSetting(&b.Policy))
+	_, err3 := txn.GetRow(rows, SettingKey(name, SettingCORS), CodeSetting(&b.CORS))
+	_, err4 := txn.GetRow(rows, SettingKey(name, SettingLifecycle), CodeSetting(&b.Lifecycle))
+	var ownership []byte
+	_, err5 := txn.GetRow(rows, SettingKey(name, SettingOwnership), CodeSetting(&ownership))
+	b.Ownership = ReadOwnership(ownership)
+	_, err6 := txn.GetRow(rows, SettingKey(name, SettingMirror), CodeSetting(&b.Mirror))
+	_, err7 := txn.GetRow(rows, SettingKey(name, SettingLogging), CodeSetting(&b.Logging))
+	if err = errors.Join(err, err2, err3, err4, err5, err6, err7); err == nil && (b.ACL != nil || b.Policy != nil || b.Ownership.EnablesACLs()) {
+		_, err = txn.GetRow(rows, SettingKey(name, SettingPublicAccess), CodeSetting(&b.Public))
+	}
+	return b, len(b.ACL) + len(b.Policy) + len(b.Public) + len(b.CORS) + len(b.Lifecycle) + len(b.Mirror) + len(b.Logging), err
+}

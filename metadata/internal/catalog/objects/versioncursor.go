@@ -1,0 +1,132 @@
+package objects
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// VersionCursor walks the versions of a bucket by key, and within a key from newest to oldest. It
+// merges the rows o, O and v. Give it a snapshot or a batch, so that all three are of one instant.
+//
+// A delete marker leaves a Pebble tombstone among the o rows, and an expired version leaves one
+// among the v rows. The cursor reads both with a limit, so it never steps over the tombstones of
+// keys that it does not reach.
+type VersionCursor struct {
+	bucket                  string
+	objects, markers, Older *pebble.Iterator
+
+	Key     string           // the key that the cursor is at
+	Current *pebble.Iterator // objects or markers, whichever has that key; nil at the end
+	inOlder bool             // the cursor is at a noncurrent version
+	end     []byte           // above the v rows of the key
+}
+
+// NewVersionCursor returns a cursor over the keys with a prefix. Call seek first, and close at the end.
+func NewVersionCursor(rows pebble.Reader, bucket, prefix string) (*VersionCursor, error) {
+	c := &VersionCursor{bucket: bucket}
+	open := func(it **pebble.Iterator, lower []byte) (err error) {
+		*it, err = rows.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: txn.Successor(lower)})
+		return err
+	}
+	err := errors.Join(
+		open(&c.objects, ObjectKey(bucket, prefix)),
+		open(&c.markers, MarkerKey(bucket, prefix)),
+		open(&c.Older, appendEscaped(versionsPrefix(bucket), prefix)),
+	)
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// Close returns the error, if any, that made a move report false.
+func (c *VersionCursor) Close() (err error) {
+	for _, it := range []*pebble.Iterator{c.objects, c.markers, c.Older} {
+		if it != nil {
+			err = errors.Join(err, it.Close())
+		}
+	}
+	return err
+}
+
+// Seek moves to the current version of the first key that is not below from.
+func (c *VersionCursor) Seek(from string) bool {
+	c.markers.SeekGE(MarkerKey(c.bucket, from))
+	c.objects.SeekGEWithLimit(ObjectKey(c.bucket, from), c.objectLimit())
+	return c.choose()
+}
+
+// NextKey moves to the current version of the next key.
+func (c *VersionCursor) NextKey() bool {
+	if c.Current == c.markers {
+		return c.Seek(c.Key + "\x00")
+	}
+	c.objects.NextWithLimit(c.objectLimit())
+	return c.choose()
+}
+
+// Next moves to the next older version of the key, or else to the next key.
+func (c *VersionCursor) Next() bool {
+	if !c.inOlder {
+		return c.SeekOlder(math.MaxUint64) || c.NextKey()
+	}
+	c.Older.NextWithLimit(c.end)
+	return c.atOlder() || c.NextKey()
+}
+
+// SeekOlder moves to the newest noncurrent version of the key whose number is at most seq. If there
+// is none, only seek and NextKey may follow.
+func (c *VersionCursor) SeekOlder(seq uint64) bool {
+	c.end = txn.Successor(KeyVersionsPrefix(c.bucket, c.Key))
+	c.Older.SeekGEWithLimit(VersionKey(c.bucket, c.Key, seq), c.end)
+	return c.atOlder()
+}
+
+func (c *VersionCursor) atOlder() bool {
+	c.inOlder = c.Older.Valid() && bytes.Compare(c.Older.Key(), c.end) < 0
+	return c.inOlder
+}
+
+// objectLimit is where the o row of the next marker's key would be; nil if no marker follows.
+func (c *VersionCursor) objectLimit() []byte {
+	if !c.markers.Valid() {
+		return nil
+	}
+	return txn.RowKey(txn.RowObject, c.markers.Key()[1:])
+}
+
+// choose moves to the smaller of the keys that objects and markers are at.
+func (c *VersionCursor) choose() bool {
+	c.Current, c.inOlder = nil, false
+	switch {
+	case c.objects.Error() != nil || c.markers.Error() != nil || c.Older.Error() != nil:
+		return false
+	case c.objects.Valid() && (!c.markers.Valid() || bytes.Compare(c.objects.Key()[1:], c.markers.Key()[1:]) < 0):
+		c.Current = c.objects
+	case c.markers.Valid():
+		c.Current = c.markers
+	default:
+		return false
+	}
+	c.Key = string(c.Current.Key()[len(c.bucket)+2:])
+	return true
+}
+
+// Version decodes the row that the cursor is at.
+func (c *VersionCursor) Version() (v VersionRow, err error) {
+	it := c.Older
+	if v.Current = !c.inOlder; v.Current {
+		it = c.Current
+	}
+	if err := codec.Decode(it.Value(), v.Code); err != nil {
+		return v, fmt.Errorf("row %q: %w", it.Key(), err)
+	}
+	return v, nil
+}

@@ -1,0 +1,106 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+// VersionQuery selects versions. Limit counts versions, delete markers and common prefixes together.
+type VersionQuery struct {
+	ListQuery
+	// VersionMarker continues inside the key Marker, after this version, even if it has been deleted.
+	// If a deleted version's ID does not tell its position, as with NullVersion, the listing continues
+	// at the key's newest version: it may repeat versions, but skips none.
+	VersionMarker VersionID
+}
+
+// ListedVersion is a version or a delete marker in a listing.
+type ListedVersion struct {
+	Object
+	Latest     bool      // it is the current version
+	Superseded time.Time // when it became noncurrent; zero if Latest
+}
+
+// VersionPage is one page of versions, in byte order of keys, and newest first within a key.
+type VersionPage struct {
+	Versions       []ListedVersion
+	CommonPrefixes []string
+	NextKey        string    // last key or prefix of the page; "" when nothing follows
+	NextVersion    VersionID // last version of the page; "" at the end or if the page ends in a prefix
+}
+
+// ObjectVersions lists the versions and delete markers of a bucket. In a bucket that was never
+// versioned, each object is its null version.
+func (r *Catalog) ObjectVersions(ctx context.Context, bucket string, q VersionQuery) (VersionPage, error) {
+	if q.VersionMarker != "" && (q.Marker == "" || !q.VersionMarker.Importable()) {
+		return VersionPage{}, txn.ErrInvalidVersionID
+	}
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (VersionPage, error) { return ListVersions(rows, bucket, q) })
+}
+
+func ListVersions(rows pebble.Reader, bucket string, q VersionQuery) (page VersionPage, err error) {
+	b, err := readableBucket(rows, bucket)
+	if q.VersionMarker != "" && (err == nil || errors.Is(err, txn.ErrBucketNotFound)) && !b.Recognizes(q.VersionMarker) {
+		return page, txn.ErrInvalidVersionID
+	}
+	if err != nil || q.Limit <= 0 {
+		return page, err
+	}
+	c, err := NewVersionCursor(rows, bucket, q.Prefix)
+	if err != nil {
+		return page, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	ok, err := resumeVersions(rows, c, q)
+	for count := 0; ok && err == nil; {
+		prefix, grouped := commonPrefix(c.Key, q.ListQuery)
+		switch {
+		case grouped && prefix <= q.Marker: // an earlier page has shown this prefix
+		case count == q.Limit:
+			return page, nil
+		case grouped:
+			page.CommonPrefixes = append(page.CommonPrefixes, prefix)
+			count, page.NextKey, page.NextVersion = count+1, prefix, ""
+		default:
+			var v VersionRow
+			v, err = c.Version()
+			page.Versions = append(page.Versions, ListedVersion{Object: v.Object, Latest: v.Current, Superseded: v.Superseded})
+			count, page.NextKey, page.NextVersion = count+1, v.Key, v.Version()
+			ok = c.Next()
+			continue
+		}
+		above := txn.Successor([]byte(prefix))
+		ok = above != nil && c.Seek(string(above))
+	}
+	page.NextKey, page.NextVersion = "", ""
+	return page, err
+}
+
+// resumeVersions moves the cursor to the first version after the markers of a query.
+func resumeVersions(rows pebble.Reader, c *VersionCursor, q VersionQuery) (ok bool, err error) {
+	if q.VersionMarker == "" {
+		return c.Seek(q.Marker + "\x00"), nil // no key is empty, so this is also right without a marker
+	}
+	if ok := c.Seek(q.Marker); !ok || c.Key != q.Marker {
+		return ok, nil
+	}
+	marker, err := FindVersion(rows, c.bucket, q.Marker, q.VersionMarker)
+	if err != nil {
+		return false, err
+	}
+	seq, known := q.VersionMarker.Seq()
+	known = known && seq >= FirstSeq // an imported ID may contain any number; only a lower one could skip versions
+	if marker != nil {
+		seq, known = marker.Seq, true
+	}
+	// If the marker and all newer versions are gone, an older one is current now.
+	if current, err := c.Version(); err != nil || !known || current.Seq < seq {
+		return true, err
+	}
+	return seq > 0 && c.SeekOlder(seq-1) || c.NextKey(), nil
+}

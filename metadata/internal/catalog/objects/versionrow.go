@@ -1,0 +1,318 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Each version of a key is one row. The current one is a RowObject, or a RowMarker if it is a
+// delete marker, so that plain listings never step over markers. The others are rowVersions, newest
+// first, and exist only while the key has a current version. At most one version is the null version.
+
+// VersionID identifies a version of a key: 32 hex digits, or NullVersion. An imported version
+// keeps the ID that another store gave it. In a request, "" means the current version.
+type VersionID string
+
+// NullVersion is the ID of a version that was written while versioning was not enabled.
+const NullVersion VersionID = "null"
+
+const versionIDSize = 32
+
+// NewVersionID returns the change number, followed by the random end of the command's ID. The
+// latter keeps IDs unique if numbers repeat, as in a bucket that was created again.
+func NewVersionID(seq uint64, command [16]byte) VersionID {
+	return VersionID(hex.EncodeToString(append(txn.Be64(nil, seq), command[8:]...)))
+}
+
+// Valid reports whether a version could have this ID.
+func (id VersionID) Valid() bool {
+	_, ok := id.Seq()
+	return ok || id == NullVersion
+}
+
+// Importable reports whether an imported version could have this ID.
+func (id VersionID) Importable() bool { return id != "" && Printable(string(id)) }
+
+// Printable reports whether a text from another store fits a row, and is safe in an HTTP header.
+func Printable(s string) bool {
+	return len(s) <= txn.MaxNameSize && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
+}
+
+// ChangeNumber returns the change number of the version with this ID, or 0 if the ID has none. For an
+// imported version, the result means nothing.
+func (id VersionID) ChangeNumber() uint64 {
+	seq, _ := id.Seq()
+	return seq
+}
+
+// Seq returns the change number that the ID contains, if it has one.
+func (id VersionID) Seq() (uint64, bool) {
+	if len(id) != versionIDSize || strings.Trim(string(id), "0123456789abcdef") != "" {
+		return 0, false
+	}
+	seq, err := strconv.ParseUint(string(id[:versionIDSize/2]), 16, 64)
+	return seq, err == nil
+}
+
+func (id *VersionID) Code(c *codec.Coder) { c.String((*string)(id), txn.MaxNameSize) }
+
+// Version returns the ID of the object as clients see it.
+func (o Object) Version() VersionID { return cmp.Or(o.VersionID, NullVersion) }
+
+// Imported reports whether a migration gave the version its change number.
+func (o *Object) Imported() bool { return o.Seq > 0 && o.Seq < FirstSeq }
+
+func (o *Object) HasVersion() bool { return o.Seq != 0 || o.VersionID != "" || o.DeleteMarker }
+
+func (o *Object) codeVersion(c *codec.Coder) {
+	txn.Needs(c, txn.Version7)
+	c.Uint(&o.Seq)
+	o.VersionID.Code(c)
+	c.Bool(&o.DeleteMarker)
+	if !o.HasVersion() {
+		c.Fail("a version is announced and empty")
+	}
+}
+
+func markersPrefix(bucket string) []byte  { return append(txn.RowKey(txn.RowMarker, []byte(bucket)), 0) }
+func MarkerKey(bucket, key string) []byte { return append(markersPrefix(bucket), key...) }
+func versionsPrefix(bucket string) []byte {
+	return append(txn.RowKey(txn.RowVersion, []byte(bucket)), 0)
+}
+
+// KeyVersionsPrefix escapes the key as ListingKey does.
+func KeyVersionsPrefix(bucket, key string) []byte {
+	return append(appendEscaped(versionsPrefix(bucket), key), 0, 1)
+}
+
+func VersionKey(bucket, key string, seq uint64) []byte {
+	return txn.Be64(KeyVersionsPrefix(bucket, key), ^seq)
+}
+
+// VersionIDKey is the row that locates a noncurrent version whose ID does not contain its change number.
+func VersionIDKey(bucket, key string, id VersionID) []byte {
+	b := append(KeyVersionsPrefix(bucket, key), id...)
+	b[0] = txn.RowVersionID
+	return b
+}
+
+func CodeSeq(seq *uint64) func(*codec.Coder) { return func(c *codec.Coder) { c.Uint(seq) } }
+
+// VersionRow is a version and where it is stored.
+type VersionRow struct {
+	Object
+	Superseded time.Time // the stamp of the change that made it noncurrent
+	Current    bool      // not encoded: it follows from the row's kind
+}
+
+// Code codes a noncurrent version, or a current one if current is set.
+func (v *VersionRow) Code(c *codec.Coder) {
+	if !v.Current {
+		c.Time(&v.Superseded)
+	}
+	v.Object.Code(c)
+}
+
+func (v *VersionRow) RowKey() []byte {
+	switch {
+	case !v.Current:
+		return VersionKey(v.Bucket, v.Key, v.Seq)
+	case v.DeleteMarker:
+		return MarkerKey(v.Bucket, v.Key)
+	}
+	return ObjectKey(v.Bucket, v.Key)
+}
+
+// NeedsIDRow reports whether only a RowVersionID leads from the version's ID to its row. An imported
+// ID may look like one of ours, and contain another number.
+func (v *VersionRow) NeedsIDRow() bool {
+	seq, inID := v.VersionID.Seq()
+	return !v.Current && (!inID || seq != v.Seq)
+}
+
+// Usage returns what the version adds to the counters of its bucket.
+func (v *VersionRow) Usage() Usage {
+	switch {
+	case v.DeleteMarker:
+		return Usage{DeleteMarkers: 1}
+	case v.Current:
+		return Usage{Objects: 1, Bytes: v.Size}
+	}
+	return Usage{NoncurrentObjects: 1, NoncurrentBytes: v.Size}
+}
+
+// PutVersion writes the row of a version, and nothing else.
+func (m *Machine) PutVersion(v *VersionRow) error { return m.Put(v.RowKey(), v.Code) }
+
+// GetVersion reads one row, or returns nil. It compares the bucket's name, since a name with a
+// zero byte could select another bucket's row.
+func GetVersion(rows pebble.Reader, bucket string, row []byte) (*VersionRow, error) {
+	v := &VersionRow{Current: row[0] != txn.RowVersion}
+	if found, err := txn.GetRow(rows, row, v.Code); !found || err != nil || v.Bucket != bucket {
+		return nil, err
+	}
+	return v, nil
+}
+
+// CurrentVersion returns the current object or delete marker of a key, or nil.
+func CurrentVersion(rows pebble.Reader, bucket, key string) (*VersionRow, error) {
+	if v, err := GetVersion(rows, bucket, ObjectKey(bucket, key)); v != nil || err != nil {
+		return v, err
+	}
+	return GetVersion(rows, bucket, MarkerKey(bucket, key))
+}
+
+// noncurrentVersion returns the noncurrent version with an ID, or nil.
+func noncurrentVersion(rows pebble.Reader, bucket, key string, id VersionID) (*VersionRow, error) {
+	seq, inID := id.Seq()
+	if inID {
+		if v, err := versionAt(rows, bucket, key, seq, id); v != nil || err != nil {
+			return v, err
+		}
+	}
+	if found, err := txn.GetRow(rows, VersionIDKey(bucket, key, id), CodeSeq(&seq)); !found || err != nil {
+		return nil, err
+	}
+	return versionAt(rows, bucket, key, seq, id)
+}
+
+// versionAt returns the noncurrent version with a change number, or nil unless it has the ID.
+func versionAt(rows pebble.Reader, bucket, key string, seq uint64, id VersionID) (*VersionRow, error) {
+	v, err := GetVersion(rows, bucket, VersionKey(bucket, key, seq))
+	if v == nil || v.Version() != id {
+		return nil, err
+	}
+	return v, nil
+}
+
+// FindVersion returns the version with an ID, the current one for "", or nil.
+func FindVersion(rows pebble.Reader, bucket, key string, id VersionID) (*VersionRow, error) {
+	v, err := CurrentVersion(rows, bucket, key)
+	if v == nil || id == "" || v.Version() == id {
+		return v, err
+	}
+	return noncurrentVersion(rows, bucket, key, id)
+}
+
+// VersionBelow returns the newest version that is older than v, or nil. It seeks from v, not from
+// the start of the key, to skip the tombstones of newer versions.
+func VersionBelow(rows pebble.Reader, v *VersionRow) (below *VersionRow, err error) {
+	if v.Seq == 0 {
+		return nil, nil
+	}
+	from, to := VersionKey(v.Bucket, v.Key, v.Seq-1), txn.Successor(KeyVersionsPrefix(v.Bucket, v.Key))
+	err = txn.ScanRange(rows, from, to, func(_, value []byte) error {
+		below = &VersionRow{}
+		return cmp.Or(codec.Decode(value, below.Code), txn.ErrStop)
+	})
+	return below, err
+}
+
+// Recognizes reports whether id is well-formed for the bucket, which may have imported versions.
+func (b Bucket) Recognizes(id VersionID) bool { return id.Valid() || b.Imported && id.Importable() }
+
+// checkVersionID returns ErrInvalidVersionID if no version in the bucket can have the ID.
+func (b *Bucket) checkVersionID(id VersionID) error {
+	if id == "" || id == NullVersion || b.Recognizes(id) && b.Versioning != Unversioned {
+		return nil
+	}
+	return txn.ErrInvalidVersionID
+}
+
+// ObjectVersion returns a version of an object, or the current one if id is "". A delete marker is
+// returned like any other version.
+func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id VersionID) (o Object, err error) {
+	if err := r.db.Replica.Sync(ctx); err != nil {
+		return o, err
+	}
+	if id == "" { // the common case needs one row and no snapshot
+		found, err := txn.LocalRow(r.db.Replica, ObjectKey(bucket, key), o.Code)
+		if err != nil {
+			return o, err
+		}
+		if found && o.Bucket == bucket && r.db.SuspectPins(ctx) == nil {
+			return o, r.checkOpen(&o)
+		}
+		o = Object{}
+	}
+	err = r.db.View(ctx, func(rows pebble.Reader) error {
+		o, err = ReadVersion(rows, bucket, key, id)
+		return err
+	})
+	return o, err
+}
+
+// VersionParts is ObjectVersion with the part records in order, all of one instant.
+func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id VersionID) (o Object, parts []Part, err error) {
+	o, err = r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
+		parts, err = ObjectParts(rows, o)
+		return err
+	})
+	return o, parts, err
+}
+
+// versionWith is ObjectVersion. Unless it finds a delete marker, it calls more with the same snapshot.
+func (r *Catalog) versionWith(ctx context.Context, bucket, key string, id VersionID, more func(pebble.Reader, *Object) error) (o Object, err error) {
+	checked := false
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		found := false
+		if id == "" { // the common case does not read the bucket's row
+			if found, err = txn.GetRow(rows, ObjectKey(bucket, key), o.Code); err != nil {
+				return err
+			}
+		}
+		if checked = !found || o.Bucket != bucket; checked {
+			if o, err = ReadVersion(rows, bucket, key, id); err != nil || o.DeleteMarker {
+				return err
+			}
+		}
+		return more(rows, &o)
+	})
+	if err == nil && !checked {
+		err = r.checkOpen(&o)
+	}
+	return o, err
+}
+
+func ReadVersion(rows pebble.Reader, bucket, key string, id VersionID) (Object, error) {
+	b, err := readableBucket(rows, bucket)
+	if err := cmp.Or(err, b.checkVersionID(id)); err != nil {
+		return Object{}, err
+	}
+	v, err := FindVersion(rows, bucket, key, id)
+	switch {
+	case err != nil:
+		return Object{}, err
+	case v != nil:
+		return v.Object, nil
+	case id == "":
+		return Object{}, txn.ErrObjectNotFound
+	}
+	return Object{}, txn.ErrVersionNotFound
+}
+
+// checkOpen returns an error if the bucket of an object that was just read is closed to
+// clients. It uses the cached bucket, which is as new as the last Sync.
+func (r *Catalog) checkOpen(o *Object) error {
+	if !r.db.Replica.Knows(txn.Version7) {
+		return nil
+	}
+	b, err := BucketRightsQuery.Local(r.db, &r.rights, o.Bucket)
+	switch {
+	case errors.Is(err, txn.ErrBucketNotFound): // emptied and deleted since the read
+		return nil
+	case err == nil:
+		return b.Closed()
+	}
+	return err
+}

@@ -1,0 +1,42 @@
+package catalog
+
+import (
+	"fmt"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// RaiseVersion raises the version of the cluster, if the membership is still that of
+// which every member has pledged.
+type RaiseVersion struct {
+	To      txn.Version
+	Members uint64 // version of the membership
+}
+
+func (*RaiseVersion) CommandKind() txn.Kind { return txn.KindRaiseVersion }
+func (x *RaiseVersion) Code(c *codec.Coder) {
+	c.Byte((*uint8)(&x.To))
+	c.Uint(&x.Members)
+}
+
+func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
+	var members uint64
+	if _, err := m.Get(topology.WishesKey(), func(c *codec.Coder) { c.Uint(&members) }); err != nil {
+		return txn.Result{}, err
+	}
+	if members != x.Members {
+		return txn.Refuse(txn.ErrMembersChanged), nil
+	}
+	if x.To > txn.Known {
+		return txn.Result{}, fmt.Errorf("%w: the cluster is moving to version %d, but this release supports only up to %d", txn.ErrNewer, x.To, txn.Known)
+	}
+	before := m.Meta.Version()
+	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(x.To))
+	if before < txn.Version7 && x.To >= txn.Version7 {
+		return txn.Result{}, maintenance.StepIndex(m.Machine) // which completes the index of a new or small cluster
+	}
+	return txn.Result{}, nil
+}

@@ -1,0 +1,121 @@
+package topology
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// A cluster of which nobody changed the scheme has no row of a class, and groups that are
+// for all that the cluster was made for have none of a purpose. Both rows are of Version3.
+
+// SetClass decides where new parts go, if c.Version is still that of the class, else it
+// returns ErrClassChanged. There must be groups of its scheme. Since is given by the registry.
+func (r *Catalog) SetClass(ctx context.Context, c layout.Class) error {
+	return r.db.Do(ctx, &SetClass{Request: layout.NewRequestID(), Class: c})
+}
+
+type SetClass struct {
+	Request layout.RequestID
+	Class   layout.Class
+}
+
+func (*SetClass) CommandKind() txn.Kind { return txn.KindSetClass }
+func (x *SetClass) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	CodeClass(&x.Class, c)
+}
+
+func (x *SetClass) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		is, to := m.Class(x.Class.Name), x.Class
+		served := func(g layout.Group) bool { return g.Class == to.Name && g.Scheme == to.Scheme && !g.Ended }
+		switch {
+		case is.Version != to.Version:
+			return txn.Refuse(txn.ErrClassChanged), nil
+		case to.Name != layout.StandardClass || !slices.ContainsFunc(m.Groups, served): // there is no other class yet
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if to.Since = is.Since; to.Scheme != is.Scheme {
+			to.Since = m.Meta.Time
+		}
+		return txn.Result{}, m.PutClass(to)
+	})
+}
+
+// PutClass writes the next version of a class.
+func (m *Machine) PutClass(x layout.Class) error {
+	x.Version++
+	m.Classes[x.Name] = x
+	m.Meta.TopologyVersion++
+	return m.Put(classKey(x.Name), func(c *codec.Coder) { CodeClass(&x, c) })
+}
+
+func classKey(name string) []byte { return append([]byte{txn.RowClass}, name...) }
+
+func purposeKey(id layout.GroupID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{txn.RowPurpose}, uint32(id))
+}
+
+func CodeClass(x *layout.Class, c *codec.Coder) {
+	c.String(&x.Name, txn.MaxNameSize)
+	txn.CodeScheme(c, &x.Scheme)
+	c.Bool(&x.Auto)
+	c.Bool(&x.Paused)
+	c.Uint(&x.Version)
+	c.Uint((*uint64)(&x.Since))
+}
+
+func codePurpose(p *layout.Purpose, c *codec.Coder) {
+	c.String(&p.Class, txn.MaxNameSize)
+	txn.CodeScheme(c, &p.Scheme)
+	codeLevel(&p.Survives, c)
+	c.Uint((*uint64)(&p.Filled))
+	c.Bool(&p.Ended)
+}
+
+func codeLevel(l *layout.Level, c *codec.Coder) { codec.Uint(c, l, layout.LevelZone) }
+
+// Class returns what a class is: of the one that every cluster has, what the cluster was
+// made for, if nobody changed it.
+func (m *Machine) Class(name string) layout.Class {
+	if c, changed := m.Classes[name]; changed || name != layout.StandardClass {
+		return c
+	}
+	return layout.Class{Name: layout.StandardClass, Scheme: m.Meta.Scheme}
+}
+
+// purpose is that of groups without a row for it.
+func (m *Machine) purpose() layout.Purpose {
+	return layout.Purpose{Class: layout.StandardClass, Scheme: m.Meta.Scheme, Survives: layout.LevelNode}
+}
+
+// IsOld reports whether new parts go to other groups.
+func (m *Machine) IsOld(g layout.Group) bool { return g.Ended || g.Scheme != m.Class(g.Class).Scheme }
+
+// allClasses are the classes by name.
+func (m *Machine) allClasses() []layout.Class {
+	all := map[string]layout.Class{layout.StandardClass: m.Class(layout.StandardClass)}
+	maps.Copy(all, m.Classes)
+	return slices.SortedFunc(maps.Values(all), func(a, b layout.Class) int { return bytes.Compare([]byte(a.Name), []byte(b.Name)) })
+}
+
+// loadPurposes reads what the groups, which are loaded, are for.
+func (m *Machine) loadPurposes() error {
+	return errors.Join(
+		txn.Each(m.DB, txn.RowClass, CodeClass, func(x layout.Class) { m.Classes[x.Name] = x }),
+		txn.Scan(m.DB, []byte{txn.RowPurpose}, func(k, v []byte) error {
+			if len(k) != 5 || int64(binary.BigEndian.Uint32(k[1:])) >= int64(len(m.Groups)) {
+				return codec.ErrMalformed
+			}
+			return codec.Decode(v, CodePurposeRow(&m.Groups[binary.BigEndian.Uint32(k[1:])], len(m.Groups)))
+		}),
+	)
+}

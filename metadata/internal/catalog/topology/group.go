@@ -1,0 +1,222 @@
+package topology
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+func CodeGroup(g *layout.Group, c *codec.Coder) {
+	c.Uint32((*uint32)(&g.ID))
+	c.Uint32(&g.Epoch)
+	codec.List(c, &g.Slots, txn.MaxSlots, func(s *layout.StoreID, c *codec.Coder) { c.Fixed(s[:]) })
+}
+
+func GroupKey(id layout.GroupID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{txn.RowGroup}, uint32(id))
+}
+
+type CreateGroups struct {
+	Request layout.RequestID
+	Scheme  layout.Scheme
+	Groups  []layout.Group
+}
+
+func (*CreateGroups) CommandKind() txn.Kind { return txn.KindCreateGroups }
+func (x *CreateGroups) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	txn.CodeScheme(c, &x.Scheme)
+	codec.List(c, &x.Groups, txn.MaxGroups, CodeGroup)
+}
+
+func (x *CreateGroups) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if len(m.Groups) > 0 {
+			return txn.Refuse(txn.ErrGroupsExist), nil
+		}
+		if !x.isValid(m) {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		m.Meta.Scheme = x.Scheme
+		var errs []error
+		for i, g := range x.Groups {
+			x.Groups[i].Purpose = m.purpose()
+			errs = append(errs, m.Put(GroupKey(g.ID), func(c *codec.Coder) { CodeGroup(&g, c) }))
+		}
+		m.Groups = x.Groups
+		m.Meta.TopologyVersion++
+		return txn.Result{}, errors.Join(errs...)
+	})
+}
+
+// isValid wants IDs dense from 0 and, in every group, as many different and
+// registered stores as the scheme has shards.
+func (x *CreateGroups) isValid(m *Machine) bool {
+	if x.Scheme.Validate() != nil || len(x.Groups) == 0 {
+		return false
+	}
+	for i, g := range x.Groups {
+		if int(g.ID) != i || len(g.Slots) < x.Scheme.Total() {
+			return false
+		}
+		seen := map[layout.StoreID]bool{}
+		for _, s := range g.Slots {
+			if _, known := m.Stores[s]; !known || seen[s] {
+				return false
+			}
+			seen[s] = true
+		}
+	}
+	return true
+}
+
+// CreateGroups records the scheme and the groups of a new cluster, once.
+func (r *Catalog) CreateGroups(ctx context.Context, scheme layout.Scheme, groups []layout.Group) error {
+	return r.db.Do(ctx, &CreateGroups{Request: layout.NewRequestID(), Scheme: scheme, Groups: groups})
+}
+
+// AddGroups adds groups that are for what their purposes say, and numbers them. It returns
+// ErrGroupsExist if somebody else added some meanwhile; of many, the first may be there then.
+func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
+	t, _ := r.source.LocalTopology()
+	groups = slices.Clone(groups)
+	for i := range groups {
+		groups[i].ID = layout.GroupID(len(t.Groups) + i)
+	}
+	for piece := range slices.Chunk(groups, MaxAdded) {
+		if _, err := r.db.Propose(ctx, &AddGroups{Request: layout.NewRequestID(), Groups: piece}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// MaxAdded is how many groups one command adds or changes. Of the widest scheme they fit.
+const MaxAdded = 800
+
+type AddGroups struct {
+	Request layout.RequestID
+	Groups  []layout.Group
+}
+
+func (*AddGroups) CommandKind() txn.Kind { return txn.KindAddGroups }
+func (x *AddGroups) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	codec.List(c, &x.Groups, MaxAdded, func(g *layout.Group, c *codec.Coder) {
+		CodeGroup(g, c)
+		codePurpose(&g.Purpose, c)
+	})
+}
+
+func (x *AddGroups) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if len(x.Groups) == 0 || !m.takes(x.Groups) {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if int64(x.Groups[0].ID) != int64(len(m.Groups)) {
+			return txn.Refuse(txn.ErrGroupsExist), nil
+		}
+		var errs []error
+		for _, g := range x.Groups {
+			errs = append(errs, m.Put(GroupKey(g.ID), func(c *codec.Coder) { CodeGroup(&g, c) }), m.putPurpose(g))
+		}
+		m.Groups = append(slices.Clip(m.Groups), x.Groups...)
+		m.Meta.TopologyVersion++
+		return txn.Result{}, errors.Join(errs...)
+	})
+}
+
+// takes reports whether groups may be added: with dense IDs, as many slots as their scheme
+// has shards, and a registered store of its own for each. In a group of copies the first may
+// be the only one that has a store.
+func (m *Machine) takes(groups []layout.Group) bool {
+	for i, g := range groups {
+		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.ValidateStored() != nil || len(g.Slots) != g.Scheme.Total() {
+			return false
+		}
+		held := map[layout.StoreID]bool{}
+		for _, s := range g.Slots {
+			if _, known := m.Stores[s]; !known && !s.IsZero() || held[s] {
+				return false
+			}
+			if !s.IsZero() {
+				held[s] = true
+			}
+		}
+		alone := g.Scheme.Data == 1 && len(held) == 1 && !g.Slots[0].IsZero()
+		if len(held) < len(g.Slots) && !alone || g.Filled > 0 || g.Ended || g.Survives > m.level(g) {
+			return false
+		}
+	}
+	return true
+}
+
+// level is what a group survives by where the stores of its slots are.
+func (m *Machine) level(g layout.Group) layout.Level {
+	return g.Level(func(id layout.StoreID) layout.Candidate {
+		s := m.Stores[id]
+		return layout.Candidate{Node: s.Node, Zone: s.Zone}
+	})
+}
+
+func (m *Machine) putPurpose(g layout.Group) error {
+	return m.Put(purposeKey(g.ID), CodePurposeRow(&g, len(m.Groups)))
+}
+
+// GroupChange says what a group survives from now on.
+type GroupChange struct {
+	Group    layout.GroupID
+	Epoch    uint32 // the group's as the caller knows it
+	Survives layout.Level
+}
+
+// ChangeGroups changes what groups survive, of all or of none. It returns ErrSlotChanged if
+// one has another epoch, or its slots do not hold it.
+func (r *Catalog) ChangeGroups(ctx context.Context, changes []GroupChange) error {
+	for piece := range slices.Chunk(changes, MaxAdded) {
+		if _, err := r.db.Propose(ctx, &ChangeGroups{Request: layout.NewRequestID(), Changes: piece}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type ChangeGroups struct {
+	Request layout.RequestID
+	Changes []GroupChange
+}
+
+func (*ChangeGroups) CommandKind() txn.Kind { return txn.KindChangeGroups }
+func (x *ChangeGroups) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	codec.List(c, &x.Changes, MaxAdded, func(g *GroupChange, c *codec.Coder) {
+		c.Uint32((*uint32)(&g.Group))
+		c.Uint32(&g.Epoch)
+		codeLevel(&g.Survives, c)
+	})
+}
+
+func (x *ChangeGroups) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		for _, c := range x.Changes {
+			if int64(c.Group) >= int64(len(m.Groups)) {
+				return txn.Refuse(txn.ErrInvalid), nil
+			}
+			if g := m.Groups[c.Group]; g.IsSplit() || g.Epoch != c.Epoch || c.Survives > m.level(g) {
+				return txn.Refuse(txn.ErrSlotChanged), nil
+			}
+		}
+		var errs []error
+		for _, c := range x.Changes {
+			m.Groups[c.Group].Survives = c.Survives
+			errs = append(errs, m.putPurpose(m.Groups[c.Group]))
+		}
+		m.Meta.TopologyVersion++
+		return txn.Result{}, errors.Join(errs...)
+	})
+}

@@ -1,0 +1,52 @@
+package topology
+
+import (
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Machine adds copies of the topology's rows to the state machine.
+type Machine struct {
+	*txn.Machine
+	Members map[layout.NodeID]Member
+	Stores  map[layout.StoreID]Store
+	Groups  []layout.Group // slices in them are never written again: others hold them
+	Classes map[string]layout.Class
+	Duties  map[layout.StoreID]Duty
+	Live    map[layout.Incarnation]bool
+
+	MembersChanged bool // since the last TakeChanges
+}
+
+// OpenMachine reads the topology that db holds.
+func OpenMachine(db *pebble.DB) (*Machine, error) {
+	below, err := txn.OpenMachine(db)
+	if err != nil {
+		return nil, err
+	}
+	m := &Machine{
+		Machine: below,
+		Members: map[layout.NodeID]Member{},
+		Stores:  map[layout.StoreID]Store{},
+		Classes: map[string]layout.Class{},
+		Duties:  map[layout.StoreID]Duty{},
+		Live:    map[layout.Incarnation]bool{},
+	}
+	return m, errors.Join(
+		txn.Each(m.DB, txn.RowMember, (*Member).Code, func(n Member) { m.Members[n.ID], m.Live[n.Incarnation] = n, true }),
+		txn.Each(m.DB, txn.RowStore, (*Store).Code, func(s Store) { m.Stores[s.ID] = s }),
+		txn.Scan(m.DB, []byte{txn.RowGroup}, func(_, v []byte) error {
+			g := layout.Group{Purpose: m.purpose()}
+			err := codec.Decode(v, func(c *codec.Coder) { CodeGroup(&g, c) })
+			m.Groups = append(m.Groups, g)
+			return err
+		}),
+		m.loadMoves(),
+		m.loadPurposes(),
+	)
+}

@@ -1,0 +1,116 @@
+package topology
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Member is a node the registry knows.
+type Member struct {
+	ID          layout.NodeID
+	Name        string
+	Zone        string
+	Incarnation layout.Incarnation // of its latest start
+}
+
+// Store is a registered store.
+type Store struct {
+	ID   layout.StoreID
+	Node layout.NodeID
+	Zone string
+	// CapacityBytes as the node reported it when it registered.
+	CapacityBytes int64
+}
+
+func (m *Member) Code(c *codec.Coder) {
+	c.Fixed(m.ID[:])
+	c.String(&m.Name, txn.MaxNameSize)
+	c.String(&m.Zone, txn.MaxNameSize)
+	c.Uint32((*uint32)(&m.Incarnation))
+}
+
+func (s *Store) Code(c *codec.Coder) {
+	c.Fixed(s.ID[:])
+	c.Fixed(s.Node[:])
+	c.String(&s.Zone, txn.MaxNameSize)
+	c.Size(&s.CapacityBytes)
+}
+
+func memberKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowMember, id[:]) }
+func StoreKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowStore, id[:]) }
+
+// StartNode registers one start of a node and asks for its incarnation.
+type StartNode struct {
+	Request layout.RequestID
+	Node    layout.NodeID
+	Name    string
+	Zone    string
+	Stores  []Store // Node and Zone are those of the node
+}
+
+type StartNodeCommand struct{ StartNode }
+
+func (*StartNodeCommand) CommandKind() txn.Kind { return txn.KindStartNode }
+func (x *StartNodeCommand) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.Fixed(x.Node[:])
+	c.String(&x.Name, txn.MaxNameSize)
+	c.String(&x.Zone, txn.MaxNameSize)
+	codec.List(c, &x.Stores, txn.MaxStores, (*Store).Code)
+}
+
+func (x *StartNodeCommand) Apply(m *Machine) (txn.Result, error) {
+	var given layout.Incarnation
+	code := func(c *codec.Coder) { c.Uint32((*uint32)(&given)) }
+	r, err := m.Once(x.Request, func() (txn.Result, error) { return x.start(m) })
+	if err != nil || r.Code != txn.CodeOK {
+		return r, err
+	}
+	if err := codec.Decode(r.Payload, code); err != nil {
+		return txn.Result{}, err
+	}
+	if m.Members[x.Node].Incarnation != given {
+		return txn.Refuse(txn.ErrIncarnationStale), nil // a repeat that comes after a later start
+	}
+	return r, nil
+}
+
+func (x *StartNodeCommand) start(m *Machine) (txn.Result, error) {
+	if x.Node.IsZero() {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	for _, s := range x.Stores {
+		if s.ID.IsZero() {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+	}
+	m.Meta.Incarnation++
+	inc := m.Meta.Incarnation
+	delete(m.Live, m.Members[x.Node].Incarnation)
+	m.Live[inc] = true
+	member := Member{ID: x.Node, Name: x.Name, Zone: x.Zone, Incarnation: inc}
+	m.Members[x.Node] = member
+	if err := m.Put(memberKey(x.Node), member.Code); err != nil {
+		return txn.Result{}, err
+	}
+	for _, s := range x.Stores {
+		s.Node, s.Zone = x.Node, x.Zone
+		m.Stores[s.ID] = s
+		if err := m.Put(StoreKey(s.ID), s.Code); err != nil {
+			return txn.Result{}, err
+		}
+	}
+	m.Meta.TopologyVersion++
+	payload, err := codec.Encode(func(c *codec.Coder) { c.Uint32((*uint32)(&inc)) })
+	return txn.Result{Payload: payload}, err
+}
+
+// StartNode gives the node a new incarnation and fences all attempts of its earlier
+// ones.
+func (r *Catalog) StartNode(ctx context.Context, s StartNode) (inc layout.Incarnation, err error) {
+	err = r.db.ProposeFor(ctx, &StartNodeCommand{s}, func(c *codec.Coder) { c.Uint32((*uint32)(&inc)) })
+	return inc, err
+}

@@ -1,0 +1,105 @@
+package topology
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// SplitGroups replaces each group that accepts new parts with two groups that have the same slots.
+// It changes no part record and moves no data. The decision must be based on the topology t:
+// it returns ErrClassChanged if the class has changed since, and ErrGroupsExist if groups were
+// added or split. It needs Version7.
+func (r *Catalog) SplitGroups(ctx context.Context, t Topology) error {
+	class := t.Class(layout.StandardClass)
+	return r.db.Do(ctx, &SplitGroups{layout.NewRequestID(), class.Name, class.Version, layout.GroupID(len(t.Groups))})
+}
+
+type SplitGroups struct {
+	Request layout.RequestID
+	Class   string
+	Version uint64         // of the class
+	First   layout.GroupID // of the new groups
+}
+
+func (*SplitGroups) CommandKind() txn.Kind { return txn.KindSplitGroups }
+func (x *SplitGroups) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.Class, txn.MaxNameSize)
+	c.Uint(&x.Version)
+	c.Uint32((*uint32)(&x.First))
+}
+
+func (x *SplitGroups) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) { return x.split(m) })
+}
+
+// split leaves old groups alone. EndGroups depends on that: a group that it found empty cannot
+// be split unless the class changes, and then its command is refused.
+func (x *SplitGroups) split(m *Machine) (txn.Result, error) {
+	current := slices.DeleteFunc(slices.Clone(m.Groups), func(g layout.Group) bool { return g.Class != x.Class || m.IsOld(g) })
+	switch {
+	case m.Class(x.Class).Version != x.Version:
+		return txn.Refuse(txn.ErrClassChanged), nil
+	case int64(x.First) != int64(len(m.Groups)):
+		return txn.Refuse(txn.ErrGroupsExist), nil
+	case len(current) == 0 || 2*len(current) > txn.MaxGroups:
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	var errs []error
+	for _, g := range current {
+		ended, a, b := g.Halve(layout.GroupID(len(m.Groups)))
+		m.Groups[g.ID] = ended
+		m.Groups = append(m.Groups, a, b)
+		errs = append(errs, m.PutGroupRows(ended), m.PutGroupRows(a), m.PutGroupRows(b))
+	}
+	m.Meta.TopologyVersion++
+	return txn.Result{}, errors.Join(errs...)
+}
+
+// PutGroupRows writes all rows of a group.
+func (m *Machine) PutGroupRows(g layout.Group) error {
+	err := errors.Join(m.Put(GroupKey(g.ID), func(c *codec.Coder) { CodeGroup(&g, c) }), m.putPurpose(g))
+	if g.Moves == nil {
+		return errors.Join(err, m.Delete(movesKey(g.ID)))
+	}
+	return errors.Join(err, m.Put(movesKey(g.ID), CodeMoves(&g)))
+}
+
+// CodePurposeRow codes the purpose of a group and, if it was split, the ID of its first half.
+// There are count groups.
+func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
+	return func(c *codec.Coder) {
+		codePurpose(&g.Purpose, c)
+		if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !g.IsSplit() {
+			return
+		}
+		c.Uint32((*uint32)(&g.Halves))
+		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // so following splits always ends at a group
+			c.Fail("group %d cannot be split into groups %d and %d", g.ID, g.Halves, g.Halves+1)
+		}
+	}
+}
+
+// GroupOf returns the group that has a part now. The group in its layout must exist.
+func (m *Machine) GroupOf(l layout.Layout) *layout.Group {
+	return &m.Groups[layout.Resolve(m.Groups, l)]
+}
+
+// checkSlot refuses a command about a slot that does not exist, or whose group was split after
+// the command was decided.
+func (m *Machine) checkSlot(group layout.GroupID, slot uint8) error {
+	switch {
+	case int64(group) >= int64(len(m.Groups)):
+		return txn.ErrInvalid
+	case m.Groups[group].IsSplit():
+		return txn.ErrSlotChanged
+	case int(slot) >= len(m.Groups[group].Slots):
+		return txn.ErrInvalid
+	}
+	return nil
+}

@@ -1,0 +1,372 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// EventBucketRestore is the kind of event for a restore that starts, stalls or ends.
+const EventBucketRestore = "bucket-restore"
+
+// RestoreRequest asks for the keys with a prefix to be as they were at a time.
+type RestoreRequest struct {
+	Bucket  string
+	Prefix  string
+	To      time.Time
+	Inexact bool // To may be before the bucket's horizon
+}
+
+func (q *RestoreRequest) Code(c *codec.Coder) {
+	c.String(&q.Bucket, txn.MaxNameSize)
+	c.String(&q.Prefix, txn.MaxKeySize)
+	c.Time(&q.To)
+	c.Bool(&q.Inexact)
+}
+
+// RestoreState says whether a restore has ended, and how.
+type RestoreState uint8
+
+// The states. The values are part of the formats.
+const (
+	RestoreRunning RestoreState = iota
+	RestoreDone
+	RestoreAborted
+)
+
+// BucketRestore is the running or most recent restore of a bucket.
+type BucketRestore struct {
+	ID layout.RequestID
+	RestoreRequest
+	State    RestoreState
+	Stamp    time.Time           // Modified of its versions; later than every earlier change
+	Cursor   string              // the last key that is done
+	Advanced layout.RegistryTime // of the last step
+	Problem  string              // why the next step failed, if it did
+
+	Checked, Restored, Deleted, Skipped int64 // keys
+}
+
+// UndoTo returns the time at which the bucket was as it was just before the restore.
+func (r BucketRestore) UndoTo() time.Time { return r.Stamp.Add(-time.Millisecond) }
+
+const maxRestoreProblem = 700 // bytes; leaves room in an event for the bucket's name
+
+func (r *BucketRestore) Code(c *codec.Coder) {
+	c.Fixed(r.ID[:])
+	r.RestoreRequest.Code(c)
+	codec.Uint(c, &r.State, RestoreAborted)
+	c.Time(&r.Stamp)
+	c.String(&r.Cursor, txn.MaxKeySize)
+	c.Uint((*uint64)(&r.Advanced))
+	c.String(&r.Problem, maxRestoreProblem)
+	for _, n := range []*int64{&r.Checked, &r.Restored, &r.Deleted, &r.Skipped} {
+		c.Size(n)
+	}
+}
+
+func RestoreKey(bucket string) []byte { return txn.RowKey(txn.RowRestore, []byte(bucket)) }
+
+// restoreStamp is the stamp of a restore that begins now. Unlike a write, it never resets the
+// stamps after a clock correction, which would erase the history that the restore needs.
+func restoreStamp(u *objects.UsageRow, now time.Time) time.Time {
+	next := u.Stamp.Add(time.Millisecond)
+	if now = now.Truncate(time.Millisecond); now.After(next) {
+		return now
+	}
+	return next
+}
+
+// refusal returns why the restore cannot begin now, or nil.
+func (q *RestoreRequest) refusal(b *objects.Bucket, u *objects.UsageRow, now time.Time) error {
+	switch {
+	case b.Restoring:
+		return txn.ErrBucketRestoring
+	case b.Migrating:
+		return txn.ErrMigrating
+	case b.ReadOnly() != nil: // the steps of a running restore go on, because it keeps the bucket closed
+		return b.ReadOnly()
+	case b.Versioning != objects.VersioningEnabled:
+		return txn.ErrBucketState
+	case !q.To.Before(restoreStamp(u, now)):
+		return txn.ErrFutureRestore
+	case q.To.Before(u.Horizon) && !q.Inexact:
+		return txn.ErrBeforeHorizon
+	}
+	return nil
+}
+
+// BeginRestore closes a bucket to clients and writes its row T.
+type BeginRestore struct {
+	Request layout.RequestID
+	RestoreRequest
+}
+
+func (*BeginRestore) CommandKind() txn.Kind { return txn.KindBeginRestore }
+func (x *BeginRestore) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	x.RestoreRequest.Code(c)
+}
+
+func (x *BeginRestore) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		b, res, err := m.OpenBucket(x.Bucket)
+		if access.Refused(res, err) {
+			return res, err
+		}
+		if why := x.refusal(&b.Bucket, &b.UsageRow, m.Now); why != nil {
+			return txn.Refuse(why), nil
+		}
+		b.Stamp, b.Restoring = restoreStamp(&b.UsageRow, m.Now), true
+		r := BucketRestore{ID: x.Request, RestoreRequest: x.RestoreRequest, Stamp: b.Stamp, Advanced: m.Meta.Time}
+		res.Payload, err = codec.Encode(r.Code)
+		return res, errors.Join(err, b.SaveBucket(), m.Put(RestoreKey(b.Name), r.Code))
+	})
+}
+
+// RestorePosition is what a command expects of a restore. The cursor only advances, so a repeat
+// of a step is refused without a row that remembers it.
+type RestorePosition struct {
+	Bucket string
+	ID     layout.RequestID
+	Cursor string
+}
+
+func (r BucketRestore) Position() RestorePosition { return RestorePosition{r.Bucket, r.ID, r.Cursor} }
+
+func (p *RestorePosition) Code(c *codec.Coder) {
+	c.String(&p.Bucket, txn.MaxNameSize)
+	c.Fixed(p.ID[:])
+	c.String(&p.Cursor, txn.MaxKeySize)
+}
+
+// runningRestore returns the restore with this ID, or nil if it is not running.
+func runningRestore(m *objects.Machine, bucket string, id layout.RequestID) (*BucketRestore, error) {
+	var r BucketRestore
+	if found, err := m.Get(RestoreKey(bucket), r.Code); err != nil || !found || r.ID != id || r.State != RestoreRunning {
+		return nil, err
+	}
+	return &r, nil
+}
+
+// endRestore reopens the bucket.
+func endRestore(m *objects.Machine, r *BucketRestore, state RestoreState) error {
+	var b objects.Bucket
+	if err := txn.Find(m.Batch, txn.BucketKey(r.Bucket), b.Code, codec.ErrMalformed); err != nil {
+		return err
+	}
+	b.Restoring, r.State, r.Problem = false, state, ""
+	return errors.Join(m.Put(txn.BucketKey(r.Bucket), b.Code), m.Put(RestoreKey(r.Bucket), r.Code))
+}
+
+// StepRestore carries out a RestorePlan. The last step reopens the bucket.
+type StepRestore struct {
+	At               RestorePosition
+	Changes          []RestoreChange
+	Checked, Skipped int64
+	Next             string // the new cursor; "" in the last step
+}
+
+func (*StepRestore) CommandKind() txn.Kind { return txn.KindStepRestore }
+func (x *StepRestore) Code(c *codec.Coder) {
+	x.At.Code(c)
+	codec.List(c, &x.Changes, maxRestoreChanges, (*RestoreChange).Code)
+	codec.Uint(c, &x.Checked, maxRestoreChecks)
+	codec.Uint(c, &x.Skipped, maxRestoreChanges)
+	c.String(&x.Next, txn.MaxKeySize)
+}
+
+func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
+	r, err := runningRestore(m, x.At.Bucket, x.At.ID)
+	if err != nil || r == nil || r.Cursor != x.At.Cursor {
+		return txn.Refuse(txn.ErrRestoreChanged), err
+	}
+	b, res, err := m.OpenBucket(r.Bucket)
+	if access.Refused(res, err) {
+		return res, err
+	}
+	versions, valid, err := x.versions(m, r)
+	if err != nil || !valid {
+		return txn.Refuse(txn.ErrInvalid), err
+	}
+	b.Stamped = true // Stamp is still that of the restore: nothing else has written to the bucket
+	for i := range versions {
+		if err := r.push(m, b, &versions[i]); err != nil {
+			return txn.Result{}, err
+		}
+	}
+	if err := b.Save(); err != nil {
+		return txn.Result{}, err
+	}
+	r.Checked, r.Skipped, r.Advanced, r.Problem = r.Checked+x.Checked, r.Skipped+x.Skipped, m.Meta.Time, ""
+	if r.Cursor = x.Next; x.Next != "" {
+		return txn.Result{}, m.Put(RestoreKey(r.Bucket), r.Code)
+	}
+	return txn.Result{}, errors.Join(endRestore(m, r, RestoreDone), m.Note(topology.Event{Kind: EventBucketRestore, At: m.Now,
+		Reason: fmt.Sprintf("restored bucket %q to %s: %d keys restored, %d deleted, %d skipped; a restore to %s undoes it",
+			r.Bucket, r.To.Format(time.RFC3339Nano), r.Restored, r.Deleted, r.Skipped, r.UndoTo().Format(time.RFC3339Nano))}))
+}
+
+// versions returns what the step pushes. It validates the whole step before the first write.
+func (x *StepRestore) versions(m *objects.Machine, r *BucketRestore) (all []objects.Object, valid bool, err error) {
+	last := r.Cursor
+	for _, c := range x.Changes {
+		if c.Key <= last || !strings.HasPrefix(c.Key, r.Prefix) {
+			return nil, false, nil
+		}
+		last = c.Key
+		if c.Delete {
+			all = append(all, objects.Object{Bucket: r.Bucket, Key: c.Key, DeleteMarker: true})
+			continue
+		}
+		var v objects.VersionRow
+		found, err := m.Get(objects.VersionKey(r.Bucket, c.Key, c.Seq), v.Code)
+		if err != nil || !found || v.DeleteMarker || (len(v.DataKey) == 0) != (len(c.DataKey) == 0) {
+			return nil, false, err
+		}
+		v.VersionID, v.Seq, v.Lock, v.DataKey = "", 0, objects.Lock{}, c.DataKey
+		all = append(all, v.Object)
+	}
+	return all, x.Next == "" || x.Next >= last && x.Next > r.Cursor, nil
+}
+
+// push makes o the current version of its key. Quotas do not apply: a half-restored bucket would
+// be worse than a full one.
+func (r *BucketRestore) push(m *objects.Machine, b *objects.BucketState, o *objects.Object) error {
+	p, res, err := b.PlanPush(o)
+	if access.Refused(res, err) { // with versioning enabled, a push destroys nothing and is never refused
+		return cmp.Or(err, res.Err())
+	}
+	if o.DeleteMarker {
+		r.Deleted++
+	} else {
+		r.Restored++
+		err = m.AddName(o.ID)
+	}
+	return errors.Join(err, b.Push(p, o, r.ID, objects.ChangeCopy))
+}
+
+// HaltRestore records why a restore cannot advance from a position. Without a problem, it aborts
+// the restore at any position. It is accepted in a full registry.
+type HaltRestore struct {
+	At      RestorePosition
+	Problem string
+}
+
+func (*HaltRestore) CommandKind() txn.Kind { return txn.KindHaltRestore }
+func (x *HaltRestore) Code(c *codec.Coder) {
+	x.At.Code(c)
+	c.String(&x.Problem, maxRestoreProblem)
+}
+
+func (x *HaltRestore) Apply(m *objects.Machine) (txn.Result, error) {
+	r, err := runningRestore(m, x.At.Bucket, x.At.ID)
+	switch {
+	case err != nil || r == nil || x.Problem != "" && r.Cursor != x.At.Cursor:
+		return txn.Refuse(txn.ErrRestoreChanged), err
+	case x.Problem == "":
+		return txn.Result{}, endRestore(m, r, RestoreAborted)
+	case x.Problem == r.Problem:
+		return txn.Result{}, nil
+	}
+	r.Problem = x.Problem
+	return txn.Result{}, errors.Join(m.Put(RestoreKey(r.Bucket), r.Code),
+		m.Note(topology.Event{Kind: EventBucketRestore, At: m.Now, Reason: fmt.Sprintf("the restore of bucket %q is stalled: %s", r.Bucket, r.Problem)}))
+}
+
+// BeginRestore closes a bucket to clients. The caller, or any later leader, then repeats
+// PlanRestore and StepRestore. It returns ErrBucketState unless versioning is enabled.
+func (r *Catalog) BeginRestore(ctx context.Context, req RestoreRequest) (started BucketRestore, err error) {
+	err = r.db.ProposeFor(ctx, &BeginRestore{Request: layout.NewRequestID(), RestoreRequest: req}, started.Code)
+	return started, err
+}
+
+// CheckRestore returns the error that BeginRestore would return at the given time.
+func (r *Catalog) CheckRestore(ctx context.Context, req RestoreRequest, now time.Time) error {
+	b, u, err := BucketHistory(ctx, r.db, req.Bucket)
+	if err != nil {
+		return err
+	}
+	return req.refusal(&b, &u, now)
+}
+
+// RestoreHorizon returns the earliest time to which a bucket can be restored exactly. It is zero
+// if the bucket was never versioned.
+func (r *Catalog) RestoreHorizon(ctx context.Context, bucket string) (time.Time, error) {
+	_, u, err := BucketHistory(ctx, r.db, bucket)
+	return u.Horizon, err
+}
+
+func BucketHistory(ctx context.Context, db *txn.Client, bucket string) (b objects.Bucket, u objects.UsageRow, err error) {
+	err = db.Read(ctx, func(rows pebble.Reader) error {
+		_, err := txn.GetRow(rows, objects.UsageKey(bucket), u.Code)
+		return cmp.Or(err, txn.Find(rows, txn.BucketKey(bucket), b.Code, txn.ErrBucketNotFound))
+	})
+	return b, u, err
+}
+
+// StepRestore carries out the plan that was read at the cursor of at. It returns
+// ErrRestoreChanged if the restore is no longer there, possibly because of this very call.
+func (r *Catalog) StepRestore(ctx context.Context, at BucketRestore, p RestorePlan) error {
+	return r.db.Do(ctx, p.Step(at))
+}
+
+func (p RestorePlan) Step(at BucketRestore) *StepRestore {
+	return &StepRestore{At: at.Position(), Changes: p.Changes, Checked: p.Checked, Skipped: int64(len(p.Skipped)), Next: p.Next}
+}
+
+// StallRestore records why the restore cannot advance. The next successful step clears that.
+func (r *Catalog) StallRestore(ctx context.Context, at BucketRestore, problem string) error {
+	if len(problem) > maxRestoreProblem {
+		problem = strings.ToValidUTF8(problem[:maxRestoreProblem], "")
+	}
+	if problem == "" || problem == at.Problem {
+		return nil
+	}
+	return r.db.Do(ctx, &HaltRestore{At: at.Position(), Problem: problem})
+}
+
+// AbortRestore reopens a bucket, and leaves the restored keys as they are. It returns the final
+// state, which is RestoreDone if the last step came first, or ErrNoRestore if none is running.
+func (r *Catalog) AbortRestore(ctx context.Context, bucket string) (BucketRestore, error) {
+	at, err := r.BucketRestore(ctx, bucket)
+	if err != nil || at.State != RestoreRunning {
+		return at, cmp.Or(err, txn.ErrNoRestore)
+	}
+	if err := r.db.Do(ctx, &HaltRestore{At: at.Position()}); err != nil && !errors.Is(err, txn.ErrRestoreChanged) {
+		return at, err
+	}
+	return r.BucketRestore(ctx, bucket)
+}
+
+// BucketRestore returns the running or most recent restore of a bucket, or ErrNoRestore.
+func (r *Catalog) BucketRestore(ctx context.Context, bucket string) (restore BucketRestore, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		return cmp.Or(txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound), txn.Find(rows, RestoreKey(bucket), restore.Code, txn.ErrNoRestore))
+	})
+	return restore, err
+}
+
+// RunningRestores returns the running restores in this node's copy, which may lag.
+func (r *Catalog) RunningRestores() (running []BucketRestore, err error) {
+	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+		return txn.Each(rows, txn.RowRestore, (*BucketRestore).Code, func(restore BucketRestore) {
+			if restore.State == RestoreRunning {
+				running = append(running, restore)
+			}
+		})
+	})
+	return running, err
+}

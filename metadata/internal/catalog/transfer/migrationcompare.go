@@ -1,0 +1,194 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// Verdict says how a version of the source relates to the bucket. The values are part of the formats.
+type Verdict uint8
+
+// The verdicts. All but the first two are differences.
+const (
+	VerdictSame     Verdict = iota // the bucket has it
+	VerdictSettled                 // a client has overwritten or deleted it, or an operator has dropped it
+	VerdictMissing                 // it was never indexed
+	VerdictNewer                   // it has replaced the version that was indexed
+	VerdictOlder                   // likewise, but it is older than that
+	VerdictConflict                // it was written after a client changed the key here
+	VerdictUnknown                 // it is absent, and clients' deletes were not recorded from the start
+)
+
+// classifyVersion returns the verdict on a version of the source, and the bucket's version with that ID, or nil.
+func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.SourceVersion) (Verdict, *objects.VersionRow, error) {
+	v, err := objects.FindVersion(rows, j.Bucket, s.Key, s.Version())
+	if err != nil {
+		return 0, nil, err
+	}
+	want := objectOf(s, j.Bucket)
+	modified := want.Modified.UnixMicro() // the precision of rows
+	if v != nil && v.DeleteMarker == want.DeleteMarker && v.Size == want.Size && v.ETag == want.ETag && v.Modified.UnixMicro() == modified {
+		return VerdictSame, v, nil
+	}
+	t, err := objects.TraceOf(rows, j.Bucket, s.Key, s.Version())
+	switch owned := v != nil && j.Owns(&v.Object, t); {
+	case owned && modified < v.Modified.UnixMicro():
+		return VerdictOlder, v, err
+	case owned:
+		return VerdictNewer, v, err
+	case t != nil && t.Ended && (want.VersionID != "" || t.ETag == want.ETag && t.Modified.UnixMicro() == modified):
+		return VerdictSettled, v, err
+	case t != nil && t.ByClient && s.Modified.After(t.At), t == nil && v != nil && s.Modified.After(v.Modified):
+		return VerdictConflict, v, err
+	case t != nil && t.ByClient, v != nil:
+		return VerdictSettled, v, err
+	case t == nil && j.MayHaveIndexed(*s):
+		return VerdictUnknown, v, err
+	}
+	return VerdictMissing, v, err
+}
+
+// readOpenMigration returns the present state of j, or ErrMigrationChanged if it has ended.
+func readOpenMigration(rows pebble.Reader, j *objects.Migration) (now objects.Migration, err error) {
+	err = txn.Find(rows, objects.MigrationKey(j.Bucket), now.Code, txn.ErrMigrationChanged)
+	if err == nil && (now.ID != j.ID || now.State == objects.MigrationFinished || now.State == objects.MigrationCanceling) {
+		err = txn.ErrMigrationChanged
+	}
+	return now, err
+}
+
+// ClassifyVersions returns the verdict on each of some versions of the source, all of one instant.
+func (r *Catalog) ClassifyVersions(ctx context.Context, j objects.Migration, versions []objects.SourceVersion) ([]Verdict, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) ([]Verdict, error) {
+		now, err := readOpenMigration(rows, &j)
+		verdicts := make([]Verdict, len(versions))
+		for i := 0; i < len(versions) && err == nil; i++ {
+			verdicts[i], _, err = classifyVersion(&now, rows, &versions[i])
+		}
+		return verdicts, err
+	})
+}
+
+// ImportCursor is where Imports continues. The zero value is the start.
+type ImportCursor struct {
+	key  string
+	seq  uint64
+	Done bool
+}
+
+// Imports reads up to limit versions of the bucket, and returns those that came from the source. It
+// also works while the bucket is closed to clients.
+func (r *Catalog) Imports(ctx context.Context, j objects.Migration, at ImportCursor, limit int) (page []objects.SourceVersion, next ImportCursor, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		now, err := readOpenMigration(rows, &j)
+		if err == nil {
+			page, next, err = importsOf(&now, rows, at, limit)
+		}
+		return err
+	})
+	return page, next, err
+}
+
+func importsOf(j *objects.Migration, rows pebble.Reader, at ImportCursor, limit int) (page []objects.SourceVersion, next ImportCursor, err error) {
+	c, err := objects.NewVersionCursor(rows, j.Bucket, "")
+	if err != nil {
+		return nil, at, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	ok := c.Seek(at.key)
+	if ok && c.Key == at.key {
+		if current, err := c.Version(); err != nil {
+			return nil, at, err
+		} else if current.Seq >= at.seq {
+			ok = at.seq > 0 && c.SeekOlder(at.seq-1) || c.NextKey()
+		}
+	}
+	for ; ok && limit > 0; ok, limit = c.Next(), limit-1 {
+		v, err := c.Version()
+		var t *objects.VersionTrace
+		if err == nil && v.Seq == 0 {
+			t, err = objects.TraceOf(rows, j.Bucket, v.Key, objects.NullVersion)
+		}
+		if err != nil {
+			return nil, at, err
+		}
+		if next = (ImportCursor{key: v.Key, seq: v.Seq}); j.Owns(&v.Object, t) {
+			page = append(page, *objects.SourceVersionOf(&v.Object))
+		}
+	}
+	next.Done = !ok
+	return page, next, nil
+}
+
+// Conclusion is a step that changes a MigrationOutcome. The values are part of the formats.
+type Conclusion uint8
+
+// The conclusions. All but the first end the migration, which must have no stubs.
+const (
+	ConcludeCompared  Conclusion = iota // records a comparison; the first one completes the index
+	ConcludeFinished                    // a comparison has just found no difference
+	ConcludeUnchecked                   // the operator has skipped the comparison
+	ConcludeCanceled
+)
+
+type ConcludeMigration struct {
+	Request     layout.RequestID
+	Job         MigrationRef
+	State       objects.MigrationState // in which the comparison began
+	Conclusion  Conclusion
+	Differences int64
+}
+
+func (*ConcludeMigration) CommandKind() txn.Kind { return txn.KindConcludeMigration }
+func (x *ConcludeMigration) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	x.Job.Code(c)
+	codec.Uint(c, &x.State, objects.MigrationCanceling)
+	codec.Uint(c, &x.Conclusion, ConcludeCanceled)
+	c.Size(&x.Differences)
+}
+
+func (x *ConcludeMigration) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version8, x.Request, func() (txn.Result, error) {
+		b, j, r, err := openMigrationIn(m, x.Job, x.State)
+		if access.Refused(r, err) {
+			return r, err
+		}
+		if x.Conclusion == ConcludeCompared || x.Conclusion == ConcludeFinished {
+			j.Compared, j.Differences, j.Error = m.Now, x.Differences, ""
+		}
+		if x.Conclusion != ConcludeCompared {
+			j.Unchecked, j.Canceled = x.Conclusion == ConcludeUnchecked, x.Conclusion == ConcludeCanceled
+			return finishMigration(b, j)
+		}
+		if j.State == objects.MigrationIndexing {
+			j.Tracked, err = true, completeIndex(b, j)
+		}
+		return saveMigration(m, j, err)
+	})
+}
+
+// openMigrationIn is openMigration for a step that was decided in a state. The worker may change an
+// incomplete index freely, but not a bucket that has been opened to clients since.
+func openMigrationIn(m *objects.Machine, ref MigrationRef, state objects.MigrationState) (*objects.BucketState, *objects.Migration, txn.Result, error) {
+	b, j, r, err := openMigration(m, ref)
+	if !access.Refused(r, err) && (j.State != state || state == objects.MigrationCanceling) {
+		r = txn.Refuse(txn.ErrMigrationChanged)
+	}
+	return b, j, r, err
+}
+
+// ConcludeMigration records a comparison that left so many differences, or ends a migration. It
+// returns ErrMigrationChanged if j is no longer in its state, and ErrStubsLeft if it cannot end yet.
+func (r *Catalog) ConcludeMigration(ctx context.Context, j objects.Migration, c Conclusion, differences int64) (now objects.Migration, err error) {
+	err = r.db.ProposeFor(ctx, &ConcludeMigration{layout.NewRequestID(), RefOfMigration(&j), j.State, c, differences}, now.Code)
+	return now, err
+}

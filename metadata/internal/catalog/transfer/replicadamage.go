@@ -1,0 +1,97 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// MarkDamaged notes that a version of a replica cannot be read, so that its source sends it again.
+// A repeat does no harm, because a repaired version has another upload ID.
+type MarkDamaged struct {
+	Bucket, Key string
+	Version     objects.VersionID
+	Upload      layout.UploadID
+}
+
+func (*MarkDamaged) CommandKind() txn.Kind { return txn.KindMarkDamaged }
+func (x *MarkDamaged) Code(c *codec.Coder) {
+	c.String(&x.Bucket, txn.MaxNameSize)
+	c.String(&x.Key, txn.MaxKeySize)
+	x.Version.Code(c)
+	c.Fixed(x.Upload[:])
+}
+
+func (x *MarkDamaged) Apply(m *objects.Machine) (txn.Result, error) {
+	if m.Meta.Version() < txn.Version8 {
+		return txn.Refuse(txn.ErrNotYet), nil
+	}
+	b, r, err := m.OpenBucket(x.Bucket)
+	if access.Refused(r, err) || !b.Replica {
+		return txn.Result{}, err
+	}
+	v, err := objects.FindVersion(m.Batch, x.Bucket, x.Key, x.Version)
+	if v == nil || v.DeleteMarker || v.ID != x.Upload || v.Damaged {
+		return txn.Result{}, err
+	}
+	s, err := replicaState(b)
+	s.Damaged++
+	v.Damaged = true
+	return txn.Result{}, errors.Join(err, m.PutVersion(v), saveReplicaState(b, s))
+}
+
+// repairs reports whether a put brings the bytes of a damaged version again.
+func (x *WriteReplica) repairs(old *objects.VersionRow) bool {
+	o := &x.Version
+	return old != nil && old.Damaged && x.Content != nil && o.Seq == old.Seq && o.ETag == old.ETag && o.Modified.Equal(old.Modified)
+}
+
+// repair replaces the bytes of a damaged version. The version stays, so its lock is no obstacle.
+func (x *WriteReplica) repair(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
+	v := *old
+	if r, err := b.M.CheckContent(x.Content, &v.Object); access.Refused(r, err) {
+		return r, err
+	}
+	if v.Size != old.Size {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	v.Checksum, v.Damaged = old.Checksum, false
+	return txn.Result{}, errors.Join(b.AdoptContent(x.Content), b.Release(old), b.Remove(old, false), b.Insert(&v), b.Save())
+}
+
+// MarkDamaged notes that a part of an upload is lost, in each version of a replica that consists of
+// that upload. It proposes nothing for other buckets, or below Version8.
+func (r *Catalog) MarkDamaged(ctx context.Context, id layout.UploadID) error {
+	if !r.db.Replica.Knows(txn.Version8) {
+		return nil
+	}
+	var marks []*MarkDamaged
+	err := r.db.AsTheyAre(func(rows pebble.Reader) error {
+		return objects.EachReference(rows, id, func(row, _ []byte) error {
+			v := objects.VersionRow{Current: row[0] == txn.RowObject}
+			if !v.Current && row[0] != txn.RowVersion {
+				return nil
+			}
+			if found, err := txn.GetRow(rows, row, v.Code); err != nil || !found || v.Damaged {
+				return err
+			}
+			var b objects.Bucket
+			_, err := txn.GetRow(rows, txn.BucketKey(v.Bucket), b.Code)
+			if b.Replica {
+				marks = append(marks, &MarkDamaged{v.Bucket, v.Key, v.Version(), id})
+			}
+			return err
+		})
+	})
+	for i := 0; i < len(marks) && err == nil; i++ {
+		err = r.db.Do(ctx, marks[i])
+	}
+	return err
+}

@@ -1,0 +1,107 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// SetReplica starts or ends the replica mode of a bucket.
+type SetReplica struct {
+	Request layout.RequestID
+	Bucket  string
+	Replica bool
+	Reuse   bool // the bucket need not be empty
+}
+
+func (*SetReplica) CommandKind() txn.Kind { return txn.KindSetReplica }
+func (x *SetReplica) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.String(&x.Bucket, txn.MaxNameSize)
+	c.Bool(&x.Replica)
+	txn.CodeEnd(c, &x.Reuse, txn.CodeFlag8)
+}
+
+func (x *SetReplica) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
+		b, r, err := m.AvailableBucket(x.Bucket)
+		switch {
+		case access.Refused(r, err):
+			return r, err
+		case x.Replica:
+			return becomeReplica(b, x)
+		}
+		return promote(b)
+	})
+}
+
+// becomeReplica gives a bucket that has contents a checkpoint that no source knows, so that an operator
+// must accept the source before it changes them.
+func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
+	if b.Replica {
+		return txn.Result{}, nil
+	}
+	none, err := b.M.BucketIsEmpty(b.Name)
+	var s ReplicaState
+	switch {
+	case err != nil || b.Migrating || !none && !x.Reuse:
+		return txn.Refuse(txn.ErrBucketNotEmpty), err
+	case !none && b.Replicated: // the rule leads to the bucket that is about to be the source
+		return txn.Refuse(txn.ErrReplicated), nil
+	case !none:
+		s.Link = x.Request
+	}
+	b.Replica, b.Source = true, 0
+	return txn.Result{}, errors.Join(b.SaveBucket(), saveReplicaState(b, s))
+}
+
+// promote ends the replica mode. The times of the versions come from another cluster's clocks, and
+// some changes were never seen here, so no earlier state can be restored exactly.
+func promote(b *objects.BucketState) (txn.Result, error) {
+	if b.Promoted() {
+		return txn.Result{}, nil
+	}
+	if !b.Replica {
+		return txn.Refuse(txn.ErrNotReplica), nil
+	}
+	if b.Replica = false; b.Source == 0 {
+		b.Source = objects.UnboundSource
+	}
+	if b.Versioning != objects.Unversioned {
+		b.FollowClock()
+		b.Stamp = txn.Later(b.M.Now, time.Unix(0, 0).UTC())
+		b.Base, b.Horizon = b.Seq, b.Stamp
+	}
+	return txn.Result{}, b.SaveBucket()
+}
+
+// MakeReplica turns an empty bucket into a replica. It succeeds if the bucket is one already.
+func (r *Catalog) MakeReplica(ctx context.Context, bucket string) error {
+	return r.setReplica(ctx, &SetReplica{Bucket: bucket, Replica: true})
+}
+
+// ReuseAsReplica is MakeReplica for a bucket that may have contents. It returns ErrReplicated if
+// such a bucket has a replication rule.
+func (r *Catalog) ReuseAsReplica(ctx context.Context, bucket string) error {
+	return r.setReplica(ctx, &SetReplica{Bucket: bucket, Replica: true, Reuse: true})
+}
+
+// PromoteReplica turns a replica into an ordinary bucket. It succeeds if that has been done before.
+func (r *Catalog) PromoteReplica(ctx context.Context, bucket string) error {
+	return r.setReplica(ctx, &SetReplica{Bucket: bucket})
+}
+
+func (r *Catalog) setReplica(ctx context.Context, x *SetReplica) error {
+	x.Request = layout.NewRequestID()
+	err := r.db.Do(ctx, x)
+	if err == nil {
+		_ = r.db.Replica.Sync(ctx) // for this node's cache, as in ConfigureBucket
+	}
+	return err
+}

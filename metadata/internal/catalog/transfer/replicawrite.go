@@ -1,0 +1,300 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// ReplicaOp says what a ReplicaWrite does. The values are part of the formats.
+type ReplicaOp uint8
+
+// The operations on a replica.
+const (
+	ReplicaPut    ReplicaOp = iota + 1 // adds a version at its change number, or replaces the null version
+	ReplicaUpdate                      // sets the tags, ACL and lock of a version
+	ReplicaDelete                      // removes a version permanently
+
+	// These need Version8.
+	ReplicaRetain  // notes that the source no longer has a version
+	ReplicaRecover // is a put in the source bucket, of a version that only its replica still has
+)
+
+// ReplicaWrite changes one version of a bucket in replica mode.
+type ReplicaWrite struct {
+	Op     ReplicaOp
+	Source objects.FeedID
+	Link   layout.RequestID // must be that of the replica's checkpoint; needs Version8
+	// Version is the version as the source has it. ReplicaDelete and ReplicaRetain use only its bucket, key and ID.
+	Version objects.Object
+	// Seen is what the replica had under that ID when it was read, or nil. If that has changed
+	// since, the write is refused with ErrObjectChanged.
+	Seen   *objects.Object
+	Bypass bool // governance retention may be shortened or ignored
+
+	// The rest is only for ReplicaPut and ReplicaRecover.
+	Content    *objects.Content        // nil for a delete marker
+	Superseded time.Time               // when the version became noncurrent at the source; zero if it is current
+	Versioning objects.VersioningState // of the source bucket, which the replica takes over
+}
+
+type WriteReplica struct {
+	Request layout.RequestID
+	ReplicaWrite
+	SeenDigest [16]byte // the digest of Seen, which is not encoded; zero for nil
+}
+
+func (*WriteReplica) CommandKind() txn.Kind { return txn.KindWriteReplica }
+func (x *WriteReplica) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	if codec.Uint(c, &x.Op, ReplicaRecover); x.Op > ReplicaDelete {
+		txn.Needs(c, txn.Version8)
+	}
+	c.Uint((*uint64)(&x.Source))
+	x.Version.Code(c)
+	c.Fixed(x.SeenDigest[:])
+	c.Bool(&x.Bypass)
+	txn.CodePointer(c, &x.Content, (*objects.Content).Code)
+	c.Time(&x.Superseded)
+	codec.Uint(c, &x.Versioning, objects.VersioningSuspended)
+	txn.CodeEnd(c, &x.Link, func(link *layout.RequestID, c *codec.Coder) {
+		txn.Needs(c, txn.Version8)
+		c.Fixed(link[:])
+	})
+}
+
+func (x *WriteReplica) Apply(m *objects.Machine) (txn.Result, error) {
+	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) { return x.write(m) })
+}
+
+func (x *WriteReplica) write(m *objects.Machine) (txn.Result, error) {
+	b, r, err := m.AvailableBucket(x.Version.Bucket)
+	if access.Refused(r, err) {
+		return r, err
+	}
+	if x.Op == ReplicaRecover {
+		return x.recover(b)
+	}
+	if why := b.AcceptsReplication(x.Source); why != nil {
+		return txn.Refuse(why), nil
+	}
+	if b.FeedFull {
+		return txn.Refuse(txn.ErrFeedFull), nil
+	}
+	s, err := replicaState(b)
+	if err != nil || x.Link != s.Link {
+		return txn.Refuse(txn.ErrHistoryDiverged), err
+	}
+	if r, err := x.change(b); access.Refused(r, err) {
+		return r, err
+	}
+	s.Writes, s.Heard = s.Writes+1, m.Now
+	return txn.Result{}, saveReplicaState(b, s)
+}
+
+func (x *WriteReplica) recover(b *objects.BucketState) (txn.Result, error) {
+	switch {
+	case b.ReadOnly() != nil:
+		return txn.Refuse(b.ReadOnly()), nil
+	case b.Migrating:
+		return txn.Refuse(txn.ErrMigrating), nil
+	}
+	return x.change(b)
+}
+
+func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
+	old, err := objects.FindVersion(b.M.Batch, b.Name, x.Version.Key, x.Version.Version())
+	var digest [16]byte
+	if old != nil {
+		digest, err = txn.Digest16(old.Object.Code)
+	}
+	switch {
+	case err != nil || digest != x.SeenDigest:
+		return txn.Refuse(txn.ErrObjectChanged), err
+	case x.Op == ReplicaPut && x.repairs(old):
+		return x.repair(b, old)
+	case x.Op == ReplicaPut, x.Op == ReplicaRecover:
+		return x.put(b, old)
+	case x.Op == ReplicaRetain && old != nil:
+		old.Retained = txn.Later(b.M.Now, time.Unix(0, 0).UTC())
+		return txn.Result{}, b.M.PutVersion(old)
+	case x.Op == ReplicaUpdate && old != nil && old.DeleteMarker && !old.Retained.IsZero(): // the source has it again
+		old.Retained = time.Time{}
+		return txn.Result{}, b.M.PutVersion(old)
+	case x.Op == ReplicaUpdate && old != nil && !old.DeleteMarker:
+		return x.update(b, old)
+	case x.Op == ReplicaDelete && old != nil:
+		if r, err := x.mayDestroy(b, old); access.Refused(r, err) {
+			return r, err
+		}
+		return txn.Result{}, errors.Join(b.Destroy(old), b.Save())
+	}
+	return txn.Refuse(txn.ErrInvalid), nil
+}
+
+// MayDestroy enforces the replica's retention. It ignores a legal hold, which the source must have
+// turned off before the delete, and which the same caller could turn off here.
+func (x *WriteReplica) mayDestroy(b *objects.BucketState, v *objects.VersionRow) (txn.Result, error) {
+	unheld := *v
+	unheld.Lock.Hold = 0
+	return b.MayDestroy(&unheld, x.Bypass)
+}
+
+func (x *WriteReplica) update(b *objects.BucketState, v *objects.VersionRow) (txn.Result, error) {
+	before, lock := v.Optional, x.Version.Lock
+	if r := b.ImportLock(&lock); r.Code != txn.CodeOK {
+		return r, nil
+	}
+	if lock.Mode == v.Lock.Mode && !lock.Until.Before(v.Lock.Until) {
+		lock.NotBefore = max(lock.NotBefore, v.Lock.NotBefore)
+	} else if r, err := b.CheckLock(objects.Lock{Retention: v.Lock.Retention, NotBefore: v.Lock.NotBefore}, x.Bypass); access.Refused(r, err) {
+		return r, err
+	}
+	v.Tags, v.PublicRead, v.Lock, v.Retained = x.Version.Tags, x.Version.PublicRead, lock, time.Time{}
+	return txn.Result{}, b.Rewrite(v, &before)
+}
+
+// version returns the row that a put adds, without its content. It reports false if the row
+// check would not accept it.
+func (x *WriteReplica) version() (o objects.Object, valid bool) {
+	o = x.Version
+	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL = layout.UploadID{}, 0, "", nil, ""
+	o.ObjectSync = objects.ObjectSync{Replica: x.Op == ReplicaPut}
+	o.Appendable = o.Appendable && x.Versioning == objects.Unversioned
+	seq, inID := o.VersionID.Seq()
+	switch {
+	case o.Key == "" || o.DeleteMarker != (x.Content == nil) || o.VersionID == objects.NullVersion:
+		return o, false
+	case o.DeleteMarker && (o.Size != 0 || o.Lock != objects.Lock{}), o.HasVersion() && x.Versioning == objects.Unversioned:
+		return o, false
+	}
+	return o, o.VersionID == "" || inID && seq == o.Seq && seq > 0 || o.Imported() && o.VersionID.Importable()
+}
+
+func (x *WriteReplica) put(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
+	o, valid := x.version()
+	if !valid {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	if r, err := x.checkPosition(b, &o, old); access.Refused(r, err) {
+		return r, err
+	}
+	if r, err := x.checkData(b, &o, old); access.Refused(r, err) {
+		return r, err
+	}
+	if x.Op == ReplicaPut {
+		followVersioning(b, x.Versioning)
+		b.Source = x.Source
+	} else if b.Versioning == objects.Unversioned && o.HasVersion() {
+		followVersioning(b, x.Versioning)
+	}
+	b.Seq, b.Imported = max(b.Seq, o.Seq), b.Imported || o.Imported()
+	change, err := objects.ChangeMarker, error(nil)
+	if x.Content != nil {
+		change, err = objects.ChangePut, b.AdoptContent(x.Content)
+	}
+	if old != nil {
+		err = errors.Join(err, b.Release(old), b.Remove(old, false))
+	}
+	return txn.Result{}, errors.Join(err, b.RecordChange(change, &o), insertAtSeq(b, &o, x.Superseded), b.SaveBucket())
+}
+
+// checkPosition refuses a version that does not fit among the others of its key. That happens only
+// if the source has lost changes, as in a registry restore. A recovered version must not replace or
+// hide one that was written later, nor replace a locked one.
+func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
+	recovers := x.Op == ReplicaRecover
+	if old != nil {
+		if old.VersionID != "" || o.Seq < old.Seq || recovers && !o.Modified.After(old.Modified) {
+			return txn.Refuse(txn.ErrReplicaDiverged), nil
+		}
+		if recovers {
+			if r, err := b.MayDestroy(old, false); access.Refused(r, err) {
+				return r, err
+			}
+		}
+		if r, err := x.mayDestroy(b, old); access.Refused(r, err) || o.Seq == old.Seq {
+			return r, err
+		}
+	}
+	current, err := b.Current(o.Key)
+	if err != nil {
+		return txn.Result{}, err
+	}
+	taken, err := b.M.Has(objects.VersionKey(b.Name, o.Key, o.Seq))
+	hides := recovers && current != nil && current.Seq < o.Seq && current.Modified.After(o.Modified)
+	if taken || hides || current != nil && current.Seq == o.Seq {
+		return txn.Refuse(txn.ErrReplicaDiverged), err
+	}
+	return txn.Result{}, err
+}
+
+// checkData checks the lock, the content and the quota, and completes o.
+func (x *WriteReplica) checkData(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
+	if r := b.ImportLock(&o.Lock); r.Code != txn.CodeOK || x.Content == nil && old != nil {
+		return r, nil
+	}
+	if x.Content == nil {
+		hidden, err := b.Current(o.Key)
+		if err != nil {
+			return txn.Result{}, err
+		}
+		if hidden != nil && hidden.Seq > o.Seq {
+			hidden = nil
+		}
+		return b.AdmitMarker(hidden, objects.Usage{DeleteMarkers: 1})
+	}
+	if r, err := b.M.CheckContent(x.Content, o); access.Refused(r, err) {
+		return r, err
+	}
+	if o.Checksum = x.Version.Checksum; o.Size != x.Version.Size {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	count, err := b.M.UploadCount(x.Content.ID)
+	if err != nil {
+		return txn.Result{}, err
+	}
+	delta := (&objects.VersionRow{Object: *o, Current: true}).Usage().Minus(count.Usage())
+	if old != nil {
+		delta = delta.Minus(old.Usage())
+	}
+	return b.M.Admit(objects.UsageChange{Bucket: b, Delta: delta})
+}
+
+// insertAtSeq adds a version where its change number puts it, above or below the current one.
+func insertAtSeq(b *objects.BucketState, o *objects.Object, superseded time.Time) error {
+	current, err := b.Current(o.Key)
+	v := &objects.VersionRow{Object: *o, Current: current == nil || current.Seq < o.Seq}
+	switch {
+	case err != nil:
+		return err
+	case !v.Current:
+		v.Superseded, v.Appendable = superseded, false
+		if superseded.IsZero() {
+			v.Superseded = current.Modified
+		}
+	case current != nil:
+		err = b.Remove(current, false)
+		current.Current, current.Superseded, current.Appendable = false, o.Modified, false
+		err = errors.Join(err, b.Insert(current))
+	}
+	return errors.Join(err, b.Insert(v))
+}
+
+// WriteReplica changes one version of a replica, and binds the replica to the source if it is its first.
+func (r *Catalog) WriteReplica(ctx context.Context, w ReplicaWrite) (err error) {
+	x := &WriteReplica{Request: layout.NewRequestID(), ReplicaWrite: w}
+	if x.Seen = nil; w.Seen != nil {
+		if x.SeenDigest, err = txn.Digest16(w.Seen.Code); err != nil {
+			return fmt.Errorf("%w: %w", txn.ErrInvalid, err)
+		}
+	}
+	return r.db.Do(ctx, x)
+}

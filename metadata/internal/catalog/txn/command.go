@@ -1,0 +1,166 @@
+package txn
+
+import (
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// A Command is one change to the registry. On the log and between nodes it is
+//
+//	offset  size  field
+//	0       1     command version: 1; since Version7 2 or 3; since Version8 4
+//	1       1     kind
+//	2       8     from version 2 on: the proposer's wall clock, microseconds since 1970
+//	        ...   in version 3: the Origin
+//	        ...   in version 4: whether an Origin follows, that Origin, and the pinned buckets
+//	        ...   fields of the kind, in the order its code method visits them
+//
+// Each command also has a method Apply, which takes the Machine of its own layer. See
+// catalog.Machine.dispatch.
+//
+// A node that meets a version or a kind it does not know must not guess: it
+// would drift from its peers. It stops (see metadata/fsm.go).
+type Command interface {
+	CommandKind() Kind
+	Code(*codec.Coder)
+}
+
+type Kind uint8
+
+// Kinds and version are part of the log format and must not change.
+const (
+	CommandVersion        = 1
+	ClockedCommandVersion = 2
+	OriginCommandVersion  = 3
+	PinnedCommandVersion  = 4
+
+	KindCreateBucket   Kind = 1
+	KindDeleteBucket   Kind = 2
+	KindCreateUpload   Kind = 3
+	KindCommitPart     Kind = 4
+	KindCompleteUpload Kind = 5
+	KindAbortUpload    Kind = 6
+	KindPutObject      Kind = 7
+	KindDeleteObject   Kind = 8
+	KindStartNode      Kind = 9
+	KindCreateGroups   Kind = 10
+	KindSetWishes      Kind = 11
+	KindTakeDigest     Kind = 12
+	KindCopyObject     Kind = 13
+	KindAppendObject   Kind = 14
+
+	KindCreateUser    Kind = 32
+	KindDeleteUser    Kind = 33
+	KindCreateKey     Kind = 34
+	KindChangeKey     Kind = 35
+	KindDeleteKey     Kind = 36
+	KindChangeSetting Kind = 37
+	KindBindDomain    Kind = 38
+	KindUnbindDomain  Kind = 39
+	KindExpireObject  Kind = 40
+
+	KindFreeGarbage   Kind = 64
+	KindRecordDurable Kind = 65
+	KindRecordEvents  Kind = 66
+	KindChangeRepair  Kind = 67
+
+	KindSetDuty    Kind = 80
+	KindMoveSlot   Kind = 81
+	KindSettleSlot Kind = 82
+
+	KindCompleteLeaving Kind = 83
+
+	KindWidenPart Kind = 84
+
+	KindMoveSlotOn   Kind = 85
+	KindUnsettleSlot Kind = 86
+
+	KindRaiseVersion Kind = 87
+
+	KindResealKeys Kind = 88
+
+	KindAddGroups    Kind = 89
+	KindSetClass     Kind = 90
+	KindChangeGroups Kind = 91
+	KindReencodePart Kind = 92
+	KindEndGroups    Kind = 93
+
+	KindCloseClass Kind = 94
+
+	KindCreateBucketWithPolicy Kind = 95
+
+	KindChangeUser     Kind = 96
+	KindCreateItem     Kind = 97
+	KindChangeItem     Kind = 98
+	KindDeleteItem     Kind = 99
+	KindDisableRootKey Kind = 100
+
+	KindProvision Kind = 101
+
+	KindConfigureBucket Kind = 102
+	KindDeleteVersions  Kind = 103
+	KindChangeVersion   Kind = 104
+	KindCopyVersion     Kind = 105
+
+	KindSetUserQuota Kind = 107
+
+	KindSetHold Kind = 112
+
+	KindSubscribe    Kind = 120
+	KindAdvance      Kind = 121
+	KindTrimFeed     Kind = 122
+	KindSetFeedFull  Kind = 123
+	KindControlFeeds Kind = 124
+
+	KindBeginRestore Kind = 109
+	KindStepRestore  Kind = 110
+	KindHaltRestore  Kind = 111
+
+	KindStartMigration     Kind = 131
+	KindChangeMigration    Kind = 132
+	KindIndexStubs         Kind = 133
+	KindCancelMigration    Kind = 134
+	KindDescribeStub       Kind = 135
+	KindFillStub           Kind = 136
+	KindFailStub           Kind = 137
+	KindDropStub           Kind = 138
+	KindCreateHiddenUpload Kind = 139
+	KindCatchUp            Kind = 150
+	KindConcludeMigration  Kind = 151
+
+	KindBuildIndex Kind = 114
+	KindClearIndex Kind = 115
+
+	KindSplitGroups Kind = 116
+
+	KindSetReplica   Kind = 140
+	KindWriteReplica Kind = 141
+
+	KindReportToReplica Kind = 142
+	KindSaveCheckpoint  Kind = 143
+	KindRestartConsumer Kind = 144
+	KindMarkDamaged     Kind = 145
+
+	KindRecordAudit Kind = 118
+	KindRecount     Kind = 119
+
+	KindRecordComparison Kind = 160
+)
+
+// Bounds of what a coder accepts. They keep a command decodable by everybody,
+// whatever the protocol layer above allows.
+const (
+	MaxNameSize    = 255  // bytes of a bucket, node or zone name, or user ID
+	MaxKeySize     = 4096 // bytes of an object key
+	MaxHeaders     = 640
+	MaxHeaderBytes = 40 << 10 // of all names and values of one object
+	OldHeaders     = 128      // these two are the limits below Version8
+	OldHeaderBytes = 16 << 10
+	MaxTags        = 10
+	MaxTagBytes    = 16 << 10
+	MaxDataKeySize = 255 // bytes, sealed
+	MaxSlots       = 255
+	MaxStores      = 1024
+	MaxGroups      = 4096
+	MaxWishes      = 2         // in one command
+	MaxCommandSize = 480 << 10 // below Raft's advice of 512 KiB for an entry
+)

@@ -1,0 +1,133 @@
+package txn
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Errors of the registry. Each "not found" is a fact about the cluster: at some
+// instant between call and return the thing was absent. ErrUnavailable is the
+// opposite, the admission that this node could not find out.
+var (
+	ErrBucketNotFound   = errors.New("bucket not found")
+	ErrBucketExists     = errors.New("bucket exists")
+	ErrBucketReplaced   = errors.New("bucket was deleted and created again during the request") // see PinBuckets
+	ErrBucketNotEmpty   = errors.New("bucket not empty")
+	ErrUploadNotFound   = errors.New("upload not found")
+	ErrObjectNotFound   = errors.New("object not found")
+	ErrObjectChanged    = errors.New("object changed")      // CopyObject: the source is not what it was when it was read
+	ErrPrecondition     = errors.New("precondition failed") // what is under the key is not as the Condition says
+	ErrPartChanged      = errors.New("part changed")        // Widen: its record is not what it was when it was read
+	ErrPartNotFound     = errors.New("part not found")      // Complete names a part that was never committed
+	ErrPartMismatch     = errors.New("part ETag differs")   // Complete names a part by another ETag than it has
+	ErrPartTooSmall     = errors.New("part too small")      // Complete: a part other than the last is below MinPartSize
+	ErrNotAppendable    = errors.New("object is not appendable")
+	ErrPosition         = errors.New("position is not the end of the object") // AppendObject: the object has another size, or is another
+	ErrObjectTooLarge   = errors.New("object too large")                      // Complete, AppendObject: sum of sizes above MaxObjectSize
+	ErrAttemptFenced    = errors.New("attempt fenced")                        // CommitPart/PutObject: old incarnation or too old
+	ErrGroupsExist      = errors.New("groups exist")                          // CreateGroups: somebody else was first
+	ErrIncarnationStale = errors.New("incarnation is stale")                  // StartNode gave the node a newer one since
+	ErrUserNotFound     = errors.New("user not found")
+	ErrUserExists       = errors.New("user exists")
+	ErrUserInUse        = errors.New("user has access keys or buckets")
+	ErrKeyNotFound      = errors.New("access key not found")
+	ErrKeyExists        = errors.New("access key exists")
+	ErrKeyChanged       = errors.New("access key was changed by another request")
+	ErrDomainTaken      = errors.New("domain is bound to another bucket")
+	ErrTooManyDomains   = errors.New("bucket has too many domains")
+	ErrDutyChanged      = errors.New("drive state was changed by another request")
+	ErrSlotChanged      = errors.New("slot was reassigned by another request")
+	ErrSlotsMoved       = errors.New("slots were reassigned during the upload") // CommitPart and the like: too few of its chunks are where they belong by now
+	ErrClassChanged     = errors.New("storage class was changed by another request")
+	ErrMembersChanged   = errors.New("membership was changed by another request")
+	ErrMembersUnsafe    = errors.New("unsafe membership change")
+	ErrRemoved          = errors.New("node was removed by an operator")
+	ErrUnavailable      = errors.New("registry unavailable")                                // no leader, no quorum or no time; nothing is known
+	ErrFull             = fmt.Errorf("%w: too little free space", ErrUnavailable)           // nothing may be added; deletes and aborts go on
+	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // nothing is written for clients
+	ErrInvalid          = errors.New("invalid registry command")                            // a caller's bug: the command was refused
+)
+
+// Errors about users, named policies, user groups and providers.
+var (
+	ErrAccessChanged     = errors.New("user, policy, group or provider was changed by another request")
+	ErrPolicyNotFound    = errors.New("policy not found")
+	ErrPolicyExists      = errors.New("policy exists")
+	ErrPolicyInUse       = errors.New("policy is in use")
+	ErrUserGroupNotFound = errors.New("group not found")
+	ErrUserGroupExists   = errors.New("group exists")
+	ErrUserGroupInUse    = errors.New("group has members")
+	ErrProviderNotFound  = errors.New("provider not found")
+	ErrProviderExists    = errors.New("provider exists")
+	ErrProviderInUse     = errors.New("provider is in use")
+	ErrIssuerTaken       = errors.New("another provider has this issuer")
+	ErrRoleWithKeys      = errors.New("a role cannot have access keys")
+	ErrRestrictedFixed   = errors.New("whether a user is restricted cannot change after creation")
+)
+
+// Errors about versions, object lock and quotas.
+var (
+	ErrVersionNotFound  = errors.New("version not found")
+	ErrInvalidVersionID = errors.New("invalid version ID")       // ill-formed, or the bucket was never versioned
+	ErrObjectLocked     = errors.New("object version is locked") // see LockedError
+	ErrLockNotEnabled   = errors.New("object lock is not enabled on the bucket")
+	ErrBucketState      = errors.New("object lock requires versioning to be enabled")
+	ErrVersioned        = errors.New("cannot append to an object in a versioned bucket")
+	ErrRetentionPast    = errors.New("the retain-until date must be in the future")
+	ErrQuotaExceeded    = errors.New("quota exceeded")
+	ErrBucketRestoring  = fmt.Errorf("%w: the bucket is being restored", ErrUnavailable)
+	ErrRegistryHold     = errors.New("versions in buckets with object lock cannot be deleted after a registry restore, until an operator runs partctl registry release")
+)
+
+// Limits of the multipart family (QingStor, Multipart, limits).
+const (
+	MinPartSize   = 4 << 20  // bytes; every part of a completed upload but the last
+	MaxPartSize   = 5 << 30  // bytes; also of an object put in one piece
+	MaxObjectSize = 50 << 40 // bytes
+)
+
+// Errors of change feeds.
+var (
+	ErrFeedFull        = fmt.Errorf("%w: the bucket has too many undelivered notifications", ErrUnavailable)
+	ErrConsumerChanged = errors.New("the consumer was changed or removed")
+)
+
+// Errors of migrations.
+var (
+	ErrBucketIndexing   = fmt.Errorf("%w: the bucket is being migrated, and its index is not complete yet", ErrUnavailable)
+	ErrStub             = fmt.Errorf("%w: the object has not been copied from the source of its migration yet", ErrUnavailable)
+	ErrMigrating        = errors.New("the bucket has a migration that is not finished")
+	ErrNoMigration      = errors.New("migration not found")
+	ErrMigrationChanged = errors.New("the migration has advanced or ended")
+	ErrStubGone         = errors.New("the version was copied, overwritten or deleted")
+	ErrStubsLeft        = errors.New("some versions have not been copied yet")
+)
+
+// ErrNoSlot means that a step has renumbered some versions, and that the command must be repeated.
+var ErrNoSlot = errors.New("the older versions of the key are being renumbered")
+
+// Errors about buckets in replica mode.
+var (
+	ErrReplicaBucket   = errors.New("the bucket is a replica, so only replication can write to it")
+	ErrNotReplica      = errors.New("the bucket is not a replica")
+	ErrOtherSource     = errors.New("the bucket is the replica of another source bucket")
+	ErrReplicaDiverged = errors.New("the replica has a different version in this position")
+	ErrReplicated      = errors.New("the bucket has a replication rule")
+)
+
+// ErrHistoryDiverged refuses a source that has not shown that it knows all it has sent to a replica.
+var ErrHistoryDiverged = errors.New("the source's history does not continue the one that the replica has seen")
+
+// Errors of point-in-time restores.
+var (
+	ErrBeforeHorizon  = errors.New("the time is before the earliest exact restore time")
+	ErrFutureRestore  = errors.New("the time is in the future")
+	ErrNoRestore      = errors.New("restore not found")
+	ErrRestoreChanged = errors.New("the restore has advanced or ended")
+)
+
+// Errors about targets.
+var (
+	ErrTargetNotFound = errors.New("target not found")
+	ErrTargetExists   = errors.New("target exists")
+)

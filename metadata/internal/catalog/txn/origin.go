@@ -1,0 +1,66 @@
+package txn
+
+import (
+	"context"
+	"strings"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// maxOriginField limits each text of an Origin, in bytes. Every write carries its origin in the log.
+const maxOriginField = 128
+
+func (o *Origin) texts() [4]*string {
+	return [...]*string{&o.User, &o.Address, &o.RequestID, &o.UserAgent}
+}
+
+func (o *Origin) Code(c *codec.Coder) {
+	codec.Uint(c, &o.Cause, CauseLifecycle)
+	for _, text := range o.texts() {
+		c.String(text, maxOriginField)
+	}
+}
+
+type originKey struct{}
+
+// WithOrigin returns a context whose commands report o as their origin. Each text is truncated to
+// 128 bytes. The origin is not part of a command's identity, so a retry may have another one.
+func WithOrigin(ctx context.Context, o Origin) context.Context {
+	for _, text := range o.texts() {
+		*text = TruncateText(*text, maxOriginField)
+	}
+	return context.WithValue(ctx, originKey{}, o)
+}
+
+// OriginOf returns the origin that WithOrigin has set, or the zero value.
+func OriginOf(ctx context.Context) Origin {
+	o, _ := ctx.Value(originKey{}).(Origin)
+	return o
+}
+
+// TruncateText shortens s to at most limit bytes without splitting a character.
+func TruncateText(s string, limit int) string {
+	if len(s) <= limit {
+		return s
+	}
+	return strings.ToValidUTF8(s[:limit], "")
+}
+
+// Cause says what issued a command. The values are part of the formats.
+type Cause uint8
+
+// The causes of a change.
+const (
+	CauseRequest   Cause = iota // a client's request, other than a form upload
+	CauseForm                   // a browser form upload
+	CauseLifecycle              // a lifecycle rule
+)
+
+// Origin says where a change came from. Fields that are unknown are empty.
+type Origin struct {
+	Cause     Cause
+	User      string // user ID
+	Address   string // the client's IP address
+	RequestID string
+	UserAgent string
+}

@@ -1,0 +1,159 @@
+package txn
+
+import (
+	"fmt"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// A Result is what the state machine decided about one command. It crosses
+// the wire as a code, so both ends agree on its meaning without reading text.
+type Result struct {
+	Code    resultCode
+	Payload []byte // what the command returns besides success; often nothing
+}
+
+type resultCode uint8
+
+// Codes are part of the peer protocol and of rows, and must not change.
+const (
+	CodeOK      resultCode = 0
+	codeLocked  resultCode = 82  // its payload is a LockedError
+	codeQuota   resultCode = 87  // its payload is a QuotaError
+	CodeUnknown resultCode = 255 // the outcome is not known here: propose again
+)
+
+// resultErrors is the only place where codes and errors meet.
+var resultErrors = []struct {
+	code resultCode
+	err  error
+}{
+	{1, ErrBucketNotFound},
+	{2, ErrBucketExists},
+	{3, ErrBucketNotEmpty},
+	{4, ErrUploadNotFound},
+	{5, ErrObjectNotFound},
+	{6, ErrPartNotFound},
+	{7, ErrPartMismatch},
+	{8, ErrPartTooSmall},
+	{9, ErrObjectTooLarge},
+	{10, ErrAttemptFenced},
+	{11, ErrGroupsExist},
+	{12, ErrIncarnationStale},
+	{13, ErrInvalid},
+	{14, ErrMembersChanged},
+	{15, ErrFull},
+	{16, ErrObjectChanged},
+	{17, ErrNotAppendable},
+	{18, ErrPosition},
+	{19, ErrPrecondition},
+	{20, ErrBucketReplaced},
+
+	{32, ErrUserNotFound},
+	{33, ErrUserExists},
+	{34, ErrUserInUse},
+	{35, ErrKeyNotFound},
+	{36, ErrKeyExists},
+	{37, ErrKeyChanged},
+	{38, ErrDomainTaken},
+	{39, ErrTooManyDomains},
+
+	{160, ErrReplicaBucket},
+	{161, ErrNotReplica},
+	{162, ErrOtherSource},
+	{163, ErrReplicaDiverged},
+	{164, ErrHistoryDiverged},
+	{165, ErrReplicated},
+
+	{48, ErrDutyChanged},
+	{49, ErrSlotChanged},
+	{50, ErrSlotsMoved},
+	{51, ErrPartChanged},
+	{52, ErrClassChanged},
+
+	{64, ErrNotYet},
+	{65, ErrAccessChanged},
+	{66, ErrPolicyNotFound},
+	{67, ErrPolicyExists},
+	{68, ErrPolicyInUse},
+	{69, ErrUserGroupNotFound},
+	{70, ErrUserGroupExists},
+	{71, ErrUserGroupInUse},
+	{72, ErrProviderNotFound},
+	{73, ErrProviderExists},
+	{74, ErrProviderInUse},
+	{75, ErrIssuerTaken},
+	{76, ErrRoleWithKeys},
+	{77, ErrRestrictedFixed},
+	{130, ErrTargetNotFound},
+	{131, ErrTargetExists},
+
+	{80, ErrVersionNotFound},
+	{81, ErrInvalidVersionID},
+	{codeLocked, ErrObjectLocked},
+	{83, ErrLockNotEnabled},
+	{84, ErrBucketState},
+	{85, ErrVersioned},
+	{86, ErrRetentionPast},
+	{codeQuota, ErrQuotaExceeded},
+	{88, ErrBucketRestoring},
+	{89, ErrRegistryHold},
+
+	{140, ErrBucketIndexing},
+	{141, ErrStub},
+	{142, ErrMigrating},
+	{143, ErrMigrationChanged},
+	{144, ErrStubGone},
+	{145, ErrStubsLeft},
+	{146, ErrNoSlot},
+
+	{120, ErrFeedFull},
+	{121, ErrConsumerChanged},
+
+	{96, ErrBeforeHorizon},
+	{97, ErrFutureRestore},
+	{98, ErrRestoreChanged},
+}
+
+// Refuse is the result of a command that changed nothing because of err, one
+// of the errors above.
+func Refuse(err error) Result {
+	for _, row := range resultErrors {
+		if row.err == err { //nolint:errorlint // identity of our own sentinels, not a chain
+			return Result{Code: row.code}
+		}
+	}
+	panic(fmt.Sprintf("metadata: refusal without a code: %v", err))
+}
+
+// FullResult is the result of a command that there is no space for.
+func FullResult() Result { return Refuse(ErrFull) }
+
+// Err is the error a result stands for, or nil.
+func (r Result) Err() error {
+	if r.Code == CodeOK {
+		return nil
+	}
+	if r.Code == codeQuota {
+		if e := new(QuotaError); codec.Decode(r.Payload, e.Code) == nil {
+			return e
+		}
+	}
+	if r.Code == codeLocked {
+		if e := new(LockedError); codec.Decode(r.Payload, e.Code) == nil {
+			return e
+		}
+	}
+	for _, row := range resultErrors {
+		if row.code == r.Code {
+			return row.err
+		}
+	}
+	return fmt.Errorf("%w: result code %d", codec.ErrMalformed, r.Code)
+}
+
+// Encode encodes or decodes the result.
+func (r *Result) Encode(c *codec.Coder) {
+	c.Byte((*uint8)(&r.Code))
+	c.Bytes(&r.Payload, MaxCommandSize)
+}

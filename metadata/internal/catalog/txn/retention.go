@@ -1,0 +1,93 @@
+package txn
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// LockMode says who may end a retention period early. The zero value means no retention.
+type LockMode uint8
+
+// The values are part of the formats.
+const (
+	Governance LockMode = iota + 1 // a caller who may bypass it
+	Compliance                     // nobody
+)
+
+// String returns the name that S3 uses, or "" for no retention.
+func (m LockMode) String() string {
+	switch m {
+	case Governance:
+		return "GOVERNANCE"
+	case Compliance:
+		return "COMPLIANCE"
+	}
+	return ""
+}
+
+// Retention protects a version until a date. The zero value is no retention.
+type Retention struct {
+	Mode  LockMode
+	Until time.Time
+}
+
+// Valid reports whether r is empty, or has a mode and a date in the years 1970 to 9999.
+func (r Retention) Valid() bool {
+	if r.Mode == 0 {
+		return r == Retention{}
+	}
+	return r.Mode <= Compliance && ValidDate(r.Until)
+}
+
+func (r *Retention) Code(c *codec.Coder) {
+	if c.Byte((*uint8)(&r.Mode)); r.Mode != 0 {
+		c.Time(&r.Until)
+	}
+	if !r.Valid() {
+		c.Fail("retention of mode %d until %v", r.Mode, r.Until)
+	}
+}
+
+// LockedError is an ErrObjectLocked that says what protects the version. Its text is meant for clients.
+type LockedError struct {
+	Hold      bool // a legal hold is on
+	Retention      // zero if only the hold is in the way
+	// Left is how long the retention still lasts, at most 292 years. It exceeds the time to Until
+	// if the cluster was down or its clocks moved forward since the retention was set.
+	Left time.Duration
+}
+
+// Unwrap returns ErrObjectLocked.
+func (e *LockedError) Unwrap() error { return ErrObjectLocked }
+
+// Error implements error.
+func (e *LockedError) Error() string {
+	if e.Mode == 0 {
+		return fmt.Sprintf("%v by a legal hold", ErrObjectLocked)
+	}
+	hold := ""
+	if e.Hold {
+		hold = "a legal hold and by "
+	}
+	return fmt.Sprintf("%v by %s%v retention until %s (%s left)", ErrObjectLocked, hold, e.Mode, e.Until.UTC().Format(time.RFC3339), formatLeft(e.Left))
+}
+
+func formatLeft(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d == math.MaxInt64:
+		return "more than 292 years"
+	case d >= 2*day:
+		return fmt.Sprintf("%d days", d.Round(day)/day)
+	}
+	return (d + time.Second - 1).Truncate(time.Second).String()
+}
+
+func (e *LockedError) Code(c *codec.Coder) {
+	c.Bool(&e.Hold)
+	e.Retention.Code(c)
+	c.Size((*int64)(&e.Left))
+}

@@ -1,0 +1,84 @@
+package txn
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// GetRow finds one row and decodes it with code; a nil code only asks whether
+// it is there.
+func GetRow(r pebble.Reader, key []byte, code func(*codec.Coder)) (bool, error) {
+	value, closer, err := r.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("row %q: %w", key, err)
+	}
+	defer closer.Close()
+	if code == nil {
+		return true, nil
+	}
+	if err := codec.Decode(value, code); err != nil {
+		return false, fmt.Errorf("row %q: %w", key, err)
+	}
+	return true, nil
+}
+
+// ErrStop is returned by a visitor to end a scan early. The scan succeeds.
+var ErrStop = errors.New("stop")
+
+// Scan visits every row with the prefix in order. The slices are only valid
+// during the visit.
+func Scan(r pebble.Reader, prefix []byte, visit func(key, value []byte) error) error {
+	return ScanRange(r, prefix, Successor(prefix), visit)
+}
+
+// ScanRange is scan for the keys from lower up to, but not including, upper.
+func ScanRange(r pebble.Reader, lower, upper []byte, visit func(key, value []byte) error) error {
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	if err != nil {
+		return err
+	}
+	for ok := it.First(); ok; ok = it.Next() {
+		if err := visit(it.Key(), it.Value()); errors.Is(err, ErrStop) {
+			break
+		} else if err != nil {
+			return errors.Join(fmt.Errorf("row %q: %w", it.Key(), err), it.Close())
+		}
+	}
+	return it.Close()
+}
+
+// Each decodes and visits every row of a kind in order.
+func Each[T any](r pebble.Reader, kind byte, code func(*T, *codec.Coder), visit func(T)) error {
+	return Scan(r, []byte{kind}, func(_, value []byte) error {
+		var row T
+		err := codec.Decode(value, func(c *codec.Coder) { code(&row, c) })
+		visit(row)
+		return err
+	})
+}
+
+// Empty reports whether no row has the prefix.
+func Empty(r pebble.Reader, prefix []byte) (bool, error) {
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: Successor(prefix)})
+	if err != nil {
+		return false, err
+	}
+	any := it.First()
+	return !any, it.Close()
+}
+
+// Find is GetRow with an error for "not found".
+func Find(rows pebble.Reader, key []byte, code func(*codec.Coder), absent error) error {
+	found, err := GetRow(rows, key, code)
+	if err == nil && !found {
+		return absent
+	}
+	return err
+}

@@ -1,0 +1,52 @@
+package verify
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+// Audit returns the digest of a snapshot's rows and checks them, in one scan if they agree. It calls
+// pace after every stretch of work, with how long that took.
+func Audit(rows pebble.Reader, pace func(took time.Duration) error) (digest [32]byte, result maintenance.AuditResult, err error) {
+	const stretch = 256 << 10 // bytes of rows
+	at, err := txn.ReadPosition(rows)
+	if err != nil {
+		return digest, result, err
+	}
+	read, since := 0, time.Now()
+	source := func(prefix []byte, visit func(key, value []byte) error) error {
+		return txn.Scan(rows, prefix, func(key, value []byte) error {
+			if read += len(key) + len(value); read >= stretch {
+				if err := pace(time.Since(since)); err != nil {
+					return err
+				}
+				read, since = 0, time.Now()
+			}
+			return visit(key, value)
+		})
+	}
+	hash := NewRowHash()
+	k, err := Checker{Source: source, Index: at.Index, Visit: hash.Add, lenient: true}.Run()
+	if err != nil {
+		return digest, result, err
+	}
+	return hash.Sum(), maintenance.AuditResult{Index: at.Index, Problems: shorten(k.Problems), IndexProblems: shorten(k.IndexProblems), Unsafe: k.unsafe || len(k.IndexProblems) > 0}, nil
+}
+
+// shorten makes problems fit an AuditResult.
+func shorten(problems []string) []string {
+	problems = slices.Clone(problems[:min(len(problems), maintenance.MaxAuditProblems)])
+	for i, p := range problems {
+		if len(p) > maintenance.MaxAuditProblemSize {
+			const gap, half = "...", (maintenance.MaxAuditProblemSize - 3) / 2 // a long key is in the middle
+			problems[i] = strings.ToValidUTF8(p[:half]+gap+p[len(p)-half:], "")
+		}
+	}
+	return problems
+}

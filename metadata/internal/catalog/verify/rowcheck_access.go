@@ -1,0 +1,93 @@
+package verify
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// accessCheck is what rowCheck remembers of items and users. Items sort before users, and users before keys.
+type accessCheck struct {
+	items   map[string]bool // by row key
+	issuers map[string]bool
+	groups  []access.UserGroup // they sort before their policies, and so are checked last
+	targets []access.Target    // they sort before their users
+	roles   map[string]bool
+}
+
+func (k *rowCheck) item(key, value []byte) error {
+	if len(key) == 0 || access.ItemKinds[access.ItemKind(key[0])].Empty == nil {
+		return fmt.Errorf("%w: unknown kind of access item", codec.ErrMalformed)
+	}
+	kind := access.ItemKinds[access.ItemKind(key[0])]
+	it := kind.Empty()
+	if err := codec.Decode(value, it.Code); err != nil {
+		return err
+	}
+	_, name := it.ItemID()
+	if !bytes.Equal(access.ItemKey(it.ItemID())[1:], key) {
+		k.problem("%s %q is stored under a different name", kind.Noun, name)
+	}
+	if err := it.Validate(); err != nil {
+		k.problem("%s %q is invalid: %v", kind.Noun, name, err)
+	}
+	k.access.items[string(txn.RowKey(txn.RowItem, key))] = true
+	switch it := it.(type) {
+	case *access.UserGroup:
+		k.access.groups = append(k.access.groups, *it)
+	case *access.Target:
+		k.access.targets = append(k.access.targets, *it)
+	case *access.Provider:
+		if k.access.issuers[it.Issuer] {
+			k.problem("provider %q has the same issuer as another provider", name)
+		}
+		k.access.issuers[it.Issuer] = true
+	}
+	return nil
+}
+
+func (k *rowCheck) user(u *access.User) {
+	if err := u.Validate(); err != nil {
+		k.problem("user %q is invalid: %v", u.ID, err)
+	}
+	if u.IsRole() {
+		k.access.roles[u.ID] = true
+	}
+	for _, kind := range []access.ItemKind{access.ItemPolicy, access.ItemGroup, access.ItemProvider} {
+		k.references("user "+u.ID, kind, u.References(kind))
+	}
+}
+
+func (k *rowCheck) grants() {
+	for _, t := range k.access.targets {
+		for _, user := range t.Users {
+			if user != access.RootUser && !k.users[user] {
+				k.problem("target %s is granted to user %q, which does not exist", t.Name, user)
+			}
+		}
+	}
+}
+
+func (k *rowCheck) references(from string, kind access.ItemKind, names []string) {
+	for _, name := range names {
+		if builtin := kind == access.ItemPolicy && access.IsBuiltinPolicy(name); !builtin && !k.access.items[string(access.ItemKey(kind, name))] {
+			k.problem("%s refers to %s %q, which does not exist", from, access.ItemKinds[kind].Noun, name)
+		}
+	}
+}
+
+// provisionRecord checks a row of kind RowProvision. Its item may have been deleted.
+func (k *rowCheck) provisionRecord(key, value []byte) error {
+	if len(key) < 2 {
+		return codec.ErrMalformed
+	}
+	if it, _ := objects.EmptyItem((access.ProvisionID{Kind: access.ProvisionKind(key[0])})); it == nil {
+		return codec.ErrMalformed
+	}
+	return codec.Decode(value, access.CodeRevision(new(uint64)))
+}

@@ -1,0 +1,141 @@
+package verify
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// feedCheck is what a rowCheck has found of one feed. Its rows come in the order E, F, K, f, q.
+type feedCheck struct {
+	objects.FeedRow
+	next      objects.FeedOffset // that the next entry must have
+	consumers map[string]*consumerCheck
+}
+
+type consumerCheck struct {
+	kind        objects.ConsumerKind
+	hasRules    bool
+	said, found feeds.RetrySummary
+}
+
+// feed checks a row E.
+func (k *rowCheck) feed(key, value []byte) error {
+	if len(key) == 0 {
+		return codec.Decode(value, objects.CodeSeq(new(uint64)))
+	}
+	f := &feedCheck{consumers: map[string]*consumerCheck{}}
+	ref, rest, err := objects.SplitFeedKey(key)
+	if err = cmp.Or(err, codec.Decode(value, f.Code)); err != nil || len(rest) > 0 {
+		return cmp.Or(err, codec.ErrMalformed)
+	}
+	if k.feeds == nil {
+		k.feeds = map[objects.FeedRef]*feedCheck{}
+	}
+	f.next, k.feeds[ref] = f.Start, f
+	return nil
+}
+
+// consumer checks a row F.
+func (k *rowCheck) consumer(key, value []byte) error {
+	c, err := feeds.DecodeConsumer(key, value)
+	if err != nil {
+		return err
+	}
+	f := k.feeds[c.FeedRef()]
+	if f == nil {
+		k.problem("consumer %q of bucket %q has no feed", c.Target, c.Bucket)
+		return nil
+	}
+	if c.Cursor < f.Trimmed || c.Cursor > f.Head {
+		k.problem("the cursor of consumer %q of bucket %q is outside its feed", c.Target, c.Bucket)
+	}
+	f.consumers[c.Target] = &consumerCheck{kind: c.Kind, said: c.Retries}
+	return nil
+}
+
+// consumerOf returns the consumer of a row K or q, or nil.
+func (k *rowCheck) consumerOf(key []byte) (*consumerCheck, error) {
+	ref, rest, err := objects.SplitFeedKey(key)
+	target, _, _ := bytes.Cut(rest, []byte{0})
+	if f := k.feeds[ref]; f != nil && f.consumers[string(target)] != nil {
+		return f.consumers[string(target)], err
+	}
+	k.problem("bucket %q has rules or retries for consumer %q, which does not exist", ref.Bucket, target)
+	return nil, err
+}
+
+// rules checks a row K.
+func (k *rowCheck) rules(key, value []byte) error {
+	c, err := k.consumerOf(key)
+	if c != nil {
+		c.hasRules = true
+	}
+	return cmp.Or(err, codec.Decode(value, objects.CodeSetting(new([]byte))))
+}
+
+// retry checks a row q.
+func (k *rowCheck) retry(key, value []byte) error {
+	var r objects.Retry
+	c, err := k.consumerOf(key)
+	if err = cmp.Or(err, codec.Decode(value, r.Code)); c != nil {
+		c.found.Add(&r)
+	}
+	return err
+}
+
+// entry checks a row f.
+func (k *rowCheck) entry(key, value []byte) error {
+	var e objects.EntryRow
+	ref, rest, err := objects.SplitFeedKey(key)
+	if err = cmp.Or(err, codec.Decode(value, e.Code)); err != nil || len(rest) != 8 {
+		return cmp.Or(err, codec.ErrMalformed)
+	}
+	f, seq := k.feeds[ref], binary.BigEndian.Uint64(rest)
+	if f == nil || seq <= f.Trimmed || seq > f.Head {
+		k.problem("feed entry %d of bucket %q is outside its feed", seq, ref.Bucket)
+		return nil
+	}
+	if e.Offset != f.next {
+		k.problem("the feed of bucket %q lacks entries before entry %d", ref.Bucket, seq)
+	}
+	f.next = objects.FeedOffset{Entries: e.Offset.Entries + 1, Bytes: e.Offset.Bytes + int64(1+len(key)+len(value))}
+	return nil
+}
+
+// finishFeeds compares each feed with its rows and its bucket.
+func (k *rowCheck) finishFeeds() {
+	replicated := map[objects.FeedRef]bool{}
+	for ref, f := range k.feeds {
+		switch current := k.versions.buckets[ref.Bucket].Feed == ref.ID; {
+		case current == (f.Expires != 0):
+			k.problem("bucket %q and its feed disagree on whether the bucket was deleted", ref.Bucket)
+		case current && f.Head > k.versions.seqs[ref.Bucket]:
+			k.problem("bucket %q has a feed entry with change number %d, but its counter is at %d", ref.Bucket, f.Head, k.versions.seqs[ref.Bucket])
+		case len(f.consumers) == 0:
+			k.problem("the feed of bucket %q has no consumer", ref.Bucket)
+		case f.next != f.End:
+			k.problem("the feed of bucket %q lacks its last entries", ref.Bucket)
+		}
+		for target, c := range f.consumers {
+			replicated[ref] = replicated[ref] || c.kind == objects.ConsumerReplication
+			if !c.hasRules {
+				k.problem("consumer %q of bucket %q has no rules", target, ref.Bucket)
+			}
+			if c.said.Count != c.found.Count || c.said.Failed != c.found.Failed || !c.said.Oldest.Equal(c.found.Oldest) {
+				k.problem("the retries of consumer %q of bucket %q do not match its counters", target, ref.Bucket)
+			}
+		}
+	}
+	for name, b := range k.versions.buckets {
+		if (b.Feed != 0 || b.FeedFull) && k.feeds[b.FeedRef()] == nil {
+			k.problem("the feed of bucket %q does not exist", name)
+		} else if b.Replicated != replicated[b.FeedRef()] {
+			k.problem("bucket %q and its consumers disagree on whether it is replicated", name)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package verify
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// stubCheck compares stubs with their rows L and with the counters of their migrations.
+type stubCheck struct {
+	jobs   map[string]objects.Migration
+	left   map[string]objects.Amount
+	failed map[string]int64
+	rows   *Ledger // the stubs, less the rows L
+}
+
+func newStubCheck() stubCheck {
+	return stubCheck{map[string]objects.Migration{}, map[string]objects.Amount{}, map[string]int64{}, NewLedger()}
+}
+
+// migration checks a row J.
+func (k *rowCheck) migration(key, value []byte) error {
+	var j objects.Migration
+	if err := codec.Decode(value, j.Code); err != nil || j.Bucket != string(key) {
+		return cmp.Or(err, codec.ErrMalformed)
+	}
+	k.stubs.jobs[j.Bucket] = j
+	return nil
+}
+
+// stubRow checks a row L.
+func (k *rowCheck) stubRow(key, value []byte) error {
+	var failure string
+	err := codec.Decode(value, objects.CodeFailure(&failure))
+	if bucket, _, _ := bytes.Cut(key, []byte{0}); failure != "" {
+		k.stubs.failed[string(bucket)]++
+	}
+	k.stubs.rows.Add(key, objects.Tally{Count: -1})
+	return err
+}
+
+// trace checks a row W. The rows J come before it.
+func (k *rowCheck) trace(key, value []byte) error {
+	bucket, rest, _ := bytes.Cut(key, []byte{0})
+	j, found := k.stubs.jobs[string(bucket)]
+	unverified := bytes.HasPrefix(rest, []byte{objects.TraceUnverified})
+	if !found || j.State == objects.MigrationFinished && !unverified {
+		k.problem("migration entry %q has no migration", key)
+	}
+	if unverified {
+		return codec.Decode(value, new(objects.SourceVersion).Code)
+	}
+	return codec.Decode(value, new(objects.VersionTrace).Code)
+}
+
+// stub checks a version that is a stub.
+func (k *rowCheck) stub(o *objects.Object) {
+	if o.DeleteMarker || o.Parts != 0 || o.ID != (layout.UploadID{}) {
+		k.unsafeProblem("version %s of %q in bucket %q is a stub, but has parts or is a delete marker", o.Version(), o.Key, o.Bucket)
+	}
+	left := k.stubs.left[o.Bucket]
+	left.Add(1, o.Size)
+	k.stubs.left[o.Bucket] = left
+	k.stubs.rows.Add(objects.StubKey(o)[1:], objects.Tally{Count: 1})
+}
+
+func (k *rowCheck) finishStubs() {
+	for name := range k.stubs.jobs {
+		if !k.buckets[name] {
+			k.problem("bucket %q has a migration but does not exist", name)
+		}
+	}
+	for name, b := range k.versions.buckets {
+		j, found := k.stubs.jobs[name]
+		running := found && j.State != objects.MigrationFinished
+		if b.Migrating != running || b.Indexing != (running && j.State != objects.MigrationCopying) {
+			k.problem("bucket %q and its migration disagree on its state", name)
+		}
+		if left, failed := k.stubs.left[name], k.stubs.failed[name]; left != j.Left || failed != j.Failed {
+			k.problem("bucket %q has %d stubs of %d bytes and %d failures, but its migration says %d, %d and %d",
+				name, left.Versions, left.Bytes, failed, j.Left.Versions, j.Left.Bytes, j.Failed)
+		}
+	}
+	for entry, lacks := range k.stubs.rows.named() {
+		if lacks.Count < 0 {
+			k.problem("migration entry %q has no stub", entry)
+		} else {
+			k.problem("stub %q is unknown to its migration", entry)
+		}
+	}
+	if n := k.stubs.rows.Unnamed(); n > 0 {
+		k.problem("at least %d migration entries do not match their stubs%s", n, k.cursors.namingHint())
+	}
+}

@@ -1,0 +1,296 @@
+package verify
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/maphash"
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// uploadsCheck compares the part rows of each upload with what references them. The rows come in
+// the order N, R, c, g, l, o, p, u, v.
+//
+// Most uploads belong to objects, and are only added to the sums: each object adds its upload, part
+// count and size, and the part rows subtract the same, as many times as row N says. The index plays
+// no part, so a damaged one hides nothing.
+type uploadsCheck struct {
+	sums      *Ledger
+	discarded uploadSet // whole uploads in the garbage queue
+
+	// tracked has the open uploads, those with unused parts or no parts, and those that the sums focus on.
+	tracked map[layout.UploadID]*uploadCheck
+
+	last  layout.UploadID   // of the last part row
+	parts objects.Reference // its part rows so far; no parts before the first
+	names *cursor           // rows N
+}
+
+func newUploadsCheck() uploadsCheck {
+	return uploadsCheck{sums: NewLedger(), tracked: map[layout.UploadID]*uploadCheck{}}
+}
+
+// uploadCheck is what names the part rows of an upload, and what they are.
+type uploadCheck struct {
+	listed  *objects.UploadRef // its row in the order of open uploads, by bucket and key
+	count   objects.PartCount  // its RowCount
+	open    bool
+	object  *objects.Object // one that names them
+	objects uint64          // that do
+	names   uint64          // that are said to; 0: not said
+	parts   int
+	bytes   int64
+
+	rest []byte           // the key of the entry of the garbage queue for parts the object does not name
+	left *objects.Garbage // that entry
+	more int              // parts it is about
+}
+
+// uploadSet takes 16 bytes for an upload. It is split like a ledger, so it grows in small steps.
+type uploadSet struct {
+	buckets [LedgerBuckets][]layout.UploadID
+	sorted  [LedgerBuckets]bool
+}
+
+func compareUploads(a, b layout.UploadID) int { return bytes.Compare(a[:], b[:]) }
+
+func (s *uploadSet) add(bucket int, id layout.UploadID) {
+	s.buckets[bucket], s.sorted[bucket] = append(s.buckets[bucket], id), false
+}
+
+func (s *uploadSet) has(bucket int, id layout.UploadID) bool {
+	if !s.sorted[bucket] {
+		slices.SortFunc(s.buckets[bucket], compareUploads)
+		s.sorted[bucket] = true
+	}
+	_, found := slices.BinarySearchFunc(s.buckets[bucket], id, compareUploads)
+	return found
+}
+
+func (c *uploadsCheck) isDiscarded(id layout.UploadID) bool {
+	return c.discarded.has(c.sums.bucketOf(id[:]), id)
+}
+
+// sum adds n references to an upload with such parts.
+func (c *uploadsCheck) sum(id layout.UploadID, parts objects.Reference, n int64) {
+	c.sums.Add(id[:], objects.Tally{Count: n, Bytes: n * int64(maphash.Comparable(ledgerSeed, parts))})
+}
+
+// upload tracks an upload.
+func (k *rowCheck) upload(id layout.UploadID) *uploadCheck {
+	u := k.uploads.tracked[id]
+	if u == nil {
+		u = &uploadCheck{}
+		k.uploads.tracked[id] = u
+	}
+	return u
+}
+
+// tracked returns nil for an upload that goes into the sums. That of an empty appendable object
+// cannot: it has no part row to balance the object.
+func (k *rowCheck) tracked(id layout.UploadID, parts int) *uploadCheck {
+	if parts == 0 || k.uploads.sums.focusesOn(id[:]) {
+		return k.upload(id)
+	}
+	return k.uploads.tracked[id]
+}
+
+func (k *rowCheck) count(key, value []byte) error {
+	var id layout.UploadID
+	if len(key) != len(id) {
+		return codec.ErrMalformed
+	}
+	copy(id[:], key)
+	return codec.Decode(value, k.upload(id).count.Code)
+}
+
+func (k *rowCheck) garbage(key, value []byte) error {
+	var g objects.Garbage
+	err := codec.Decode(value, g.Code)
+	switch g.Extent() {
+	case objects.GarbagePart:
+		k.layout(g.Part)
+	case objects.GarbageRest:
+		u := k.upload(g.Upload)
+		if u.left = &g; !bytes.Equal(u.rest, key) {
+			k.unsafeProblem("upload %s has an inconsistent position in the garbage queue", g.Upload)
+		}
+	default:
+		k.uploads.discarded.add(k.uploads.sums.bucketOf(g.Upload[:]), g.Upload)
+	}
+	return err
+}
+
+func (k *rowCheck) rest(key, value []byte) error {
+	var id layout.UploadID
+	if len(key) != len(id) || len(value) != len(objects.GarbageKey(0, 0))-1 {
+		return codec.ErrMalformed
+	}
+	copy(id[:], key)
+	k.upload(id).rest = bytes.Clone(value)
+	return nil
+}
+
+func (k *rowCheck) listing(key, value []byte) error {
+	bucket, rest, _ := bytes.Cut(key, []byte{0})
+	name, ok := objects.Unescape(rest)
+	if !ok {
+		return codec.ErrMalformed
+	}
+	var id layout.UploadID
+	err := codec.Decode(value, func(c *codec.Coder) { c.Fixed(id[:]) })
+	u := k.upload(id)
+	if u.listed != nil {
+		k.unsafeProblem("upload %s is listed twice", id)
+	}
+	u.listed = &objects.UploadRef{Bucket: string(bucket), Key: name, ID: id}
+	return err
+}
+
+func (k *rowCheck) openUpload(_, value []byte) error {
+	var row objects.UploadRow
+	err := codec.Decode(value, row.Code)
+	u := k.upload(row.ID)
+	if u.open = true; u.listed == nil || *u.listed != row.UploadRef {
+		k.unsafeProblem("open upload %s is not listed as one of %q in bucket %q", row.ID, row.Key, row.Bucket)
+	}
+	if !k.buckets[row.Bucket] && !row.Hidden() {
+		k.unsafeProblem("upload %s is in bucket %q, which does not exist", row.ID, row.Bucket)
+	}
+	return err
+}
+
+// object notes that a version, current or not, references the parts of an upload.
+func (k *rowCheck) object(o *objects.Object) {
+	u := k.tracked(o.ID, o.Parts)
+	if u == nil {
+		k.uploads.sum(o.ID, objects.Reference{Parts: o.Parts, Size: o.Size}, 1)
+		return
+	}
+	if u.object != nil && (u.object.Parts != o.Parts || u.object.Size != o.Size) {
+		k.unsafeProblem("objects %q and %q share an upload but differ", u.object.Key, o.Key)
+	}
+	u.objects++
+	u.object = &objects.Object{Bucket: o.Bucket, Key: o.Key, Parts: o.Parts, Size: o.Size}
+}
+
+// named checks a row N. endParts reads it again.
+func (k *rowCheck) named(key, value []byte) error {
+	if len(key) != len(layout.UploadID{}) {
+		return codec.ErrMalformed
+	}
+	names, err := summarize(txn.RowNames, value)
+	if err == nil && names < 2 {
+		k.unsafeProblem("upload %s has an invalid reference count of %d", layout.UploadID(key), names)
+	}
+	k.cursors.Remember(txn.RowNames, key, names)
+	return err
+}
+
+func (k *rowCheck) part(key, value []byte) error {
+	var id layout.UploadID
+	var p objects.Part
+	if len(key) != len(id)+2 {
+		return codec.ErrMalformed
+	}
+	copy(id[:], key)
+	err := codec.Decode(value, p.Code)
+	if int(binary.BigEndian.Uint16(key[len(id):])) != int(p.Number) {
+		k.unsafeProblem("part %d of upload %s is stored under a different number", p.Number, id)
+	}
+	k.layout(&p)
+	if id != k.uploads.last {
+		k.endParts()
+	}
+	if u := k.uploads.tracked[id]; u != nil && u.left != nil && !u.left.Kept.Has(p.Number) {
+		u.more++
+		return err
+	}
+	k.uploads.last = id
+	k.uploads.parts.Parts++
+	k.uploads.parts.Size += p.Size
+	return err
+}
+
+// endParts accounts for the upload whose part rows have just ended.
+func (k *rowCheck) endParts() {
+	c := &k.uploads
+	if c.parts.Parts > 0 {
+		k.account(c.last, c.parts, k.namesUpTo(c.last[:]))
+		c.parts = objects.Reference{}
+	}
+}
+
+// namesUpTo returns the row N of an upload, or 0. It accounts for the rows N that it passes, whose
+// uploads have no parts. With nil it passes all.
+func (k *rowCheck) namesUpTo(id []byte) uint64 {
+	if k.uploads.names == nil {
+		k.uploads.names = k.cursors.Open(txn.RowNames)
+	}
+	for at := k.uploads.names; at.valid && (id == nil || bytes.Compare(at.Key, id) <= 0); {
+		names, found := at.Summary(), bytes.Equal(at.Key, id)
+		if !found && len(at.Key) == len(layout.UploadID{}) {
+			k.account(layout.UploadID(at.Key), objects.Reference{}, names)
+		}
+		if at.advance(); found {
+			return names
+		}
+	}
+	return 0
+}
+
+// account takes the part rows and the row N of an upload.
+func (k *rowCheck) account(id layout.UploadID, parts objects.Reference, names uint64) {
+	if u := k.tracked(id, parts.Parts); u != nil {
+		u.parts, u.bytes, u.names = parts.Parts, parts.Size, names
+	} else if !k.uploads.isDiscarded(id) {
+		k.uploads.sum(id, parts, -int64(max(names, 1)))
+	} else if names != 0 {
+		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // which no object can balance
+	}
+}
+
+func (k *rowCheck) finishUploads() {
+	k.endParts()
+	k.namesUpTo(nil)
+	for id, u := range k.uploads.tracked {
+		garbage := k.uploads.isDiscarded(id)
+		switch {
+		case u.listed != nil && !u.open:
+			k.unsafeProblem("upload %s is listed and not open", id)
+		case u.open && u.count.Parts != u.parts, !u.open && u.count.Parts != 0:
+			k.unsafeProblem("upload %s has a part count of %d but %d parts (open: %t)", id, u.count.Parts, u.parts, u.open)
+		case u.miscounted():
+			k.unsafeProblem("upload %s is referenced by %d objects, but its reference count is %d%s", id, u.objects, u.names, u.example())
+		case u.rest != nil && (u.left == nil || u.object == nil), u.left != nil && u.left.Left != u.more:
+			k.unsafeProblem("upload %s left parts to the garbage queue; there are %d, an object: %t", id, u.more, u.object != nil)
+		case u.object != nil && (u.object.Parts != u.parts || u.object.Size != u.bytes):
+			k.unsafeProblem("object %q has %d parts of %d bytes in all; there are %d of %d", u.object.Key, u.object.Parts, u.object.Size, u.parts, u.bytes)
+		case u.object != nil && (u.open || garbage), u.open && garbage:
+			k.unsafeProblem("upload %s is in more than one state (open, completed, garbage)%s", id, u.example())
+		case u.parts > 0 && !u.open && u.object == nil && !garbage:
+			k.unsafeProblem("%d parts of upload %s are not referenced", u.parts, id)
+		}
+	}
+	if n := k.uploads.sums.Unnamed(); n > 0 {
+		k.unsafeProblem("at least %d uploads do not match their objects or reference counts%s", n, k.cursors.namingHint())
+	}
+}
+
+// miscounted reports whether row N disagrees with the objects. A single object needs no row.
+func (u *uploadCheck) miscounted() bool {
+	return u.objects != u.names && (u.objects != 1 || u.names != 0)
+}
+
+// example names an object that references the upload, at the end of a message.
+func (u *uploadCheck) example() string {
+	if u.object == nil {
+		return ""
+	}
+	return fmt.Sprintf("; see object %q in bucket %q", u.object.Key, u.object.Bucket)
+}

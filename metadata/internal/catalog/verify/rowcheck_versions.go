@@ -1,0 +1,218 @@
+package verify
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// versionCheck is the part of a rowCheck that is about versions. Their rows come in the order
+// B, O, b, i, o, v, so whatever compares a version with its bucket waits for the last row.
+type versionCheck struct {
+	buckets map[string]objects.Bucket
+	seqs    map[string]uint64          // the last change number of each bucket, by its row B
+	found   map[string]*bucketVersions // what the versions of each bucket need
+	byID    *Ledger                    // the versions that need a row i, less the rows i
+
+	markersOfObjects *cursor // rows O, read along with the rows o
+	markers, objects *cursor // rows O and o, read along with the rows v
+	lastKey          []byte  // the bucket and key of the last row v
+	last             *keyVersions
+}
+
+type bucketVersions struct {
+	lastSeq   uint64
+	versioned bool // some row can only be in a versioned bucket
+	locked    bool // some version has a retention or a legal hold
+}
+
+// keyVersions is what the noncurrent versions of a key must agree with.
+type keyVersions struct {
+	currentSeq uint64
+	hasNull    bool
+}
+
+func newVersionCheck() versionCheck {
+	return versionCheck{
+		buckets: map[string]objects.Bucket{}, seqs: map[string]uint64{}, found: map[string]*bucketVersions{},
+		byID: NewLedger(),
+	}
+}
+
+func (k *rowCheck) bucket(key, value []byte) error {
+	var b objects.Bucket
+	err := codec.Decode(value, b.Code)
+	k.buckets[string(key)], k.versions.buckets[string(key)] = true, b
+	k.restoreOf(&b)
+	if b.ObjectLock && b.Versioning != objects.VersioningEnabled {
+		k.problem("bucket %q has object lock, but versioning is not enabled", key)
+	}
+	if !b.ObjectLock && b.DefaultRetention != (objects.DefaultRetention{}) {
+		k.problem("bucket %q has a default retention without object lock", key)
+	}
+	return err
+}
+
+// currentObject checks a row o.
+func (k *rowCheck) currentObject(key, value []byte) error { return k.current(key, value, false) }
+
+// currentMarker checks a row O.
+func (k *rowCheck) currentMarker(key, value []byte) error { return k.current(key, value, true) }
+
+func (k *rowCheck) current(key, value []byte, marker bool) error {
+	var o objects.Object
+	if err := codec.Decode(value, o.Code); err != nil {
+		return err
+	}
+	if !bytes.Equal(key, objects.ObjectKey(o.Bucket, o.Key)[1:]) || o.DeleteMarker != marker {
+		k.problem("object %q of bucket %q is stored under a different key", o.Key, o.Bucket)
+	}
+	if marker {
+		k.cursors.Remember(txn.RowMarker, key, summaryOf(&o))
+	} else {
+		if k.versions.markersOfObjects == nil {
+			k.versions.markersOfObjects = k.cursors.Open(txn.RowMarker)
+		}
+		if k.versions.markersOfObjects.Seek(key) {
+			k.problem("key %q of bucket %q has two current versions", o.Key, o.Bucket)
+		}
+		if k.versions.buckets[o.Bucket].Versioning != objects.Unversioned {
+			k.cursors.Remember(txn.RowObject, key, summaryOf(&o))
+		}
+	}
+	k.version(&o, true)
+	return nil
+}
+
+// summaryOf packs the keyVersions of a current version into a number.
+func summaryOf(o *objects.Object) uint64 {
+	if o.VersionID == "" {
+		return o.Seq<<1 | 1
+	}
+	return o.Seq << 1
+}
+
+// currentOf returns what is known of the key of a row v, or nil if it has no current version. Rows
+// O, o and v have the same order of buckets and keys.
+func (k *rowCheck) currentOf(v *objects.VersionRow) *keyVersions {
+	c, key := &k.versions, objects.ObjectKey(v.Bucket, v.Key)[1:]
+	if bytes.Equal(key, c.lastKey) {
+		return c.last
+	}
+	if c.objects == nil {
+		c.markers, c.objects = k.cursors.Open(txn.RowMarker), k.cursors.Open(txn.RowObject)
+	}
+	c.lastKey, c.last = key, nil
+	for _, at := range []*cursor{c.objects, c.markers} {
+		if at.Seek(key) {
+			summary := at.Summary()
+			c.last = &keyVersions{currentSeq: summary >> 1, hasNull: summary&1 == 1}
+		}
+	}
+	return c.last
+}
+
+// noncurrent checks a row v.
+func (k *rowCheck) noncurrent(key, value []byte) error {
+	var v objects.VersionRow
+	if err := codec.Decode(value, v.Code); err != nil {
+		return err
+	}
+	problem := func(what string) { k.problem("version %s of %q in bucket %q %s", v.Version(), v.Key, v.Bucket, what) }
+	if !bytes.Equal(key, objects.VersionKey(v.Bucket, v.Key, v.Seq)[1:]) {
+		problem("is stored under a different key")
+		k.version(&v.Object, false)
+		return nil // its key could take the cursors past other rows
+	}
+	if v.Appendable {
+		problem("is noncurrent and appendable")
+	}
+	switch of, null := k.currentOf(&v), v.VersionID == ""; {
+	case of == nil:
+		problem("is noncurrent, but the key has no current version")
+	case v.Seq >= of.currentSeq:
+		problem("is not older than the current version")
+	case null && of.hasNull:
+		problem("is a second null version")
+	case null:
+		of.hasNull = true
+	}
+	if v.NeedsIDRow() {
+		k.versions.byID.Add(objects.VersionIDKey(v.Bucket, v.Key, v.Version())[1:], objects.Tally{Count: 1, Bytes: int64(v.Seq)})
+	}
+	k.version(&v.Object, false)
+	return nil
+}
+
+// versionID checks a row i.
+func (k *rowCheck) versionID(key, value []byte) error {
+	var seq uint64
+	err := codec.Decode(value, objects.CodeSeq(&seq))
+	k.versions.byID.Add(key, objects.Tally{Count: -1, Bytes: -int64(seq)})
+	return err
+}
+
+// version counts an object or a delete marker, and notes what it needs of its bucket and upload.
+func (k *rowCheck) version(o *objects.Object, current bool) {
+	found := k.versions.found[o.Bucket]
+	if found == nil {
+		found = &bucketVersions{}
+		k.versions.found[o.Bucket] = found
+	}
+	found.lastSeq = max(found.lastSeq, o.Seq)
+	found.versioned = found.versioned || !current || o.HasVersion()
+	found.locked = found.locked || o.Lock != objects.Lock{}
+	k.held[o.Bucket] = k.held[o.Bucket].Plus((&objects.VersionRow{Object: *o, Current: current}).Usage())
+	if seq, inID := o.VersionID.Seq(); inID && seq != o.Seq && !o.Imported() {
+		k.problem("the ID of version %s of %q in bucket %q does not match its change number %d", o.VersionID, o.Key, o.Bucket, o.Seq)
+	}
+	switch {
+	case o.Stub != objects.NoStub:
+		k.stub(o)
+	case !o.DeleteMarker:
+		k.object(o)
+	case o.Parts != 0 || o.Size != 0 || o.Lock != (objects.Lock{}):
+		k.problem("delete marker %s of %q in bucket %q has data or a lock", o.Version(), o.Key, o.Bucket)
+	}
+}
+
+// finishVersions compares each bucket with the versions that were found in it.
+func (k *rowCheck) finishVersions() {
+	for name, found := range k.versions.found {
+		switch b, exists := k.versions.buckets[name]; {
+		case !exists:
+			k.problem("there are objects in bucket %q, which does not exist", name)
+		case found.versioned && b.Versioning == objects.Unversioned:
+			k.problem("bucket %q has versions, but was never versioned", name)
+		case found.locked && !b.ObjectLock:
+			k.problem("bucket %q has locked versions, but no object lock", name)
+		case found.lastSeq > k.versions.seqs[name]:
+			k.problem("bucket %q has a version with change number %d, but its counter is at %d", name, found.lastSeq, k.versions.seqs[name])
+		}
+	}
+	for name := range k.buckets {
+		if said, held := k.said[name], k.held[name]; said.NoncurrentObjects != held.NoncurrentObjects || said.NoncurrentBytes != held.NoncurrentBytes || said.DeleteMarkers != held.DeleteMarkers {
+			k.problem("bucket %q has %d noncurrent versions of %d bytes and %d delete markers, but its counters say %d, %d and %d", name,
+				held.NoncurrentObjects, held.NoncurrentBytes, held.DeleteMarkers, said.NoncurrentObjects, said.NoncurrentBytes, said.DeleteMarkers)
+		}
+	}
+	for entry, lacks := range k.versions.byID.named() {
+		if lacks.Count < 0 {
+			k.problem("version index entry %q has no noncurrent version", entry)
+		} else {
+			k.problem("version %q cannot be found by its ID", entry)
+		}
+	}
+	if n := k.versions.byID.Unnamed(); n > 0 {
+		k.problem("at least %d version index entries do not match their versions%s", n, k.cursors.namingHint())
+	}
+}
+
+// lockBuckets returns the sorted names of the buckets with object lock.
+func (c *versionCheck) lockBuckets() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.buckets)), func(name string) bool { return !c.buckets[name].ObjectLock })
+}
