@@ -14,6 +14,6 @@
 // obtains a read index (readindex.go), waits until the local state has reached it, and then reads
 // the local rows.
 //
-// The package does not depend on drives, chunks or HTTP. DESIGN.md describes the rows, the
-// encodings and the reasons for the design.
+// The package does not depend on drives, chunks or HTTP. DESIGN.md gives the reasons for the
+// design, and lists the design notes of the internal packages.
 package metadata

@@ -77,7 +77,7 @@ func (f *fsm) publish() {
 	at := f.machine.Position()
 	changed, membersChanged, displaced := f.machine.TakeChanges()
 	f.topology.set(f.cluster, f.machine)
-	f.time.Store(uint64(at.Time)) // after the topology: see DESIGN.md, "Reassigned slots"
+	f.time.Store(uint64(at.Time)) // after the topology: see internal/catalog/topology/DESIGN.md, "Reassigned slots"
 	f.version.Store(uint32(at.Version))
 	f.expiring.Store(f.machine.ExpiryBacklog())
 	if f.note != nil {

@@ -243,7 +243,7 @@ func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byt
 const (
 	stagePacks = 16
 
-	// Kinds of rows; see DESIGN.md.
+	// Kinds of rows; see internal/catalog/txn/DESIGN.md.
 	objectRows   = "jopy"
 	expiringRows = "dx"
 )

@@ -16,7 +16,7 @@ import (
 )
 
 // These tests run the garbage collector against the real state machine. They are in this package
-// because they damage its rows; metadata/DESIGN.md lists the keys.
+// because they damage its rows; metadata/internal/catalog/txn/DESIGN.md lists the keys.
 
 // collected is a registry and a collector that finds all chunks on one drive.
 type collected struct {

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// recount is the index as formats.md describes it. It shares no code with derive, whose bugs the
+// recount is the index as formats.md describes it. It shares no code with Derive, whose bugs the
 // audit cannot find.
 type recount struct {
 	rows     map[string]string

@@ -121,14 +121,14 @@ func validateAttached(noun string, names Names) error {
 	return nil
 }
 
-// RefuseAbout is refuse with the name of the row that is missing or in the way.
+// RefuseAbout is Refuse with the name of the row that is missing or in the way.
 func RefuseAbout(err error, name string) txn.Result {
 	r := txn.Refuse(err)
 	r.Payload = []byte(name)
 	return r
 }
 
-// DoAbout is do for a command that uses RefuseAbout.
+// DoAbout is Do for a command that uses RefuseAbout.
 func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
 	name, err := db.Propose(ctx, cmd)
 	if err != nil && len(name) > 0 {
@@ -137,7 +137,7 @@ func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
 	return err
 }
 
-// OnceSince is once for a command that must not write below version v.
+// OnceSince is Once for a command that must not write below version v.
 func (m *Machine) OnceSince(v txn.Version, id layout.RequestID, decide func() (txn.Result, error)) (txn.Result, error) {
 	if m.Meta.Version() < v {
 		return txn.Refuse(txn.ErrNotYet), nil

@@ -48,7 +48,7 @@ func (u *User) IsRole() bool { return u.Trust != Trust{} }
 
 func (u *User) HasTail() bool { return *u != User{ID: u.ID, Name: u.Name, Created: u.Created} }
 
-// CodeTail codes optional fields at the end of a row or command. They take no byte unless one is set.
+// codeTail codes optional fields at the end of a row or command. They take no byte unless one is set.
 func codeTail(c *codec.Coder, set func() bool, code func()) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !set() {
 		return

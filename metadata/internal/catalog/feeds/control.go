@@ -78,7 +78,7 @@ func Rescan(b *objects.BucketState) error {
 	return err
 }
 
-// ControlFeeds proposes nothing if no consumer would change, so it works at every cluster version.
+// controlFeeds proposes nothing if no consumer would change, so it works at every cluster version.
 func (r *Catalog) controlFeeds(ctx context.Context, bucket string, action feedAction) error {
 	due, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) {
 		consumers, err := ReadConsumers(rows, objects.FeedsPrefix(txn.RowConsumer, bucket))

@@ -140,7 +140,7 @@ func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, 
 		m.leaveParts(x, named, count.Parts-len(x.Parts)),
 		b.Push(plan, o, x.Request, ChangeComplete),
 		b.Save(),
-		m.endUpload(u, DoneRow{seq: u.seq, wish: wish, Object: o}), // after push, so that a repeat gets the version ID
+		m.endUpload(u, DoneRow{seq: u.seq, wish: wish, Object: o}), // after Push, so that a repeat gets the version ID
 	)
 }
 

@@ -52,7 +52,7 @@ func (i *Condition) Code(c *codec.Coder) {
 	}
 }
 
-// CodeEnd codes a condition at the end of a command, and optional fields before it. Where
+// codeEnd codes a condition at the end of a command, and optional fields before it. Where
 // there is neither there is no byte.
 func (i *Condition) codeEnd(c *codec.Coder, o *Optional) {
 	has := i.Kind != 0

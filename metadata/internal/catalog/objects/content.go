@@ -72,7 +72,7 @@ func (r UploadRef) ChargedBucket() string {
 
 // CheckContent checks that o can take the content, and sets the ID, size, part count and data key
 // of o, and its checksum if the content has one. It writes nothing. The command must remember its
-// result (see once), and call AdoptContent after its last check.
+// result (see Once), and call AdoptContent after its last check.
 func (m *Machine) CheckContent(x *Content, o *Object) (txn.Result, error) {
 	if x.Parts > 0 {
 		return m.checkHiddenUpload(x, o)

@@ -51,7 +51,7 @@ func (b *BucketState) deleteCurrent(key string, command [16]byte) (Deleted, txn.
 	return Deleted{marker.Version(), true}, txn.Result{}, nil
 }
 
-// DeleteKey is deleteCurrent as a whole command.
+// deleteKey is deleteCurrent as a whole command.
 func (m *Machine) deleteKey(bucket, key string, command [16]byte) (txn.Result, error) {
 	b, r, err := m.writableBucket(bucket)
 	if access.Refused(r, err) {

@@ -60,7 +60,7 @@ func (f FeedRef) Key(kind byte) []byte {
 
 func (f FeedRef) EntryKey(seq uint64) []byte { return txn.Be64(f.Key(txn.RowEntry), seq) }
 
-// SplitFeedKey undoes FeedRef.key for a key without its first byte, and returns what follows.
+// SplitFeedKey undoes FeedRef.Key for a key without its first byte, and returns what follows.
 func SplitFeedKey(key []byte) (f FeedRef, rest []byte, err error) {
 	for i, b := range key {
 		if b == 0 && len(key) >= i+9 {

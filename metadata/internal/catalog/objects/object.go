@@ -176,7 +176,7 @@ func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
 		return r, err
 	}
 	err = errors.Join(m.putNewPart(x.ID, &part), b.Push(plan, &o, x.ID, ChangePut), b.Save())
-	done := m.donePut(wish, &o) // after push, so that a repeat gets the version ID
+	done := m.donePut(wish, &o) // after Push, so that a repeat gets the version ID
 	return ObjectResult(&o, err, m.PutFor(txn.AttemptLifetime, DoneKey(x.ID), done.Code))
 }
 

@@ -133,7 +133,7 @@ func (o *Optional) flags(own bool) (flags uint16) {
 	return flags
 }
 
-// CodeEnd is code at the end of what is read as a whole: without a flag there is no byte.
+// codeEnd is Code at the end of what is read as a whole: without a flag there is no byte.
 func (o *Optional) codeEnd(c *codec.Coder, own *bool) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && o.flags(*own) == 0 {
 		return

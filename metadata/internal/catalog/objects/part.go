@@ -51,7 +51,7 @@ func (p *Part) Code(c *codec.Coder) {
 	}
 }
 
-// CodeBare codes all but the checksum.
+// codeBare codes all but the checksum.
 func (p *Part) codeBare(c *codec.Coder) {
 	p.CodeHead(c)
 	CodeLayout(c, &p.Layout)

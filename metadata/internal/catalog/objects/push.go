@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Every command that adds a version calls push, and every command that removes one calls destroy.
+// Every command that adds a version calls Push, and every command that removes one calls Destroy.
 // A refusal does not roll back the batch, so each has a check that writes nothing and comes first:
 // PlanPush and MayDestroy.
 
@@ -168,7 +168,7 @@ func (b *BucketState) recordPush(p pushPlan, o *Object, change ChangeType) error
 
 // MayDestroy decides whether a version may be removed permanently.
 func (b *BucketState) MayDestroy(v *VersionRow, bypass bool) (txn.Result, error) {
-	if b.ObjectLock && !v.DeleteMarker { // see hold.go
+	if b.ObjectLock && !v.DeleteMarker { // see restorehold.go
 		if held, err := b.M.Has(holdKey()); held || err != nil {
 			return txn.Refuse(txn.ErrRegistryHold), err
 		}

@@ -35,7 +35,7 @@ func (r *UploadRef) Code(c *codec.Coder) {
 	c.Fixed(r.ID[:])
 }
 
-// CodeBare codes what every upload has.
+// codeBare codes what every upload has.
 func (u *Upload) codeBare(c *codec.Coder) {
 	u.UploadRef.Code(c)
 	c.Time(&u.Created)

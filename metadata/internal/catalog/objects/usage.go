@@ -124,7 +124,7 @@ func (u *UsageRow) Code(c *codec.Coder) {
 }
 
 // BucketState is a bucket's settings and counters during one command. A command opens each bucket
-// once, makes all its checks, writes, and then calls save.
+// once, makes all its checks, writes, and then calls Save.
 type BucketState struct {
 	Bucket
 	UsageRow
@@ -176,7 +176,7 @@ func (b *BucketState) Save() error {
 	return errors.Join(b.M.ChargeOwner(b.Owner, net), b.M.Put(UsageKey(b.Name), b.UsageRow.Code)) // ChargeOwner may read the old row
 }
 
-// SaveBucket is save for a command that has also changed the bucket's settings.
+// SaveBucket is Save for a command that has also changed the bucket's settings.
 func (b *BucketState) SaveBucket() error {
 	return errors.Join(b.M.Put(txn.BucketKey(b.Name), b.Bucket.Code), b.Save())
 }

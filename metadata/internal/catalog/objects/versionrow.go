@@ -16,7 +16,7 @@ import (
 )
 
 // Each version of a key is one row. The current one is a RowObject, or a RowMarker if it is a
-// delete marker, so that plain listings never step over markers. The others are rowVersions, newest
+// delete marker, so that plain listings never step over markers. The others are RowVersion rows, newest
 // first, and exist only while the key has a current version. At most one version is the null version.
 
 // VersionID identifies a version of a key: 32 hex digits, or NullVersion. An imported version

@@ -139,7 +139,7 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 	return txn.Refuse(txn.ErrInvalid), nil
 }
 
-// MayDestroy enforces the replica's retention. It ignores a legal hold, which the source must have
+// mayDestroy enforces the replica's retention. It ignores a legal hold, which the source must have
 // turned off before the delete, and which the same caller could turn off here.
 func (x *WriteReplica) mayDestroy(b *objects.BucketState, v *objects.VersionRow) (txn.Result, error) {
 	unheld := *v

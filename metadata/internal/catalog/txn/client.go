@@ -105,7 +105,7 @@ func (r *Client) View(ctx context.Context, look func(pebble.Reader) error) error
 	})
 }
 
-// Query is read for a function that returns a value.
+// Query is Read for a function that returns a value.
 func Query[T any](ctx context.Context, r *Client, look func(pebble.Reader) (T, error)) (v T, err error) {
 	err = r.Read(ctx, func(rows pebble.Reader) error {
 		v, err = look(rows)
@@ -122,7 +122,7 @@ func (r *Client) AsTheyAre(look func(pebble.Reader) error) error {
 	return View(r.Replica, look)
 }
 
-// Recent is read, but the instant of the rows may lie up to RightsAge before
+// Recent is Read, but the instant of the rows may lie up to RightsAge before
 // the call, unless look finds something absent: that only the cluster can say.
 // A node that could not ask the others for longer answers nothing.
 func (r *Client) Recent(ctx context.Context, absent error, look func(pebble.Reader) error) error {

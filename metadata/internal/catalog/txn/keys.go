@@ -57,7 +57,7 @@ const (
 	RowStub      = 'L' // bucket, key, inverted change number: a stub, and its last failure
 	RowTrace     = 'W' // bucket, kind, key, version ID: what happened to a version during a migration
 
-	// Change feeds; see feed.go.
+	// Change feeds; see objects/feed.go.
 	RowFeed     = 'E' // bucket, feed ID: its state; one row without a bucket: see lastFeedSeqKey
 	RowEntry    = 'f' // bucket, feed ID, change number
 	RowConsumer = 'F' // bucket, feed ID, target
@@ -71,7 +71,7 @@ const (
 
 	RowComparisons = 'Z' // bucket: the result of its last comparison with each target
 
-	// The index; see derive.go.
+	// The index; see objects/derive.go.
 	RowReference = 'j' // upload ID, key of a row g, o or v that references it
 	RowPending   = 'y' // group ID, slot, upload ID, part number: a chunk to heal or a part to widen
 	RowTally     = 'Y' // shape: how many parts have it; one row without a shape: entries of the garbage queue

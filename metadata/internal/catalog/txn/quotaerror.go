@@ -12,7 +12,7 @@ type QuotaError struct {
 	OfUser  bool // the quota of the bucket's owner, not that of the bucket
 	Objects bool // the limit is on objects, not on bytes
 	Limit   int64
-	Records bool // the limit is one of those in recordquota.go
+	Records bool // the limit is one of those in objects/recordquota.go
 }
 
 func (e *QuotaError) Error() string {

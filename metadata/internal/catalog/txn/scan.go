@@ -38,7 +38,7 @@ func Scan(r pebble.Reader, prefix []byte, visit func(key, value []byte) error) e
 	return ScanRange(r, prefix, Successor(prefix), visit)
 }
 
-// ScanRange is scan for the keys from lower up to, but not including, upper.
+// ScanRange is Scan for the keys from lower up to, but not including, upper.
 func ScanRange(r pebble.Reader, lower, upper []byte, visit func(key, value []byte) error) error {
 	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {

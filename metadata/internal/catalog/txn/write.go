@@ -25,7 +25,7 @@ func (m *Machine) Put(key []byte, code func(*codec.Coder)) error {
 	return m.Set(key, c.Buf)
 }
 
-// Set is put for a value that is already encoded.
+// Set is Put for a value that is already encoded.
 func (m *Machine) Set(key, value []byte) error {
 	if Indexed(key) {
 		if err := m.Index.BeforeSet(key, value); err != nil {
