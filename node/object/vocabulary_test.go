@@ -46,12 +46,15 @@ func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 		ErrAccessChanged ErrPolicyNotFound ErrPolicyExists ErrPolicyInUse ErrUserGroupNotFound ErrUserGroupExists ErrUserGroupInUse
 		ErrProviderNotFound ErrProviderExists ErrProviderInUse ErrIssuerTaken ErrRoleWithKeys ErrRestrictedFixed
 		ErrDomainTaken ErrTooManyDomains ErrDutyChanged ErrSlotChanged ErrClassChanged ErrMembersChanged ErrMembersUnsafe ErrRemoved ErrInvalid
+		ErrConsumerChanged ErrMigrating ErrNoMigration ErrMigrationChanged ErrStubGone ErrStubsLeft ErrNoSlot
+		ErrNotReplica ErrOtherSource ErrReplicaDiverged ErrReplicated ErrHistoryDiverged
+		ErrBeforeHorizon ErrFutureRestore ErrNoRestore ErrRestoreChanged ErrTargetNotFound ErrTargetExists
 		ErrPrecondition`) // domains are QingStor's alone; the last is one of refusals
 	source, err := os.ReadFile("vocabulary.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range declaredErrors(t, "../../metadata/internal/catalog/errors.go") {
+	for _, name := range declaredErrors(t, "../../metadata/internal/catalog/txn/errors.go") {
 		if passed := strings.Contains(string(source), "metadata."+name+","); passed == slices.Contains(others, name) {
 			t.Errorf("%s: passed on is %v; it is either that or one of the others", name, passed)
 		}
