@@ -1,5 +1,5 @@
-// Package tick aligns the periodic timers of a process so that they fire together. Wake-ups account
-// for most of an idle node's CPU time.
+// Package tick has the timers of background work. It aligns the periodic timers of a process so that
+// they fire together, because wake-ups account for most of an idle node's CPU time.
 package tick
 
 import "time"
