@@ -11,13 +11,14 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/redundancy"
 	"github.com/partstore/partstore/node/repair"
 )
 
 // census is what the part records said at a time.
 type census struct {
 	parts   layout.Census
-	exposed bool // some part is; see exposed
+	exposed bool // some part is; see redundancy.Exposed
 	backlog backlog
 	began   time.Time
 	of      censusBasis
@@ -121,7 +122,7 @@ func readCensus(ctx context.Context, records censusRecords, scan *backlogScan) (
 		c.parts.Add(t)
 		total += t.Parts
 	}
-	eachTally(tallies, view.Groups, func(_ layout.Group, t layout.Tally) { c.exposed = c.exposed || exposed(view, t.Layout) })
+	eachTally(tallies, view.Groups, func(_ layout.Group, t layout.Tally) { c.exposed = c.exposed || redundancy.Exposed(view, t.Layout) })
 	c.backlog = scan.estimate(tallies)
 	if total > fewParts {
 		return c, nil, nil
@@ -133,11 +134,11 @@ func readCensus(ctx context.Context, records censusRecords, scan *backlogScan) (
 		return c, nil, err
 	}
 	parts, err = filter.Live(slices.DeleteFunc(parts, func(p metadata.OwnedPart) bool {
-		return scan.missing(p.Layout) == 0 && !exposed(view, p.Layout)
+		return scan.missing(p.Layout) == 0 && !redundancy.Exposed(view, p.Layout)
 	}))
 	c.backlog.heal.Left = 0
 	for _, p := range parts {
-		if c.backlog.heal.Left += scan.missing(p.Layout); exposed(view, p.Layout) {
+		if c.backlog.heal.Left += scan.missing(p.Layout); redundancy.Exposed(view, p.Layout) {
 			weak = append(weak, p)
 		}
 	}
@@ -188,4 +189,13 @@ func (g marginGauges) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(g.groups, prometheus.GaugeValue, float64(c.Groups), strconv.Itoa(c.Spare))
 		ch <- prometheus.MustNewConstMetric(g.parts, prometheus.GaugeValue, float64(c.Parts), strconv.Itoa(c.Spare))
 	}
+}
+
+// survives is the widest failure that loses no part: what the groups survive, unless the last
+// census found a part with fewer copies than its group provides.
+func (n *Node) survives(view *layout.View) layout.Level {
+	if c := n.census.Load(); c != nil && c.exposed {
+		return layout.LevelNone
+	}
+	return view.Survives()
 }

@@ -94,3 +94,13 @@ func (n *Node) mend(ctx context.Context, x repair.Suspect) {
 		}
 	}
 }
+
+// healSoon queues the chunks of a part that belong on this node and are not durable.
+func (n *Node) healSoon(view *layout.View, p metadata.OwnedPart) {
+	group, _ := view.GroupOf(p.Layout)
+	for i, slot := range p.Layout.Slots {
+		if _, ours := n.localStore(group.Slots[slot]); ours && !p.Layout.IsDurable(i) {
+			n.suspects.Add(repair.Suspect{Upload: p.Upload, Number: p.Number, Chunk: p.Layout.Chunk(i)})
+		}
+	}
+}

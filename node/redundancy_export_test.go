@@ -12,7 +12,7 @@ func (n *Node) RegistryForClients() *metadata.Raft { return n.forClients().Raft 
 
 // CommitForClient checks a part before and after propose, as for a client's upload.
 func (n *Node) CommitForClient(ctx context.Context, upload layout.UploadID, p metadata.Part, propose func() error) error {
-	return n.forClients().commit(ctx, upload, p, propose)
+	return n.forClients().CommitContent(ctx, metadata.Content{ID: upload, Part: p}, propose)
 }
 
 // SurvivesAfterCensus takes a census and returns what the groups survive, and what status reports.

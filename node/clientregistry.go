@@ -1,0 +1,49 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/redundancy"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/replica"
+)
+
+// clientRegistry is the registry as the object service and the client APIs use it.
+type clientRegistry struct {
+	*redundancy.Registry
+	node *Node
+}
+
+// Other packages find these methods by type assertion.
+var _ interface {
+	object.Editor
+	object.ContentCommitter
+	object.QuotaChecker
+	replica.Registry
+} = clientRegistry{}
+
+func (n *Node) forClients() clientRegistry {
+	healer := repair.HealerConfig{
+		Records: n.registry, Engine: n.engine, View: n.currentView, Stores: &n.holders, Attempt: n.attempts.Next, Relabel: object.Relabel, Logger: n.log,
+	}
+	return clientRegistry{&redundancy.Registry{Raft: n.registry, Healer: healer, SchemePaused: n.schemePaused}, n}
+}
+
+// ChangeSetting implements object.Editor. Other nodes may act on the previous default encryption
+// for metadata.RightsAge, so enabling it is acknowledged only after that time. Otherwise the
+// client's next write could be stored as plaintext, or start an upload whose parts are refused.
+func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s metadata.Setting, document []byte) error {
+	err := r.Raft.ChangeSetting(ctx, bucket, s, document)
+	if err != nil || s != metadata.SettingEncryption || document == nil || r.node.isAlone() {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(metadata.RightsAge):
+		return nil
+	}
+}
