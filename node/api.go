@@ -14,7 +14,9 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/console"
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/manage"
 	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/shares"
@@ -94,14 +96,15 @@ func (n *Node) openAPIs() {
 	}
 	n.onClose(closeNetwork, n.requests.close)
 	n.onClose(closeNetwork, n.client.Close)
+	o := n.operator()
 	n.admin = &http.Server{
 		Handler: admin.NewHandler(admin.Config{
-			Service: operator{n}, WebIdentities: operator{n}, Targets: operator{n}, Quotas: operator{n}, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
-			StartMigration: operator{n}.startMigration, Verify: n.verifyBucket, Verifications: n.verifications,
+			Service: o, WebIdentities: o, Targets: o, Quotas: o, Metrics: promhttp.HandlerFor(n.metrics.registry, promhttp.HandlerOpts{}),
+			StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications,
 			Access:     admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
-			Versioning: operator{n}, Feeds: operator{n}, Replicas: operator{n}, Restores: operator{n}, Migrations: operator{n}, Index: operator{n},
-			Replication: operator{n}.replication(),
-			Record:      n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: operator{n}, Buckets: operator{n}, Provisioner: operator{n}, Identities: operator{n}, Logger: n.log,
+			Versioning: o, Feeds: o, Replicas: o, Restores: o, Migrations: o, Index: o,
+			Replication: o.Replication(),
+			Record:      n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: o, Buckets: o, Provisioner: o, Identities: o, Logger: n.log,
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
@@ -209,4 +212,24 @@ func (q *requests) close() error {
 	q.cancel()
 	q.flying.Wait()
 	return nil
+}
+
+// operator is what this node does for operators: it implements admin.Service.
+type operator struct {
+	*Node
+	*manage.Operator
+}
+
+func (n *Node) operator() operator { return operator{n, &n.manager} }
+
+// openOperator connects the admin operations to the registry. Until then the admin API refuses them.
+func (n *Node) openOperator() {
+	consoleURL, _, _ := n.cfg.publicURLs() // Validate has checked them
+	n.manager = manage.Operator{
+		Self: n.id, NodeName: n.cfg.Name, Cluster: n.formation.cluster(), Started: n.started, ConsoleURL: consoleURL, Logger: n.log,
+		FeedLimits: feed.Limits{Bucket: int64(n.cfg.FeedBucketLimit), Total: int64(n.cfg.FeedTotalLimit)},
+		Registry:   n.registry, IAM: n.iam, Ring: n.ring, TargetDirectory: n.targets, Holders: &n.holders, Lifecycle: &n.lifecycle,
+		Now: n.cfg.Now, ClusterTime: n.clusterTime, Ref: n.ref, OtherKeyUsers: n.sealOtherwise,
+		Hold: n.requests.hold, Release: n.requests.flying.Done, ServesClients: n.servesClients.Load, NewSyncer: n.newSyncer,
+	}
 }

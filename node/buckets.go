@@ -11,15 +11,14 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/s3"
+	"github.com/partstore/partstore/node/internal/manage"
 )
 
 // parseBuckets reads Config.Buckets.
 func parseBuckets(list []string) (buckets []admin.NewBucket, err error) {
 	for _, item := range list {
 		name, option, hasOption := strings.Cut(item, ":")
-		if err := checkBucketName(name); err != nil {
+		if err := manage.CheckBucketName(name); err != nil {
 			return nil, fmt.Errorf("buckets: %w", err)
 		}
 		if hasOption && option != "download" {
@@ -39,25 +38,6 @@ func (c Config) checkBuckets() error {
 	}
 	_, err := parseBuckets(c.Buckets)
 	return err
-}
-
-func checkBucketName(name string) error {
-	if !object.IsBucketName(name) {
-		return fmt.Errorf("invalid bucket name %.100q: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", name)
-	}
-	return nil
-}
-
-// createBucket creates a bucket for the settings or an operator. max_buckets limits only clients.
-func (n *Node) createBucket(ctx context.Context, b admin.NewBucket) error {
-	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: n.cfg.Now(), ObjectLock: b.ObjectLock}
-	if b.Versioning {
-		row.Versioning = metadata.VersioningEnabled
-	}
-	if b.Download {
-		return n.registry.CreateBucketWithPolicy(ctx, row, s3.DownloadPolicy(b.Name))
-	}
-	return n.registry.CreateBucket(ctx, row)
 }
 
 // provideBuckets creates the configured buckets that are missing, applies the provisioning
@@ -103,7 +83,7 @@ func (n *Node) provideBucket(ctx context.Context, b admin.NewBucket) error {
 	if t, _ := n.registry.LocalTopology(); b.Download && len(t.Groups) == 0 && !n.registry.Knows(metadata.Version7) {
 		return errStarting
 	}
-	switch err := n.createBucket(ctx, b); {
+	switch err := n.manager.CreateBucket(ctx, b); {
 	case err == nil:
 		n.log.Info("created bucket", "bucket", b.Name, "public_download", b.Download)
 	case !errors.Is(err, metadata.ErrBucketExists): // else another node was first

@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/manage"
 )
 
 const (
@@ -25,6 +26,12 @@ const (
 	maxBucketMetrics = 100
 )
 
+// usageReport is what the usage metrics export.
+type usageReport struct {
+	manage.Usage
+	largest []string // the buckets that get their own metrics
+}
+
 // watchUsage reads usage for the metrics and warns of nearly full quotas, while this node leads.
 func (n *Node) watchUsage(ctx context.Context) error {
 	var warned quotaWarnings // nil: this node does not lead
@@ -35,23 +42,22 @@ func (n *Node) watchUsage(ctx context.Context) error {
 			n.bucketUsage.Store(nil)
 			return nil
 		}
-		r, err := n.readUsage(ctx)
+		r, err := n.manager.ReadUsage(ctx)
 		if err != nil {
 			n.log.Debug("cannot read the usage of buckets", "err", err)
 			return nil
 		}
-		slices.SortStableFunc(r.quotas, func(a, b admin.QuotaStatus) int { return cmp.Compare(b.Fraction(), a.Fraction()) })
-		r.largest = largestBuckets(r.buckets)
-		n.bucketUsage.Store(&r)
+		slices.SortStableFunc(r.Quotas, func(a, b admin.QuotaStatus) int { return cmp.Compare(b.Fraction(), a.Fraction()) })
+		n.bucketUsage.Store(&usageReport{r, largestBuckets(r.Buckets)})
 		if warned == nil {
 			events, _, err := n.registry.Events(metadata.MaxEvents)
 			if err != nil {
 				n.log.Debug("cannot read the events", "err", err)
 				return nil
 			}
-			warned = recordedWarnings(r.quotas, events)
+			warned = recordedWarnings(r.Quotas, events)
 		}
-		warned = warned.update(r.quotas, func(q admin.QuotaStatus) bool {
+		warned = warned.update(r.Quotas, func(q admin.QuotaStatus) bool {
 			if !budget.take() {
 				return false
 			}
@@ -167,12 +173,12 @@ func (g usageGauges) Collect(ch chan<- prometheus.Metric) {
 	}
 	export := func(total, perBucket *prometheus.Desc, of string, field func(metadata.Usage) int64) {
 		sum := 0.0
-		for _, u := range r.buckets {
+		for _, u := range r.Buckets {
 			sum += float64(field(u))
 		}
 		gauge(total, sum, of)
 		for _, name := range r.largest {
-			gauge(perBucket, float64(field(r.buckets[name])), strings.ToValidUTF8(name, "?"), of)
+			gauge(perBucket, float64(field(r.Buckets[name])), strings.ToValidUTF8(name, "?"), of)
 		}
 	}
 	export(usageBytesDesc, bucketBytesDesc, "current", func(u metadata.Usage) int64 { return u.Bytes })
@@ -181,7 +187,7 @@ func (g usageGauges) Collect(ch chan<- prometheus.Metric) {
 	export(usageObjectsDesc, bucketObjectsDesc, "current", func(u metadata.Usage) int64 { return u.Objects })
 	export(usageObjectsDesc, bucketObjectsDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentObjects })
 	export(usageObjectsDesc, bucketObjectsDesc, "delete_markers", func(u metadata.Usage) int64 { return u.DeleteMarkers })
-	for _, q := range r.quotas[:min(len(r.quotas), maxQuotaMetrics)] {
+	for _, q := range r.Quotas[:min(len(r.Quotas), maxQuotaMetrics)] {
 		labels := []string{q.Kind(), strings.ToValidUTF8(q.Name(), "?")}
 		gauge(quotaUsedBytesDesc, float64(q.UsedBytes), labels...)
 		gauge(quotaUsedObjectsDesc, float64(q.UsedObjects), labels...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/manage"
 )
 
 func quotaAt(bucket string, percent int64) admin.QuotaStatus {
@@ -41,12 +42,12 @@ func TestANewLeaderKnowsTheQuotaWarnings(t *testing.T) {
 }
 
 func TestUsageMetricsAreBounded(t *testing.T) {
-	n, r := &Node{}, &usageReport{buckets: map[string]metadata.Usage{}}
+	n, r := &Node{}, &usageReport{Usage: manage.Usage{Buckets: map[string]metadata.Usage{}}}
 	for i := range 2 * maxQuotaMetrics {
-		r.quotas = append(r.quotas, quotaAt(fmt.Sprint(i), 1))
-		r.buckets[fmt.Sprint(i)] = metadata.Usage{NoncurrentBytes: int64(i)}
+		r.Quotas = append(r.Quotas, quotaAt(fmt.Sprint(i), 1))
+		r.Buckets[fmt.Sprint(i)] = metadata.Usage{NoncurrentBytes: int64(i)}
 	}
-	if r.largest = largestBuckets(r.buckets); r.largest[0] != fmt.Sprint(2*maxQuotaMetrics-1) {
+	if r.largest = largestBuckets(r.Buckets); r.largest[0] != fmt.Sprint(2*maxQuotaMetrics-1) {
 		t.Errorf("bucket %s counts as the largest", r.largest[0])
 	}
 	n.bucketUsage.Store(r)

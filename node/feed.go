@@ -21,7 +21,7 @@ func (n *Node) runFeeds(ctx context.Context) error {
 	var budget hourlyQuota // clients cause these events, and must not push others out of the registry
 	w := &feed.Worker{
 		Registry: n.registry, Notifier: n.newNotifier(), Open: n.newSyncer().Open, Started: n.started, Leads: n.Leading,
-		Limits:   feed.Limits{Bucket: int64(n.cfg.FeedBucketLimit), Total: int64(n.cfg.FeedTotalLimit)},
+		Limits:   n.manager.FeedLimits,
 		Interval: n.cfg.FeedInterval, ScanInterval: n.cfg.ReplicationScanInterval,
 		Now: n.clusterTime, Logger: n.log.With("component", "feed"),
 		Event: func(kind, reason string) {

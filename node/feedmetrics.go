@@ -45,7 +45,7 @@ func (g feedGauges) Collect(ch chan<- prometheus.Metric) {
 	if !g.node.isOpen() {
 		return
 	}
-	s, err := operator{g.node}.FeedStatus(context.Background())
+	s, err := g.node.manager.FeedStatus(context.Background())
 	if err != nil {
 		return
 	}

@@ -26,7 +26,7 @@ func (n *Node) watchFindings(ctx context.Context) error {
 			n.found.Store(nil)
 			return nil
 		}
-		o := operator{n}
+		o := n.operator()
 		s, err := o.Status(ctx)
 		if err != nil {
 			return nil // the next look may say more

@@ -5,6 +5,10 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 )
 
 // A node repeats the search for missing keys at most every keyScanInterval, and spends at most
@@ -98,4 +102,20 @@ func (n *Node) missingKeys() []string {
 		return *ids
 	}
 	return nil
+}
+
+// sealOtherwise lists the members that do not say that they seal with the key that this
+// node seals with.
+func (n *Node) sealOtherwise(ctx context.Context) (others []admin.NodeRef) {
+	servers := n.registry.Status().Servers
+	same := fanout.Map(servers, func(server metadata.Server) bool {
+		s := n.tryStatus(ctx, server.Node)
+		return s != nil && s.Seals == n.ring.First()
+	})
+	for i, server := range servers {
+		if !same[i] {
+			others = append(others, n.ref(server.Node))
+		}
+	}
+	return others
 }

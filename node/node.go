@@ -25,6 +25,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/manage"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -94,7 +95,6 @@ type Node struct {
 	mirror    mirror       // of the data directory
 
 	objects       *object.Service   // set before servesClients
-	verifying     atomic.Int32      // comparisons that are running
 	migrator      *migrate.Migrator // likewise
 	servesClients atomic.Bool       // the client ports no longer answer that the node is starting
 
@@ -110,6 +110,7 @@ type Node struct {
 	registry *metadata.Raft
 	iam      *iam.Service
 	targets  *target.Directory
+	manager  manage.Operator
 
 	notifications *notify.Service
 	stores        []*localStore

@@ -16,9 +16,6 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// operator is what this node does for operators: it implements admin.Service.
-type operator struct{ *Node }
-
 // Status implements admin.Service.
 func (o operator) Status(ctx context.Context) (admin.Status, error) {
 	topology, _ := o.registry.LocalTopology()
@@ -40,7 +37,6 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	}
 	s.Margins = o.margins(view)
 	s.Digest, s.Audit, s.Room = o.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
-	s.IndexBuild = o.indexBuild()
 	if !reg.Leader.IsZero() {
 		leader := o.ref(reg.Leader)
 		s.Leader = &leader
@@ -131,12 +127,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	}
 	s.EstimateUsable(nodes)
 	s.CountTolerance(view)
-	s.ExpiringKeys = o.expiringKeys()
-	s.Restores = o.runningRestores()
-	s.Feeds = o.feedHealth()
-	s.Migrations = o.openMigrations()
-	s.UnexpiredVersions = o.unexpiredVersions()
-	s.InactiveSettings = o.inactiveSettings()
+	o.AddToStatus(&s)
 	s.ClocksDiffer = o.clock.undecided()
 	s.Recovery = o.recovery(s, nodes)
 	return s

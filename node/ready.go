@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/manage"
 )
 
 // Ready returns nil if the node can serve clients: it is registered, can read
@@ -50,7 +51,7 @@ func (n *Node) Ready(ctx context.Context) error {
 	return n.tryStores(ctx)
 }
 
-var errStarting = fmt.Errorf("node is starting: %w", metadata.ErrUnavailable)
+var errStarting = manage.ErrStarting
 
 // starting returns nil once the node has opened its registry, and until then what it
 // waits for.

@@ -66,6 +66,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 	n.attempts.Now = n.registry.Now
 	n.openRepair()
 	n.openNotifications()
+	n.openOperator()
 	n.backups = n.scheduleBackups(id.Cluster)
 	if id.Proposer == n.id && !id.Bootstrapped && id.CurrentGeneration() == 1 {
 		if err := n.registry.Bootstrap(firstVoters(id.Promised)); err != nil {
@@ -225,7 +226,7 @@ func (n *Node) serveClients() {
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	})
 	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))
-	n.objects = objects
+	n.objects, n.manager.Objects, n.manager.Migrator = objects, objects, n.migrator
 	n.console.speak(n.newConsole(sessions, s3API))
 	n.servesClients.Store(true)
 }

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 )
 
 // Users implements admin.Service.
-func (o operator) Users(ctx context.Context) (list []admin.User, err error) {
-	users, err := o.iam.Users(ctx)
+func (o *Operator) Users(ctx context.Context) (list []admin.User, err error) {
+	users, err := o.IAM.Users(ctx)
 	for _, u := range users {
 		list = append(list, describeUser(u))
 	}
@@ -24,40 +24,40 @@ func describeUser(u metadata.User) admin.User {
 }
 
 // CreateUser implements admin.Service.
-func (o operator) CreateUser(ctx context.Context, id, name string) (admin.User, error) {
-	u, err := o.iam.CreateUser(ctx, id, name)
+func (o *Operator) CreateUser(ctx context.Context, id, name string) (admin.User, error) {
+	u, err := o.IAM.CreateUser(ctx, id, name)
 	return describeUser(u), fromIAM(err)
 }
 
 // DeleteUser implements admin.Service.
-func (o operator) DeleteUser(ctx context.Context, id string) error {
-	return fromIAM(o.iam.DeleteUser(ctx, id))
+func (o *Operator) DeleteUser(ctx context.Context, id string) error {
+	return fromIAM(o.IAM.DeleteUser(ctx, id))
 }
 
 // Keys implements admin.Service.
-func (o operator) Keys(ctx context.Context) (list []admin.Key, err error) {
-	keys, err := o.iam.Keys(ctx)
+func (o *Operator) Keys(ctx context.Context) (list []admin.Key, err error) {
+	keys, err := o.IAM.Keys(ctx)
 	for _, k := range keys {
 		list = append(list, o.describeKey(k))
 	}
 	return list, err
 }
 
-func (o operator) describeKey(k metadata.AccessKey) admin.Key {
+func (o *Operator) describeKey(k metadata.AccessKey) admin.Key {
 	if k.Configured() {
 		return admin.Key{ID: k.ID, User: k.User, Disabled: k.Disabled, Configured: true}
 	}
-	now, err := o.iam.Now()
+	now, err := o.IAM.Now()
 	return admin.Key{
-		ID: k.ID, User: k.User, Disabled: k.Disabled, Created: k.Created, Stale: !o.ring.SealedByFirst(k.Sealed),
+		ID: k.ID, User: k.User, Disabled: k.Disabled, Created: k.Created, Stale: !o.Ring.SealedByFirst(k.Sealed),
 		Scope: admin.Document(k.Scope), BucketScope: summarizeScope(k.Scope), Description: k.Description,
 		Expires: k.Expires, Expired: err == nil && !k.Expires.IsZero() && !now.Before(k.Expires),
 	}
 }
 
 // CreateKey implements admin.Service.
-func (o operator) CreateKey(ctx context.Context, user string) (admin.NewKey, error) {
-	k, secret, err := o.iam.CreateKey(ctx, user)
+func (o *Operator) CreateKey(ctx context.Context, user string) (admin.NewKey, error) {
+	k, secret, err := o.IAM.CreateKey(ctx, user)
 	if err != nil {
 		return admin.NewKey{}, fromIAM(err)
 	}
@@ -65,18 +65,18 @@ func (o operator) CreateKey(ctx context.Context, user string) (admin.NewKey, err
 }
 
 // SetKey implements admin.Service.
-func (o operator) SetKey(ctx context.Context, id string, disabled bool) error {
-	return fromIAM(o.iam.SetKey(ctx, id, disabled))
+func (o *Operator) SetKey(ctx context.Context, id string, disabled bool) error {
+	return fromIAM(o.IAM.SetKey(ctx, id, disabled))
 }
 
 // DeleteKey implements admin.Service.
-func (o operator) DeleteKey(ctx context.Context, id string) error {
-	return fromIAM(o.iam.DeleteKey(ctx, id))
+func (o *Operator) DeleteKey(ctx context.Context, id string) error {
+	return fromIAM(o.IAM.DeleteKey(ctx, id))
 }
 
 // ResealKeys implements admin.Service.
-func (o operator) ResealKeys(ctx context.Context) (int, error) {
-	n, err := o.iam.ResealKeys(ctx)
+func (o *Operator) ResealKeys(ctx context.Context) (int, error) {
+	n, err := o.IAM.ResealKeys(ctx)
 	return n, fromIAM(err)
 }
 

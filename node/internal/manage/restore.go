@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -11,26 +11,21 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/rollback"
 )
 
 // restoreStall is how long a restore may go without a step before it is reported as stalled.
 const restoreStall = time.Minute
-
-func (n *Node) newRollback() *rollback.Worker {
-	return &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
-}
 
 func restoreRequest(req admin.RestoreRequest) metadata.RestoreRequest {
 	return metadata.RestoreRequest{Bucket: req.Bucket, Prefix: req.Prefix, To: req.To.UTC().Truncate(time.Microsecond), Inexact: req.Inexact}
 }
 
 // PlanRestore implements admin.BucketRestorer.
-func (o operator) PlanRestore(ctx context.Context, req admin.RestoreRequest, after string) (page admin.RestorePlan, err error) {
-	if err := o.registry.CheckRestore(ctx, restoreRequest(req), o.clusterTime()); err != nil {
+func (o *Operator) PlanRestore(ctx context.Context, req admin.RestoreRequest, after string) (page admin.RestorePlan, err error) {
+	if err := o.Registry.CheckRestore(ctx, restoreRequest(req), o.ClusterTime()); err != nil {
 		return page, o.explainRestore(ctx, req.Bucket, err)
 	}
-	plan, err := o.registry.PlanRestore(ctx, restoreRequest(req), after)
+	plan, err := o.Registry.PlanRestore(ctx, restoreRequest(req), after)
 	if err != nil {
 		return page, err
 	}
@@ -48,22 +43,22 @@ func (o operator) PlanRestore(ctx context.Context, req admin.RestoreRequest, aft
 		page.Keys = append(page.Keys, admin.RestoreKey{Key: key, Action: admin.ActionSkip})
 	}
 	slices.SortFunc(page.Keys, func(a, b admin.RestoreKey) int { return strings.Compare(a.Key, b.Key) })
-	page.EarliestExact, err = o.registry.RestoreHorizon(ctx, req.Bucket)
+	page.EarliestExact, err = o.Registry.RestoreHorizon(ctx, req.Bucket)
 	return page, err
 }
 
 // BeginRestore implements admin.BucketRestorer.
-func (o operator) BeginRestore(ctx context.Context, req admin.RestoreRequest) (admin.BucketRestore, error) {
-	if err := checkBucketName(req.Bucket); err != nil {
-		return admin.BucketRestore{}, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) BeginRestore(ctx context.Context, req admin.RestoreRequest) (admin.BucketRestore, error) {
+	if err := checkBucketArgument(req.Bucket); err != nil {
+		return admin.BucketRestore{}, err
 	}
-	r, err := o.registry.BeginRestore(ctx, restoreRequest(req))
+	r, err := o.Registry.BeginRestore(ctx, restoreRequest(req))
 	return o.describeRestore(r), o.explainRestore(ctx, req.Bucket, err)
 }
 
 // AbortRestore implements admin.BucketRestorer.
-func (o operator) AbortRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
-	r, err := o.registry.AbortRestore(ctx, bucket)
+func (o *Operator) AbortRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
+	r, err := o.Registry.AbortRestore(ctx, bucket)
 	if errors.Is(err, metadata.ErrNoRestore) {
 		err = fmt.Errorf("%w: no restore of %q is running", admin.ErrNotFound, bucket)
 	}
@@ -71,13 +66,13 @@ func (o operator) AbortRestore(ctx context.Context, bucket string) (admin.Bucket
 }
 
 // BucketRestore implements admin.BucketRestorer.
-func (o operator) BucketRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
-	r, err := o.registry.BucketRestore(ctx, bucket)
+func (o *Operator) BucketRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
+	r, err := o.Registry.BucketRestore(ctx, bucket)
 	return o.describeRestore(r), o.explainRestore(ctx, bucket, err)
 }
 
 // explainRestore adds to a refusal what the operator can do about it.
-func (o operator) explainRestore(ctx context.Context, bucket string, err error) error {
+func (o *Operator) explainRestore(ctx context.Context, bucket string, err error) error {
 	switch {
 	case errors.Is(err, metadata.ErrBucketNotFound):
 		return fmt.Errorf("%w: %.100q", err, bucket)
@@ -95,7 +90,7 @@ func (o operator) explainRestore(ctx context.Context, bucket string, err error) 
 		return fmt.Errorf("%w: versioning is not enabled on %q. If it is suspended, enable it with \"partctl bucket set %[2]s --versioning enabled\". "+
 			"A bucket that never had it has no history to restore", admin.ErrRefused, bucket)
 	case errors.Is(err, metadata.ErrBeforeHorizon):
-		horizon, readErr := o.registry.RestoreHorizon(ctx, bucket)
+		horizon, readErr := o.Registry.RestoreHorizon(ctx, bucket)
 		if readErr != nil {
 			return err
 		}
@@ -105,13 +100,13 @@ func (o operator) explainRestore(ctx context.Context, bucket string, err error) 
 	return err
 }
 
-func (n *Node) describeRestore(r metadata.BucketRestore) admin.BucketRestore {
+func (o *Operator) describeRestore(r metadata.BucketRestore) admin.BucketRestore {
 	d := admin.BucketRestore{
 		ID: hex.EncodeToString(r.ID[:]), State: admin.RestoreRunning, Problem: r.Problem, Started: r.Stamp, UndoTo: r.UndoTo(),
 		RestoreRequest: admin.RestoreRequest{Bucket: r.Bucket, To: r.To, Prefix: r.Prefix, Inexact: r.Inexact},
 		RestoreCounts:  admin.RestoreCounts{Checked: r.Checked, Restored: r.Restored, Deleted: r.Deleted, Skipped: r.Skipped},
 	}
-	switch idle := time.Duration(int64(n.registry.Now())-int64(r.Advanced)) * time.Millisecond; {
+	switch idle := time.Duration(int64(o.Registry.Now())-int64(r.Advanced)) * time.Millisecond; {
 	case r.State == metadata.RestoreDone:
 		d.State = admin.RestoreDone
 	case r.State == metadata.RestoreAborted:
@@ -125,10 +120,10 @@ func (n *Node) describeRestore(r metadata.BucketRestore) admin.BucketRestore {
 }
 
 // runningRestores returns none if the registry is unusable, which other findings report.
-func (n *Node) runningRestores() (all []admin.RunningRestore) {
-	running, _ := n.registry.RunningRestores()
+func (o *Operator) runningRestores() (all []admin.RunningRestore) {
+	running, _ := o.Registry.RunningRestores()
 	for _, r := range running {
-		all = append(all, admin.RunningRestore{Bucket: r.Bucket, Checked: r.Checked, Problem: n.describeRestore(r).Problem})
+		all = append(all, admin.RunningRestore{Bucket: r.Bucket, Checked: r.Checked, Problem: o.describeRestore(r).Problem})
 	}
 	return all
 }

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 )
 
 // Explain implements admin.ExplainService.
-func (o operator) Explain(ctx context.Context, q admin.Question) (admin.Explanation, error) {
-	if !o.servesClients.Load() {
+func (o *Operator) Explain(ctx context.Context, q admin.Question) (admin.Explanation, error) {
+	if !o.ServesClients() {
 		return admin.Explanation{}, fmt.Errorf("%w: the node does not serve clients yet", admin.ErrNotReady)
 	}
 	caller, err := o.caller(ctx, q)
@@ -28,7 +28,7 @@ func (o operator) Explain(ctx context.Context, q admin.Question) (admin.Explanat
 			return admin.Explanation{}, fromIAM(err)
 		}
 	}
-	x, err := o.objects.Explain(ctx, object.Question{
+	x, err := o.Objects.Explain(ctx, object.Question{
 		User: caller.User.ID, Identity: caller.Identity, Action: q.Action, Bucket: q.Bucket, Key: q.Object, Context: q.Context,
 	})
 	if refusal := new(object.Refusal); errors.As(err, &refusal) && errors.Is(err, object.ErrInvalid) {
@@ -42,12 +42,12 @@ func (o operator) Explain(ctx context.Context, q admin.Question) (admin.Explanat
 }
 
 // caller returns who a question is about: the zero Principal for an anonymous request.
-func (o operator) caller(ctx context.Context, q admin.Question) (iam.Principal, error) {
+func (o *Operator) caller(ctx context.Context, q admin.Question) (iam.Principal, error) {
 	switch {
 	case q.Key != "":
-		return o.iam.KeyPrincipal(ctx, q.Key, iam.Linearizable)
+		return o.IAM.KeyPrincipal(ctx, q.Key, iam.Linearizable)
 	case q.User != "":
-		return o.iam.UserPrincipal(ctx, q.User, iam.Linearizable)
+		return o.IAM.UserPrincipal(ctx, q.User, iam.Linearizable)
 	}
 	return iam.Principal{}, nil
 }

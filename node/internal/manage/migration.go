@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"cmp"
@@ -16,11 +16,11 @@ import (
 )
 
 // Migrations implements admin.MigrationService.
-func (o operator) Migrations(ctx context.Context) (all []admin.Migration, err error) {
-	if _, err := o.registry.Targets(ctx); err != nil { // a linearizable read brings the local rows up to date
+func (o *Operator) Migrations(ctx context.Context) (all []admin.Migration, err error) {
+	if _, err := o.Registry.Targets(ctx); err != nil { // a linearizable read brings the local rows up to date
 		return nil, err
 	}
-	rows, err := o.registry.Migrations()
+	rows, err := o.Registry.Migrations()
 	for _, row := range rows {
 		all = append(all, o.describeMigration(row))
 	}
@@ -28,7 +28,7 @@ func (o operator) Migrations(ctx context.Context) (all []admin.Migration, err er
 }
 
 // Migration implements admin.MigrationService.
-func (o operator) Migration(ctx context.Context, bucket string, failures int) (admin.Migration, error) {
+func (o *Operator) Migration(ctx context.Context, bucket string, failures int) (admin.Migration, error) {
 	row, err := o.findMigration(ctx, bucket)
 	if err != nil {
 		return admin.Migration{}, err
@@ -37,28 +37,28 @@ func (o operator) Migration(ctx context.Context, bucket string, failures int) (a
 	if failures == 0 {
 		return m, nil
 	}
-	unverified, err := o.registry.UnverifiedCopies(ctx, bucket, failures)
+	unverified, err := o.Registry.UnverifiedCopies(ctx, bucket, failures)
 	for _, v := range unverified {
 		m.Unverified = append(m.Unverified, admin.SourceVersion{Key: v.Key, VersionID: string(v.Version())})
 	}
 	if err != nil || row.Failed == 0 {
 		return m, err
 	}
-	stubs, err := o.registry.Stubs(ctx, bucket, metadata.StubQuery{Failed: true, Limit: failures})
+	stubs, err := o.Registry.Stubs(ctx, bucket, metadata.StubQuery{Failed: true, Limit: failures})
 	for _, s := range stubs {
 		m.Failures = append(m.Failures, admin.MigrationFailure{SourceVersion: admin.SourceVersion{Key: s.Key, VersionID: string(s.Version())}, Error: s.Failure})
 	}
 	return m, err
 }
 
-func (o operator) findMigration(ctx context.Context, bucket string) (metadata.Migration, error) {
-	if err := checkBucketName(bucket); err != nil {
-		return metadata.Migration{}, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) findMigration(ctx context.Context, bucket string) (metadata.Migration, error) {
+	if err := checkBucketArgument(bucket); err != nil {
+		return metadata.Migration{}, err
 	}
-	if !o.servesClients.Load() {
-		return metadata.Migration{}, errStarting
+	if !o.ServesClients() {
+		return metadata.Migration{}, ErrStarting
 	}
-	row, err := o.registry.Migration(ctx, bucket)
+	row, err := o.Registry.Migration(ctx, bucket)
 	if errors.Is(err, metadata.ErrNoMigration) || errors.Is(err, metadata.ErrBucketNotFound) {
 		err = fmt.Errorf("%w: there is no migration into bucket %q", admin.ErrNotFound, bucket)
 	}
@@ -66,7 +66,7 @@ func (o operator) findMigration(ctx context.Context, bucket string) (metadata.Mi
 }
 
 // changeMigration applies change to a migration that is not finished, and returns its new state.
-func (o operator) changeMigration(ctx context.Context, bucket string, change func(metadata.Migration) error) (admin.Migration, error) {
+func (o *Operator) changeMigration(ctx context.Context, bucket string, change func(metadata.Migration) error) (admin.Migration, error) {
 	row, err := o.findMigration(ctx, bucket)
 	if err != nil {
 		return admin.Migration{}, err
@@ -102,11 +102,12 @@ func explainMigration(q metadata.MigrationRequest, err error) error {
 }
 
 // StartMigration implements admin.MigrationService.
-func (o operator) StartMigration(ctx context.Context, bucket, from string) (admin.Migration, error) {
-	return o.startMigration(ctx, admin.MigrationStart{Bucket: bucket, From: from})
+func (o *Operator) StartMigration(ctx context.Context, bucket, from string) (admin.Migration, error) {
+	return o.StartMigrationFor(ctx, admin.MigrationStart{Bucket: bucket, From: from})
 }
 
-func (o operator) startMigration(ctx context.Context, start admin.MigrationStart) (admin.Migration, error) {
+// StartMigrationFor implements admin.Config.StartMigration.
+func (o *Operator) StartMigrationFor(ctx context.Context, start admin.MigrationStart) (admin.Migration, error) {
 	bucket, from := start.Bucket, start.From
 	row, err := o.findMigration(ctx, bucket)
 	switch {
@@ -120,7 +121,7 @@ func (o operator) startMigration(ctx context.Context, start admin.MigrationStart
 			_, err = o.ownedBucket(ctx, bucket, start.Owner)
 		}
 		if err == nil {
-			err = o.migrator.Resume(ctx, row)
+			err = o.Migrator.Resume(ctx, row)
 		}
 	}
 	if err != nil {
@@ -130,34 +131,34 @@ func (o operator) startMigration(ctx context.Context, start admin.MigrationStart
 }
 
 // ownedBucket finds a bucket, and refuses one of another owner: any user can take a free name.
-func (o operator) ownedBucket(ctx context.Context, name, owner string) (metadata.Bucket, error) {
-	if _, err := o.registry.Bucket(ctx, name); err != nil { // makes the next read current
+func (o *Operator) ownedBucket(ctx context.Context, name, owner string) (metadata.Bucket, error) {
+	if _, err := o.Registry.Bucket(ctx, name); err != nil { // makes the next read current
 		return metadata.Bucket{}, err
 	}
-	b, err := o.registry.BucketRights(ctx, name) // pins it
+	b, err := o.Registry.BucketRights(ctx, name) // pins it
 	if err == nil && b.Owner != owner {
 		err = fmt.Errorf("%w: bucket %q belongs to %q, who could read the data; choose another bucket, or confirm with --owner %[3]s", admin.ErrRefused, name, b.Owner)
 	}
 	return b.Bucket, err
 }
 
-func (o operator) beginMigration(ctx context.Context, bucket, from, owner string) error {
+func (o *Operator) beginMigration(ctx context.Context, bucket, from, owner string) error {
 	if from == "" {
 		return fmt.Errorf("%w: %q has no migration to resume; to start one, name the target with --from", admin.ErrInvalid, bucket)
 	}
-	if err := o.registry.Require(metadata.Version7); err != nil {
+	if err := o.Registry.Require(metadata.Version7); err != nil {
 		return err
 	}
-	if t, err := o.targets.Granted(ctx, from, target.Operator); err != nil {
+	if t, err := o.TargetDirectory.Granted(ctx, from, target.Operator); err != nil {
 		return err
 	} else if t.Type != metadata.TargetS3 {
 		return target.ErrUnknown
 	}
-	q, err := o.migrator.Prepare(ctx, from, bucket)
+	q, err := o.Migrator.Prepare(ctx, from, bucket)
 	if err != nil {
 		return err
 	}
-	ctx = metadata.PinBuckets(ctx, o.cfg.Now())
+	ctx = metadata.PinBuckets(ctx, o.Now())
 	switch b, err := o.ownedBucket(ctx, bucket, owner); {
 	case errors.Is(err, metadata.ErrBucketNotFound):
 		if err := o.CreateBucket(ctx, admin.NewBucket{Name: bucket, Owner: owner}); err != nil {
@@ -170,27 +171,27 @@ func (o operator) beginMigration(ctx context.Context, bucket, from, owner string
 	default:
 		migrate.KeepVersioning(&q, b)
 	}
-	_, err = o.registry.StartMigration(ctx, q)
+	_, err = o.Registry.StartMigration(ctx, q)
 	return err
 }
 
 // PauseMigration implements admin.MigrationService.
-func (o operator) PauseMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+func (o *Operator) PauseMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	return o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
-		if row, err = o.registry.PauseMigration(ctx, row, true); err == nil {
-			_, err = o.registry.ReportMigration(ctx, row, "")
+		if row, err = o.Registry.PauseMigration(ctx, row, true); err == nil {
+			_, err = o.Registry.ReportMigration(ctx, row, "")
 		}
 		return err
 	})
 }
 
 // DropFailed implements admin.MigrationService.
-func (o operator) DropFailed(ctx context.Context, bucket string) (admin.Migration, error) {
-	return o.changeMigration(ctx, bucket, func(metadata.Migration) error { return o.migrator.Drop(ctx, bucket, false) })
+func (o *Operator) DropFailed(ctx context.Context, bucket string) (admin.Migration, error) {
+	return o.changeMigration(ctx, bucket, func(metadata.Migration) error { return o.Migrator.Drop(ctx, bucket, false) })
 }
 
 // CancelMigration implements admin.MigrationService.
-func (o operator) CancelMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+func (o *Operator) CancelMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	row, err := o.findMigration(ctx, bucket)
 	if err != nil {
 		return admin.Migration{}, err
@@ -198,13 +199,13 @@ func (o operator) CancelMigration(ctx context.Context, bucket string) (admin.Mig
 	if row.State == metadata.MigrationIndexing || row.State == metadata.MigrationCanceling {
 		m := o.describeMigration(row)
 		m.State, m.Problem = admin.MigrationCanceled, ""
-		return m, explainMigration(row.MigrationRequest, o.registry.CancelMigration(ctx, row))
+		return m, explainMigration(row.MigrationRequest, o.Registry.CancelMigration(ctx, row))
 	}
 	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) error {
-		if err := o.migrator.Drop(ctx, bucket, true); err != nil {
+		if err := o.Migrator.Drop(ctx, bucket, true); err != nil {
 			return err
 		}
-		if err := o.migrator.End(ctx, row, metadata.ConcludeCanceled); !errors.Is(err, metadata.ErrStubsLeft) {
+		if err := o.Migrator.End(ctx, row, metadata.ConcludeCanceled); !errors.Is(err, metadata.ErrStubsLeft) {
 			return err
 		}
 		return nil
@@ -216,7 +217,7 @@ func (o operator) CancelMigration(ctx context.Context, bucket string) (admin.Mig
 }
 
 // RecheckSource implements admin.MigrationService.
-func (o operator) RecheckSource(ctx context.Context, bucket, after string) (check admin.SourceCheck, err error) {
+func (o *Operator) RecheckSource(ctx context.Context, bucket, after string) (check admin.SourceCheck, err error) {
 	at, err := url.ParseQuery(after)
 	if err != nil || after != "" && !at.Has("key") {
 		return check, fmt.Errorf("%w: after must be the field next of the previous page", admin.ErrInvalid)
@@ -225,7 +226,7 @@ func (o operator) RecheckSource(ctx context.Context, bucket, after string) (chec
 	if err != nil {
 		return check, err
 	}
-	page, late, err := o.migrator.Recheck(ctx, row, metadata.ListPosition{Key: at.Get("key"), Version: at.Get("version")})
+	page, late, err := o.Migrator.Recheck(ctx, row, metadata.ListPosition{Key: at.Get("key"), Version: at.Get("version")})
 	if err != nil {
 		return check, explainMigration(row.MigrationRequest, err)
 	}
@@ -257,14 +258,14 @@ func endedMigrationState(row metadata.Migration) string {
 	return admin.MigrationFinished
 }
 
-func (n *Node) migrationState(row metadata.Migration) string {
+func (o *Operator) migrationState(row metadata.Migration) string {
 	nothingLeft := row.State == metadata.MigrationCopying && row.Left.Versions == 0
 	switch {
 	case row.State == metadata.MigrationFinished:
 		return endedMigrationState(row)
 	case nothingLeft && (row.Dropped.Versions > 0 || row.Differences > 0):
 		return admin.MigrationDiffers
-	case nothingLeft && (!row.Compared.IsZero() || !n.registry.Knows(metadata.Version8)):
+	case nothingLeft && (!row.Compared.IsZero() || !o.Registry.Knows(metadata.Version8)):
 		return admin.MigrationCopied
 	case row.Paused && row.Error != "":
 		return admin.MigrationStopped
@@ -282,24 +283,24 @@ func (n *Node) migrationState(row metadata.Migration) string {
 	return admin.MigrationCopying
 }
 
-func (n *Node) describeMigration(row metadata.Migration) admin.Migration {
+func (o *Operator) describeMigration(row metadata.Migration) admin.Migration {
 	m := admin.Migration{
-		Bucket: row.Bucket, Target: row.Target, State: n.migrationState(row),
+		Bucket: row.Bucket, Target: row.Target, State: o.migrationState(row),
 		Started: row.Started, Indexed: row.Indexed, Finished: row.Finished,
 		Total: admin.Volume(row.Total), Copied: admin.Volume(row.Copied), Left: admin.Volume(row.Left),
 		Replaced: admin.Volume(row.Replaced), Dropped: admin.Volume(row.Dropped),
 		DeleteMarkers: row.Markers, SizeOnly: row.SizeOnly, Failed: row.Failed, NotCopied: migrate.Uncopied(row),
 		Compared: row.Compared, Differences: row.Differences, Warnings: migrate.Warnings(row),
 	}
-	m.LastVerification = n.lastVerification(row.Bucket, row.Target)
+	m.LastVerification = o.lastVerification(row.Bucket, row.Target)
 	switch m.State {
 	case admin.MigrationStopped, admin.MigrationRetrying:
 		m.Problem = row.Error
 	case admin.MigrationIndexing, admin.MigrationCopying:
-		if !n.servesClients.Load() {
+		if !o.ServesClients() {
 			break
 		}
-		rate := n.migrator.Rate(row)
+		rate := o.Migrator.Rate(row)
 		if m.VersionsPerSecond, m.BytesPerSecond = rate.Versions, rate.Bytes; m.State == admin.MigrationCopying {
 			m.SecondsLeft = rate.Remaining(row.Left).Seconds()
 		}
@@ -308,12 +309,12 @@ func (n *Node) describeMigration(row metadata.Migration) admin.Migration {
 }
 
 // openMigrations returns none if the registry is unusable, which other findings report.
-func (n *Node) openMigrations() (all []admin.OpenMigration) {
-	rows, _ := n.registry.Migrations()
+func (o *Operator) openMigrations() (all []admin.OpenMigration) {
+	rows, _ := o.Registry.Migrations()
 	for _, row := range rows {
 		if row.State != metadata.MigrationFinished {
 			all = append(all, admin.OpenMigration{
-				Bucket: row.Bucket, State: n.migrationState(row), Indexed: row.State == metadata.MigrationCopying, Left: row.Left.Versions, Failed: row.Failed,
+				Bucket: row.Bucket, State: o.migrationState(row), Indexed: row.State == metadata.MigrationCopying, Left: row.Left.Versions, Failed: row.Failed,
 			})
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 )
 
 // Domains implements admin.Service.
-func (o operator) Domains(ctx context.Context) (list []admin.Domain, err error) {
-	domains, err := o.registry.Domains(ctx, "")
+func (o *Operator) Domains(ctx context.Context) (list []admin.Domain, err error) {
+	domains, err := o.Registry.Domains(ctx, "")
 	for _, d := range domains {
 		list = append(list, admin.Domain{Name: d.Name, Bucket: d.Bucket, Type: d.Type, Created: d.Created})
 	}
@@ -18,7 +18,7 @@ func (o operator) Domains(ctx context.Context) (list []admin.Domain, err error) 
 }
 
 // UnbindDomain implements admin.Service.
-func (o operator) UnbindDomain(ctx context.Context, name string) error {
+func (o *Operator) UnbindDomain(ctx context.Context, name string) error {
 	domains, err := o.Domains(ctx)
 	if err != nil {
 		return err
@@ -26,8 +26,8 @@ func (o operator) UnbindDomain(ctx context.Context, name string) error {
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
 	for _, d := range domains {
 		if d.Name == name {
-			o.log.InfoContext(ctx, "unbinding a domain at an operator's request", "domain", d.Name, "bucket", d.Bucket)
-			return o.registry.UnbindDomain(ctx, d.Bucket, d.Name)
+			o.Logger.InfoContext(ctx, "unbinding a domain at an operator's request", "domain", d.Name, "bucket", d.Bucket)
+			return o.Registry.UnbindDomain(ctx, d.Bucket, d.Name)
 		}
 	}
 	return fmt.Errorf("%w: no bucket has the domain %s", admin.ErrNotFound, name)

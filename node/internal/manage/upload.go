@@ -1,36 +1,37 @@
-package node
+package manage
 
 import (
 	"context"
 	"encoding/hex"
+	"math"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // Uploads implements admin.Service.
-func (o operator) Uploads(ctx context.Context, q admin.UploadQuery) (admin.UploadList, error) {
-	buckets := []string{q.Bucket}
+func (o *Operator) Uploads(ctx context.Context, q admin.UploadQuery) (admin.UploadList, error) {
+	buckets := []metadata.Bucket{{Name: q.Bucket}}
 	if q.Bucket == "" {
-		all, err := o.allBuckets(ctx)
+		all, _, err := o.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 		if err != nil {
 			return admin.UploadList{}, err
 		}
 		buckets = all
 	}
 	list := admin.UploadList{Uploads: []admin.Upload{}}
-	for _, bucket := range buckets {
-		page, err := o.registry.Uploads(ctx, bucket, metadata.ListQuery{
+	for i, b := range buckets {
+		page, err := o.Registry.Uploads(ctx, b.Name, metadata.ListQuery{
 			Prefix: q.Prefix, Marker: q.AfterKey, Limit: q.Limit - len(list.Uploads),
 		}, q.AfterID)
 		if err != nil {
 			return admin.UploadList{}, err
 		}
 		for _, u := range page.Uploads {
-			list.Uploads = append(list.Uploads, admin.Upload{Bucket: bucket, Key: u.Key, ID: u.ID, Created: u.Created})
+			list.Uploads = append(list.Uploads, admin.Upload{Bucket: b.Name, Key: u.Key, ID: u.ID, Created: u.Created})
 		}
 		if page.NextKey != "" || len(list.Uploads) == q.Limit {
-			list.More = page.NextKey != "" || bucket != buckets[len(buckets)-1]
+			list.More = page.NextKey != "" || i < len(buckets)-1
 			break
 		}
 	}
@@ -40,24 +41,9 @@ func (o operator) Uploads(ctx context.Context, q admin.UploadQuery) (admin.Uploa
 // uploadPage is how many rows one registry read for an operator fetches.
 const uploadPage = 1000
 
-func (o operator) allBuckets(ctx context.Context) (names []string, err error) {
-	for {
-		page, total, err := o.registry.Buckets(ctx, metadata.BucketQuery{Offset: len(names), Limit: uploadPage})
-		if err != nil {
-			return nil, err
-		}
-		for _, b := range page {
-			names = append(names, b.Name)
-		}
-		if len(page) == 0 || len(names) >= total {
-			return names, nil
-		}
-	}
-}
-
 // Upload implements admin.Service.
-func (o operator) Upload(ctx context.Context, ref metadata.UploadRef) (admin.UploadDetail, error) {
-	u, err := o.registry.Upload(ctx, ref)
+func (o *Operator) Upload(ctx context.Context, ref metadata.UploadRef) (admin.UploadDetail, error) {
+	u, err := o.Registry.Upload(ctx, ref)
 	if err != nil {
 		return admin.UploadDetail{}, err
 	}
@@ -66,7 +52,7 @@ func (o operator) Upload(ctx context.Context, ref metadata.UploadRef) (admin.Upl
 		Parts:  []admin.Part{},
 	}
 	for after := -1; ; {
-		page, err := o.registry.Parts(ctx, ref, after, uploadPage)
+		page, err := o.Registry.Parts(ctx, ref, after, uploadPage)
 		if err != nil {
 			return admin.UploadDetail{}, err
 		}
@@ -89,9 +75,9 @@ func describePart(p metadata.Part) admin.Part {
 }
 
 // AbortUpload implements admin.Service.
-func (o operator) AbortUpload(ctx context.Context, ref metadata.UploadRef) error {
-	if _, err := o.registry.Upload(ctx, ref); err != nil {
+func (o *Operator) AbortUpload(ctx context.Context, ref metadata.UploadRef) error {
+	if _, err := o.Registry.Upload(ctx, ref); err != nil {
 		return err
 	}
-	return o.registry.AbortUpload(ctx, ref)
+	return o.Registry.AbortUpload(ctx, ref)
 }

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -28,7 +28,8 @@ const (
 // resumeTimeout limits the wait for one replica when a feed is resumed.
 const resumeTimeout = 20 * time.Second
 
-func (o operator) replication() admin.Replication {
+// Replication returns the functions for admin.Config.Replication.
+func (o *Operator) Replication() admin.Replication {
 	return admin.Replication{
 		ConfirmedStatus: o.confirmedFeedStatus, ReuseAsReplica: o.reuseAsReplica, ReplicaStatus: o.replicaStatus,
 		PreviewResume: o.reviewWith((*replicate.Syncer).PreviewResume),
@@ -38,19 +39,19 @@ func (o operator) replication() admin.Replication {
 }
 
 // awaitCurrent returns once this node's rows show every change that was acknowledged before the call.
-func (o operator) awaitCurrent(ctx context.Context) error {
-	if !o.servesClients.Load() {
+func (o *Operator) awaitCurrent(ctx context.Context) error {
+	if !o.ServesClients() {
 		return admin.ErrNotReady
 	}
-	_, err := o.registry.Targets(ctx)
+	_, err := o.Registry.Targets(ctx)
 	return err
 }
 
 // confirmedFeedStatus shows a replication as idle only if this node is up to date, and if the destination
 // has just confirmed that. People switch sites because of that word.
-func (o operator) confirmedFeedStatus(ctx context.Context) (admin.FeedStatus, error) {
+func (o *Operator) confirmedFeedStatus(ctx context.Context) (admin.FeedStatus, error) {
 	var behind error
-	if consumers, _ := o.registry.Consumers(); slices.ContainsFunc(consumers, replicates) { // else nothing needs confirming
+	if consumers, _ := o.Registry.Consumers(); slices.ContainsFunc(consumers, replicates) { // else nothing needs confirming
 		ctx, cancel := context.WithTimeout(ctx, confirmSyncTimeout)
 		defer cancel()
 		behind = o.awaitCurrent(ctx)
@@ -77,13 +78,13 @@ func (o operator) confirmedFeedStatus(ctx context.Context) (admin.FeedStatus, er
 
 func replicates(c metadata.Consumer) bool { return c.Kind == metadata.ConsumerReplication }
 
-func (o operator) confirmIdle(ctx context.Context, c metadata.Consumer) (state, problem string) {
-	switch current, err := o.newSyncer().Confirm(ctx, c); {
+func (o *Operator) confirmIdle(ctx context.Context, c metadata.Consumer) (state, problem string) {
+	switch current, err := o.NewSyncer().Confirm(ctx, c); {
 	case errors.Is(err, replica.ErrDiverged):
 		return admin.FeedDiverged, err.Error()
 	case err != nil:
 		return admin.FeedFailing, err.Error()
-	case !current, o.Leading() && feed.Unscanned(c, o.started, o.clusterTime()):
+	case !current, o.Registry.Leads() && feed.Unscanned(c, o.Started, o.ClusterTime()):
 		return admin.FeedScanning, ""
 	}
 	return admin.FeedIdle, ""
@@ -91,17 +92,17 @@ func (o operator) confirmIdle(ctx context.Context, c metadata.Consumer) (state, 
 
 // acceptSources makes replicas accept their sources. Without a bucket, it leaves alone a replica that
 // the status has not shown as paused or diverged.
-func (o operator) acceptSources(ctx context.Context, bucket string) error {
+func (o *Operator) acceptSources(ctx context.Context, bucket string) error {
 	if err := o.awaitCurrent(ctx); err != nil {
 		return err
 	}
-	consumers, err := o.registry.Consumers()
+	consumers, err := o.Registry.Consumers()
 	for _, c := range consumers {
 		if !replicates(c) || !c.Deleted.IsZero() || c.Bucket != bucket && (bucket != "" || !c.Paused && !c.Receipt.Diverged) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
-		failed := o.newSyncer().Accept(ctx, c)
+		failed := o.NewSyncer().Accept(ctx, c)
 		cancel()
 		if failed != nil && c.Receipt.Diverged { // any other shows as diverged once its replica responds
 			err = errors.Join(err, replicationError(c, failed))
@@ -111,13 +112,13 @@ func (o operator) acceptSources(ctx context.Context, bucket string) error {
 }
 
 // reviewWith returns the function that serves one of the Syncer's paged commands.
-func (o operator) reviewWith(command func(*replicate.Syncer, context.Context, replicate.Review) (replicate.ReviewPage, error)) func(context.Context, admin.ReviewRequest) (admin.ReviewPage, error) {
+func (o *Operator) reviewWith(command func(*replicate.Syncer, context.Context, replicate.Review) (replicate.ReviewPage, error)) func(context.Context, admin.ReviewRequest) (admin.ReviewPage, error) {
 	return func(ctx context.Context, req admin.ReviewRequest) (admin.ReviewPage, error) {
 		c, err := o.replicationTo(ctx, req.Bucket, req.Target)
 		if err != nil {
 			return admin.ReviewPage{}, err
 		}
-		page, err := command(o.newSyncer(), ctx, replicate.Review{Consumer: c, Prefix: req.Prefix, After: req.After, DryRun: req.DryRun})
+		page, err := command(o.NewSyncer(), ctx, replicate.Review{Consumer: c, Prefix: req.Prefix, After: req.After, DryRun: req.DryRun})
 		return describeReview(page), replicationError(c, err)
 	}
 }
@@ -136,18 +137,18 @@ func replicationError(c metadata.Consumer, err error) error {
 }
 
 // replicationTo returns the consumer that replicates a bucket to a target.
-func (o operator) replicationTo(ctx context.Context, bucket, target string) (c metadata.Consumer, err error) {
+func (o *Operator) replicationTo(ctx context.Context, bucket, target string) (c metadata.Consumer, err error) {
 	if err := o.awaitCurrent(ctx); err != nil {
 		return c, err
 	}
-	b, err := o.registry.Bucket(ctx, bucket)
+	b, err := o.Registry.Bucket(ctx, bucket)
 	if err != nil {
 		return c, namingBucket(err, bucket)
 	}
 	if b.Migrating || b.Restoring {
 		return c, fmt.Errorf("%w: %q is being migrated or restored; wait until that has ended", admin.ErrRefused, bucket)
 	}
-	consumers, err := o.registry.BucketConsumers(bucket)
+	consumers, err := o.Registry.BucketConsumers(bucket)
 	i := slices.IndexFunc(consumers, func(c metadata.Consumer) bool { return replicates(c) && c.Target == target })
 	if err != nil {
 		return c, err

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"cmp"
@@ -15,13 +15,13 @@ import (
 )
 
 // InspectObject implements admin.Service.
-func (o operator) InspectObject(ctx context.Context, bucket, key string) (admin.ObjectReport, error) {
+func (o *Operator) InspectObject(ctx context.Context, bucket, key string) (admin.ObjectReport, error) {
 	return o.InspectVersion(ctx, bucket, key, "")
 }
 
 // InspectVersion implements admin.VersionInspector.
-func (o operator) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (admin.ObjectReport, error) {
-	info, parts, err := o.registry.VersionParts(ctx, bucket, key, id)
+func (o *Operator) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (admin.ObjectReport, error) {
+	info, parts, err := o.Registry.VersionParts(ctx, bucket, key, id)
 	if err != nil {
 		return admin.ObjectReport{}, err
 	}
@@ -52,9 +52,9 @@ func (o operator) InspectVersion(ctx context.Context, bucket, key string, id met
 // inspections is how many chunks one InspectObject reads at a time.
 const inspections = 8
 
-func (o operator) inspectSlot(ctx context.Context, l layout.Layout, i int) admin.ChunkReport {
+func (o *Operator) inspectSlot(ctx context.Context, l layout.Layout, i int) admin.ChunkReport {
 	report := admin.ChunkReport{Index: i, Slot: int(l.Slots[i]), State: admin.ChunkUnavailable}
-	view := o.currentView()
+	view := o.Holders.View()
 	group, ok := view.GroupOf(l)
 	if !ok {
 		report.Detail = "the placement group is not known to this node yet"
@@ -64,12 +64,12 @@ func (o operator) inspectSlot(ctx context.Context, l layout.Layout, i int) admin
 		report.State, report.Detail = admin.ChunkNotWritten, "the slot has no drive yet"
 		return report
 	}
-	report.Node = o.ref(view.Stores[report.Store].Node)
-	store, err := o.storeByID(report.Store)
+	report.Node = o.Ref(view.Stores[report.Store].Node)
+	store, err := o.Holders.Store(report.Store)
 	if err == nil {
 		report.State, err = inspectChunk(ctx, store, l.Chunk(i), l.Scheme.ChunkSize(l.Size), l.IsDurable(i))
 	}
-	for _, former := range o.holders.Formers(l, i) {
+	for _, former := range o.Holders.Formers(l, i) {
 		if report.State == admin.ChunkOK {
 			break
 		}

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -16,34 +16,34 @@ import (
 // maxVerifying limits the comparisons that run on one node at a time.
 const maxVerifying = 4
 
-// verifyBucket implements admin.Config.Verify.
-func (n *Node) verifyBucket(ctx context.Context, q admin.VerifyRequest, o admin.VerifyObserver) (report admin.VerifyReport, err error) {
-	if !n.servesClients.Load() || !n.requests.hold() {
-		return report, errStarting
+// Verify implements admin.Config.Verify.
+func (o *Operator) Verify(ctx context.Context, q admin.VerifyRequest, observer admin.VerifyObserver) (report admin.VerifyReport, err error) {
+	if !o.ServesClients() || !o.Hold() {
+		return report, ErrStarting
 	}
-	defer n.requests.flying.Done()
-	defer n.verifying.Add(-1)
-	if n.verifying.Add(1) > maxVerifying {
+	defer o.Release()
+	defer o.verifying.Add(-1)
+	if o.verifying.Add(1) > maxVerifying {
 		return report, fmt.Errorf("%w: this node is running %d comparisons already; wait for one, or use another node", admin.ErrRefused, maxVerifying)
 	}
-	cfg, err := n.prepareVerify(ctx, q)
+	cfg, err := o.prepareVerify(ctx, q)
 	if err != nil {
 		return report, err
 	}
-	cfg.Observer = o
-	started := n.clusterTime().UTC()
+	cfg.Observer = observer
+	started := o.ClusterTime().UTC()
 	result, err := verify.Run(ctx, cfg)
 	if err != nil {
 		return report, err
 	}
 	row := metadata.Comparison{
-		Target: q.Target, Location: cfg.Target.Endpoint() + "/" + cfg.Target.Bucket(), Started: started, Finished: n.clusterTime().UTC(),
+		Target: q.Target, Location: cfg.Target.Endpoint() + "/" + cfg.Target.Bucket(), Started: started, Finished: o.ClusterTime().UTC(),
 		Versions: result.Versions, Bytes: q.Bytes, Equal: result.Equal, Differences: result.Differences, NotCompared: result.NotCompared,
 	}
 	report = admin.VerifyReport{Bucket: q.Bucket, Prefix: q.Prefix, Verification: describeVerification(row), Reason: result.Reason, BytesRead: result.BytesRead}
 	if q.Prefix != "" {
 		report.NotStored = "only a prefix was compared"
-	} else if err := n.registry.RecordComparison(ctx, cfg.Bucket, row); errors.Is(err, metadata.ErrNotYet) {
+	} else if err := o.Registry.RecordComparison(ctx, cfg.Bucket, row); errors.Is(err, metadata.ErrNotYet) {
 		report.NotStored = "that needs cluster version 8; finish the upgrade"
 	} else if err != nil {
 		report.NotStored = err.Error()
@@ -52,50 +52,50 @@ func (n *Node) verifyBucket(ctx context.Context, q admin.VerifyRequest, o admin.
 	return report, nil
 }
 
-func (n *Node) prepareVerify(ctx context.Context, q admin.VerifyRequest) (cfg verify.Config, err error) {
-	if err := checkBucketName(q.Bucket); err != nil {
-		return cfg, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) prepareVerify(ctx context.Context, q admin.VerifyRequest) (cfg verify.Config, err error) {
+	if err := checkBucketArgument(q.Bucket); err != nil {
+		return cfg, err
 	}
-	b, err := n.registry.Bucket(ctx, q.Bucket)
+	b, err := o.Registry.Bucket(ctx, q.Bucket)
 	if err != nil {
 		return cfg, namingBucket(err, q.Bucket)
 	}
-	if t, err := n.registry.Target(ctx, q.Target); err != nil {
+	if t, err := o.Registry.Target(ctx, q.Target); err != nil {
 		return cfg, err
 	} else if t.Type != metadata.TargetS3 {
 		return cfg, fmt.Errorf("%w: target %s has the type %s, but a comparison needs an s3 target", admin.ErrInvalid, t.Name, t.Type)
 	}
-	client, err := n.targets.S3(ctx, q.Target, target.Operator)
+	client, err := o.TargetDirectory.S3(ctx, q.Target, target.Operator)
 	if err != nil {
 		return cfg, fromTarget(err)
 	}
 	// The old store's host name may lead to this cluster by now, and a bucket always equals itself.
-	client = source.MarkLoops(client, n.formation.cluster().String(), b.Name)
-	cfg = verify.Config{Registry: n.registry, Objects: n.objects, Bucket: b, Target: client, Request: q}
-	cfg.Origin, err = n.isOrigin(ctx, b, q.Target)
+	client = source.MarkLoops(client, o.Cluster.String(), b.Name)
+	cfg = verify.Config{Registry: o.Registry, Objects: o.Objects, Bucket: b, Target: client, Request: q}
+	cfg.Origin, err = o.isOrigin(ctx, b, q.Target)
 	return cfg, err
 }
 
 // isOrigin reports whether a bucket has the version IDs of a target, because it is a replica or was
 // migrated from there. That ends once the bucket replicates to the target, which assigns new IDs.
-func (n *Node) isOrigin(ctx context.Context, b metadata.Bucket, name string) (bool, error) {
-	consumers, err := n.registry.BucketConsumers(b.Name)
+func (o *Operator) isOrigin(ctx context.Context, b metadata.Bucket, name string) (bool, error) {
+	consumers, err := o.Registry.BucketConsumers(b.Name)
 	if err != nil || slices.ContainsFunc(consumers, func(c metadata.Consumer) bool { return c.Target == name }) {
 		return false, err
 	}
-	m, err := n.registry.Migration(ctx, b.Name)
+	m, err := o.Registry.Migration(ctx, b.Name)
 	if errors.Is(err, metadata.ErrNoMigration) {
 		return b.Replica || b.Promoted(), nil
 	}
 	return m.Target == name, err
 }
 
-// verifications implements admin.Config.Verifications.
-func (n *Node) verifications(ctx context.Context, bucket string) (all []admin.Verification, err error) {
-	if _, err := n.registry.Bucket(ctx, bucket); err != nil {
+// Verifications implements admin.Config.Verifications.
+func (o *Operator) Verifications(ctx context.Context, bucket string) (all []admin.Verification, err error) {
+	if _, err := o.Registry.Bucket(ctx, bucket); err != nil {
 		return nil, namingBucket(err, bucket)
 	}
-	rows, err := n.registry.Comparisons(bucket)
+	rows, err := o.Registry.Comparisons(bucket)
 	for _, row := range rows {
 		all = append(all, describeVerification(row))
 	}
@@ -103,8 +103,8 @@ func (n *Node) verifications(ctx context.Context, bucket string) (all []admin.Ve
 }
 
 // lastVerification returns nil if there is none, or if the registry is unusable, which findings report.
-func (n *Node) lastVerification(bucket, target string) *admin.Verification {
-	rows, _ := n.registry.Comparisons(bucket)
+func (o *Operator) lastVerification(bucket, target string) *admin.Verification {
+	rows, _ := o.Registry.Comparisons(bucket)
 	for _, row := range rows {
 		if row.Target == target {
 			return new(describeVerification(row))
@@ -114,9 +114,9 @@ func (n *Node) lastVerification(bucket, target string) *admin.Verification {
 }
 
 // withVerification adds the last comparison to the status of a replication.
-func (n *Node) withVerification(c admin.FeedConsumer) admin.FeedConsumer {
+func (o *Operator) withVerification(c admin.FeedConsumer) admin.FeedConsumer {
 	if c.Kind == admin.FeedReplication && !c.BucketDeleted {
-		c.LastVerification = n.lastVerification(c.Bucket, c.Target)
+		c.LastVerification = o.lastVerification(c.Bucket, c.Target)
 	}
 	return c
 }

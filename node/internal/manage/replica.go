@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -10,22 +10,22 @@ import (
 )
 
 // MakeReplica implements admin.ReplicaService.
-func (o operator) MakeReplica(ctx context.Context, bucket string) error {
-	if err := checkBucketName(bucket); err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) MakeReplica(ctx context.Context, bucket string) error {
+	if err := checkBucketArgument(bucket); err != nil {
+		return err
 	}
-	err := o.registry.MakeReplica(ctx, bucket)
+	err := o.Registry.MakeReplica(ctx, bucket)
 	if errors.Is(err, metadata.ErrBucketNotEmpty) {
 		return fmt.Errorf("%w: %q has objects, versions, uploads or a migration; a replica starts as an empty bucket, unless you add --reuse", admin.ErrRefused, bucket)
 	}
 	return o.explainRestore(ctx, bucket, err)
 }
 
-func (o operator) reuseAsReplica(ctx context.Context, bucket string) error {
-	if err := checkBucketName(bucket); err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) reuseAsReplica(ctx context.Context, bucket string) error {
+	if err := checkBucketArgument(bucket); err != nil {
+		return err
 	}
-	err := o.registry.ReuseAsReplica(ctx, bucket)
+	err := o.Registry.ReuseAsReplica(ctx, bucket)
 	switch {
 	case errors.Is(err, metadata.ErrReplicated):
 		return fmt.Errorf("%w: %q has a replication rule; delete that first", admin.ErrRefused, bucket)
@@ -35,19 +35,19 @@ func (o operator) reuseAsReplica(ctx context.Context, bucket string) error {
 	return o.explainRestore(ctx, bucket, err)
 }
 
-func (o operator) replicaStatus(ctx context.Context, bucket string) (admin.ReplicaStatus, error) {
-	b, s, err := o.registry.ReplicaState(ctx, bucket)
+func (o *Operator) replicaStatus(ctx context.Context, bucket string) (admin.ReplicaStatus, error) {
+	b, s, err := o.Registry.ReplicaState(ctx, bucket)
 	return admin.ReplicaStatus{
 		Bucket: bucket, Replica: b.Replica, Reports: s.Number > 0, LastHeard: s.Heard, Complete: s.Complete, Refusing: s.Refused,
 	}, namingBucket(err, bucket)
 }
 
 // PromoteReplica implements admin.ReplicaService.
-func (o operator) PromoteReplica(ctx context.Context, bucket string) error {
-	if err := checkBucketName(bucket); err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) PromoteReplica(ctx context.Context, bucket string) error {
+	if err := checkBucketArgument(bucket); err != nil {
+		return err
 	}
-	err := o.registry.PromoteReplica(ctx, bucket)
+	err := o.Registry.PromoteReplica(ctx, bucket)
 	if errors.Is(err, metadata.ErrNotReplica) {
 		return fmt.Errorf("%w: %q is not a replica", admin.ErrRefused, bucket)
 	}

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -14,18 +14,18 @@ import (
 const targetsTimeout = 200 * time.Millisecond
 
 // FeedStatus implements admin.FeedService.
-func (o operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
+func (o *Operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
 	s, _, err := o.feedStatus(ctx)
 	return s, err
 }
 
 // feedStatus also returns the rows behind the consumers, in the same order.
-func (o operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata.ConsumerStatus, error) {
-	s := admin.FeedStatus{BucketLimitBytes: int64(o.cfg.FeedBucketLimit), TotalLimitBytes: int64(o.cfg.FeedTotalLimit)}
+func (o *Operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata.ConsumerStatus, error) {
+	s := admin.FeedStatus{BucketLimitBytes: o.FeedLimits.Bucket, TotalLimitBytes: o.FeedLimits.Total}
 	ctx, cancel := context.WithTimeout(ctx, targetsTimeout)
 	defer cancel()
-	all, err := o.registry.FeedStatus()
-	now, backlog := o.clusterTime(), int64(0)
+	all, err := o.Registry.FeedStatus()
+	now, backlog := o.ClusterTime(), int64(0)
 	for i, c := range all {
 		if i == 0 || c.Bucket != all[i-1].Bucket || c.Feed != all[i-1].Feed { // they are sorted by feed
 			s.Bytes, backlog = s.Bytes+c.FeedBytes, 0
@@ -38,11 +38,11 @@ func (o operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata.
 }
 
 // blocksWrites reports whether c is a reason why its bucket refuses writes.
-func (n *Node) blocksWrites(ctx context.Context, c metadata.ConsumerStatus) bool {
+func (o *Operator) blocksWrites(ctx context.Context, c metadata.ConsumerStatus) bool {
 	if !c.FeedFull || c.Kind != metadata.ConsumerNotification || c.BacklogEntries == 0 {
 		return false
 	}
-	t, err := n.registry.RecentTarget(ctx, c.Target)
+	t, err := o.Registry.RecentTarget(ctx, c.Target)
 	return err != nil || t.OnFull == metadata.OnFullBlock
 }
 
@@ -80,22 +80,22 @@ func describeConsumer(c metadata.ConsumerStatus, blocks bool, now time.Time) adm
 }
 
 // feedHealth is empty if the registry is unusable, which other findings report.
-func (o operator) feedHealth() admin.FeedHealth {
+func (o *Operator) feedHealth() admin.FeedHealth {
 	s, _ := o.FeedStatus(context.Background())
 	return s.Health()
 }
 
 // FeedFailures implements admin.FeedService.
-func (o operator) FeedFailures(ctx context.Context, bucket string, limit int) (l admin.FeedFailures, err error) {
-	if _, err := o.registry.Bucket(ctx, bucket); err != nil {
+func (o *Operator) FeedFailures(ctx context.Context, bucket string, limit int) (l admin.FeedFailures, err error) {
+	if _, err := o.Registry.Bucket(ctx, bucket); err != nil {
 		return l, namingBucket(err, bucket)
 	}
-	consumers, err := o.registry.BucketConsumers(bucket)
+	consumers, err := o.Registry.BucketConsumers(bucket)
 	if err != nil {
 		return l, err
 	}
 	for _, c := range consumers {
-		rows, err := o.registry.Retries(c.ConsumerID, "", 2*admin.MaxFeedFailures) // so many include more failures than that, if there are more
+		rows, err := o.Registry.Retries(c.ConsumerID, "", 2*admin.MaxFeedFailures) // so many include more failures than that, if there are more
 		if err != nil {
 			return l, err
 		}
@@ -113,14 +113,14 @@ func (o operator) FeedFailures(ctx context.Context, bucket string, limit int) (l
 }
 
 // ResumeFeed implements admin.FeedService.
-func (o operator) ResumeFeed(ctx context.Context, bucket string) error {
+func (o *Operator) ResumeFeed(ctx context.Context, bucket string) error {
 	refused := o.acceptSources(ctx, bucket) // first, while it shows which consumers are paused
-	return errors.Join(refused, namingBucket(o.registry.ResumeFeed(ctx, bucket), bucket))
+	return errors.Join(refused, namingBucket(o.Registry.ResumeFeed(ctx, bucket), bucket))
 }
 
 // AcknowledgeLost implements admin.FeedService.
-func (o operator) AcknowledgeLost(ctx context.Context, bucket string) error {
-	return namingBucket(o.registry.ClearLost(ctx, bucket), bucket)
+func (o *Operator) AcknowledgeLost(ctx context.Context, bucket string) error {
+	return namingBucket(o.Registry.ClearLost(ctx, bucket), bucket)
 }
 
 func namingBucket(err error, bucket string) error {

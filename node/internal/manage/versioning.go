@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -29,12 +29,12 @@ func nameOf[T comparable](names map[string]T, value T) string {
 }
 
 // BucketVersioning implements admin.VersioningService.
-func (o operator) BucketVersioning(ctx context.Context, bucket string) (admin.BucketVersioning, error) {
-	b, err := o.registry.Bucket(ctx, bucket)
+func (o *Operator) BucketVersioning(ctx context.Context, bucket string) (admin.BucketVersioning, error) {
+	b, err := o.Registry.Bucket(ctx, bucket)
 	if err != nil {
 		return admin.BucketVersioning{}, err
 	}
-	horizon, err := o.registry.RestoreHorizon(ctx, bucket)
+	horizon, err := o.Registry.RestoreHorizon(ctx, bucket)
 	r := b.DefaultRetention
 	return admin.BucketVersioning{
 		Bucket: b.Name, Versioning: nameOf(versioningStates, b.Versioning), ObjectLock: b.ObjectLock, EarliestExact: horizon,
@@ -43,9 +43,9 @@ func (o operator) BucketVersioning(ctx context.Context, bucket string) (admin.Bu
 }
 
 // SetBucketVersioning implements admin.VersioningService.
-func (o operator) SetBucketVersioning(ctx context.Context, c admin.VersioningChange) error {
-	if err := checkBucketName(c.Bucket); err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) SetBucketVersioning(ctx context.Context, c admin.VersioningChange) error {
+	if err := checkBucketArgument(c.Bucket); err != nil {
+		return err
 	}
 	change := metadata.BucketChange{Bucket: c.Bucket, Versioning: versioningStates[c.Versioning], EnableLock: c.ObjectLock != nil && *c.ObjectLock}
 	if c.Versioning != "" && change.Versioning == metadata.Unversioned {
@@ -58,7 +58,7 @@ func (o operator) SetBucketVersioning(ctx context.Context, c admin.VersioningCha
 				admin.ErrInvalid, metadata.MaxRetentionDays, metadata.MaxRetentionYears)
 		}
 	}
-	switch err := o.registry.ConfigureBucket(ctx, change); {
+	switch err := o.Registry.ConfigureBucket(ctx, change); {
 	case errors.Is(err, metadata.ErrBucketState) && change.Versioning == metadata.VersioningSuspended:
 		return fmt.Errorf("%w: versioning cannot be suspended on a bucket with object lock", admin.ErrRefused)
 	case errors.Is(err, metadata.ErrBucketState):

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 var keyAccess = map[admin.KeyAccess]iam.Access{admin.ReadWrite: iam.ReadWrite, admin.ReadOnly: iam.ReadOnly, admin.WriteOnly: iam.WriteOnly}
 
 // AddKey implements admin.IdentityService.
-func (o operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey, error) {
+func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey, error) {
 	access, known := keyAccess[cmp.Or(r.Access, admin.ReadWrite)]
 	if !known {
 		return admin.NewKey{}, fmt.Errorf("%w: access must be %s, %s or %s", admin.ErrInvalid, admin.ReadWrite, admin.ReadOnly, admin.WriteOnly)
@@ -29,7 +29,7 @@ func (o operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey,
 	if r.Scope != "" {
 		spec.Scope = []byte(r.Scope)
 	}
-	k, secret, err := o.iam.AddKey(ctx, spec)
+	k, secret, err := o.IAM.AddKey(ctx, spec)
 	if err != nil {
 		return admin.NewKey{}, fromIAM(err)
 	}
@@ -52,19 +52,19 @@ func summarizeScope(scope []byte) admin.BucketScope {
 }
 
 // AddUser implements admin.IdentityService.
-func (o operator) AddUser(ctx context.Context, r admin.UserRequest) (admin.User, error) {
-	u, err := o.iam.AddUser(ctx, iam.UserSpec{ID: r.ID, Name: r.Name, Restricted: r.Restricted, Policies: r.Policies, Groups: r.Groups})
+func (o *Operator) AddUser(ctx context.Context, r admin.UserRequest) (admin.User, error) {
+	u, err := o.IAM.AddUser(ctx, iam.UserSpec{ID: r.ID, Name: r.Name, Restricted: r.Restricted, Policies: r.Policies, Groups: r.Groups})
 	return describeUser(u), fromIAM(err)
 }
 
 // User implements admin.IdentityService.
-func (o operator) User(ctx context.Context, id string) (admin.UserDetails, error) {
-	u, err := o.iam.User(ctx, id)
+func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, error) {
+	u, err := o.IAM.User(ctx, id)
 	if err != nil {
 		return admin.UserDetails{}, fromIAM(err)
 	}
 	details := admin.UserDetails{User: describeUser(u), Policies: u.Policies.List()}
-	groups, err := o.iam.Groups(ctx)
+	groups, err := o.IAM.Groups(ctx)
 	if err != nil {
 		return details, err
 	}
@@ -73,7 +73,7 @@ func (o operator) User(ctx context.Context, id string) (admin.UserDetails, error
 			details.Groups = append(details.Groups, admin.UserGroup{Name: g.Name, Policies: g.Policies})
 		}
 	}
-	keys, err := o.iam.Keys(ctx)
+	keys, err := o.IAM.Keys(ctx)
 	for _, k := range keys {
 		if k.User == id {
 			details.Keys = append(details.Keys, o.describeKey(k))
@@ -83,18 +83,18 @@ func (o operator) User(ctx context.Context, id string) (admin.UserDetails, error
 }
 
 // SetUser implements admin.IdentityService.
-func (o operator) SetUser(ctx context.Context, id string, disabled bool) error {
-	return fromIAM(o.iam.SetUser(ctx, id, disabled))
+func (o *Operator) SetUser(ctx context.Context, id string, disabled bool) error {
+	return fromIAM(o.IAM.SetUser(ctx, id, disabled))
 }
 
 // RevokeSessions implements admin.IdentityService.
-func (o operator) RevokeSessions(ctx context.Context, id string) error {
-	return fromIAM(o.iam.RevokeSessions(ctx, id))
+func (o *Operator) RevokeSessions(ctx context.Context, id string) error {
+	return fromIAM(o.IAM.RevokeSessions(ctx, id))
 }
 
 // Policies implements admin.PolicyService.
-func (o operator) Policies(ctx context.Context) (list []admin.Policy, err error) {
-	policies, err := o.iam.Policies(ctx)
+func (o *Operator) Policies(ctx context.Context) (list []admin.Policy, err error) {
+	policies, err := o.IAM.Policies(ctx)
 	for _, p := range policies {
 		list = append(list, describePolicy(p))
 	}
@@ -106,20 +106,20 @@ func describePolicy(p iam.Policy) admin.Policy {
 }
 
 // Policy implements admin.PolicyService.
-func (o operator) Policy(ctx context.Context, name string) (admin.Policy, error) {
-	p, err := o.iam.Policy(ctx, name)
+func (o *Operator) Policy(ctx context.Context, name string) (admin.Policy, error) {
+	p, err := o.IAM.Policy(ctx, name)
 	return describePolicy(p), fromIAM(err)
 }
 
 // PutPolicy implements admin.PolicyService.
-func (o operator) PutPolicy(ctx context.Context, name string, document admin.Document) ([]string, error) {
-	warnings, err := o.iam.PutPolicy(ctx, name, []byte(document))
+func (o *Operator) PutPolicy(ctx context.Context, name string, document admin.Document) ([]string, error) {
+	warnings, err := o.IAM.PutPolicy(ctx, name, []byte(document))
 	return warnings, fromIAM(err)
 }
 
 // DeletePolicy implements admin.PolicyService.
-func (o operator) DeletePolicy(ctx context.Context, name string) error {
-	err := o.iam.DeletePolicy(ctx, name)
+func (o *Operator) DeletePolicy(ctx context.Context, name string) error {
+	err := o.IAM.DeletePolicy(ctx, name)
 	if errors.Is(err, metadata.ErrPolicyInUse) {
 		return fmt.Errorf(`%w; detach it first ("partctl policy list" shows where it is attached)`, err)
 	}
@@ -127,18 +127,18 @@ func (o operator) DeletePolicy(ctx context.Context, name string) error {
 }
 
 // AttachPolicy implements admin.PolicyService.
-func (o operator) AttachPolicy(ctx context.Context, a admin.Attachment) error {
-	return fromIAM(o.iam.AttachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
+func (o *Operator) AttachPolicy(ctx context.Context, a admin.Attachment) error {
+	return fromIAM(o.IAM.AttachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
 }
 
 // DetachPolicy implements admin.PolicyService.
-func (o operator) DetachPolicy(ctx context.Context, a admin.Attachment) error {
-	return fromIAM(o.iam.DetachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
+func (o *Operator) DetachPolicy(ctx context.Context, a admin.Attachment) error {
+	return fromIAM(o.IAM.DetachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
 }
 
 // UserGroups implements admin.UserGroupService.
-func (o operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err error) {
-	groups, err := o.iam.Groups(ctx)
+func (o *Operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err error) {
+	groups, err := o.IAM.Groups(ctx)
 	for _, g := range groups {
 		list = append(list, admin.UserGroup{Name: g.Name, Policies: g.Policies, Members: g.Members})
 	}
@@ -146,13 +146,13 @@ func (o operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err e
 }
 
 // CreateUserGroup implements admin.UserGroupService.
-func (o operator) CreateUserGroup(ctx context.Context, name string, policies []string) error {
-	return fromIAM(o.iam.CreateGroup(ctx, name, policies))
+func (o *Operator) CreateUserGroup(ctx context.Context, name string, policies []string) error {
+	return fromIAM(o.IAM.CreateGroup(ctx, name, policies))
 }
 
 // DeleteUserGroup implements admin.UserGroupService.
-func (o operator) DeleteUserGroup(ctx context.Context, name string) error {
-	err := o.iam.DeleteGroup(ctx, name)
+func (o *Operator) DeleteUserGroup(ctx context.Context, name string) error {
+	err := o.IAM.DeleteGroup(ctx, name)
 	if errors.Is(err, metadata.ErrUserGroupInUse) {
 		return fmt.Errorf(`%w; remove them first ("partctl group list" shows them)`, err)
 	}
@@ -160,11 +160,11 @@ func (o operator) DeleteUserGroup(ctx context.Context, name string) error {
 }
 
 // AddToUserGroup implements admin.UserGroupService.
-func (o operator) AddToUserGroup(ctx context.Context, m admin.Membership) error {
-	return fromIAM(o.iam.AddToGroup(ctx, m.Group, m.User))
+func (o *Operator) AddToUserGroup(ctx context.Context, m admin.Membership) error {
+	return fromIAM(o.IAM.AddToGroup(ctx, m.Group, m.User))
 }
 
 // RemoveFromUserGroup implements admin.UserGroupService.
-func (o operator) RemoveFromUserGroup(ctx context.Context, m admin.Membership) error {
-	return fromIAM(o.iam.RemoveFromGroup(ctx, m.Group, m.User))
+func (o *Operator) RemoveFromUserGroup(ctx context.Context, m admin.Membership) error {
+	return fromIAM(o.IAM.RemoveFromGroup(ctx, m.Group, m.User))
 }

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/sealing"
@@ -16,15 +15,15 @@ import (
 const resealRows = 10_000
 
 // ResealDataKeys implements admin.Service.
-func (o operator) ResealDataKeys(ctx context.Context, after []byte) (done admin.ResealedData, err error) {
-	if len(o.ring) == 0 {
+func (o *Operator) ResealDataKeys(ctx context.Context, after []byte) (done admin.ResealedData, err error) {
+	if len(o.Ring) == 0 {
 		return done, fmt.Errorf("%w: sealing_keys is not set on this node", admin.ErrRefused)
 	}
 	var others []admin.NodeRef
 	if len(after) == 0 {
-		others = o.sealOtherwise(ctx)
+		others = o.OtherKeyUsers(ctx)
 	}
-	done, err = resealer{o.registry, o.ring, o.log}.step(ctx, after, resealRows)
+	done, err = resealer{o.Registry, o.Ring, o.Logger}.step(ctx, after, resealRows)
 	done.Others = others
 	return done, err
 }
@@ -66,20 +65,4 @@ func (r resealer) step(ctx context.Context, after []byte, limit int) (done admin
 		done.Sealed += len(keys)
 	}
 	return done, nil
-}
-
-// sealOtherwise lists the members that do not say that they seal with the key that this
-// node seals with.
-func (o operator) sealOtherwise(ctx context.Context) (others []admin.NodeRef) {
-	servers := o.registry.Status().Servers
-	same := fanout.Map(servers, func(server metadata.Server) bool {
-		s := o.tryStatus(ctx, server.Node)
-		return s != nil && s.Seals == o.ring.First()
-	})
-	for i, server := range servers {
-		if !same[i] {
-			others = append(others, o.ref(server.Node))
-		}
-	}
-	return others
 }

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 )
 
 // Events implements admin.Service.
-func (o operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
-	kept, registryNow, err := o.registry.Events(limit)
+func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
+	kept, registryNow, err := o.Registry.Events(limit)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func (o operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 			events[i].Reason = repairWording.Replace(e.Reason)
 		}
 		if !e.Node.IsZero() {
-			node := o.ref(e.Node)
+			node := o.Ref(e.Node)
 			events[i].Node = &node
 		}
 		if !e.Store.IsZero() {

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"cmp"
@@ -11,21 +11,23 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/s3"
 )
 
 // Buckets implements admin.Service.
-func (o operator) Buckets(ctx context.Context) ([]admin.Bucket, error) {
-	rows, _, err := o.registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
+func (o *Operator) Buckets(ctx context.Context) ([]admin.Bucket, error) {
+	rows, _, err := o.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 	if err != nil {
 		return nil, err
 	}
-	usages, err := o.registry.Usages(ctx)
+	usages, err := o.Registry.Usages(ctx)
 	if err != nil {
 		return nil, err
 	}
 	buckets := make([]admin.Bucket, len(rows))
 	for i, b := range rows {
-		uploads, err := o.registry.OpenUploads(ctx, b.Name, math.MaxInt)
+		uploads, err := o.Registry.OpenUploads(ctx, b.Name, math.MaxInt)
 		if err != nil {
 			return nil, err
 		}
@@ -46,13 +48,13 @@ func describeBucket(b metadata.Bucket, u metadata.Usage) admin.Bucket {
 	}
 }
 
-// CreateBucket implements admin.BucketEditor.
-func (o operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
-	if err := checkBucketName(b.Name); err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+// CreateBucket implements admin.BucketEditor. max_buckets limits only clients.
+func (o *Operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
+	if err := checkBucketArgument(b.Name); err != nil {
+		return err
 	}
 	if b.Owner = cmp.Or(b.Owner, iam.Root); b.Owner != iam.Root {
-		users, err := o.registry.Users(ctx)
+		users, err := o.Registry.Users(ctx)
 		if err != nil {
 			return err
 		}
@@ -60,15 +62,22 @@ func (o operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
 			return fmt.Errorf("%w: %.100q; \"partctl user list\" shows the IDs", metadata.ErrUserNotFound, b.Owner)
 		}
 	}
-	return o.createBucket(ctx, b)
+	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: o.Now(), ObjectLock: b.ObjectLock}
+	if b.Versioning {
+		row.Versioning = metadata.VersioningEnabled
+	}
+	if b.Download {
+		return o.Registry.CreateBucketWithPolicy(ctx, row, s3.DownloadPolicy(b.Name))
+	}
+	return o.Registry.CreateBucket(ctx, row)
 }
 
 // DeleteBucket implements admin.BucketEditor.
-func (o operator) DeleteBucket(ctx context.Context, name string) error {
-	if err := checkBucketName(name); err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+func (o *Operator) DeleteBucket(ctx context.Context, name string) error {
+	if err := checkBucketArgument(name); err != nil {
+		return err
 	}
-	err := o.registry.DeleteBucket(ctx, name)
+	err := o.Registry.DeleteBucket(ctx, name)
 	if errors.Is(err, metadata.ErrBucketRestoring) || errors.Is(err, metadata.ErrBucketIndexing) {
 		return o.explainRestore(ctx, name, err)
 	}
@@ -77,4 +86,19 @@ func (o operator) DeleteBucket(ctx context.Context, name string) error {
 			"(in a versioned bucket, delete all versions and delete markers first)", err, name)
 	}
 	return err
+}
+
+// CheckBucketName returns an error that explains the rules if name is not a valid bucket name.
+func CheckBucketName(name string) error {
+	if !object.IsBucketName(name) {
+		return fmt.Errorf("invalid bucket name %.100q: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", name)
+	}
+	return nil
+}
+
+func checkBucketArgument(name string) error {
+	if err := CheckBucketName(name); err != nil {
+		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -11,14 +11,14 @@ import (
 )
 
 // CatchUpMigration compares a bucket with its source, and indexes what it lacks.
-func (o operator) CatchUpMigration(ctx context.Context, bucket string, options admin.CatchUpOptions) (admin.MigrationComparison, error) {
+func (o *Operator) CatchUpMigration(ctx context.Context, bucket string, options admin.CatchUpOptions) (admin.MigrationComparison, error) {
 	var c migrate.Comparison
 	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
 		if row.State != metadata.MigrationCopying {
 			return fmt.Errorf("%w: the index of %q is not complete", admin.ErrRefused, bucket)
 		}
-		if err = o.registry.Require(metadata.Version8); err == nil {
-			c, err = o.migrator.Compare(ctx, row, migrate.Options{CatchUp: true, Delete: options.Delete, Undelete: options.Undelete, Limit: options.Limit})
+		if err = o.Registry.Require(metadata.Version8); err == nil {
+			c, err = o.Migrator.Compare(ctx, row, migrate.Options{CatchUp: true, Delete: options.Delete, Undelete: options.Undelete, Limit: options.Limit})
 		}
 		return err
 	})
@@ -26,19 +26,19 @@ func (o operator) CatchUpMigration(ctx context.Context, bucket string, options a
 }
 
 // EndMigration finishes a migration unless a comparison with its source finds differences.
-func (o operator) EndMigration(ctx context.Context, bucket string, options admin.EndOptions) (admin.MigrationComparison, error) {
+func (o *Operator) EndMigration(ctx context.Context, bucket string, options admin.EndOptions) (admin.MigrationComparison, error) {
 	var c migrate.Comparison
 	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
 		switch {
 		case row.State != metadata.MigrationCopying || row.Left.Versions > 0:
 			return metadata.ErrStubsLeft
 		case options.SkipCheck:
-			return o.migrator.End(ctx, row, metadata.ConcludeUnchecked)
+			return o.Migrator.End(ctx, row, metadata.ConcludeUnchecked)
 		}
-		if c, err = o.migrator.Compare(ctx, row, migrate.Options{Limit: options.Limit}); err != nil || c.Left > 0 {
+		if c, err = o.Migrator.Compare(ctx, row, migrate.Options{Limit: options.Limit}); err != nil || c.Left > 0 {
 			return err
 		}
-		return o.migrator.End(ctx, row, metadata.ConcludeFinished)
+		return o.Migrator.End(ctx, row, metadata.ConcludeFinished)
 	})
 	switch { // cluster version 7 records neither
 	case options.SkipCheck && m.State == admin.MigrationFinished:
@@ -50,7 +50,7 @@ func (o operator) EndMigration(ctx context.Context, bucket string, options admin
 }
 
 // FinishMigration implements admin.MigrationService.
-func (o operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
+func (o *Operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	const named = 10
 	c, err := o.EndMigration(ctx, bucket, admin.EndOptions{Limit: named})
 	if err != nil || c.Left == 0 {

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -12,11 +12,11 @@ import (
 	"github.com/partstore/partstore/node/sts"
 )
 
-func (o operator) webIdentities() oidc.Manager { return oidc.Manager{Registry: o.registry} }
+func (o *Operator) webIdentities() oidc.Manager { return oidc.Manager{Registry: o.Registry} }
 
 // Providers implements admin.WebIdentityService.
-func (o operator) Providers(ctx context.Context) (list []admin.Provider, _ error) {
-	providers, err := o.registry.Providers(ctx)
+func (o *Operator) Providers(ctx context.Context) (list []admin.Provider, _ error) {
+	providers, err := o.Registry.Providers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -28,8 +28,8 @@ func (o operator) Providers(ctx context.Context) (list []admin.Provider, _ error
 }
 
 // Provider implements admin.WebIdentityService.
-func (o operator) Provider(ctx context.Context, name string) (admin.Provider, error) {
-	p, err := o.registry.Provider(ctx, name)
+func (o *Operator) Provider(ctx context.Context, name string) (admin.Provider, error) {
+	p, err := o.Registry.Provider(ctx, name)
 	if err != nil {
 		return admin.Provider{}, err
 	}
@@ -37,7 +37,7 @@ func (o operator) Provider(ctx context.Context, name string) (admin.Provider, er
 	return o.describeProvider(p, roles), err
 }
 
-func (o operator) describeProvider(p metadata.Provider, roles []metadata.User) admin.Provider {
+func (o *Operator) describeProvider(p metadata.Provider, roles []metadata.User) admin.Provider {
 	described := admin.Provider{Roles: []string{}, RedirectURI: o.redirectURI(p.Name, p.ClientID), ProviderSettings: admin.ProviderSettings{
 		Name: p.Name, Issuer: p.Issuer, Audiences: append([]string{}, p.Audiences...), Claims: p.Claims,
 		AllowHTTP: p.AllowHTTP, CAFile: p.CAFile, TokenFile: p.TokenFile, JWKSURL: p.JWKSURL, JWKS: p.JWKS,
@@ -52,7 +52,7 @@ func (o operator) describeProvider(p metadata.Provider, roles []metadata.User) a
 }
 
 // PutProvider implements admin.WebIdentityService.
-func (o operator) PutProvider(ctx context.Context, s admin.ProviderSettings) (admin.PutResult, error) {
+func (o *Operator) PutProvider(ctx context.Context, s admin.ProviderSettings) (admin.PutResult, error) {
 	outcome, err := o.webIdentities().PutProvider(ctx, metadata.Provider{
 		Name: s.Name, Issuer: s.Issuer, Audiences: s.Audiences, Claims: s.Claims,
 		AllowHTTP: s.AllowHTTP, CAFile: s.CAFile, TokenFile: s.TokenFile, JWKSURL: s.JWKSURL, JWKS: s.JWKS,
@@ -63,12 +63,11 @@ func (o operator) PutProvider(ctx context.Context, s admin.ProviderSettings) (ad
 	return result, fromOIDC(err)
 }
 
-func (o operator) redirectURI(provider, clientID string) string {
-	consoleURL, _, _ := o.cfg.publicURLs() // Validate has checked them
-	if consoleURL == "" || clientID == "" {
+func (o *Operator) redirectURI(provider, clientID string) string {
+	if o.ConsoleURL == "" || clientID == "" {
 		return ""
 	}
-	return oidc.RedirectURI(consoleURL, provider)
+	return oidc.RedirectURI(o.ConsoleURL, provider)
 }
 
 func describePut(name string, outcome oidc.Outcome) admin.PutResult {
@@ -76,12 +75,12 @@ func describePut(name string, outcome oidc.Outcome) admin.PutResult {
 }
 
 // DeleteProvider implements admin.WebIdentityService.
-func (o operator) DeleteProvider(ctx context.Context, name string) error {
+func (o *Operator) DeleteProvider(ctx context.Context, name string) error {
 	return fromOIDC(o.webIdentities().DeleteProvider(ctx, name))
 }
 
 // Roles implements admin.WebIdentityService.
-func (o operator) Roles(ctx context.Context) (list []admin.OIDCRole, _ error) {
+func (o *Operator) Roles(ctx context.Context) (list []admin.OIDCRole, _ error) {
 	roles, err := o.webIdentities().Roles(ctx)
 	for _, role := range roles {
 		list = append(list, describeRole(role))
@@ -90,7 +89,7 @@ func (o operator) Roles(ctx context.Context) (list []admin.OIDCRole, _ error) {
 }
 
 // Role implements admin.WebIdentityService.
-func (o operator) Role(ctx context.Context, name string) (admin.OIDCRole, error) {
+func (o *Operator) Role(ctx context.Context, name string) (admin.OIDCRole, error) {
 	role, err := o.webIdentities().Role(ctx, name)
 	return describeRole(role), fromOIDC(err)
 }
@@ -103,7 +102,7 @@ func describeRole(u metadata.User) admin.OIDCRole {
 }
 
 // PutRole implements admin.WebIdentityService.
-func (o operator) PutRole(ctx context.Context, s admin.RoleSettings) (admin.PutResult, error) {
+func (o *Operator) PutRole(ctx context.Context, s admin.RoleSettings) (admin.PutResult, error) {
 	outcome, err := o.webIdentities().PutRole(ctx, oidc.RoleSpec{
 		Name: s.Name, Provider: s.Provider, Rules: s.Trust, Policies: s.Policies, Groups: s.Groups,
 		MaxDuration: time.Duration(s.MaxDurationSeconds) * time.Second,
@@ -114,7 +113,7 @@ func (o operator) PutRole(ctx context.Context, s admin.RoleSettings) (admin.PutR
 }
 
 // DeleteRole implements admin.WebIdentityService.
-func (o operator) DeleteRole(ctx context.Context, name string) error {
+func (o *Operator) DeleteRole(ctx context.Context, name string) error {
 	return fromOIDC(o.webIdentities().DeleteRole(ctx, name))
 }
 

@@ -1,4 +1,4 @@
-package node
+package manage
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 )
 
 // Targets implements admin.TargetService.
-func (o operator) Targets(ctx context.Context) (list []admin.Target, _ error) {
-	targets, err := o.registry.Targets(ctx)
+func (o *Operator) Targets(ctx context.Context) (list []admin.Target, _ error) {
+	targets, err := o.Registry.Targets(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -28,16 +28,16 @@ func (o operator) Targets(ctx context.Context) (list []admin.Target, _ error) {
 }
 
 // targetUse returns the buckets that use each target, from the local rows.
-func (o operator) targetUse() (map[string][]string, error) {
+func (o *Operator) targetUse() (map[string][]string, error) {
 	usedBy := map[string][]string{}
-	consumers, err := o.registry.Consumers()
+	consumers, err := o.Registry.Consumers()
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range consumers {
 		usedBy[c.Target] = append(usedBy[c.Target], c.Bucket)
 	}
-	migrations, err := o.registry.Migrations()
+	migrations, err := o.Registry.Migrations()
 	if err != nil {
 		return nil, err
 	}
@@ -52,11 +52,11 @@ func (o operator) targetUse() (map[string][]string, error) {
 	return usedBy, nil
 }
 
-func (o operator) describeTarget(t metadata.Target, usedBy []string) admin.Target {
+func (o *Operator) describeTarget(t metadata.Target, usedBy []string) admin.Target {
 	described := admin.Target{
 		Name: t.Name, Type: string(t.Type), URL: t.URL, ARN: "arn:minio:sqs::" + t.Name + ":" + string(t.Type),
 		Users: append([]string{}, t.Users...), UsedBy: append([]string{}, usedBy...), OnFull: string(t.OnFull), CA: t.CA,
-		HasCredentials: len(t.Sealed) > 0, Stale: o.targets.Stale(t), JetStream: t.JetStream, SASL: t.SASL,
+		HasCredentials: len(t.Sealed) > 0, Stale: o.TargetDirectory.Stale(t), JetStream: t.JetStream, SASL: t.SASL,
 		Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Bandwidth: t.Bandwidth,
 		VirtualHost: t.VirtualHost, HasSessionToken: t.HasSessionToken,
 	}
@@ -81,23 +81,23 @@ func targetSettings(r admin.TargetRequest) target.Settings {
 }
 
 // AddTarget implements admin.TargetService.
-func (o operator) AddTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
-	return o.targetResult(o.targets.Add(ctx, r.Name, metadata.TargetType(r.Type), targetSettings(r)))
+func (o *Operator) AddTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
+	return o.targetResult(o.TargetDirectory.Add(ctx, r.Name, metadata.TargetType(r.Type), targetSettings(r)))
 }
 
 // UpdateTarget implements admin.TargetService.
-func (o operator) UpdateTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
-	t, err := o.registry.Target(ctx, r.Name)
+func (o *Operator) UpdateTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
+	t, err := o.Registry.Target(ctx, r.Name)
 	if err != nil {
 		return admin.Target{}, err
 	}
 	if r.Type != "" && r.Type != string(t.Type) {
 		return admin.Target{}, fmt.Errorf("%w: the type of a target cannot change; add another target", admin.ErrInvalid)
 	}
-	return o.targetResult(o.targets.Update(ctx, r.Name, targetSettings(r)))
+	return o.targetResult(o.TargetDirectory.Update(ctx, r.Name, targetSettings(r)))
 }
 
-func (o operator) targetResult(t metadata.Target, err error) (admin.Target, error) {
+func (o *Operator) targetResult(t metadata.Target, err error) (admin.Target, error) {
 	if err != nil {
 		return admin.Target{}, fromTarget(err)
 	}
@@ -106,22 +106,22 @@ func (o operator) targetResult(t metadata.Target, err error) (admin.Target, erro
 }
 
 // TestTarget implements admin.TargetService.
-func (o operator) TestTarget(ctx context.Context, name string) (admin.TargetTest, error) {
-	t, err := o.registry.Target(ctx, name)
+func (o *Operator) TestTarget(ctx context.Context, name string) (admin.TargetTest, error) {
+	t, err := o.Registry.Target(ctx, name)
 	if err != nil {
 		return admin.TargetTest{}, err
 	}
 	began := time.Now()
-	if err := o.targets.Test(ctx, t); err != nil {
-		return admin.TargetTest{}, fmt.Errorf("%w on node %s: %w", admin.ErrTargetFailed, o.cfg.Name, err)
+	if err := o.TargetDirectory.Test(ctx, t); err != nil {
+		return admin.TargetTest{}, fmt.Errorf("%w on node %s: %w", admin.ErrTargetFailed, o.NodeName, err)
 	}
-	return admin.TargetTest{Name: name, Type: string(t.Type), Node: o.ref(o.id), Seconds: time.Since(began).Seconds()}, nil
+	return admin.TargetTest{Name: name, Type: string(t.Type), Node: o.Ref(o.Self), Seconds: time.Since(began).Seconds()}, nil
 }
 
 // RemoveTarget implements admin.TargetService. A bucket that starts to use the target at the same
 // moment is left as with force: its deliveries fail visibly, and its backlog is kept.
-func (o operator) RemoveTarget(ctx context.Context, name string, force bool) (admin.Target, error) {
-	t, err := o.targetResult(o.registry.Target(ctx, name))
+func (o *Operator) RemoveTarget(ctx context.Context, name string, force bool) (admin.Target, error) {
+	t, err := o.targetResult(o.Registry.Target(ctx, name))
 	if err != nil {
 		return t, err
 	}
@@ -133,12 +133,12 @@ func (o operator) RemoveTarget(ctx context.Context, name string, force bool) (ad
 		return t, fmt.Errorf("%w: target %s is in use by these buckets: %s; remove their rules or finish their migration first, or use --force. "+
 			"A deleted bucket counts until its backlog is delivered or 24 hours have passed", admin.ErrRefused, name, buckets)
 	}
-	return t, o.registry.DeleteTarget(ctx, name)
+	return t, o.Registry.DeleteTarget(ctx, name)
 }
 
 // ResealTargets implements admin.TargetService.
-func (o operator) ResealTargets(ctx context.Context) (int, error) {
-	n, err := o.targets.Reseal(ctx)
+func (o *Operator) ResealTargets(ctx context.Context) (int, error) {
+	n, err := o.TargetDirectory.Reseal(ctx)
 	return n, fromTarget(err)
 }
 

@@ -1,0 +1,68 @@
+// Package manage implements the admin operations on buckets, access, feeds, replication and migration.
+// It validates requests, and converts results and errors to those of package admin. Each resource
+// has one file.
+package manage
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/migrate"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replicate"
+	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/target"
+)
+
+// ErrStarting refuses a request that the node cannot serve yet.
+var ErrStarting = fmt.Errorf("node is starting: %w", metadata.ErrUnavailable)
+
+// Operator serves these operations on one node. All exported fields are required, except that Ring
+// and ConsoleURL may be empty.
+type Operator struct {
+	Self       layout.NodeID
+	NodeName   string
+	Cluster    layout.ClusterID
+	Started    time.Time // when the node started
+	ConsoleURL string
+	FeedLimits feed.Limits
+	Logger     *slog.Logger
+
+	Registry        *metadata.Raft
+	IAM             *iam.Service
+	Ring            sealing.Ring
+	TargetDirectory *target.Directory
+	Holders         *holders.Lookup
+	Lifecycle       *object.Lifecycle
+
+	Now           func() time.Time                      // the node's clock
+	ClusterTime   func() time.Time                      // that clock, corrected by those of the other nodes
+	Ref           func(layout.NodeID) admin.NodeRef     // adds the node's name
+	OtherKeyUsers func(context.Context) []admin.NodeRef // members that may encrypt with another key than Ring's first
+	Hold          func() bool                           // keeps the node open until Release; false if it is closing
+	Release       func()
+
+	// The three fields after ServesClients are used only once it returns true.
+	ServesClients func() bool
+	Objects       *object.Service
+	Migrator      *migrate.Migrator
+	NewSyncer     func() *replicate.Syncer
+
+	verifying atomic.Int32 // comparisons that are running
+}
+
+// Package admin finds these methods by type assertion.
+var _ interface {
+	admin.VersionInspector
+	CatchUpMigration(context.Context, string, admin.CatchUpOptions) (admin.MigrationComparison, error)
+	EndMigration(context.Context, string, admin.EndOptions) (admin.MigrationComparison, error)
+} = (*Operator)(nil)
