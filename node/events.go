@@ -75,3 +75,14 @@ func (n *Node) recordEvents(ctx context.Context) error {
 		}
 	}
 }
+
+// limitedWarnings returns a function that records a limited number of events per hour. Clients and
+// destinations can cause these events at will, and must not push others out of the registry.
+func (n *Node) limitedWarnings() func(kind, reason string) {
+	var budget hourlyQuota
+	return func(kind, reason string) {
+		if budget.take() {
+			n.tellEventAs(slog.LevelWarn, metadata.Event{Kind: kind, Reason: reason})
+		}
+	}
+}

@@ -424,53 +424,8 @@ func (n *Node) start(ctx, services context.Context, serve func(string, func(cont
 	} else if err != nil {
 		return err
 	}
-	serve("registry", n.runRegistry)
-	serve("view", n.watchView)
-	serve("avoidance", n.avoid.Run)
-	serve("avoidance", n.avoidReads.Run)
-	serve("stores", n.watchStores)
-	serve("membership", n.keepMembership)
-	serve("clock", n.clock.watch)
-	serve("keys", n.watchKeys)
-	serve("version", n.raiseVersion)
-	serve("groups", n.makeGroups)
-	serve("end groups", n.endGroups)
-	serve("count parts", n.countParts)
-	serve("growth", n.watchGrowth)
-	serve("scheme", n.followStores)
-	serve("controller", n.newController().Run)
-	n.lifecycle.Registry, n.lifecycle.Awaited = n.registry, n.replicationProgress().Awaited
-	serve("bucket restore", n.newRollback().Run)
-	serve("peers", n.keepPeers)
-	serve("garbage", n.garbage.Run)
-	serve("drive audit", n.walker.Run)
-	for _, s := range n.stores {
-		serve("orphans", s.orphans.Run)
-		serve("heal", s.healer.Run)
-		serve("reencode", s.reencoder.Run)
-		serve("scrub", s.scrub.Run)
-	}
-	serve("read-repair", func(ctx context.Context) error { return n.met.Run(ctx, n.sendWord) })
-	serve("read-repair", func(ctx context.Context) error { return n.suspects.Run(ctx, n.mend) })
-	if n.backups != nil {
-		serve("backups", n.backups.Run)
-	}
-	serve("events", n.recordEvents)
-	serve("findings", n.watchFindings)
-	serve("usage", n.watchUsage)
-	serve("bucket logs", n.bucketLog.Run)
-	serve("greeting", n.greet)
-	if err := n.holdVersions(ctx); err != nil { // before anything that deletes versions
-		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
-	}
-	serve("lifecycle", n.lifecycle.Run)
-	serve("migration", n.runMigrations)
-	serve("change feed", n.runFeeds)
-	serve("notification rules", n.removeStoredURLs)
-	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
-		serve("buckets", n.provideBuckets)
-	} else {
-		n.serveClients()
+	if err := n.startWorkers(ctx, serve); err != nil {
+		return err
 	}
 	return n.register(ctx)
 }

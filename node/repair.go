@@ -11,7 +11,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
-	"github.com/partstore/partstore/node/rollback"
 )
 
 // openRepair prepares the background work of the node.
@@ -88,8 +87,4 @@ func saveState(file string, s any) error {
 		return err
 	}
 	return os.Rename(file+".new", file)
-}
-
-func (n *Node) newRollback() *rollback.Worker {
-	return &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
 }

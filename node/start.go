@@ -13,14 +13,8 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/doctor"
-	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/migrate/source"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/peer"
-	"github.com/partstore/partstore/node/qingstor"
-	"github.com/partstore/partstore/node/s3"
-	"github.com/partstore/partstore/node/sts"
 	"github.com/partstore/partstore/node/target"
 )
 
@@ -194,39 +188,4 @@ func (n *Node) answerFormation(ctx context.Context, req formRequest) (formReply,
 		return formReply{Accepted: err == nil, Cluster: n.formation.cluster()}, err
 	}
 	return n.addMember(ctx, req.Node, max(1, req.Generation))
-}
-
-// serveClients lets clients in; before, they are answered 503. Both dialects speak over
-// the same objects.
-func (n *Node) serveClients() {
-	objects := object.New(object.Config{
-		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
-		Avoid: n.avoid.Add, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
-		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Now: n.cfg.Now, Logger: n.log,
-	})
-	n.migrator = n.newMigrator(objects)
-	n.bucketLog.Attach(n.registry, objects)
-	fetcher := fetch.New(fetch.Config{Hosts: n.cfg.FetchHosts, Public: n.cfg.FetchPublic, Lifetime: n.requests.ctx})
-	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
-	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
-		Notifications: n.notifications, Fetcher: fetcher, TrustedProxies: n.proxies,
-		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam,
-		Replication:   n.replicationSettings(),
-		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
-		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Now: n.cfg.Now,
-		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
-	}))
-	sessions, stsAPI := n.newSTS()
-	s3API := s3.NewHandler(s3.Config{
-		Notifications:  n.notifications,
-		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
-		Replication: n.replicationSettings(), ReplicationProgress: n.replicationProgress(),
-		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
-		Fetcher:     fetcher,
-		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
-	})
-	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))
-	n.objects, n.manager.Objects, n.manager.Migrator = objects, objects, n.migrator
-	n.console.speak(n.newConsole(sessions, s3API))
-	n.servesClients.Store(true)
 }

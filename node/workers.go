@@ -1,0 +1,165 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/control"
+	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/notify"
+	"github.com/partstore/partstore/node/replica"
+	"github.com/partstore/partstore/node/replicate"
+	"github.com/partstore/partstore/node/rollback"
+)
+
+// startWorkers starts the background work of a node whose registry is open.
+func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context.Context) error)) error {
+	serve("registry", n.runRegistry)
+	serve("view", n.watchView)
+	serve("avoidance", n.avoid.Run)
+	serve("avoidance", n.avoidReads.Run)
+	serve("stores", n.watchStores)
+	serve("membership", n.keepMembership)
+	serve("clock", n.clock.watch)
+	serve("keys", n.watchKeys)
+	serve("version", n.raiseVersion)
+	serve("groups", n.makeGroups)
+	serve("end groups", n.endGroups)
+	serve("count parts", n.countParts)
+	serve("growth", n.watchGrowth)
+	serve("scheme", n.followStores)
+	serve("controller", n.newController().Run)
+	n.lifecycle.Registry, n.lifecycle.Awaited = n.registry, n.replicationProgress().Awaited
+	serve("bucket restore", n.newRollback().Run)
+	serve("peers", n.keepPeers)
+	serve("garbage", n.garbage.Run)
+	serve("drive audit", n.walker.Run)
+	for _, s := range n.stores {
+		serve("orphans", s.orphans.Run)
+		serve("heal", s.healer.Run)
+		serve("reencode", s.reencoder.Run)
+		serve("scrub", s.scrub.Run)
+	}
+	serve("read-repair", func(ctx context.Context) error { return n.met.Run(ctx, n.sendWord) })
+	serve("read-repair", func(ctx context.Context) error { return n.suspects.Run(ctx, n.mend) })
+	if n.backups != nil {
+		serve("backups", n.backups.Run)
+	}
+	serve("events", n.recordEvents)
+	serve("findings", n.watchFindings)
+	serve("usage", n.watchUsage)
+	serve("bucket logs", n.bucketLog.Run)
+	serve("greeting", n.greet)
+	if err := n.holdVersions(ctx); err != nil { // before anything that deletes versions
+		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
+	}
+	serve("lifecycle", n.lifecycle.Run)
+	serve("migration", n.runMigrations)
+	serve("change feed", n.runFeeds)
+	serve("notification rules", n.removeStoredURLs)
+	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
+		serve("buckets", n.provideBuckets)
+	} else {
+		n.serveClients()
+	}
+	return nil
+}
+
+// every calls do at intervals, until ctx ends or do fails.
+func every(ctx context.Context, interval time.Duration, do func() error) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.EndOf(interval):
+		}
+		if err := do(); err != nil {
+			return err
+		}
+	}
+}
+
+// newController decides which stores count, and who holds the slots of the others.
+func (n *Node) newController() *control.Controller {
+	return control.New(control.Config{
+		Registry: n.registry, Leads: n.Leading,
+		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
+			s, err := n.statusOf(ctx, node)
+			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}}
+			for _, x := range s.Stores {
+				r.Free[x.ID] = x.FreeBytes
+			}
+			return r, err
+		},
+		SlotBytes: func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error) {
+			return countSlotBytes(ctx, n.registry.PartTallies, t)
+		},
+		Split:   n.registry.SplitGroups,
+		Gossips: func(node layout.NodeID) bool { _, there := n.gossip.Member(node); return there },
+		View:    n.currentView,
+		Grace:   n.cfg.OutGrace, Pace: controlPace, Moves: controlMoves, Rebalance: n.cfg.Rebalance == "on",
+		Logger: n.log.With("component", "controller"),
+	})
+}
+
+// countSlotBytes returns what the chunks in each slot take up now.
+func countSlotBytes(ctx context.Context, count partCounter, t metadata.Topology) (layout.SlotBytes, error) {
+	tallies, err := count(ctx)
+	return slotBytes(tallies, t.Groups), err
+}
+
+// Bounds of the controller.
+const (
+	controlPace  = 20 * time.Millisecond // between two decisions
+	controlMoves = 16                    // slots under way from stores that still serve
+)
+
+func (n *Node) newRollback() *rollback.Worker {
+	return &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
+}
+
+// runFeeds delivers the buckets' changes while this node leads.
+func (n *Node) runFeeds(ctx context.Context) error {
+	for !n.servesClients.Load() { // the consumers read objects through n.objects
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(startRetry):
+		}
+	}
+	w := &feed.Worker{
+		Registry: n.registry, Notifier: n.notifications, Open: n.newSyncer().Open, Started: n.started, Leads: n.Leading,
+		Limits:   n.manager.FeedLimits,
+		Interval: n.cfg.FeedInterval, ScanInterval: n.cfg.ReplicationScanInterval,
+		Now: n.clusterTime, Logger: n.log.With("component", "feed"),
+		Event: n.limitedWarnings(),
+	}
+	return w.Run(ctx)
+}
+
+// newSyncer must not be called before the node serves clients.
+func (n *Node) newSyncer() *replicate.Syncer {
+	return &replicate.Syncer{
+		Registry: n.registry, Consumers: n.registry, Objects: n.objects, Targets: n.targets,
+		Replicas: &replica.Sender{Objects: n.objects, Registry: n.forClients()},
+		Event:    n.limitedWarnings(),
+	}
+}
+
+// removeStoredURLs cleans the notification rules of earlier releases, once in each run of a leader.
+func (n *Node) removeStoredURLs(ctx context.Context) error {
+	done := false
+	return every(ctx, 10*n.cfg.FeedInterval, func() error {
+		if !done && n.Leading() && n.registry.Knows(metadata.Version8) {
+			err := notify.RemoveStoredURLs(ctx, n.registry)
+			if done = err == nil; !done {
+				n.log.Debug("cannot remove the URLs from notification rules", "err", err)
+			}
+		}
+		return nil
+	})
+}
