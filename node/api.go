@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/shares"
@@ -218,9 +219,10 @@ func (q *requests) close() error {
 type operator struct {
 	*Node
 	*manage.Operator
+	*plan.Planner
 }
 
-func (n *Node) operator() operator { return operator{n, &n.manager} }
+func (n *Node) operator() operator { return operator{n, &n.manager, &n.planner} }
 
 // openOperator connects the admin operations to the registry. Until then the admin API refuses them.
 func (n *Node) openOperator() {
@@ -231,5 +233,9 @@ func (n *Node) openOperator() {
 		Registry:   n.registry, IAM: n.iam, Ring: n.ring, TargetDirectory: n.targets, Holders: &n.holders, Lifecycle: &n.lifecycle,
 		Now: n.cfg.Now, ClusterTime: n.clusterTime, Ref: n.ref, OtherKeyUsers: n.sealOtherwise,
 		Hold: n.requests.hold, Release: n.requests.flying.Done, ServesClients: n.servesClients.Load, NewSyncer: n.newSyncer,
+	}
+	n.planner = plan.Planner{
+		Self: n.id, Registry: n.registry, HealBandwidth: int64(n.cfg.HealBandwidth), GCGrace: n.cfg.GCGrace,
+		View: n.view.Load, Nodes: n.operator().Nodes, Members: n.operator().membersAndNodes, Seconds: n.yieldingSeconds,
 	}
 }

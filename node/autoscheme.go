@@ -34,7 +34,7 @@ func (n *Node) followStores(ctx context.Context) error {
 		class := t.Class(layout.StandardClass)
 		if to := class.Scheme.Raised(stores); to != class.Scheme {
 			n.log.Info("changing the erasure coding scheme because drives were added", "scheme", class.Scheme, "to", to, "stores", len(stores))
-			if _, err := n.operator().changeScheme(ctx, admin.SchemeChange{To: to}, true); err != nil {
+			if _, err := n.planner.TryScheme(ctx, admin.SchemeChange{To: to}, true); err != nil {
 				n.log.Info("cannot change the scheme yet; will retry", "err", err)
 				return nil
 			}

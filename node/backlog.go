@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
 )
 
 // backlog is what a census found left to do, in bytes.
@@ -74,7 +75,7 @@ func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	for id := range s.own {
 		drives[id] = &expected{}
 	}
-	eachTally(tallies, s.view.Groups, func(g layout.Group, t layout.Tally) {
+	plan.EachTally(tallies, s.view.Groups, func(g layout.Group, t layout.Tally) {
 		if g.Old {
 			b.scheme.Left += t.Bytes
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/internal/redundancy"
 	"github.com/partstore/partstore/node/repair"
 )
@@ -101,7 +102,7 @@ func (n *Node) takeCensus(ctx context.Context, backlog *backlogCounter) error {
 
 // censusRecords is what a census needs of the registry.
 type censusRecords interface {
-	partRecords
+	plan.PartRecords
 	repair.GarbageLister
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 }
@@ -122,7 +123,7 @@ func readCensus(ctx context.Context, records censusRecords, scan *backlogScan) (
 		c.parts.Add(t)
 		total += t.Parts
 	}
-	eachTally(tallies, view.Groups, func(_ layout.Group, t layout.Tally) { c.exposed = c.exposed || redundancy.Exposed(view, t.Layout) })
+	plan.EachTally(tallies, view.Groups, func(_ layout.Group, t layout.Tally) { c.exposed = c.exposed || redundancy.Exposed(view, t.Layout) })
 	c.backlog = scan.estimate(tallies)
 	if total > fewParts {
 		return c, nil, nil

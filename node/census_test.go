@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -77,14 +78,14 @@ func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 
 // verdicts describes everything that the census and the checks conclude from some tallies.
 func verdicts(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
-	left := viewWithout(t, nodes, []layout.StoreID{{2}, {3}})
+	left := plan.ViewWithout(t, nodes, []layout.StoreID{{2}, {3}})
 	census := layout.Census{}
 	for _, tally := range tallies {
 		census.Add(tally)
 	}
-	fewest, thin := thinParts(left, tallies, 2, 1)
+	fewest, thin := plan.ThinParts(left, tallies, 2, 1)
 	scan := backlogScan{view: left, own: map[layout.StoreID]chunkIndex{{4}: countedDrive{}}, leaving: map[layout.StoreID]bool{{5}: true}}
-	return []any{census.BySpare(left), fewest, thin, slotBytes(tallies, t.Groups), scan.estimate(tallies)}
+	return []any{census.BySpare(left), fewest, thin, plan.SlotBytes(tallies, t.Groups), scan.estimate(tallies)}
 }
 
 func TestCountsFromTheIndexEqualAScan(t *testing.T) {
@@ -140,16 +141,16 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	r.must(err)
 	r.deleteOldest(4097)
 	topology, _ := r.LocalTopology()
-	left := viewWithout(topology, r.nodes, []layout.StoreID{{2}, {3}})
-	problems := func(count partCounter) int {
+	left := plan.ViewWithout(topology, r.nodes, []layout.StoreID{{2}, {3}})
+	problems := func(count plan.PartCounter) int {
 		var v admin.StopVerdict
-		r.must(judgeParts(ctx, left, count, &v))
+		r.must(plan.JudgeParts(ctx, left, count, &v))
 		return len(v.Problems)
 	}
 	got := map[string]int{
 		"stop": problems(r.PartTallies),
-		"out":  problems(counterFor(r, topology, layout.StoreID{2}, metadata.DutyOut)),
-		"dead": problems(counterFor(r, topology, layout.StoreID{2}, metadata.DutyDead)), // reads the primary rows
+		"out":  problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyOut)),
+		"dead": problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyDead)), // reads the primary rows
 	}
 	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 1, IndexProblems: []string{"a wrong counter"}}))
 	got["stop, after a failed audit"] = problems(r.PartTallies) // reads the primary rows

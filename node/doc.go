@@ -5,6 +5,6 @@
 // the registry and the drives (start.go), serves until its context is canceled, and then shuts down
 // gracefully (stop.go). Close stops everything immediately.
 //
-// Each resource of the admin API has one file, such as operator_store.go, named as in package
-// admin.
+// clientapis.go builds the client APIs, and workers.go lists the background work. The admin operations
+// on nodes are in the operator_ files; the others are in internal/manage and internal/plan.
 package node

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/repair"
 )
@@ -125,4 +126,20 @@ func (n *Node) ownGarbage() (all repair.Amount) {
 		}
 	}
 	return all
+}
+
+// garbageHolder is the store that must delete chunk i of a discarded part, or zero if none
+// must. An old group ends only when its garbage is gone, so it does not wait for an offline
+// store that the cluster has given up or, under scheme 1+0, no longer uses. If that store
+// returns, its orphan sweep frees the chunks.
+func (n *Node) garbageHolder(l layout.Layout, i int) (layout.StoreID, bool) {
+	store, known := n.holders.ID(l, i)
+	view := n.currentView()
+	if g, _ := view.GroupOf(l); !known || !g.Old || view.Stores[store].Alive {
+		return store, known
+	}
+	if t, _ := n.registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(store).State >= metadata.DutyOut {
+		return layout.StoreID{}, true
+	}
+	return store, true
 }

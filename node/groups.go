@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/plan"
 )
 
 // makeGroups makes the groups of a new cluster, if this node leads it, and ends once there
@@ -68,7 +69,7 @@ func (n *Node) createGroups(ctx context.Context, t metadata.Topology) error {
 	if class.Auto || len(nodes) < class.Scheme.Total() {
 		return n.provide(ctx, t, class)
 	}
-	groups, err := newGroups(class.Scheme, stores)
+	groups, err := plan.NewGroups(class.Scheme, stores)
 	if err != nil {
 		return err
 	}
@@ -86,14 +87,6 @@ func candidates(t metadata.Topology) (stores []layout.Candidate) {
 	return stores
 }
 
-func newGroups(scheme layout.Scheme, stores []layout.Candidate) ([]layout.Group, error) {
-	groups, err := layout.NewGroups(scheme, stores, layout.GroupCount(len(stores), scheme.Total()))
-	if err != nil {
-		return nil, fmt.Errorf("place groups: %w", err)
-	}
-	return layout.Balanced(groups, stores), nil // now it costs nothing
-}
-
 // provide has new parts go to groups of a class's scheme from now on. It makes those that
 // are not there yet: whoever did it before may have got to any point.
 func (n *Node) provide(ctx context.Context, t metadata.Topology, class layout.Class) error {
@@ -101,7 +94,7 @@ func (n *Node) provide(ctx context.Context, t metadata.Topology, class layout.Cl
 		return err
 	}
 	stores := candidates(t)
-	groups, err := groupsFor(t, class.Scheme, stores)
+	groups, err := plan.GroupsFor(t, class.Scheme, stores)
 	if err != nil {
 		return err
 	}

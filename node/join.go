@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/plan"
 )
 
 // A new node joins a cluster in two steps. First it asks whether its name is free.
@@ -79,7 +80,7 @@ func (n *Node) judgeName(ctx context.Context, name string, asks layout.NodeID) (
 	if err != nil {
 		return formReply{}, err
 	}
-	slots := countSlots(t)
+	slots := plan.CountSlots(t)
 	for _, m := range t.Members {
 		if m.Name == name && m.ID != asks && !slices.Contains(members.Removed, m.ID) && missed(t, slots, m.ID) {
 			return formReply{Known: m.ID}, nil
@@ -89,12 +90,12 @@ func (n *Node) judgeName(ctx context.Context, name string, asks layout.NodeID) (
 }
 
 // missed reports whether a store of a node is in use, or has what others still need.
-func missed(t metadata.Topology, slots map[layout.StoreID]slotCount, node layout.NodeID) bool {
+func missed(t metadata.Topology, slots map[layout.StoreID]plan.SlotCount, node layout.NodeID) bool {
 	return slices.ContainsFunc(t.Stores, func(s metadata.Store) bool {
 		if s.Node != node {
 			return false
 		}
 		state, count := t.Duty(s.ID).State, slots[s.ID]
-		return state < metadata.DutyOut || state == metadata.DutyOut && count.held+count.leaving > 0
+		return state < metadata.DutyOut || state == metadata.DutyOut && count.Held+count.Leaving > 0
 	})
 }

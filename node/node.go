@@ -26,6 +26,7 @@ import (
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -111,6 +112,7 @@ type Node struct {
 	iam      *iam.Service
 	targets  *target.Directory
 	manager  manage.Operator
+	planner  plan.Planner
 
 	notifications *notify.Service
 	stores        []*localStore

@@ -11,38 +11,36 @@ import (
 
 // Members implements admin.Service.
 func (o operator) Members(ctx context.Context) (admin.MemberList, error) {
-	m, err := o.members(ctx)
-	if err != nil {
-		return admin.MemberList{}, err
-	}
-	nodes, err := o.Nodes(ctx)
-	if err != nil {
-		return admin.MemberList{}, err
-	}
-	return o.memberList(m, nodes), nil
+	list, _, err := o.membersAndNodes(ctx)
+	return list, err
 }
 
-// memberList says of members what is known of them as nodes.
-func (n *Node) memberList(m metadata.Members, nodes []admin.Node) admin.MemberList {
+// membersAndNodes lists the members, and the nodes from which their state was taken.
+func (o operator) membersAndNodes(ctx context.Context) (admin.MemberList, []admin.Node, error) {
+	m, err := o.members(ctx)
+	if err != nil {
+		return admin.MemberList{}, nil, err
+	}
+	nodes, err := o.Nodes(ctx)
 	list := admin.MemberList{Version: m.Version, Settled: m.Settled, Removed: []admin.NodeRef{}}
 	for _, node := range m.Removed {
-		list.Removed = append(list.Removed, n.ref(node))
+		list.Removed = append(list.Removed, o.ref(node))
 	}
-	leader := n.registry.Status().Leader
+	leader := o.registry.Status().Leader
 	for _, member := range m.Members {
-		entry := admin.Member{NodeRef: n.ref(member.Node), Role: admin.RoleNonvoter, Wish: member.Wish.String()}
+		entry := admin.Member{NodeRef: o.ref(member.Node), Role: admin.RoleNonvoter, Wish: member.Wish.String()}
 		switch {
 		case member.Node == leader:
 			entry.Role = admin.RoleLeader
 		case member.Voter:
 			entry.Role = admin.RoleVoter
 		}
-		if i := slices.IndexFunc(nodes, func(o admin.Node) bool { return o.ID == member.Node }); i >= 0 {
+		if i := slices.IndexFunc(nodes, func(n admin.Node) bool { return n.ID == member.Node }); i >= 0 {
 			entry.Alive, entry.AppliedIndex = nodes[i].Alive, nodes[i].AppliedIndex
 		}
 		list.Members = append(list.Members, entry)
 	}
-	return list
+	return list, nodes, err
 }
 
 // ChangeMembers implements admin.Service. A node that is to go itself stops

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/plan"
 )
 
 // Status implements admin.Service.
@@ -27,7 +28,7 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
 	view, reg := o.currentView(), o.registry.Status()
 	needed := *view
-	needed.Groups = neededGroups(topology)
+	needed.Groups = plan.NeededGroups(topology)
 	s := admin.Status{
 		Cluster: o.formation.cluster(), Scheme: topology.Scheme(), Version: version.String(),
 		Node: o.ref(o.id), Term: reg.Term, Voters: []admin.NodeRef{}, Groups: admin.CountGroups(&needed), DataDir: o.cfg.DataDir,
@@ -147,7 +148,7 @@ func (o operator) Nodes(ctx context.Context) ([]admin.Node, error) {
 
 func (o operator) nodesIn(ctx context.Context, topology metadata.Topology) []admin.Node {
 	reg := o.registry.Status()
-	slots := countSlots(topology)
+	slots := plan.CountSlots(topology)
 	var lastSeen map[layout.NodeID]datadir.Peer
 	var asked sync.WaitGroup
 	asked.Go(func() { lastSeen = o.lastSeen(ctx) })
@@ -220,5 +221,15 @@ func role(s metadata.Status, id layout.NodeID) admin.Role {
 		return admin.RoleVoter
 	default:
 		return admin.RoleNonvoter
+	}
+}
+
+// describeStore says what the registry knows of a store.
+func describeStore(t metadata.Topology, s metadata.Store, slots plan.SlotCount, state admin.StoreState) admin.Store {
+	duty := t.Duty(s.ID)
+	return admin.Store{
+		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,
+		Duty: duty.State.String(), Reason: duty.Reason, Version: duty.Version,
+		Slots: slots.Held, Arriving: slots.Arriving, Leaving: slots.Leaving,
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -176,10 +177,10 @@ func (r *routineRegistry) measure(objects, queued int) map[string]int64 {
 
 func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	topology, _ := r.LocalTopology()
-	view, drive := viewWithout(topology, r.nodes, nil), layout.StoreID{1}
+	view, drive := plan.ViewWithout(topology, r.nodes, nil), layout.StoreID{1}
 	change := func(duty metadata.DutyState) func() error {
 		return func() error {
-			_, _, err := judgeStore(ctx, counterFor(r, topology, drive, duty), topology, r.nodes, admin.StoreDecision{Store: drive}, duty)
+			_, _, err := plan.JudgeStore(ctx, plan.CounterFor(r, topology, drive, duty), topology, r.nodes, admin.StoreDecision{Store: drive}, duty)
 			return err
 		}
 	}
@@ -196,11 +197,11 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			_, err := countSlotBytes(ctx, r.PartTallies, topology)
 			return err
 		},
-		"check before a stop":      func() error { return judgeParts(ctx, view, r.PartTallies, &admin.StopVerdict{}) },
+		"check before a stop":      func() error { return plan.JudgeParts(ctx, view, r.PartTallies, &admin.StopVerdict{}) },
 		"check before a drain":     change(metadata.DutyDraining),
 		"check before marking out": change(metadata.DutyOut),
 		"check before a scheme change": func() error {
-			_, _, err := countReencoding(ctx, r.PartTallies, topology.Groups, &admin.SchemePlan{To: layout.Scheme{Data: 2, Parity: 2}})
+			_, _, err := plan.CountReencoding(ctx, r.PartTallies, topology.Groups, &admin.SchemePlan{To: layout.Scheme{Data: 2, Parity: 2}})
 			return err
 		},
 		"healer pass": func() error { return r.healerPass(ctx, view, drive) },

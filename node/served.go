@@ -70,13 +70,6 @@ func (n *Node) yieldingSeconds(ctx context.Context, policy metadata.RepairPolicy
 	return int64(seconds)
 }
 
-// storeSeconds estimates how long so many nodes take to move the bytes of a store's slots. Chunks
-// of a store that is down are rebuilt, which does not yield.
-func (n *Node) storeSeconds(ctx context.Context, policy metadata.RepairPolicy, store layout.StoreID, bytes int64, nodes int) int64 {
-	policy.Hurries = policy.Hurries || !n.currentView().Stores[store].Alive
-	return n.yieldingSeconds(ctx, policy, bytes, nodes, repair.CopyStores)
-}
-
 // someOthers is a random sample of the other nodes that are alive.
 func (n *Node) someOthers() (nodes []layout.NodeID) {
 	for id, node := range n.currentView().Nodes {

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 )
@@ -167,7 +168,7 @@ func (n *Node) missedStores() (missed int) {
 		return 0
 	}
 	topology, _ := n.registry.LocalTopology()
-	slots := countSlots(topology)
+	slots := plan.CountSlots(topology)
 	for _, s := range n.lost {
 		known, _ := topology.Store(s.ID)
 		if known.ID.IsZero() || !describeStore(topology, known, slots[s.ID], admin.StoreDown).Retired() {

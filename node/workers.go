@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/control"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/replica"
 	"github.com/partstore/partstore/node/replicate"
@@ -107,9 +108,9 @@ func (n *Node) newController() *control.Controller {
 }
 
 // countSlotBytes returns what the chunks in each slot take up now.
-func countSlotBytes(ctx context.Context, count partCounter, t metadata.Topology) (layout.SlotBytes, error) {
+func countSlotBytes(ctx context.Context, count plan.PartCounter, t metadata.Topology) (layout.SlotBytes, error) {
 	tallies, err := count(ctx)
-	return slotBytes(tallies, t.Groups), err
+	return plan.SlotBytes(tallies, t.Groups), err
 }
 
 // Bounds of the controller.

@@ -1,4 +1,4 @@
-package node
+package plan
 
 import (
 	"context"
@@ -13,23 +13,23 @@ import (
 )
 
 // DecideStore implements admin.Service.
-func (o operator) DecideStore(ctx context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
+func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
 	state, ok := dutyStates[d.Duty]
 	if !ok {
 		return admin.StorePlan{}, fmt.Errorf("%w: unknown drive state %q", admin.ErrInvalid, d.Duty)
 	}
-	t, err := o.registry.Topology(ctx)
+	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return admin.StorePlan{}, err
 	}
 	if _, known := t.Store(d.Store); !known {
 		return admin.StorePlan{}, fmt.Errorf("%w: drive %s", admin.ErrNotFound, d.Store)
 	}
-	nodes, err := o.Nodes(ctx)
+	nodes, err := p.Nodes(ctx)
 	if err != nil {
 		return admin.StorePlan{}, err
 	}
-	plan, err := o.planStore(ctx, t, nodes, d, state)
+	plan, err := p.planStore(ctx, t, nodes, d, state)
 	if err != nil {
 		return plan, err
 	}
@@ -42,7 +42,7 @@ func (o operator) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if plan.Problem != "" && !d.NoRoom {
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
-	err = o.registry.SetDuty(ctx, metadata.Duty{Store: d.Store, State: state, Version: d.Version, Reason: d.Reason})
+	err = p.Registry.SetDuty(ctx, metadata.Duty{Store: d.Store, State: state, Version: d.Version, Reason: d.Reason})
 	plan.Done = err == nil
 	return plan, err
 }
@@ -52,66 +52,66 @@ var dutyStates = map[string]metadata.DutyState{
 }
 
 // planStore says what follows if a store gives up its slots, and others with it.
-func (n *Node) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (admin.StorePlan, error) {
-	plan, moved, err := judgeStore(ctx, counterFor(n.registry, t, d.Store, duty), t, nodes, d, duty)
+func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (admin.StorePlan, error) {
+	plan, moved, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, duty), t, nodes, d, duty)
 	if err != nil {
 		return plan, err
 	}
-	policy, err := n.registry.RepairPolicy()
+	policy, err := p.Registry.RepairPolicy()
 	if err != nil {
 		return plan, err
 	}
-	targets := max(plan.Targets, 1)
-	plan.Seconds = n.storeSeconds(ctx, policy, d.Store, moved, targets)
+	policy.Hurries = policy.Hurries || !p.View().Stores[d.Store].Alive // rebuilding does not yield to clients
+	plan.Seconds = p.Seconds(ctx, policy, moved, max(plan.Targets, 1), repair.CopyStores)
 	return plan, nil
 }
 
-// partRecords counts parts, from the index or from the primary rows.
-type partRecords interface {
+// PartRecords counts parts, from the index or from the primary rows.
+type PartRecords interface {
 	PartTallies(context.Context) ([]layout.Tally, error)
 	ScanPartTallies(context.Context) ([]layout.Tally, error)
 }
 
-// counterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
+// CounterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
 // up the chunks that it still has, so that decision does not rely on the index.
-func counterFor(records partRecords, t metadata.Topology, id layout.StoreID, duty metadata.DutyState) partCounter {
-	if slots := countSlots(t)[id]; duty == metadata.DutyDead && slots.held+slots.leaving > 0 {
+func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, duty metadata.DutyState) PartCounter {
+	if slots := CountSlots(t)[id]; duty == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
 		return records.ScanPartTallies
 	}
 	return records.PartTallies
 }
 
-// judgeStore is planStore without the time it takes; moved is how many bytes are,
+// JudgeStore is planStore without the time it takes; moved is how many bytes are,
 // as repair.Moved counts them. Parts that lack a chunk are no reason to keep a store
 // that serves while it drains, nor one that is down, unless they need it.
-func judgeStore(ctx context.Context, count partCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
+func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
 	tallies, err := count(ctx)
 	if err != nil {
 		return plan, 0, err
 	}
 	id := d.Store
 	gone := append([]layout.StoreID{id}, d.Besides...)
-	t.Groups = neededGroups(t, gone...)
-	now, left := viewWithout(t, nodes, nil), viewWithout(t, nodes, gone)
-	slots, gives := countSlots(t)[id], now.Stores[id].Alive
+	t.Groups = NeededGroups(t, gone...)
+	now, left := ViewWithout(t, nodes, nil), ViewWithout(t, nodes, gone)
+	slots, gives := CountSlots(t)[id], now.Stores[id].Alive
 	plan.Margin, _ = margin(left)
 	drains, thin, least := duty == metadata.DutyDraining, int64(0), 0
 	if gives {
 		least = 1
 	}
-	plan.Margin, thin = thinParts(left, tallies, plan.Margin, least)
-	eachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
+	plan.Margin, thin = ThinParts(left, tallies, plan.Margin, least)
+	EachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
 		for _, slot := range share.Layout.Slots {
 			if g.Slots[slot] == id {
 				moved += repair.Moved(layout.Layout{Scheme: share.Layout.Scheme, Size: 1}, gives) * share.ChunkBytes // per byte of a chunk
 			}
 		}
 	})
-	stores, homeless, narrow := planSlots(&plan, t.Groups, nodes, gone, slotBytes(tallies, t.Groups), drains)
+	stores, homeless, narrow := planSlots(&plan, t.Groups, nodes, gone, SlotBytes(tallies, t.Groups), drains)
 	missing := unhealed(left, nodes)
 	switch {
-	case slots.held == 0 && (slots.leaving == 0 || !gives): // nobody needs it
-	case slots.held > 0 && stores < widest(t.Groups):
+	case slots.Held == 0 && (slots.Leaving == 0 || !gives): // nobody needs it
+	case slots.Held > 0 && stores < widest(t.Groups):
 		plan.Problem = fmt.Sprintf("a placement group needs %d drives, and %d would be left", widest(t.Groups), stores)
 		if stores >= t.Scheme().Total() {
 			plan.Problem += "; the group uses a previous scheme and is retired once it is empty and gc_grace has passed"
@@ -132,8 +132,8 @@ func judgeStore(ctx context.Context, count partCounter, t metadata.Topology, nod
 	return plan, moved, nil
 }
 
-// viewWithout has the stores alive that are up, but for some.
-func viewWithout(t metadata.Topology, nodes []admin.Node, gone []layout.StoreID) *layout.View {
+// ViewWithout has the stores alive that are up, but for some.
+func ViewWithout(t metadata.Topology, nodes []admin.Node, gone []layout.StoreID) *layout.View {
 	v := &layout.View{Groups: t.Groups, Stores: map[layout.StoreID]layout.StoreState{}}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
@@ -202,37 +202,28 @@ func fleetWithout(nodes []admin.Node, gone []layout.StoreID) *layout.Fleet {
 	return f
 }
 
-// describeStore says what the registry knows of a store.
-func describeStore(t metadata.Topology, s metadata.Store, slots slotCount, state admin.StoreState) admin.Store {
-	duty := t.Duty(s.ID)
-	return admin.Store{
-		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,
-		Duty: duty.State.String(), Reason: duty.Reason, Version: duty.Version,
-		Slots: slots.held, Arriving: slots.arriving, Leaving: slots.leaving,
-	}
-}
-
-// slotCount is the slots of a store: those it holds, those of them that have not
+// SlotCount is the slots of a store: those it holds, those of them that have not
 // settled, and those it held before that have not.
-type slotCount struct{ held, arriving, leaving int }
+type SlotCount struct{ Held, Arriving, Leaving int }
 
-func countSlots(t metadata.Topology) map[layout.StoreID]slotCount {
-	counts := make(map[layout.StoreID]slotCount, len(t.Stores))
-	add := func(s layout.StoreID, more slotCount) {
+// CountSlots returns the slots of each drive.
+func CountSlots(t metadata.Topology) map[layout.StoreID]SlotCount {
+	counts := make(map[layout.StoreID]SlotCount, len(t.Stores))
+	add := func(s layout.StoreID, more SlotCount) {
 		c := counts[s]
-		counts[s] = slotCount{c.held + more.held, c.arriving + more.arriving, c.leaving + more.leaving}
+		counts[s] = SlotCount{c.Held + more.Held, c.Arriving + more.Arriving, c.Leaving + more.Leaving}
 	}
-	for _, g := range neededGroups(t) {
+	for _, g := range NeededGroups(t) {
 		for slot, holder := range g.Slots {
 			if holder.IsZero() {
 				continue
 			}
-			add(holder, slotCount{held: 1})
+			add(holder, SlotCount{Held: 1})
 			if g.Unsettled(uint8(slot)) {
-				add(holder, slotCount{arriving: 1})
+				add(holder, SlotCount{Arriving: 1})
 			}
 			for _, former := range g.Formers(uint8(slot)) {
-				add(former, slotCount{leaving: 1})
+				add(former, SlotCount{Leaving: 1})
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package plan
 
 import (
 	"context"
@@ -79,19 +79,19 @@ func unhealed(left *layout.View, nodes []admin.Node) (problems []string) {
 	return problems
 }
 
-// partCounter counts the parts that are not garbage: PartTallies or ScanPartTallies of the registry.
-type partCounter func(context.Context) ([]layout.Tally, error)
+// PartCounter counts the parts that are not garbage: PartTallies or ScanPartTallies of the registry.
+type PartCounter func(context.Context) ([]layout.Tally, error)
 
-// eachTally calls do with the parts of each current group. After a split, the numbers are shares
+// EachTally calls do with the parts of each current group. After a split, the numbers are shares
 // and may be zero for a group that does have such a part.
-func eachTally(tallies []layout.Tally, groups []layout.Group, do func(layout.Group, layout.Tally)) {
+func EachTally(tallies []layout.Tally, groups []layout.Group, do func(layout.Group, layout.Tally)) {
 	for _, t := range tallies {
 		t.Current(groups, do)
 	}
 }
 
-// slotBytes returns what the chunks in each slot take up.
-func slotBytes(tallies []layout.Tally, groups []layout.Group) layout.SlotBytes {
+// SlotBytes returns what the chunks in each slot take up.
+func SlotBytes(tallies []layout.Tally, groups []layout.Group) layout.SlotBytes {
 	bytes := layout.NewSlotBytes(groups)
 	for _, t := range tallies {
 		bytes.Add(groups, t)
@@ -99,9 +99,9 @@ func slotBytes(tallies []layout.Tally, groups []layout.Group) layout.SlotBytes {
 	return bytes
 }
 
-// thinParts returns the fewest spare chunks of any part, or limit if that is less, and how many
+// ThinParts returns the fewest spare chunks of any part, or limit if that is less, and how many
 // parts have fewer than least. The parts of a split group are as safe as its worst half.
-func thinParts(left *layout.View, tallies []layout.Tally, limit, least int) (fewest int, thin int64) {
+func ThinParts(left *layout.View, tallies []layout.Tally, limit, least int) (fewest int, thin int64) {
 	fewest = limit
 	for _, t := range tallies {
 		found, parts := false, int64(0)

@@ -1,4 +1,4 @@
-package node
+package plan
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 )
 
 // JudgeStop implements admin.Service.
-func (o operator) JudgeStop(ctx context.Context, stop []layout.NodeID) (v admin.StopVerdict, err error) {
-	topology, err := o.registry.Topology(ctx)
+func (p *Planner) JudgeStop(ctx context.Context, stop []layout.NodeID) (v admin.StopVerdict, err error) {
+	topology, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return v, err
 	}
@@ -22,21 +22,16 @@ func (o operator) JudgeStop(ctx context.Context, stop []layout.NodeID) (v admin.
 			return v, fmt.Errorf("%w: node %s", admin.ErrNotFound, id)
 		}
 	}
-	members, err := o.members(ctx)
+	members, nodes, err := p.Members(ctx)
 	if err != nil {
 		return v, err
 	}
-	nodes, err := o.Nodes(ctx)
-	if err != nil {
-		return v, err
-	}
-	left := without(o.view.Load(), stop)
-	list := o.memberList(members, nodes).Members
-	v = judgeStop(left, list, stop)
-	if leavesOneCopy(list, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
+	left := without(p.View(), stop)
+	v = judgeStop(left, members.Members, stop)
+	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
 		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
 	}
-	err = judgeParts(ctx, left, o.registry.PartTallies, &v)
+	err = JudgeParts(ctx, left, p.Registry.PartTallies, &v)
 	v.Problems = append(v.Problems, unhealed(left, nodes)...)
 	return v, err
 }
@@ -93,15 +88,15 @@ func without(view *layout.View, stop []layout.NodeID) *layout.View {
 	return &left
 }
 
-// judgeParts adds to a verdict what becomes of the parts that survive less than their
+// JudgeParts adds to a verdict what becomes of the parts that survive less than their
 // groups.
-func judgeParts(ctx context.Context, left *layout.View, count partCounter, v *admin.StopVerdict) error {
+func JudgeParts(ctx context.Context, left *layout.View, count PartCounter, v *admin.StopVerdict) error {
 	tallies, err := count(ctx)
 	if err != nil {
 		return err
 	}
 	var unreadable int64
-	v.Margin, unreadable = thinParts(left, tallies, v.Margin, 0)
+	v.Margin, unreadable = ThinParts(left, tallies, v.Margin, 0)
 	if unreadable > 0 {
 		v.Problems = append(v.Problems, fmt.Sprintf("%d parts would be unreadable because some of their chunks are not healed yet", unreadable))
 	}

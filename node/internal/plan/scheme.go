@@ -1,4 +1,4 @@
-package node
+package plan
 
 import (
 	"cmp"
@@ -15,12 +15,12 @@ import (
 )
 
 // Scheme implements admin.Service.
-func (o operator) Scheme(ctx context.Context) (admin.Scheme, error) {
-	t, err := o.registry.Topology(ctx)
+func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
+	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return admin.Scheme{}, err
 	}
-	nodes, err := o.Nodes(ctx)
+	nodes, err := p.Nodes(ctx)
 	if err != nil {
 		return admin.Scheme{}, err
 	}
@@ -41,8 +41,8 @@ func (o operator) Scheme(ctx context.Context) (admin.Scheme, error) {
 	for i := range s.Groups {
 		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, places)
 	}
-	tallies, err := o.registry.PartTallies(ctx)
-	eachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
+	tallies, err := p.Registry.PartTallies(ctx)
+	EachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
 		of := &s.Groups[in[g.Scheme]]
 		of.Parts, of.Bytes = of.Parts+share.Parts, of.Bytes+share.Bytes-share.Overhead
 	})
@@ -76,49 +76,49 @@ func survived(groups []layout.Group, scheme layout.Scheme, places map[layout.Sto
 
 // ChangeScheme implements admin.Service. Whatever it does is in the registry, so that one
 // that ended half-way is finished by the same wish again.
-func (o operator) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
+func (p *Planner) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
 	// New groups count as old until the scheme is set, so the leader's clean-up of empty old
 	// groups can get in between.
 	const tries = 5
 	for range tries {
-		if plan, err = o.changeScheme(ctx, c, false); !errors.Is(err, metadata.ErrClassChanged) {
+		if plan, err = p.TryScheme(ctx, c, false); !errors.Is(err, metadata.ErrClassChanged) {
 			break
 		}
 	}
 	return plan, err
 }
 
-// changeScheme also says whether the scheme goes on following the stores there are.
-func (o operator) changeScheme(ctx context.Context, c admin.SchemeChange, auto bool) (admin.SchemePlan, error) {
-	if err := o.registry.Require(metadata.Version3); err != nil {
+// TryScheme makes one attempt to change the scheme. With auto, the scheme keeps following the number of drives.
+func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool) (admin.SchemePlan, error) {
+	if err := p.Registry.Require(metadata.Version3); err != nil {
 		return admin.SchemePlan{}, err
 	}
 	if c.To == layout.SingleCopy {
-		if err := o.allowSingleCopy(c); err != nil {
+		if err := p.allowSingleCopy(c); err != nil {
 			return admin.SchemePlan{}, err
 		}
 	}
-	t, err := o.registry.Topology(ctx)
+	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return admin.SchemePlan{}, err
 	}
 	class := t.Class(layout.StandardClass)
-	nodes, err := o.Nodes(ctx)
+	nodes, err := p.Nodes(ctx)
 	if err != nil {
 		return admin.SchemePlan{}, err
 	}
 	fleet := fleetWithout(nodes, nil)
 	if c.To == layout.SingleCopy {
-		fleet.Takers = o.homeDrives(fleet.Takers)
+		fleet.Takers = p.homeDrives(fleet.Takers)
 	}
-	groups, err := groupsFor(t, c.To, fleet.Takers)
+	groups, err := GroupsFor(t, c.To, fleet.Takers)
 	if err == nil {
 		err = checkReturn(t, c.To, len(fleet.Takers))
 	}
 	if err != nil {
 		return admin.SchemePlan{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
-	plan, err := o.planScheme(ctx, t, c.To, groups, fleet)
+	plan, err := p.planScheme(ctx, t, c.To, groups, fleet)
 	if c.To == layout.SingleCopy && !c.NoMargin {
 		plan.Problem = singleCopyProblem
 	}
@@ -129,13 +129,13 @@ func (o operator) changeScheme(ctx context.Context, c admin.SchemeChange, auto b
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
 	if len(groups) > 0 {
-		if err := o.registry.AddGroups(ctx, groups); err != nil {
+		if err := p.Registry.AddGroups(ctx, groups); err != nil {
 			return plan, err
 		}
 	}
 	if auto = auto && !c.To.IsTop(); class.Scheme != c.To || class.Auto != auto {
 		class.Scheme, class.Auto = c.To, auto
-		if err := o.registry.SetClass(ctx, class); err != nil {
+		if err := p.Registry.SetClass(ctx, class); err != nil {
 			return plan, err
 		}
 	}
@@ -155,9 +155,9 @@ func checkReturn(t metadata.Topology, to layout.Scheme, drives int) error {
 	return nil
 }
 
-// groupsFor makes the groups that a scheme lacks: all of them, or none if parts were in
+// GroupsFor makes the groups that a scheme lacks: all of them, or none if parts were in
 // that scheme before.
-func groupsFor(t metadata.Topology, scheme layout.Scheme, takers []layout.Candidate) ([]layout.Group, error) {
+func GroupsFor(t metadata.Topology, scheme layout.Scheme, takers []layout.Candidate) ([]layout.Group, error) {
 	there, count := 0, layout.GroupCount(len(takers), scheme.Total())
 	for _, g := range t.Groups {
 		if g.Scheme == scheme && g.Class == layout.StandardClass && !g.Ended {
@@ -167,7 +167,7 @@ func groupsFor(t metadata.Topology, scheme layout.Scheme, takers []layout.Candid
 	if there >= count || there > 0 && scheme == t.Scheme() {
 		return nil, nil
 	}
-	groups, err := newGroups(scheme, takers)
+	groups, err := NewGroups(scheme, takers)
 	if err != nil {
 		return nil, err
 	}
@@ -176,25 +176,25 @@ func groupsFor(t metadata.Topology, scheme layout.Scheme, takers []layout.Candid
 
 // planScheme says what follows if new parts have another scheme, in groups that are there
 // and others.
-func (n *Node) planScheme(ctx context.Context, t metadata.Topology, to layout.Scheme, groups []layout.Group, fleet *layout.Fleet) (admin.SchemePlan, error) {
+func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout.Scheme, groups []layout.Group, fleet *layout.Fleet) (admin.SchemePlan, error) {
 	plan := admin.SchemePlan{From: t.Scheme(), To: to, Groups: len(groups)}
 	plan.Before = survived(t.Groups, plan.From, fleet.Places)
 	plan.Survives = survived(slices.Concat(t.Groups, groups), to, fleet.Places)
 	for _, s := range fleet.Takers {
 		plan.Free += max(0, s.FreeBytes)
 	}
-	written, growth, err := countReencoding(ctx, n.registry.PartTallies, t.Groups, &plan)
+	written, growth, err := CountReencoding(ctx, p.Registry.PartTallies, t.Groups, &plan)
 	if err != nil {
 		return plan, err
 	}
-	policy, err := n.registry.RepairPolicy()
+	policy, err := p.Registry.RepairPolicy()
 	if err != nil {
 		return plan, err
 	}
 	holding := max(1, len(fleet.Takers))
-	bandwidth := policy.BandwidthOr(int64(n.cfg.HealBandwidth), holding) * int64(holding) // if all are configured like this one
-	plan.Seconds = n.yieldingSeconds(ctx, policy, plan.Bytes, holding, repair.ReencodeStores(plan.From, to, holding))
-	waiting := min(written, int64(float64(bandwidth)*n.cfg.GCGrace.Seconds())) // as garbage
+	bandwidth := policy.BandwidthOr(p.HealBandwidth, holding) * int64(holding) // if all are configured like this one
+	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, repair.ReencodeStores(plan.From, to, holding))
+	waiting := min(written, int64(float64(bandwidth)*p.GCGrace.Seconds())) // as garbage
 	plan.Room = max(0, growth) + waiting
 	switch {
 	case plan.Survives < plan.Before:
@@ -205,9 +205,9 @@ func (n *Node) planScheme(ctx context.Context, t metadata.Topology, to layout.Sc
 	return plan, nil
 }
 
-// countReencoding adds the parts that are not in plan.To yet to the plan. It returns how many bytes
+// CountReencoding adds the parts that are not in plan.To yet to the plan. It returns how many bytes
 // their new chunks take, and how much more that is than the old ones.
-func countReencoding(ctx context.Context, count partCounter, groups []layout.Group, plan *admin.SchemePlan) (written, growth int64, err error) {
+func CountReencoding(ctx context.Context, count PartCounter, groups []layout.Group, plan *admin.SchemePlan) (written, growth int64, err error) {
 	tallies, err := count(ctx)
 	for _, t := range tallies {
 		l := t.Layout
@@ -224,8 +224,8 @@ func countReencoding(ctx context.Context, count partCounter, groups []layout.Gro
 }
 
 // PauseScheme implements admin.Service.
-func (o operator) PauseScheme(ctx context.Context, pause bool) error {
-	t, err := o.registry.Topology(ctx)
+func (p *Planner) PauseScheme(ctx context.Context, pause bool) error {
+	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return err
 	}
@@ -234,5 +234,14 @@ func (o operator) PauseScheme(ctx context.Context, pause bool) error {
 		return nil
 	}
 	class.Paused = pause
-	return o.registry.SetClass(ctx, class)
+	return p.Registry.SetClass(ctx, class)
+}
+
+// NewGroups places a full set of balanced groups on the given drives.
+func NewGroups(scheme layout.Scheme, stores []layout.Candidate) ([]layout.Group, error) {
+	groups, err := layout.NewGroups(scheme, stores, layout.GroupCount(len(stores), scheme.Total()))
+	if err != nil {
+		return nil, fmt.Errorf("place groups: %w", err)
+	}
+	return layout.Balanced(groups, stores), nil // now it costs nothing
 }
