@@ -21,14 +21,15 @@ const steadyLook = 10 * time.Second
 func (n *Node) followStores(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()
-	return every(ctx, min(n.cfg.OutGrace/8+1, steadyLook), func() error {
+	reset := func() { last, since = nil, time.Now() }
+	return n.everyOnLeader(ctx, min(n.cfg.OutGrace/8+1, steadyLook), reset, func(ctx context.Context) {
 		t, _ := n.registry.LocalTopology()
 		stores, steady := n.steadyStores(t)
 		if !steady || !slices.Equal(stores, last) {
 			last, since = stores, time.Now()
 		}
 		if time.Since(since) < n.cfg.OutGrace {
-			return nil
+			return
 		}
 		since = time.Now() // to look again later, if it is not possible now
 		class := t.Class(layout.StandardClass)
@@ -36,18 +37,17 @@ func (n *Node) followStores(ctx context.Context) error {
 			n.log.Info("changing the erasure coding scheme because drives were added", "scheme", class.Scheme, "to", to, "stores", len(stores))
 			if _, err := n.planner.TryScheme(ctx, admin.SchemeChange{To: to}, true); err != nil {
 				n.log.Info("cannot change the scheme yet; will retry", "err", err)
-				return nil
+				return
 			}
 			n.tell(metadata.EventScheme, layout.StoreID{}, fmt.Sprintf("changed to %s from %s because there are %d drives", to, class.Scheme, len(stores)))
 		}
-		return nil
 	})
 }
 
 // steadyStores are the stores that a scheme may count on, if this node is to choose one now:
 // all are there, and no slot is on its way.
 func (n *Node) steadyStores(t metadata.Topology) (stores []layout.Candidate, steady bool) {
-	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || !n.Leading() || n.cfg.Rebalance != "on" {
+	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || n.cfg.Rebalance != "on" {
 		return nil, false
 	}
 	view := n.currentView()

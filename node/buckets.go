@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
@@ -50,12 +50,8 @@ func (n *Node) provideBuckets(ctx context.Context) error {
 	}
 	for _, b := range buckets {
 		err := n.provideBucket(ctx, b)
-		for errors.Is(err, metadata.ErrUnavailable) && n.registry.Status().Room != "none" && ctx.Err() == nil {
-			select {
-			case <-ctx.Done():
-			case <-time.After(startRetry):
-				err = n.provideBucket(ctx, b)
-			}
+		for errors.Is(err, metadata.ErrUnavailable) && n.registry.Status().Room != "none" && tick.Sleep(ctx, startRetry) == nil {
+			err = n.provideBucket(ctx, b)
 		}
 		if ctx.Err() != nil {
 			return nil

@@ -36,16 +36,15 @@ type usageReport struct {
 func (n *Node) watchUsage(ctx context.Context) error {
 	var warned quotaWarnings // nil: this node does not lead
 	var budget hourlyQuota   // clients control usage, and must not push other events out of the registry
-	return every(ctx, min(n.cfg.OutGrace/8, findInterval), func() error {
-		if !n.Leading() {
-			warned = nil
-			n.bucketUsage.Store(nil)
-			return nil
-		}
+	reset := func() {
+		warned = nil
+		n.bucketUsage.Store(nil)
+	}
+	return n.everyOnLeader(ctx, min(n.cfg.OutGrace/8, findInterval), reset, func(ctx context.Context) {
 		r, err := n.manager.ReadUsage(ctx)
 		if err != nil {
 			n.log.Debug("cannot read the usage of buckets", "err", err)
-			return nil
+			return
 		}
 		slices.SortStableFunc(r.Quotas, func(a, b admin.QuotaStatus) int { return cmp.Compare(b.Fraction(), a.Fraction()) })
 		n.bucketUsage.Store(&usageReport{r, largestBuckets(r.Buckets)})
@@ -53,7 +52,7 @@ func (n *Node) watchUsage(ctx context.Context) error {
 			events, _, err := n.registry.Events(metadata.MaxEvents)
 			if err != nil {
 				n.log.Debug("cannot read the events", "err", err)
-				return nil
+				return
 			}
 			warned = recordedWarnings(r.Quotas, events)
 		}
@@ -64,7 +63,6 @@ func (n *Node) watchUsage(ctx context.Context) error {
 			n.tellEventAs(slog.LevelWarn, metadata.Event{Kind: metadata.EventQuota, Reason: quotaWarning(q)})
 			return true
 		})
-		return nil
 	})
 }
 

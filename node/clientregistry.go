@@ -2,8 +2,8 @@ package node
 
 import (
 	"context"
-	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/redundancy"
 	"github.com/partstore/partstore/node/object"
@@ -40,10 +40,5 @@ func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s meta
 	if err != nil || s != metadata.SettingEncryption || document == nil || r.node.isAlone() {
 		return err
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(metadata.RightsAge):
-		return nil
-	}
+	return tick.Sleep(ctx, metadata.RightsAge)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // clock is the wall clock of the cluster: what the clocks of several nodes agree on.
@@ -135,10 +136,8 @@ func (c *clock) watch(ctx context.Context) error {
 			pause /= 10
 		}
 		c.mu.Unlock()
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, pause) != nil {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }

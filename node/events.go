@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -66,10 +67,8 @@ func (n *Node) recordEvents(ctx context.Context) error {
 					close(e.done)
 					break
 				}
-				select {
-				case <-ctx.Done():
+				if tick.Sleep(ctx, eventRetry) != nil {
 					return nil
-				case <-time.After(eventRetry):
 				}
 			}
 		}

@@ -20,23 +20,22 @@ const findInterval = 10 * time.Second
 // cluster and when it ends.
 func (n *Node) watchFindings(ctx context.Context) error {
 	var lasting *admin.Lasting // nil: this node does not lead
-	return every(ctx, min(n.cfg.OutGrace/8, findInterval), func() error {
-		if !n.Leading() {
-			lasting = nil
-			n.found.Store(nil)
-			return nil
-		}
+	reset := func() {
+		lasting = nil
+		n.found.Store(nil)
+	}
+	return n.everyOnLeader(ctx, min(n.cfg.OutGrace/8, findInterval), reset, func(ctx context.Context) {
 		o := n.operator()
 		s, err := o.Status(ctx)
-		if err != nil {
-			return nil // the next look may say more
+		if err != nil || ctx.Err() != nil { // canceled calls make nodes look unresponsive
+			return // the next look may say more
 		}
 		s.Assess()
 		n.found.Store(&s.Reasons)
 		if lasting == nil {
 			events, err := o.Events(ctx, admin.MaxEventLimit)
 			if err != nil {
-				return nil
+				return
 			}
 			lasting = admin.NewLasting(admin.Begun(events))
 		}
@@ -47,7 +46,6 @@ func (n *Node) watchFindings(ctx context.Context) error {
 		for _, code := range ends {
 			n.tellEvent(metadata.Event{Kind: metadata.EventFindingEnds, Reason: code})
 		}
-		return nil
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
 )
@@ -48,10 +49,8 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 		case told == nil || !errors.Is(err, peer.ErrUnreachable) && ctx.Err() == nil:
 			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(told))
-		case <-time.After(startRetry):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -94,10 +95,8 @@ func (n *Node) holdVersions(ctx context.Context) error {
 		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return context.Cause(ctx)
-		case <-time.After(startRetry):
 		}
 	}
 	return nil

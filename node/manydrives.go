@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -119,10 +120,8 @@ func (n *Node) awaitFirstRaise(ctx context.Context) {
 		if slices.ContainsFunc(n.upgrade(ctx).Members, func(m admin.UpgradeMember) bool { return m.Holds || m.Knows > 0 && m.Knows < metadata.Version7 }) {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return
-		case <-time.After(startRetry):
 		}
 	}
 }

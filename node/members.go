@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/peer"
 )
@@ -38,10 +38,8 @@ func (n *Node) joinAs(ctx context.Context, generation metadata.Generation, added
 		case err != nil:
 			n.log.Debug("cannot join the registry yet", "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return false
-		case <-time.After(startRetry):
 		}
 	}
 }

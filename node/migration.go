@@ -2,9 +2,9 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
@@ -23,10 +23,8 @@ func (n *Node) newMigrator(objects *object.Service) *migrate.Migrator {
 
 func (n *Node) runMigrations(ctx context.Context) error {
 	for !n.servesClients.Load() {
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return nil
-		case <-time.After(startRetry):
 		}
 	}
 	return n.migrator.Run(ctx)

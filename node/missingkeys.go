@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -40,10 +41,8 @@ func (n *Node) watchKeys(ctx context.Context) error {
 				scanned, pause = changes, max(pause, keyScanShare*work)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, pause) != nil {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }
@@ -88,10 +87,8 @@ func (n *Node) findMissingKeys(ctx context.Context) (ids []string, work time.Dur
 		if len(missing) > len(n.missingKeys()) { // a large registry takes minutes
 			n.keysMissing.Store(new(slices.Sorted(maps.Keys(missing))))
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, keyScanRest*took) != nil {
 			return nil, 0, ctx.Err()
-		case <-time.After(keyScanRest * took):
 		}
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
@@ -116,10 +116,8 @@ func (n *Node) awaitTopology(ctx context.Context) (metadata.Topology, error) {
 		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
 			return t, fmt.Errorf("check the node name: %w", err)
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return t, context.Cause(ctx)
-		case <-time.After(startRetry):
 		}
 	}
 }

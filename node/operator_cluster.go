@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 )
@@ -24,10 +25,8 @@ func (o operator) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding
 	ctx, cancel := context.WithTimeout(ctx, foundingTimeout)
 	defer cancel()
 	for !f.identity().Formed {
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, formationRound/4) != nil {
 			return founding, errors.Join(o.starting(), ctx.Err())
-		case <-time.After(formationRound / 4):
 		}
 	}
 	founding.Cluster = f.cluster()

@@ -45,10 +45,8 @@ func (n *Node) keepPeers(ctx context.Context) error {
 			saved, savedAt = now, time.Now()
 		}
 		n.rememberAddress()
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, tick.Left(peersInterval)) != nil {
 			return nil
-		case <-tick.EndOf(peersInterval):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
@@ -47,10 +48,8 @@ func (n *Node) provision(ctx context.Context) error {
 		n.log.Warn("the provisioning document may have a mistake", "warning", warning)
 	}
 	for n.converge(ctx, plan) != nil {
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return nil
-		case <-time.After(startRetry):
 		}
 	}
 	n.serveClients()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -95,16 +96,11 @@ func (n *Node) finishRejoin(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return nil
-		case <-time.After(startRetry):
 		}
 	}
-	n.formation.mu.Lock()
-	err := n.formation.set(func(id *datadir.Identity) { id.Damage = "" })
-	n.formation.mu.Unlock()
-	if err != nil {
+	if err := n.formation.update(func(id *datadir.Identity) { id.Damage = "" }); err != nil {
 		return err
 	}
 	n.log.Info("registry resync is complete", "generation", n.formation.identity().CurrentGeneration())
@@ -151,10 +147,8 @@ func (n *Node) runRegistry(ctx context.Context) error {
 func (n *Node) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
 	for pause := rejoinPause; ; pause = min(2*pause, maxFaultPause) {
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, pause) != nil {
 			return context.Cause(ctx)
-		case <-time.After(pause):
 		}
 		err := metadata.Renew(filepath.Join(n.cfg.DataDir, datadir.RegistryDir))
 		if err == nil {
@@ -198,10 +192,8 @@ func serve(ctx context.Context, log *slog.Logger, run func(context.Context) erro
 		if !errors.Is(err, errRenamed) {
 			log.Error("restarting the node after an error", "in", pause, "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, pause) != nil {
 			return nil
-		case <-time.After(pause):
 		}
 		if run, err = reopen(ctx); err == nil {
 			err = run(ctx)

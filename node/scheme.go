@@ -33,20 +33,19 @@ func (n *Node) reencoded() (sum repair.ReencoderState) {
 // a look at parts, for which it takes 5% of its time, or about 1% if a scan takes many seconds.
 func (n *Node) endGroups(ctx context.Context) error {
 	next := time.Now()
-	return every(ctx, n.cfg.GCInterval, func() error {
+	return n.everyOnLeader(ctx, n.cfg.GCInterval, nil, func(ctx context.Context) {
 		began := time.Now()
 		if !n.Leading() || n.split() != nil || began.Before(next) {
-			return nil
+			return
 		}
 		if ended, err := n.registry.EndGroups(ctx); err != nil && ctx.Err() == nil {
 			n.log.Warn("cannot retire old placement groups; will retry", "err", err)
-			return nil // it may have waited for the registry, which is no work to rest from
+			return // it may have waited for the registry, which is no work to rest from
 		} else if ended > 0 {
 			n.log.Info("retired old placement groups", "groups", ended)
-			return nil // the time includes commits, which may have waited for an election
+			return // the time includes commits, which may have waited for an election
 		}
 		took := time.Since(began)
 		next = time.Now().Add(max(20*took, 100*(took-time.Second)))
-		return nil
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -36,10 +37,8 @@ func (n *Node) awaitSpace(ctx context.Context, full error) error {
 		if first {
 			n.log.Error("cannot start: "+text, "err", full)
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, spaceInterval) != nil {
 			return context.Cause(ctx)
-		case <-time.After(spaceInterval):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 )
@@ -47,10 +48,8 @@ func (n *Node) tellSplit(ctx context.Context) {
 				n.log.Debug("cannot report the diverged registry to a node", "peer", m.Name, "err", err)
 			}
 		})
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, splitInterval) != nil {
 			return
-		case <-time.After(splitInterval):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
@@ -131,10 +132,8 @@ func (n *Node) takeIncarnation(ctx context.Context) error {
 		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
 			return fmt.Errorf("register node: %w", err)
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return context.Cause(ctx)
-		case <-time.After(startRetry):
 		}
 	}
 }

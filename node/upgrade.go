@@ -22,10 +22,7 @@ const raiseInterval = 2 * time.Second
 // raiseVersion raises the version of the cluster while this node leads, as soon as
 // every member knows the next one.
 func (n *Node) raiseVersion(ctx context.Context) error {
-	return every(ctx, raiseInterval, func() error {
-		n.raiseNow(ctx)
-		return nil
-	})
+	return n.everyOnLeader(ctx, raiseInterval, nil, func(ctx context.Context) { n.raiseNow(ctx) })
 }
 
 // raiseNow raises the version of the cluster if this node leads and every member knows the

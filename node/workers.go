@@ -71,17 +71,26 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 }
 
 // every calls do at intervals, until ctx ends or do fails.
-func every(ctx context.Context, interval time.Duration, do func() error) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.EndOf(interval):
-		}
-		if err := do(); err != nil {
-			return err
-		}
+func every(ctx context.Context, interval time.Duration, do func() error) (err error) {
+	for err == nil && tick.Sleep(ctx, tick.Left(interval)) == nil {
+		err = do()
 	}
+	return err
+}
+
+// everyOnLeader calls pass at the end of each interval in which this node leads, until ctx ends.
+// It calls reset, unless that is nil, whenever the node stops leading.
+func (n *Node) everyOnLeader(ctx context.Context, interval time.Duration, reset func(), pass func(context.Context)) error {
+	_ = tick.Sleep(ctx, tick.Left(interval)) // the node is still starting; WhileLeading checks ctx
+	tick.WhileLeading(ctx, interval, n.Leading, func(ctx context.Context) {
+		for err := ctx.Err(); err == nil && n.Leading(); err = tick.Sleep(ctx, tick.Left(interval)) {
+			pass(ctx)
+		}
+		if reset != nil {
+			reset()
+		}
+	})
+	return nil
 }
 
 // newController decides which stores count, and who holds the slots of the others.
@@ -126,10 +135,8 @@ func (n *Node) newRollback() *rollback.Worker {
 // runFeeds delivers the buckets' changes while this node leads.
 func (n *Node) runFeeds(ctx context.Context) error {
 	for !n.servesClients.Load() { // the consumers read objects through n.objects
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, startRetry) != nil {
 			return nil
-		case <-time.After(startRetry):
 		}
 	}
 	w := &feed.Worker{
@@ -154,13 +161,12 @@ func (n *Node) newSyncer() *replicate.Syncer {
 // removeStoredURLs cleans the notification rules of earlier releases, once in each run of a leader.
 func (n *Node) removeStoredURLs(ctx context.Context) error {
 	done := false
-	return every(ctx, 10*n.cfg.FeedInterval, func() error {
-		if !done && n.Leading() && n.registry.Knows(metadata.Version8) {
+	return n.everyOnLeader(ctx, 10*n.cfg.FeedInterval, nil, func(ctx context.Context) {
+		if !done && n.registry.Knows(metadata.Version8) {
 			err := notify.RemoveStoredURLs(ctx, n.registry)
 			if done = err == nil; !done {
 				n.log.Debug("cannot remove the URLs from notification rules", "err", err)
 			}
 		}
-		return nil
 	})
 }
