@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -18,22 +17,6 @@ import (
 )
 
 const defaultConsoleListen = "127.0.0.1:9001"
-
-// bindConsole binds the console's port. If the default port is in use, the node runs without a console.
-func (l *listeners) bindConsole(listen, byDefault string, log *slog.Logger) (err error) {
-	switch listen {
-	case "off":
-	case "auto":
-		if l.console, err = net.Listen("tcp", byDefault); err != nil {
-			log.Warn("the console is disabled because its default port is in use; set console_listen to another port, or to off", "addr", byDefault, "err", err)
-		}
-	default:
-		if l.console, err = net.Listen("tcp", listen); err != nil {
-			return fmt.Errorf("listen for console: %w", err)
-		}
-	}
-	return nil
-}
 
 // newConsole returns the web console, which calls the given S3 handler in process.
 func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {

@@ -20,7 +20,7 @@ func TestTakenConsolePort(t *testing.T) {
 	for _, listen := range []string{"auto", "off", taken} {
 		var l listeners
 		var log bytes.Buffer
-		err := l.bindConsole(listen, taken, slog.New(slog.NewTextHandler(&log, nil)))
+		err := bindOptional(&l.console, "console", "console_listen", listen, taken, slog.New(slog.NewTextHandler(&log, nil)))
 		if errors.Is(err, syscall.EADDRINUSE) != (listen == taken) || l.console != nil || strings.Contains(log.String(), "console is disabled") != (listen == "auto") {
 			t.Errorf("%s: %v, listener %v, log %q", listen, err, l.console, &log)
 		}

@@ -92,20 +92,19 @@ func (l *listeners) bind(cfg Config) (err error) {
 // defaultS3Listen is the default of other programs too.
 const defaultS3Listen = ":9000"
 
-// bindS3 binds the port for S3. If it is taken and nobody asked for it, the node goes on
-// without.
-func (l *listeners) bindS3(listen, byDefault string, log *slog.Logger) (err error) {
+// bindOptional binds a port whose setting may be "off" or "auto". If the default port is in use, the
+// node runs without that listener.
+func bindOptional(to *net.Listener, what, setting, listen, byDefault string, log *slog.Logger) (err error) {
 	switch listen {
 	case "off":
-		return nil
 	case "auto":
-		if l.s3, err = net.Listen("tcp", byDefault); err != nil {
-			log.Warn("the S3 API is disabled because its default port is in use; set s3_listen to another port, or to off", "addr", byDefault, "err", err)
+		if *to, err = net.Listen("tcp", byDefault); err != nil {
+			log.Warn("the "+what+" is disabled because its default port is in use; set "+setting+" to another port, or to off", "addr", byDefault, "err", err)
 		}
-		return nil
-	}
-	if l.s3, err = net.Listen("tcp", listen); err != nil {
-		return fmt.Errorf("listen for S3 API: %w", err)
+	default:
+		if *to, err = net.Listen("tcp", listen); err != nil {
+			return fmt.Errorf("listen for %s: %w", what, err)
+		}
 	}
 	return nil
 }

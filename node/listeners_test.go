@@ -25,7 +25,7 @@ func TestTakenS3Port(t *testing.T) {
 	}{{"auto", false, "the S3 API is disabled"}, {"off", false, ""}, {taken, true, ""}} {
 		var l listeners
 		var log bytes.Buffer
-		err := l.bindS3(tc.listen, taken, slog.New(slog.NewTextHandler(&log, nil)))
+		err := bindOptional(&l.s3, "S3 API", "s3_listen", tc.listen, taken, slog.New(slog.NewTextHandler(&log, nil)))
 		if errors.Is(err, syscall.EADDRINUSE) != tc.fails || l.s3 != nil {
 			t.Errorf("%s: %v, listener %v", tc.listen, err, l.s3)
 		}

@@ -220,7 +220,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.onClose(closeNetwork, n.listeners.Close)
-	if err := n.listeners.bindS3(cfg.S3Listen, defaultS3Listen, n.log); err != nil {
+	if err := bindOptional(&n.listeners.s3, "S3 API", "s3_listen", cfg.S3Listen, defaultS3Listen, n.log); err != nil {
 		return nil, err
 	}
 	if err := n.openPeers(); err != nil {
@@ -244,7 +244,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.formation.gossip = n.gossip
 	// Last, so that the default does not take a port that another setting names.
-	if err := n.listeners.bindConsole(cfg.ConsoleListen, cfg.autoConsoleListen(), n.log); err != nil {
+	if err := bindOptional(&n.listeners.console, "console", "console_listen", cfg.ConsoleListen, cfg.autoConsoleListen(), n.log); err != nil {
 		return nil, err
 	}
 	n.openAPIs()
@@ -299,7 +299,7 @@ func (n *Node) openPeers() (err error) {
 		TLS:            n.cfg.peerTLS(),
 		Stores:         n.servedStore,
 		Calls:          n.services(),
-		FormationCalls: map[string]peer.Handler{serviceForm: n.handleFormation},
+		FormationCalls: map[string]peer.Handler{serviceForm: handler(n.handleFormation)},
 		Invited:        n.handleInvited,
 	})
 	if err != nil {

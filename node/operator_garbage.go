@@ -21,8 +21,7 @@ func (o operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 		Waiting: admin.Amount(survey.Waiting), Due: admin.Amount(survey.Due),
 		OldestSeconds: (time.Duration(survey.Oldest) * time.Millisecond).Seconds(),
 	}
-	nodes, err := o.Nodes(ctx)
-	for _, node := range admin.Present(nodes) {
+	for _, node := range admin.Present(o.nodes(ctx)) {
 		for _, store := range node.Stores {
 			share := admin.GarbageShare{Store: store.ID, Node: node.Ref(), Freed: store.Freed}
 			if waiting := survey.Stores[store.ID]; waiting != nil {
@@ -31,7 +30,7 @@ func (o operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 			s.Stores = append(s.Stores, share)
 		}
 	}
-	return s, err
+	return s, nil
 }
 
 // SweepGarbage implements admin.Service: it has the leader free what is due.
@@ -41,7 +40,7 @@ func (o operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) 
 	case leader.IsZero():
 		return admin.GarbageSwept{}, fmt.Errorf("%w: no leader is known", metadata.ErrUnavailable)
 	case leader == o.id:
-		return o.sweepGarbage(ctx)
+		return o.handleSweep(ctx, o.id, struct{}{})
 	}
 	swept, err := ask[admin.GarbageSwept](ctx, o.Node, leader, serviceSweep, struct{}{})
 	if err != nil {
@@ -54,7 +53,10 @@ func (o operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) 
 // it ended.
 const sweepTime = 3 * time.Second
 
-func (n *Node) sweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
+func (n *Node) handleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
+	if !n.isOpen() {
+		return admin.GarbageSwept{}, errStarting
+	}
 	if err := n.chunksHeld(); err != nil {
 		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
@@ -68,11 +70,4 @@ func (n *Node) sweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	return admin.GarbageSwept{
 		Freed: admin.Amount{Chunks: swept.Chunks, Bytes: swept.Bytes}, Parts: swept.Parts, Waiting: swept.Waiting, Refused: swept.Refused, Unfinished: unfinished,
 	}, err
-}
-
-func (n *Node) handleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
-	if !n.isOpen() {
-		return admin.GarbageSwept{}, errStarting
-	}
-	return n.sweepGarbage(ctx)
 }

@@ -21,7 +21,7 @@ func (o operator) membersAndNodes(ctx context.Context) (admin.MemberList, []admi
 	if err != nil {
 		return admin.MemberList{}, nil, err
 	}
-	nodes, err := o.Nodes(ctx)
+	nodes := o.nodes(ctx)
 	list := admin.MemberList{Version: m.Version, Settled: m.Settled, Removed: []admin.NodeRef{}}
 	for _, node := range m.Removed {
 		list.Removed = append(list.Removed, o.ref(node))
@@ -40,7 +40,7 @@ func (o operator) membersAndNodes(ctx context.Context) (admin.MemberList, []admi
 		}
 		list.Members = append(list.Members, entry)
 	}
-	return list, nodes, err
+	return list, nodes, nil
 }
 
 // ChangeMembers implements admin.Service. A node that is to go itself stops

@@ -20,7 +20,7 @@ func (o operator) RunScrub(ctx context.Context, id layout.StoreID) error {
 		return fmt.Errorf("%w: drive %s", admin.ErrNotFound, id)
 	}
 	if s.Node == o.id {
-		err = o.runScrub(id)
+		_, err = o.handleScrub(ctx, o.id, scrubRequest{id})
 	} else {
 		_, err = ask[struct{}](ctx, o.Node, s.Node, serviceScrub, scrubRequest{id})
 	}
@@ -36,14 +36,10 @@ type scrubRequest struct {
 }
 
 func (n *Node) handleScrub(_ context.Context, _ layout.NodeID, req scrubRequest) (struct{}, error) {
-	return struct{}{}, n.runScrub(req.Store)
-}
-
-func (n *Node) runScrub(id layout.StoreID) error {
-	s, ours := n.localStore(id)
+	s, ours := n.localStore(req.Store)
 	if !ours {
-		return errors.New("it is not open")
+		return struct{}{}, errors.New("it is not open")
 	}
 	s.scrub.Hurry()
-	return nil
+	return struct{}{}, nil
 }

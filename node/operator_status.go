@@ -141,9 +141,11 @@ func (n *Node) backsRegistry(t metadata.Topology) bool {
 }
 
 // Nodes implements admin.Service. Each node is asked for what only it knows.
-func (o operator) Nodes(ctx context.Context) ([]admin.Node, error) {
+func (o operator) Nodes(ctx context.Context) ([]admin.Node, error) { return o.nodes(ctx), nil }
+
+func (o operator) nodes(ctx context.Context) []admin.Node {
 	topology, _ := o.registry.LocalTopology()
-	return o.nodesIn(ctx, topology), nil
+	return o.nodesIn(ctx, topology)
 }
 
 func (o operator) nodesIn(ctx context.Context, topology metadata.Topology) []admin.Node {

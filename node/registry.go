@@ -44,12 +44,10 @@ func (n *Node) resolveMember(id layout.NodeID) (string, bool) {
 // withRegistry serves a call with the registry, once there is one.
 func (n *Node) withRegistry(handle func(*metadata.Raft, context.Context, []byte) ([]byte, error)) peer.Handler {
 	return func(ctx context.Context, _ layout.NodeID, request []byte) ([]byte, error) {
-		select {
-		case <-n.opened:
-			return handle(n.registry, ctx, request)
-		default:
+		if !n.isOpen() {
 			return nil, &peer.RemoteError{Code: "starting", Text: "node has not opened its registry yet"}
 		}
+		return handle(n.registry, ctx, request)
 	}
 }
 

@@ -92,8 +92,7 @@ func (n *Node) finishRejoin(ctx context.Context) error {
 		return nil
 	}
 	for {
-		_, err := n.registry.Topology(ctx) // it is there once the node has caught up
-		if err == nil {
+		if _, err := n.registry.Topology(ctx); err == nil { // it is there once the node has caught up
 			break
 		}
 		if tick.Sleep(ctx, startRetry) != nil {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -67,24 +66,13 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		if err := n.registry.Bootstrap(firstVoters(id.Promised)); err != nil {
 			return fmt.Errorf("bootstrap registry: %w", err)
 		}
-		if err := n.formation.bootstrapped(); err != nil {
+		if err := n.formation.update(func(id *datadir.Identity) { id.Bootstrapped = true }); err != nil {
 			return err
 		}
 	}
 	close(n.opened)
 	n.refreshView()
 	return nil
-}
-
-func (f *formation) bootstrapped() error {
-	return f.update(func(id *datadir.Identity) { id.Bootstrapped = true })
-}
-
-// update is set for those who do not hold mu.
-func (f *formation) update(change func(*datadir.Identity)) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.set(change)
 }
 
 // saveIdentity makes an identity durable, then announces it.
@@ -150,23 +138,10 @@ func (n *Node) callFormation(ctx context.Context, addr string, req formRequest) 
 const formationTimeout = 3 * time.Second
 
 // handleFormation answers other nodes' formRequests.
-func (n *Node) handleFormation(ctx context.Context, from layout.NodeID, b []byte) ([]byte, error) {
-	var req formRequest
-	if err := json.Unmarshal(b, &req); err != nil {
-		return nil, fmt.Errorf("formation request: %w", err)
-	}
-	if req.Node != from {
-		return nil, fmt.Errorf("formation request of node %s for %s", from, req.Node)
-	}
-	reply, err := n.answerFormation(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(reply)
-}
-
-func (n *Node) answerFormation(ctx context.Context, req formRequest) (formReply, error) {
+func (n *Node) handleFormation(ctx context.Context, from layout.NodeID, req formRequest) (formReply, error) {
 	switch {
+	case req.Node != from:
+		return formReply{}, fmt.Errorf("formation request of node %s for %s", from, req.Node)
 	case req.Kind == formPromise:
 		return n.formation.promise(req)
 	case req.Kind == formTwin:

@@ -35,7 +35,8 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
 	n.lifecycle.Registry, n.lifecycle.Awaited = n.registry, n.replicationProgress().Awaited
-	serve("bucket restore", n.newRollback().Run)
+	restores := &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
+	serve("bucket restore", restores.Run)
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)
 	serve("drive audit", n.walker.Run)
@@ -127,10 +128,6 @@ const (
 	controlPace  = 20 * time.Millisecond // between two decisions
 	controlMoves = 16                    // slots under way from stores that still serve
 )
-
-func (n *Node) newRollback() *rollback.Worker {
-	return &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
-}
 
 // runFeeds delivers the buckets' changes while this node leads.
 func (n *Node) runFeeds(ctx context.Context) error {

@@ -13,10 +13,7 @@ import (
 // Users implements admin.Service.
 func (o *Operator) Users(ctx context.Context) (list []admin.User, err error) {
 	users, err := o.IAM.Users(ctx)
-	for _, u := range users {
-		list = append(list, describeUser(u))
-	}
-	return list, err
+	return describeAll(users, describeUser), err
 }
 
 func describeUser(u metadata.User) admin.User {
@@ -37,10 +34,7 @@ func (o *Operator) DeleteUser(ctx context.Context, id string) error {
 // Keys implements admin.Service.
 func (o *Operator) Keys(ctx context.Context) (list []admin.Key, err error) {
 	keys, err := o.IAM.Keys(ctx)
-	for _, k := range keys {
-		list = append(list, o.describeKey(k))
-	}
-	return list, err
+	return describeAll(keys, o.describeKey), err
 }
 
 func (o *Operator) describeKey(k metadata.AccessKey) admin.Key {

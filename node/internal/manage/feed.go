@@ -32,7 +32,11 @@ func (o *Operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata
 		}
 		s.BacklogBytes += max(c.BacklogBytes-backlog, 0)
 		backlog = max(backlog, c.BacklogBytes)
-		s.Consumers = append(s.Consumers, o.withVerification(describeConsumer(c, o.blocksWrites(ctx, c), now)))
+		d := describeConsumer(c, o.blocksWrites(ctx, c), now)
+		if d.Kind == admin.FeedReplication && !d.BucketDeleted {
+			d.LastVerification = o.lastVerification(d.Bucket, d.Target)
+		}
+		s.Consumers = append(s.Consumers, d)
 	}
 	return s, all, err
 }
@@ -77,12 +81,6 @@ func describeConsumer(c metadata.ConsumerStatus, blocks bool, now time.Time) adm
 		d.State = admin.FeedIdle
 	}
 	return d
-}
-
-// feedHealth is empty if the registry is unusable, which other findings report.
-func (o *Operator) feedHealth() admin.FeedHealth {
-	s, _ := o.FeedStatus(context.Background())
-	return s.Health()
 }
 
 // FeedFailures implements admin.FeedService.

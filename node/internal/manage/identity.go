@@ -95,10 +95,7 @@ func (o *Operator) RevokeSessions(ctx context.Context, id string) error {
 // Policies implements admin.PolicyService.
 func (o *Operator) Policies(ctx context.Context) (list []admin.Policy, err error) {
 	policies, err := o.IAM.Policies(ctx)
-	for _, p := range policies {
-		list = append(list, describePolicy(p))
-	}
-	return list, err
+	return describeAll(policies, describePolicy), err
 }
 
 func describePolicy(p iam.Policy) admin.Policy {

@@ -66,3 +66,11 @@ var _ interface {
 	CatchUpMigration(context.Context, string, admin.CatchUpOptions) (admin.MigrationComparison, error)
 	EndMigration(context.Context, string, admin.EndOptions) (admin.MigrationComparison, error)
 } = (*Operator)(nil)
+
+// describeAll converts each row to its form in the admin API.
+func describeAll[Row, Described any](rows []Row, describe func(Row) Described) (all []Described) {
+	for _, row := range rows {
+		all = append(all, describe(row))
+	}
+	return all
+}

@@ -21,10 +21,7 @@ func (o *Operator) Migrations(ctx context.Context) (all []admin.Migration, err e
 		return nil, err
 	}
 	rows, err := o.Registry.Migrations()
-	for _, row := range rows {
-		all = append(all, o.describeMigration(row))
-	}
-	return all, err
+	return describeAll(rows, o.describeMigration), err
 }
 
 // Migration implements admin.MigrationService.

@@ -74,8 +74,6 @@ func (o *Operator) BucketRestore(ctx context.Context, bucket string) (admin.Buck
 // explainRestore adds to a refusal what the operator can do about it.
 func (o *Operator) explainRestore(ctx context.Context, bucket string, err error) error {
 	switch {
-	case errors.Is(err, metadata.ErrBucketNotFound):
-		return fmt.Errorf("%w: %.100q", err, bucket)
 	case errors.Is(err, metadata.ErrNoRestore):
 		return fmt.Errorf("%w: %q has never been restored", admin.ErrNotFound, bucket)
 	case errors.Is(err, metadata.ErrFutureRestore):
@@ -97,7 +95,7 @@ func (o *Operator) explainRestore(ctx context.Context, bucket string, err error)
 		return fmt.Errorf("%w, which is %s. Earlier history is incomplete, because versions were deleted permanently, versioning was not yet enabled, "+
 			"or a wrong clock was corrected. Choose that time or a later one, or add --inexact", err, horizon.Format(time.RFC3339Nano))
 	}
-	return err
+	return namingBucket(err, bucket)
 }
 
 func (o *Operator) describeRestore(r metadata.BucketRestore) admin.BucketRestore {

@@ -1,13 +1,18 @@
 package manage
 
-import "github.com/partstore/partstore/node/admin"
+import (
+	"context"
+
+	"github.com/partstore/partstore/node/admin"
+)
 
 // AddToStatus fills in the state of the index, access keys, buckets, feeds and migrations.
 func (o *Operator) AddToStatus(s *admin.Status) {
 	s.IndexBuild = o.indexBuild()
 	s.ExpiringKeys = o.expiringKeys()
 	s.Restores = o.runningRestores()
-	s.Feeds = o.feedHealth()
+	feeds, _ := o.FeedStatus(context.Background()) // other findings report an unusable registry
+	s.Feeds = feeds.Health()
 	s.Migrations = o.openMigrations()
 	s.UnexpiredVersions = o.unexpiredVersions()
 	s.InactiveSettings = o.inactiveSettings()

@@ -96,10 +96,7 @@ func (o *Operator) Verifications(ctx context.Context, bucket string) (all []admi
 		return nil, namingBucket(err, bucket)
 	}
 	rows, err := o.Registry.Comparisons(bucket)
-	for _, row := range rows {
-		all = append(all, describeVerification(row))
-	}
-	return all, err
+	return describeAll(rows, describeVerification), err
 }
 
 // lastVerification returns nil if there is none, or if the registry is unusable, which findings report.
@@ -111,14 +108,6 @@ func (o *Operator) lastVerification(bucket, target string) *admin.Verification {
 		}
 	}
 	return nil
-}
-
-// withVerification adds the last comparison to the status of a replication.
-func (o *Operator) withVerification(c admin.FeedConsumer) admin.FeedConsumer {
-	if c.Kind == admin.FeedReplication && !c.BucketDeleted {
-		c.LastVerification = o.lastVerification(c.Bucket, c.Target)
-	}
-	return c
 }
 
 func describeVerification(row metadata.Comparison) admin.Verification {

@@ -82,10 +82,7 @@ func (o *Operator) DeleteProvider(ctx context.Context, name string) error {
 // Roles implements admin.WebIdentityService.
 func (o *Operator) Roles(ctx context.Context) (list []admin.OIDCRole, _ error) {
 	roles, err := o.webIdentities().Roles(ctx)
-	for _, role := range roles {
-		list = append(list, describeRole(role))
-	}
-	return list, err
+	return describeAll(roles, describeRole), err
 }
 
 // Role implements admin.WebIdentityService.

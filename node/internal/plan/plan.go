@@ -20,7 +20,7 @@ type Planner struct {
 	GCGrace       time.Duration
 
 	View    func() *layout.View
-	Nodes   func(context.Context) ([]admin.Node, error)
+	Nodes   func(context.Context) []admin.Node
 	Members func(context.Context) (admin.MemberList, []admin.Node, error) // also returns what Nodes does
 
 	// Seconds estimates how long nodes take to move bytes, if each step keeps that many drives busy.

@@ -20,10 +20,6 @@ func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 	if err != nil {
 		return admin.Scheme{}, err
 	}
-	nodes, err := p.Nodes(ctx)
-	if err != nil {
-		return admin.Scheme{}, err
-	}
 	class := t.Class(layout.StandardClass)
 	s := admin.Scheme{Scheme: class.Scheme, Paused: class.Paused}
 	in := map[layout.Scheme]int{} // indexes of s.Groups
@@ -37,7 +33,7 @@ func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 		}
 		s.Groups[in[g.Scheme]].Groups++
 	}
-	places := fleetWithout(nodes, nil).Places
+	places := fleetWithout(p.Nodes(ctx), nil).Places
 	for i := range s.Groups {
 		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, places)
 	}
@@ -103,11 +99,7 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 		return admin.SchemePlan{}, err
 	}
 	class := t.Class(layout.StandardClass)
-	nodes, err := p.Nodes(ctx)
-	if err != nil {
-		return admin.SchemePlan{}, err
-	}
-	fleet := fleetWithout(nodes, nil)
+	fleet := fleetWithout(p.Nodes(ctx), nil)
 	if c.To == layout.SingleCopy {
 		fleet.Takers = p.homeDrives(fleet.Takers)
 	}

@@ -25,11 +25,7 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if _, known := t.Store(d.Store); !known {
 		return admin.StorePlan{}, fmt.Errorf("%w: drive %s", admin.ErrNotFound, d.Store)
 	}
-	nodes, err := p.Nodes(ctx)
-	if err != nil {
-		return admin.StorePlan{}, err
-	}
-	plan, err := p.planStore(ctx, t, nodes, d, state)
+	plan, err := p.planStore(ctx, t, p.Nodes(ctx), d, state)
 	if err != nil {
 		return plan, err
 	}
