@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,8 +105,8 @@ func (n *Node) openAPIs() {
 			StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications,
 			Access:     admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
 			Versioning: o, Feeds: o, Replicas: o, Restores: o, Migrations: o, Index: o,
-			Replication: o.Replication(),
-			Record:      n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: o, Buckets: o, Provisioner: o, Identities: o, Logger: n.log,
+			Replication: o.Replication(), Endpoints: o.endpoints(),
+			Record: n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: o, Buckets: o, Provisioner: o, Identities: o, Logger: n.log,
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
@@ -223,6 +224,17 @@ type operator struct {
 }
 
 func (n *Node) operator() operator { return operator{n, &n.manager, &n.planner} }
+
+// endpoints collects the result of each exported method that only returns an admin.Binding, so that
+// a route is bound beside its implementation and needs no entry in a list.
+func (o operator) endpoints() (all []admin.Binding) {
+	for _, method := range reflect.ValueOf(o).Methods() {
+		if bind, ok := method.Interface().(func() admin.Binding); ok {
+			all = append(all, bind())
+		}
+	}
+	return all
+}
 
 // openOperator connects the admin operations to the registry. Until then the admin API refuses them.
 func (n *Node) openOperator() {

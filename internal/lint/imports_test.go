@@ -78,7 +78,7 @@ var mayImport = map[string][]string{
 	"node/s3/signature":                     {},
 	"node/datadir":                          {"internal/fanout", "internal/layout", "internal/terminal", "internal/vfs", "chunkstore", "metadata", "node/peer"},
 	"node/backups":                          {"internal/layout", "internal/vfs", "metadata"},
-	"node/admin":                            {"internal/layout", "internal/textfile", "metadata", "node/admin/console", "node/traffic"},
+	"node/admin":                            {"internal/jsondoc", "internal/layout", "internal/textfile", "internal/tick", "metadata", "node/admin/console", "node/policy", "node/traffic"},
 	"node/admin/console":                    {},
 	"node/console":                          {"internal/identity", "metadata", "node/admin", "node/dialect", "node/front", "node/iam", "node/object", "node/oidc", "node/policy", "node/s3", "node/s3/signature", "node/sealing", "node/shares", "node/sts"},
 	"node/notify":                           {"metadata", "node/dialect", "node/object", "node/policy", "node/shares", "node/target"},

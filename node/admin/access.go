@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // AccessService knows the users of the client API and their access keys.
@@ -59,40 +59,46 @@ type UserList struct {
 	Users []User `json:"users"`
 }
 
-// Users lists the users of the client API.
-func (c *Client) Users(ctx context.Context) (UserList, error) {
-	return ask[UserList](ctx, c, "GET /v1/users", nil)
+var (
+	listUsers      = shows[None, UserList]("GET /v1/users").inConsole(policy.ManageAccess)
+	createUser     = changes[userQuery, User]("POST /v1/users", metadata.EventUser, "create user", "name").withHint("for a restricted user, use POST /v1/users/create")
+	deleteUser     = changes[string, None]("DELETE /v1/user", metadata.EventUser, "delete user", "id").parameter("id,required").inConsole(policy.ManageAccess)
+	listKeys       = shows[None, KeyList]("GET /v1/keys").inConsole(manageKeys)
+	createKey      = changes[string, NewKey]("POST /v1/keys", metadata.EventKey, "create key", "user").parameter("user").withHint("for a restricted key, use POST /v1/keys/create")
+	setKey         = changes[disableQuery, None]("POST /v1/key", metadata.EventKey, "set key", "id", "disabled").inConsole(manageKeys)
+	deleteKey      = changes[string, None]("DELETE /v1/key", metadata.EventKey, "delete key", "id").parameter("id,required").inConsole(manageKeys)
+	resealKeys     = changes[None, Resealed]("POST /v1/keys/reseal", metadata.EventKey, "reseal keys")
+	resealDataKeys = changes[string, ResealedData]("POST /v1/datakeys/reseal", noEvent, "reseal data keys").parameter("after")
+)
+
+type userQuery struct {
+	ID   string `query:"id"`
+	Name string `query:"name"`
 }
 
-func (h *handler) users(r *http.Request) (any, error) {
-	users, err := h.service.Users(r.Context())
-	return UserList{Users: list(users)}, err
+type disableQuery struct {
+	ID       string `query:"id,required"`
+	Disabled bool   `query:"disabled,required"`
+}
+
+// Users lists the users of the client API.
+func (c *Client) Users(ctx context.Context) (UserList, error) {
+	return listUsers.Call(ctx, c, None{})
+}
+
+func (h *handler) users(ctx context.Context, _ None) (UserList, error) {
+	users, err := h.cfg.Service.Users(ctx)
+	return UserList{Users: users}, err
 }
 
 // CreateUser makes a user; an empty ID has the node choose one.
 func (c *Client) CreateUser(ctx context.Context, id, name string) (User, error) {
-	return ask[User](ctx, c, "POST /v1/users", url.Values{"id": {id}, "name": {name}})
-}
-
-func (h *handler) createUser(r *http.Request) (any, error) {
-	if err := refuseRestrictions(r, "restricted", "policy", "policies", "group", "groups"); err != nil {
-		return nil, err
-	}
-	q := r.URL.Query()
-	return h.service.CreateUser(r.Context(), q.Get("id"), q.Get("name"))
+	return createUser.Call(ctx, c, userQuery{id, name})
 }
 
 // DeleteUser ends a user who has neither access keys nor buckets.
 func (c *Client) DeleteUser(ctx context.Context, id string) error {
-	return c.call(ctx, "DELETE /v1/user", idParams(id), nil)
-}
-
-func (h *handler) deleteUser(r *http.Request) (any, error) {
-	id, err := parseID(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.service.DeleteUser(r.Context(), id)
+	return deleteUser.do(ctx, c, id)
 }
 
 // Key describes an access key. Its secret is shown once, when it is made.
@@ -147,11 +153,11 @@ type ResealedData struct {
 
 // Keys lists the access keys of all users.
 func (c *Client) Keys(ctx context.Context) (KeyList, error) {
-	return ask[KeyList](ctx, c, "GET /v1/keys", nil)
+	return listKeys.Call(ctx, c, None{})
 }
 
-func (h *handler) keys(r *http.Request) (any, error) {
-	keys, err := h.visibleKeys(r.Context())
+func (h *handler) keys(ctx context.Context, _ None) (KeyList, error) {
+	keys, err := h.visibleKeys(ctx)
 	l := KeyList{Keys: []Key{}}
 	for _, k := range keys {
 		if k.Configured {
@@ -165,97 +171,56 @@ func (h *handler) keys(r *http.Request) (any, error) {
 
 // CreateKey makes an access key of a user.
 func (c *Client) CreateKey(ctx context.Context, user string) (NewKey, error) {
-	return ask[NewKey](ctx, c, "POST /v1/keys", url.Values{"user": {user}})
-}
-
-func (h *handler) createKey(r *http.Request) (any, error) {
-	if err := refuseRestrictions(r, "bucket", "prefix", "access", "scope", "expires"); err != nil {
-		return nil, err
-	}
-	return h.service.CreateKey(r.Context(), r.URL.Query().Get("user"))
+	return createKey.Call(ctx, c, user)
 }
 
 // SetKey disables or enables an access key.
 func (c *Client) SetKey(ctx context.Context, id string, disabled bool) error {
-	v := idParams(id)
-	v.Set("disabled", strconv.FormatBool(disabled))
-	return c.call(ctx, "POST /v1/key", v, nil)
+	return setKey.do(ctx, c, disableQuery{id, disabled})
 }
 
-func (h *handler) setKey(r *http.Request) (any, error) {
-	id, disabled, err := parseSwitch(r)
-	if err != nil {
-		return nil, err
+func (h *handler) setKey(ctx context.Context, q disableQuery) error {
+	if err := h.checkKeyVisible(ctx, q.ID); err != nil {
+		return err
 	}
-	if err := h.checkKeyVisible(r.Context(), id); err != nil {
-		return nil, err
-	}
-	return nil, h.service.SetKey(r.Context(), id, disabled)
-}
-
-// parseSwitch reads the parameters of a request that disables or enables something.
-func parseSwitch(r *http.Request) (id string, disabled bool, err error) {
-	if id, err = parseID(r); err != nil {
-		return "", false, err
-	}
-	if disabled, err = strconv.ParseBool(r.URL.Query().Get("disabled")); err != nil {
-		return "", false, fmt.Errorf("%w: disabled must be true or false", ErrInvalid)
-	}
-	return id, disabled, nil
+	return h.cfg.Service.SetKey(ctx, q.ID, q.Disabled)
 }
 
 // DeleteKey ends an access key for good.
 func (c *Client) DeleteKey(ctx context.Context, id string) error {
-	return c.call(ctx, "DELETE /v1/key", idParams(id), nil)
+	return deleteKey.do(ctx, c, id)
 }
 
-func (h *handler) deleteKey(r *http.Request) (any, error) {
-	id, err := parseID(r)
-	if err != nil {
-		return nil, err
+func (h *handler) deleteKey(ctx context.Context, id string) error {
+	if err := h.checkKeyVisible(ctx, id); err != nil {
+		return err
 	}
-	if err := h.checkKeyVisible(r.Context(), id); err != nil {
-		return nil, err
-	}
-	return nil, h.service.DeleteKey(r.Context(), id)
+	return h.cfg.Service.DeleteKey(ctx, id)
 }
 
 // ResealKeys seals every key anew that the node's first sealing key did not seal.
 func (c *Client) ResealKeys(ctx context.Context) (Resealed, error) {
-	return ask[Resealed](ctx, c, "POST /v1/keys/reseal", nil)
+	return resealKeys.Call(ctx, c, None{})
 }
 
-func (h *handler) resealKeys(r *http.Request) (any, error) {
-	n, err := h.service.ResealKeys(r.Context())
+func (h *handler) resealKeys(ctx context.Context, _ None) (Resealed, error) {
+	n, err := h.cfg.Service.ResealKeys(ctx)
 	done := Resealed{Keys: n}
-	if err == nil && h.targets != nil {
-		done.Targets, err = h.targets.ResealTargets(r.Context())
+	if err == nil && h.cfg.Targets != nil {
+		done.Targets, err = h.cfg.Targets.ResealTargets(ctx)
 	}
 	return done, err
 }
 
 // ResealDataKeys takes one step through the data keys of objects and uploads.
 func (c *Client) ResealDataKeys(ctx context.Context, after []byte) (ResealedData, error) {
-	return ask[ResealedData](ctx, c, "POST /v1/datakeys/reseal", url.Values{"after": {hex.EncodeToString(after)}})
+	return resealDataKeys.Call(ctx, c, hex.EncodeToString(after))
 }
 
-func (h *handler) resealDataKeys(r *http.Request) (any, error) {
-	after, err := hex.DecodeString(r.URL.Query().Get("after"))
+func (h *handler) resealDataKeys(ctx context.Context, cursor string) (ResealedData, error) {
+	after, err := hex.DecodeString(cursor)
 	if err != nil {
-		return nil, fmt.Errorf("%w: after must be the position returned by the previous request", ErrInvalid)
+		return ResealedData{}, fmt.Errorf("%w: after must be the position returned by the previous request", ErrInvalid)
 	}
-	return h.service.ResealDataKeys(r.Context(), after)
-}
-
-func idParams(id string) url.Values { return url.Values{"id": {id}} }
-
-func parseID(r *http.Request) (string, error) { return required(r, "id") }
-
-// required returns a query parameter that must not be empty.
-func required(r *http.Request, name string) (string, error) {
-	value := r.URL.Query().Get(name)
-	if value == "" {
-		return "", fmt.Errorf("%w: %s is required", ErrInvalid, name)
-	}
-	return value, nil
+	return h.cfg.Service.ResealDataKeys(ctx, after)
 }

@@ -60,13 +60,27 @@ func ActorOf(ctx context.Context) Actor {
 // dryRunParam has a change only say what it would do, in the routes that list it.
 const dryRunParam = "dry_run"
 
-// audited logs who called f, and records an event of a kind if f succeeds. The record has the
-// listed parameters, but not if f refuses them: they may be a secret in the wrong place.
-func (h *handler) audited(f answerFunc, event, what string, params ...string) answerFunc {
+// auditRule describes the audit record of a route.
+type auditRule struct {
+	event  string   // the kind of event, or noEvent
+	what   string   // empty if the route leaves no record
+	params []string // the query parameters to record
+}
+
+// noEvent is for changes that are only logged: they are too frequent, or the service records its own event.
+const noEvent = ""
+
+// audited logs who called an endpoint, and records an event if it succeeds. The record has the
+// listed parameters, but not after a refusal: they may be a secret in the wrong place.
+func (h *handler) audited(b Binding) answerFunc {
+	event, what, params := b.route.audit.event, b.route.audit.what, b.route.audit.params
+	if what == "" {
+		return b.answer
+	}
 	return func(r *http.Request) (any, error) {
 		ctx, actor := r.Context(), ActorOf(r.Context())
 		var notes auditNotes
-		answer, err := f(r.WithContext(context.WithValue(ctx, auditKey{}, &notes)))
+		answer, err := b.answer(r.WithContext(context.WithValue(ctx, auditKey{}, &notes)))
 		if dry, _ := strconv.ParseBool(r.URL.Query().Get(dryRunParam)); notes.dryRun || dry && slices.Contains(params, dryRunParam) {
 			return answer, err
 		}
@@ -77,8 +91,8 @@ func (h *handler) audited(f answerFunc, event, what string, params ...string) an
 		}
 		did := what + details(r, params, answer) + notes.details
 		h.log.InfoContext(ctx, AuditMessage, "actor", actor.String(), "what", did, "result", "done")
-		if event != "" && h.record != nil {
-			h.record(ctx, event, fmt.Sprintf("%s (%s)", did, actor))
+		if event != noEvent && h.cfg.Record != nil {
+			h.cfg.Record(ctx, event, fmt.Sprintf("%s (%s)", did, actor))
 		}
 		return answer, nil
 	}
@@ -91,17 +105,17 @@ type auditNotes struct {
 	dryRun  bool
 }
 
-// auditDetail adds name=value to the audit record of a successful request, unless value is empty.
+// AuditDetail adds name=value to the audit record of a successful request, unless value is empty.
 // Never pass it a secret.
-func auditDetail(r *http.Request, name, value string) {
-	if notes, ok := r.Context().Value(auditKey{}).(*auditNotes); ok && value != "" {
+func AuditDetail(ctx context.Context, name, value string) {
+	if notes, ok := ctx.Value(auditKey{}).(*auditNotes); ok && value != "" {
 		notes.details += fmt.Sprintf(" %s=%.200q", name, value)
 	}
 }
 
 // auditDryRun marks a request as one that changes nothing, so it leaves no audit record.
-func auditDryRun(r *http.Request) {
-	if notes, ok := r.Context().Value(auditKey{}).(*auditNotes); ok {
+func auditDryRun(ctx context.Context) {
+	if notes, ok := ctx.Value(auditKey{}).(*auditNotes); ok {
 		notes.dryRun = true
 	}
 }

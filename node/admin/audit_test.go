@@ -24,7 +24,7 @@ func TestChangesAreAudited(t *testing.T) {
 		{"a change", decide + "&dry_run=false", nil, "layout-changed: set drive state store=" + store + " duty=out no_room=false" + actor, "done"},
 		{"a dry run", decide + "&dry_run=true", nil, "", ""},
 		{"a refusal", decide + "&dry_run=false", admin.ErrMargin, "", "no_margin"},
-		{"no dry run where there is none", "/v1/upgrade?hold=true&dry_run=true&token=SECRET", nil, "settings-changed: set upgrade hold=true" + actor, "done"},
+		{"no dry run where there is none", "/v1/upgrade?hold=true&dry_run=true&token=SECRET", nil, "", "invalid_request"},
 		{"a secret in the wrong place", "/v1/upgrade?hold=SECRET", nil, "", "invalid_request"},
 	} {
 		var log, events strings.Builder

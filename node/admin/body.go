@@ -1,42 +1,33 @@
 package admin
 
 import (
-	"context"
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/jsondoc"
 )
 
 // maxBody limits the JSON body of a request, in bytes.
 const maxBody = 4 << 20
 
-// withBody adapts a handler that takes a JSON body. Anything that the handler would not apply is
-// an error: unknown fields, data after the JSON value, and query parameters.
-func withBody[T any](f func(*http.Request, T) (any, error)) answerFunc {
-	return func(r *http.Request) (any, error) {
-		if r.URL.RawQuery != "" {
-			return nil, fmt.Errorf("%w: %s takes a JSON body and no query parameters", ErrInvalid, r.Pattern)
-		}
-		var body T
-		if err := decodeBody(http.MaxBytesReader(nil, r.Body, maxBody), &body); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-		return f(r, body)
-	}
-}
-
 // decodeBody reads one JSON value. Its errors never quote a value, which may be a secret.
 func decodeBody(r io.Reader, v any) error {
-	d := json.NewDecoder(r)
+	var body bytes.Buffer
+	d := json.NewDecoder(io.TeeReader(r, &body))
 	d.DisallowUnknownFields()
 	err := d.Decode(v)
 	if err == nil {
 		if _, err = d.Token(); err == io.EOF {
-			return nil
+			return checkRepeats(body.Bytes(), reflect.TypeOf(v))
 		} else if !errors.As(err, new(*http.MaxBytesError)) {
 			return errors.New("the request body has data after the JSON object")
 		}
@@ -64,22 +55,55 @@ func decodeBody(r io.Reader, v any) error {
 	return errors.New("the request body has an invalid value; check the format of times and base64 fields")
 }
 
-// askWith sends a request with a JSON body and returns the response.
-func askWith[T any](ctx context.Context, c *Client, route string, body any) (answer T, err error) {
-	err = c.callWith(ctx, route, body, &answer)
-	return answer, err
+// checkRepeats refuses a field that one object has twice, because encoding/json keeps only the last.
+// The value has already been decoded into t. Embedded documents are left to their own parsers.
+func checkRepeats(value []byte, t reflect.Type) error {
+	value = bytes.TrimSpace(value)
+	switch kind := t.Kind(); {
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
+	case kind == reflect.Pointer:
+		return checkRepeats(value, t.Elem())
+	case kind == reflect.Slice && value[0] == '[':
+		var elements []json.RawMessage
+		err := json.Unmarshal(value, &elements)
+		for _, element := range elements {
+			err = cmp.Or(err, checkRepeats(element, t.Elem()))
+		}
+		return err
+	case (kind == reflect.Struct || kind == reflect.Map) && value[0] == '{':
+		seen := map[string]bool{}
+		return jsondoc.Members(value, func(name string, member json.RawMessage) error {
+			name, memberType := jsonMember(t, name)
+			if seen[name] {
+				return fmt.Errorf("the field %.40q is given more than once", name)
+			}
+			seen[name] = true
+			return checkRepeats(member, memberType)
+		})
+	}
+	return nil
 }
 
-// callWith sends a request with a JSON body and decodes the response into v, unless v is nil.
-func (c *Client) callWith(ctx context.Context, route string, body, v any) error {
-	encoded, err := json.Marshal(body)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrInvalid, err)
+// jsonMember returns the canonical name and the type of a member of a map or struct.
+func jsonMember(t reflect.Type, name string) (string, reflect.Type) {
+	if t.Kind() == reflect.Map {
+		return name, t.Elem()
 	}
-	if len(encoded) > maxBody {
-		return fmt.Errorf("%w: the request is larger than %d MiB", ErrInvalid, maxBody>>20)
+	for _, f := range reflect.VisibleFields(t) {
+		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); strings.EqualFold(tag, name) {
+			return tag, f.Type
+		}
 	}
-	return c.exchange(ctx, route, nil, encoded, v)
+	return name, reflect.TypeFor[any]()
+}
+
+// hasBody reports whether a request has a body other than the empty values that some clients always send.
+func hasBody(r *http.Request) bool {
+	if r.Body == nil {
+		return false
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, 16))
+	return err != nil || !slices.Contains([]string{"", "{}", "null"}, strings.TrimSpace(string(body)))
 }
 
 // noRouteMessage matches the error of noRoute in this release and in earlier ones.

@@ -12,10 +12,17 @@ import (
 )
 
 type sampleBody struct {
-	Name    string    `json:"name"`
-	Secret  string    `json:"secret"`
-	Expires time.Time `json:"expires"`
-	DryRun  bool      `json:"dry_run"`
+	Name    string            `json:"name"`
+	Secret  string            `json:"secret"`
+	Expires time.Time         `json:"expires"`
+	DryRun  bool              `json:"dry_run"`
+	Rules   []*Retention      `json:"rules"`
+	Env     map[string]string `json:"env"`
+}
+
+// sampleEndpoint is not added to routes.
+func sampleEndpoint(pattern string) Endpoint[sampleBody, sampleBody] {
+	return Endpoint[sampleBody, sampleBody]{route: &route{pattern: pattern, audit: auditRule{event: "kind", what: "change"}}}
 }
 
 func TestJSONBodies(t *testing.T) {
@@ -24,6 +31,10 @@ func TestJSONBodies(t *testing.T) {
 		{name: "dry run", body: `{"name":"a","dry_run":true}`},
 		{name: "empty", problem: "needs a JSON body"},
 		{name: "unknown field", body: `{"label":"SECRET"}`, problem: `unknown field \"label\"`},
+		{name: "repeated field", body: `{"dry_run":true,"Dry_Run":false}`, problem: `\"dry_run\" is given more than once`},
+		{name: "repeated inner field", body: `{"rules":[null, {"days":1,"days":2}]}`, problem: "more than once"},
+		{name: "repeated map key", body: `{"env":{"a":"SECRET","a":""}}`, problem: "more than once"},
+		{name: "map keys that differ in case", body: `{"env":{"a":"","A":""},"rules":null}`, event: "change"},
 		{name: "wrong type", body: `{"dry_run":"SECRET"}`, problem: `\"dry_run\" has the wrong type`},
 		{name: "bad time", body: `{"expires":"SECRET"}`, problem: "invalid value"},
 		{name: "not an object", body: `["SECRET"]`, problem: "must be a JSON object"},
@@ -35,17 +46,17 @@ func TestJSONBodies(t *testing.T) {
 	} {
 		var log strings.Builder
 		event := ""
-		h := &handler{log: slog.New(slog.NewTextHandler(&log, nil)), record: func(_ context.Context, _, reason string) {
+		h := &handler{log: slog.New(slog.NewTextHandler(&log, nil)), cfg: Config{Record: func(_ context.Context, _, reason string) {
 			event, _, _ = strings.Cut(reason, " (")
-		}}
+		}}}
 		w := httptest.NewRecorder()
-		h.changes(withBody(func(r *http.Request, b sampleBody) (any, error) {
-			auditDetail(r, "name", b.Name)
+		h.answer(h.audited(sampleEndpoint("POST /").run(func(ctx context.Context, b sampleBody) error {
+			AuditDetail(ctx, "name", b.Name)
 			if b.DryRun {
-				auditDryRun(r)
+				auditDryRun(ctx)
 			}
-			return nil, nil
-		}), "kind", "change").serve.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/"+tc.query, strings.NewReader(tc.body)))
+			return nil
+		}))).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/"+tc.query, strings.NewReader(tc.body)))
 		if failed := w.Code == http.StatusBadRequest; failed != (tc.problem != "") || !strings.Contains(w.Body.String(), tc.problem) {
 			t.Errorf("%s: status %d, %s; want %q", tc.name, w.Code, w.Body, tc.problem)
 		}
@@ -57,21 +68,19 @@ func TestJSONBodies(t *testing.T) {
 
 func TestBodyReachesTheNextNode(t *testing.T) {
 	h := &handler{}
-	up := httptest.NewServer(h.answer(withBody(func(r *http.Request, b sampleBody) (any, error) {
-		if r.URL.Path != "/echo" {
-			return noRoute(r)
-		}
-		return b, nil
-	})))
+	echo, mux := sampleEndpoint("POST /echo"), http.NewServeMux()
+	mux.Handle("/", h.answer(noRoute))
+	mux.Handle(echo.pattern, h.answer(echo.Handle(func(_ context.Context, b sampleBody) (sampleBody, error) { return b, nil }).answer))
+	up := httptest.NewServer(mux)
 	defer up.Close()
 	down := httptest.NewServer(nil)
 	down.Close()
 	first, _ := NewClient(down.URL, "")
 	second, _ := NewClient(up.URL, "")
-	if got, err := askWith[sampleBody](t.Context(), first.Else(second), "POST /echo", sampleBody{Name: "a"}); err != nil || got.Name != "a" {
+	if got, err := echo.Call(t.Context(), first.Else(second), sampleBody{Name: "a"}); err != nil || got.Name != "a" {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if err := second.callWith(t.Context(), "POST /new", sampleBody{}, nil); !IsNoRoute(err) || !errors.Is(err, ErrInvalid) {
+	if err := sampleEndpoint("POST /new").do(t.Context(), second, sampleBody{}); !IsNoRoute(err) || !errors.Is(err, ErrInvalid) {
 		t.Errorf("unknown route: %v", err)
 	}
 }

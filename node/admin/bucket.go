@@ -2,8 +2,9 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"time"
+
+	"github.com/partstore/partstore/node/policy"
 )
 
 // BucketService knows what is in the buckets.
@@ -48,12 +49,14 @@ type BucketList struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
+var listBuckets = shows[None, BucketList]("GET /v1/buckets").inConsole(policy.ViewCluster)
+
 // Buckets lists all buckets by name.
 func (c *Client) Buckets(ctx context.Context) (BucketList, error) {
-	return ask[BucketList](ctx, c, "GET /v1/buckets", nil)
+	return listBuckets.Call(ctx, c, None{})
 }
 
-func (h *handler) buckets(r *http.Request) (any, error) {
-	buckets, err := h.service.Buckets(r.Context())
-	return BucketList{Buckets: list(buckets)}, err
+func (h *handler) buckets(ctx context.Context, _ None) (BucketList, error) {
+	buckets, err := h.cfg.Service.Buckets(ctx)
+	return BucketList{Buckets: buckets}, err
 }

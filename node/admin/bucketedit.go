@@ -2,10 +2,8 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // BucketEditor creates and deletes buckets.
@@ -29,53 +27,41 @@ type NewBucket struct {
 // CodeBucketExists is the Error.Code of creating a bucket whose name is taken.
 const CodeBucketExists = "bucket_exists"
 
+var (
+	createBucket = changes[bucketQuery, None]("POST /v1/buckets", metadata.EventSettings, "create bucket", "name", "user", "download").
+			withHint("use POST /v1/buckets/create for versioning and object_lock")
+	addBucket    = changes[NewBucket, None]("POST /v1/buckets/create", metadata.EventSettings, "create bucket")
+	deleteBucket = changes[string, None]("DELETE /v1/bucket", metadata.EventSettings, "delete bucket", "id").parameter("id,required")
+)
+
+type bucketQuery struct {
+	Name     string `query:"name"`
+	Owner    string `query:"user"`
+	Download bool   `query:"download"`
+}
+
 // CreateBucket creates a bucket.
 func (c *Client) CreateBucket(ctx context.Context, b NewBucket) error {
 	if b.Versioning || b.ObjectLock { // an older node would ignore them as parameters
-		return c.callWith(ctx, "POST /v1/buckets/create", b, nil)
+		return addBucket.do(ctx, c, b)
 	}
-	return c.call(ctx, "POST /v1/buckets", url.Values{"name": {b.Name}, "user": {b.Owner}, "download": {strconv.FormatBool(b.Download)}}, nil)
+	return createBucket.do(ctx, c, bucketQuery{b.Name, b.Owner, b.Download})
 }
 
-func (h *handler) createBucket(r *http.Request) (any, error) {
-	if h.bucketEditor == nil {
-		return noRoute(r)
-	}
-	query := r.URL.Query()
-	if query.Has("versioning") || query.Has("object_lock") {
-		return nil, fmt.Errorf("%w: use POST /v1/buckets/create for versioning and object_lock", ErrInvalid)
-	}
-	download, err := strconv.ParseBool(query.Get("download"))
-	if err != nil && query.Has("download") {
-		return nil, fmt.Errorf("%w: download must be true or false", ErrInvalid)
-	}
-	return nil, h.bucketEditor.CreateBucket(r.Context(), NewBucket{Name: query.Get("name"), Owner: query.Get("user"), Download: download})
+func (h *handler) createBucket(ctx context.Context, q bucketQuery) error {
+	return h.cfg.Buckets.CreateBucket(ctx, NewBucket{Name: q.Name, Owner: q.Owner, Download: q.Download})
 }
 
-func (h *handler) addBucket(r *http.Request, b NewBucket) (any, error) {
-	if h.bucketEditor == nil {
-		return noRoute(r)
-	}
-	auditDetail(r, "name", b.Name)
-	auditDetail(r, "user", b.Owner)
-	auditDetail(r, "download", when(b.Download, "true"))
-	auditDetail(r, "versioning", when(b.Versioning, "true"))
-	auditDetail(r, "object_lock", when(b.ObjectLock, "true"))
-	return nil, h.bucketEditor.CreateBucket(r.Context(), b)
+func (h *handler) addBucket(ctx context.Context, b NewBucket) error {
+	AuditDetail(ctx, "name", b.Name)
+	AuditDetail(ctx, "user", b.Owner)
+	AuditDetail(ctx, "download", when(b.Download, "true"))
+	AuditDetail(ctx, "versioning", when(b.Versioning, "true"))
+	AuditDetail(ctx, "object_lock", when(b.ObjectLock, "true"))
+	return h.cfg.Buckets.CreateBucket(ctx, b)
 }
 
 // DeleteBucket deletes an empty bucket.
 func (c *Client) DeleteBucket(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE /v1/bucket", idParams(name), nil)
-}
-
-func (h *handler) deleteBucket(r *http.Request) (any, error) {
-	if h.bucketEditor == nil {
-		return noRoute(r)
-	}
-	name, err := parseID(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.bucketEditor.DeleteBucket(r.Context(), name)
+	return deleteBucket.do(ctx, c, name)
 }

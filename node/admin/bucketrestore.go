@@ -4,11 +4,10 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // BucketRestorer restores buckets to an earlier time.
@@ -101,76 +100,64 @@ type RestorePlan struct {
 	Next string       `json:"next,omitempty"` // the cursor of the next page; "" on the last
 }
 
-// PlanRestore returns one page of a dry run. after is "" or the Next of the previous page.
-func (c *Client) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
-	return ask[RestorePlan](ctx, c, "GET /v1/bucket/restore/plan", url.Values{
-		"bucket": {req.Bucket}, "to": {req.To.Format(time.RFC3339Nano)}, "prefix": {req.Prefix},
-		"inexact": {strconv.FormatBool(req.Inexact)}, "after": {after},
-	})
+var (
+	showRestore  = shows[string, BucketRestore]("GET /v1/bucket/restore").parameter("bucket")
+	planRestore  = reveals[restorePlanQuery, RestorePlan]("GET /v1/bucket/restore/plan")
+	beginRestore = changes[RestoreRequest, BucketRestore]("POST /v1/bucket/restore", metadata.EventBucketRestore, "restore bucket")
+	abortRestore = changes[string, BucketRestore]("POST /v1/bucket/restore/abort", metadata.EventBucketRestore, "abort restore", "bucket").parameter("bucket")
+)
+
+type restorePlanQuery struct {
+	Bucket  string    `query:"bucket,required"`
+	To      time.Time `query:"to,required"`
+	Prefix  string    `query:"prefix"`
+	Inexact bool      `query:"inexact"`
+	After   string    `query:"after"`
 }
 
-func (h *handler) planRestore(r *http.Request) (any, error) {
-	query := r.URL.Query()
-	req := RestoreRequest{Bucket: query.Get("bucket"), Prefix: query.Get("prefix")}
-	var err error
-	if req.To, err = time.Parse(time.RFC3339, query.Get("to")); err != nil {
-		return nil, fmt.Errorf("%w: to must be an RFC 3339 time, such as 2030-01-31T12:00:00Z", ErrInvalid)
-	}
-	if req.Inexact, err = strconv.ParseBool(query.Get("inexact")); err != nil && query.Has("inexact") {
-		return nil, fmt.Errorf("%w: inexact must be true or false", ErrInvalid)
-	}
-	after, err := hex.DecodeString(query.Get("after"))
+// PlanRestore returns one page of a dry run. after is "" or the Next of the previous page.
+func (c *Client) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
+	return planRestore.Call(ctx, c, restorePlanQuery{req.Bucket, req.To, req.Prefix, req.Inexact, after})
+}
+
+func (h *handler) planRestore(ctx context.Context, q restorePlanQuery) (RestorePlan, error) {
+	after, err := hex.DecodeString(q.After)
 	if err != nil {
-		return nil, fmt.Errorf("%w: after must be the field next of the previous page", ErrInvalid)
+		return RestorePlan{}, fmt.Errorf("%w: after must be the field next of the previous page", ErrInvalid)
 	}
+	req := RestoreRequest{Bucket: q.Bucket, To: q.To, Prefix: q.Prefix, Inexact: q.Inexact}
 	if err := req.validate(); err != nil {
-		return nil, err
+		return RestorePlan{}, err
 	}
-	plan, err := h.restorer.PlanRestore(r.Context(), req, string(after))
-	plan.Keys, plan.Next = list(plan.Keys), hex.EncodeToString([]byte(plan.Next))
+	plan, err := h.cfg.Restores.PlanRestore(ctx, req, string(after))
+	plan.Next = hex.EncodeToString([]byte(plan.Next))
 	return plan, err
 }
 
 // BeginRestore starts a restore, and does not wait for it.
 func (c *Client) BeginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error) {
-	return askWith[BucketRestore](ctx, c, "POST /v1/bucket/restore", req)
+	return beginRestore.Call(ctx, c, req)
 }
 
-func (h *handler) beginRestore(r *http.Request, req RestoreRequest) (any, error) {
+func (h *handler) beginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error) {
 	if err := req.validate(); err != nil {
-		return nil, err
+		return BucketRestore{}, err
 	}
-	auditDetail(r, "bucket", req.Bucket)
-	auditDetail(r, "to", req.To.UTC().Format(time.RFC3339Nano))
-	auditDetail(r, "prefix", req.Prefix)
-	auditDetail(r, "inexact", when(req.Inexact, "true"))
-	return h.restorer.BeginRestore(r.Context(), req)
+	AuditDetail(ctx, "bucket", req.Bucket)
+	AuditDetail(ctx, "to", req.To.UTC().Format(time.RFC3339Nano))
+	AuditDetail(ctx, "prefix", req.Prefix)
+	AuditDetail(ctx, "inexact", when(req.Inexact, "true"))
+	return h.cfg.Restores.BeginRestore(ctx, req)
 }
 
 // AbortRestore ends the running restore of a bucket.
 func (c *Client) AbortRestore(ctx context.Context, bucket string) (BucketRestore, error) {
-	return ask[BucketRestore](ctx, c, "POST /v1/bucket/restore/abort", url.Values{"bucket": {bucket}})
-}
-
-func (h *handler) abortRestore(r *http.Request) (any, error) {
-	return h.restorer.AbortRestore(r.Context(), r.URL.Query().Get("bucket"))
+	return abortRestore.Call(ctx, c, bucket)
 }
 
 // BucketRestore returns the running or most recent restore of a bucket.
 func (c *Client) BucketRestore(ctx context.Context, bucket string) (BucketRestore, error) {
-	return ask[BucketRestore](ctx, c, "GET /v1/bucket/restore", url.Values{"bucket": {bucket}})
-}
-
-func (h *handler) bucketRestore(r *http.Request) (any, error) {
-	return h.restorer.BucketRestore(r.Context(), r.URL.Query().Get("bucket"))
-}
-
-// restores makes a route depend on Config.Restores.
-func (h *handler) restores(f answerFunc) answerFunc {
-	if h.restorer == nil {
-		return noRoute
-	}
-	return f
+	return showRestore.Call(ctx, c, bucket)
 }
 
 // RunningRestore is a restore in a Status. It leaves out the prefix, which a support bundle would

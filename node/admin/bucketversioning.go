@@ -3,9 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // VersioningService reads and changes the versioning and object lock settings of buckets.
@@ -67,37 +67,33 @@ type VersioningChange struct {
 	DefaultRetention *Retention `json:"default_retention,omitempty"`
 }
 
+var (
+	showVersioning = shows[string, BucketVersioning]("GET /v1/bucket/versioning").parameter("bucket")
+	setVersioning  = changes[VersioningChange, None]("POST /v1/bucket/versioning", metadata.EventSettings, "set bucket versioning")
+)
+
 // BucketVersioning returns the versioning and object lock settings of a bucket.
 func (c *Client) BucketVersioning(ctx context.Context, bucket string) (BucketVersioning, error) {
-	return ask[BucketVersioning](ctx, c, "GET /v1/bucket/versioning", url.Values{"bucket": {bucket}})
-}
-
-func (h *handler) bucketVersioning(r *http.Request) (any, error) {
-	if h.versioning == nil {
-		return noRoute(r)
-	}
-	return h.versioning.BucketVersioning(r.Context(), r.URL.Query().Get("bucket"))
+	return showVersioning.Call(ctx, c, bucket)
 }
 
 // SetBucketVersioning changes the versioning and object lock settings of a bucket.
 func (c *Client) SetBucketVersioning(ctx context.Context, change VersioningChange) error {
-	return c.callWith(ctx, "POST /v1/bucket/versioning", change, nil)
+	return setVersioning.do(ctx, c, change)
 }
 
-func (h *handler) setBucketVersioning(r *http.Request, change VersioningChange) (any, error) {
+func (h *handler) setBucketVersioning(ctx context.Context, change VersioningChange) error {
 	switch {
-	case h.versioning == nil:
-		return noRoute(r)
 	case change == VersioningChange{Bucket: change.Bucket}:
-		return nil, fmt.Errorf("%w: give versioning, object_lock or default_retention", ErrInvalid)
+		return fmt.Errorf("%w: give versioning, object_lock or default_retention", ErrInvalid)
 	case change.ObjectLock != nil && !*change.ObjectLock:
-		return nil, fmt.Errorf("%w: object lock cannot be disabled", ErrInvalid)
+		return fmt.Errorf("%w: object lock cannot be disabled", ErrInvalid)
 	}
-	auditDetail(r, "bucket", change.Bucket)
-	auditDetail(r, "versioning", change.Versioning)
-	auditDetail(r, "object_lock", when(change.ObjectLock != nil, "true"))
+	AuditDetail(ctx, "bucket", change.Bucket)
+	AuditDetail(ctx, "versioning", change.Versioning)
+	AuditDetail(ctx, "object_lock", when(change.ObjectLock != nil, "true"))
 	if change.DefaultRetention != nil {
-		auditDetail(r, "default_retention", change.DefaultRetention.String())
+		AuditDetail(ctx, "default_retention", change.DefaultRetention.String())
 	}
-	return nil, h.versioning.SetBucketVersioning(r.Context(), change)
+	return h.cfg.Versioning.SetBucketVersioning(ctx, change)
 }

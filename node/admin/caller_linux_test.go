@@ -93,11 +93,9 @@ func TestWithoutATokenOtherAccountsOnlyRead(t *testing.T) {
 			server := &httptest.Server{Listener: listenOrSkip(t, tc.listen), Config: &http.Server{Handler: h}}
 			server.Start()
 			defer server.Close()
-			for pattern := range new(handler).routes() {
-				method, path, named := strings.Cut(pattern, " ")
-				if !named {
-					continue
-				}
+			for _, to := range routes {
+				pattern := to.pattern
+				method, path, _ := strings.Cut(pattern, " ")
 				want := http.StatusOK
 				if tc.readerOnly && (method != http.MethodGet || strings.HasPrefix(path, "/debug/") || slices.Contains(secret, path)) {
 					want = http.StatusUnauthorized
@@ -112,12 +110,12 @@ func TestWithoutATokenOtherAccountsOnlyRead(t *testing.T) {
 
 // guardsOnly has the guard of every route, and an empty answer behind it.
 func guardsOnly(restricted bool) http.Handler {
-	h := &handler{log: slog.New(slog.DiscardHandler), access: Access{
+	h := &handler{log: slog.New(slog.DiscardHandler), cfg: Config{Access: Access{
 		Own: func() (string, string) { return ownToken, "/data/admin-token" }, Restricted: func() bool { return restricted },
-	}}
+	}}}
 	mux := http.NewServeMux()
-	for pattern, to := range h.routes() {
-		mux.Handle(pattern, h.guard(route{to.needs, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}))
+	for _, to := range routes {
+		mux.Handle(to.pattern, h.guard(to.needs, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
 	}
 	return mux
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strings"
 )
 
@@ -42,40 +43,17 @@ func NewClient(base, token string) (*Client, error) {
 
 // TokenFile asks for the file on the node's machine that holds its token.
 func (c *Client) TokenFile(ctx context.Context) (TokenFile, error) {
-	return ask[TokenFile](ctx, c, "GET "+tokenFilePath, nil)
+	return public[TokenFile](tokenFilePath).Call(ctx, c, None{})
 }
 
 // Ready returns nil if the node can serve.
 func (c *Client) Ready(ctx context.Context) error {
-	return c.call(ctx, "GET /readyz", nil, nil)
+	return public[None]("/readyz").do(ctx, c, None{})
 }
 
-// ask makes one request and returns the answer.
-func ask[T any](ctx context.Context, c *Client, route string, params url.Values) (answer T, err error) {
-	err = c.call(ctx, route, params, &answer)
-	return answer, err
-}
-
-// call makes one request and decodes the answer into v, unless v is nil. A route is
-// written as in handler.routes.
-func (c *Client) call(ctx context.Context, route string, params url.Values, v any) error {
-	return c.exchange(ctx, route, params, nil, v)
-}
-
-// exchange is call with an optional JSON body.
-func (c *Client) exchange(ctx context.Context, route string, params url.Values, body []byte, v any) error {
-	resp, err := c.send(ctx, route, params, body)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if v == nil {
-		return nil
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(v); err != nil {
-		return fmt.Errorf("response from %s: %w", route, unreachable(ctx, err))
-	}
-	return nil
+// public returns the client's side of a route that needs no token.
+func public[R any](path string) Endpoint[None, R] {
+	return Endpoint[None, R]{route: &route{pattern: "GET " + path, request: reflect.TypeFor[None]()}}
 }
 
 // Else returns a client that asks the node of another one, if that of c does not answer.

@@ -2,10 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -25,21 +21,10 @@ type Founding struct {
 	Before string `json:"before,omitempty"`
 }
 
+var bootstrap = changes[bool, Founding]("POST /v1/cluster", noEvent, "bootstrap cluster", dryRunParam).parameter("dry_run,required").beforeStart()
+
 // FoundCluster has a node without a cluster found one with all nodes it sees, or
 // only says with which.
 func (c *Client) FoundCluster(ctx context.Context, dryRun bool) (Founding, error) {
-	return ask[Founding](ctx, c, "POST /v1/cluster", url.Values{"dry_run": {strconv.FormatBool(dryRun)}})
-}
-
-func (h *handler) foundCluster(r *http.Request) (any, error) {
-	dryRun, err := strconv.ParseBool(r.URL.Query().Get("dry_run"))
-	if err != nil {
-		return nil, fmt.Errorf("%w: dry_run: %w", ErrInvalid, err)
-	}
-	f, err := h.service.FoundCluster(r.Context(), dryRun)
-	if err != nil {
-		return nil, err
-	}
-	f.Nodes = list(f.Nodes)
-	return f, nil
+	return bootstrap.Call(ctx, c, dryRun)
 }

@@ -6,10 +6,14 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // MaxOwnKeys is the number of keys at which a user who manages only its own keys can create no more.
 const MaxOwnKeys = 100
+
+// manageKeys opens a route to users who manage only their own keys. Its handler must apply ConsoleUser.OwnKeysOnly.
+const manageKeys = policy.ManageOwnKeys | policy.ManageAccess
 
 // ConsoleUser is a user who is signed in to the web console.
 type ConsoleUser struct {
@@ -38,7 +42,7 @@ func AsConsoleUser(ctx context.Context, u ConsoleUser, address string) context.C
 
 // visibleKeys lists the keys that the actor may see and change.
 func (h *handler) visibleKeys(ctx context.Context) ([]Key, error) {
-	keys, err := h.service.Keys(ctx)
+	keys, err := h.cfg.Service.Keys(ctx)
 	if u := ActorOf(ctx).User; u.OwnKeysOnly {
 		keys = slices.DeleteFunc(keys, func(k Key) bool { return k.User != u.ID })
 	}

@@ -6,14 +6,15 @@
 //   - If a bearer token is configured, every route requires it except those listed below, which
 //     reveal nothing about the cluster. guard.go defines access to a node that generated its own
 //     token.
+//   - An endpoint refuses a request with an unknown or repeated parameter before it does anything.
 //   - 404 means that something does not exist in the cluster, and 503 that the node cannot tell.
 //   - Responses report verified state. For example, an inspected chunk is ok only after all its
 //     blocks were read and verified.
 //
-// The node implements Service, NewHandler serves it as JSON over HTTP, and Client calls it. Each
-// resource has one file with its interface, types, handlers and client methods. Within /v1, types
-// may gain fields but never lose them. routes.go lists each route with its required role and audit
-// fields. These routes are public:
+// Each route is declared once, as an Endpoint in the file of its resource. NewHandler serves the
+// endpoints, Client calls them, and the web console offers those that name a permission. The node
+// passes the functions of new routes in Config.Endpoints; services.go binds the older service
+// interfaces. Within /v1, types may gain fields but never lose them. These routes are public:
 //
 //	GET /                        the status page, which then asks for a token
 //	GET /livez                   200 while the process responds

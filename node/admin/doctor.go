@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"slices"
 )
 
@@ -44,12 +43,14 @@ type Diagnosis struct {
 	Checks []Check `json:"checks"`
 }
 
+var runDoctor = shows[None, Diagnosis]("GET /v1/doctor").beforeStart()
+
 // Doctor has every node examine itself.
 func (c *Client) Doctor(ctx context.Context) (Diagnosis, error) {
-	return ask[Diagnosis](ctx, c, "GET /v1/doctor", nil)
+	return runDoctor.Call(ctx, c, None{})
 }
 
-func (h *handler) doctor(r *http.Request) (any, error) {
-	checks := h.service.Doctor(r.Context())
-	return Diagnosis{OK: !slices.ContainsFunc(checks, func(c Check) bool { return !c.OK }), Checks: list(checks)}, nil
+func (h *handler) doctor(ctx context.Context, _ None) (Diagnosis, error) {
+	checks := h.cfg.Service.Doctor(ctx)
+	return Diagnosis{OK: !slices.ContainsFunc(checks, func(c Check) bool { return !c.OK }), Checks: checks}, nil
 }

@@ -2,8 +2,9 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // DomainService knows the host names of buckets.
@@ -29,25 +30,22 @@ type DomainList struct {
 	Domains []Domain `json:"domains"`
 }
 
+var (
+	listDomains  = shows[None, DomainList]("GET /v1/domains")
+	unbindDomain = changes[string, None]("DELETE /v1/domain", metadata.EventSettings, "unbind domain", "id").parameter("id,required")
+)
+
 // Domains lists the host names that users bound to buckets.
 func (c *Client) Domains(ctx context.Context) (DomainList, error) {
-	return ask[DomainList](ctx, c, "GET /v1/domains", nil)
+	return listDomains.Call(ctx, c, None{})
 }
 
-func (h *handler) domains(r *http.Request) (any, error) {
-	domains, err := h.service.Domains(r.Context())
-	return DomainList{Domains: list(domains)}, err
+func (h *handler) domains(ctx context.Context, _ None) (DomainList, error) {
+	domains, err := h.cfg.Service.Domains(ctx)
+	return DomainList{Domains: domains}, err
 }
 
 // UnbindDomain takes a host name from its bucket.
 func (c *Client) UnbindDomain(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE /v1/domain", idParams(name), nil)
-}
-
-func (h *handler) unbindDomain(r *http.Request) (any, error) {
-	name, err := parseID(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.service.UnbindDomain(r.Context(), name)
+	return unbindDomain.do(ctx, c, name)
 }

@@ -2,14 +2,11 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // EventService knows what was decided and what changed.
@@ -43,20 +40,14 @@ const (
 	MaxEventLimit     = metadata.MaxEvents
 )
 
+var listEvents = shows[int, EventList]("GET /v1/events").parameter("limit,orempty").withLimit("limit", DefaultEventLimit, 1, MaxEventLimit).inConsole(policy.ViewCluster)
+
 // Events asks for the last events.
 func (c *Client) Events(ctx context.Context, limit int) (EventList, error) {
-	return ask[EventList](ctx, c, "GET /v1/events", url.Values{"limit": {strconv.Itoa(limit)}})
+	return listEvents.Call(ctx, c, limit)
 }
 
-func (h *handler) events(r *http.Request) (any, error) {
-	limit := DefaultEventLimit
-	if s := r.URL.Query().Get("limit"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 1 || n > MaxEventLimit {
-			return nil, fmt.Errorf("%w: limit %q must be between 1 and %d", ErrInvalid, s, MaxEventLimit)
-		}
-		limit = n
-	}
-	events, err := h.service.Events(r.Context(), limit)
-	return EventList{list(events)}, err
+func (h *handler) events(ctx context.Context, limit int) (EventList, error) {
+	events, err := h.cfg.Service.Events(ctx, limit)
+	return EventList{events}, err
 }

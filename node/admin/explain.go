@@ -3,7 +3,8 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
+
+	"github.com/partstore/partstore/node/policy"
 )
 
 // ExplainService says how requests of the client APIs are authorized.
@@ -59,18 +60,18 @@ const (
 	VerdictNoMatch Verdict = "no_match"
 )
 
+var explainPolicy = reveals[Question, Explanation]("POST /v1/policy/explain").inConsole(policy.ManageAccess) // bucket policies and object tags
+
 // Explain evaluates a request without running it.
 func (c *Client) Explain(ctx context.Context, q Question) (Explanation, error) {
-	return askWith[Explanation](ctx, c, "POST /v1/policy/explain", q)
+	return explainPolicy.Call(ctx, c, q)
 }
 
-func (h *handler) explain(r *http.Request, q Question) (any, error) {
+func (h *handler) explain(ctx context.Context, q Question) (Explanation, error) {
 	if err := q.check(); err != nil {
-		return nil, err
+		return Explanation{}, err
 	}
-	x, err := h.identities.Explain(r.Context(), q)
-	x.Steps, x.MissingKeys = list(x.Steps), list(x.MissingKeys)
-	return x, err
+	return h.cfg.Identities.Explain(ctx, q)
 }
 
 func (q Question) check() error {

@@ -2,11 +2,10 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // FeedService shows and controls the consumers of the buckets' change feeds.
@@ -93,70 +92,45 @@ const (
 	MaxFeedFailures     = 10_000
 )
 
-// FeedStatus returns the lag, backlog and errors of every consumer.
-func (c *Client) FeedStatus(ctx context.Context) (FeedStatus, error) {
-	return ask[FeedStatus](ctx, c, "GET /v1/feed", nil)
+var (
+	showFeed         = shows[None, FeedStatus]("GET /v1/feed").inConsole(policy.ViewCluster)
+	listFeedFailures = reveals[feedFailuresQuery, FeedFailures]("GET /v1/feed/failures").withLimit("limit", DefaultFeedFailures, 1, MaxFeedFailures)
+	resumeFeed       = changes[string, struct{}]("POST /v1/feed/resume", metadata.EventSettings, "resume change feeds", "bucket").parameter("bucket")
+	acknowledgeLost  = changes[string, struct{}]("POST /v1/feed/acknowledge", metadata.EventSettings, "acknowledge lost notifications", "bucket").parameter("bucket")
+)
+
+type feedFailuresQuery struct {
+	Bucket string `query:"bucket,required"`
+	Limit  int    `query:"limit"`
 }
 
-func (h *handler) feedStatus(r *http.Request) (any, error) {
-	status := h.replication.ConfirmedStatus
-	if status == nil || ActorOf(r.Context()).User.ID != "" { // the console asks every few seconds
-		status = h.feeds.FeedStatus
+// FeedStatus returns the lag, backlog and errors of every consumer.
+func (c *Client) FeedStatus(ctx context.Context) (FeedStatus, error) {
+	return showFeed.Call(ctx, c, None{})
+}
+
+func (h *handler) feedStatus(ctx context.Context, _ None) (FeedStatus, error) {
+	if h.cfg.Replication.ConfirmedStatus == nil || ActorOf(ctx).User.ID != "" { // the console asks every few seconds
+		return h.cfg.Feeds.FeedStatus(ctx)
 	}
-	s, err := status(r.Context())
-	s.Consumers = list(s.Consumers)
-	return s, err
+	return h.cfg.Replication.ConfirmedStatus(ctx)
 }
 
 // FeedFailures returns up to limit keys of a bucket that replication has failed to copy.
 func (c *Client) FeedFailures(ctx context.Context, bucket string, limit int) (FeedFailures, error) {
-	return ask[FeedFailures](ctx, c, "GET /v1/feed/failures", url.Values{"bucket": {bucket}, "limit": {strconv.Itoa(limit)}})
+	return listFeedFailures.Call(ctx, c, feedFailuresQuery{bucket, limit})
 }
 
-func (h *handler) feedFailures(r *http.Request) (any, error) {
-	query, limit := r.URL.Query(), DefaultFeedFailures
-	if query.Get("bucket") == "" {
-		return nil, fmt.Errorf("%w: bucket is required", ErrInvalid)
-	}
-	if query.Has("limit") {
-		var err error
-		if limit, err = strconv.Atoi(query.Get("limit")); err != nil || limit < 1 || limit > MaxFeedFailures {
-			return nil, fmt.Errorf("%w: limit must be between 1 and %d", ErrInvalid, MaxFeedFailures)
-		}
-	}
-	l, err := h.feeds.FeedFailures(r.Context(), query.Get("bucket"), limit)
-	l.Failures = list(l.Failures)
-	return l, err
+func (h *handler) feedFailures(ctx context.Context, q feedFailuresQuery) (FeedFailures, error) {
+	return h.cfg.Feeds.FeedFailures(ctx, q.Bucket, q.Limit)
 }
 
 // ResumeFeed resumes the paused and diverged consumers of a bucket, or of all buckets for "".
 func (c *Client) ResumeFeed(ctx context.Context, bucket string) error {
-	_, err := ask[struct{}](ctx, c, "POST /v1/feed/resume", url.Values{"bucket": {bucket}})
-	return err
-}
-
-func (h *handler) resumeFeed(r *http.Request) (any, error) {
-	bucket, err := onlyBucket(r) // a dry_run that was ignored would destroy data
-	if err != nil {
-		return nil, err
-	}
-	return struct{}{}, h.feeds.ResumeFeed(r.Context(), bucket)
+	return resumeFeed.do(ctx, c, bucket)
 }
 
 // AcknowledgeLost ends the finding about lost notifications for a bucket, or for all buckets for "".
 func (c *Client) AcknowledgeLost(ctx context.Context, bucket string) error {
-	_, err := ask[struct{}](ctx, c, "POST /v1/feed/acknowledge", url.Values{"bucket": {bucket}})
-	return err
-}
-
-func (h *handler) acknowledgeLost(r *http.Request) (any, error) {
-	return struct{}{}, h.feeds.AcknowledgeLost(r.Context(), r.URL.Query().Get("bucket"))
-}
-
-// needsFeeds makes a route depend on Config.Feeds.
-func (h *handler) needsFeeds(f answerFunc) answerFunc {
-	if h.feeds == nil {
-		return noRoute
-	}
-	return f
+	return acknowledgeLost.do(ctx, c, bucket)
 }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -53,22 +52,17 @@ type GarbageSwept struct {
 	Unfinished bool `json:"unfinished"`
 }
 
+var (
+	showGarbage  = shows[None, GarbageStatus]("GET /v1/gc")
+	sweepGarbage = changes[None, GarbageSwept]("POST /v1/gc/run", noEvent, "collect garbage")
+)
+
 // Garbage asks what waits to be freed.
 func (c *Client) Garbage(ctx context.Context) (GarbageStatus, error) {
-	return ask[GarbageStatus](ctx, c, "GET /v1/gc", nil)
-}
-
-func (h *handler) garbage(r *http.Request) (any, error) {
-	s, err := h.service.Garbage(r.Context())
-	s.Stores = list(s.Stores)
-	return s, err
+	return showGarbage.Call(ctx, c, None{})
 }
 
 // SweepGarbage has the leader free now what is due.
 func (c *Client) SweepGarbage(ctx context.Context) (GarbageSwept, error) {
-	return ask[GarbageSwept](ctx, c, "POST /v1/gc/run", nil)
-}
-
-func (h *handler) sweepGarbage(r *http.Request) (any, error) {
-	return h.service.SweepGarbage(r.Context())
+	return sweepGarbage.Call(ctx, c, None{})
 }

@@ -42,7 +42,7 @@ type TokenFile struct {
 const tokenFilePath = "/v1/token-file"
 
 func (h *handler) tokenFile(*http.Request) (any, error) {
-	if _, file := h.access.own(); file != "" {
+	if _, file := h.cfg.Access.own(); file != "" {
 		return TokenFile{File: file}, nil
 	}
 	return nil, fmt.Errorf("%w: the node has not created an admin token yet", ErrNotFound)
@@ -56,25 +56,25 @@ func (a Access) own() (token, file string) {
 }
 
 // guard lets only those through who may use a route.
-func (h *handler) guard(to route) http.Handler {
+func (h *handler) guard(needs Right, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if ActorOf(r.Context()).User.ID != "" { // set in process, by AsConsoleUser
-			to.serve.ServeHTTP(w, r)
+			next.ServeHTTP(w, r)
 			return
 		}
 		actor, err := h.identify(r)
-		if err == nil && actor.Token == "" && to.needs > RightRead {
+		if err == nil && actor.Token == "" && needs > RightRead {
 			err = h.admitWithoutToken(r)
 		}
 		switch {
 		case err != nil:
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			h.writeError(w, r, err)
-		case actor.Right < to.needs:
+		case actor.Right < needs:
 			h.log.WarnContext(r.Context(), "refused an admin request that the token's role does not allow", "actor", actor.String(), "route", r.Pattern)
-			h.writeError(w, r, fmt.Errorf("%w: this request needs the role %s, but the token has the role %s", errForbidden, to.needs, actor.Right))
+			h.writeError(w, r, fmt.Errorf("%w: this request needs the role %s, but the token has the role %s", errForbidden, needs, actor.Right))
 		default:
-			to.serve.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), actorKey{}, actor)))
+			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), actorKey{}, actor)))
 		}
 	})
 }
@@ -85,19 +85,19 @@ func (h *handler) identify(r *http.Request) (Actor, error) {
 	actor.Address, _, _ = net.SplitHostPort(r.RemoteAddr)
 	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // a claim that makes no sense is none
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	own, _ := h.access.own()
-	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(h.access.Token, own)}}, h.listed.now()...) {
+	own, _ := h.cfg.Access.own()
+	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(h.cfg.Access.Token, own)}}, h.listed.now()...) {
 		if isToken(given, t.Secret) {
 			actor.Token, actor.Right = t.Name, t.Right
 			return actor, nil
 		}
 	}
 	switch {
-	case h.access.Token != "" || h.access.TokensFile != "":
+	case h.cfg.Access.Token != "" || h.cfg.Access.TokensFile != "":
 		return Actor{}, ErrUnauthorized
 	case isOfPage(r):
 		return Actor{}, fmt.Errorf("%w: requests from web pages, or to a host name other than this machine's, need a token", ErrUnauthorized)
-	case own != "" && !h.access.restricted():
+	case own != "" && !h.cfg.Access.restricted():
 		h.warned.Do(func() {
 			h.log.Info("the admin API was used without a token, and every local account may make changes this way; set admin_local_access to restricted, or set admin_token", "path", r.URL.Path)
 		})
@@ -109,7 +109,7 @@ func (a Access) restricted() bool { return a.Restricted != nil && a.Restricted()
 
 // admitWithoutToken returns nil if a request that has no token may change something or read secrets.
 func (h *handler) admitWithoutToken(r *http.Request) error {
-	if !h.access.restricted() {
+	if !h.cfg.Access.restricted() {
 		return nil
 	}
 	err := checkCaller(r)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/pprof"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -48,6 +50,9 @@ type Config struct {
 	Service Service
 	Metrics http.Handler
 	Access  Access
+
+	// Endpoints serves the routes that have no field of their own, which includes every new route.
+	Endpoints []Binding
 
 	// Starting returns why the node cannot answer yet, and nil once it can. Until then
 	// its service is asked for no more than FoundCluster, Ready, Doctor and Support.
@@ -118,21 +123,35 @@ type Config struct {
 
 // NewHandler returns the API of a node.
 func NewHandler(cfg Config) http.Handler {
-	h := &handler{
-		service: cfg.Service, metrics: cfg.Metrics, access: cfg.Access, feeds: cfg.Feeds, starting: cfg.Starting, record: cfg.Record,
-		unusable: cfg.Unusable, holds: cfg.Holds, bucketEditor: cfg.Buckets, provisioner: cfg.Provisioner, identities: cfg.Identities,
-		versioning: cfg.Versioning, replicas: cfg.Replicas, restorer: cfg.Restores, index: cfg.Index, targets: cfg.Targets,
-		webIdentities: cfg.WebIdentities, quotas: cfg.Quotas, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
+	if cfg.Starting == nil {
+		cfg.Starting = func() error { return nil }
 	}
-	h.migrations, h.startMigrationFor = cfg.Migrations, cfg.StartMigration
-	h.replication = cfg.Replication
-	h.verify, h.verifications = cfg.Verify, cfg.Verifications
+	if cfg.Unusable == nil {
+		cfg.Unusable = func() *Status { return nil }
+	}
+	h := &handler{cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))}
 	h.listed.path, h.listed.log = cfg.Access.TokensFile, h.log
 
-	mux := http.NewServeMux()
-	for pattern, route := range h.routes() {
-		mux.Handle(pattern, h.guard(route))
+	served := map[*route]http.Handler{
+		metricsRoute:         cfg.Metrics,
+		profilesRoute:        http.HandlerFunc(pprof.Index),
+		cpuProfileRoute:      http.HandlerFunc(pprof.Profile),
+		executionTraceRoute:  http.HandlerFunc(pprof.Trace),
+		backUpRegistry.route: h.started(http.HandlerFunc(h.registryBackup)),
 	}
+	if cfg.Verify != nil {
+		served[verifyBucket.route] = h.started(http.HandlerFunc(h.verifyBucket))
+	}
+	for _, b := range slices.Concat(h.bindService(), h.bindAccess(), h.bindBuckets(), h.bindTransfers(), cfg.Endpoints) {
+		if served[b.route] = h.answer(h.audited(b)); !b.route.early {
+			served[b.route] = h.started(served[b.route])
+		}
+	}
+	mux := http.NewServeMux()
+	for _, r := range routes {
+		mux.Handle(r.pattern, h.guard(r.needs, cmp.Or(served[r], h.answer(noRoute))))
+	}
+	mux.Handle("/", h.guard(RightMetrics, h.answer(noRoute)))
 	mux.Handle("GET /livez", h.answer(live))
 	mux.Handle("GET /readyz", h.answer(h.ready))
 	mux.Handle("GET "+tokenFilePath, h.answer(h.tokenFile))
@@ -141,44 +160,19 @@ func NewHandler(cfg Config) http.Handler {
 }
 
 type handler struct {
-	service  Service
-	metrics  http.Handler
-	access   Access
-	listed   listedTokens
-	starting func() error
-	unusable func() *Status
-	holds    HoldService
-	index    IndexService
-	feeds    FeedService
-	record   func(ctx context.Context, kind, reason string)
-	warned   sync.Once
-	last     lastOverview
-	log      *slog.Logger
-
-	bucketEditor      BucketEditor
-	versioning        VersioningService
-	replicas          ReplicaService
-	replication       Replication
-	restorer          BucketRestorer
-	migrations        MigrationService
-	startMigrationFor func(context.Context, MigrationStart) (Migration, error)
-	webIdentities     WebIdentityService
-	targets           TargetService
-	verify            func(context.Context, VerifyRequest, VerifyObserver) (VerifyReport, error)
-	verifications     func(context.Context, string) ([]Verification, error)
-	provisioner       Provisioner
-	identities        IdentityService
-	quotas            QuotaService
+	cfg    Config
+	listed listedTokens
+	warned sync.Once
+	last   lastOverview
+	log    *slog.Logger
 }
 
 // started has an error answered while the node is starting.
 func (h *handler) started(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if h.starting != nil {
-			if err := h.starting(); err != nil {
-				h.writeError(w, r, err)
-				return
-			}
+		if err := h.cfg.Starting(); err != nil {
+			h.writeError(w, r, err)
+			return
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -210,7 +204,7 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 	message := err.Error()
 	if errors.Is(err, metadata.ErrNotYet) {
-		if u, asked := h.service.Upgrade(r.Context()); asked == nil && u.Waits != "" {
+		if u, asked := h.cfg.Service.Upgrade(r.Context()); asked == nil && u.Waits != "" {
 			message += ": " + u.Waits
 		}
 	}
@@ -242,7 +236,7 @@ const readyTimeout = 1500 * time.Millisecond
 func (h *handler) ready(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readyTimeout)
 	defer cancel()
-	if err := h.service.Ready(ctx); err != nil {
+	if err := h.cfg.Service.Ready(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, err)
 	}
 	return struct{}{}, nil

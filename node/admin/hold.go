@@ -3,9 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // HoldService keeps nodes from freeing chunks, and lets them continue. Each node records
@@ -22,30 +22,24 @@ type HoldService interface {
 // MaxGarbagePause limits one pause of garbage collection.
 const MaxGarbagePause = 30 * 24 * time.Hour
 
+var (
+	releaseRegistry = changes[None, None]("POST /v1/registry/release", metadata.EventSettings, "release the hold after a restore")
+	pauseGarbage    = changes[time.Duration, None]("POST /v1/gc/pause", metadata.EventSettings, "pause garbage collection", "for").parameter("for,required")
+)
+
 // ReleaseRegistry ends the hold that follows a restore or recovery of the registry.
 func (c *Client) ReleaseRegistry(ctx context.Context) error {
-	return c.call(ctx, "POST /v1/registry/release", nil, nil)
-}
-
-func (h *handler) releaseRegistry(r *http.Request) (any, error) {
-	if h.holds == nil {
-		return noRoute(r)
-	}
-	return nil, h.holds.ReleaseRegistry(r.Context())
+	return releaseRegistry.do(ctx, c, None{})
 }
 
 // PauseGarbage stops freeing chunks for the given time; 0 ends the pause.
 func (c *Client) PauseGarbage(ctx context.Context, d time.Duration) error {
-	return c.call(ctx, "POST /v1/gc/pause", url.Values{"for": {d.String()}}, nil)
+	return pauseGarbage.do(ctx, c, d)
 }
 
-func (h *handler) pauseGarbage(r *http.Request) (any, error) {
-	if h.holds == nil {
-		return noRoute(r)
+func (h *handler) pauseGarbage(ctx context.Context, d time.Duration) error {
+	if d < 0 || d > MaxGarbagePause {
+		return fmt.Errorf("%w: the pause must be a duration such as 12h, and at most %.0fh", ErrInvalid, MaxGarbagePause.Hours())
 	}
-	d, err := time.ParseDuration(r.URL.Query().Get("for"))
-	if err != nil || d < 0 || d > MaxGarbagePause {
-		return nil, fmt.Errorf("%w: the pause must be a duration such as 12h, and at most %.0fh", ErrInvalid, MaxGarbagePause.Hours())
-	}
-	return nil, h.holds.PauseGarbage(r.Context(), d)
+	return h.cfg.Holds.PauseGarbage(ctx, d)
 }

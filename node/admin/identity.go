@@ -2,13 +2,12 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
-	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // IdentityService manages what AccessService does not: scoped keys, restricted users, named
@@ -32,14 +31,6 @@ type IdentityService interface {
 
 	// RevokeSessions invalidates all temporary credentials of a user.
 	RevokeSessions(ctx context.Context, id string) error
-}
-
-// needsIdentities serves a route only if the handler has an IdentityService.
-func (h *handler) needsIdentities(f answerFunc) answerFunc {
-	if h.identities == nil {
-		return noRoute
-	}
-	return f
 }
 
 // KeyAccess is what a key may do in its bucket.
@@ -72,28 +63,36 @@ type KeyRequest struct {
 	Secret string `json:"secret,omitempty"`
 }
 
+var (
+	addKey         = changes[KeyRequest, NewKey]("POST /v1/keys/create", metadata.EventKey, "create key").inConsole(manageKeys)
+	addUser        = changes[UserRequest, User]("POST /v1/users/create", metadata.EventUser, "create user").inConsole(policy.ManageAccess)
+	showUser       = shows[string, UserDetails]("GET /v1/user").parameter("id,required").inConsole(policy.ManageAccess)
+	setUser        = changes[disableQuery, None]("POST /v1/user", metadata.EventUser, "set user", "id", "disabled").inConsole(policy.ManageAccess)
+	revokeSessions = changes[string, None]("POST /v1/user/revoke-sessions", metadata.EventUser, "revoke sessions", "id").parameter("id,required").inConsole(policy.ManageAccess)
+)
+
 // AddKey creates or imports an access key. An imported secret is not returned.
 func (c *Client) AddKey(ctx context.Context, k KeyRequest) (NewKey, error) {
-	return askWith[NewKey](ctx, c, "POST /v1/keys/create", k)
+	return addKey.Call(ctx, c, k)
 }
 
-func (h *handler) addKey(r *http.Request, k KeyRequest) (any, error) {
-	if err := h.limitToOwnKeys(r.Context(), &k); err != nil {
-		return nil, err
+func (h *handler) addKey(ctx context.Context, k KeyRequest) (NewKey, error) {
+	if err := h.limitToOwnKeys(ctx, &k); err != nil {
+		return NewKey{}, err
 	}
-	made, err := h.identities.AddKey(r.Context(), k)
-	auditDetail(r, "user", made.User)
-	auditDetail(r, "bucket", made.Bucket)
-	auditDetail(r, "prefix", made.Prefix)
-	auditDetail(r, "access", string(made.Access))
+	made, err := h.cfg.Identities.AddKey(ctx, k)
+	AuditDetail(ctx, "user", made.User)
+	AuditDetail(ctx, "bucket", made.Bucket)
+	AuditDetail(ctx, "prefix", made.Prefix)
+	AuditDetail(ctx, "access", string(made.Access))
 	if made.Bucket == "" {
-		auditDetail(r, "scope", made.Scope.digest())
+		AuditDetail(ctx, "scope", made.Scope.digest())
 	}
 	if !made.Expires.IsZero() {
-		auditDetail(r, "expires", made.Expires.UTC().Format(time.RFC3339))
+		AuditDetail(ctx, "expires", made.Expires.UTC().Format(time.RFC3339))
 	}
 	if k.Secret != "" {
-		auditDetail(r, "imported", "true")
+		AuditDetail(ctx, "imported", "true")
 	}
 	return made, err
 }
@@ -109,15 +108,15 @@ type UserRequest struct {
 
 // AddUser creates a user.
 func (c *Client) AddUser(ctx context.Context, u UserRequest) (User, error) {
-	return askWith[User](ctx, c, "POST /v1/users/create", u)
+	return addUser.Call(ctx, c, u)
 }
 
-func (h *handler) addUser(r *http.Request, u UserRequest) (any, error) {
-	made, err := h.identities.AddUser(r.Context(), u)
-	auditDetail(r, "name", u.Name)
-	auditDetail(r, "restricted", strconv.FormatBool(made.Restricted))
-	auditDetail(r, "policies", strings.Join(u.Policies, " "))
-	auditDetail(r, "groups", strings.Join(u.Groups, " "))
+func (h *handler) addUser(ctx context.Context, u UserRequest) (User, error) {
+	made, err := h.cfg.Identities.AddUser(ctx, u)
+	AuditDetail(ctx, "name", u.Name)
+	AuditDetail(ctx, "restricted", strconv.FormatBool(made.Restricted))
+	AuditDetail(ctx, "policies", strings.Join(u.Policies, " "))
+	AuditDetail(ctx, "groups", strings.Join(u.Groups, " "))
 	return made, err
 }
 
@@ -131,57 +130,21 @@ type UserDetails struct {
 
 // User describes a user.
 func (c *Client) User(ctx context.Context, id string) (UserDetails, error) {
-	return ask[UserDetails](ctx, c, "GET /v1/user", idParams(id))
+	return showUser.Call(ctx, c, id)
 }
 
-func (h *handler) user(r *http.Request) (any, error) {
-	id, err := parseID(r)
-	if err != nil {
-		return nil, err
-	}
-	u, err := h.identities.User(r.Context(), id)
-	u.Policies, u.Groups, u.Keys = list(u.Policies), listGroups(u.Groups), list(u.Keys)
+func (h *handler) user(ctx context.Context, id string) (UserDetails, error) {
+	u, err := h.cfg.Identities.User(ctx, id)
+	u.Groups = listGroups(u.Groups)
 	return u, err
 }
 
 // SetUser disables or enables a user.
 func (c *Client) SetUser(ctx context.Context, id string, disabled bool) error {
-	v := idParams(id)
-	v.Set("disabled", strconv.FormatBool(disabled))
-	return c.call(ctx, "POST /v1/user", v, nil)
-}
-
-func (h *handler) setUser(r *http.Request) (any, error) {
-	id, disabled, err := parseSwitch(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.identities.SetUser(r.Context(), id, disabled)
+	return setUser.do(ctx, c, disableQuery{id, disabled})
 }
 
 // RevokeSessions invalidates all temporary credentials of a user.
 func (c *Client) RevokeSessions(ctx context.Context, id string) error {
-	return c.call(ctx, "POST /v1/user/revoke-sessions", idParams(id), nil)
-}
-
-func (h *handler) revokeSessions(r *http.Request) (any, error) {
-	id, err := parseID(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.identities.RevokeSessions(r.Context(), id)
-}
-
-// refuseRestrictions fails a request that sends one of the given fields, in the query or in a JSON
-// body, to a route that would ignore it and so create a key or user with more permissions.
-func refuseRestrictions(r *http.Request, fields ...string) error {
-	var body map[string]json.RawMessage
-	_ = json.NewDecoder(io.LimitReader(r.Body, maxBody)).Decode(&body) // these routes have always ignored other bodies
-	query := r.URL.Query()
-	for _, name := range fields {
-		if _, inBody := body[name]; inBody || query.Has(name) {
-			return fmt.Errorf("%w: this route does not take %q; send a JSON body to POST %s/create", ErrInvalid, name, r.URL.Path)
-		}
-	}
-	return nil
+	return revokeSessions.do(ctx, c, id)
 }

@@ -2,7 +2,8 @@ package admin
 
 import (
 	"context"
-	"net/http"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // IndexService rebuilds the registry's index.
@@ -17,14 +18,9 @@ type IndexBuild struct {
 	Rows uint64 `json:"rows"` // objects, versions, parts and garbage entries indexed so far
 }
 
+var reindex = changes[None, None]("POST /v1/registry/reindex", metadata.EventSettings, "rebuild the registry index")
+
 // Reindex starts rebuilding the registry's index.
 func (c *Client) Reindex(ctx context.Context) error {
-	return c.call(ctx, "POST /v1/registry/reindex", nil, nil)
-}
-
-func (h *handler) reindex(r *http.Request) (any, error) {
-	if h.index == nil {
-		return noRoute(r)
-	}
-	return nil, h.index.Reindex(r.Context())
+	return reindex.do(ctx, c, None{})
 }

@@ -3,9 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // InvitationService lets machines in that have none of the secrets.
@@ -22,22 +22,23 @@ type Invitation struct {
 	Until   time.Time `json:"until"`
 }
 
+var invite = changes[time.Duration, Invitation]("POST /v1/invitations", metadata.EventMember, "invite nodes", "lifetime").parameter("lifetime")
+
 // Invite makes a token that lets machines join for so long.
 func (c *Client) Invite(ctx context.Context, lifetime time.Duration) (Invitation, error) {
-	return ask[Invitation](ctx, c, "POST /v1/invitations", url.Values{"lifetime": {lifetime.String()}})
+	return invite.Call(ctx, c, lifetime)
 }
 
 // invite is for those with the token of the API alone, also where all programs of the
 // machine get in without: what it gives away opens everything.
-func (h *handler) invite(r *http.Request) (any, error) {
-	if ActorOf(r.Context()).Token == "" {
-		return nil, fmt.Errorf("%w: inviting a node needs the admin token; run partctl as root or as the user that runs partd", ErrUnauthorized)
+func (h *handler) invite(ctx context.Context, lifetime time.Duration) (Invitation, error) {
+	if ActorOf(ctx).Token == "" {
+		return Invitation{}, fmt.Errorf("%w: inviting a node needs the admin token; run partctl as root or as the user that runs partd", ErrUnauthorized)
 	}
-	lifetime, err := time.ParseDuration(r.URL.Query().Get("lifetime"))
-	if err != nil || lifetime < time.Minute || lifetime > maxInvitation {
-		return nil, fmt.Errorf("%w: the lifetime of a join token must be between 1 minute and %d days", ErrInvalid, maxInvitation/24/time.Hour)
+	if lifetime < time.Minute || lifetime > maxInvitation {
+		return Invitation{}, fmt.Errorf("%w: the lifetime of a join token must be between 1 minute and %d days", ErrInvalid, maxInvitation/24/time.Hour)
 	}
-	return h.service.Invite(r.Context(), lifetime)
+	return h.cfg.Service.Invite(ctx, lifetime)
 }
 
 // maxInvitation bounds how long a token holds: it cannot be taken back.

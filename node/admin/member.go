@@ -3,10 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -36,7 +33,7 @@ type MemberList struct {
 	Members []Member `json:"members"` // in the order they joined
 	// Removed are nodes that operators removed. They may not become members
 	// again unless that is taken back.
-	Removed []NodeRef `json:"removed"`
+	Removed []NodeRef `json:"removed" nullable:"true"`
 }
 
 // Member is one member of the registry.
@@ -48,68 +45,41 @@ type Member struct {
 	AppliedIndex *uint64 `json:"applied_index"` // null if the node could not be asked
 }
 
-// Members lists the members of the registry.
-func (c *Client) Members(ctx context.Context) (MemberList, error) {
-	return ask[MemberList](ctx, c, "GET /v1/members", nil)
+var (
+	listMembers        = shows[None, MemberList]("GET /v1/members")
+	changeMembers      = changes[membersQuery, None]("POST /v1/members", noEvent, "change members", "verb", "node", "by", "force")
+	transferLeadership = changes[layout.NodeID, Leadership]("POST /v1/leader", noEvent, "transfer leadership", "node").parameter("node,omitzero")
+)
+
+type membersQuery struct {
+	Verb    string        `query:"verb,required"`
+	Node    layout.NodeID `query:"node,required"`
+	By      layout.NodeID `query:"by,omitzero,orempty"`
+	Version uint64        `query:"version,required"`
+	Force   bool          `query:"force,required"`
 }
 
-func (h *handler) members(r *http.Request) (any, error) {
-	l, err := h.service.Members(r.Context())
-	l.Members = list(l.Members)
-	return l, err
+// Members lists the members of the registry.
+func (c *Client) Members(ctx context.Context) (MemberList, error) {
+	return listMembers.Call(ctx, c, None{})
 }
 
 // ChangeMembers records a decision about the membership.
 func (c *Client) ChangeMembers(ctx context.Context, change metadata.MembersChange) error {
-	return c.call(ctx, "POST /v1/members", membersParams(change), nil)
+	return changeMembers.do(ctx, c, membersQuery{change.Verb.String(), change.Node, change.By, change.Version, change.Force})
 }
 
-func (h *handler) changeMembers(r *http.Request) (any, error) {
-	change, err := parseMembersChange(r)
-	if err != nil {
-		return nil, err
+func (h *handler) changeMembers(ctx context.Context, q membersQuery) error {
+	i := slices.IndexFunc(membersVerbs, func(m metadata.MembersVerb) bool { return m.String() == q.Verb })
+	if i < 0 {
+		return fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
 	}
-	return nil, h.service.ChangeMembers(r.Context(), change)
+	return h.cfg.Service.ChangeMembers(ctx, metadata.MembersChange{Verb: membersVerbs[i], Node: q.Node, By: q.By, Version: q.Version, Force: q.Force})
 }
 
 // membersVerbs are the verbs by their names on the wire.
 var membersVerbs = []metadata.MembersVerb{
 	metadata.MembersPromote, metadata.MembersDemote, metadata.MembersRemove, metadata.MembersReplace, metadata.MembersUnwish,
-}
-
-func membersParams(c metadata.MembersChange) url.Values {
-	v := url.Values{
-		"verb": {c.Verb.String()}, "node": {c.Node.String()},
-		"version": {strconv.FormatUint(c.Version, 10)}, "force": {strconv.FormatBool(c.Force)},
-	}
-	if !c.By.IsZero() {
-		v.Set("by", c.By.String())
-	}
-	return v
-}
-
-func parseMembersChange(r *http.Request) (c metadata.MembersChange, err error) {
-	v := r.URL.Query()
-	i := slices.IndexFunc(membersVerbs, func(m metadata.MembersVerb) bool { return m.String() == v.Get("verb") })
-	if i < 0 {
-		return c, fmt.Errorf("%w: unknown verb %q", ErrInvalid, v.Get("verb"))
-	}
-	c.Verb = membersVerbs[i]
-	if c.Node, err = layout.ParseNodeID(v.Get("node")); err != nil {
-		return c, err
-	}
-	if by := v.Get("by"); by != "" {
-		if c.By, err = layout.ParseNodeID(by); err != nil {
-			return c, err
-		}
-	}
-	if c.Version, err = strconv.ParseUint(v.Get("version"), 10, 64); err != nil {
-		return c, fmt.Errorf("%w: invalid version %q", ErrInvalid, v.Get("version"))
-	}
-	if c.Force, err = strconv.ParseBool(v.Get("force")); err != nil {
-		return c, fmt.Errorf("%w: force must be true or false, not %q", ErrInvalid, v.Get("force"))
-	}
-	return c, nil
 }
 
 // Leadership says who leads the registry.
@@ -120,13 +90,5 @@ type Leadership struct {
 
 // TransferLeadership has a voter lead, or any other one than now if to is zero.
 func (c *Client) TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error) {
-	return ask[Leadership](ctx, c, "POST /v1/leader", nodeParams(to))
-}
-
-func (h *handler) transferLeadership(r *http.Request) (any, error) {
-	to, err := parseNode(r)
-	if err != nil {
-		return nil, err
-	}
-	return h.service.TransferLeadership(r.Context(), to)
+	return transferLeadership.Call(ctx, c, to)
 }

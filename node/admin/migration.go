@@ -3,12 +3,12 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // MigrationService migrates buckets from other S3 stores.
@@ -101,7 +101,7 @@ type Migration struct {
 	BytesPerSecond    float64 `json:"bytes_per_second"`
 	SecondsLeft       float64 `json:"seconds_left,omitempty"` // an estimate
 
-	NotCopied  []string           `json:"settings_not_copied"`
+	NotCopied  []string           `json:"settings_not_copied" nullable:"true"`
 	Failures   []MigrationFailure `json:"failures,omitempty"`
 	Unverified []SourceVersion    `json:"unverified,omitempty"` // some of SizeOnly, which were read twice
 	Warnings   []string           `json:"warnings,omitempty"`
@@ -137,39 +137,46 @@ type SourceCheck struct {
 	Next          string          `json:"next,omitempty"` // the cursor of the next page; "" on the last
 }
 
-func bucketParam(bucket string) url.Values { return url.Values{"bucket": {bucket}} }
+var (
+	listMigrations  = shows[None, []Migration]("GET /v1/migrations").inConsole(policy.ViewCluster)
+	showMigration   = reveals[migrationQuery, Migration]("GET /v1/migration").withLimit("failures", DefaultMigrationFailures, 0, MaxMigrationFailures)
+	recheckSource   = reveals[sourceQuery, SourceCheck]("GET /v1/migration/source")
+	startMigration  = changes[MigrationStart, Migration]("POST /v1/migration", metadata.EventMigration, "start migration", "bucket", "from", "owner")
+	pauseMigration  = changes[string, Migration]("POST /v1/migration/pause", metadata.EventMigration, "pause migration", "bucket").parameter("bucket")
+	dropFailed      = changes[string, Migration]("POST /v1/migration/drop-failed", metadata.EventMigration, "drop failed versions", "bucket").parameter("bucket")
+	finishMigration = changes[string, Migration]("POST /v1/migration/finish", metadata.EventMigration, "finish migration", "bucket").parameter("bucket")
+	cancelMigration = changes[string, Migration]("POST /v1/migration/cancel", metadata.EventMigration, "cancel migration", "bucket").parameter("bucket")
+)
+
+type migrationQuery struct {
+	Bucket   string `query:"bucket"`
+	Failures int    `query:"failures"`
+}
+
+type sourceQuery struct {
+	Bucket string `query:"bucket"`
+	After  string `query:"after"`
+}
 
 // Migrations returns all migrations.
 func (c *Client) Migrations(ctx context.Context) ([]Migration, error) {
-	return ask[[]Migration](ctx, c, "GET /v1/migrations", nil)
-}
-
-func (h *handler) listMigrations(r *http.Request) (any, error) {
-	all, err := h.migrations.Migrations(r.Context())
-	return list(all), err
+	return listMigrations.Call(ctx, c, None{})
 }
 
 // Migration returns the migration of a bucket, with up to the given number of failures.
 func (c *Client) Migration(ctx context.Context, bucket string, failures int) (Migration, error) {
-	return ask[Migration](ctx, c, "GET /v1/migration", url.Values{"bucket": {bucket}, "failures": {strconv.Itoa(failures)}})
+	return showMigration.Call(ctx, c, migrationQuery{bucket, failures})
 }
 
-func (h *handler) migration(r *http.Request) (any, error) {
-	query, failures := r.URL.Query(), DefaultMigrationFailures
-	if query.Has("failures") {
-		var err error
-		if failures, err = strconv.Atoi(query.Get("failures")); err != nil || failures < 0 || failures > MaxMigrationFailures {
-			return nil, fmt.Errorf("%w: failures must be a number from 0 to %d", ErrInvalid, MaxMigrationFailures)
-		}
-	}
-	return h.migrations.Migration(r.Context(), query.Get("bucket"), failures)
+func (h *handler) migration(ctx context.Context, q migrationQuery) (Migration, error) {
+	return h.cfg.Migrations.Migration(ctx, q.Bucket, q.Failures)
 }
 
 // MigrationStart starts or resumes a migration.
 type MigrationStart struct {
-	Bucket string
-	From   string // the target; may be "" to resume
-	Owner  string // ID of the user who owns or is to own the bucket; default usr-root
+	Bucket string `query:"bucket"`
+	From   string `query:"from"`  // the target; may be "" to resume
+	Owner  string `query:"owner"` // ID of the user who owns or is to own the bucket; default usr-root
 }
 
 // StartMigration is StartMigrationFor with a bucket of root.
@@ -179,79 +186,47 @@ func (c *Client) StartMigration(ctx context.Context, bucket, target string) (Mig
 
 // StartMigrationFor starts or resumes a migration, and does not wait for it.
 func (c *Client) StartMigrationFor(ctx context.Context, s MigrationStart) (Migration, error) {
-	params := url.Values{"bucket": {s.Bucket}, "from": {s.From}}
-	if s.Owner != "" {
-		params.Set("owner", s.Owner)
-	}
-	return ask[Migration](ctx, c, "POST /v1/migration", params)
+	return startMigration.Call(ctx, c, s)
 }
 
-func (h *handler) startMigration(r *http.Request) (any, error) {
-	query := r.URL.Query()
-	s := MigrationStart{Bucket: query.Get("bucket"), From: query.Get("from"), Owner: query.Get("owner")}
+func (h *handler) startMigration(ctx context.Context, s MigrationStart) (Migration, error) {
 	switch {
 	case s.Owner == "":
-		return h.migrations.StartMigration(r.Context(), s.Bucket, s.From)
-	case h.startMigrationFor == nil:
-		return nil, fmt.Errorf("%w: this server does not support owner", ErrInvalid)
+		return h.cfg.Migrations.StartMigration(ctx, s.Bucket, s.From)
+	case h.cfg.StartMigration == nil:
+		return Migration{}, fmt.Errorf("%w: this server does not support owner", ErrInvalid)
 	}
-	return h.startMigrationFor(r.Context(), s)
+	return h.cfg.StartMigration(ctx, s)
 }
 
 // PauseMigration stops the background copy.
 func (c *Client) PauseMigration(ctx context.Context, bucket string) (Migration, error) {
-	return ask[Migration](ctx, c, "POST /v1/migration/pause", bucketParam(bucket))
-}
-
-func (h *handler) pauseMigration(r *http.Request) (any, error) {
-	return h.migrations.PauseMigration(r.Context(), r.URL.Query().Get("bucket"))
+	return pauseMigration.Call(ctx, c, bucket)
 }
 
 // DropFailed gives up some of the failed versions.
 func (c *Client) DropFailed(ctx context.Context, bucket string) (Migration, error) {
-	return ask[Migration](ctx, c, "POST /v1/migration/drop-failed", bucketParam(bucket))
-}
-
-func (h *handler) dropFailed(r *http.Request) (any, error) {
-	return h.migrations.DropFailed(r.Context(), r.URL.Query().Get("bucket"))
+	return dropFailed.Call(ctx, c, bucket)
 }
 
 // RecheckSource lists one page of the source again.
 func (c *Client) RecheckSource(ctx context.Context, bucket, after string) (SourceCheck, error) {
-	return ask[SourceCheck](ctx, c, "GET /v1/migration/source", url.Values{"bucket": {bucket}, "after": {after}})
+	return recheckSource.Call(ctx, c, sourceQuery{bucket, after})
 }
 
-func (h *handler) recheckSource(r *http.Request) (any, error) {
-	page, err := h.migrations.RecheckSource(r.Context(), r.URL.Query().Get("bucket"), r.URL.Query().Get("after"))
-	page.Late = list(page.Late)
-	return page, err
+func (h *handler) recheckSource(ctx context.Context, q sourceQuery) (SourceCheck, error) {
+	return h.cfg.Migrations.RecheckSource(ctx, q.Bucket, q.After)
 }
 
 // FinishMigration ends a migration that has nothing left to copy. It compares the bucket with its
 // source first, and returns ErrRefused if they differ.
 func (c *Client) FinishMigration(ctx context.Context, bucket string) (Migration, error) {
-	return ask[Migration](ctx, c, "POST /v1/migration/finish", bucketParam(bucket))
-}
-
-func (h *handler) finishMigration(r *http.Request) (any, error) {
-	return h.migrations.FinishMigration(r.Context(), r.URL.Query().Get("bucket"))
+	return finishMigration.Call(ctx, c, bucket)
 }
 
 // CancelMigration takes one step towards ending a migration without its remaining versions.
 func (c *Client) CancelMigration(ctx context.Context, bucket string) (Migration, error) {
-	return ask[Migration](ctx, c, "POST /v1/migration/cancel", bucketParam(bucket))
-}
-
-func (h *handler) cancelMigration(r *http.Request) (any, error) {
-	return h.migrations.CancelMigration(r.Context(), r.URL.Query().Get("bucket"))
-}
-
-// migrates makes a route depend on Config.Migrations.
-func (h *handler) migrates(f answerFunc) answerFunc {
-	if h.migrations == nil {
-		return noRoute
-	}
-	return f
+	return cancelMigration.Call(ctx, c, bucket)
 }
 
 // OpenMigration is an unfinished migration in a Status. It leaves out the text of errors, which can

@@ -2,11 +2,12 @@ package admin
 
 import (
 	"context"
-	"net/http"
-	"net/url"
+	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // NodeRef names a node.
@@ -155,22 +156,30 @@ type NodeList struct {
 	Nodes []Node `json:"nodes"`
 }
 
+var listNodes = shows[*string, NodeList]("GET /v1/nodes").parameter("all").inConsole(policy.ViewCluster)
+
 // Nodes lists the nodes and their stores, but for those that were replaced.
 func (c *Client) Nodes(ctx context.Context) (NodeList, error) {
-	return ask[NodeList](ctx, c, "GET /v1/nodes", nil)
+	return listNodes.Call(ctx, c, nil)
 }
 
 // AllNodes lists every node and store that the registry knows.
 func (c *Client) AllNodes(ctx context.Context) (NodeList, error) {
-	return ask[NodeList](ctx, c, "GET /v1/nodes", url.Values{"all": {"true"}})
+	return listNodes.Call(ctx, c, new("true"))
 }
 
-func (h *handler) nodes(r *http.Request) (any, error) {
-	nodes, err := h.service.Nodes(r.Context())
-	if !r.URL.Query().Has("all") {
+func (h *handler) nodes(ctx context.Context, all *string) (_ NodeList, err error) {
+	withReplaced := all != nil // "?all" needs no value
+	if withReplaced && *all != "" {
+		if withReplaced, err = strconv.ParseBool(*all); err != nil {
+			return NodeList{}, fmt.Errorf("%w: all must be true or false", ErrInvalid)
+		}
+	}
+	nodes, err := h.cfg.Service.Nodes(ctx)
+	if !withReplaced {
 		nodes = Present(nodes)
 	}
-	return NodeList{Nodes: list(nodes)}, err
+	return NodeList{Nodes: nodes}, err
 }
 
 // Ref names the node.

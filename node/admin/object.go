@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -85,20 +84,23 @@ type ChunkReport struct {
 	Detail string         `json:"detail,omitempty"` // the error behind a state other than ok
 }
 
+var inspectObject = reveals[objectQuery, ObjectReport]("GET /v1/object")
+
+type objectQuery struct {
+	Bucket    string `query:"bucket,required"`
+	Key       string `query:"key,required"`
+	VersionID string `query:"version_id"`
+}
+
 // InspectObject has every chunk of an object read and verified.
 func (c *Client) InspectObject(ctx context.Context, bucket, key string) (ObjectReport, error) {
-	return ask[ObjectReport](ctx, c, "GET /v1/object", keyParams(bucket, key))
+	return c.InspectVersion(ctx, bucket, key, "")
 }
 
 // InspectVersion is InspectObject for one version of an object; "" is the current one.
 func (c *Client) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
-	if id == "" {
-		return c.InspectObject(ctx, bucket, key)
-	}
-	params := keyParams(bucket, key)
-	params.Set("version_id", string(id))
-	report, err := ask[ObjectReport](ctx, c, "GET /v1/object", params)
-	if err == nil && report.VersionID != id { // earlier releases ignore the parameter
+	report, err := inspectObject.Call(ctx, c, objectQuery{bucket, key, string(id)})
+	if err == nil && id != "" && report.VersionID != id { // earlier releases ignore the parameter
 		return ObjectReport{}, errNoVersions
 	}
 	return report, err
@@ -106,27 +108,21 @@ func (c *Client) InspectVersion(ctx context.Context, bucket, key string, id meta
 
 func (h *handler) inspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
 	if id == "" {
-		return h.service.InspectObject(ctx, bucket, key)
+		return h.cfg.Service.InspectObject(ctx, bucket, key)
 	}
-	versions, ok := h.service.(VersionInspector)
+	versions, ok := h.cfg.Service.(VersionInspector)
 	if !ok {
 		return ObjectReport{}, errNoVersions
 	}
 	return versions.InspectVersion(ctx, bucket, key, id)
 }
 
-func (h *handler) inspectObject(r *http.Request) (any, error) {
-	bucket, key, err := parseKey(r)
-	if err != nil {
-		return nil, err
+func (h *handler) inspectObject(ctx context.Context, q objectQuery) (ObjectReport, error) {
+	report, err := h.inspectVersion(ctx, q.Bucket, q.Key, metadata.VersionID(q.VersionID))
+	if err == nil {
+		report.assess()
 	}
-	report, err := h.inspectVersion(r.Context(), bucket, key, metadata.VersionID(r.URL.Query().Get("version_id")))
-	if err != nil {
-		return nil, err
-	}
-	report.assess()
-	report.Parts = list(report.Parts)
-	return report, nil
+	return report, err
 }
 
 // assess sets the state of each part and of the object, the worst of them.

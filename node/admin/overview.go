@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/traffic"
 )
 
@@ -70,9 +70,11 @@ type NodeBrief struct {
 // overviewEvents is how many events an Overview has.
 const overviewEvents = 8
 
+var showOverview = shows[None, Overview]("GET /v1/overview").inConsole(policy.ViewCluster)
+
 // Overview asks for the cluster at a glance.
 func (c *Client) Overview(ctx context.Context) (Overview, error) {
-	return ask[Overview](ctx, c, "GET /v1/overview", nil)
+	return showOverview.Call(ctx, c, None{})
 }
 
 // lastOverview is shared by all who look: however many they are, a node spends a tenth of its
@@ -85,19 +87,19 @@ type lastOverview struct {
 
 const overviewAge = 5 * time.Second
 
-func (h *handler) overview(r *http.Request) (any, error) {
+func (h *handler) overview(ctx context.Context, _ None) (Overview, error) {
 	h.last.mu.Lock()
 	defer h.last.mu.Unlock()
 	began := time.Now()
 	if began.Before(h.last.until) {
 		return h.last.Overview, nil
 	}
-	ctx := context.WithoutCancel(r.Context()) // who leaves must not make nodes seem silent to the next
-	look, err := h.service.Look(ctx)
+	ctx = context.WithoutCancel(ctx) // who leaves must not make nodes seem silent to the next
+	look, err := h.cfg.Service.Look(ctx)
 	if err != nil {
-		return nil, err
+		return Overview{}, err
 	}
-	events, _ := h.service.Events(ctx, MaxEventLimit) // how the cluster is counts, with or without
+	events, _ := h.cfg.Service.Events(ctx, MaxEventLimit) // how the cluster is counts, with or without
 	h.last.Overview, h.last.until = look.overview(events, began), time.Now().Add(min(9*time.Since(began), overviewAge))
 	return h.last.Overview, nil
 }

@@ -4,9 +4,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // PolicyService manages named identity policies.
@@ -73,32 +74,31 @@ type PolicyList struct {
 	Policies []Policy `json:"policies"`
 }
 
+var (
+	listPolicies = shows[None, PolicyList]("GET /v1/policies").inConsole(policy.ManageAccess)
+	showPolicy   = shows[string, Policy]("GET /v1/policy").parameter("name,required").inConsole(policy.ManageAccess)
+	putPolicy    = changes[policyRequest, SavedPolicy]("POST /v1/policy", metadata.EventUser, "put policy").inConsole(policy.ManageAccess)
+	deletePolicy = changes[string, None]("DELETE /v1/policy", metadata.EventUser, "delete policy", "name").parameter("name,required").inConsole(policy.ManageAccess)
+	attachPolicy = changes[Attachment, None]("POST /v1/policy/attach", metadata.EventUser, "attach policy").inConsole(policy.ManageAccess)
+	detachPolicy = changes[Attachment, None]("POST /v1/policy/detach", metadata.EventUser, "detach policy").inConsole(policy.ManageAccess)
+)
+
 // Policies lists all policies, without their documents.
 func (c *Client) Policies(ctx context.Context) (PolicyList, error) {
-	return ask[PolicyList](ctx, c, "GET /v1/policies", nil)
+	return listPolicies.Call(ctx, c, None{})
 }
 
-func (h *handler) policies(r *http.Request) (any, error) {
-	all, err := h.identities.Policies(r.Context())
+func (h *handler) policies(ctx context.Context, _ None) (PolicyList, error) {
+	all, err := h.cfg.Identities.Policies(ctx)
 	for i, p := range all {
 		all[i].Users, all[i].Groups, all[i].Document = list(p.Users), list(p.Groups), ""
 	}
-	return PolicyList{Policies: list(all)}, err
+	return PolicyList{Policies: all}, err
 }
 
 // Policy returns one policy with its document.
 func (c *Client) Policy(ctx context.Context, name string) (Policy, error) {
-	return ask[Policy](ctx, c, "GET /v1/policy", nameParams(name))
-}
-
-func (h *handler) policy(r *http.Request) (any, error) {
-	name, err := required(r, "name")
-	if err != nil {
-		return nil, err
-	}
-	p, err := h.identities.Policy(r.Context(), name)
-	p.Users, p.Groups = list(p.Users), list(p.Groups)
-	return p, err
+	return showPolicy.Call(ctx, c, name)
 }
 
 type policyRequest struct {
@@ -114,30 +114,22 @@ type SavedPolicy struct {
 
 // PutPolicy creates or replaces a policy.
 func (c *Client) PutPolicy(ctx context.Context, name string, document Document) (SavedPolicy, error) {
-	return askWith[SavedPolicy](ctx, c, "POST /v1/policy", policyRequest{name, document})
+	return putPolicy.Call(ctx, c, policyRequest{name, document})
 }
 
-func (h *handler) putPolicy(r *http.Request, p policyRequest) (any, error) {
+func (h *handler) putPolicy(ctx context.Context, p policyRequest) (SavedPolicy, error) {
 	if p.Document == "" {
-		return nil, fmt.Errorf("%w: document is required", ErrInvalid)
+		return SavedPolicy{}, fmt.Errorf("%w: document is required", ErrInvalid)
 	}
-	auditDetail(r, "name", p.Name)
-	auditDetail(r, "document", p.Document.digest())
-	warnings, err := h.identities.PutPolicy(r.Context(), p.Name, p.Document)
-	return SavedPolicy{Name: p.Name, Warnings: list(warnings)}, err
+	AuditDetail(ctx, "name", p.Name)
+	AuditDetail(ctx, "document", p.Document.digest())
+	warnings, err := h.cfg.Identities.PutPolicy(ctx, p.Name, p.Document)
+	return SavedPolicy{Name: p.Name, Warnings: warnings}, err
 }
 
 // DeletePolicy deletes a policy that is not attached.
 func (c *Client) DeletePolicy(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE /v1/policy", nameParams(name), nil)
-}
-
-func (h *handler) deletePolicy(r *http.Request) (any, error) {
-	name, err := required(r, "name")
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.identities.DeletePolicy(r.Context(), name)
+	return deletePolicy.do(ctx, c, name)
 }
 
 // Attachment links a policy to either a user or a group.
@@ -149,28 +141,26 @@ type Attachment struct {
 
 // AttachPolicy gives a policy to a user or a group.
 func (c *Client) AttachPolicy(ctx context.Context, a Attachment) error {
-	return c.callWith(ctx, "POST /v1/policy/attach", a, nil)
+	return attachPolicy.do(ctx, c, a)
 }
 
-func (h *handler) attachPolicy(r *http.Request, a Attachment) (any, error) {
-	a.audit(r)
-	return nil, h.identities.AttachPolicy(r.Context(), a)
+func (h *handler) attachPolicy(ctx context.Context, a Attachment) error {
+	a.audit(ctx)
+	return h.cfg.Identities.AttachPolicy(ctx, a)
 }
 
 // DetachPolicy takes a policy from a user or a group.
 func (c *Client) DetachPolicy(ctx context.Context, a Attachment) error {
-	return c.callWith(ctx, "POST /v1/policy/detach", a, nil)
+	return detachPolicy.do(ctx, c, a)
 }
 
-func (h *handler) detachPolicy(r *http.Request, a Attachment) (any, error) {
-	a.audit(r)
-	return nil, h.identities.DetachPolicy(r.Context(), a)
+func (h *handler) detachPolicy(ctx context.Context, a Attachment) error {
+	a.audit(ctx)
+	return h.cfg.Identities.DetachPolicy(ctx, a)
 }
 
-func (a Attachment) audit(r *http.Request) {
-	auditDetail(r, "policy", a.Policy)
-	auditDetail(r, "user", a.User)
-	auditDetail(r, "group", a.Group)
+func (a Attachment) audit(ctx context.Context) {
+	AuditDetail(ctx, "policy", a.Policy)
+	AuditDetail(ctx, "user", a.User)
+	AuditDetail(ctx, "group", a.Group)
 }
-
-func nameParams(name string) url.Values { return url.Values{"name": {name}} }

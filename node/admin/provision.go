@@ -2,9 +2,10 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // Provisioner applies provisioning documents.
@@ -26,7 +27,7 @@ type Provisioning struct {
 type Provisioned struct {
 	Revision uint64            `json:"revision"`
 	Applied  bool              `json:"applied"` // if false, nothing was written, and Items is a preview
-	Items    []ProvisionedItem `json:"items"`
+	Items    []ProvisionedItem `json:"items" nullable:"true"`
 	Warnings []string          `json:"warnings,omitempty"`
 }
 
@@ -57,22 +58,21 @@ func (p Provisioned) Names(result string) (names []string) {
 	return names
 }
 
+var provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document")
+
 // Provision applies a provisioning document.
 func (c *Client) Provision(ctx context.Context, p Provisioning) (Provisioned, error) {
-	return askWith[Provisioned](ctx, c, "POST /v1/provision", p)
+	return provision.Call(ctx, c, p)
 }
 
-func (h *handler) provision(r *http.Request, p Provisioning) (any, error) {
-	if h.provisioner == nil {
-		return noRoute(r)
-	}
-	result, err := h.provisioner.Provision(r.Context(), p)
+func (h *handler) provision(ctx context.Context, p Provisioning) (Provisioned, error) {
+	result, err := h.cfg.Provisioner.Provision(ctx, p)
 	if p.DryRun || err == nil && !result.Applied {
-		auditDryRun(r)
+		auditDryRun(ctx)
 	}
-	auditDetail(r, "revision", strconv.FormatUint(result.Revision, 10))
+	AuditDetail(ctx, "revision", strconv.FormatUint(result.Revision, 10))
 	for _, outcome := range []string{ProvisionCreated, ProvisionChanged, ProvisionConflict} {
-		auditDetail(r, outcome, strings.Join(result.Names(outcome), ", "))
+		AuditDetail(ctx, outcome, strings.Join(result.Names(outcome), ", "))
 	}
 	return result, err
 }

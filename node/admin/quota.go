@@ -3,11 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // QuotaService manages the quotas of buckets and users.
@@ -27,8 +25,8 @@ type Quota struct {
 
 // QuotaSubject names either a bucket or a user.
 type QuotaSubject struct {
-	Bucket string `json:"bucket,omitempty"`
-	User   string `json:"user,omitempty"` // ID
+	Bucket string `json:"bucket,omitempty" query:"bucket"`
+	User   string `json:"user,omitempty" query:"user"` // ID
 }
 
 // Kind returns "bucket" or "user".
@@ -89,7 +87,8 @@ type QuotaList struct {
 // QuotaChange sets limits. A nil limit stays as it is, and 0 removes one.
 type QuotaChange struct {
 	QuotaSubject
-	Bytes, Objects *int64
+	Bytes   *int64 `query:"bytes"`
+	Objects *int64 `query:"objects"`
 }
 
 // Apply returns q with the change.
@@ -103,100 +102,47 @@ func (c QuotaChange) Apply(q Quota) Quota {
 	return q
 }
 
+var (
+	listQuotas  = shows[None, QuotaList]("GET /v1/quotas").inConsole(policy.ViewCluster | policy.ManageAccess)
+	setQuota    = changes[QuotaChange, QuotaStatus]("POST /v1/quota", metadata.EventSettings, "set quota", "bucket", "user", "bytes", "objects").inConsole(policy.ManageAccess)
+	removeQuota = changes[QuotaSubject, None]("DELETE /v1/quota", metadata.EventSettings, "remove quota", "bucket", "user").inConsole(policy.ManageAccess).
+			withHint("DELETE removes both limits; to remove one, POST it with the value 0")
+)
+
 // Quotas lists all quotas with their usage.
 func (c *Client) Quotas(ctx context.Context) (QuotaList, error) {
-	return ask[QuotaList](ctx, c, "GET /v1/quotas", nil)
+	return listQuotas.Call(ctx, c, None{})
 }
 
-func (h *handler) listQuotas(r *http.Request) (any, error) {
-	if h.quotas == nil {
-		return noRoute(r)
-	}
-	quotas, err := h.quotas.Quotas(r.Context())
-	return QuotaList{Quotas: list(quotas)}, err
+func (h *handler) listQuotas(ctx context.Context, _ None) (QuotaList, error) {
+	quotas, err := h.cfg.Quotas.Quotas(ctx)
+	return QuotaList{Quotas: quotas}, err
 }
 
 // SetQuota changes the limits of a bucket or user.
 func (c *Client) SetQuota(ctx context.Context, change QuotaChange) (QuotaStatus, error) {
-	params := change.params()
-	if change.Bytes != nil {
-		params.Set("bytes", strconv.FormatInt(*change.Bytes, 10))
-	}
-	if change.Objects != nil {
-		params.Set("objects", strconv.FormatInt(*change.Objects, 10))
-	}
-	return ask[QuotaStatus](ctx, c, "POST /v1/quota", params)
+	return setQuota.Call(ctx, c, change)
 }
 
-func (h *handler) setQuota(r *http.Request) (_ any, err error) {
-	if h.quotas == nil {
-		return noRoute(r)
+func (h *handler) setQuota(ctx context.Context, c QuotaChange) (QuotaStatus, error) {
+	invalid := func(limit *int64) bool { return limit != nil && (*limit < 0 || *limit > metadata.MaxQuota) }
+	switch {
+	case (c.Bucket == "") == (c.User == ""):
+		return QuotaStatus{}, fmt.Errorf("%w: give either one bucket or one user", ErrInvalid)
+	case c.Bytes == nil && c.Objects == nil:
+		return QuotaStatus{}, fmt.Errorf("%w: give bytes, objects or both", ErrInvalid)
+	case invalid(c.Bytes) || invalid(c.Objects):
+		return QuotaStatus{}, fmt.Errorf("%w: bytes and objects must be whole numbers from 0 (no limit) to %d", ErrInvalid, int64(metadata.MaxQuota))
 	}
-	var c QuotaChange
-	query := r.URL.Query()
-	if c.QuotaSubject, err = parseQuotaSubject(query); err != nil {
-		return nil, err
-	}
-	if c.Bytes, err = parseQuotaLimit(query, "bytes"); err != nil {
-		return nil, err
-	}
-	if c.Objects, err = parseQuotaLimit(query, "objects"); err != nil {
-		return nil, err
-	}
-	if c.Bytes == nil && c.Objects == nil {
-		return nil, fmt.Errorf("%w: give bytes, objects or both", ErrInvalid)
-	}
-	return h.quotas.SetQuota(r.Context(), c)
+	return h.cfg.Quotas.SetQuota(ctx, c)
 }
 
 // RemoveQuota removes both limits of a bucket or user. It succeeds if there are none.
 func (c *Client) RemoveQuota(ctx context.Context, s QuotaSubject) error {
-	return c.call(ctx, "DELETE /v1/quota", s.params(), nil)
+	return removeQuota.do(ctx, c, s)
 }
 
-func (h *handler) removeQuota(r *http.Request) (any, error) {
-	if h.quotas == nil {
-		return noRoute(r)
-	}
-	query := r.URL.Query()
-	s, err := parseQuotaSubject(query)
-	if err != nil {
-		return nil, err
-	}
-	if query.Has("bytes") || query.Has("objects") {
-		return nil, fmt.Errorf("%w: DELETE removes both limits; to remove one, POST it with the value 0", ErrInvalid)
-	}
-	_, err = h.quotas.SetQuota(r.Context(), QuotaChange{QuotaSubject: s, Bytes: new(int64), Objects: new(int64)})
-	return nil, err
-}
-
-func (s QuotaSubject) params() url.Values {
-	params := url.Values{}
-	if s.Bucket != "" {
-		params.Set("bucket", s.Bucket)
-	}
-	if s.User != "" {
-		params.Set("user", s.User)
-	}
-	return params
-}
-
-func parseQuotaSubject(query url.Values) (QuotaSubject, error) {
-	s := QuotaSubject{Bucket: query.Get("bucket"), User: query.Get("user")}
-	if len(query["bucket"])+len(query["user"]) != 1 || s.Name() == "" {
-		return s, fmt.Errorf("%w: give either one bucket or one user", ErrInvalid)
-	}
-	return s, nil
-}
-
-// parseQuotaLimit returns nil if the parameter is absent.
-func parseQuotaLimit(query url.Values, name string) (limit *int64, err error) {
-	if query.Has(name) {
-		n, err := strconv.ParseInt(query.Get(name), 10, 64)
-		if err != nil || n < 0 || n > metadata.MaxQuota || len(query[name]) > 1 {
-			return nil, fmt.Errorf("%w: %s must be one whole number from 0 (no limit) to %d", ErrInvalid, name, int64(metadata.MaxQuota))
-		}
-		limit = &n
-	}
-	return limit, nil
+func (h *handler) removeQuota(ctx context.Context, s QuotaSubject) error {
+	_, err := h.setQuota(ctx, QuotaChange{QuotaSubject: s, Bytes: new(int64), Objects: new(int64)})
+	return err
 }

@@ -1,7 +1,5 @@
 package admin
 
-import "net/http"
-
 // Recovery describes a registry that serves nothing until an operator recovers it.
 type Recovery struct {
 	Node   NodeRef `json:"node"` // whose copy is unusable
@@ -25,22 +23,4 @@ func (r *Recovery) commands() [][]string {
 		return nil
 	}
 	return [][]string{r.Command}
-}
-
-// statusRoute also answers on a node that cannot start because its registry is unusable.
-func (h *handler) statusRoute() route {
-	usual := h.shows(h.status)
-	return route{usual.needs, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var s *Status
-		if h.unusable != nil {
-			s = h.unusable()
-		}
-		if s == nil {
-			usual.serve.ServeHTTP(w, r)
-			return
-		}
-		s.Assess()
-		s.Voters = list(s.Voters)
-		writeJSON(w, http.StatusOK, s)
-	})}
 }

@@ -37,19 +37,20 @@ type RegistryCapacity struct {
 	AppliedIndex  uint64  `json:"applied_index"`
 }
 
+var (
+	showCapacity   = shows[None, RegistryCapacity]("GET /v1/registry/capacity")
+	backUpRegistry = reveals[None, None]("GET /v1/registry/backup") // the response is a binary stream
+)
+
 // RegistryCapacity asks how full the node's copy of the registry is.
 func (c *Client) RegistryCapacity(ctx context.Context) (RegistryCapacity, error) {
-	return ask[RegistryCapacity](ctx, c, "GET /v1/registry/capacity", nil)
-}
-
-func (h *handler) registryCapacity(r *http.Request) (any, error) {
-	return h.service.RegistryCapacity(r.Context())
+	return showCapacity.Call(ctx, c, None{})
 }
 
 // RegistryBackup writes a backup of the registry to w. After an error, what was
 // written is no backup.
 func (c *Client) RegistryBackup(ctx context.Context, w io.Writer) error {
-	resp, err := c.send(ctx, "GET /v1/registry/backup", nil, nil)
+	resp, err := backUpRegistry.send(ctx, c, None{})
 	if err != nil {
 		return err
 	}
@@ -82,7 +83,8 @@ func (f *failing) Write(p []byte) (n int, err error) {
 func (h *handler) registryBackup(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	out := &started{w: w}
-	switch err := h.service.RegistryBackup(r.Context(), out); {
+	backUp := backUpRegistry.run(func(ctx context.Context, _ None) error { return h.cfg.Service.RegistryBackup(ctx, out) })
+	switch _, err := backUp.answer(r); {
 	case err == nil:
 	case !out.yes:
 		h.writeError(w, r, err)

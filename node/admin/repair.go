@@ -1,11 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -30,37 +28,49 @@ type RepairPolicy struct {
 	Nodes               int    `json:"healing_nodes"`          // that hold slots, and share what is for all alike
 }
 
-// Repair asks what operators want of healing.
-func (c *Client) Repair(ctx context.Context) (RepairPolicy, error) {
-	return ask[RepairPolicy](ctx, c, "GET /v1/repair", nil)
+var (
+	showRepair   = shows[None, RepairPolicy]("GET /v1/repair")
+	changeRepair = changes[repairQuery, None]("POST /v1/repair", metadata.EventSettings, "change healing", "verb", "bytes_per_second", "chunks")
+)
+
+type repairQuery struct {
+	Verb           string  `query:"verb,required"`
+	BytesPerSecond *uint64 `query:"bytes_per_second"`
+	Chunks         *uint64 `query:"chunks"`
 }
 
-func (h *handler) repair(r *http.Request) (any, error) { return h.service.Repair(r.Context()) }
+// Repair asks what operators want of healing.
+func (c *Client) Repair(ctx context.Context) (RepairPolicy, error) {
+	return showRepair.Call(ctx, c, None{})
+}
 
 // ChangeRepair pauses, hurries or throttles healing on all nodes; the limit, bytes a
 // second or chunks, is that of a throttle.
 func (c *Client) ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error {
-	v := url.Values{"verb": {verb.String()}}
-	if verb.Throttles() {
-		v.Set(limitName(verb), strconv.FormatUint(limit, 10))
-	}
-	return c.call(ctx, "POST /v1/repair", v, nil)
+	return changeRepair.do(ctx, c, newRepairQuery(verb, &limit))
 }
 
-func (h *handler) changeRepair(r *http.Request) (any, error) {
-	q := r.URL.Query()
-	verb, known := repairVerbs[q.Get("verb")]
+func (h *handler) changeRepair(ctx context.Context, q repairQuery) error {
+	verb, known := repairVerbs[q.Verb]
 	if !known {
-		return nil, fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Get("verb"))
+		return fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
 	}
-	var limit uint64
-	if verb.Throttles() {
-		var err error
-		if limit, err = strconv.ParseUint(q.Get(limitName(verb)), 10, 64); err != nil {
-			return nil, fmt.Errorf("%w: %s: %w", ErrInvalid, limitName(verb), err)
-		}
+	limit := cmp.Or(q.BytesPerSecond, q.Chunks, new(uint64))
+	if q != newRepairQuery(verb, limit) {
+		return fmt.Errorf("%w: throttle and throttle-total take bytes_per_second, at-once takes chunks, and other verbs take neither", ErrInvalid)
 	}
-	return nil, h.service.ChangeRepair(r.Context(), verb, limit)
+	return h.cfg.Service.ChangeRepair(ctx, verb, *limit)
+}
+
+// newRepairQuery puts the limit in the parameter that the verb takes, if any.
+func newRepairQuery(verb metadata.RepairVerb, limit *uint64) repairQuery {
+	q := repairQuery{Verb: verb.String()}
+	if verb == metadata.RepairAtOnce {
+		q.Chunks = limit
+	} else if verb.Throttles() {
+		q.BytesPerSecond = limit
+	}
+	return q
 }
 
 // repairVerbs are the verbs by their names on the wire.
@@ -72,12 +82,4 @@ var repairVerbs = map[string]metadata.RepairVerb{
 	metadata.RepairAtOnce.String():        metadata.RepairAtOnce,
 	metadata.RepairHurry.String():         metadata.RepairHurry,
 	metadata.RepairYield.String():         metadata.RepairYield,
-}
-
-// limitName is what the limit of a verb is called on the wire.
-func limitName(verb metadata.RepairVerb) string {
-	if verb == metadata.RepairAtOnce {
-		return "chunks"
-	}
-	return "bytes_per_second"
 }

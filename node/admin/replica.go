@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
-	"net/http"
+	"fmt"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // ReplicaService starts and ends the replica mode of buckets.
@@ -25,33 +27,35 @@ type replicaModeRequest struct {
 	Reuse bool `json:"reuse,omitempty"` // it need not be empty
 }
 
+var (
+	makeReplica    = changes[replicaModeRequest, None]("POST /v1/bucket/replica", metadata.EventSettings, "make bucket a replica")
+	promoteReplica = changes[replicaRequest, None]("POST /v1/bucket/promote", metadata.EventSettings, "promote replica")
+)
+
 // MakeReplica turns an empty bucket into a replica. It succeeds if the bucket is one already.
 func (c *Client) MakeReplica(ctx context.Context, bucket string) error {
-	return c.callWith(ctx, "POST /v1/bucket/replica", replicaRequest{bucket}, nil)
+	return makeReplica.do(ctx, c, replicaModeRequest{replicaRequest{bucket}, false})
 }
 
-func (h *handler) makeReplica(r *http.Request, req replicaModeRequest) (any, error) {
-	if h.replicas == nil || req.Reuse && h.replication.ReuseAsReplica == nil {
-		return noRoute(r)
+func (h *handler) makeReplica(ctx context.Context, req replicaModeRequest) error {
+	if req.Reuse && h.cfg.Replication.ReuseAsReplica == nil {
+		return fmt.Errorf("%w: this server does not support reuse", ErrInvalid)
 	}
-	auditDetail(r, "bucket", req.Bucket)
+	AuditDetail(ctx, "bucket", req.Bucket)
 	if req.Reuse {
-		auditDetail(r, "reuse", "true")
-		return nil, h.replication.ReuseAsReplica(r.Context(), req.Bucket)
+		AuditDetail(ctx, "reuse", "true")
+		return h.cfg.Replication.ReuseAsReplica(ctx, req.Bucket)
 	}
-	return nil, h.replicas.MakeReplica(r.Context(), req.Bucket)
+	return h.cfg.Replicas.MakeReplica(ctx, req.Bucket)
 }
 
 // PromoteReplica lets clients write to a replica, and refuses its source from then on. It succeeds
 // if the bucket has been promoted already.
 func (c *Client) PromoteReplica(ctx context.Context, bucket string) error {
-	return c.callWith(ctx, "POST /v1/bucket/promote", replicaRequest{bucket}, nil)
+	return promoteReplica.do(ctx, c, replicaRequest{bucket})
 }
 
-func (h *handler) promoteReplica(r *http.Request, req replicaRequest) (any, error) {
-	if h.replicas == nil {
-		return noRoute(r)
-	}
-	auditDetail(r, "bucket", req.Bucket)
-	return nil, h.replicas.PromoteReplica(r.Context(), req.Bucket)
+func (h *handler) promoteReplica(ctx context.Context, req replicaRequest) error {
+	AuditDetail(ctx, "bucket", req.Bucket)
+	return h.cfg.Replicas.PromoteReplica(ctx, req.Bucket)
 }

@@ -3,9 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // Replication has the functions behind the routes that compare and repair the two sides of a
@@ -64,69 +64,54 @@ type ReplicaStatus struct {
 	Refusing  time.Time `json:"refusing_since,omitzero"` // a source whose history does not continue the replica's
 }
 
+var (
+	previewResume = reveals[ReviewRequest, ReviewPage]("POST /v1/feed/resume/preview")
+	prune         = changes[ReviewRequest, ReviewPage]("POST /v1/feed/prune", metadata.EventSettings, "prune the destination")
+	copyBack      = changes[ReviewRequest, ReviewPage]("POST /v1/feed/copy-back", noEvent, "copy back from a replica")
+	showReplica   = shows[string, ReplicaStatus]("GET /v1/bucket/replica").parameter("bucket")
+)
+
 // PreviewResume returns one page of what ResumeFeed would change at a target.
 func (c *Client) PreviewResume(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-	return askWith[ReviewPage](ctx, c, "POST /v1/feed/resume/preview", req)
+	return previewResume.Call(ctx, c, req)
 }
 
 // Prune deletes or overwrites one page of the objects that replication has kept at a target.
 func (c *Client) Prune(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-	return askWith[ReviewPage](ctx, c, "POST /v1/feed/prune", req)
+	return prune.Call(ctx, c, req)
 }
 
 // CopyBack copies one page of the versions that only a replica has to its source.
 func (c *Client) CopyBack(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-	return askWith[ReviewPage](ctx, c, "POST /v1/feed/copy-back", req)
+	return copyBack.Call(ctx, c, req)
 }
 
 // reviews serves one of the commands that take a ReviewRequest.
-func (h *handler) reviews(command func(context.Context, ReviewRequest) (ReviewPage, error)) answerFunc {
+func reviews(command func(context.Context, ReviewRequest) (ReviewPage, error)) func(context.Context, ReviewRequest) (ReviewPage, error) {
 	if command == nil {
-		return noRoute
+		return nil
 	}
-	return withBody(func(r *http.Request, req ReviewRequest) (any, error) {
+	return func(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
 		if req.Bucket == "" || req.Target == "" {
-			return nil, fmt.Errorf("%w: bucket and target are required", ErrInvalid)
+			return ReviewPage{}, fmt.Errorf("%w: bucket and target are required", ErrInvalid)
 		}
-		page, err := command(r.Context(), req)
-		auditDetail(r, "bucket", req.Bucket)
-		auditDetail(r, "target", req.Target)
-		auditDetail(r, "versions", fmt.Sprint(page.Copy+page.Delete+page.Overwrite))
+		page, err := command(ctx, req)
+		AuditDetail(ctx, "bucket", req.Bucket)
+		AuditDetail(ctx, "target", req.Target)
+		AuditDetail(ctx, "versions", fmt.Sprint(page.Copy+page.Delete+page.Overwrite))
 		if req.DryRun || err == nil && page.ReviewCounts == (ReviewCounts{}) {
-			auditDryRun(r)
+			auditDryRun(ctx)
 		}
-		page.Effects = list(page.Effects)
 		return page, err
-	})
+	}
 }
 
 // ReuseAsReplica turns a bucket into a replica, and keeps its contents.
 func (c *Client) ReuseAsReplica(ctx context.Context, bucket string) error {
-	return c.callWith(ctx, "POST /v1/bucket/replica", replicaModeRequest{replicaRequest{bucket}, true}, nil)
+	return makeReplica.do(ctx, c, replicaModeRequest{replicaRequest{bucket}, true})
 }
 
 // ReplicaStatus returns what a bucket knows about its source.
 func (c *Client) ReplicaStatus(ctx context.Context, bucket string) (ReplicaStatus, error) {
-	return ask[ReplicaStatus](ctx, c, "GET /v1/bucket/replica", url.Values{"bucket": {bucket}})
-}
-
-func (h *handler) replicaStatus(r *http.Request) (any, error) {
-	if h.replication.ReplicaStatus == nil {
-		return noRoute(r)
-	}
-	bucket, err := onlyBucket(r)
-	if err != nil {
-		return nil, err
-	}
-	return h.replication.ReplicaStatus(r.Context(), bucket)
-}
-
-// onlyBucket returns the parameter bucket, and refuses all others.
-func onlyBucket(r *http.Request) (string, error) {
-	query, err := url.ParseQuery(r.URL.RawQuery)
-	bucket := query["bucket"]
-	if delete(query, "bucket"); err != nil || len(query) > 0 || len(bucket) > 1 {
-		return "", fmt.Errorf("%w: %s takes one bucket and no other parameter", ErrInvalid, r.Pattern)
-	}
-	return r.URL.Query().Get("bucket"), nil
+	return showReplica.Call(ctx, c, bucket)
 }

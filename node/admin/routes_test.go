@@ -21,11 +21,9 @@ func TestEveryRouteAsksForItsRole(t *testing.T) {
 	os.WriteFile(file, []byte("a metrics the-token-for-metrics\nb read the-token-for-read\nc admin the-token-for-admin\n"), 0o600)
 	api := NewHandler(Config{Service: starting{}, Metrics: http.NotFoundHandler(), Access: Access{TokensFile: file}, Starting: func() error { return ErrNotReady }})
 	revealing := []string{"/v1/object", "/v1/bucket/restore/plan", "/v1/feed/failures", "/v1/migration", "/v1/migration/source", "/v1/registry/backup", "/v1/trace", "/v1/support"}
-	for pattern := range new(handler).routes() {
-		method, path, named := strings.Cut(pattern, " ")
-		if !named {
-			continue
-		}
+	for _, to := range routes {
+		pattern := to.pattern
+		method, path, _ := strings.Cut(pattern, " ")
 		profile := strings.HasPrefix(path, "/debug/")
 		may := map[string]bool{
 			"nobody": false, "metrics": path == "/metrics", "admin": true,

@@ -2,13 +2,10 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 )
 
 // SchemeService knows how parts are cut up, and changes it.
@@ -26,9 +23,9 @@ type SchemeService interface {
 
 // Scheme is how parts are cut up.
 type Scheme struct {
-	Scheme layout.Scheme  `json:"scheme"` // of new parts
-	Paused bool           `json:"paused"` // the others stay where they are for now
-	Groups []SchemeGroups `json:"groups"` // by scheme, that of new parts first
+	Scheme layout.Scheme  `json:"scheme"`                 // of new parts
+	Paused bool           `json:"paused"`                 // the others stay where they are for now
+	Groups []SchemeGroups `json:"groups" nullable:"true"` // by scheme, that of new parts first
 }
 
 // SchemeGroups are the groups of one scheme, and what is in them.
@@ -42,11 +39,11 @@ type SchemeGroups struct {
 
 // SchemeChange is an operator's wish.
 type SchemeChange struct {
-	To     layout.Scheme
-	DryRun bool // only say what would follow
-	Force  bool // though less would be survived, or there is no room
+	To     layout.Scheme `query:"to,required"`
+	DryRun bool          `query:"dry_run,required"` // only say what would follow
+	Force  bool          `query:"force,required"`   // though less would be survived, or there is no room
 	// NoMargin is Force that also allows scheme 1+0, which has no redundancy.
-	NoMargin bool
+	NoMargin bool `query:"no_margin"`
 }
 
 // SchemePlan is what follows from a change of scheme.
@@ -65,46 +62,31 @@ type SchemePlan struct {
 	Problem  string        `json:"problem,omitempty"`
 }
 
+var (
+	showScheme   = shows[None, Scheme]("GET /v1/scheme")
+	changeScheme = changes[SchemeChange, SchemePlan]("POST /v1/scheme", metadata.EventLayout, "set scheme", "to", "force", "no_margin", dryRunParam)
+	pauseScheme  = changes[bool, None]("POST /v1/scheme/pause", metadata.EventLayout, "pause or resume re-encoding", "pause").parameter("pause,required")
+)
+
 // Scheme asks which schemes parts have.
 func (c *Client) Scheme(ctx context.Context) (Scheme, error) {
-	return ask[Scheme](ctx, c, "GET /v1/scheme", nil)
+	return showScheme.Call(ctx, c, None{})
 }
-
-func (h *handler) scheme(r *http.Request) (any, error) { return h.service.Scheme(r.Context()) }
 
 // ChangeScheme changes the scheme, or says what would follow.
 func (c *Client) ChangeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
-	return ask[SchemePlan](ctx, c, "POST /v1/scheme", url.Values{
-		"to": {x.To.String()}, "dry_run": {strconv.FormatBool(x.DryRun)}, "force": {strconv.FormatBool(x.Force || x.NoMargin)},
-		"no_margin": {strconv.FormatBool(x.NoMargin)},
-	})
+	x.Force = x.Force || x.NoMargin
+	return changeScheme.Call(ctx, c, x)
 }
 
-func (h *handler) changeScheme(r *http.Request) (any, error) {
-	v := r.URL.Query()
-	var x SchemeChange
-	var err, dryErr, forceErr, marginErr error
-	x.To, err = layout.ParseStoredScheme(v.Get("to"))
-	x.DryRun, dryErr = strconv.ParseBool(v.Get("dry_run"))
-	x.Force, forceErr = strconv.ParseBool(v.Get("force"))
-	if v.Has("no_margin") { // earlier clients do not send it
-		x.NoMargin, marginErr = strconv.ParseBool(v.Get("no_margin"))
+func (h *handler) changeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
+	if err := x.To.ValidateStored(); err != nil {
+		return SchemePlan{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	if err := errors.Join(err, dryErr, forceErr, marginErr); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	return h.service.ChangeScheme(r.Context(), x)
+	return h.cfg.Service.ChangeScheme(ctx, x)
 }
 
 // PauseScheme has the parts of other schemes stay where they are, or go on.
 func (c *Client) PauseScheme(ctx context.Context, pause bool) error {
-	return c.call(ctx, "POST /v1/scheme/pause", url.Values{"pause": {strconv.FormatBool(pause)}}, nil)
-}
-
-func (h *handler) pauseScheme(r *http.Request) (any, error) {
-	pause, err := strconv.ParseBool(r.URL.Query().Get("pause"))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	return nil, h.service.PauseScheme(r.Context(), pause)
+	return pauseScheme.do(ctx, c, pause)
 }

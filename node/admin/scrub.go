@@ -2,9 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -29,15 +26,9 @@ type Scrub struct {
 	Damaged  int       `json:"damaged"`  // chunks found damaged, by all passes
 }
 
+var runScrub = changes[layout.StoreID, None]("POST /v1/scrub/run", noEvent, "scrub", "store").parameter("store,required")
+
 // RunScrub has the node of a store begin to read it in full now.
 func (c *Client) RunScrub(ctx context.Context, store layout.StoreID) error {
-	return c.call(ctx, "POST /v1/scrub/run", url.Values{"store": {store.String()}}, nil)
-}
-
-func (h *handler) runScrub(r *http.Request) (any, error) {
-	id, err := layout.ParseStoreID(r.URL.Query().Get("store"))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	return nil, h.service.RunScrub(r.Context(), id)
+	return runScrub.do(ctx, c, store)
 }

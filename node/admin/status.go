@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -239,22 +238,30 @@ type StatusService interface {
 	Ready(ctx context.Context) error
 }
 
+var showStatus = shows[None, Status]("GET /v1/status").beforeStart()
+
 // Status asks how the cluster is.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	return ask[Status](ctx, c, "GET /v1/status", nil)
+	return showStatus.Call(ctx, c, None{})
 }
 
-func (h *handler) status(r *http.Request) (any, error) {
-	s, err := h.service.Status(r.Context())
+func (h *handler) status(ctx context.Context, _ None) (Status, error) {
+	if s := h.cfg.Unusable(); s != nil { // the registry needs recovery, so the node will not start
+		s.Assess()
+		return *s, nil
+	}
+	if err := h.cfg.Starting(); err != nil {
+		return Status{}, err
+	}
+	s, err := h.cfg.Service.Status(ctx)
 	if err != nil {
-		return nil, err
+		return Status{}, err
 	}
 	s.Assess()
 	if len(s.Reasons) > 0 {
-		if events, err := h.service.Events(r.Context(), MaxEventLimit); err == nil {
+		if events, err := h.cfg.Service.Events(ctx, MaxEventLimit); err == nil {
 			s.date(events) // how the cluster is counts, not since when
 		}
 	}
-	s.Voters = list(s.Voters)
 	return s, nil
 }

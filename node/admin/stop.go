@@ -3,8 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -22,10 +20,12 @@ type StopVerdict struct {
 	// Margin is how many more stores the worst group could lose and still be
 	// read; negative: parts in it could not be read meanwhile.
 	Margin   int      `json:"margin"`
-	Voters   int      `json:"voters"`   // of the registry, that would be left and answer
-	Majority int      `json:"majority"` // of voters, that the registry needs
-	Problems []string `json:"problems"` // for people; none: the nodes may be stopped
+	Voters   int      `json:"voters"`                   // of the registry, that would be left and answer
+	Majority int      `json:"majority"`                 // of voters, that the registry needs
+	Problems []string `json:"problems" nullable:"true"` // for people; none: the nodes may be stopped
 }
+
+var checkStop = shows[string, StopVerdict]("GET /v1/stop").parameter("nodes,required")
 
 // JudgeStop says what would be if nodes were stopped together.
 func (c *Client) JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerdict, error) {
@@ -33,17 +33,17 @@ func (c *Client) JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerd
 	for i, n := range nodes {
 		names[i] = n.String()
 	}
-	return ask[StopVerdict](ctx, c, "GET /v1/stop", url.Values{"nodes": {strings.Join(names, ",")}})
+	return checkStop.Call(ctx, c, strings.Join(names, ","))
 }
 
-func (h *handler) judgeStop(r *http.Request) (any, error) {
+func (h *handler) judgeStop(ctx context.Context, ids string) (StopVerdict, error) {
 	var nodes []layout.NodeID
-	for name := range strings.SplitSeq(r.URL.Query().Get("nodes"), ",") {
+	for name := range strings.SplitSeq(ids, ",") {
 		n, err := layout.ParseNodeID(name)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+			return StopVerdict{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
 		nodes = append(nodes, n)
 	}
-	return h.service.JudgeStop(r.Context(), nodes)
+	return h.cfg.Service.JudgeStop(ctx, nodes)
 }

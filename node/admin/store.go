@@ -3,12 +3,9 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 )
 
 // StoreState is the state of a store.
@@ -81,14 +78,14 @@ var ErrMargin = errors.New("not enough redundancy or free space")
 
 // StoreDecision is an operator's decision about a store.
 type StoreDecision struct {
-	Store   layout.StoreID
-	Duty    string // in, draining, out or dead
-	Reason  string
-	DryRun  bool // only say what would follow
-	NoRoom  bool // though margin or room would not hold
-	Version uint64
+	Store   layout.StoreID `query:"store,required"`
+	Duty    string         `query:"duty"` // in, draining, out or dead
+	Reason  string         `query:"reason"`
+	DryRun  bool           `query:"dry_run,required"` // only say what would follow
+	NoRoom  bool           `query:"no_room,required"` // though margin or room would not hold
+	Version uint64         `query:"version,required"`
 	// Besides are stores that are given up together with it, and take nothing over.
-	Besides []layout.StoreID
+	Besides []layout.StoreID `query:"besides"`
 }
 
 // StorePlan is what follows from a decision.
@@ -103,35 +100,9 @@ type StorePlan struct {
 	Problem string `json:"problem,omitempty"`
 }
 
+var setDriveState = changes[StoreDecision, StorePlan]("POST /v1/store", metadata.EventLayout, "set drive state", "store", "duty", "no_room", dryRunParam)
+
 // DecideStore records a decision about a store, or says what would follow.
 func (c *Client) DecideStore(ctx context.Context, d StoreDecision) (StorePlan, error) {
-	var besides []string
-	for _, id := range d.Besides {
-		besides = append(besides, id.String())
-	}
-	return ask[StorePlan](ctx, c, "POST /v1/store", url.Values{
-		"store": {d.Store.String()}, "duty": {d.Duty}, "reason": {d.Reason}, "version": {strconv.FormatUint(d.Version, 10)},
-		"dry_run": {strconv.FormatBool(d.DryRun)}, "no_room": {strconv.FormatBool(d.NoRoom)}, "besides": besides,
-	})
-}
-
-func (h *handler) decideStore(r *http.Request) (any, error) {
-	v := r.URL.Query()
-	d := StoreDecision{Duty: v.Get("duty"), Reason: v.Get("reason")}
-	var err, dryErr, roomErr, versionErr error
-	d.Store, err = layout.ParseStoreID(v.Get("store"))
-	d.DryRun, dryErr = strconv.ParseBool(v.Get("dry_run"))
-	d.NoRoom, roomErr = strconv.ParseBool(v.Get("no_room"))
-	d.Version, versionErr = strconv.ParseUint(v.Get("version"), 10, 64)
-	if err := errors.Join(err, dryErr, roomErr, versionErr); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	for _, text := range v["besides"] {
-		id, err := layout.ParseStoreID(text)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-		d.Besides = append(d.Besides, id)
-	}
-	return h.service.DecideStore(r.Context(), d)
+	return setDriveState.Call(ctx, c, d)
 }

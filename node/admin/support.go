@@ -3,8 +3,6 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"net/http"
-	"net/url"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -23,33 +21,12 @@ type NodeSupport struct {
 	Machine    string            `json:"machine"`
 	Metrics    string            `json:"metrics"`
 	Goroutines string            `json:"goroutines"`
-	Log        []json.RawMessage `json:"log"` // its last records
+	Log        []json.RawMessage `json:"log" nullable:"true"` // its last records
 }
+
+var collectSupport = reveals[layout.NodeID, NodeSupport]("GET /v1/support").parameter("node,omitzero").beforeStart()
 
 // Support asks for the share of a node; of the answering one if the ID is zero.
 func (c *Client) Support(ctx context.Context, node layout.NodeID) (NodeSupport, error) {
-	return ask[NodeSupport](ctx, c, "GET /v1/support", nodeParams(node))
-}
-
-func (h *handler) support(r *http.Request) (any, error) {
-	node, err := parseNode(r)
-	if err != nil {
-		return nil, err
-	}
-	return h.service.Support(r.Context(), node)
-}
-
-// nodeParams names a node, unless it is zero.
-func nodeParams(node layout.NodeID) url.Values {
-	if node.IsZero() {
-		return nil
-	}
-	return url.Values{"node": {node.String()}}
-}
-
-func parseNode(r *http.Request) (layout.NodeID, error) {
-	if q := r.URL.Query(); q.Has("node") {
-		return layout.ParseNodeID(q.Get("node"))
-	}
-	return layout.NodeID{}, nil
+	return collectSupport.Call(ctx, c, node)
 }

@@ -3,10 +3,9 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
-	"strconv"
 	"strings"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // ErrTargetFailed reports that the test of a target failed.
@@ -98,90 +97,69 @@ type TargetTest struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// needsTargets refuses a route if the handler has no TargetService.
-func (h *handler) needsTargets(f answerFunc) answerFunc {
-	if h.targets == nil {
-		return noRoute
-	}
-	return f
+var (
+	listTargets  = shows[None, TargetList]("GET /v1/targets")
+	addTarget    = changes[TargetRequest, Target]("POST /v1/targets", metadata.EventSettings, "add target")
+	updateTarget = changes[TargetRequest, Target]("POST /v1/target", metadata.EventSettings, "update target")
+	testTarget   = changes[string, TargetTest]("POST /v1/target/test", noEvent, "test target", "name").parameter("name,required")
+	removeTarget = changes[removalQuery, Target]("DELETE /v1/target", metadata.EventSettings, "remove target", "name", "force")
+)
+
+type removalQuery struct {
+	Name  string `query:"name,required"`
+	Force bool   `query:"force,omitzero,orempty"`
 }
 
 // Targets lists the targets.
 func (c *Client) Targets(ctx context.Context) (TargetList, error) {
-	return ask[TargetList](ctx, c, "GET /v1/targets", nil)
+	return listTargets.Call(ctx, c, None{})
 }
 
-func (h *handler) listTargets(r *http.Request) (any, error) {
-	targets, err := h.targets.Targets(r.Context())
-	return TargetList{Targets: list(targets)}, err
+func (h *handler) listTargets(ctx context.Context, _ None) (TargetList, error) {
+	targets, err := h.cfg.Targets.Targets(ctx)
+	return TargetList{Targets: targets}, err
 }
 
 // AddTarget creates a target.
 func (c *Client) AddTarget(ctx context.Context, request TargetRequest) (Target, error) {
-	return askWith[Target](ctx, c, "POST /v1/targets", request)
+	return addTarget.Call(ctx, c, request)
 }
 
-func (h *handler) addTarget(r *http.Request, request TargetRequest) (any, error) {
-	t, err := h.targets.AddTarget(r.Context(), request)
-	auditTarget(r, t, request)
+func (h *handler) addTarget(ctx context.Context, request TargetRequest) (Target, error) {
+	t, err := h.cfg.Targets.AddTarget(ctx, request)
+	auditTarget(ctx, t, request)
 	return t, err
 }
 
 // UpdateTarget changes the settings of a target that the request has.
 func (c *Client) UpdateTarget(ctx context.Context, request TargetRequest) (Target, error) {
-	return askWith[Target](ctx, c, "POST /v1/target", request)
+	return updateTarget.Call(ctx, c, request)
 }
 
-func (h *handler) updateTarget(r *http.Request, request TargetRequest) (any, error) {
-	t, err := h.targets.UpdateTarget(r.Context(), request)
-	auditTarget(r, t, request)
+func (h *handler) updateTarget(ctx context.Context, request TargetRequest) (Target, error) {
+	t, err := h.cfg.Targets.UpdateTarget(ctx, request)
+	auditTarget(ctx, t, request)
 	return t, err
 }
 
 // auditTarget takes its values from the result, since the URL in the request may contain credentials.
-func auditTarget(r *http.Request, t Target, request TargetRequest) {
-	auditDetail(r, "name", t.Name)
-	auditDetail(r, "type", t.Type)
-	auditDetail(r, "url", t.URL)
-	auditDetail(r, "bucket", t.Bucket)
-	auditDetail(r, "users", strings.Join(t.Users, ","))
+func auditTarget(ctx context.Context, t Target, request TargetRequest) {
+	AuditDetail(ctx, "name", t.Name)
+	AuditDetail(ctx, "type", t.Type)
+	AuditDetail(ctx, "url", t.URL)
+	AuditDetail(ctx, "bucket", t.Bucket)
+	AuditDetail(ctx, "users", strings.Join(t.Users, ","))
 	if request.Secret != nil || request.Username != nil || request.SessionToken != nil {
-		auditDetail(r, "credentials", "changed")
+		AuditDetail(ctx, "credentials", "changed")
 	}
 }
 
 // TestTarget has the node contact a target. The error has the code target_failed if that fails.
 func (c *Client) TestTarget(ctx context.Context, name string) (TargetTest, error) {
-	return ask[TargetTest](ctx, c, "POST /v1/target/test", nameParams(name))
-}
-
-func (h *handler) testTarget(r *http.Request) (any, error) {
-	name, err := required(r, "name")
-	if err != nil {
-		return nil, err
-	}
-	return h.targets.TestTarget(r.Context(), name)
+	return testTarget.Call(ctx, c, name)
 }
 
 // RemoveTarget removes a target and returns it. Without force, no bucket may use it.
 func (c *Client) RemoveTarget(ctx context.Context, name string, force bool) (Target, error) {
-	params := nameParams(name)
-	if force {
-		params.Set("force", "true")
-	}
-	return ask[Target](ctx, c, "DELETE /v1/target", params)
-}
-
-func (h *handler) removeTarget(r *http.Request) (any, error) {
-	name, err := required(r, "name")
-	if err != nil {
-		return nil, err
-	}
-	var force bool
-	if text := r.URL.Query().Get("force"); text != "" {
-		if force, err = strconv.ParseBool(text); err != nil {
-			return nil, fmt.Errorf("%w: force must be true or false", ErrInvalid)
-		}
-	}
-	return h.targets.RemoveTarget(r.Context(), name, force)
+	return removeTarget.Call(ctx, c, removalQuery{name, force})
 }

@@ -5,13 +5,11 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
-	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/traffic"
 )
 
@@ -35,27 +33,41 @@ type Trace struct {
 	Missing  []Silent          `json:"missing"`
 }
 
+var (
+	traceRequests = reveals[traceQuery, Trace]("GET /v1/trace").withFilter()
+	showTop       = shows[topQuery, Top]("GET /v1/top").withFilter()
+)
+
+type traceQuery struct {
+	Watch  string `query:"watch"`
+	Last   bool   `query:"last,orempty"`
+	Filter url.Values
+}
+
+type topQuery struct {
+	By     string        `query:"by"`
+	For    time.Duration `query:"for"`
+	Filter url.Values
+}
+
 // Trace asks for the requests that fit a filter (traffic.Terms) and ended since the question
 // before with the same random ID, to any node. Nodes keep them for traffic.Lease, unless it was
 // the last.
 func (c *Client) Trace(ctx context.Context, id string, filter url.Values, last bool) (Trace, error) {
-	params := url.Values{"watch": {id}, "last": {strconv.FormatBool(last)}}
-	maps.Copy(params, filter)
-	return ask[Trace](ctx, c, "GET /v1/trace", params)
+	return traceRequests.Call(ctx, c, traceQuery{id, last, filter})
 }
 
-func (h *handler) trace(r *http.Request) (any, error) {
-	q := r.URL.Query()
-	filter, err := traffic.ParseFilter(q.Get)
+func (h *handler) trace(ctx context.Context, q traceQuery) (Trace, error) {
+	filter, err := traffic.ParseFilter(q.Filter.Get)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+		return Trace{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	w := traffic.Watch{ID: q.Get("watch"), Filter: filter, Last: q.Get("last") == "true"}
+	w := traffic.Watch{ID: q.Watch, Filter: filter, Last: q.Last}
 	if w.ID == "" || len(w.ID) > 64 {
-		return nil, fmt.Errorf("%w: watch is required: a random word of up to 64 bytes, the same in each request", ErrInvalid)
+		return Trace{}, fmt.Errorf("%w: watch is required: a random word of up to 64 bytes, the same in each request", ErrInvalid)
 	}
-	seen, missing, err := h.service.Watch(r.Context(), w)
-	return Trace{Requests: list(seen.Requests), Lost: seen.Lost, Missing: list(missing)}, err
+	seen, missing, err := h.cfg.Service.Watch(ctx, w)
+	return Trace{Requests: seen.Requests, Lost: seen.Lost, Missing: missing}, err
 }
 
 // Top is what the requests amount to that ended within some seconds.
@@ -83,25 +95,30 @@ const MaxTop = 5 * time.Minute
 
 // Top watches for so long, and sums up what fits a filter (traffic.Terms).
 func (c *Client) Top(ctx context.Context, by traffic.By, filter url.Values, span time.Duration) (Top, error) {
-	params := url.Values{"by": {string(by)}, "for": {span.String()}}
-	maps.Copy(params, filter)
-	return ask[Top](ctx, c, "GET /v1/top", params)
+	return showTop.Call(ctx, c, topQuery{string(by), span, filter})
 }
 
-func (h *handler) top(r *http.Request) (_ any, err error) {
-	q := r.URL.Query()
-	w := traffic.Watch{ID: rand.Text(), By: traffic.By(q.Get("by"))}
+func (h *handler) top(ctx context.Context, q topQuery) (_ Top, err error) {
+	w := traffic.Watch{ID: rand.Text(), By: traffic.By(q.By)}
 	if !slices.Contains(traffic.Bys, w.By) {
-		return nil, fmt.Errorf("%w: by must be one of %v", ErrInvalid, traffic.Bys)
+		return Top{}, fmt.Errorf("%w: by must be one of %v", ErrInvalid, traffic.Bys)
 	}
-	if w.Filter, err = traffic.ParseFilter(q.Get); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	if w.Filter, err = traffic.ParseFilter(q.Filter.Get); err != nil {
+		return Top{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	span, err := time.ParseDuration(q.Get("for"))
-	if err != nil || span <= 0 || span > MaxTop {
-		return nil, fmt.Errorf("%w: for must be a duration of at most %s", ErrInvalid, MaxTop)
+	if q.For <= 0 || q.For > MaxTop {
+		return Top{}, fmt.Errorf("%w: for must be a duration of at most %s", ErrInvalid, MaxTop)
 	}
-	return h.sumUp(r.Context(), w, span)
+	return h.sumUp(ctx, w, q.For)
+}
+
+// withFilter adds a parameter for each of traffic.Terms. They share the request's field Filter.
+func (e Endpoint[Q, R]) withFilter() Endpoint[Q, R] {
+	field, _ := e.request.FieldByName("Filter")
+	for _, term := range traffic.Terms {
+		e.parameters = append(e.parameters, parameter{name: term.Name, field: field.Index})
+	}
+	return e
 }
 
 // sumUp keeps a watch going for a span of time.
@@ -109,7 +126,7 @@ func (h *handler) sumUp(ctx context.Context, w traffic.Watch, span time.Duration
 	top, sums := Top{By: w.By, Missing: []Silent{}}, traffic.Sums{}
 	for began := time.Now(); ; w.Last = time.Since(began) >= span {
 		top.Seconds = time.Since(began).Seconds()
-		seen, missing, err := h.service.Watch(ctx, w)
+		seen, missing, err := h.cfg.Service.Watch(ctx, w)
 		if err != nil {
 			return top, err
 		}
@@ -123,10 +140,8 @@ func (h *handler) sumUp(ctx context.Context, w traffic.Watch, span time.Duration
 			top.Rows = topRows(sums)
 			return top, nil
 		}
-		select {
-		case <-ctx.Done():
-			return top, ctx.Err()
-		case <-time.After(min(traffic.Lease/3, span-time.Since(began))):
+		if err := tick.Sleep(ctx, min(traffic.Lease/3, span-time.Since(began))); err != nil {
+			return top, err
 		}
 	}
 }

@@ -2,10 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
@@ -94,26 +90,17 @@ func (u *Upgrade) Assess() {
 	u.Waits = strings.Join(reasons, "; ")
 }
 
+var (
+	showUpgrade = shows[None, Upgrade]("GET /v1/upgrade")
+	holdUpgrade = changes[bool, None]("POST /v1/upgrade", metadata.EventSettings, "set upgrade", "hold").parameter("hold,required")
+)
+
 // Upgrade asks which version the cluster has.
 func (c *Client) Upgrade(ctx context.Context) (Upgrade, error) {
-	return ask[Upgrade](ctx, c, "GET /v1/upgrade", nil)
-}
-
-func (h *handler) upgrade(r *http.Request) (any, error) {
-	u, err := h.service.Upgrade(r.Context())
-	u.Members = list(u.Members)
-	return u, err
+	return showUpgrade.Call(ctx, c, None{})
 }
 
 // HoldUpgrade has the cluster keep its version, or lets go of it.
 func (c *Client) HoldUpgrade(ctx context.Context, hold bool) error {
-	return c.call(ctx, "POST /v1/upgrade", url.Values{"hold": {strconv.FormatBool(hold)}}, nil)
-}
-
-func (h *handler) holdUpgrade(r *http.Request) (any, error) {
-	hold, err := strconv.ParseBool(r.URL.Query().Get("hold"))
-	if err != nil {
-		return nil, fmt.Errorf("%w: hold must be true or false, not %q", ErrInvalid, r.URL.Query().Get("hold"))
-	}
-	return nil, h.service.HoldUpgrade(r.Context(), hold)
+	return holdUpgrade.do(ctx, c, hold)
 }

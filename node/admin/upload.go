@@ -3,9 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -28,11 +25,11 @@ type UploadService interface {
 // UploadQuery selects open uploads. The zero value selects the first
 // DefaultUploadLimit of all.
 type UploadQuery struct {
-	Bucket   string // "" for every bucket
-	Prefix   string // only keys that begin so
-	Limit    int    // 1 to MaxUploadLimit
-	AfterKey string // continue after this key of Bucket, and after AfterID within it
-	AfterID  string
+	Bucket   string `query:"bucket"`                 // "" for every bucket
+	Prefix   string `query:"prefix"`                 // only keys that begin so
+	Limit    int    `query:"limit,omitzero,orempty"` // 1 to MaxUploadLimit
+	AfterKey string `query:"after_key"`              // continue after this key of Bucket, and after AfterID within it
+	AfterID  string `query:"after_id"`
 }
 
 // Limits of one page of uploads.
@@ -73,118 +70,41 @@ type Part struct {
 	Attempt  layout.AttemptID  `json:"attempt"`
 }
 
+var (
+	listUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit)
+	showUpload  = shows[uploadRef, UploadDetail]("GET /v1/upload")
+	abortUpload = changes[uploadRef, None]("DELETE /v1/upload", noEvent, "abort upload", "bucket", "key", "id")
+)
+
+type uploadRef struct {
+	Bucket string          `query:"bucket,required"`
+	Key    string          `query:"key,required"`
+	ID     layout.UploadID `query:"id,required"`
+}
+
 // Uploads lists open uploads.
 func (c *Client) Uploads(ctx context.Context, q UploadQuery) (UploadList, error) {
-	return ask[UploadList](ctx, c, "GET /v1/uploads", q.params())
+	return listUploads.Call(ctx, c, q)
 }
 
-func (h *handler) uploads(r *http.Request) (any, error) {
-	q, err := parseUploadQuery(r)
-	if err != nil {
-		return nil, err
-	}
-	page, err := h.service.Uploads(r.Context(), q)
-	page.Uploads = list(page.Uploads)
-	return page, err
-}
-
-func (q UploadQuery) params() url.Values {
-	v := url.Values{}
-	set := func(name, value string) {
-		if value != "" {
-			v.Set(name, value)
-		}
-	}
-	set("bucket", q.Bucket)
-	set("prefix", q.Prefix)
-	set("after_key", q.AfterKey)
-	set("after_id", q.AfterID)
-	if q.Limit != 0 {
-		set("limit", strconv.Itoa(q.Limit))
-	}
-	return v
-}
-
-func parseUploadQuery(r *http.Request) (UploadQuery, error) {
-	v := r.URL.Query()
-	q := UploadQuery{
-		Bucket:   v.Get("bucket"),
-		Prefix:   v.Get("prefix"),
-		AfterKey: v.Get("after_key"),
-		AfterID:  v.Get("after_id"),
-		Limit:    DefaultUploadLimit,
-	}
-	if s := v.Get("limit"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 1 || n > MaxUploadLimit {
-			return q, fmt.Errorf("%w: limit %q must be between 1 and %d", ErrInvalid, s, MaxUploadLimit)
-		}
-		q.Limit = n
-	}
-	if q.AfterID != "" {
-		if _, err := layout.ParseUploadID(q.AfterID); err != nil {
-			return q, err
-		}
+func (h *handler) uploads(ctx context.Context, q UploadQuery) (UploadList, error) {
+	if _, err := layout.ParseUploadID(q.AfterID); err != nil && q.AfterID != "" {
+		return UploadList{}, err
 	}
 	if q.Bucket == "" && q.AfterKey != "" {
-		return q, fmt.Errorf("%w: after_key needs a bucket", ErrInvalid)
+		return UploadList{}, fmt.Errorf("%w: after_key needs a bucket", ErrInvalid)
 	}
-	return q, nil
+	return h.cfg.Service.Uploads(ctx, q)
 }
 
 // Upload describes an open upload.
 func (c *Client) Upload(ctx context.Context, ref metadata.UploadRef) (UploadDetail, error) {
-	return ask[UploadDetail](ctx, c, "GET /v1/upload", uploadParams(ref))
-}
-
-func (h *handler) upload(r *http.Request) (any, error) {
-	ref, err := parseUploadRef(r)
-	if err != nil {
-		return nil, err
-	}
-	detail, err := h.service.Upload(r.Context(), ref)
-	detail.Parts = list(detail.Parts)
-	return detail, err
+	return showUpload.Call(ctx, c, uploadRef(ref))
 }
 
 // AbortUpload ends an open upload.
 func (c *Client) AbortUpload(ctx context.Context, ref metadata.UploadRef) error {
-	return c.call(ctx, "DELETE /v1/upload", uploadParams(ref), nil)
-}
-
-func (h *handler) abortUpload(r *http.Request) (any, error) {
-	ref, err := parseUploadRef(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.service.AbortUpload(r.Context(), ref)
-}
-
-func uploadParams(ref metadata.UploadRef) url.Values {
-	v := keyParams(ref.Bucket, ref.Key)
-	v.Set("id", ref.ID.String())
-	return v
-}
-
-func parseUploadRef(r *http.Request) (ref metadata.UploadRef, err error) {
-	if ref.Bucket, ref.Key, err = parseKey(r); err != nil {
-		return ref, err
-	}
-	ref.ID, err = layout.ParseUploadID(r.URL.Query().Get("id"))
-	return ref, err
+	return abortUpload.do(ctx, c, uploadRef(ref))
 }
 
 // Keys hold any byte, so they travel in the query, never in the path.
-
-func keyParams(bucket, key string) url.Values {
-	return url.Values{"bucket": {bucket}, "key": {key}}
-}
-
-func parseKey(r *http.Request) (bucket, key string, err error) {
-	q := r.URL.Query()
-	bucket, key = q.Get("bucket"), q.Get("key")
-	if bucket == "" || key == "" {
-		return "", "", fmt.Errorf("%w: bucket and key are required", ErrInvalid)
-	}
-	return bucket, key, nil
-}

@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // UserGroupService manages groups of users. They are unrelated to placement groups.
@@ -36,13 +38,21 @@ type UserGroupList struct {
 	Groups []UserGroup `json:"groups"`
 }
 
+var (
+	listUserGroups      = shows[None, UserGroupList]("GET /v1/user-groups").inConsole(policy.ManageAccess)
+	createUserGroup     = changes[groupRequest, None]("POST /v1/user-groups", metadata.EventUser, "create group").inConsole(policy.ManageAccess)
+	deleteUserGroup     = changes[string, None]("DELETE /v1/user-group", metadata.EventUser, "delete group", "name").parameter("name,required").inConsole(policy.ManageAccess)
+	addToUserGroup      = changes[Membership, None]("POST /v1/user-group/add", metadata.EventUser, "add to group").inConsole(policy.ManageAccess)
+	removeFromUserGroup = changes[Membership, None]("POST /v1/user-group/remove", metadata.EventUser, "remove from group").inConsole(policy.ManageAccess)
+)
+
 // UserGroups lists all groups with their members.
 func (c *Client) UserGroups(ctx context.Context) (UserGroupList, error) {
-	return ask[UserGroupList](ctx, c, "GET /v1/user-groups", nil)
+	return listUserGroups.Call(ctx, c, None{})
 }
 
-func (h *handler) userGroups(r *http.Request) (any, error) {
-	groups, err := h.identities.UserGroups(r.Context())
+func (h *handler) userGroups(ctx context.Context, _ None) (UserGroupList, error) {
+	groups, err := h.cfg.Identities.UserGroups(ctx)
 	for i, g := range groups {
 		groups[i].Members = list(g.Members)
 	}
@@ -64,26 +74,18 @@ type groupRequest struct {
 
 // CreateUserGroup creates a group without members.
 func (c *Client) CreateUserGroup(ctx context.Context, name string, policies []string) error {
-	return c.callWith(ctx, "POST /v1/user-groups", groupRequest{name, policies}, nil)
+	return createUserGroup.do(ctx, c, groupRequest{name, policies})
 }
 
-func (h *handler) createUserGroup(r *http.Request, g groupRequest) (any, error) {
-	auditDetail(r, "name", g.Name)
-	auditDetail(r, "policies", strings.Join(g.Policies, " "))
-	return nil, h.identities.CreateUserGroup(r.Context(), g.Name, g.Policies)
+func (h *handler) createUserGroup(ctx context.Context, g groupRequest) error {
+	AuditDetail(ctx, "name", g.Name)
+	AuditDetail(ctx, "policies", strings.Join(g.Policies, " "))
+	return h.cfg.Identities.CreateUserGroup(ctx, g.Name, g.Policies)
 }
 
 // DeleteUserGroup deletes a group that has no members.
 func (c *Client) DeleteUserGroup(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE /v1/user-group", nameParams(name), nil)
-}
-
-func (h *handler) deleteUserGroup(r *http.Request) (any, error) {
-	name, err := required(r, "name")
-	if err != nil {
-		return nil, err
-	}
-	return nil, h.identities.DeleteUserGroup(r.Context(), name)
+	return deleteUserGroup.do(ctx, c, name)
 }
 
 // Membership links a user to a group.
@@ -94,25 +96,25 @@ type Membership struct {
 
 // AddToUserGroup adds a user to a group.
 func (c *Client) AddToUserGroup(ctx context.Context, m Membership) error {
-	return c.callWith(ctx, "POST /v1/user-group/add", m, nil)
+	return addToUserGroup.do(ctx, c, m)
 }
 
-func (h *handler) addToUserGroup(r *http.Request, m Membership) (any, error) {
-	m.audit(r)
-	return nil, h.identities.AddToUserGroup(r.Context(), m)
+func (h *handler) addToUserGroup(ctx context.Context, m Membership) error {
+	m.audit(ctx)
+	return h.cfg.Identities.AddToUserGroup(ctx, m)
 }
 
 // RemoveFromUserGroup removes a user from a group.
 func (c *Client) RemoveFromUserGroup(ctx context.Context, m Membership) error {
-	return c.callWith(ctx, "POST /v1/user-group/remove", m, nil)
+	return removeFromUserGroup.do(ctx, c, m)
 }
 
-func (h *handler) removeFromUserGroup(r *http.Request, m Membership) (any, error) {
-	m.audit(r)
-	return nil, h.identities.RemoveFromUserGroup(r.Context(), m)
+func (h *handler) removeFromUserGroup(ctx context.Context, m Membership) error {
+	m.audit(ctx)
+	return h.cfg.Identities.RemoveFromUserGroup(ctx, m)
 }
 
-func (m Membership) audit(r *http.Request) {
-	auditDetail(r, "group", m.Group)
-	auditDetail(r, "user", m.User)
+func (m Membership) audit(ctx context.Context) {
+	AuditDetail(ctx, "group", m.Group)
+	AuditDetail(ctx, "user", m.User)
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 )
 
@@ -105,19 +104,9 @@ type VerifyObserver struct {
 	Progress func(VerifyProgress)
 }
 
+var listVerifications = shows[string, []Verification]("GET /v1/bucket/verify").parameter("bucket,required")
+
 // Verifications returns the last result for each target of a bucket, the most recent first.
 func (c *Client) Verifications(ctx context.Context, bucket string) ([]Verification, error) {
-	return ask[[]Verification](ctx, c, "GET /v1/bucket/verify", bucketParam(bucket))
-}
-
-func (h *handler) listVerifications(r *http.Request) (any, error) {
-	if h.verifications == nil {
-		return noRoute(r)
-	}
-	bucket, err := required(r, "bucket")
-	if err != nil {
-		return nil, err
-	}
-	all, err := h.verifications(r.Context(), bucket)
-	return list(all), err
+	return listVerifications.Call(ctx, c, bucket)
 }

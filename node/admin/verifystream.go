@@ -30,19 +30,17 @@ type verifyLine struct {
 	Error    *Error          `json:"error,omitempty"`
 }
 
+var verifyBucket = changes[VerifyRequest, *VerifyReport]("POST /v1/bucket/verify", noEvent, "verify bucket") // the response is a stream of verifyLine
+
 // VerifyBucket compares a bucket with the bucket of a target. It calls the observer from its own
 // goroutine. The comparison ends with ctx.
 func (c *Client) VerifyBucket(ctx context.Context, q VerifyRequest, o VerifyObserver) (VerifyReport, error) {
 	if !utf8.ValidString(q.Prefix) {
 		return VerifyReport{}, fmt.Errorf("%w: the prefix is not valid UTF-8", ErrInvalid)
 	}
-	body, err := json.Marshal(q)
-	if err != nil {
-		return VerifyReport{}, err
-	}
 	request, cancel := context.WithCancel(ctx)
 	defer cancel()
-	resp, err := c.send(request, "POST /v1/bucket/verify", nil, body)
+	resp, err := verifyBucket.send(request, c, q)
 	if err != nil {
 		return VerifyReport{}, err
 	}
@@ -127,24 +125,18 @@ func (s *verifyStream) beat() (stop func()) {
 
 func (h *handler) verifyBucket(w http.ResponseWriter, r *http.Request) {
 	s := &verifyStream{w: w}
-	compare := withBody(func(r *http.Request, q VerifyRequest) (any, error) {
+	compare := verifyBucket.Handle(func(ctx context.Context, q VerifyRequest) (*VerifyReport, error) {
 		if err := q.validate(); err != nil {
 			return nil, err
 		}
-		auditDetail(r, "bucket", q.Bucket)
-		auditDetail(r, "target", q.Target)
+		AuditDetail(ctx, "bucket", q.Bucket)
+		AuditDetail(ctx, "target", q.Target)
 		stop := s.beat()
 		defer stop()
-		report, err := h.verify(r.Context(), q, VerifyObserver{Found: s.found, Progress: func(p VerifyProgress) { s.progress.Store(&p) }})
-		if err != nil {
-			return nil, err
-		}
-		return &report, nil
+		report, err := h.cfg.Verify(ctx, q, VerifyObserver{Found: s.found, Progress: func(p VerifyProgress) { s.progress.Store(&p) }})
+		return &report, err
 	})
-	if h.verify == nil {
-		compare = noRoute
-	}
-	answer, err := h.audited(compare, "", "verify bucket")(r)
+	answer, err := h.audited(compare)(r)
 	if err != nil && !s.begun {
 		h.writeError(w, r, err)
 		return

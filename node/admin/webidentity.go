@@ -3,8 +3,10 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // WebIdentityService manages OIDC providers and the roles that trust them.
@@ -94,88 +96,75 @@ type PutResult struct {
 	SessionsRevoked bool   `json:"sessions_revoked"`
 }
 
-// webIdentity refuses a route if the handler has no WebIdentityService.
-func (h *handler) webIdentity(f answerFunc) answerFunc {
-	if h.webIdentities == nil {
-		return noRoute
-	}
-	return f
-}
+var (
+	listProviders  = shows[None, ProviderList]("GET /v1/providers")
+	showProvider   = shows[string, Provider]("GET /v1/provider").parameter("name")
+	putProvider    = changes[ProviderSettings, PutResult]("POST /v1/provider", metadata.EventUser, "put provider")
+	deleteProvider = changes[string, None]("DELETE /v1/provider", metadata.EventUser, "delete provider", "name").parameter("name")
+	listRoles      = shows[None, RoleList]("GET /v1/roles").inConsole(policy.ManageAccess)
+	showRole       = shows[string, OIDCRole]("GET /v1/role").parameter("name")
+	putRole        = changes[RoleSettings, PutResult]("POST /v1/role", metadata.EventUser, "put role")
+	deleteRole     = changes[string, None]("DELETE /v1/role", metadata.EventUser, "delete role", "name").parameter("name")
+)
 
 // Providers lists the OIDC providers.
 func (c *Client) Providers(ctx context.Context) (ProviderList, error) {
-	return ask[ProviderList](ctx, c, "GET /v1/providers", nil)
+	return listProviders.Call(ctx, c, None{})
 }
 
-func (h *handler) providers(r *http.Request) (any, error) {
-	providers, err := h.webIdentities.Providers(r.Context())
-	return ProviderList{Providers: list(providers)}, err
+func (h *handler) providers(ctx context.Context, _ None) (ProviderList, error) {
+	providers, err := h.cfg.WebIdentities.Providers(ctx)
+	return ProviderList{Providers: providers}, err
 }
 
 // Provider returns one OIDC provider.
 func (c *Client) Provider(ctx context.Context, name string) (Provider, error) {
-	return ask[Provider](ctx, c, "GET /v1/provider", nameParams(name))
-}
-
-func (h *handler) provider(r *http.Request) (any, error) {
-	return h.webIdentities.Provider(r.Context(), r.URL.Query().Get("name"))
+	return showProvider.Call(ctx, c, name)
 }
 
 // PutProvider creates an OIDC provider or replaces all its settings.
 func (c *Client) PutProvider(ctx context.Context, settings ProviderSettings) (PutResult, error) {
-	return askWith[PutResult](ctx, c, "POST /v1/provider", settings)
+	return putProvider.Call(ctx, c, settings)
 }
 
-func (h *handler) putProvider(r *http.Request, settings ProviderSettings) (any, error) {
-	auditDetail(r, "name", settings.Name)
-	auditDetail(r, "issuer", settings.Issuer)
-	return h.webIdentities.PutProvider(r.Context(), settings)
+func (h *handler) putProvider(ctx context.Context, settings ProviderSettings) (PutResult, error) {
+	AuditDetail(ctx, "name", settings.Name)
+	AuditDetail(ctx, "issuer", settings.Issuer)
+	return h.cfg.WebIdentities.PutProvider(ctx, settings)
 }
 
 // DeleteProvider deletes an OIDC provider that no role trusts.
 func (c *Client) DeleteProvider(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE /v1/provider", nameParams(name), nil)
-}
-
-func (h *handler) deleteProvider(r *http.Request) (any, error) {
-	return nil, h.webIdentities.DeleteProvider(r.Context(), r.URL.Query().Get("name"))
+	return deleteProvider.do(ctx, c, name)
 }
 
 // Roles lists the roles.
 func (c *Client) Roles(ctx context.Context) (RoleList, error) {
-	return ask[RoleList](ctx, c, "GET /v1/roles", nil)
+	return listRoles.Call(ctx, c, None{})
 }
 
-func (h *handler) roles(r *http.Request) (any, error) {
-	roles, err := h.webIdentities.Roles(r.Context())
-	return RoleList{Roles: list(roles)}, err
+func (h *handler) roles(ctx context.Context, _ None) (RoleList, error) {
+	roles, err := h.cfg.WebIdentities.Roles(ctx)
+	return RoleList{Roles: roles}, err
 }
 
 // Role returns one role.
 func (c *Client) Role(ctx context.Context, name string) (OIDCRole, error) {
-	return ask[OIDCRole](ctx, c, "GET /v1/role", nameParams(name))
-}
-
-func (h *handler) role(r *http.Request) (any, error) {
-	return h.webIdentities.Role(r.Context(), r.URL.Query().Get("name"))
+	return showRole.Call(ctx, c, name)
 }
 
 // PutRole creates a role or replaces all its settings.
 func (c *Client) PutRole(ctx context.Context, settings RoleSettings) (PutResult, error) {
-	return askWith[PutResult](ctx, c, "POST /v1/role", settings)
+	return putRole.Call(ctx, c, settings)
 }
 
-func (h *handler) putRole(r *http.Request, settings RoleSettings) (any, error) {
-	auditDetail(r, "name", settings.Name)
-	auditDetail(r, "provider", settings.Provider)
-	return h.webIdentities.PutRole(r.Context(), settings)
+func (h *handler) putRole(ctx context.Context, settings RoleSettings) (PutResult, error) {
+	AuditDetail(ctx, "name", settings.Name)
+	AuditDetail(ctx, "provider", settings.Provider)
+	return h.cfg.WebIdentities.PutRole(ctx, settings)
 }
 
 // DeleteRole deletes a role, which revokes its sessions.
 func (c *Client) DeleteRole(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE /v1/role", nameParams(name), nil)
-}
-
-func (h *handler) deleteRole(r *http.Request) (any, error) {
-	return nil, h.webIdentities.DeleteRole(r.Context(), r.URL.Query().Get("name"))
+	return deleteRole.do(ctx, c, name)
 }

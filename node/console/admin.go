@@ -16,44 +16,28 @@ const (
 	maxAdminBody = 256 << 10
 )
 
-// adminRoutes are the only routes of the admin API that the console serves. A user needs one of the
-// actions of a route's group.
-var adminRoutes = []struct {
-	needs  policy.AdminActions
-	named  string // for a refusal
-	routes []string
-}{
-	{policy.ViewCluster, "admin:ViewCluster", []string{
-		"GET /v1/overview", "GET /v1/nodes", "GET /v1/events", "GET /v1/buckets", "GET /v1/feed", "GET /v1/migrations",
-	}},
-	{policy.ViewCluster | policy.ManageAccess, "admin:ViewCluster or admin:ManageAccess", []string{"GET /v1/quotas"}},
-	// admin.ConsoleUser.OwnKeysOnly limits exactly these.
-	{policy.ManageOwnKeys | policy.ManageAccess, "admin:ManageOwnKeys or admin:ManageAccess", []string{
-		"GET /v1/keys", "POST /v1/keys/create", "POST /v1/key", "DELETE /v1/key",
-	}},
-	{policy.ManageAccess, "admin:ManageAccess", []string{
-		"GET /v1/users", "GET /v1/user", "POST /v1/users/create", "POST /v1/user", "DELETE /v1/user", "POST /v1/user/revoke-sessions",
-		"GET /v1/roles",
-		"GET /v1/user-groups", "POST /v1/user-groups", "DELETE /v1/user-group", "POST /v1/user-group/add", "POST /v1/user-group/remove",
-		"GET /v1/policies", "GET /v1/policy", "POST /v1/policy", "DELETE /v1/policy",
-		"POST /v1/policy/attach", "POST /v1/policy/detach", "POST /v1/policy/explain",
-		"POST /v1/quota", "DELETE /v1/quota",
-	}},
-}
-
 func (h *handler) addAdminRoutes() {
-	for _, group := range adminRoutes {
-		for _, route := range group.routes {
-			method, path, _ := strings.Cut(route, " ")
-			h.private(method+" "+adminPrefix+path, func(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
-				return h.callAdmin(w, r, s, path, group.needs, group.named)
-			})
-		}
+	for route, needs := range admin.ConsoleRoutes() {
+		method, path, _ := strings.Cut(route, " ")
+		h.private(method+" "+adminPrefix+path, func(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
+			return h.callAdmin(w, r, s, path, needs)
+		})
 	}
 }
 
+// anyOf names the actions that would allow a refused request, the weakest first.
+func anyOf(actions policy.AdminActions) string {
+	var names []string
+	for i, action := range []policy.AdminActions{policy.ViewCluster, policy.ManageOwnKeys, policy.ManageAccess} {
+		if actions.HasAny(action) {
+			names = append(names, []string{"admin:ViewCluster", "admin:ManageOwnKeys", "admin:ManageAccess"}[i])
+		}
+	}
+	return strings.Join(names, " or ")
+}
+
 // callAdmin authorizes a request, and passes it to a path of the admin handler.
-func (h *handler) callAdmin(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession, path string, needs policy.AdminActions, named string) error {
+func (h *handler) callAdmin(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession, path string, needs policy.AdminActions) error {
 	actions, err := h.adminActions(r, s)
 	if err != nil {
 		return err
@@ -64,7 +48,7 @@ func (h *handler) callAdmin(w http.ResponseWriter, r *http.Request, s *sts.Conso
 		if r.Method != http.MethodGet {
 			h.Logger.Info(admin.AuditMessage, "actor", admin.ActorOf(ctx).String(), "what", r.Method+" "+path, "result", "forbidden")
 		}
-		return refuse(http.StatusForbidden, "AccessDenied", "This needs the permission %s.", named)
+		return refuse(http.StatusForbidden, "AccessDenied", "This needs the permission %s.", anyOf(needs))
 	}
 	call := r.Clone(ctx)
 	call.URL.Path, call.URL.RawPath, call.Header = path, "", http.Header{}

@@ -269,7 +269,7 @@ func (c *cluster) serveRoutes(routes []string) {
 			b, err = io.ReadAll(resp.Body)
 		}
 		c.must(errors.Join(err, resp.Body.Close()))
-		if strings.Contains(string(b), "no "+route+" here") {
+		if strings.Contains(string(b), "no route "+route) {
 			c.t.Errorf("%s is gone: %s", route, b)
 		}
 	}

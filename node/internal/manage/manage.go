@@ -60,12 +60,8 @@ type Operator struct {
 	verifying atomic.Int32 // comparisons that are running
 }
 
-// Package admin finds these methods by type assertion.
-var _ interface {
-	admin.VersionInspector
-	CatchUpMigration(context.Context, string, admin.CatchUpOptions) (admin.MigrationComparison, error)
-	EndMigration(context.Context, string, admin.EndOptions) (admin.MigrationComparison, error)
-} = (*Operator)(nil)
+// Package admin finds this by type assertion.
+var _ admin.VersionInspector = (*Operator)(nil)
 
 // describeAll converts each row to its form in the admin API.
 func describeAll[Row, Described any](rows []Row, describe func(Row) Described) (all []Described) {

@@ -10,8 +10,11 @@ import (
 	"github.com/partstore/partstore/node/migrate"
 )
 
-// CatchUpMigration compares a bucket with its source, and indexes what it lacks.
-func (o *Operator) CatchUpMigration(ctx context.Context, bucket string, options admin.CatchUpOptions) (admin.MigrationComparison, error) {
+// CatchUpEndpoint compares a bucket with its source, and indexes what it lacks.
+func (o *Operator) CatchUpEndpoint() admin.Binding { return admin.CatchUpMigration.Handle(o.catchUp) }
+
+func (o *Operator) catchUp(ctx context.Context, q admin.CatchUpRequest) (admin.MigrationComparison, error) {
+	bucket, options := q.Bucket, q.CatchUpOptions
 	var c migrate.Comparison
 	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
 		if row.State != metadata.MigrationCopying {
@@ -25,8 +28,16 @@ func (o *Operator) CatchUpMigration(ctx context.Context, bucket string, options 
 	return describeComparison(m, c), err
 }
 
-// EndMigration finishes a migration unless a comparison with its source finds differences.
-func (o *Operator) EndMigration(ctx context.Context, bucket string, options admin.EndOptions) (admin.MigrationComparison, error) {
+// EndMigrationEndpoint finishes a migration unless a comparison with its source finds differences.
+func (o *Operator) EndMigrationEndpoint() admin.Binding {
+	return admin.EndMigration.Handle(func(ctx context.Context, q admin.EndRequest) (admin.MigrationComparison, error) {
+		c, err := o.endMigration(ctx, q.Bucket, q.EndOptions)
+		admin.AuditDetail(ctx, "state", c.Migration.State)
+		return c, err
+	})
+}
+
+func (o *Operator) endMigration(ctx context.Context, bucket string, options admin.EndOptions) (admin.MigrationComparison, error) {
 	var c migrate.Comparison
 	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
 		switch {
@@ -52,7 +63,7 @@ func (o *Operator) EndMigration(ctx context.Context, bucket string, options admi
 // FinishMigration implements admin.MigrationService.
 func (o *Operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	const named = 10
-	c, err := o.EndMigration(ctx, bucket, admin.EndOptions{Limit: named})
+	c, err := o.endMigration(ctx, bucket, admin.EndOptions{Limit: named})
 	if err != nil || c.Left == 0 {
 		return c.Migration, err
 	}

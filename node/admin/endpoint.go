@@ -1,0 +1,155 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/node/policy"
+)
+
+// None is the request of an endpoint without parameters, or a response without a body (204).
+type None struct{}
+
+// Endpoint declares a route with request Q and response R, for both the client and the server.
+// Q is sent in the query string if it has parameters (see parametersOf), and otherwise as JSON.
+type Endpoint[Q, R any] struct {
+	*route
+	defaults Q
+}
+
+// shows declares an endpoint that changes nothing.
+func shows[Q, R any](pattern string) Endpoint[Q, R] {
+	r := declare(pattern, RightRead)
+	r.request = reflect.TypeFor[Q]()
+	r.parameters = parametersOf(r.request)
+	return Endpoint[Q, R]{route: r}
+}
+
+// reveals declares an endpoint that changes nothing, but is too sensitive or expensive for the role read.
+func reveals[Q, R any](pattern string) Endpoint[Q, R] {
+	e := shows[Q, R](pattern)
+	e.needs = RightAdmin
+	return e
+}
+
+// changes declares an endpoint that leaves an audit record with the given text and query parameters.
+func changes[Q, R any](pattern, event, what string, recorded ...string) Endpoint[Q, R] {
+	e := reveals[Q, R](pattern)
+	e.audit = auditRule{event, what, recorded}
+	return e
+}
+
+// parameter makes Q itself the only query parameter. The argument has the syntax of a query tag.
+func (e Endpoint[Q, R]) parameter(tag string) Endpoint[Q, R] {
+	e.parameters = []parameter{parseTag(tag, nil)}
+	return e
+}
+
+// withLimit gives an integer parameter its default and its range.
+func (e Endpoint[Q, R]) withLimit(name string, initial, least, most int64) Endpoint[Q, R] {
+	p := &e.parameters[slices.IndexFunc(e.parameters, func(p parameter) bool { return p.name == name })]
+	p.in(reflect.ValueOf(&e.defaults).Elem()).SetInt(initial)
+	p.least, p.most = least, most
+	return e
+}
+
+// withHint adds advice to the error for an unknown parameter.
+func (e Endpoint[Q, R]) withHint(hint string) Endpoint[Q, R] {
+	e.hint = "; " + hint
+	return e
+}
+
+// inConsole offers the endpoint to console users who have any of the actions.
+func (e Endpoint[Q, R]) inConsole(actions policy.AdminActions) Endpoint[Q, R] {
+	e.console = actions
+	return e
+}
+
+// beforeStart lets a node serve the endpoint while it is starting.
+func (e Endpoint[Q, R]) beforeStart() Endpoint[Q, R] {
+	e.early = true
+	return e
+}
+
+// Call sends a request and returns the response.
+func (e Endpoint[Q, R]) Call(ctx context.Context, c *Client, q Q) (response R, err error) {
+	resp, err := e.send(ctx, c, q)
+	if err != nil {
+		return response, err
+	}
+	defer resp.Body.Close()
+	if _, empty := any(response).(None); empty {
+		return response, nil
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&response); err != nil {
+		return response, fmt.Errorf("response from %s: %w", e.pattern, unreachable(ctx, err))
+	}
+	return response, nil
+}
+
+// do is Call without the response.
+func (e Endpoint[Q, R]) do(ctx context.Context, c *Client, q Q) error {
+	_, err := e.Call(ctx, c, q)
+	return err
+}
+
+func (e Endpoint[Q, R]) send(ctx context.Context, c *Client, q Q) (*http.Response, error) {
+	if !e.takesJSON() {
+		return c.send(ctx, e.pattern, e.encodeQuery(reflect.ValueOf(q)), nil)
+	}
+	body, err := json.Marshal(q)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	if len(body) > maxBody {
+		return nil, fmt.Errorf("%w: the request is larger than %d MiB", ErrInvalid, maxBody>>20)
+	}
+	return c.send(ctx, e.pattern, nil, body)
+}
+
+// Binding is an endpoint with the function that serves it.
+type Binding struct {
+	route  *route
+	answer answerFunc
+}
+
+// Handle binds the endpoint to a function. The function is not called if the request has anything
+// that Q cannot hold, such as an unknown or repeated parameter.
+func (e Endpoint[Q, R]) Handle(f func(context.Context, Q) (R, error)) Binding {
+	if f == nil {
+		return Binding{e.route, noRoute}
+	}
+	return Binding{e.route, func(r *http.Request) (any, error) {
+		q := e.defaults
+		if err := e.decode(r, &q); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+		response, err := f(r.Context(), q)
+		if _, empty := any(response).(None); empty || err != nil {
+			return nil, err
+		}
+		fillLists(reflect.ValueOf(&response).Elem())
+		return response, nil
+	}}
+}
+
+// fillLists makes a nil list, or those among a struct's own fields, [] in JSON instead of null.
+// A field with the tag nullable keeps the null of earlier releases.
+func fillLists(v reflect.Value) {
+	switch {
+	case v.Kind() == reflect.Slice && v.IsNil() && v.Type().Elem().Kind() != reflect.Uint8:
+		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+	case v.Kind() == reflect.Struct:
+		for field, value := range v.Fields() {
+			if value.CanSet() && value.Kind() == reflect.Slice && !strings.Contains(field.Tag.Get("json"), ",omit") && field.Tag.Get("nullable") == "" {
+				fillLists(value)
+			}
+		}
+	}
+}
