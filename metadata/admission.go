@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/link"
 )
@@ -53,10 +54,7 @@ func (r *Raft) callRoll() {
 	defer cancel()
 	fanout.Each(r.allServers(), func(_ int, s codec.Server) {
 		for s != r.self && !r.hearOut(ctx, s) && ctx.Err() == nil {
-			select {
-			case <-time.After(rollPause):
-			case <-ctx.Done():
-			}
+			_ = tick.Sleep(ctx, rollPause)
 		}
 	})
 	if err := r.checkOnlyVoter(); err != nil {

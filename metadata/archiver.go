@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -180,10 +181,8 @@ func (r *Raft) keepArchive() {
 			pause = min(4*pause, maxArchivePause)
 			r.log.Warn("cannot write the archive of the registry; a file copy of the running node may be incomplete", "err", err)
 		}
-		select {
-		case <-r.ctx.Done():
+		if tick.Sleep(r.ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

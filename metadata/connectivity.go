@@ -28,12 +28,7 @@ const connectivityIntervals = 2
 // watchConnectivity runs the checks while this node leads.
 func (r *Raft) watchConnectivity() {
 	interval := connectivityIntervals * r.cfg.MembersInterval
-	for transferred := (time.Time{}); ; {
-		select {
-		case <-tick.EndOf(interval):
-		case <-r.ctx.Done():
-			return
-		}
+	for transferred := (time.Time{}); tick.Sleep(r.ctx, tick.Left(interval)) == nil; {
 		if _, ok := r.leads(); !ok || !r.Knows(Version7) {
 			continue
 		}
@@ -42,14 +37,12 @@ func (r *Raft) watchConnectivity() {
 		if len(lost) == 0 || time.Since(transferred) < handOverPause {
 			continue
 		}
-		lasted := time.After(interval)
+		lasted := time.Now().Add(interval)
 		counts := r.connectionsOfVoters(all, lost)
 		if len(counts) == 0 {
 			continue // those servers are down, or nobody reaches them
 		}
-		select {
-		case <-lasted:
-		case <-r.ctx.Done():
+		if tick.Sleep(r.ctx, time.Until(lasted)) != nil {
 			return
 		}
 		if r.handOverToBetterConnected(counts, len(all)-len(r.disconnected(r.ctx, lost, true))) {

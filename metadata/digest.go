@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -142,7 +143,7 @@ func (d *digests) compute(ctx context.Context) (Digest, error) {
 	sum, result, err := verify.Audit(pinned.rows, func(took time.Duration) error {
 		from := time.Now()
 		defer func() { rested += time.Since(from) }()
-		return rest(ctx, took)
+		return tick.Sleep(ctx, (digestShare-1)*took)
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -160,18 +161,6 @@ func (d *digests) compute(ctx context.Context) (Digest, error) {
 
 // digestShare bounds what hashing takes of one core: one part in so many.
 const digestShare = 8
-
-// rest pauses between two stretches of hashing.
-func rest(ctx context.Context, took time.Duration) error {
-	timer := time.NewTimer((digestShare - 1) * took)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 // find returns the digest of an index.
 func (d *digests) find(index uint64) (Digest, bool) {
@@ -209,8 +198,8 @@ func (d *digests) note(digest Digest) {
 // due. A member that was late, or is away, only leaves the question open.
 func (r *Raft) compareDigest(mine Digest) {
 	found := map[layout.NodeID][32]byte{r.cfg.Node: mine.Sum}
-	tick := time.NewTicker(r.cfg.MembersInterval)
-	defer tick.Stop()
+	ticker := time.NewTicker(r.cfg.MembersInterval)
+	defer ticker.Stop()
 	for {
 		members := r.askDigests(mine, found)
 		digest, wrong := tally(mine, found, members, r.cfg.Node)
@@ -227,7 +216,7 @@ func (r *Raft) compareDigest(mine Digest) {
 			return
 		}
 		select {
-		case <-tick.C:
+		case <-ticker.C:
 		case <-r.fsm.digests.wake:
 			r.fsm.digests.notify() // it is the main loop's to take
 			return

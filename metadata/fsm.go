@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -194,12 +195,7 @@ const (
 // flushRows begins at a time of its own. Copies have the same rows, and those that were started
 // together would all compact them at once, so that no majority is spared.
 func (r *Raft) flushRows() {
-	for pause := rand.N(flushInterval); ; pause = flushInterval {
-		select {
-		case <-time.After(pause):
-		case <-r.ctx.Done():
-			return
-		}
+	for pause := rand.N(flushInterval); tick.Sleep(r.ctx, pause) == nil; pause = flushInterval {
 		if r.fsm.unflushed.Load() >= flushLeast {
 			r.fsm.unflushed.Store(0)
 			r.state.Flush()

@@ -1,6 +1,10 @@
 package metadata
 
-import "time"
+import (
+	"time"
+
+	"github.com/partstore/partstore/internal/tick"
+)
 
 const (
 	// indexCheckInterval is how often the leader looks whether the index needs building.
@@ -14,12 +18,7 @@ const (
 // keepIndex builds the index while this node leads: after an upgrade, the restore of an old backup
 // or Reindex. The cursor is in the rows, so a new leader continues where the last one stopped.
 func (r *Raft) keepIndex() {
-	for pause := indexCheckInterval; ; {
-		select {
-		case <-time.After(pause):
-		case <-r.ctx.Done():
-			return
-		}
+	for pause := indexCheckInterval; tick.Sleep(r.ctx, pause) == nil; {
 		if pause = indexCheckInterval; r.stepIndex() {
 			pause = indexStepPause
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -80,8 +81,8 @@ func (r *Raft) clock() layout.RegistryTime {
 // leadWhileElected makes this node ready whenever it is elected, and while it
 // leads, keeps registry time moving.
 func (r *Raft) leadWhileElected() {
-	tick := time.NewTicker(r.cfg.TickInterval)
-	defer tick.Stop()
+	ticker := time.NewTicker(r.cfg.TickInterval)
+	defer ticker.Stop()
 	var retry <-chan time.Time // while this node leads and is not ready
 	var again <-chan time.Time // while expired rows are left
 	for {
@@ -96,7 +97,7 @@ func (r *Raft) leadWhileElected() {
 			r.becomeReady()
 		case <-retry:
 			r.becomeReady()
-		case <-tick.C:
+		case <-ticker.C:
 			again = r.advanceTime()
 		case <-again:
 			again = r.advanceTime()
@@ -124,10 +125,7 @@ func (r *Raft) advanceTime() <-chan time.Time {
 func (r *Raft) spreadCommits() {
 	for index := uint64(0); r.fsm.applied.wait(r.ctx, index+1) == nil; {
 		index = r.fsm.applied.load()
-		select {
-		case <-time.After(r.cfg.CommitTimeout):
-		case <-r.ctx.Done():
-		}
+		_ = tick.Sleep(r.ctx, r.cfg.CommitTimeout)
 		if _, ok := r.leads(); !ok {
 			continue
 		}

@@ -2,10 +2,10 @@ package metadata
 
 import (
 	"errors"
-	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -113,10 +113,8 @@ func (r *Raft) replaceDamagedSnapshots() {
 		case <-r.snapshots.Damaged():
 		}
 		for r.await(r.ctx, func() raft.Future { return r.raft.Snapshot() }) != nil { // nothing may have been applied yet
-			select {
-			case <-r.ctx.Done():
+			if tick.Sleep(r.ctx, r.cfg.HeartbeatTimeout) != nil {
 				return
-			case <-time.After(r.cfg.HeartbeatTimeout):
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -66,10 +67,8 @@ const (
 func polls(ctx context.Context, interval time.Duration) func(func() bool) {
 	return func(body func() bool) {
 		for body() {
-			select {
-			case <-ctx.Done():
+			if tick.Sleep(ctx, interval) != nil {
 				return
-			case <-time.After(interval):
 			}
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -115,7 +116,7 @@ func (t *trial) hurt(ctx context.Context, run runner) ([]faults.Mark, error) {
 	case err != nil:
 		run.Stop("error")
 		return marks, fmt.Errorf("faults: %w", err)
-	case !t.timed && slept(ctx, afterPlan):
+	case !t.timed && tick.Sleep(ctx, afterPlan) == nil:
 		run.Stop("faults")
 	}
 	return marks, nil
@@ -138,7 +139,7 @@ func faultsOf(marks []faults.Mark, r *report.Report) (all []report.Fault) {
 // followLeader tells the run who leads, now and each second until stop is called.
 func (t *trial) followLeader(ctx context.Context, run runner) (stop func(), err error) {
 	node, err := t.leader(ctx)
-	for try := 0; err != nil && try < t.Retries && slept(ctx, time.Second); try++ { // there may be an election
+	for try := 0; err != nil && try < t.Retries && tick.Sleep(ctx, time.Second) == nil; try++ { // there may be an election
 		node, err = t.leader(ctx)
 	}
 	if err != nil {
@@ -146,7 +147,7 @@ func (t *trial) followLeader(ctx context.Context, run runner) (stop func(), err 
 	}
 	run.SetLeader(node)
 	return beside(ctx, func(ctx context.Context) {
-		for slept(ctx, time.Second) {
+		for tick.Sleep(ctx, time.Second) == nil {
 			node, _ := t.leader(ctx) // without a leader, any node is asked
 			run.SetLeader(node)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // progress keeps one line on a terminal up to date. Elsewhere it writes a line every half
@@ -62,7 +63,7 @@ func (p *progress) during(ctx context.Context, line func() string) (stop func())
 	began := time.Now()
 	return beside(context.WithoutCancel(ctx), func(ctx context.Context) {
 		defer p.clear()
-		for slept(ctx, time.Second/2) {
+		for tick.Sleep(ctx, time.Second/2) == nil {
 			p.show(func() string { return fmt.Sprintf("%4.0fs  %s", time.Since(began).Seconds(), line()) })
 		}
 	})

@@ -206,16 +206,6 @@ func beside(ctx context.Context, f func(context.Context)) (stop func()) {
 	return func() { cancel(); wg.Wait() }
 }
 
-// slept waits and reports whether ctx has lasted.
-func slept(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // scratch is a temporary directory that is made when it is first needed.
 type scratch struct{ dir string }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Bounds of tidying up.
@@ -145,7 +146,7 @@ func (l *Load) keepTime(ctx context.Context, meter *report.Meter) {
 				l.Stop("stable")
 			}
 		case <-l.stopped:
-			pause(ctx, 2*l.cfg.Timeout) // to wait for a client, and for an answer
+			_ = tick.Sleep(ctx, 2*l.cfg.Timeout) // to wait for a client, and for an answer
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // stalling takes a millisecond for a PUT, and answers none between two moments.
@@ -26,7 +27,7 @@ func (stalling) CreateBucket(context.Context, string) error { return nil }
 
 func (s stalling) PutObject(ctx context.Context, _, _ string, _ content.Content) error {
 	if time.Now().After(s.from) {
-		pause(ctx, time.Until(s.to))
+		_ = tick.Sleep(ctx, time.Until(s.to))
 	}
 	time.Sleep(time.Millisecond)
 	return ctx.Err()

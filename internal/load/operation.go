@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/load/store"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 var (
@@ -97,7 +98,7 @@ func (c *client) do(ctx context.Context, o *operation) error {
 		case !passing(err):
 			return &refusal{o.name, err}
 		}
-		pause(ctx, min(50*time.Millisecond<<min(try, 5), time.Second))
+		_ = tick.Sleep(ctx, min(50*time.Millisecond<<min(try, 5), time.Second))
 	}
 	if errors.Is(context.Cause(ctx), errOverdue) {
 		s.Error, s.GaveUp = errOverdue.Error(), true
@@ -215,14 +216,6 @@ func passing(err error) bool {
 	e, answered := errors.AsType[*qsclient.Error](err)
 	return !answered || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout ||
 		slices.Contains([]string{"RequestTimeout", "request_timeout", "OperationAborted"}, e.Code)
-}
-
-// pause waits, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // isStatus reports whether err is an answer with that status.

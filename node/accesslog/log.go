@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/dialect"
 )
 
@@ -126,10 +127,7 @@ func (l *Log) Run(ctx context.Context, path string) error {
 		case <-l.news:
 		}
 		l.write(out)
-		select {
-		case <-ctx.Done():
-		case <-time.After(gather):
-		}
+		_ = tick.Sleep(ctx, gather)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
@@ -109,10 +110,8 @@ func (s *Schedule) Run(ctx context.Context) error {
 			s.setFault(nil)
 			pause, retry = s.State().Made.Add(s.cfg.Interval).Sub(s.cfg.Now()), firstRetry
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, min(pause, longestPause)) != nil {
 			return nil
-		case <-time.After(min(pause, longestPause)):
 		}
 	}
 }

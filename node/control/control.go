@@ -126,7 +126,7 @@ const askTimeout = 2 * time.Second
 func (c *Controller) Run(ctx context.Context) error {
 	look := min(c.cfg.Grace/8, lookInterval)
 	asked, pause, stores := time.Time{}, c.cfg.Pace, 0 // stores: how many there were when the nodes were asked
-	for rest(ctx, pause) {
+	for tick.Sleep(ctx, pause) == nil {
 		topology, version := c.cfg.Registry.LocalTopology()
 		if !c.cfg.Leads() || len(topology.Groups) == 0 {
 			clear(c.seen)
@@ -156,15 +156,6 @@ func (c *Controller) Run(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// rest waits for a time. It returns false once ctx ended.
-func rest(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // decide makes the most urgent decision there is, or none.

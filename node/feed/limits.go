@@ -75,7 +75,7 @@ type keeper struct {
 
 func (k *keeper) run(ctx context.Context, latest *atomic.Pointer[[]metadata.ConsumerStatus]) {
 	var checked *[]metadata.ConsumerStatus
-	for pending := false; ctx.Err() == nil; sleep(ctx, tick.Left(k.Interval)) {
+	for pending := false; ctx.Err() == nil; _ = tick.Sleep(ctx, tick.Left(k.Interval)) {
 		if all := latest.Load(); all != nil && (all != checked || pending) && k.Leads() {
 			checked, pending = all, k.check(ctx, groupByFeed(*all))
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -42,7 +43,7 @@ func failKeys(prefix string, err error) func(context.Context, string, string) er
 
 // flaky takes a random time, and fails every fifth call.
 func flaky(ctx context.Context, _, _ string) error {
-	if sleep(ctx, rand.N(300*time.Millisecond)); rand.N(5) == 0 {
+	if _ = tick.Sleep(ctx, rand.N(300*time.Millisecond)); rand.N(5) == 0 {
 		return errDown
 	}
 	return ctx.Err()
@@ -152,7 +153,7 @@ func TestAFormerLeaderStops(t *testing.T) {
 			if key == "hangs" {
 				<-ctx.Done()
 			}
-			sleep(ctx, 100*time.Millisecond)
+			_ = tick.Sleep(ctx, 100*time.Millisecond)
 			return ctx.Err()
 		})
 		f.put("hangs")

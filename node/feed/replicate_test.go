@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -63,7 +64,7 @@ func TestALongTransferReleasesTheCursor(t *testing.T) {
 		f.pass(2 * time.Second)
 		f.receive(func(ctx context.Context, _, key string) error {
 			if key == "large" {
-				sleep(ctx, time.Minute)
+				_ = tick.Sleep(ctx, time.Minute)
 			}
 			return ctx.Err()
 		})

@@ -78,12 +78,7 @@ type Worker struct {
 
 // Run works until ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		if w.Leads() {
-			w.lead(ctx)
-		}
-		sleep(ctx, tick.Left(w.Interval))
-	}
+	tick.WhileLeading(ctx, w.Interval, w.Leads, w.lead)
 	return nil
 }
 
@@ -108,7 +103,7 @@ func (w *Worker) lead(ctx context.Context) {
 				consumers = w.distribute(ctx, &wg, consumers, all)
 			}
 			// However fast clients write, this loop takes at most 5% of a core.
-			sleep(ctx, min(max(w.Interval/20, 20*time.Since(began)), w.Interval))
+			_ = tick.Sleep(ctx, min(max(w.Interval/20, 20*time.Since(began)), w.Interval))
 		}
 		select {
 		case <-ctx.Done():
@@ -145,11 +140,4 @@ func (w *Worker) distribute(ctx context.Context, wg *sync.WaitGroup, old map[con
 		}
 	}
 	return current
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

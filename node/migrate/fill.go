@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
@@ -77,7 +78,7 @@ func (t *transfer) retry(ctx context.Context, step func() error) (err error) {
 		_, ofSource := errors.AsType[*source.Error](err)
 		status := remote.Status(err)
 		refused := status > 0 && status < http.StatusInternalServerError || errors.Is(err, source.ErrChanged)
-		if !ofSource || refused || try == maxTries || !sleep(ctx, time.Duration(try)*t.Interval) {
+		if !ofSource || refused || try == maxTries || tick.Sleep(ctx, time.Duration(try)*t.Interval) != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/remote"
@@ -81,7 +82,7 @@ func (j *job) run(ctx context.Context) {
 		if err != nil && !errors.Is(err, metadata.ErrMigrationChanged) {
 			j.note(ctx, err, false)
 		}
-		sleep(ctx, j.m.Interval)
+		_ = tick.Sleep(ctx, j.m.Interval)
 	}
 }
 
@@ -252,5 +253,5 @@ func (j *job) await(ctx context.Context) bool {
 	j.mu.Lock()
 	until := j.resumeAt
 	j.mu.Unlock()
-	return sleep(ctx, time.Until(until))
+	return tick.Sleep(ctx, time.Until(until)) == nil
 }

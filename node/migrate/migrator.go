@@ -102,14 +102,3 @@ func (m *Migrator) sourceOf(ctx context.Context, q metadata.MigrationRequest) (s
 	b.Versioned, b.Locked = q.Versioning != metadata.Unversioned, q.ObjectLock
 	return b, err
 }
-
-// sleep reports whether ctx is still alive afterwards.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
-	}
-	return ctx.Err() == nil
-}

@@ -18,12 +18,7 @@ func (m *Migrator) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { m.forwardHints(ctx) })
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.EndOf(m.Interval):
-		}
+	for tick.Sleep(ctx, tick.Left(m.Interval)) == nil {
 		all, _ := m.Registry.Migrations() // none if this copy of the registry is out of service, which the node reports
 		m.meter.record(time.Now(), all)
 		due := map[string]metadata.Migration{}
@@ -38,6 +33,7 @@ func (m *Migrator) Run(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 // arrange starts and stops jobs so that exactly the due ones run, and returns them.

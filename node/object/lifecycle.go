@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -118,10 +119,8 @@ func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, e
 func (w *Lifecycle) Run(ctx context.Context) error {
 	for pause := lifecycleInterval; ; {
 		w.note(func(s *LifecycleStatus) { s.Next = w.Now().Add(pause).Truncate(time.Second) })
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, pause) != nil {
 			return nil
-		case <-time.After(pause):
 		}
 		if pause = lifecycleInterval; !w.Leads() {
 			continue
@@ -276,10 +275,7 @@ func (p *lifecyclePass) checkLeader(ctx context.Context) error {
 // leaves at least half of the registry's time to clients.
 func (p *lifecyclePass) wait(ctx context.Context) error {
 	began := time.Now()
-	select {
-	case <-time.After(max(p.Pace, p.busy)):
-	case <-ctx.Done():
-	}
+	_ = tick.Sleep(ctx, max(p.Pace, p.busy))
 	p.paused, p.busy = p.paused+time.Since(began), 0
 	return p.checkLeader(ctx)
 }

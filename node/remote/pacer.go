@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // burst is how much unused bandwidth a pacer saves up. It makes up for timers that fire late.
@@ -45,9 +47,6 @@ func (p *pacer) wait(ctx context.Context, n int) {
 	delay := time.Until(p.paid)
 	p.mu.Unlock()
 	if delay > 0 {
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
+		_ = tick.Sleep(ctx, delay)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -29,7 +30,7 @@ const arrivalCheck = 250 * time.Millisecond
 func (h *Healer) await(ctx context.Context, pause time.Duration) error {
 	due, done := context.WithTimeout(ctx, h.cfg.Interval)
 	defer done()
-	for pause = max(pause, arrivalCheck); rest(due, pause) == nil; pause = arrivalCheck {
+	for pause = max(pause, arrivalCheck); tick.Sleep(due, pause) == nil; pause = arrivalCheck {
 		view := h.cfg.View()
 		if len(h.unsettled()) > 0 {
 			break

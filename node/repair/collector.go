@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -112,7 +113,7 @@ type Swept struct {
 
 // Run sweeps until ctx ends.
 func (c *Collector) Run(ctx context.Context) error {
-	for pause := c.cfg.Interval; rest(ctx, pause) == nil; {
+	for pause := c.cfg.Interval; tick.Sleep(ctx, pause) == nil; {
 		began := time.Now()
 		swept, err := c.step(ctx)
 		pause = c.cfg.Interval - time.Since(began)

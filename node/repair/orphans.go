@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -188,7 +189,7 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 			}
 		}
 		if len(page) == listPage {
-			if err := rest(ctx, restFactor*reading); err != nil {
+			if err := tick.Sleep(ctx, restFactor*reading); err != nil {
 				return pass, err
 			}
 		}
@@ -226,10 +227,8 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 		if len(suspects) == 0 { // else they would be passed over after a restart
 			o.reach(OrphansState{After: after.String(), Pass: pass})
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, restFactor*time.Since(began)) != nil {
 			return pass, ctx.Err()
-		case <-time.After(restFactor * time.Since(began)):
 		}
 	}
 }

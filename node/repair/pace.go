@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Moved is how many bytes it takes to make a chunk of a part: it is written, and
@@ -166,7 +167,7 @@ func (p *Pacer) rest(ctx context.Context, began time.Time, takes time.Duration) 
 	p.busy = p.busy.Add(takes)
 	until := p.busy
 	p.mu.Unlock()
-	return rest(ctx, time.Until(until))
+	return tick.Sleep(ctx, time.Until(until))
 }
 
 // policyPoll is how soon those notice another policy that wait because of it.
@@ -179,18 +180,9 @@ func (h *Healer) whilePaused(ctx context.Context) error {
 		if err != nil || !p.Paused {
 			return err
 		}
-		if err := rest(ctx, policyPoll); err != nil {
+		if err := tick.Sleep(ctx, policyPoll); err != nil {
 			return err
 		}
-	}
-}
-
-func rest(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
 	}
 }
 

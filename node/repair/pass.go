@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -52,7 +53,7 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 		if max(len(p.sick), len(p.arrivals.strays)) >= maxSick {
 			err = p.work(ctx)
 		} else if len(page) == healPage { // new parts sort last: with a rest at the end, there would always be more
-			err = rest(ctx, p.factor*took)
+			err = tick.Sleep(ctx, p.factor*took)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err

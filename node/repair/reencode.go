@@ -79,7 +79,7 @@ func (r *Reencoder) State() ReencoderState {
 func (r *Reencoder) Run(ctx context.Context) error {
 	var last []layout.GroupID
 	var due time.Time
-	for pause := policyPoll; rest(ctx, tick.Left(policyPoll)) == nil; {
+	for pause := policyPoll; tick.Sleep(ctx, tick.Left(policyPoll)) == nil; {
 		if old := r.oldGroups(); !slices.Equal(old, last) {
 			last, due, pause = old, time.Time{}, policyPoll
 			r.awaitBalance(ctx)
@@ -137,7 +137,7 @@ const balancePolls = 10
 func (r *Reencoder) awaitBalance(ctx context.Context) {
 	for range balancePolls {
 		before := r.cfg.Healer.cfg.View().Topology
-		if rest(ctx, policyPoll) != nil || r.cfg.Healer.cfg.View().Topology == before {
+		if tick.Sleep(ctx, policyPoll) != nil || r.cfg.Healer.cfg.View().Topology == before {
 			return
 		}
 	}
@@ -175,7 +175,7 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 			return left, nil
 		}
 		r.reach(page[len(page)-1].Upload, page[len(page)-1].Number)
-		if err := rest(ctx, restFactor*looked); err != nil {
+		if err := tick.Sleep(ctx, restFactor*looked); err != nil {
 			return left, err
 		}
 	}
@@ -257,7 +257,7 @@ func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (i
 // is room.
 func (r *Reencoder) mayGoOn(ctx context.Context, p metadata.OwnedPart) error {
 	for r.cfg.Healer.healing.Load() > 0 || !r.cfg.Roomy() || r.isPaused(p) {
-		if err := rest(ctx, policyPoll); err != nil {
+		if err := tick.Sleep(ctx, policyPoll); err != nil {
 			return err
 		}
 	}

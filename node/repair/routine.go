@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -149,7 +150,7 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 				parts[partID{upload, number}] = true
 			}
 		}
-		if err := rest(ctx, time.Since(began)); err != nil {
+		if err := tick.Sleep(ctx, time.Since(began)); err != nil {
 			return nil, err
 		}
 	}

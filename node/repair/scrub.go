@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -108,7 +109,7 @@ func (s *Scrub) Run(ctx context.Context) error {
 		s.enter(end)
 		if err := s.pass(pass); err != nil && pass.Err() == nil {
 			s.cfg.Logger.Log(ctx, levelOf(err), "scrub was interrupted; will retry", "err", err)
-			_ = rest(pass, time.Minute) // or until the next pass is due
+			_ = tick.Sleep(pass, time.Minute) // or until the next pass is due
 		}
 		end()
 	}
@@ -153,7 +154,7 @@ func (s *Scrub) pass(ctx context.Context) error {
 			if s.State().Hurried {
 				left = took
 			}
-			if err := rest(ctx, left); err != nil {
+			if err := tick.Sleep(ctx, left); err != nil {
 				return err
 			}
 			s.advance(func(n *ScrubState) { n.Position, n.After, n.Read = info.ID, info.ID.String(), n.Read+1 })
@@ -164,7 +165,7 @@ func (s *Scrub) pass(ctx context.Context) error {
 			})
 			s.save()
 			s.tell()
-			return rest(ctx, min(pause, time.Hour)) // an empty store may fill up
+			return tick.Sleep(ctx, min(pause, time.Hour)) // an empty store may fill up
 		}
 		s.save()
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -84,9 +85,9 @@ func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
 	took := time.Since(began)
 	k.worked += took
 	if k.hurried() {
-		return rest(ctx, counted(took, rows))
+		return tick.Sleep(ctx, counted(took, rows))
 	}
-	return rest(ctx, restFactor*counted(took, rows))
+	return tick.Sleep(ctx, restFactor*counted(took, rows))
 }
 
 func (k *walk) hurried() bool {

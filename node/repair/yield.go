@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Copying a chunk whose slot moved and re-encoding a part restore nothing, so they can wait.
@@ -62,7 +63,7 @@ func (y yielding) rest(ctx context.Context, stores int, worked time.Duration) er
 	if y.load == 0 {
 		return nil
 	}
-	return rest(ctx, min(time.Duration((Slowdown(y.load, stores)-1)*float64(worked)), maxYield))
+	return tick.Sleep(ctx, min(time.Duration((Slowdown(y.load, stores)-1)*float64(worked)), maxYield))
 }
 
 // canWait reports whether a chunk only changes stores, and so do all that wait behind it:

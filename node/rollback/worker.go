@@ -36,14 +36,8 @@ type Worker struct {
 
 // Run works until ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.EndOf(pollInterval):
-			w.work(ctx)
-		}
-	}
+	tick.WhileLeading(ctx, pollInterval, w.Leads, w.work)
+	return nil
 }
 
 // work gives the restores one step each in turn, until none can proceed.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Node is one member of a cluster, with its URLs; "" for a listener that it does not have.
@@ -127,22 +129,13 @@ func together(ctx context.Context, steps []step) error {
 	return errors.Join(errs...)
 }
 
-// sleep returns after a time, or with the error of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}
-
 // pollInterval is how often the cluster is asked while something is awaited.
 const pollInterval = time.Second
 
 // retry repeats a step until it works. If ctx ends first, it returns the last error.
 func retry(ctx context.Context, s step) error {
 	for {
-		if err := s(ctx); err == nil || sleep(ctx, pollInterval) != nil {
+		if err := s(ctx); err == nil || tick.Sleep(ctx, pollInterval) != nil {
 			return err
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // ErrNotClean reports a cluster that was not clean within the plan's Settle.
@@ -38,7 +40,7 @@ func (c *Cluster) Run(ctx context.Context, p Plan, progress func(line string)) (
 		return nil, fmt.Errorf("before the first fault: %w", err)
 	}
 	for _, round := range c.nodeByNode(p.rounds()) {
-		if err := sleep(ctx, time.Until(start.Add(round[0].At))); err != nil {
+		if err := tick.Sleep(ctx, time.Until(start.Add(round[0].At))); err != nil {
 			return r.marks, err
 		}
 		if err := r.round(ctx, round); err != nil {
@@ -84,7 +86,7 @@ func (r *run) round(ctx context.Context, faults []Fault) error {
 	var wg sync.WaitGroup
 	for i, f := range faults {
 		wg.Go(func() {
-			if sleep(overlap, f.At-faults[0].At) != nil {
+			if tick.Sleep(overlap, f.At-faults[0].At) != nil {
 				return
 			}
 			if errs[i] = r.fault(overlap, f); errs[i] != nil {
@@ -128,7 +130,7 @@ func (r *run) fault(ctx context.Context, f Fault) error {
 	r.say("%s begins", m)
 	mend, err := r.hurt(ctx, f, nodes)
 	if err == nil {
-		_ = sleep(ctx, f.For) // the end of ctx only makes the fault shorter
+		_ = tick.Sleep(ctx, f.For) // the end of ctx only makes the fault shorter
 		err = mend()
 	}
 	if err != nil {
@@ -216,7 +218,7 @@ func (r *run) awaitClean(ctx context.Context, hold time.Duration) (since time.Ti
 				said = time.Now()
 			}
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := tick.Sleep(ctx, pollInterval); err != nil {
 			return time.Time{}, err
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // firstRetry is the pause after a heartbeat failed, maybe only on a stale connection.
@@ -30,9 +32,7 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 			return nil
 		}
 		t.cfg.Logger.Error("failed to heartbeat to", "peer", target, "error", err)
-		select {
-		case <-time.After(pause):
-		case <-t.ctx.Done():
+		if tick.Sleep(t.ctx, pause) != nil {
 			return err
 		}
 		if !t.cfg.BringsUp(args.Term, id) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // networkTransport is what a transport must be for Raft to use it in full:
@@ -225,10 +227,8 @@ func (t *Transport) await(reached <-chan struct{}, term uint64, id raft.ServerID
 // silence waits for as long as the disk is stuck.
 func (t *Transport) silence() error {
 	for t.cfg.Stuck() {
-		select {
-		case <-time.After(patienceLook):
-		case <-t.ctx.Done():
-			return t.ctx.Err()
+		if err := tick.Sleep(t.ctx, patienceLook); err != nil {
+			return err
 		}
 	}
 	return nil

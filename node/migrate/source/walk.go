@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/walk"
 	"github.com/partstore/partstore/node/remote"
@@ -48,10 +49,8 @@ func (s patientStore) try(ctx context.Context, q remote.Query) (remote.Listing, 
 		if err == nil || try == tries || remote.FromS3(err) && remote.Status(err) < http.StatusTooManyRequests {
 			return page, err
 		}
-		select {
-		case <-ctx.Done():
+		if tick.Sleep(ctx, time.Duration(try)*s.delay) != nil {
 			return page, err
-		case <-time.After(time.Duration(try) * s.delay):
 		}
 	}
 }
