@@ -52,6 +52,15 @@ func (m *Map[K, V]) Put(key K, value V, size, limit int) {
 	m.size += size
 }
 
+// Take removes a key and returns its value.
+func (m *Map[K, V]) Take(key K) (V, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	e, ok := m.entries[key]
+	m.remove(key)
+	return e.value, ok
+}
+
 // Size returns the total size of the entries.
 func (m *Map[K, V]) Size() int {
 	m.mu.RLock()

@@ -31,3 +31,14 @@ func TestPutReplacesAnEntry(t *testing.T) {
 		t.Errorf("after a value above the limit: %d, %t, size %d", got, ok, m.Size())
 	}
 }
+
+func TestTakeRemovesAnEntry(t *testing.T) {
+	var m Map[string, int]
+	m.Put("a", 1, 5, 10)
+	if v, ok := m.Take("a"); v != 1 || !ok || m.Size() != 0 {
+		t.Errorf("Take = %d, %t, leaving a size of %d", v, ok, m.Size())
+	}
+	if _, ok := m.Take("a"); ok {
+		t.Error("the entry was taken twice")
+	}
+}

@@ -12,6 +12,14 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
+const (
+	// maxCacheBytes limits the documents that one cache refers to. It is enough for about 3,000
+	// keys with generated scopes.
+	maxCacheBytes = 4 << 20
+	// entryBytes is charged for each entry in addition to its documents.
+	entryBytes = 256
+)
+
 // Freshness says how old the rows behind a Principal may be.
 type Freshness = metadata.Freshness
 
@@ -116,13 +124,13 @@ func (s *Service) principal(id principalID, rows *metadata.Principal) (Principal
 	if rows.User.Disabled {
 		return Principal{}, ErrUserDisabled
 	}
-	r, _ := s.principals.get(id)
+	r, _ := s.principals.Get(id)
 	if r.rows != rows {
 		var err error
 		if r, err = s.resolve(rows); err != nil {
 			return Principal{}, err
 		}
-		s.principals.put(id, r, documentBytes(rows))
+		s.principals.Put(id, r, entryBytes+documentBytes(rows), maxCacheBytes)
 	}
 	p := Principal{User: rows.User, Secret: r.secret, Identity: r.identity, hasAdminPolicy: r.hasAdminPolicy}
 	if rows.Key != nil {
@@ -209,10 +217,10 @@ type parsed struct {
 // parse shares the result among all principals with this document, and keeps it when other rows change.
 func (s *Service) parse(doc []byte) parsed {
 	text := string(doc)
-	p, ok := s.documents.get(text)
+	p, ok := s.documents.Get(text)
 	if !ok {
 		p.policy, p.err = policy.ParseIdentity(doc)
-		s.documents.put(text, p, len(text))
+		s.documents.Put(text, p, entryBytes+len(text), maxCacheBytes)
 	}
 	return p
 }

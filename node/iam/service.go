@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/sealing"
 )
@@ -59,8 +60,8 @@ type Service struct {
 	// The default is time.Now.
 	Clock func() (time.Time, error)
 
-	principals cache[principalID, resolved]
-	documents  cache[string, parsed]
+	principals cache.Map[principalID, resolved]
+	documents  cache.Map[string, parsed]
 }
 
 // Now returns the time that decides whether keys and sessions have expired. An error wraps

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -52,7 +53,7 @@ const (
 // count may take long, and one more for each that this node made since.
 type tallies struct {
 	mu sync.Mutex
-	of map[string]*tally
+	of cache.Map[string, *tally]
 }
 
 type tally struct {
@@ -64,13 +65,10 @@ type tally struct {
 func (t *tallies) next(bucket string, now time.Time, count func() (int, error)) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	b := t.of[bucket]
-	if b == nil {
-		if t.of == nil || len(t.of) >= maxTallies {
-			t.of = map[string]*tally{}
-		}
+	b, ok := t.of.Get(bucket)
+	if !ok {
 		b = &tally{}
-		t.of[bucket] = b
+		t.of.Put(bucket, b, 1, maxTallies)
 	}
 	if now.Sub(b.at).Abs() >= tallyAge {
 		b.at = now // others do not count meanwhile, nor wait

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
+	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -99,25 +99,16 @@ func (p *plan) prefix() string {
 const maxPlanBytes = 4 << 20
 
 // planCache saves decoding a plan for each request. The zero value is ready.
-type planCache struct {
-	mu    sync.Mutex
-	plans map[string]*plan
-	bytes int
-}
+type planCache struct{ plans cache.Map[string, *plan] }
 
 func (c *planCache) get(rules []byte) (*plan, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.plans[string(rules)]; p != nil {
+	if p, ok := cache.GetBytes(&c.plans, rules); ok {
 		return p, nil
 	}
 	p := &plan{}
 	if err := json.Unmarshal(rules, p); err != nil {
 		return nil, fmt.Errorf("stored replication rules: %w", err)
 	}
-	if c.bytes += len(rules); c.plans == nil || c.bytes > maxPlanBytes {
-		c.plans, c.bytes = map[string]*plan{}, len(rules)
-	}
-	c.plans[string(rules)] = p
+	c.plans.Put(string(rules), p, len(rules), maxPlanBytes)
 	return p, nil
 }

@@ -14,9 +14,9 @@ import (
 	"path"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -205,10 +205,7 @@ func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string,
 
 // abandonedUploads are the uploads that could not be aborted, usually because the destination was
 // down. They are kept in memory only.
-type abandonedUploads struct {
-	mu  sync.Mutex
-	ids map[abandonedKey]string
-}
+type abandonedUploads = cache.Map[abandonedKey, string]
 
 type abandonedKey struct {
 	metadata.ConsumerID
@@ -223,22 +220,11 @@ func (l link) abort(ctx context.Context, key, uploadID string) {
 	if err == nil || remote.Status(err) == http.StatusNotFound {
 		return
 	}
-	a := &l.abandoned
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.ids == nil || len(a.ids) >= maxAbandoned {
-		a.ids = map[abandonedKey]string{}
-	}
-	a.ids[abandonedKey{l.consumer.ConsumerID, key}] = uploadID
+	l.abandoned.Put(abandonedKey{l.consumer.ConsumerID, key}, uploadID, 1, maxAbandoned)
 }
 
 func (l link) abortAbandoned(ctx context.Context, key string) {
-	a, k := &l.abandoned, abandonedKey{l.consumer.ConsumerID, key}
-	a.mu.Lock()
-	uploadID := a.ids[k]
-	delete(a.ids, k)
-	a.mu.Unlock()
-	if uploadID != "" {
+	if uploadID, _ := l.abandoned.Take(abandonedKey{l.consumer.ConsumerID, key}); uploadID != "" {
 		l.abort(ctx, key, uploadID)
 	}
 }

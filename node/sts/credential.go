@@ -65,7 +65,7 @@ func (s *Service) session(keyID, token string) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch x := s.opened.get(token); {
+	switch x, _ := s.opened.Get(token); {
 	case x == nil:
 	case x.keyID != keyID:
 		return nil, errInvalidToken
@@ -76,7 +76,7 @@ func (s *Service) session(keyID, token string) (*session, error) {
 	}
 	x, err := s.open(sealing.SessionToken, strings.Clone(keyID), token, now)
 	if err == nil {
-		s.opened.add(token, x)
+		s.opened.Put(strings.Clone(token), x, cost(token, x), maxCacheBytes) // the token may be part of a much larger request
 	}
 	return x, err
 }
@@ -141,3 +141,9 @@ func keyDigest(p iam.Principal) []byte {
 	sum := sha256.Sum256(append(text, p.Secret...))
 	return sum[:16]
 }
+
+// maxCacheBytes limits the estimated memory of Service.opened.
+const maxCacheBytes = 16 << 20
+
+// cost estimates the memory of an entry. A parsed policy is several times larger than its text.
+func cost(token string, x *session) int { return 512 + 2*len(token) + 16*len(x.Policy) }

@@ -3,8 +3,6 @@ package sts
 import (
 	"context"
 	"encoding/binary"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -161,19 +159,6 @@ func TestChangedTokensAreRefused(t *testing.T) {
 		binary.BigEndian.PutUint32(changed[end:], f.service.checksum(c.AccessKeyID, changed[:end]))
 		if _, err := f.service.SessionCredential(t.Context(), c.AccessKeyID, tokenEncoding.EncodeToString(changed)); err == nil && i < end {
 			t.Errorf("byte %d is not authenticated", i)
-		}
-	}
-}
-
-func TestCacheIsBounded(t *testing.T) {
-	var c cache
-	x, long := &session{Policy: make([]byte, maxPolicy)}, strings.Repeat("t", maxToken-4)
-	for i := 1000; i < 2000; i++ {
-		token := long + strconv.Itoa(i)
-		c.add(token, x)
-		c.add(token, x)
-		if c.get(token) != x || c.bytes != len(c.sessions)*cost(token, x) || c.bytes > maxCacheBytes {
-			t.Fatalf("after %d: %d entries, %d bytes", i, len(c.sessions), c.bytes)
 		}
 	}
 }

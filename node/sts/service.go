@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
@@ -37,7 +38,9 @@ type Service struct {
 	// WebIdentity verifies web identity tokens. If it is nil, all of them are refused.
 	WebIdentity Verifier
 
-	opened cache
+	// opened holds sessions by token, which saves decrypting them and parsing their policies on each
+	// request. It says nothing about whether a session is still valid.
+	opened cache.Map[string, *session]
 }
 
 func (s *Service) ringFor(purpose sealing.Purpose) sealing.Ring {

@@ -4,7 +4,8 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"strings"
-	"sync"
+
+	"github.com/partstore/partstore/internal/cache"
 )
 
 // signingKey is what a client signs with on one day, in one region, for one service.
@@ -31,8 +32,7 @@ const maxKeys = 1024
 
 // keyCache remembers signing keys: deriving one costs four times what using it does.
 type keyCache struct {
-	mu   sync.Mutex
-	keys map[keyOrigin]signingKey
+	keys cache.Map[keyOrigin, signingKey]
 }
 
 // keyOrigin is what a signing key follows from, so a changed secret has another.
@@ -43,26 +43,13 @@ type keyOrigin struct {
 
 func (c *keyCache) get(secret, date, region string, to service) signingKey {
 	origin := keyOrigin{secret, date, region, to}
-	c.mu.Lock()
-	key, ok := c.keys[origin]
-	c.mu.Unlock()
+	key, ok := c.keys.Get(origin)
 	if ok {
 		return key
 	}
 	key = newKey(secret, date, region, to)
 	// The region and the date are parts of a request's head, which must not live on.
 	origin.date, origin.region = strings.Clone(date), strings.Clone(region)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.keys == nil {
-		c.keys = map[keyOrigin]signingKey{}
-	}
-	for old := range c.keys {
-		if len(c.keys) < maxKeys {
-			break
-		}
-		delete(c.keys, old) // any will do
-	}
-	c.keys[origin] = key
+	c.keys.Put(origin, key, 1, maxKeys)
 	return key
 }

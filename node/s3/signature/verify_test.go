@@ -404,8 +404,8 @@ func TestKeyCache(t *testing.T) {
 			t.Fatalf("key of region %s is %x", region, got)
 		}
 	}
-	if len(c.keys) != maxKeys {
-		t.Errorf("%d keys", len(c.keys))
+	if c.keys.Size() != maxKeys {
+		t.Errorf("%d keys", c.keys.Size())
 	}
 	if c.get("other", "20130524", "0", serviceS3) == c.get("secret", "20130524", "0", serviceS3) {
 		t.Error("two secrets have the same key")
