@@ -2,8 +2,10 @@ package remote
 
 import (
 	"context"
-	"sync"
+	"math"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/partstore/partstore/internal/tick"
 )
@@ -12,18 +14,14 @@ import (
 const burst = 50 * time.Millisecond
 
 // pacer limits the bytes per second of all transfers of a client. A nil pacer has no limit.
-type pacer struct {
-	rate int64
+type pacer struct{ limiter *rate.Limiter }
 
-	mu   sync.Mutex
-	paid time.Time // when the bytes so far will have been within the rate
-}
-
-func newPacer(rate int64) *pacer {
-	if rate == 0 {
+func newPacer(bandwidth int64) *pacer {
+	if bandwidth == 0 {
 		return nil
 	}
-	return &pacer{rate: rate}
+	burstBytes := min(max(bandwidth/int64(time.Second/burst), 1), math.MaxInt32)
+	return &pacer{rate.NewLimiter(rate.Limit(bandwidth), int(burstBytes))}
 }
 
 // portion shortens a buffer, so that no transfer pauses long enough for the store to drop it.
@@ -31,22 +29,13 @@ func (p *pacer) portion(b []byte) []byte {
 	if p == nil {
 		return b
 	}
-	return b[:min(int64(len(b)), p.rate/16+1)]
+	return b[:min(len(b), p.limiter.Burst())]
 }
 
-// wait accounts for n bytes. It returns early if ctx ends.
+// wait accounts for n bytes, at most one portion. It returns early if ctx ends. WaitN would not
+// count the bytes if the deadline of ctx is near.
 func (p *pacer) wait(ctx context.Context, n int) {
-	if p == nil || n == 0 {
-		return
-	}
-	p.mu.Lock()
-	if earliest := time.Now().Add(-burst); p.paid.Before(earliest) {
-		p.paid = earliest
-	}
-	p.paid = p.paid.Add(time.Duration(n) * time.Second / time.Duration(p.rate))
-	delay := time.Until(p.paid)
-	p.mu.Unlock()
-	if delay > 0 {
-		_ = tick.Sleep(ctx, delay)
+	if p != nil && n > 0 {
+		_ = tick.Sleep(ctx, p.limiter.ReserveN(time.Now(), n).Delay())
 	}
 }
