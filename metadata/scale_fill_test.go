@@ -117,6 +117,8 @@ func (l localRows) Acquire() (txn.Database, error) { return l.db, nil }
 func (localRows) Release(txn.Database)             {}
 func (localRows) ReadFailed(err error) error       { return err }
 
+func (localRows) AwaitCopy(context.Context, uint64) error { return nil }
+
 func scaleServers() raft.Configuration {
 	self := codec.Server{Node: scaleNode, Generation: 1}
 	return raft.Configuration{Servers: []raft.Server{{ID: self.ID(), Address: self.Address()}}}

@@ -150,7 +150,10 @@ func (replica) Recent() bool                   { return false }
 func (replica) InService() error               { return nil }
 func (replica) Freeable(context.Context) error { return nil }
 func (replica) ReadFailed(err error) error     { return err }
-func (r replica) Release(txn.Database)         { r.readers.Done() }
+
+func (replica) AwaitCopy(context.Context, uint64) error { return nil }
+
+func (r replica) Release(txn.Database) { r.readers.Done() }
 
 // Generations invalidates the caches while a hook is set, so that the hook sees every query.
 func (r replica) Generations() *txn.Generations {
@@ -201,4 +204,9 @@ func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 		return nil, err
 	}
 	return results[0].Payload, results[0].Err()
+}
+
+// CommitContent implements object.ContentCommitter. It has no drives whose redundancy it could check.
+func (r *Registry) CommitContent(_ context.Context, _ metadata.Content, adopt func() error) error {
+	return adopt()
 }

@@ -17,6 +17,10 @@ type contested struct {
 	version  error // of the cluster, too low
 }
 
+func (contested) Bucket(context.Context, string) (metadata.Bucket, error) {
+	return metadata.Bucket{}, nil
+}
+
 func (r contested) Require(metadata.Version) error { return r.version }
 
 func (contested) Encrypts(context.Context, string) (bool, error) { return false, nil }

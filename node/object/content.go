@@ -31,7 +31,7 @@ type hiddenUploads interface {
 var _ hiddenUploads = (*metadata.Raft)(nil)
 
 // ContentCommitter is a Registry that checks the redundancy of a part before and after it is
-// recorded. It calls adopt at most once.
+// recorded. It calls adopt at most once. PutContent requires it.
 type ContentCommitter interface {
 	CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error
 }
@@ -44,6 +44,10 @@ const maxContentIdle = 24 * time.Hour
 // that references it. adopt is called again if the chunks had to be placed again. Chunks that no
 // command adopts are deleted at once if the refusal is final, and otherwise as orphans.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
+	committer, ok := s.cfg.Registry.(ContentCommitter)
+	if !ok {
+		return s.registryLacks("ContentCommitter")
+	}
 	content := metadata.Content{ID: layout.NewUploadID()}
 	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, nil)
 	if err == nil && encrypt {
@@ -58,10 +62,7 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 	}
 	return s.record(ctx, part, func(is metadata.Part) error {
 		content.Part = is
-		if r, ok := s.cfg.Registry.(ContentCommitter); ok {
-			return r.CommitContent(ctx, content, func() error { return adopt(content) })
-		}
-		return adopt(content)
+		return committer.CommitContent(ctx, content, func() error { return adopt(content) })
 	}, func(l *label) (err error) {
 		content.ID = layout.NewUploadID()
 		if l.ref.ID = content.ID; encrypt {

@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// QuotaChecker is implemented by a Registry that enforces quotas.
+// QuotaChecker is implemented by a Registry that enforces quotas. With any other, writes to a bucket
+// that has a quota fail.
 type QuotaChecker interface {
 	CheckQuota(ctx context.Context, w metadata.PlannedWrite) error
 }
@@ -16,7 +17,11 @@ type QuotaChecker interface {
 func (s *Service) checkQuota(ctx context.Context, w metadata.PlannedWrite) error {
 	checker, ok := s.cfg.Registry.(QuotaChecker)
 	if !ok {
-		return nil
+		b, err := s.cfg.Registry.Bucket(ctx, w.Bucket)
+		if err == nil && b.Quota != (metadata.Quota{}) {
+			err = s.registryLacks("QuotaChecker")
+		}
+		return err
 	}
 	w.Size = max(w.Size, 0)
 	return checker.CheckQuota(ctx, w)

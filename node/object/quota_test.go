@@ -18,10 +18,6 @@ type overQuota struct {
 
 func (r overQuota) CheckQuota(context.Context, metadata.PlannedWrite) error { return r.early }
 
-func (overQuota) Bucket(context.Context, string) (metadata.Bucket, error) {
-	return metadata.Bucket{}, nil
-}
-
 func (overQuota) PutObject(context.Context, metadata.PutObject) (metadata.Object, error) {
 	return metadata.Object{}, &metadata.QuotaError{}
 }
@@ -55,5 +51,32 @@ func TestAWriteOverQuotaLeavesNothing(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// basicRegistry implements none of the optional interfaces.
+type basicRegistry struct {
+	Registry
+	bucket metadata.Bucket
+}
+
+func (r basicRegistry) Bucket(context.Context, string) (metadata.Bucket, error) { return r.bucket, nil }
+
+func TestNoCheckIsSkippedForABasicRegistry(t *testing.T) {
+	ctx, r := t.Context(), &basicRegistry{}
+	s := New(Config{Registry: r})
+	if err := errors.Join(s.checkQuota(ctx, metadata.PlannedWrite{}), s.checkWritable(ctx, "b")); err != nil {
+		t.Errorf("an ordinary bucket: %v", err)
+	}
+	r.bucket.Quota.Bytes = 1
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{}); !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("a bucket with a quota: %v", err)
+	}
+	r.bucket.Restoring = true
+	if err := s.checkWritable(ctx, "b"); !errors.Is(err, metadata.ErrBucketRestoring) {
+		t.Errorf("a bucket that is being restored: %v", err)
+	}
+	if err := s.PutContent(ctx, ContentDraft{}, Payload{}, nil); !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("content without a redundancy check: %v", err)
 	}
 }

@@ -2,6 +2,8 @@ package object
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -57,6 +59,11 @@ type Versions interface {
 }
 
 var _ Versions = (*metadata.Raft)(nil)
+
+// registryLacks refuses a write because the Registry cannot make a check that the write needs.
+func (s *Service) registryLacks(name string) error {
+	return fmt.Errorf("%w: the registry %T does not implement object.%s", errors.ErrUnsupported, s.cfg.Registry, name)
+}
 
 func (s *Service) editor() Editor { return s.cfg.Registry.(Editor) }
 

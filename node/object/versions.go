@@ -72,12 +72,10 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 // checkWritable refuses a write before its payload is stored in vain. It trusts the cached
 // bucket only to let the write go on: the registry decides again at commit.
 func (s *Service) checkWritable(ctx context.Context, bucket string) error {
-	editor, ok := s.cfg.Registry.(Editor)
-	if !ok {
-		return nil
-	}
-	if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
-		return err
+	if editor, ok := s.cfg.Registry.(Editor); ok {
+		if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
+			return err
+		}
 	}
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
 	return cmp.Or(err, b.Closed(), b.ReadOnly())

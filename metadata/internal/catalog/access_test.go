@@ -71,11 +71,14 @@ func (r *cachingReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, er
 	return result.Payload, result.Err()
 }
 
-func (r *cachingReplica) Knows(v txn.Version) bool       { return r.b.Meta.Version() >= v }
-func (*cachingReplica) Sync(context.Context) error       { return nil }
-func (*cachingReplica) Recent() bool                     { return true }
-func (*cachingReplica) InService() error                 { return nil }
-func (*cachingReplica) ReadFailed(err error) error       { return err }
+func (r *cachingReplica) Knows(v txn.Version) bool { return r.b.Meta.Version() >= v }
+func (*cachingReplica) Sync(context.Context) error { return nil }
+func (*cachingReplica) Recent() bool               { return true }
+func (*cachingReplica) InService() error           { return nil }
+func (*cachingReplica) ReadFailed(err error) error { return err }
+
+func (*cachingReplica) AwaitCopy(context.Context, uint64) error { return nil }
+
 func (r *cachingReplica) Generations() *txn.Generations  { return &r.generations }
 func (r *cachingReplica) Acquire() (txn.Database, error) { r.snapshots++; return r.b.DB, nil }
 func (r *cachingReplica) Release(txn.Database) {

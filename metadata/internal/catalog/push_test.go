@@ -58,12 +58,15 @@ type twiceReplica struct {
 	generations txn.Generations
 }
 
-func (*twiceReplica) Sync(context.Context) error       { return nil }
-func (*twiceReplica) Recent() bool                     { return false }
-func (*twiceReplica) InService() error                 { return nil }
-func (*twiceReplica) Knows(txn.Version) bool           { return true }
-func (*twiceReplica) Release(txn.Database)             {}
-func (*twiceReplica) ReadFailed(err error) error       { return err }
+func (*twiceReplica) Sync(context.Context) error { return nil }
+func (*twiceReplica) Recent() bool               { return false }
+func (*twiceReplica) InService() error           { return nil }
+func (*twiceReplica) Knows(txn.Version) bool     { return true }
+func (*twiceReplica) Release(txn.Database)       {}
+func (*twiceReplica) ReadFailed(err error) error { return err }
+
+func (*twiceReplica) AwaitCopy(context.Context, uint64) error { return nil }
+
 func (r *twiceReplica) Acquire() (txn.Database, error) { return r.twice.b.DB, nil }
 
 func (r *twiceReplica) Generations() *txn.Generations {

@@ -34,10 +34,13 @@ type listReplica struct {
 	*bench
 }
 
-func (listReplica) Sync(context.Context) error       { return nil }
-func (listReplica) Knows(txn.Version) bool           { return true }
-func (listReplica) Release(txn.Database)             {}
-func (listReplica) ReadFailed(err error) error       { return err }
+func (listReplica) Sync(context.Context) error { return nil }
+func (listReplica) Knows(txn.Version) bool     { return true }
+func (listReplica) Release(txn.Database)       {}
+func (listReplica) ReadFailed(err error) error { return err }
+
+func (listReplica) AwaitCopy(context.Context, uint64) error { return nil }
+
 func (r listReplica) Acquire() (txn.Database, error) { return r.DB, nil }
 func (r listReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
 	result := r.apply(cmd)[0]

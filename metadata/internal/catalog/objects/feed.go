@@ -251,12 +251,6 @@ func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (nex
 	return next, err
 }
 
-// copier is a Replica whose latest log entries may exist on only one node.
-type copier interface {
-	// AwaitCopy waits until a second node has the log up to an index, if there is such a node.
-	AwaitCopy(ctx context.Context, index uint64) error
-}
-
 // FeedEntries returns up to limit entries above a change number, in order, from this node's copy.
 // It returns only entries that survive the loss of this node, and ErrConsumerChanged if the feed
 // no longer exists.
@@ -275,8 +269,8 @@ func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, 
 			return nil
 		}))
 	})
-	if c, ok := r.db.Replica.(copier); ok && err == nil && len(entries) > 0 {
-		err = c.AwaitCopy(ctx, at.Index)
+	if err == nil && len(entries) > 0 {
+		err = r.db.Replica.AwaitCopy(ctx, at.Index)
 	}
 	if err != nil {
 		return nil, err

@@ -22,6 +22,8 @@ type Client struct{ Replica Replica }
 type Replica interface {
 	// Propose has a command applied, and returns its payload or its refusal.
 	Propose(context.Context, Command) ([]byte, error)
+	// AwaitCopy waits until a second node has the log up to an index, if there is such a node.
+	AwaitCopy(ctx context.Context, index uint64) error
 	// Sync waits until the local rows include every command that was acknowledged before the call.
 	Sync(context.Context) error
 	// Recent reports whether a Sync that began at most RightsAge ago has succeeded.
