@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"context"
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
@@ -18,11 +19,11 @@ const (
 // keepIndex builds the index while this node leads: after an upgrade, the restore of an old backup
 // or Reindex. The cursor is in the rows, so a new leader continues where the last one stopped.
 func (r *Raft) keepIndex() {
-	for pause := indexCheckInterval; tick.Sleep(r.ctx, pause) == nil; {
-		if pause = indexCheckInterval; r.stepIndex() {
-			pause = indexStepPause
+	tick.WhileLeading(r.ctx, indexCheckInterval, r.Leads, func(ctx context.Context) {
+		for ctx.Err() == nil && r.stepIndex() {
+			_ = tick.Sleep(ctx, indexStepPause)
 		}
-	}
+	})
 }
 
 // stepIndex takes one step if one is due, and reports whether the next one is.

@@ -125,15 +125,17 @@ const askTimeout = 2 * time.Second
 // Run decides until ctx ends.
 func (c *Controller) Run(ctx context.Context) error {
 	look := min(c.cfg.Grace/8, lookInterval)
+	tick.WhileLeading(ctx, look, c.cfg.Leads, func(ctx context.Context) { c.lead(ctx, look) })
+	return nil
+}
+
+// lead decides while this node leads a cluster that has groups, and then forgets what it saw.
+func (c *Controller) lead(ctx context.Context, look time.Duration) {
 	asked, pause, stores := time.Time{}, c.cfg.Pace, 0 // stores: how many there were when the nodes were asked
 	for tick.Sleep(ctx, pause) == nil {
 		topology, version := c.cfg.Registry.LocalTopology()
 		if !c.cfg.Leads() || len(topology.Groups) == 0 {
-			clear(c.seen)
-			clear(c.unwritable)
-			clear(c.told)
-			asked, pause = time.Time{}, tick.Left(look)
-			continue
+			break
 		}
 		if time.Since(asked) > min(c.cfg.Grace/8, askInterval) || len(topology.Stores) != stores {
 			c.ask(ctx, topology)
@@ -155,7 +157,9 @@ func (c *Controller) Run(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
+	clear(c.seen)
+	clear(c.unwritable)
+	clear(c.told)
 }
 
 // decide makes the most urgent decision there is, or none.
