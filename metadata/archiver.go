@@ -114,10 +114,7 @@ func (a *archiver) add(before uint64, logs []*raft.Log) {
 		a.closeFile()
 	}
 	if members || a.due() || a.space.now() != roomEnough {
-		select {
-		case a.check <- struct{}{}:
-		default:
-		}
+		tick.Wake(a.check)
 	}
 }
 

@@ -88,10 +88,7 @@ func (f *fsm) pin() {
 		return
 	}
 	d.pending = &pinnedRows{f.machine.Position().Index, g.DB.NewSnapshot(), func() { f.state.Release(g) }}
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
+	tick.Wake(d.wake)
 }
 
 // digestWhileOpen hashes what was pinned and compares it.
@@ -218,7 +215,7 @@ func (r *Raft) compareDigest(mine Digest) {
 		select {
 		case <-ticker.C:
 		case <-r.fsm.digests.wake:
-			r.fsm.digests.notify() // it is the main loop's to take
+			tick.Wake(r.fsm.digests.wake) // it is the main loop's to take
 			return
 		case <-r.ctx.Done():
 			return
@@ -233,13 +230,6 @@ func (d *digests) verdict(found Digest) error {
 		return disk.Damaged("rows", err)
 	}
 	return fmt.Errorf("%w: %w", ErrOtherHistory, err)
-}
-
-func (d *digests) notify() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
 }
 
 // tally counts what the members found. A copy is wrong if a majority of all

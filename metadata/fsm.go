@@ -95,10 +95,7 @@ func (f *fsm) publish() {
 		}
 	}
 	if membersChanged {
-		select {
-		case f.membersChanged <- struct{}{}:
-		default:
-		}
+		tick.Wake(f.membersChanged)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -171,12 +172,7 @@ func (r *Raft) loseMirror(m *mirror, err error) {
 }
 
 // lookAfterMirror does not wait.
-func (r *Raft) lookAfterMirror() {
-	select {
-	case r.mirroring.look <- struct{}{}:
-	default:
-	}
-}
+func (r *Raft) lookAfterMirror() { tick.Wake(r.mirroring.look) }
 
 // mirrored returns where the mirror is, or why there is none; neither if there is no place for one.
 func (r *Raft) mirrored() (dir string, fault error) {

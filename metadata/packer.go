@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
@@ -110,16 +111,9 @@ func (p *packer) take() (pack []*waiting) {
 	if len(p.queue) == 0 {
 		p.queue = nil
 	} else {
-		p.notify()
+		tick.Wake(p.wake)
 	}
 	return pack
-}
-
-func (p *packer) notify() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
 }
 
 // submit queues commands and waits for all their outcomes.
@@ -134,7 +128,7 @@ func (p *packer) submit(ctx context.Context, commands ...catalog.Proposal) []out
 		answerAll(all, errBusy)
 	} else {
 		p.queue = append(p.queue, all...)
-		p.notify()
+		tick.Wake(p.wake)
 		p.mu.Unlock()
 	}
 	outcomes := make([]outcome, len(all))

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // patience is how long this node goes without a word from the others before it
@@ -87,12 +89,7 @@ func (p *patience) await(ctx context.Context) bool {
 }
 
 // lookNow ends await.
-func (p *patience) lookNow() {
-	select {
-	case p.look <- struct{}{}:
-	default:
-	}
-}
+func (p *patience) lookNow() { tick.Wake(p.look) }
 
 // beat notes that the node is awake.
 func (p *patience) beat() {

@@ -156,10 +156,7 @@ func judge(before room, avail, low, stop uint64) room {
 func (s *space) exhausted() {
 	s.room.Store(int32(roomNone))
 	s.giveUpBallast()
-	select {
-	case s.ranOut <- struct{}{}:
-	default:
-	}
+	tick.Wake(s.ranOut)
 }
 
 func (s *space) giveUpBallast() (given bool) {

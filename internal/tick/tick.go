@@ -18,3 +18,12 @@ func Left(interval time.Duration) time.Duration {
 	}
 	return interval - began%interval
 }
+
+// Wake tells the worker that receives from c to run before its next interval. It never blocks: c has
+// a buffer of one, so wake-ups that the worker has not yet seen count as one.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -16,3 +16,12 @@ func TestIntervalsEndTogether(t *testing.T) {
 		}
 	})
 }
+
+func TestWakeNeverBlocks(t *testing.T) {
+	c := make(chan struct{}, 1)
+	Wake(c)
+	Wake(c)
+	if len(c) != 1 {
+		t.Error("no wake-up is pending")
+	}
+}

@@ -82,10 +82,7 @@ func (l *Log) Add(a *dialect.Access) {
 	}
 	_, _ = terminal.NewWriter(&l.lines).Write(append(line, '\n')) // escapes C1 and bidirectional controls; a buffer never fails
 	l.mu.Unlock()
-	select {
-	case l.news <- struct{}{}:
-	default:
-	}
+	tick.Wake(l.news)
 }
 
 func (l *Log) wants(a *dialect.Access) bool {

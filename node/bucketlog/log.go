@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"
@@ -120,21 +121,14 @@ func (l *Log) append(s series, line []byte) bool {
 	if f == nil {
 		f = &file{series: s, unique: rand.Text()[:16]}
 		l.open[s] = f
-		signal(l.started)
+		tick.Wake(l.started)
 	}
 	if f.text = append(f.text, line...); len(f.text) >= fileBytes {
 		delete(l.open, s)
 		l.full = append(l.full, f)
-		signal(l.filled)
+		tick.Wake(l.filled)
 	}
 	return true
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // Run writes the files until ctx ends. It sets no timer while there is nothing to write.
@@ -229,7 +223,7 @@ func (l *Log) finish(f *file, err error) {
 	defer l.mu.Unlock()
 	if retry {
 		l.failed = append(l.failed, f)
-		signal(l.started)
+		tick.Wake(l.started)
 		return
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Avoidance remembers stores that failed, so that a dead or slow one costs one
@@ -105,10 +106,7 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 	a.mu.Lock()
 	round := a.round
 	a.mu.Unlock()
-	select {
-	case a.poke <- struct{}{}:
-	default:
-	}
+	tick.Wake(a.poke)
 	select {
 	case <-round:
 	case <-ctx.Done():

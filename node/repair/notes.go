@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // maxNotes bounds the parts that a healer remembers. For more, it scans all records.
@@ -70,7 +71,7 @@ func (h *Healer) receive(f findings) {
 	n.unmarked, n.sweep = f.unmarked, n.sweep || len(f.unmarked) > maxNotes
 	if len(f.lost)+len(f.unmarked) > 0 {
 		n.fresh = true
-		signal(n.wake)
+		tick.Wake(n.wake)
 	}
 }
 
@@ -90,7 +91,7 @@ func (n *notes) wantSweep(now bool) {
 	n.sweep = true
 	if now {
 		n.fresh = true
-		signal(n.wake)
+		tick.Wake(n.wake)
 	}
 }
 

@@ -84,7 +84,7 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 }
 
 // Wake makes Run start its next pass without a pause.
-func (o *Orphans) Wake() { signal(o.wake) }
+func (o *Orphans) Wake() { tick.Wake(o.wake) }
 
 // soonest is the pause after a pass that has to be repeated. It doubles each time.
 const soonest = time.Second

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Suspect is a chunk that somebody found missing or damaged.
@@ -54,10 +55,7 @@ func (s *Suspects) Add(x Suspect) bool {
 	}
 	s.known[x] = time.Time{}
 	s.queue = append(s.queue, x)
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	tick.Wake(s.wake)
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -177,7 +178,7 @@ func (w *Walker) orphansOf(ctx context.Context, d *drive, urgent bool, hurry <-c
 	w.requests[d] = r
 	w.mu.Unlock()
 	for {
-		signal(w.wake)
+		tick.Wake(w.wake)
 		select {
 		case <-ctx.Done():
 			return Pass{}, nil, ctx.Err()
@@ -188,13 +189,5 @@ func (w *Walker) orphansOf(ctx context.Context, d *drive, urgent bool, hurry <-c
 			r.urgent = true
 			w.mu.Unlock()
 		}
-	}
-}
-
-// signal leaves a token in a channel that has room for one.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

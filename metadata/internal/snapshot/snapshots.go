@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -345,10 +346,7 @@ func (s *Store) markDamaged(o *storedSnapshot, err error) {
 		return
 	}
 	s.cfg.Log.Error("registry snapshot is damaged", "err", err)
-	select {
-	case s.replace <- struct{}{}:
-	default:
-	}
+	tick.Wake(s.replace)
 }
 
 // forget removes a snapshot that must not be started from.
