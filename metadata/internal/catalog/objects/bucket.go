@@ -192,3 +192,13 @@ func bucketOwner(value []byte) ([]byte, error) {
 	c.Take(c.Count(0, txn.MaxNameSize)) // the name
 	return c.Take(c.Count(0, txn.MaxNameSize)), c.Err
 }
+
+// readBucketRow decodes a row that a bucket may lack. The bucket itself must exist.
+func (r *Catalog) readBucketRow(ctx context.Context, bucket string, key []byte, code func(*codec.Coder)) error {
+	return r.db.Read(ctx, func(rows pebble.Reader) error {
+		if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {
+			return err
+		}
+		return txn.Find(rows, key, code, nil)
+	})
+}

@@ -21,13 +21,7 @@ import (
 // gets a higher one.
 func (r *Catalog) ChangeNumber(ctx context.Context, bucket string) (uint64, error) {
 	var u UsageRow
-	err := r.db.Read(ctx, func(rows pebble.Reader) error {
-		if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {
-			return err
-		}
-		_, err := txn.GetRow(rows, UsageKey(bucket), u.Code)
-		return err
-	})
+	err := r.readBucketRow(ctx, bucket, UsageKey(bucket), u.Code)
 	return u.Seq, err
 }
 

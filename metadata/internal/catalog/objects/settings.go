@@ -81,13 +81,7 @@ func (m *Machine) ForgetSettings(bucket string) error {
 
 // Setting returns a document of a bucket, nil if it is not set.
 func (r *Catalog) Setting(ctx context.Context, bucket string, s Setting) (document []byte, err error) {
-	err = r.db.Read(ctx, func(rows pebble.Reader) error {
-		if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {
-			return err
-		}
-		_, err := txn.GetRow(rows, SettingKey(bucket, s), CodeSetting(&document))
-		return err
-	})
+	err = r.readBucketRow(ctx, bucket, SettingKey(bucket, s), CodeSetting(&document))
 	return document, err
 }
 

@@ -184,13 +184,7 @@ func (b *BucketState) SaveBucket() error {
 // Usage returns how much a bucket holds.
 func (r *Catalog) Usage(ctx context.Context, bucket string) (Usage, error) {
 	var u UsageRow
-	err := r.db.Read(ctx, func(rows pebble.Reader) error {
-		if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {
-			return err
-		}
-		_, err := txn.GetRow(rows, UsageKey(bucket), u.Code) // no row: nothing was ever in it
-		return err
-	})
+	err := r.readBucketRow(ctx, bucket, UsageKey(bucket), u.Code) // no row: nothing was ever in it
 	return u.Usage, err
 }
 
