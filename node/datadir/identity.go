@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -222,14 +223,7 @@ func writeSynced(path string, b []byte) (err error) {
 	return f.Sync()
 }
 
-func syncDir(dir string) (err error) {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, d.Close()) }()
-	return d.Sync()
-}
+func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }
 
 // Lock makes sure no other process uses dir until the file is closed.
 func Lock(dir string) (*os.File, error) {
