@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/partstore/partstore/internal/jsondoc"
 )
@@ -27,7 +28,10 @@ func decodeBody(r io.Reader, v any) error {
 	err := d.Decode(v)
 	if err == nil {
 		if _, err = d.Token(); err == io.EOF {
-			return checkRepeats(body.Bytes(), reflect.TypeOf(v))
+			if !utf8.Valid(body.Bytes()) { // encoding/json would replace such bytes
+				return errors.New("the request body is not valid UTF-8")
+			}
+			return checkDropped(body.Bytes(), reflect.TypeOf(v).Elem())
 		} else if !errors.As(err, new(*http.MaxBytesError)) {
 			return errors.New("the request body has data after the JSON object")
 		}
@@ -55,19 +59,21 @@ func decodeBody(r io.Reader, v any) error {
 	return errors.New("the request body has an invalid value; check the format of times and base64 fields")
 }
 
-// checkRepeats refuses a field that one object has twice, because encoding/json keeps only the last.
+// checkDropped refuses what encoding/json silently drops: a repeated field, and a null such as "dry_run": null.
 // The value has already been decoded into t. Embedded documents are left to their own parsers.
-func checkRepeats(value []byte, t reflect.Type) error {
+func checkDropped(value []byte, t reflect.Type) error {
 	value = bytes.TrimSpace(value)
 	switch kind := t.Kind(); {
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
-	case kind == reflect.Pointer:
-		return checkRepeats(value, t.Elem())
+	case value[0] == 'n' && (kind == reflect.Bool || kind == reflect.Struct):
+		return errors.New("the request body has null where an object, true or false is expected")
+	case kind == reflect.Pointer && value[0] != 'n':
+		return checkDropped(value, t.Elem())
 	case kind == reflect.Slice && value[0] == '[':
 		var elements []json.RawMessage
 		err := json.Unmarshal(value, &elements)
 		for _, element := range elements {
-			err = cmp.Or(err, checkRepeats(element, t.Elem()))
+			err = cmp.Or(err, checkDropped(element, t.Elem()))
 		}
 		return err
 	case (kind == reflect.Struct || kind == reflect.Map) && value[0] == '{':
@@ -78,7 +84,7 @@ func checkRepeats(value []byte, t reflect.Type) error {
 				return fmt.Errorf("the field %.40q is given more than once", name)
 			}
 			seen[name] = true
-			return checkRepeats(member, memberType)
+			return checkDropped(member, memberType)
 		})
 	}
 	return nil
