@@ -94,14 +94,18 @@ func auditDue(since, interval, work time.Duration) bool {
 // their results.
 func (r *Raft) tendAudits() {
 	d := &r.fsm.digests
+	interval := max(min(r.cfg.DigestInterval/4, time.Second), 1)
+	r.workers.Go(func() {
+		r.every(interval, func() {
+			if recorded, err := r.RecordedAudit(); err == nil {
+				d.audits.noteRecorded(recorded)
+			}
+		})
+	})
 	proposed, first := time.Now(), true
-	r.every(max(min(r.cfg.DigestInterval/4, time.Second), 1), func() {
+	r.whileLeading(interval, func() {
 		recorded, err := r.RecordedAudit()
-		if err != nil {
-			return
-		}
-		d.audits.noteRecorded(recorded)
-		if _, ok := r.leads(); !ok || d.busy() {
+		if err != nil || d.busy() {
 			return
 		}
 		own := d.audits.latest()

@@ -28,19 +28,20 @@ const connectivityIntervals = 2
 // watchConnectivity runs the checks while this node leads.
 func (r *Raft) watchConnectivity() {
 	interval := connectivityIntervals * r.cfg.MembersInterval
-	for transferred := (time.Time{}); tick.Sleep(r.ctx, tick.Left(interval)) == nil; {
-		if _, ok := r.leads(); !ok || !r.Knows(Version7) {
-			continue
+	var transferred time.Time
+	r.whileLeading(interval, func() {
+		if !r.Knows(Version7) {
+			return
 		}
 		all := r.allServers()
 		lost := r.disconnected(r.ctx, all, true)
 		if len(lost) == 0 || time.Since(transferred) < handOverPause {
-			continue
+			return
 		}
 		lasted := time.Now().Add(interval)
 		counts := r.connectionsOfVoters(all, lost)
 		if len(counts) == 0 {
-			continue // those servers are down, or nobody reaches them
+			return // those servers are down, or nobody reaches them
 		}
 		if tick.Sleep(r.ctx, time.Until(lasted)) != nil {
 			return
@@ -48,7 +49,7 @@ func (r *Raft) watchConnectivity() {
 		if r.handOverToBetterConnected(counts, len(all)-len(r.disconnected(r.ctx, lost, true))) {
 			transferred = time.Now()
 		}
-	}
+	})
 }
 
 // connectionsOfVoters returns how many of all servers each other voter is connected to.

@@ -7,12 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/metadata/internal/catalog/txn"
-
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -67,6 +66,15 @@ type knownLeader struct {
 func (r *Raft) leads() (term uint64, ok bool) {
 	term = r.raft.CurrentTerm()
 	return term, r.raft.State() == raft.Leader && r.lead.readyTerm.Load() == term
+}
+
+// whileLeading calls pass once per interval while this node is a ready leader, until the registry closes.
+func (r *Raft) whileLeading(interval time.Duration, pass func()) {
+	ready := func() bool {
+		_, ok := r.leads()
+		return ok
+	}
+	tick.WhileLeading(r.ctx, interval, ready, func(context.Context) { pass() })
 }
 
 // clock is registry time as this leader measures it.
