@@ -18,22 +18,37 @@ func (m *Migrator) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { m.forwardHints(ctx) })
+	running.Go(func() { m.measure(ctx) })
+	_ = tick.Sleep(ctx, tick.Left(m.Interval)) // the node is still starting; WhileLeading checks ctx
+	tick.WhileLeading(ctx, m.Interval, m.Leads, func(ctx context.Context) { m.lead(ctx, &running) })
+	return nil
+}
+
+// measure records the progress of all migrations until ctx ends.
+func (m *Migrator) measure(ctx context.Context) {
 	for tick.Sleep(ctx, tick.Left(m.Interval)) == nil {
 		all, _ := m.Registry.Migrations() // none if this copy of the registry is out of service, which the node reports
 		m.meter.record(time.Now(), all)
+	}
+}
+
+// lead runs the jobs that are due during one period of leadership, and then stops them all.
+func (m *Migrator) lead(ctx context.Context, running *sync.WaitGroup) {
+	defer m.arrange(ctx, nil, running)
+	for err := ctx.Err(); err == nil; err = tick.Sleep(ctx, tick.Left(m.Interval)) {
+		all, _ := m.Registry.Migrations() // no job runs while the registry is out of service
 		due := map[string]metadata.Migration{}
 		for _, row := range all {
 			if row.State != metadata.MigrationFinished && !row.Paused && m.Leads() {
 				due[row.Bucket] = row
 			}
 		}
-		for _, j := range m.arrange(ctx, due, &running) {
+		for _, j := range m.arrange(ctx, due, running) {
 			if err := m.publish(ctx, j, due[j.Bucket]); err != nil {
 				m.Logger.DebugContext(ctx, "cannot record the state of a migration", "bucket", j.Bucket, "err", err)
 			}
 		}
 	}
-	return nil
 }
 
 // arrange starts and stops jobs so that exactly the due ones run, and returns them.
