@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/partstore/partstore/metadata/internal/catalog/access"
-
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // Machine is the whole state machine. See txn.Machine for its rules.
@@ -93,4 +93,21 @@ func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 		defer func() { m.Origin = txn.Origin{} }()
 	}
 	return m.dispatch(x.Command)
+}
+
+// TakeDigest marks a point of the log. It changes nothing.
+type TakeDigest struct{}
+
+func (*TakeDigest) CommandKind() txn.Kind { return txn.KindTakeDigest }
+func (*TakeDigest) Code(*codec.Coder)     {}
+
+func (*TakeDigest) Apply(m *Machine) (txn.Result, error) {
+	m.digestDue = true
+	return txn.Result{}, nil
+}
+
+// DigestDue reports, once, that an applied entry has asked for a digest of the rows.
+func (m *Machine) DigestDue() (due bool) {
+	due, m.digestDue = m.digestDue, false
+	return due
 }

@@ -3,6 +3,8 @@ package txn
 import (
 	"errors"
 	"fmt"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // Errors of the registry. Each "not found" is a fact about the cluster: at some
@@ -131,3 +133,36 @@ var (
 	ErrTargetNotFound = errors.New("target not found")
 	ErrTargetExists   = errors.New("target exists")
 )
+
+// QuotaError is ErrQuotaExceeded with the limit that was hit. Its text is fit for any client that
+// may write to the bucket: it reveals neither the owner nor the usage of other buckets.
+type QuotaError struct {
+	OfUser  bool // the quota of the bucket's owner, not that of the bucket
+	Objects bool // the limit is on objects, not on bytes
+	Limit   int64
+	Records bool // the limit is on metadata records; see objects.Quota.RecordLimit
+}
+
+func (e *QuotaError) Error() string {
+	quota, unit := "the bucket quota", "bytes"
+	if e.OfUser {
+		quota = "the bucket owner's user quota"
+	}
+	if e.Records {
+		return fmt.Sprintf("This request would exceed the %d metadata records that %s allows. Remove delete markers and objects, or abort incomplete multipart uploads.", e.Limit, quota)
+	}
+	if e.Objects {
+		unit = "objects"
+	}
+	return fmt.Sprintf("This request would exceed %s of %d %s. Noncurrent versions and incomplete multipart uploads count too.", quota, e.Limit, unit)
+}
+
+// Unwrap returns ErrQuotaExceeded.
+func (e *QuotaError) Unwrap() error { return ErrQuotaExceeded }
+
+func (e *QuotaError) Code(c *codec.Coder) {
+	c.Bool(&e.OfUser)
+	c.Bool(&e.Objects)
+	c.Size(&e.Limit)
+	CodeEnd(c, &e.Records, CodeFlag8)
+}
