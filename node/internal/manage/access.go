@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,4 +84,159 @@ func fromIAM(err error) error {
 		return fmt.Errorf("%w: %w", admin.ErrInvalid, err)
 	}
 	return err
+}
+
+var keyAccess = map[admin.KeyAccess]iam.Access{admin.ReadWrite: iam.ReadWrite, admin.ReadOnly: iam.ReadOnly, admin.WriteOnly: iam.WriteOnly}
+
+// AddKey implements admin.IdentityService.
+func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey, error) {
+	access, known := keyAccess[cmp.Or(r.Access, admin.ReadWrite)]
+	if !known {
+		return admin.NewKey{}, fmt.Errorf("%w: access must be %s, %s or %s", admin.ErrInvalid, admin.ReadWrite, admin.ReadOnly, admin.WriteOnly)
+	}
+	if r.Access != "" && r.Bucket == "" {
+		return admin.NewKey{}, fmt.Errorf("%w: access requires a bucket", admin.ErrInvalid)
+	}
+	spec := iam.KeySpec{
+		User: r.User, ID: r.ID, Secret: r.Secret, Bucket: r.Bucket, Prefix: r.Prefix, Access: access,
+		Expires: r.Expires, Description: r.Description,
+	}
+	if r.Scope != "" {
+		spec.Scope = []byte(r.Scope)
+	}
+	k, secret, err := o.IAM.AddKey(ctx, spec)
+	if err != nil {
+		return admin.NewKey{}, fromIAM(err)
+	}
+	if r.Secret != "" {
+		secret = ""
+	}
+	return admin.NewKey{Key: o.describeKey(k), Secret: secret}, nil
+}
+
+// summarizeScope returns the bucket, prefix and access that generate a scope, if any do.
+func summarizeScope(scope []byte) admin.BucketScope {
+	if spec, ok := iam.SummarizeScope(scope); ok {
+		for name, access := range keyAccess {
+			if access == spec.Access {
+				return admin.BucketScope{Bucket: spec.Bucket, Prefix: spec.Prefix, Access: name}
+			}
+		}
+	}
+	return admin.BucketScope{}
+}
+
+// AddUser implements admin.IdentityService.
+func (o *Operator) AddUser(ctx context.Context, r admin.UserRequest) (admin.User, error) {
+	u, err := o.IAM.AddUser(ctx, iam.UserSpec{ID: r.ID, Name: r.Name, Restricted: r.Restricted, Policies: r.Policies, Groups: r.Groups})
+	return describeUser(u), fromIAM(err)
+}
+
+// User implements admin.IdentityService.
+func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, error) {
+	u, err := o.IAM.User(ctx, id)
+	if err != nil {
+		return admin.UserDetails{}, fromIAM(err)
+	}
+	details := admin.UserDetails{User: describeUser(u), Policies: u.Policies.List()}
+	groups, err := o.IAM.Groups(ctx)
+	if err != nil {
+		return details, err
+	}
+	for _, g := range groups {
+		if u.Groups.Has(g.Name) {
+			details.Groups = append(details.Groups, admin.UserGroup{Name: g.Name, Policies: g.Policies})
+		}
+	}
+	keys, err := o.IAM.Keys(ctx)
+	for _, k := range keys {
+		if k.User == id {
+			details.Keys = append(details.Keys, o.describeKey(k))
+		}
+	}
+	return details, err
+}
+
+// SetUser implements admin.IdentityService.
+func (o *Operator) SetUser(ctx context.Context, id string, disabled bool) error {
+	return fromIAM(o.IAM.SetUser(ctx, id, disabled))
+}
+
+// RevokeSessions implements admin.IdentityService.
+func (o *Operator) RevokeSessions(ctx context.Context, id string) error {
+	return fromIAM(o.IAM.RevokeSessions(ctx, id))
+}
+
+// Policies implements admin.PolicyService.
+func (o *Operator) Policies(ctx context.Context) (list []admin.Policy, err error) {
+	policies, err := o.IAM.Policies(ctx)
+	return describeAll(policies, describePolicy), err
+}
+
+func describePolicy(p iam.Policy) admin.Policy {
+	return admin.Policy{Name: p.Name, BuiltIn: p.BuiltIn, Users: p.Users, Groups: p.Groups, Document: admin.Document(p.Document)}
+}
+
+// Policy implements admin.PolicyService.
+func (o *Operator) Policy(ctx context.Context, name string) (admin.Policy, error) {
+	p, err := o.IAM.Policy(ctx, name)
+	return describePolicy(p), fromIAM(err)
+}
+
+// PutPolicy implements admin.PolicyService.
+func (o *Operator) PutPolicy(ctx context.Context, name string, document admin.Document) ([]string, error) {
+	warnings, err := o.IAM.PutPolicy(ctx, name, []byte(document))
+	return warnings, fromIAM(err)
+}
+
+// DeletePolicy implements admin.PolicyService.
+func (o *Operator) DeletePolicy(ctx context.Context, name string) error {
+	err := o.IAM.DeletePolicy(ctx, name)
+	if errors.Is(err, metadata.ErrPolicyInUse) {
+		return fmt.Errorf(`%w; detach it first ("partctl policy list" shows where it is attached)`, err)
+	}
+	return fromIAM(err)
+}
+
+// AttachPolicy implements admin.PolicyService.
+func (o *Operator) AttachPolicy(ctx context.Context, a admin.Attachment) error {
+	return fromIAM(o.IAM.AttachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
+}
+
+// DetachPolicy implements admin.PolicyService.
+func (o *Operator) DetachPolicy(ctx context.Context, a admin.Attachment) error {
+	return fromIAM(o.IAM.DetachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
+}
+
+// UserGroups implements admin.UserGroupService.
+func (o *Operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err error) {
+	groups, err := o.IAM.Groups(ctx)
+	for _, g := range groups {
+		list = append(list, admin.UserGroup{Name: g.Name, Policies: g.Policies, Members: g.Members})
+	}
+	return list, err
+}
+
+// CreateUserGroup implements admin.UserGroupService.
+func (o *Operator) CreateUserGroup(ctx context.Context, name string, policies []string) error {
+	return fromIAM(o.IAM.CreateGroup(ctx, name, policies))
+}
+
+// DeleteUserGroup implements admin.UserGroupService.
+func (o *Operator) DeleteUserGroup(ctx context.Context, name string) error {
+	err := o.IAM.DeleteGroup(ctx, name)
+	if errors.Is(err, metadata.ErrUserGroupInUse) {
+		return fmt.Errorf(`%w; remove them first ("partctl group list" shows them)`, err)
+	}
+	return fromIAM(err)
+}
+
+// AddToUserGroup implements admin.UserGroupService.
+func (o *Operator) AddToUserGroup(ctx context.Context, m admin.Membership) error {
+	return fromIAM(o.IAM.AddToGroup(ctx, m.Group, m.User))
+}
+
+// RemoveFromUserGroup implements admin.UserGroupService.
+func (o *Operator) RemoveFromUserGroup(ctx context.Context, m admin.Membership) error {
+	return fromIAM(o.IAM.RemoveFromGroup(ctx, m.Group, m.User))
 }
