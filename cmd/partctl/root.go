@@ -217,3 +217,16 @@ func (e *env) offline(f func(ctx context.Context, args []string) error) func(*co
 		return f(cmd.Context(), args)
 	}
 }
+
+func newVersion(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "Print the version of partctl",
+		Long:    `Print the version of partctl. "partctl node list" shows the version of each node.`,
+		Example: "  partctl version",
+		Args:    exactly(),
+		RunE: e.offline(func(context.Context, []string) error {
+			return e.print(map[string]string{"version": version.String()}, func(w io.Writer) { fmt.Fprintln(w, version.Line("partctl")) })
+		}),
+	}
+}
