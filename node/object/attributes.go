@@ -46,6 +46,9 @@ func (a Attributes) StorageClass() string {
 	return Standard
 }
 
+// NamedStorageClass is the class that the client asked for, "" if it named none.
+func (a Attributes) NamedStorageClass() string { return a[classAttribute] }
+
 // SetStorageClass changes the class; "" is as if the client had named none.
 func (a Attributes) SetStorageClass(class string) {
 	if class == "" {

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"context"
 	"crypto/rand"
 
 	"github.com/partstore/partstore/metadata"
@@ -21,4 +22,13 @@ func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRigh
 	}
 	// Only a trailing wildcard matches a key that nobody can guess.
 	return r.decide(prefix+rand.Text(), func() (rowFacts, error) { return rowFacts{}, nil })
+}
+
+// CheckIndirectWrites returns nil if the caller may store a setting that makes the nodes write keys
+// with a prefix. As for other settings, only a current S3 bucket policy can keep the owner out.
+func (s *Service) CheckIndirectWrites(ctx context.Context, who Subject, b metadata.BucketRights, prefix string) error {
+	if who.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
+		b.Policy = nil
+	}
+	return s.NewJudge(ctx).CheckPrefix(who, CreateObject.Need(), b, prefix)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/partstore/partstore/metadata"
@@ -64,4 +65,11 @@ func (c *call) getPolicyStatus(ctx context.Context) error {
 		return err
 	}
 	return c.xml(policyStatus{IsPublic: p.Public()})
+}
+
+// DownloadPolicy returns the stored form of a bucket policy that lets anyone download the
+// bucket's objects, but not list them. The bucket name must be valid.
+func DownloadPolicy(bucket string) []byte {
+	return marked(fmt.Appendf(nil,
+		`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":["s3:GetObject"],"Resource":["arn:aws:s3:::%s/*"]}]}`, bucket))
 }
