@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -213,32 +214,20 @@ func (c Config) snapshots() snapshot.StoreConfig {
 }
 
 func (c Config) withDefaults() Config {
-	span := func(d *time.Duration, v time.Duration) {
-		if *d == 0 {
-			*d = v
-		}
-	}
-	count := func(n *uint64, v uint64) {
-		if *n == 0 {
-			*n = v
-		}
-	}
-	span(&c.Timeout, DefaultTimeout)
-	span(&c.HeartbeatTimeout, DefaultHeartbeatTimeout)
-	span(&c.CommitTimeout, 5*time.Millisecond)
-	span(&c.SnapshotInterval, 5*time.Second)
-	span(&c.TickInterval, 10*time.Second)
-	span(&c.MembersInterval, time.Second)
-	span(&c.DigestInterval, 10*time.Minute)
-	span(&c.MarksInterval, 10*time.Second)
-	span(&c.SpaceInterval, time.Second)
-	span(&c.MirrorInterval, 5*time.Second)
+	c.Timeout = cmp.Or(c.Timeout, DefaultTimeout)
+	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, DefaultHeartbeatTimeout)
+	c.CommitTimeout = cmp.Or(c.CommitTimeout, 5*time.Millisecond)
+	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 5*time.Second)
+	c.TickInterval = cmp.Or(c.TickInterval, 10*time.Second)
+	c.MembersInterval = cmp.Or(c.MembersInterval, time.Second)
+	c.DigestInterval = cmp.Or(c.DigestInterval, 10*time.Minute)
+	c.MarksInterval = cmp.Or(c.MarksInterval, 10*time.Second)
+	c.SpaceInterval = cmp.Or(c.SpaceInterval, time.Second)
+	c.MirrorInterval = cmp.Or(c.MirrorInterval, 5*time.Second)
 	c.Generation = max(1, c.Generation)
-	count(&c.SnapshotEntries, DefaultSnapshotEntries)
-	count(&c.TrailingEntries, 10240)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, DefaultSnapshotEntries)
+	c.TrailingEntries = cmp.Or(c.TrailingEntries, 10240)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
 	}

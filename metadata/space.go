@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,10 +135,7 @@ func sizeOf(fs vfs.FS, dir string) (total uint64) {
 }
 
 func (s *space) limit(u vfs.DiskUsage) uint64 {
-	if s.low != 0 {
-		return s.low
-	}
-	return min(maxLowSpace, u.TotalBytes/20)
+	return cmp.Or(s.low, min(maxLowSpace, u.TotalBytes/20))
 }
 
 // judge has some play in it, so that a state does not come and go with every

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,10 +108,7 @@ func parsePeer(address string) (string, error) {
 	if err != nil || u.Hostname() == "" || u.Host != address {
 		return "", fmt.Errorf("invalid address %q; use a host such as 10.0.0.1 or node1.example.com:%s", address, defaultPeerPort)
 	}
-	port := u.Port()
-	if port == "" {
-		port = defaultPeerPort
-	}
+	port := cmp.Or(u.Port(), defaultPeerPort)
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return "", fmt.Errorf("port of %q: %w", address, err)
 	}

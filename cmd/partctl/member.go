@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -220,10 +221,7 @@ func decisions(l admin.MemberList) map[layout.NodeID]string {
 
 // decide makes the change, based on the members in l.
 func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.MemberList, node, by string) (err error) {
-	change := metadata.MembersChange{Verb: m.verb, Version: l.Version, Force: m.force}
-	if m.version != 0 {
-		change.Version = m.version
-	}
+	change := metadata.MembersChange{Verb: m.verb, Version: cmp.Or(m.version, l.Version), Force: m.force}
 	if by != "" {
 		if change.By, err = findMember(l, by, false); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -88,10 +89,7 @@ func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // or returns s, or a dash for nothing.
 func or(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
+	return cmp.Or(s, "-")
 }
 
 func yesNo(b bool) string {

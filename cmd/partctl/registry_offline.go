@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -49,9 +50,7 @@ func (t *takeover) asks(cmd *cobra.Command) {
 
 // open takes up the directory.
 func (t *takeover) open(name string) (*datadir.Directory, error) {
-	if t.dir == "" {
-		t.dir = t.env.getenv(dataDirEnv)
-	}
+	t.dir = cmp.Or(t.dir, t.env.getenv(dataDirEnv))
 	if t.dir == "" {
 		return nil, fmt.Errorf("%w: --data-dir is required", errUsage)
 	}
@@ -60,10 +59,7 @@ func (t *takeover) open(name string) (*datadir.Directory, error) {
 
 // secret is what nodes know each other by. The directory is open.
 func (t *takeover) secret() (string, error) {
-	path := t.secretFile
-	if path == "" {
-		path = t.env.getenv(secretFileEnv)
-	}
+	path := cmp.Or(t.secretFile, t.env.getenv(secretFileEnv))
 	if path != "" {
 		return textfile.Read(path)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -50,9 +51,7 @@ and compares the bytes moved with the new drives' share of the data.`,
 					return fmt.Errorf("%w: %w", errUsage, err)
 				}
 			}
-			if in.Seed == 0 {
-				in.Seed = rand.Uint64()
-			}
+			in.Seed = cmp.Or(in.Seed, rand.Uint64())
 			if cmd.Flags().Changed("grow-to") {
 				return e.simGrowth(ctx, cmd, simulation.GrowthInput{
 					Scheme: in.Scheme, Zones: in.Zones, StoresPerNode: in.StoresPerNode, Stores: growTo, StoreBytes: in.StoreBytes, Seed: in.Seed,

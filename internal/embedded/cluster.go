@@ -3,6 +3,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,9 +88,7 @@ var errKilled = errors.New("node was killed")
 // Start starts all nodes and returns when they run; they may still be forming
 // their cluster (see WaitReady). A directory used before resumes what is in it.
 func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Nodes < 1 || cfg.Dir == "" {
 		return nil, errors.New("embedded cluster: Nodes and Dir are required")
 	}

@@ -1,6 +1,7 @@
 package testcli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -16,10 +17,7 @@ func Reference(root *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("## Commands\n")
 	for _, group := range append(slices.Clone(root.Groups()), &cobra.Group{}) {
-		title := strings.TrimSuffix(group.Title, ":")
-		if title == "" {
-			title = "Command"
-		}
+		title := cmp.Or(strings.TrimSuffix(group.Title, ":"), "Command")
 		fmt.Fprintf(&b, "\n| %s | Purpose |\n|---|---|\n", title)
 		for _, cmd := range root.Commands() {
 			if cmd.GroupID == group.ID {

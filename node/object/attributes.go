@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"iter"
 	"strings"
@@ -32,18 +33,12 @@ const (
 
 // ContentType is the type of the payload.
 func (a Attributes) ContentType() string {
-	if t := a["content-type"]; t != "" {
-		return t
-	}
-	return "application/octet-stream"
+	return cmp.Or(a["content-type"], "application/octet-stream")
 }
 
 // StorageClass is the class the client asked for, or Standard.
 func (a Attributes) StorageClass() string {
-	if class := a[classAttribute]; class != "" {
-		return class
-	}
-	return Standard
+	return cmp.Or(a[classAttribute], Standard)
 }
 
 // NamedStorageClass is the class that the client asked for, "" if it named none.

@@ -1,6 +1,7 @@
 package qingstor
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/partstore/partstore/node/object"
@@ -80,9 +81,7 @@ func (g *aclGrant) check() error {
 	case who.Type == "group" && who.Name == allUsers:
 		who.ID = ""
 	case who.Type == "user" && who.ID != "":
-		if who.Name == "" {
-			who.Name = who.ID
-		}
+		who.Name = cmp.Or(who.Name, who.ID)
 	default:
 		return object.Refuse(errInvalidRequest, "A grantee must be a user with an id, or the group %s", allUsers)
 	}

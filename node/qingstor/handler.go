@@ -1,6 +1,7 @@
 package qingstor
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -88,9 +89,7 @@ type handler struct {
 // NewHandler returns the dialect as an http.Handler. It must not stand behind
 // an http.ServeMux, which cleans paths and redirects.
 func NewHandler(cfg Config) http.Handler {
-	if cfg.Zone == "" {
-		cfg.Zone = DefaultZone
-	}
+	cfg.Zone = cmp.Or(cfg.Zone, DefaultZone)
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
 	}
@@ -106,9 +105,7 @@ func NewHandler(cfg Config) http.Handler {
 	if cfg.OwnNames == nil {
 		cfg.OwnNames = func() []string { return nil }
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newDarkroom()}
 }
 

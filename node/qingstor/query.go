@@ -1,6 +1,7 @@
 package qingstor
 
 import (
+	"cmp"
 	"net/url"
 	"strings"
 
@@ -70,10 +71,7 @@ func (q query) has(key string) bool {
 // more than most is most.
 func (q query) limit(def, most int) (int, error) {
 	n, err := q.number("limit", 0, most)
-	if n == 0 {
-		n = def
-	}
-	return n, err
+	return cmp.Or(n, def), err
 }
 
 // number reads a decimal parameter, def if it is absent or empty. Numbers above

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -125,9 +126,7 @@ func NewHealer(cfg HealerConfig) *Healer {
 	if cfg.Pacer == nil {
 		cfg.Pacer = &Pacer{}
 	}
-	if cfg.AtOnce == 0 {
-		cfg.AtOnce = 8
-	}
+	cfg.AtOnce = cmp.Or(cfg.AtOnce, 8)
 	if cfg.Quiet == nil {
 		cfg.Quiet = func() bool { return false }
 	}

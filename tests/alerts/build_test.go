@@ -52,7 +52,7 @@ var inTestBuild = []scenario{
 var patches = []struct{ file, old, patched string }{
 	{"space.go", "d.LogStore.StoreLogs(logs)", "plantedDisk(d.LogStore.StoreLogs(logs))"},
 	{"internal/catalog/machine.go", "m.digestDue = true", "m.digestDue = true; plantedBug(m)"},
-	{"config.go", "&c.DigestInterval, 10*time.Minute", "&c.DigestInterval, 5*time.Second"},
+	{"config.go", "c.DigestInterval, 10*time.Minute", "c.DigestInterval, 5*time.Second"},
 }
 
 // overlay returns the file that tells the compiler of the patches.

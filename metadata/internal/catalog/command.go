@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
@@ -141,10 +142,7 @@ var kinds = [256]struct {
 
 // kindSince is never for a kind that nobody gave a version.
 func kindSince(k txn.Kind) txn.Version {
-	if v := kinds[k].since; v != 0 {
-		return v
-	}
-	return txn.Never
+	return cmp.Or(kinds[k].since, txn.Never)
 }
 
 // Grows reports whether an encoded command adds to the registry.

@@ -2,6 +2,7 @@ package picture
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"image"
@@ -49,10 +50,7 @@ func Process(ctx context.Context, picture []byte, a Action, stamps [][]byte, l L
 	if err != nil {
 		return Result{}, err
 	}
-	format := a.format
-	if format == "" {
-		format = s.format
-	}
+	format := cmp.Or(a.format, s.format)
 	if a.info {
 		i := s.info()
 		return Result{Info: &Info{Width: size.X, Height: size.Y, Alpha: i.Alpha && format != JPEG, Type: format, Space: "srgb"}}, nil

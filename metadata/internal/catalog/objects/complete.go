@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/hex"
@@ -150,10 +151,7 @@ func (x *CompleteUploadCommand) object(u *UploadRow, chosen chosenParts) Object 
 		headers = Headers{}
 	}
 	maps.Copy(headers, x.Headers)
-	etag := x.ETag
-	if etag == "" {
-		etag = chosen.etag
-	}
+	etag := cmp.Or(x.ETag, chosen.etag)
 	optional := u.Optional
 	optional.Checksum = u.Checksum.OfParts(chosen.sums)
 	return Object{
