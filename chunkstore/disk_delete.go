@@ -166,8 +166,7 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 }
 
 func (d *Disk) graveError(err error) error {
-	var failed *syncError
-	if errors.As(err, &failed) {
+	if _, ok := errors.AsType[*syncError](err); ok {
 		return d.raiseFence(err)
 	}
 	return d.writeError(err)

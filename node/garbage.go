@@ -38,8 +38,20 @@ func (n *Node) freed() (all admin.Amount) {
 type chunkHolders struct{ n *Node }
 
 // Holder implements repair.Stores.
+// It returns the store that must delete chunk i of a discarded part, or zero if none
+// must. An old group ends only when its garbage is gone, so it does not wait for an offline
+// store that the cluster has given up or, under scheme 1+0, no longer uses. If that store
+// returns, its orphan sweep frees the chunks.
 func (c chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
-	return c.n.garbageHolder(l, i)
+	store, known := c.n.holders.ID(l, i)
+	view := c.n.currentView()
+	if g, _ := view.GroupOf(l); !known || !g.Old || view.Stores[store].Alive {
+		return store, known
+	}
+	if t, _ := c.n.registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(store).State >= metadata.DutyOut {
+		return layout.StoreID{}, true
+	}
+	return store, true
 }
 
 // dropRequest asks a node to delete chunks of a store; the answer has a
@@ -126,20 +138,4 @@ func (n *Node) ownGarbage() (all repair.Amount) {
 		}
 	}
 	return all
-}
-
-// garbageHolder is the store that must delete chunk i of a discarded part, or zero if none
-// must. An old group ends only when its garbage is gone, so it does not wait for an offline
-// store that the cluster has given up or, under scheme 1+0, no longer uses. If that store
-// returns, its orphan sweep frees the chunks.
-func (n *Node) garbageHolder(l layout.Layout, i int) (layout.StoreID, bool) {
-	store, known := n.holders.ID(l, i)
-	view := n.currentView()
-	if g, _ := view.GroupOf(l); !known || !g.Old || view.Stores[store].Alive {
-		return store, known
-	}
-	if t, _ := n.registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(store).State >= metadata.DutyOut {
-		return layout.StoreID{}, true
-	}
-	return store, true
 }

@@ -141,8 +141,7 @@ func (n *Node) healingPaused() bool {
 
 func withEnd(w admin.Work, pace float64) admin.Work {
 	if pace > 0 && !w.Paused {
-		seconds := float64(w.Left) / pace
-		w.SecondsLeft = &seconds
+		w.SecondsLeft = new(float64(w.Left) / pace)
 	}
 	return w
 }

@@ -44,10 +44,7 @@ func (n *Node) openStores(id datadir.Identity) error {
 		DataDir: n.cfg.DataDir, Dirs: n.cfg.StoreDirs, Identity: id, Change: n.formation.update,
 		OnFence: func(store layout.StoreID, reason error) {
 			n.tell(metadata.EventStoreFenced, store, reason.Error())
-			select {
-			case n.fenced <- struct{}{}:
-			default:
-			}
+			tick.Wake(n.fenced)
 		},
 		Observer: n.storeObserver, FS: n.cfg.StoreFS, Logger: n.log,
 	})

@@ -40,7 +40,7 @@ var mayImport = map[string][]string{
 	"metadata/internal/catalog/txn":         {"internal/cache", "internal/layout", "metadata/internal/codec", "metadata/internal/disk"},
 	"metadata/internal/catalog/topology":    {"internal/layout", "metadata/internal/catalog/txn", "metadata/internal/codec"},
 	"metadata/internal/catalog/access":      {"internal/layout", "metadata/internal/catalog/topology", "metadata/internal/catalog/txn", "metadata/internal/codec"},
-	"metadata/internal/catalog/objects":     {"internal/checksum", "internal/layout", "metadata/internal/catalog/access", "metadata/internal/catalog/topology", "metadata/internal/catalog/txn", "metadata/internal/codec"},
+	"metadata/internal/catalog/objects":     {"internal/tick", "internal/checksum", "internal/layout", "metadata/internal/catalog/access", "metadata/internal/catalog/topology", "metadata/internal/catalog/txn", "metadata/internal/codec"},
 	"metadata/internal/catalog/feeds":       {"internal/layout", "metadata/internal/catalog/access", "metadata/internal/catalog/objects", "metadata/internal/catalog/topology", "metadata/internal/catalog/txn", "metadata/internal/codec"},
 	"metadata/internal/catalog/transfer":    {"internal/layout", "metadata/internal/catalog/access", "metadata/internal/catalog/feeds", "metadata/internal/catalog/objects", "metadata/internal/catalog/topology", "metadata/internal/catalog/txn", "metadata/internal/codec"},
 	"metadata/internal/catalog/maintenance": {"internal/layout", "metadata/internal/catalog/access", "metadata/internal/catalog/objects", "metadata/internal/catalog/topology", "metadata/internal/catalog/txn", "metadata/internal/codec"},
@@ -137,7 +137,7 @@ var mayImport = map[string][]string{
 	"internal/load/report":  {"internal/textfile", "internal/load/chart"},
 	"internal/load/store":   {"internal/layout", "internal/load/content", "internal/qsclient", "node/s3/signature"},
 
-	"internal/load/faults":       {"internal/tick", "internal/units", "internal/load/faults/drive", "internal/load/lan", "internal/layout", "internal/load/processes", "node/admin"},
+	"internal/load/faults":       {"internal/fanout", "internal/tick", "internal/units", "internal/load/faults/drive", "internal/load/lan", "internal/layout", "internal/load/processes", "node/admin"},
 	"internal/load/faults/drive": {"internal/vfs"},
 	"internal/load/lan":          {},
 	"internal/load/processes":    {"node/admin"},

@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -73,9 +74,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	if r.Size == 0 {
 		req.Body = http.NoBody
 	}
-	for name, values := range r.Header {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, r.Header)
 	req.Header.Set("Date", time.Now().UTC().Format(http.TimeFormat))
 	mac := hmac.New(sha256.New, []byte(c.SecretAccessKey))
 	mac.Write([]byte(stringToSign(req, path, r.Query)))

@@ -12,6 +12,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -179,9 +181,7 @@ func (l *Log) take(all bool) (files []*file) {
 	files, l.full = l.full, nil
 	if all {
 		files, l.failed = append(files, l.failed...), nil
-		for _, f := range l.open {
-			files = append(files, f)
-		}
+		files = slices.AppendSeq(files, maps.Values(l.open))
 		clear(l.open)
 	}
 	return files

@@ -91,8 +91,7 @@ func (c *checked) checkAhead(ctx context.Context, q Queue, page []metadata.Garba
 		}
 	}
 	if n := len(ask); n > 0 && c.isNew(ask[n-1]) {
-		through := idOf(ask[n-1])
-		c.through = &through
+		c.through = new(idOf(ask[n-1]))
 	}
 	named := make([]bool, len(page))
 	for i, g := range page {

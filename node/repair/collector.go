@@ -186,8 +186,7 @@ func (s *sweep) run(ctx context.Context) error {
 		if err := s.free(ctx, due); err != nil {
 			return err
 		}
-		last := due[len(due)-1]
-		s.cursor = &last
+		s.cursor = new(due[len(due)-1])
 		if len(due) < len(page) {
 			return nil
 		}

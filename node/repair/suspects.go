@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -62,11 +63,7 @@ func (s *Suspects) Add(x Suspect) bool {
 // forget makes room: what may come again need not be known.
 func (s *Suspects) forget() {
 	now := s.now()
-	for x, until := range s.known {
-		if !until.IsZero() && !now.Before(until) {
-			delete(s.known, x)
-		}
-	}
+	maps.DeleteFunc(s.known, func(_ Suspect, until time.Time) bool { return !until.IsZero() && !now.Before(until) })
 }
 
 // Run has every chunk of the queue looked at, one after the other, until ctx

@@ -29,8 +29,7 @@ func userOf(id string) user { return user{id, id} }
 
 // ownerOf is who wrote an object of the bucket, or began an upload.
 func (c *call) ownerOf(o metadata.Optional) *user {
-	owner := userOf(cmp.Or(o.Owner, c.bucket.Owner))
-	return &owner
+	return new(userOf(cmp.Or(o.Owner, c.bucket.Owner)))
 }
 
 type bucketList struct {

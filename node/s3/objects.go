@@ -111,8 +111,7 @@ func (c *call) listObjectsV2(ctx context.Context) error {
 	}
 	spell, _ := c.spelling()
 	list.After = spell(c.query["start-after"])
-	count := len(list.Contents) + len(list.Prefixes)
-	list.KeyCount = &count
+	list.KeyCount = new(len(list.Contents) + len(list.Prefixes))
 	return c.list(&list)
 }
 

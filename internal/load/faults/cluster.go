@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/tick"
 )
 
@@ -120,12 +121,7 @@ func (c *Cluster) hurt(ctx context.Context, f Fault, nodes []int) (mend func() e
 }
 
 func together(ctx context.Context, steps []step) error {
-	errs := make([]error, len(steps))
-	var wg sync.WaitGroup
-	for i, s := range steps {
-		wg.Go(func() { errs[i] = s.finish(ctx) })
-	}
-	wg.Wait()
+	errs := fanout.Map(steps, func(s step) error { return s.finish(ctx) })
 	return errors.Join(errs...)
 }
 

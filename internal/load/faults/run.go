@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/tick"
 )
 
@@ -83,18 +84,14 @@ func (r *run) round(ctx context.Context, faults []Fault) error {
 	overlap, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := make([]error, len(faults))
-	var wg sync.WaitGroup
-	for i, f := range faults {
-		wg.Go(func() {
-			if tick.Sleep(overlap, f.At-faults[0].At) != nil {
-				return
-			}
-			if errs[i] = r.fault(overlap, f); errs[i] != nil {
-				cancel()
-			}
-		})
-	}
-	wg.Wait()
+	fanout.Each(faults, func(i int, f Fault) {
+		if tick.Sleep(overlap, f.At-faults[0].At) != nil {
+			return
+		}
+		if errs[i] = r.fault(overlap, f); errs[i] != nil {
+			cancel()
+		}
+	})
 	if err := errors.Join(append(errs, ctx.Err())...); err != nil {
 		return err
 	}

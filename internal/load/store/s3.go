@@ -137,8 +137,7 @@ func s3Error(err error) error {
 	}
 	e := &qsclient.Error{Status: answer.HTTPStatusCode(), RequestID: answer.Response.Header.Get("X-Amz-Request-Id")}
 	e.OtherAPI = e.RequestID == "" && answer.Response.Header.Get("X-Qs-Request-Id") != ""
-	var api smithy.APIError
-	if errors.As(err, &api) {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		e.Code, e.Message = api.ErrorCode(), api.ErrorMessage()
 	}
 	return e

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"syscall"
 
 	"github.com/partstore/partstore/internal/vfs"
@@ -33,12 +34,8 @@ func OpenFault(err error) error {
 
 // IsFault reports an error that says that a disk, or the way to it, is broken.
 func IsFault(err error) bool {
-	for _, errno := range []syscall.Errno{syscall.EIO, syscall.EROFS, syscall.ENODEV, syscall.ENXIO} {
-		if errors.Is(err, errno) {
-			return true
-		}
-	}
-	return false
+	faults := []error{syscall.EIO, syscall.EROFS, syscall.ENODEV, syscall.ENXIO}
+	return slices.ContainsFunc(faults, func(fault error) bool { return errors.Is(err, fault) })
 }
 
 // IsFull reports an error for want of room.

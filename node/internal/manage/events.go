@@ -30,8 +30,7 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 			events[i].Reason = repairWording.Replace(e.Reason)
 		}
 		if !e.Node.IsZero() {
-			node := o.Ref(e.Node)
-			events[i].Node = &node
+			events[i].Node = new(o.Ref(e.Node))
 		}
 		if !e.Store.IsZero() {
 			events[i].Store = &e.Store

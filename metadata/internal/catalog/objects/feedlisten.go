@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
@@ -142,10 +143,7 @@ func (m *Machine) publishFeeds(wake bool) {
 		m.hub.Deliver(c)
 	}
 	if wake && m.hub != nil {
-		select {
-		case m.hub.Signal <- struct{}{}:
-		default:
-		}
+		tick.Wake(m.hub.Signal)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
@@ -96,17 +97,10 @@ func (w *Watcher) take() []*Changes {
 	return queue
 }
 
-func (w *Watcher) wake() {
-	select {
-	case w.ready <- struct{}{}:
-	default:
-	}
-}
-
 func (h *Hub) removeWatcher(w *Watcher) {
 	w.take()
 	w.closed = true
-	w.wake()
+	tick.Wake(w.ready)
 	if delete(h.Watchers[w.bucket], w); len(h.Watchers[w.bucket]) == 0 {
 		delete(h.Watchers, w.bucket)
 	}
@@ -128,7 +122,7 @@ func (h *Hub) deliverToWatchers(c *Changes) {
 			}
 			w.queue, w.entries, w.bytes = append(w.queue, c), w.entries+len(c.Entries), w.bytes+c.bytes
 			c.watchers++
-			w.wake()
+			tick.Wake(w.ready)
 		}
 	}
 	if c.watchers > 0 {
