@@ -13,6 +13,46 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// createBucketWithPolicy creates a bucket and its policy in one step, so that no reader and no
+// crash finds the bucket without the policy. It leaves an existing bucket unchanged.
+type createBucketWithPolicy struct {
+	objects.CreateBucket
+	Policy []byte
+}
+
+func (*createBucketWithPolicy) CommandKind() txn.Kind { return txn.KindCreateBucketWithPolicy }
+func (x *createBucketWithPolicy) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	x.Bucket.CodeBare(c)
+	c.Bytes(&x.Policy, objects.MaxSettingSize)
+	x.Bucket.CodeTail(c)
+}
+
+func (x *createBucketWithPolicy) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		if len(x.Policy) == 0 {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		if res, err := x.Create(m.Machine); err != nil || res.Err() != nil {
+			return res, err
+		}
+		return txn.Result{}, m.Put(objects.SettingKey(x.Bucket.Name, objects.SettingPolicy), objects.CodeSetting(&x.Policy))
+	})
+}
+
+// CreateBucketWithPolicy creates a bucket that has a policy from the start. Below Version7 this
+// takes two commands, and an error may leave the bucket without the policy.
+func (r *Catalog) CreateBucketWithPolicy(ctx context.Context, b objects.Bucket, policy []byte) error {
+	_, err := r.db.Propose(ctx, &createBucketWithPolicy{objects.CreateBucket{Request: layout.NewRequestID(), Bucket: b}, policy})
+	if !errors.Is(err, txn.ErrNotYet) || !r.db.Replica.Knows(txn.Version2) {
+		return err
+	}
+	if err := r.CreateBucket(ctx, b); err != nil {
+		return err
+	}
+	return r.ChangeSetting(ctx, b.Name, objects.SettingPolicy, policy)
+}
+
 type deleteBucket struct {
 	Request layout.RequestID
 	Name    string
