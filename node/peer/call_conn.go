@@ -103,7 +103,8 @@ func (c *chunkConn) call(ctx context.Context, service string, request []byte) ([
 	c.release = context.AfterFunc(ctx, func() { _ = c.conn.Close() })
 	response, err := c.roundTrip(appendMessage(appendMessage(nil, []byte(service)), request))
 	if err != nil {
-		c.drop()
+		c.release()
+		_ = c.conn.Close()
 	} else if c.release() {
 		c.client.calls.pool.put(c)
 	}
@@ -111,7 +112,7 @@ func (c *chunkConn) call(ctx context.Context, service string, request []byte) ([
 }
 
 func (c *chunkConn) roundTrip(request []byte) ([]byte, error) {
-	err := c.conn.SetDeadline(c.patience())
+	err := c.conn.SetDeadline(time.Now().Add(c.client.cfg.Timeout))
 	if err == nil {
 		_, err = c.conn.Write(request)
 	}

@@ -3,7 +3,6 @@ package peer
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,10 +10,12 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // chunkConn is a connection for chunks, as its asker sees it: one exchange at
-// a time. An exchange begins with Client.begin and ends with keep or drop.
+// a time. An exchange begins with remoteStore.begin and ends with keep or drop.
 type chunkConn struct {
 	client *Client
 	to     target
@@ -24,7 +25,8 @@ type chunkConn struct {
 	reused bool
 	idle   time.Time // since when
 
-	release func() bool // of the exchange: its context no longer closes the connection
+	release func() bool   // of the exchange: its context no longer closes the connection
+	stream  *links.Stream // of the exchange; it enforces the timeout
 	vector  net.Buffers
 }
 
@@ -34,41 +36,38 @@ var errDead = errors.New("connection is dead")
 
 // begin starts an exchange on an idle connection, unless fresh demands another,
 // or on a new one. When ctx ends the connection is closed.
-func (c *Client) begin(ctx context.Context, to target, fresh bool) (*chunkConn, error) {
+func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, fresh bool) (*chunkConn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	c := s.client
+	stream := c.links.Begin(ctx, s.node, s.store, d)
 	var conn *chunkConn
 	if !fresh {
 		conn = c.pool.take(to)
 	}
-	if conn == nil {
+	for conn == nil {
+		began := time.Now()
 		up, err := c.dialUpgrade(ctx, to, streamPath, streamUpgrade)
-		if err != nil {
+		switch {
+		case err == nil:
+			conn = &chunkConn{client: c, to: to, conn: up.Conn, in: up.in, raw: links.Socket(up.Conn)}
+		case time.Since(began) >= c.cfg.Timeout && time.Since(stream.Progress().Alive) < c.cfg.Timeout/2:
+			// A full link has lost the handshake, and the peer is still working.
+		default:
+			stream.End(false)
 			return nil, err
 		}
-		conn = &chunkConn{client: c, to: to, conn: up.Conn, in: up.in}
-		conn.raw = socket(up.Conn)
 	}
+	conn.stream = stream
+	stream.Use(conn.conn, conn.raw)
 	conn.release = context.AfterFunc(ctx, func() { _ = conn.conn.Close() })
 	return conn, nil
 }
 
-// socket finds what lies below a connection, nil if it does not say.
-func socket(conn net.Conn) syscall.RawConn {
-	if secured, ok := conn.(*tls.Conn); ok {
-		conn = secured.NetConn()
-	}
-	if s, ok := conn.(syscall.Conn); ok {
-		if raw, err := s.SyscallConn(); err == nil {
-			return raw
-		}
-	}
-	return nil
-}
-
 // keep ends an exchange that is complete.
 func (c *chunkConn) keep() {
+	c.stream.End(true)
 	if !c.release() || c.in.Buffered() > 0 || c.conn.SetDeadline(time.Time{}) != nil {
 		_ = c.conn.Close()
 		return
@@ -78,50 +77,70 @@ func (c *chunkConn) keep() {
 
 // drop ends an exchange that is not.
 func (c *chunkConn) drop() {
+	c.stream.End(false)
 	c.release()
 	_ = c.conn.Close() // what was sent is worthless, or answered
 }
 
-// patience is the deadline of a wait for progress that begins now.
-func (c *chunkConn) patience() time.Time { return time.Now().Add(c.client.cfg.Timeout) }
-
 // send writes all of bufs, in one system call if the connection can.
-func (c *chunkConn) send(bufs ...[]byte) error {
-	if err := c.conn.SetWriteDeadline(c.patience()); err != nil {
-		return errors.Join(errDead, err)
+func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
+	var size int64
+	for _, b := range bufs {
+		size += int64(len(b))
+	}
+	if err := c.stream.Admit(ctx, size); err != nil {
+		return err
 	}
 	c.vector = append(c.vector[:0], bufs...)
 	kept := c.vector
-	_, err := gather(c.conn, &c.vector)
+	err := c.gather()
 	c.vector = kept
 	clear(c.vector)
-	if err != nil && !isTimeout(err) {
-		return errors.Join(errDead, err)
-	}
-	return err
+	return markDead(err)
 }
 
-// gather writes bufs. A connection that takes one buffer at a time, as one that
+// gather writes c.vector. A connection that takes one buffer at a time, as one that
 // encrypts does, gets them joined, about a block at a time.
-func gather(conn net.Conn, bufs *net.Buffers) (int64, error) {
-	if _, ok := conn.(*net.TCPConn); ok || len(*bufs) == 1 {
-		return bufs.WriteTo(conn)
+func (c *chunkConn) gather() error {
+	if _, ok := c.conn.(*net.TCPConn); ok || len(c.vector) == 1 {
+		return c.write(&c.vector)
 	}
 	joined := messages.Get().(*[messageSize]byte)
 	defer messages.Put(joined)
-	all, written := joined[:0], int64(0)
-	for _, b := range *bufs {
+	all := joined[:0]
+	for _, b := range c.vector {
 		if len(all)+len(b) > len(joined) {
-			n, err := conn.Write(all)
-			if written += int64(n); err != nil {
-				return written, err
+			if err := c.write(&net.Buffers{all}); err != nil {
+				return err
 			}
 			all = joined[:0]
 		}
 		all = append(all, b...)
 	}
-	n, err := conn.Write(all)
-	return written + int64(n), err
+	return c.write(&net.Buffers{all})
+}
+
+func (c *chunkConn) write(bufs *net.Buffers) error {
+	c.stream.Wait(true)
+	n, err := bufs.WriteTo(c.conn)
+	c.stream.Done(n)
+	return err
+}
+
+// request sends a read request. It does not count as progress, because a frozen peer would take it too.
+func (c *chunkConn) request(b []byte) error {
+	c.stream.Wait(false)
+	defer c.stream.Done(0)
+	_, err := c.conn.Write(b)
+	return markDead(err)
+}
+
+// markDead adds errDead to an error that is not a timeout.
+func markDead(err error) error {
+	if err != nil && !isTimeout(err) {
+		return errors.Join(errDead, err)
+	}
+	return err
 }
 
 func isTimeout(err error) bool {
@@ -132,11 +151,8 @@ func isTimeout(err error) bool {
 // answer reads the head of an answer to one who writes: headAgreed, headDone, or
 // a failure, which it returns as the error it stands for.
 func (c *chunkConn) answer() (uint32, error) {
-	if err := c.conn.SetReadDeadline(c.patience()); err != nil {
-		return 0, errors.Join(errDead, err)
-	}
-	// A deadline left behind would make answered see a broken connection.
-	defer func() { _ = c.conn.SetReadDeadline(time.Time{}) }()
+	c.stream.Wait(false)
+	defer c.stream.Done(0)
 	r := records{r: c.in}
 	if n, err := io.ReadFull(c.in, r.head[:]); err != nil {
 		if n == 0 && !isTimeout(err) {
@@ -175,13 +191,13 @@ func (c *chunkConn) answered() (yes bool) {
 // exchange sends a chunk in one message and waits until it is committed. A
 // connection that turns out to have died while idle is replaced: if the first
 // message was carried out after all, the second says chunkstore.ErrExists.
-func (c *Client) exchange(ctx context.Context, to target, message []byte) error {
+func (s *remoteStore) exchange(ctx context.Context, to target, message []byte) error {
 	for fresh := false; ; fresh = true {
-		conn, err := c.begin(ctx, to, fresh)
+		conn, err := s.begin(ctx, to, links.Send, fresh)
 		if err != nil {
 			return err
 		}
-		err = conn.send(message)
+		err = conn.send(ctx, message)
 		if err == nil {
 			_, err = conn.answer()
 		}
@@ -191,7 +207,7 @@ func (c *Client) exchange(ctx context.Context, to target, message []byte) error 
 		}
 		conn.drop()
 		if !conn.reused || !errors.Is(err, errDead) || ctx.Err() != nil {
-			return c.explain(ctx, err)
+			return s.client.explain(ctx, err)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // ClientConfig says how to reach other nodes. The zero value of every optional
@@ -66,6 +67,14 @@ func (c ClientConfig) withDefaults() ClientConfig {
 		}
 		c.Dial = dialer.DialContext
 	}
+	dial := c.Dial
+	c.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err == nil {
+			links.Tune(conn)
+		}
+		return conn, err
+	}
 	if c.Numeric != nil {
 		c.Dial = numericFirst(c.Dial, c.Numeric)
 	}
@@ -98,6 +107,7 @@ type Client struct {
 	transport *http.Transport
 	pool      connPool
 	calls     *callConns
+	links     *links.Monitor
 }
 
 // NewClient returns a Client; Close releases its idle connections.
@@ -119,6 +129,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 			IdleConnTimeout:     idleTimeout / 2, // gone before the server hangs up
 		},
 	}
+	c.links = links.NewMonitor(cfg.Timeout, c.ping)
 	if cfg.TLS {
 		if c.certs, err = newIssuer(cfg.Self, tlsName, cfg.Secret); err != nil {
 			return nil, fmt.Errorf("peer client: %w", err)
@@ -130,10 +141,20 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 
 // Close releases idle connections. Requests under way go on.
 func (c *Client) Close() error {
+	c.links.Close()
 	c.transport.CloseIdleConnections()
 	c.pool.close()
 	c.calls.close()
 	return nil
+}
+
+// Links returns what the client has measured about its peers.
+func (c *Client) Links() *links.Monitor { return c.links }
+
+// ping reports whether a node responds. Every release refuses this service at once, without using a drive.
+func (c *Client) ping(ctx context.Context, node layout.NodeID) bool {
+	_, err := c.Call(ctx, node, "ping", nil)
+	return err == nil || errors.Is(err, ErrUnknownService)
 }
 
 // observe reports something that began then and ends now.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // Open implements chunkstore.Store.
@@ -26,11 +27,11 @@ func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 	request := chunkRequest{op: opRead, store: s.store, chunk: id, first: first, count: max(-1, count)}.append(nil)
 	for fresh := false; ; fresh = true {
 		r := &remoteReader{store: s, ctx: ctx, id: id, count: count, records: records{seal: chunkstore.NewSeal(id), first: first}}
-		if r.conn, err = s.client.begin(ctx, to, fresh); err != nil {
+		if r.conn, err = s.begin(ctx, to, links.Receive, fresh); err != nil {
 			return nil, s.fail(op, err)
 		}
-		r.records.r = patientReader{r.conn}
-		if err = r.conn.send(request); err == nil {
+		r.records.r = &watchedReader{conn: r.conn}
+		if err = r.conn.request(request); err == nil {
 			err = r.begin()
 		}
 		if err == nil {
@@ -44,14 +45,18 @@ func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 	}
 }
 
-// patientReader waits for Timeout, each time it waits.
-type patientReader struct{ conn *chunkConn }
+// watchedReader reads a response, and reports its progress.
+type watchedReader struct {
+	conn  *chunkConn
+	begun bool
+}
 
-func (p patientReader) Read(b []byte) (int, error) {
-	if err := p.conn.conn.SetReadDeadline(p.conn.patience()); err != nil {
-		return 0, err
-	}
-	return p.conn.in.Read(b)
+func (w *watchedReader) Read(b []byte) (int, error) {
+	w.conn.stream.Wait(w.begun)
+	n, err := w.conn.in.Read(b)
+	w.conn.stream.Done(int64(n))
+	w.begun = true
+	return n, err
 }
 
 var _ chunkstore.RunReader = (*remoteReader)(nil)
@@ -71,10 +76,7 @@ type remoteReader struct {
 // answer to Open.
 func (r *remoteReader) begin() error {
 	if err := r.records.begin(); err != nil {
-		if !isTimeout(err) {
-			err = errors.Join(errDead, err)
-		}
-		return err
+		return markDead(err)
 	}
 	if r.records.failed() {
 		_, err := r.records.next()

@@ -30,6 +30,7 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 		conn.Close()
 		return nil, c.explain(ctx, err)
 	}
+	c.links.Connected(to.node, conn)
 	return upgraded, nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // messageSize is how much of a chunk is collected before it is sent, in bytes:
@@ -123,7 +124,7 @@ func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 		edge := w.edges[i*size:]
 		w.pieces = append(w.pieces, edge[:headSize], block, edge[headSize:])
 	}
-	err := w.conn.send(w.pieces...)
+	err := w.conn.send(w.ctx, w.pieces...)
 	clear(w.pieces)
 	w.pieces = w.pieces[:0]
 	return err
@@ -134,11 +135,11 @@ func (w *remoteWriter) stream() (err error) {
 	if w.conn != nil {
 		return nil
 	}
-	if w.conn, err = w.store.client.begin(w.ctx, w.to, false); err != nil {
+	if w.conn, err = w.store.begin(w.ctx, w.to, links.Send, false); err != nil {
 		return err
 	}
 	w.buf[0] = opStream
-	if err := w.conn.send(w.buf); err != nil {
+	if err := w.conn.send(w.ctx, w.buf); err != nil {
 		return w.refusal(err)
 	}
 	w.recycle()
@@ -217,12 +218,12 @@ func (w *remoteWriter) Commit() error {
 	defer w.store.client.observe("commit", time.Now())
 	if w.conn == nil {
 		w.buf = appendEnd(w.buf, w.seal, w.seq.Blocks)
-		if err := w.store.client.exchange(w.ctx, w.to, w.buf); err != nil {
+		if err := w.store.exchange(w.ctx, w.to, w.buf); err != nil {
 			return w.fail(err)
 		}
 		return nil
 	}
-	if err := w.conn.send(appendEnd(nil, w.seal, w.seq.Blocks)); err != nil {
+	if err := w.conn.send(w.ctx, appendEnd(nil, w.seal, w.seq.Blocks)); err != nil {
 		return w.fail(w.refusal(err))
 	}
 	if err := w.hear(headDone); err != nil {
