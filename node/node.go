@@ -294,6 +294,7 @@ func (n *Node) openPeers() (err error) {
 		return err
 	}
 	n.onClose(closeNetwork, n.peers.Close)
+	n.holders.Links = n.peers.Links()
 	n.server, err = peer.NewServer(peer.ServerConfig{
 		Self: n.id, Cluster: cluster, Secret: n.cfg.ClusterSecret, Logger: n.log,
 		TLS:            n.cfg.peerTLS(),

@@ -30,7 +30,7 @@ func (n *Node) openRepair() {
 		reencodeFile := n.stateFile("reencode", s.ID())
 		s.healer = repair.NewHealer(repair.HealerConfig{
 			Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
-			Stores: &n.holders, Topology: n.registry.Topology, Now: n.registry.Now, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
+			Stores: &n.holders, Prefer: n.holders.Prefer, Topology: n.registry.Topology, Now: n.registry.Now, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
 			Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad, Lost: n.registry.MarkDamaged,
 			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
 		})

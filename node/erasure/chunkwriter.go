@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // chunkWriter writes one chunk: a goroutine with a queue of batches. The second block
@@ -15,6 +16,7 @@ type chunkWriter struct {
 	queue  chan *batch   // nil: confirm; holds all there can be, so a send never blocks
 	commit chan struct{} // one value: commit; closed without: abort
 	shards [][]byte      // that are being written
+	link   links.Tracker
 
 	err  error     // why the chunk was given up; nil while it is good
 	due  int       // steps handed over: batches, a confirmation, the commit
@@ -34,7 +36,7 @@ func newChunkWriter(i int, s layout.Scheme, cancel context.CancelFunc) *chunkWri
 // run owns the chunk from creation to commit or abort. One that was given up keeps
 // draining its queue, so that the batches are free again.
 func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateFunc) {
-	w, err := create(ctx, c.index)
+	w, err := create(c.link.Track(ctx), c.index)
 	if err != nil {
 		all.fail(c, err)
 	} else {
@@ -63,8 +65,8 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 	}
 }
 
-// stepBlocks limits what is written at once. Progress shows only after a whole write, so a longer
-// one would make a slow drive or network look frozen.
+// stepBlocks limits what is written at once. A local drive shows progress only after a whole write,
+// so a longer one would make a slow drive look frozen.
 const stepBlocks = 8
 
 // take waits for a step and takes those that wait behind it along, up to a confirmation or

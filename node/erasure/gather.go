@@ -1,7 +1,6 @@
 package erasure
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,15 +13,23 @@ import (
 func (r *Reader) openData() {
 	head := r.windowAt(r.offset)
 	tail := r.windowAt(max(r.offset, r.last*int64(r.src.Scheme.StripeSize())))
-	for i := range int(r.src.Scheme.Data) {
-		first, end := head.stripe, tail.stripe+1
+	needed := func(i int) (first, end int64, ok bool) {
+		first, end = head.stripe, tail.stripe+1
 		if i < head.lowest {
 			first++
 		}
 		if i > tail.highest {
 			end--
 		}
-		if first < end && r.src.Last&(1<<i) == 0 {
+		return first, end, first < end && r.src.Last&(1<<i) == 0
+	}
+	for i := range int(r.src.Scheme.Data) {
+		if _, _, ok := needed(i); ok && r.replaced(i) {
+			return // gather opens the best chunks
+		}
+	}
+	for i := range int(r.src.Scheme.Data) {
+		if first, end, ok := needed(i); ok {
 			r.streams[i] = r.openStream(i, first, end)
 		}
 	}
@@ -54,13 +61,15 @@ func (r *Reader) gather(w window) error {
 			hedge = time.NewTimer(patience)
 			defer hedge.Stop()
 		}
+		since := time.Now()
 		select {
 		case <-r.wake:
 		case now := <-hedge.C:
-			r.suspect(w.stripe, now.Sub(began))
-			hedge.Reset(patience)
+			r.suspect(w.stripe, began, now, patience)
+			hedge.Reset(patience / 4)
 		case <-r.ctx.Done():
 		}
+		r.review(w.stripe, since)
 	}
 }
 
@@ -155,16 +164,7 @@ func (r *Reader) candidates(stripe int64) (list []int) {
 			list = append(list, i)
 		}
 	}
-	rank := func(i int) int {
-		switch {
-		case r.lost[i] >= 0:
-			return 2
-		case r.src.Last&(1<<i) != 0:
-			return 1
-		}
-		return 0
-	}
-	slices.SortStableFunc(list, func(a, b int) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortFunc(list, r.compare)
 	return list
 }
 

@@ -2,21 +2,33 @@ package erasure
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // A read is hedged: a store that is slow is not waited for. Once a block is late, by
 // pace.go, other chunks are asked too, and whichever comes first counts.
 
-// suspect marks every stream that owes the stripe as late. After the stall delay
+// suspect marks the streams that owe the stripe and make no progress as late. After the stall delay
 // they are given up altogether.
-func (r *Reader) suspect(stripe int64, waited time.Duration) {
+func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Duration) {
 	for i, s := range r.streams {
 		if !r.pending(i, stripe) {
 			continue
 		}
-		s.late = true
-		if waited >= r.engine.cfg.Stall {
+		p, asked := s.link.Progress(), links.Latest(began, s.opened)
+		silent := now.Sub(links.Latest(asked, p.Own))
+		switch {
+		case p.Slow:
+			silent = now.Sub(asked)
+		case p.Congested: // another stream would have to cross the same full link
+			silent = max(silent-r.engine.cfg.Hedge, now.Sub(links.Latest(asked, p.Alive)))
+		}
+		s.late = s.late || silent >= patience
+		if waited := now.Sub(links.Latest(began, p.Alive)); waited >= r.engine.cfg.Stall {
 			r.lose(i, stripe, fmt.Errorf("%w for %s", ErrSlow, waited.Round(time.Millisecond)))
 		}
 	}
@@ -36,21 +48,21 @@ func (r *Reader) lose(i int, stripe int64, err error) {
 // settle reconstructs what is wanted and missing, and lets go of streams that
 // are too slow, after so much patience, or too many.
 func (r *Reader) settle(w window, patience time.Duration) error {
-	open := 0
+	open := make([]int, 0, layout.MaxShards)
 	for i, s := range r.streams {
 		switch {
 		case s == nil:
 		case s.late && r.held[i] == nil:
 			r.lose(i, w.stripe, fmt.Errorf("%w for %s", ErrSlow, patience))
 		case s.end > w.stripe+1:
-			open++
+			open = append(open, i)
 		}
 	}
-	for i := len(r.streams) - 1; open > int(r.src.Scheme.Data); i-- {
-		if s := r.streams[i]; s != nil && s.end > w.stripe+1 {
-			s.stop()
+	if k := int(r.src.Scheme.Data); len(open) > k {
+		slices.SortFunc(open, r.compare)
+		for _, i := range open[k:] {
+			r.streams[i].stop()
 			r.streams[i] = nil
-			open--
 		}
 	}
 	if r.has(w) {

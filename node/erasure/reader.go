@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -20,6 +21,9 @@ type Source struct {
 	// Last has bit i set if chunk i should be tried only when the others do
 	// not suffice: it was not durable at commit, or its store seems down.
 	Last uint32
+
+	// Prefer orders the other chunks.
+	Prefer Preference
 
 	// Run is how many blocks of a chunk are read at a time: 0 for the default, or what WideRun returns.
 	Run int
@@ -42,6 +46,9 @@ type Reader struct {
 	lost    []int64   // stripe at which a chunk failed last, or -1
 	causes  []error   // why, by index
 
+	reviewed       time.Time // see review
+	reviewedStripe int64
+
 	held   []*buffer // with the blocks of the current stripe, by index
 	shards [][]byte  // what is known of them
 	pieces [][]byte  // payload gathered and not yet read
@@ -53,7 +60,7 @@ type Reader struct {
 // Open returns a reader of length payload bytes from offset on, once the first
 // stripe of them is in hand. The reader yields exactly those bytes or an error.
 // It reads only the blocks the range needs: parity only where a data chunk is
-// missing, damaged or slow. The error wraps ErrTooFewShards, joined with the
+// missing, damaged, slow or farther away. The error wraps ErrTooFewShards, joined with the
 // causes, or is the cause of ctx.
 func (e *Engine) Open(ctx context.Context, src Source, offset, length int64) (*Reader, error) {
 	r, err := e.newReader(ctx, src, offset, length)
@@ -83,8 +90,9 @@ func (e *Engine) newReader(ctx context.Context, src Source, offset, length int64
 	r := &Reader{
 		engine: e, coder: coder, src: src, wake: make(chan struct{}, 1),
 		offset: offset, end: offset + length,
-		last:    (offset + length - 1) / int64(src.Scheme.StripeSize()),
-		rebuilt: -1,
+		last:     (offset + length - 1) / int64(src.Scheme.StripeSize()),
+		rebuilt:  -1,
+		reviewed: time.Now(), reviewedStripe: offset / int64(src.Scheme.StripeSize()),
 		streams: make([]*stream, total),
 		lost:    make([]int64, total),
 		causes:  make([]error, total),

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 const (
@@ -45,14 +47,17 @@ type stream struct {
 	runs   chan run
 	now    run  // being taken
 	late   bool // exceeded the hedge delay on stripe next
+	opened time.Time
+	waited time.Duration // for it, since the last review
+	link   links.Tracker
 }
 
 // openStream starts reading chunk i from stripe first up to end.
 func (r *Reader) openStream(i int, first, end int64) *stream {
 	ctx, cancel := context.WithCancel(r.ctx)
-	s := &stream{index: i, next: first, end: end, cancel: cancel, runs: make(chan run, readRuns)}
+	s := &stream{index: i, next: first, end: end, cancel: cancel, runs: make(chan run, readRuns), opened: time.Now()}
 	r.engine.chunks.Go(func() {
-		for run := range r.readChunk(ctx, i, first, end) {
+		for run := range r.readChunk(s.link.Track(ctx), i, first, end) {
 			select {
 			case s.runs <- run:
 				r.poke()

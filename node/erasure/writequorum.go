@@ -221,6 +221,9 @@ func (ws *chunkWriters) giveUpStragglers(now time.Time) {
 // stragglers picks the good chunks to give up. One is late when a quorum of others
 // finished all they were given, and since then it made no progress for the hedge
 // delay. When everybody is slow nobody is late, until the stall delay.
+//
+// Streams that share a link drift far apart, so the progress of a chunk on another node is that of
+// its peer. Only a peer that is much slower than the others must finish each step in time.
 func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now time.Time) []*chunkWriter {
 	var idleSince []time.Time
 	for _, c := range all {
@@ -228,13 +231,19 @@ func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now 
 			idleSince = append(idleSince, c.last)
 		}
 	}
-	late := func(c *chunkWriter) bool { return now.Sub(c.last) >= stall }
-	if len(idleSince) >= quorum {
-		slices.SortFunc(idleSince, time.Time.Compare)
-		since := idleSince[quorum-1]
-		late = func(c *chunkWriter) bool {
-			return now.Sub(since) >= hedge && now.Sub(c.last) >= hedge
+	slices.SortFunc(idleSince, time.Time.Compare)
+	limit, spare := stall, len(idleSince) >= quorum
+	if spare {
+		if limit = hedge; now.Sub(idleSince[quorum-1]) < hedge {
+			return nil
 		}
+	}
+	late := func(c *chunkWriter) bool {
+		if now.Sub(c.last) < limit {
+			return false
+		}
+		p := c.link.Progress()
+		return now.Sub(p.Alive) >= limit || spare && p.Slow
 	}
 	var out []*chunkWriter
 	for _, c := range all {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // Stores finds the stores of a part's chunks.
@@ -43,6 +44,7 @@ func Open(ctx context.Context, s Stores, l layout.Layout, i int, first, count in
 type Lookup struct {
 	View  func() *layout.View
 	Store func(layout.StoreID) (chunkstore.Store, error) // of this node or another
+	Links *links.Monitor                                 // nil: Prefer has no preference
 }
 
 // ID returns which store holds chunk i, zero if its slot has none yet; known is false if

@@ -160,6 +160,7 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 		Scheme: p.part.Layout.Scheme,
 		Size:   p.part.Layout.Size,
 		Last:   s.unlikely(p.part.Layout),
+		Prefer: s.cfg.Holders.Prefer(p.part.Layout),
 		Run:    p.run,
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 			return holders.Open(ctx, s.cfg.Holders, p.part.Layout, i, first, count)

@@ -174,12 +174,16 @@ func (h *Healer) write(ctx context.Context, l layout.Layout, i int, start starte
 }
 
 func (h *Healer) source(l layout.Layout) erasure.Source {
-	return erasure.Source{
+	src := erasure.Source{
 		Scheme: l.Scheme, Size: l.Size, Last: ^l.Durable & (1<<len(l.Slots) - 1),
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 			return holders.Open(ctx, h.cfg.Stores, l, i, first, count)
 		},
 	}
+	if h.cfg.Prefer != nil {
+		src.Prefer = h.cfg.Prefer(l)
+	}
+	return src
 }
 
 // label is what the other chunks of the part have as theirs.

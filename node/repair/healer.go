@@ -38,6 +38,9 @@ type HealerConfig struct {
 	// Lost is told about an upload, again and again, while a part of it has too few intact chunks. Optional.
 	Lost func(context.Context, layout.UploadID) error
 
+	// Prefer says which chunks of a part to read. Nil: the data chunks.
+	Prefer func(layout.Layout) erasure.Preference
+
 	Records PartRecords
 	Engine  *erasure.Engine
 	Self    layout.StoreID
