@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -55,6 +56,8 @@ type nodeStatus struct {
 	MissingKeys   []string  `json:"missing_keys,omitempty"`
 
 	Provisioning string `json:"provisioning,omitempty"`
+
+	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 }
 
 // storeStatus is what a node tells of a store, or of a directory for one.
@@ -82,6 +85,10 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	if ahead := n.clock.ahead(s.Clock); !s.Clock.IsZero() && ahead.Abs() > clockOff {
 		node.ClockAheadSeconds = ahead.Seconds()
 	}
+	for _, id := range s.SlowPeers {
+		node.SlowPeers = append(node.SlowPeers, n.ref(id))
+	}
+	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
 	node.Outdated = s.Outdated
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
@@ -136,6 +143,7 @@ func (n *Node) ownStatus() nodeStatus {
 	reg, freed := n.registryStatus(), n.freed()
 	s := nodeStatus{AppliedIndex: reg.AppliedIndex, Version: version.String(), GossipPort: n.gossip.Port(), Clock: n.cfg.Now(), Damage: n.formation.identity().Damage}
 	s.Knows, s.Pledged, s.Holds = metadata.Known, pledges{n}.Own(), n.formation.identity().Held
+	s.SlowPeers = n.peers.Links().SlowPeers()
 	s.Seals, s.MissingKeys = n.ring.First(), n.missingKeys()
 	id := n.formation.identity()
 	if s.RestoreHold = id.RestoreHold || n.versionsHeld(); s.Clock.Before(id.GCPausedUntil) {

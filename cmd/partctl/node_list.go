@@ -3,11 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -17,7 +20,8 @@ func newNodeList(e *env) *cobra.Command {
 		Short: "List the nodes and their drives",
 		Long: `List the nodes with their roles and addresses, then their drives. For a node that
 is down, PEER and DIRECTORY show the last known values, and LAST SEEN shows when
-it was last online.`,
+it was last online. A note below the nodes names each one that its peers have
+found much slower than the others in the last 5 minutes.`,
 		Example: `  partctl node list
   partctl node list --all`,
 		Args: exactly(),
@@ -34,6 +38,7 @@ func (e *env) nodeList(ctx context.Context, nodes func(context.Context) (admin.N
 	}
 	return e.print(l, func(w io.Writer) {
 		printNodes(w, l.Nodes)
+		printSlowLinks(w, l.Nodes)
 		io.WriteString(w, "\n")
 		printStores(w, l.Nodes)
 	})
@@ -56,6 +61,20 @@ func printNodes(w io.Writer, nodes []admin.Node) {
 			or(a.Client), or(cmp.Or(a.Peer, n.LastAddress)), or(a.Gossip), or(a.Admin), or(n.Version), or(seen)))
 	}
 	t.Render()
+}
+
+func printSlowLinks(w io.Writer, nodes []admin.Node) {
+	observers := map[layout.NodeID][]string{}
+	for _, n := range nodes {
+		for _, slow := range n.SlowPeers {
+			observers[slow.ID] = append(observers[slow.ID], n.Name)
+		}
+	}
+	for _, n := range nodes {
+		if by := observers[n.ID]; n.Alive && len(by) > 0 {
+			fmt.Fprintf(w, "\nSlow link: %s is much slower than other nodes, as measured by %s. Check its network link and drives.\n", n.Name, strings.Join(by, ", "))
+		}
+	}
 }
 
 func printStores(w io.Writer, nodes []admin.Node) {

@@ -79,6 +79,9 @@ type Node struct {
 	// CutOff says that the node hears from the registry leader but cannot connect to it.
 	CutOff bool `json:"cut_off,omitempty"`
 
+	// SlowPeers are the nodes with which this one has recently transferred chunks much more slowly than with the others.
+	SlowPeers []NodeRef `json:"slow_peers,omitempty"`
+
 	// StallSeconds is for how long the node stands still again and again, because its
 	// machine has too much to do; 0 unless that is too long for its vote.
 	StallSeconds float64 `json:"stall_seconds,omitempty"`
