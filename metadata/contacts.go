@@ -9,9 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// contacts are the questions for terms to other nodes: at most one to each at
-// a time, however many rounds want to know, so that a frozen node holds up one
-// call and not thousands. The answers are kept for status pages.
+// contacts are the questions for terms to other nodes: at most maxRounds to each at
+// a time, however many rounds want to know, so that a frozen node holds up a few
+// calls and not thousands. The answers are kept for status pages.
 type contacts struct {
 	mu   sync.Mutex
 	peer map[codec.Server]*contact
@@ -20,7 +20,7 @@ type contacts struct {
 type contact struct {
 	*rounds[answer]
 	at      time.Time // of the last answer; guarded by contacts.mu
-	applied uint64    // in the last answer; guarded by contacts.mu
+	applied uint64    // the highest in any answer; guarded by contacts.mu
 }
 
 // asker returns the rounds of questions to a server. Only workers call it, for
@@ -48,7 +48,7 @@ func (r *Raft) askTerm(ctx context.Context, to codec.Server, p *contact) (answer
 	a, err := r.call(ctx, to, request{kind: messageTerm}, r.cfg.Peers.Term)
 	if err == nil {
 		r.contacts.mu.Lock()
-		p.at, p.applied = time.Now(), a.index
+		p.at, p.applied = time.Now(), max(p.applied, a.index) // answers arrive in any order
 		r.contacts.mu.Unlock()
 		r.marks.note(to, a.index, a.term)
 	}

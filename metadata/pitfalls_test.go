@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -282,10 +283,9 @@ func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		asked := 0
+		var asked atomic.Int64
 		r := newRounds(ctx, &wg, func(context.Context) (int, error) {
-			asked++
-			n := asked
+			n := int(asked.Add(1))
 			time.Sleep(time.Second)
 			return n, nil
 		})
@@ -295,7 +295,7 @@ func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 			}
 		}
 		wg.Go(func() { want(1) })
-		time.Sleep(time.Second / 2)
+		time.Sleep(lateRound / 2)
 		for range 3 {
 			wg.Go(func() { want(2) })
 		}

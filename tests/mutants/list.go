@@ -58,8 +58,8 @@ var mutants = []mutant{
 		tests: "TestEveryNodeAnswersWhatAnyNodeWrote|" + virtual,
 	}, {
 		name: "a caller joins the round under way", file: "rounds.go",
-		old:   "		now := r.next\n		r.next = nil\n		r.mu.Unlock()\n		if now != nil {\n			now.answer, now.err = r.ask(r.ctx)\n",
-		new:   "		now := r.next\n		r.mu.Unlock()\n		if now != nil {\n			now.answer, now.err = r.ask(r.ctx)\n			r.mu.Lock()\n			r.next = nil\n			r.mu.Unlock()\n",
+		old:   "	mine := r.next\n",
+		new:   "	mine := r.next\n	if r.newest != nil {\n		mine = r.newest\n	}\n",
 		tests: "TestRoundsAnswerOnlyWhatWasAskedLater",
 	}, {
 		name: "a local negative look-up is trusted", file: "internal/catalog/objects/upload.go",
