@@ -123,7 +123,8 @@ func (w *world) outsider(met *virtualNode) (*link.Transport, raft.RPCHeader) {
 	self := codec.Server{Node: h.node, Generation: 1}
 	met.up().admission.met.Store(self, nil)
 	return link.New(w.t.Context(), link.Config{
-		Self: codec.Owner{Cluster: w.id, Server: self}, Layer: virtualStreams{w.net, h}, Logger: newRaftLogger(testLogger()),
+		Servers: func() []raft.Server { return nil },
+		Self:    codec.Owner{Cluster: w.id, Server: self}, Layer: virtualStreams{w.net, h}, Logger: newRaftLogger(testLogger()),
 		Meet:      func(codec.Server) error { return nil },
 		Committed: func() uint64 { return 0 },
 		BringsUp:  func(uint64, raft.ServerID) bool { return false },

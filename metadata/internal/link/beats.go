@@ -16,7 +16,7 @@ const firstRetry = 10 * time.Millisecond
 // Raft would pause for five intervals, in which a member that is back knows no leader.
 func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	call := func(resp *raft.AppendEntriesResponse) error {
-		if err := t.networkTransport.AppendEntries(id, target, args, resp); err != nil {
+		if err := t.lanes.send(id, target, args, resp); err != nil {
 			return err
 		}
 		t.reach(id)

@@ -114,6 +114,7 @@ func (t *Transport) end() error {
 	close(t.done)
 	err := t.networkTransport.Close()
 	t.forwarding.Wait()
+	t.lanes.close()
 	t.beats.close()
 	t.commits.close()
 	return err

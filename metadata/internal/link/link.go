@@ -26,7 +26,8 @@ type Config struct {
 	Layer  Layer
 	Logger hclog.Logger
 
-	// Interval is the longest pause before a failed heartbeat is retried.
+	// Interval is the longest pause before a failed heartbeat is retried. A late one is
+	// repeated after half of it.
 	Interval time.Duration
 
 	// Meet is called before anything is said to a server, or heard of it. With an error

@@ -42,6 +42,7 @@ type Transport struct {
 	ctx     context.Context // of the registry; ends all waiting
 	streams *streams
 	beats   *leaderBeats
+	lanes   *lanes
 	commits *commits
 
 	consumer   func() <-chan raft.RPC
@@ -64,15 +65,22 @@ func New(ctx context.Context, cfg Config) *Transport {
 		Logger:  cfg.Logger,
 	})
 	network.TimeoutScale = snapshotTimeoutScale
-	t := newTransport(ctx, network, cfg)
+	spares := make([]networkTransport, spareLanes)
+	for i := range spares {
+		spares[i] = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream: dialOnly{s, make(chan struct{})}, MaxPool: 1, Timeout: CallTimeout, Logger: cfg.Logger,
+		})
+	}
+	t := newTransport(ctx, network, cfg, spares...)
 	t.streams = s
 	return t
 }
 
-func newTransport(ctx context.Context, inner networkTransport, cfg Config) *Transport {
+func newTransport(ctx context.Context, inner networkTransport, cfg Config, spares ...networkTransport) *Transport {
 	t := &Transport{
 		networkTransport: inner, cfg: cfg, ctx: ctx,
 		beats:  &leaderBeats{cfg: cfg, way: map[raft.ServerID]*leaderBeat{}},
+		lanes:  &lanes{cfg: cfg, transports: append([]networkTransport{inner}, spares...), routes: map[raft.ServerID]*route{}},
 		toRaft: make(chan raft.RPC), done: make(chan struct{}), reached: map[raft.ServerID]chan struct{}{},
 	}
 	t.commits = &commits{cfg: cfg, of: map[raft.ServerID]*knowledge{}, send: t.tellCommit}
