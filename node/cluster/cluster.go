@@ -6,8 +6,10 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -47,6 +49,10 @@ type Config struct {
 	// Secret is shared by all nodes; gossip is encrypted with a key made of it.
 	Secret string
 
+	// ProbeTimeout is how long a probe waits before other members are asked to try. A member is
+	// suspected after 2.5 times as long. Default: DefaultProbeTimeout.
+	ProbeTimeout time.Duration
+
 	// Reachable, if set, says whether a gossip address can be reached. Tests
 	// cut the network with it. Default: everything can.
 	Reachable func(addr string) bool
@@ -67,10 +73,12 @@ type Cluster struct {
 	id      layout.NodeID
 	rejoin  time.Duration
 	port    int
-	secret  string
+	key     []byte
+	timeout time.Duration // of a probe
 	where   whereabouts
 	log     *slog.Logger
 	network *transport
+	pings   *repeater                             // wraps network
 	list    atomic.Pointer[memberlist.Memberlist] // nil until the node knows its address
 	changed chan struct{}
 	twins   chan Member
@@ -124,13 +132,15 @@ func Open(cfg Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	key := sha256.Sum256([]byte("partstore gossip\x00" + cfg.Secret))
 	c := &Cluster{
-		seeds:  cfg.Seeds,
-		known:  cfg.known,
-		names:  cfg.names,
-		id:     cfg.Self.ID,
-		rejoin: cfg.rejoin,
-		secret: cfg.Secret,
+		seeds:   cfg.Seeds,
+		known:   cfg.known,
+		names:   cfg.names,
+		id:      cfg.Self.ID,
+		rejoin:  cfg.rejoin,
+		key:     key[:],
+		timeout: cmp.Or(cfg.ProbeTimeout, DefaultProbeTimeout),
 		where: whereabouts{
 			host: cfg.Self.Host, bound: net.ParseIP(host), seeds: cfg.Seeds, known: cfg.known(), last: ipOf(cfg.LastAddr),
 			lookup: cfg.lookup, route: route, own: own, has: has,
@@ -152,6 +162,9 @@ func Open(cfg Config) (*Cluster, error) {
 	if c.network, err = newTransport(host, port, c.log, cfg.Reachable); err != nil {
 		return nil, fmt.Errorf("listen for gossip on %s: %w", cfg.Listen, err)
 	}
+	if c.pings, err = newRepeater(c.network, c.key, c.timeout); err != nil {
+		return nil, errors.Join(err, c.network.Shutdown())
+	}
 	c.port = c.network.port()
 	return c, nil
 }
@@ -161,19 +174,18 @@ func (c *Cluster) libraryLog() *log.Logger {
 }
 
 func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
-	key := sha256.Sum256([]byte("partstore gossip\x00" + c.secret))
 	mc := memberlist.DefaultLANConfig()
 	mc.Name = c.id.String()
 	mc.Label = "partstore"
-	mc.SecretKey = key[:]
-	mc.Transport = c.network
+	mc.SecretKey = c.key
+	mc.Transport, mc.Ping = c.pings, c.pings
 	mc.AdvertiseAddr, mc.AdvertisePort, mc.BindPort = advertise.String(), c.port, c.port
 	mc.Logger = c.libraryLog()
 	mc.Delegate, mc.Events, mc.Conflict = announcer{c}, listener{c}, listener{c}
-	// A crash is seen in about 1.5 s, at 0.3 % of a core; much tighter timings
+	// By default a crash is seen in about 1.5 s, at 0.3 % of a core; much tighter timings
 	// flap on a busy machine.
-	mc.ProbeInterval, mc.ProbeTimeout = 250*time.Millisecond, 100*time.Millisecond
-	mc.SuspicionMult, mc.GossipInterval = 3, mc.ProbeInterval // one wake-up for both
+	mc.ProbeInterval, mc.ProbeTimeout = c.timeout*5/2, c.timeout
+	mc.SuspicionMult, mc.GossipInterval = 3, min(mc.ProbeInterval, DefaultProbeTimeout*5/2) // by default one wake-up for both
 	mc.PushPullInterval = 5 * time.Second
 	mc.TCPTimeout = 2 * time.Second
 	mc.EnableCompression = false // of packets that are small: it costs more than all else about them
@@ -446,6 +458,7 @@ func (l listener) note(n *memberlist.Node) {
 }
 
 func (l listener) NotifyLeave(n *memberlist.Node) {
+	l.c.pings.forget(n.Address())
 	id, err := layout.ParseNodeID(n.Name)
 	if err == nil && id != l.c.id {
 		l.lose(id)
