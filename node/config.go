@@ -186,6 +186,10 @@ type Config struct {
 	// machine elect for nothing.
 	ElectionTimeout time.Duration
 
+	// GossipProbeTimeout is how long a gossip probe waits for a response. It should exceed the
+	// round trip between nodes. Detecting an offline node takes about 15 times as long.
+	GossipProbeTimeout time.Duration
+
 	// SnapshotEntries is how many log entries make a snapshot of the registry worth while;
 	// a few more stay in the log behind it. A node that missed more is brought up by a
 	// snapshot.
@@ -307,6 +311,7 @@ func (c Config) WithDefaults() Config {
 	c.MaxOpenUploads = cmp.Or(c.MaxOpenUploads, 100_000)
 	c.RegistryTimeout = cmp.Or(c.RegistryTimeout, metadata.DefaultTimeout)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, metadata.DefaultHeartbeatTimeout)
+	c.GossipProbeTimeout = cmp.Or(c.GossipProbeTimeout, cluster.DefaultProbeTimeout)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, int(metadata.DefaultSnapshotEntries))
 	c.BackupInterval = cmp.Or(c.BackupInterval, 24*time.Hour)
 	c.BackupKeep = cmp.Or(c.BackupKeep, 14)
@@ -336,12 +341,19 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
+func (c Config) checkProbeTimeout() error {
+	if d := c.GossipProbeTimeout; d < cluster.MinProbeTimeout || d > cluster.MaxProbeTimeout {
+		return fmt.Errorf("gossip_probe_timeout %s must be between %s and %s", d, cluster.MinProbeTimeout, cluster.MaxProbeTimeout)
+	}
+	return nil
+}
+
 // Validate reports everything wrong with c at once, what its data directory keeps
 // included.
 func (c Config) Validate() error {
 	errDirs := c.checkDirectories() // by the settings alone
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), errDirs}
+	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))

@@ -320,7 +320,7 @@ func (n *Node) openGossip(id datadir.Identity) (err error) {
 			AdminPort:  n.listeners.port(n.listeners.admin),
 		},
 		Listen: n.cfg.GossipListen, Seeds: n.cfg.Seeds, Known: n.knownAddrs, LastAddr: id.Gossip, Secret: n.cfg.ClusterSecret,
-		Reachable: n.cfg.GossipReachable, Logger: n.log.With("component", "gossip"),
+		ProbeTimeout: n.cfg.GossipProbeTimeout, Reachable: n.cfg.GossipReachable, Logger: n.log.With("component", "gossip"),
 	})
 	if err != nil {
 		return err

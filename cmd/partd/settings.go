@@ -144,6 +144,8 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.RegistryTimeout })},
 	{key: "election_timeout", kind: "duration", help: "approximate time that followers wait for the registry leader before they start an election; when responses are slow, nodes automatically wait up to five times as long",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ElectionTimeout })},
+	{key: "gossip_probe_timeout", kind: "duration", help: "how long a gossip probe waits for another node, from 50ms to 1s; set it above the round trip between nodes, to the same value on all of them; detecting an offline node takes about 15 times as long",
+		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GossipProbeTimeout })},
 	{key: "registry_snapshot_entries", kind: "count", help: "number of Raft log entries between registry snapshots; a node that falls much further behind resyncs from a snapshot",
 		field: count(func(c *serveConfig) *int { return &c.node.SnapshotEntries })},
 	{key: "registry_cache", kind: "size", help: "memory for caching the registry's database, such as 2GiB; at least 16MiB; default: 1/32 of the memory of the machine or container, from 64MiB to 4GiB",
