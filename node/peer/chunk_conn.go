@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -102,29 +103,38 @@ func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
 // gather writes c.vector. A connection that takes one buffer at a time, as one that
 // encrypts does, gets them joined, about a block at a time.
 func (c *chunkConn) gather() error {
-	if _, ok := c.conn.(*net.TCPConn); ok || len(c.vector) == 1 {
-		return c.write(&c.vector)
+	if _, ok := c.conn.(*net.TCPConn); ok {
+		c.stream.Wait(true)
+		n, err := c.vector.WriteTo(c.conn)
+		c.stream.Done(n)
+		return err
 	}
 	joined := messages.Get().(*[messageSize]byte)
 	defer messages.Put(joined)
 	all := joined[:0]
 	for _, b := range c.vector {
 		if len(all)+len(b) > len(joined) {
-			if err := c.write(&net.Buffers{all}); err != nil {
+			if err := c.writeJoined(all); err != nil {
 				return err
 			}
 			all = joined[:0]
 		}
 		all = append(all, b...)
 	}
-	return c.write(&net.Buffers{all})
+	return c.writeJoined(all)
 }
 
-func (c *chunkConn) write(bufs *net.Buffers) error {
-	c.stream.Wait(true)
-	n, err := bufs.WriteTo(c.conn)
-	c.stream.Done(n)
-	return err
+// writeJoined writes one TLS record at a time, which costs no more system calls. It shows progress
+// even where the socket does not.
+func (c *chunkConn) writeJoined(b []byte) error {
+	for record := range slices.Chunk(b, 16<<10) {
+		c.stream.Wait(true)
+		n, err := c.conn.Write(record)
+		if c.stream.Done(int64(n)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // request sends a read request. It does not count as progress, because a frozen peer would take it too.

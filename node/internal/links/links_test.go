@@ -66,8 +66,10 @@ func TestWriteGoesOnWithoutAMuchSlowerPeer(t *testing.T) {
 	simulate(t, 2, 2, func(n *network) {
 		n.own.Rate.Store(16 << 20)
 		n.links[1].Rate.Store(256 << 10)
-		if l, err := n.write(0, 8<<20); err != nil || l.Durable != 0b1101 {
-			t.Errorf("durable chunks %b, %v", l.Durable, err)
+		for i := range 3 {
+			if l, err := n.write(i, 8<<20); err != nil || l.Durable != 0b1101 {
+				t.Errorf("durable chunks %b, %v", l.Durable, err)
+			}
 		}
 		if slow := n.lookup.Links.SlowPeers(); !slices.Equal(slow, []layout.NodeID{nodeID(1)}) {
 			t.Errorf("slow peers: %v", slow)
@@ -132,6 +134,11 @@ func TestReadLeavesASlowLinkAndReturns(t *testing.T) {
 			if sent := n.read(l, 0, l.Size); sent[0] > 0 || n.read(l, 0, 100)[0] > 0 {
 				t.Errorf("a later read used the slow peer: %v blocks", sent)
 			}
+			if slow := n.lookup.Links.SlowPeers(); len(slow) > 0 {
+				t.Errorf("%v is reported after one slow moment", slow)
+			}
+			time.Sleep(3 * time.Second)
+			n.read(l, 0, l.Size)
 			if slow := n.lookup.Links.SlowPeers(); !slices.Equal(slow, []layout.NodeID{nodeID(0)}) {
 				t.Errorf("slow peers: %v", slow)
 			}

@@ -17,6 +17,12 @@ const (
 	// longSample is a wait for bytes that counts as one more sample.
 	longSample = 250 * time.Millisecond
 
+	// A peer has been tested once it has sent testedBytes in samples that a short range cannot explain.
+	bulkSample, testedBytes = 3 * layout.BlockSize, 1 << 20
+
+	// confirmAfter is for how long a peer must stay slow before it is reported, because TCP can take
+	// a moment to recover from a loss. Reads try such a peer again after that time.
+	confirmAfter = 2 * time.Second
 	// retryAfter is how long after its last measurement a slow peer gets real traffic again.
 	retryAfter = 30 * time.Second
 	// forgetAfter is how long a rate is reported, and used for comparisons.
@@ -35,7 +41,10 @@ func (d Direction) smoothing() time.Duration {
 type rate struct {
 	perSecond float64 // a lower bound, unless atLimit
 	measured  time.Time
+	history   time.Duration // the weight of the average
+	slowSince time.Time     // zero unless every sample since then found the peer slow
 	evidence  int
+	bulk      int64         // bytes in samples of at least bulkSample
 	stalled   time.Duration // spent blocked since the last bytes
 
 	// The sample that is being collected.
@@ -47,6 +56,10 @@ type rate struct {
 // atLimit reports whether streams have recently waited for the peer, so that its rate is all that it can do.
 func (r *rate) atLimit(now time.Time, maxAge time.Duration) bool {
 	return r.evidence >= evidenceNeeded && r.perSecond < fastEnough && now.Sub(r.measured) < maxAge
+}
+
+func (r *rate) confirmedSlow() bool {
+	return !r.slowSince.IsZero() && r.measured.Sub(r.slowSince) >= confirmAfter
 }
 
 // known returns the rate, or 0 if it is too old.
@@ -67,8 +80,13 @@ func (m *Monitor) updateRates(d Direction, now time.Time, elapsed time.Duration)
 	for _, p := range m.peers {
 		r := &p.rates[d]
 		if r.stalled += elapsed; r.bytes > 0 {
-			weight := min(r.stalled, d.smoothing())
-			r.add(float64(r.bytes)*float64(max(sharing, 1))/r.stalled.Seconds(), float64(weight)/float64(weight+d.smoothing()), now)
+			r.add(float64(r.bytes)*float64(max(sharing, 1))/r.stalled.Seconds(), d.smoothing(), now)
+			if !m.slow(p, d, now, forgetAfter) {
+				r.slowSince = time.Time{}
+			}
+		}
+		if r.slowSince.IsZero() && m.slow(p, d, now, retryAfter) {
+			r.slowSince = r.measured
 		}
 		if r.bytes > 0 || !r.blocked {
 			r.stalled = 0
@@ -78,9 +96,12 @@ func (m *Monitor) updateRates(d Direction, now time.Time, elapsed time.Duration)
 }
 
 // add takes a sample. One in which no stream was blocked can only raise the estimate.
-func (r *rate) add(sample, weight float64, now time.Time) {
+func (r *rate) add(sample float64, smoothing time.Duration, now time.Time) {
 	if r.known(now) == 0 {
-		r.perSecond, r.measured, r.evidence = sample, now, 0
+		r.perSecond, r.history, r.evidence, r.bulk = sample, 0, 0, 0
+	}
+	if r.bytes >= bulkSample {
+		r.bulk += r.bytes
 	}
 	if r.blocked {
 		if r.evidence += 1 + int(r.stalled/longSample); r.evidence >= evidenceNeeded {
@@ -91,8 +112,9 @@ func (r *rate) add(sample, weight float64, now time.Time) {
 	} else {
 		return
 	}
-	r.perSecond += weight * (sample - r.perSecond)
-	r.measured = now
+	weight := min(r.stalled, smoothing)
+	r.perSecond += (sample - r.perSecond) * float64(weight) / float64(weight+r.history)
+	r.measured, r.history = now, min(r.history+weight, smoothing)
 }
 
 // slow reports whether some peers are much faster than p, and no more of them are known not to be. It needs m.mu.
@@ -118,7 +140,8 @@ func (m *Monitor) SlowPeers() (slow []layout.NodeID) {
 	defer m.mu.Unlock()
 	now := time.Now()
 	for id, p := range m.peers {
-		if m.slow(p, Send, now, forgetAfter) || m.slow(p, Receive, now, forgetAfter) {
+		reported := func(d Direction) bool { return p.rates[d].confirmedSlow() && m.slow(p, d, now, forgetAfter) }
+		if reported(Send) || reported(Receive) {
 			slow = append(slow, id)
 		}
 	}
@@ -138,16 +161,20 @@ func (m *Monitor) Link(node layout.NodeID, now time.Time) Link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peer(node)
-	r := &p.rates[Receive]
-	return Link{Loopback: p.loopback, RoundTrip: p.rtt, Rate: r.known(now), AtLimit: r.atLimit(now, retryAfter)}
+	r, maxAge := &p.rates[Receive], retryAfter
+	if !r.slowSince.IsZero() && !r.confirmedSlow() {
+		maxAge = confirmAfter
+	}
+	return Link{Loopback: p.loopback, RoundTrip: p.rtt, Rate: r.known(now), AtLimit: r.atLimit(now, maxAge)}
 }
 
-// Try reports whether the caller may switch a read to a node to learn its rate. One read at a time may.
+// Try reports whether the caller may switch a read to a node to learn its rate. One read may in
+// each retryAfter, unless large transfers have already tested the node.
 func (m *Monitor) Try(node layout.NodeID, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peer(node)
-	if now.Sub(p.tried) < retryAfter {
+	if r := &p.rates[Receive]; now.Sub(p.tried) < retryAfter || r.bulk >= testedBytes && r.known(now) > 0 {
 		return false
 	}
 	p.tried = now
