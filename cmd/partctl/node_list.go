@@ -72,7 +72,7 @@ func printSlowLinks(w io.Writer, nodes []admin.Node) {
 	}
 	for _, n := range nodes {
 		if by := observers[n.ID]; n.Alive && len(by) > 0 {
-			fmt.Fprintf(w, "\nSlow link: %s is much slower than other nodes, as measured by %s. Check its network link and drives.\n", n.Name, strings.Join(by, ", "))
+			fmt.Fprintf(w, "\nSlow link: %s is much slower than other nodes, as measured by %s. Check its network link, its load and its drives.\n", n.Name, strings.Join(by, ", "))
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestSlowLinksAreNamedOnce(t *testing.T) {
 		{ID: layout.NodeID{3}, Name: "c", Alive: true},
 		{ID: layout.NodeID{4}, Name: "offline"},
 	})
-	if want := "\nSlow link: c is much slower than other nodes, as measured by a, b. Check its network link and drives.\n"; out.String() != want {
+	if want := "\nSlow link: c is much slower than other nodes, as measured by a, b. Check its network link, its load and its drives.\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }
