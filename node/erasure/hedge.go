@@ -25,7 +25,7 @@ func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Durat
 		case p.Slow:
 			silent = now.Sub(asked)
 		case p.Congested: // another stream would have to cross the same full link
-			silent = max(silent-r.engine.cfg.Hedge, now.Sub(links.Latest(asked, p.Alive)))
+			silent = max(min(silent, now.Sub(p.Drive))-r.engine.cfg.Hedge, now.Sub(links.Latest(asked, p.Alive)))
 		}
 		s.late = s.late || silent >= patience
 		if waited := now.Sub(links.Latest(began, p.Alive)); waited >= r.engine.cfg.Stall {

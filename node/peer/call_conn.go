@@ -152,7 +152,7 @@ func readMessage(in io.Reader) ([]byte, error) {
 
 // upgradeCalls turns a request into a call connection and serves it.
 func (s *Server) upgradeCalls(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
-	return s.serveUpgraded(w, r, callsUpgrade, func(ctx context.Context, c *serverConn) bool { return c.call(ctx, from) })
+	return s.serveUpgraded(w, r, from, callsUpgrade, func(ctx context.Context, c *serverConn) bool { return c.call(ctx, from) })
 }
 
 // call serves one call and reports whether another may follow.

@@ -101,6 +101,7 @@ type Server struct {
 	raft  *raftListener
 
 	chunks *chunkConns
+	links  *links.Monitor // for the send windows of read responses
 }
 
 // NewServer returns a Server that does not listen yet.
@@ -115,6 +116,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	}
 	log := cfg.Logger.With("component", "peer")
 	s := &Server{cfg: cfg, log: log, token: token, raft: newRaftListener(cfg.Self), chunks: newChunkConns()}
+	s.links = links.NewMonitor(stallTimeout, nil)
 	s.http = &http.Server{
 		Handler:           s.routes(),
 		ReadHeaderTimeout: headerTimeout,

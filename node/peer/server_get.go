@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // read sends the blocks of a range, several at a time, or why there are none.
@@ -21,6 +22,19 @@ func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request c
 		return c.send(appendFailure(nil, err)) == nil
 	}
 	defer in.Close()
+	send := c.send
+	if !links.IsLoopback(c.conn) {
+		stream := c.server.links.Begin(ctx, c.from, request.store, links.Send)
+		defer stream.End(false)
+		stream.Use(c.conn, links.Socket(c.conn))
+		send = func(b []byte) error {
+			if err := stream.Admit(ctx, int64(len(b))); err != nil {
+				return err
+			}
+			defer stream.Done(int64(len(b)))
+			return c.send(b)
+		}
+	}
 	buffer := sendBuffers.Get().(*[sendBufferSize]byte)
 	defer sendBuffers.Put(buffer)
 	out := outgoing{seal: chunkstore.NewSeal(request.chunk), next: request.first}
@@ -28,14 +42,14 @@ func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request c
 	for {
 		record, err := out.appendNext(buf, in)
 		if errors.Is(err, io.EOF) {
-			return c.send(appendEnd(buf, out.seal, out.next-request.first)) == nil
+			return send(appendEnd(buf, out.seal, out.next-request.first)) == nil
 		}
 		if err != nil {
 			return c.send(appendFailure(buf, err)) == nil
 		}
 		buf = record
 		if len(buf)+maxRecordSize > cap(buf)-2*maxErrorText {
-			if c.send(buf) != nil {
+			if send(buf) != nil {
 				return false
 			}
 			buf = buffer[:0]

@@ -16,12 +16,12 @@ import (
 )
 
 // upgradeStream turns a request into a connection for chunks and serves it.
-func (s *Server) upgradeStream(w http.ResponseWriter, r *http.Request, _ layout.NodeID) error {
-	return s.serveUpgraded(w, r, streamUpgrade, func(ctx context.Context, c *serverConn) bool { return c.exchange(ctx) })
+func (s *Server) upgradeStream(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
+	return s.serveUpgraded(w, r, from, streamUpgrade, func(ctx context.Context, c *serverConn) bool { return c.exchange(ctx) })
 }
 
 // serveUpgraded switches a connection to a protocol, and calls exchange until it returns false.
-func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, protocol string, exchange func(context.Context, *serverConn) bool) error {
+func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, from layout.NodeID, protocol string, exchange func(context.Context, *serverConn) bool) error {
 	if err := checkUpgrade(r, protocol); err != nil {
 		return err
 	}
@@ -36,7 +36,8 @@ func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, protocol 
 		return nil
 	}
 	defer s.chunks.remove(up.Conn)
-	c := &serverConn{server: s, conn: up.Conn, in: up.in}
+	s.links.Connected(from, up.Conn)
+	c := &serverConn{server: s, from: from, conn: up.Conn, in: up.in}
 	for exchange(ctx, c) {
 	}
 	return nil
@@ -45,6 +46,7 @@ func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, protocol 
 // serverConn is a connection for chunks, as the asked node sees it.
 type serverConn struct {
 	server *Server
+	from   layout.NodeID
 	conn   net.Conn
 	in     *bufio.Reader
 }

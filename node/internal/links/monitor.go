@@ -46,6 +46,7 @@ type Monitor struct {
 	peers    map[layout.NodeID]*peer
 	running  bool      // the next sample is scheduled
 	sampled  time.Time // the last sample
+	own      [2]throughput
 	lastLoss time.Time // of a packet, on any stream
 }
 
@@ -63,7 +64,7 @@ type peer struct {
 }
 
 // NewMonitor returns a Monitor that ends a stream after timeout without progress. ping reports
-// whether a node's process responds.
+// whether a node's process responds, and may be nil.
 func NewMonitor(timeout time.Duration, ping func(context.Context, layout.NodeID) bool) *Monitor {
 	m := &Monitor{timeout: timeout, ping: ping, readSocket: readSocket, streams: map[*Stream]struct{}{}, peers: map[layout.NodeID]*peer{}}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -118,7 +119,7 @@ func (m *Monitor) sample(now time.Time) {
 
 // pingIfSilent does not wait for earlier pings, whose packets may have been lost too.
 func (m *Monitor) pingIfSilent(p *peer, now time.Time) {
-	if now.Sub(Latest(p.heard, p.pinged)) < pingAfter || m.ctx.Err() != nil {
+	if m.ping == nil || now.Sub(Latest(p.heard, p.pinged)) < pingAfter || m.ctx.Err() != nil {
 		return
 	}
 	p.pinged = now

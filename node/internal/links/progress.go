@@ -13,6 +13,7 @@ const stallFactor = 5
 // Progress is how a stream is doing. It is zero for a chunk on this node.
 type Progress struct {
 	Own       time.Time // the last progress of the stream itself
+	Drive     time.Time // the last progress of any stream of its drive
 	Alive     time.Time // the last reason to expect that it will continue; never before Own
 	Congested bool      // the network may explain a pause
 	Slow      bool      // the peer is much slower than the others
@@ -47,7 +48,10 @@ func (s *Stream) Progress() Progress {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Progress{Own: s.own, Alive: s.alive(now), Congested: s.congested(now), Slow: m.slow(s.peer, s.direction, now, retryAfter)}
+	return Progress{
+		Own: s.own, Drive: s.peer.progress[s.direction][s.drive], Alive: s.alive(now),
+		Congested: s.congested(now), Slow: s.peer.rates[s.direction].confirmed && m.slow(s.peer, s.direction, now, retryAfter),
+	}
 }
 
 // alive needs both locks.

@@ -20,7 +20,7 @@ const (
 	// A peer has been tested once it has sent testedBytes in samples that a short range cannot explain.
 	bulkSample, testedBytes = 3 * layout.BlockSize, 1 << 20
 
-	// confirmAfter is for how long a peer must stay slow before it is reported, because TCP can take
+	// confirmAfter is for how long a peer must stay slow before it is reported or loses a chunk, because TCP can take
 	// a moment to recover from a loss. Reads try such a peer again after that time.
 	confirmAfter = 2 * time.Second
 	// retryAfter is how long after its last measurement a slow peer gets real traffic again.
@@ -43,6 +43,7 @@ type rate struct {
 	measured  time.Time
 	history   time.Duration // the weight of the average
 	slowSince time.Time     // zero unless every sample since then found the peer slow
+	confirmed bool          // it was still slow after confirmAfter, while this node's link was not full
 	evidence  int
 	bulk      int64         // bytes in samples of at least bulkSample
 	stalled   time.Duration // spent blocked since the last bytes
@@ -58,10 +59,6 @@ func (r *rate) atLimit(now time.Time, maxAge time.Duration) bool {
 	return r.evidence >= evidenceNeeded && r.perSecond < fastEnough && now.Sub(r.measured) < maxAge
 }
 
-func (r *rate) confirmedSlow() bool {
-	return !r.slowSince.IsZero() && r.measured.Sub(r.slowSince) >= confirmAfter
-}
-
 // known returns the rate, or 0 if it is too old.
 func (r *rate) known(now time.Time) float64 {
 	if now.Sub(r.measured) >= forgetAfter {
@@ -70,19 +67,33 @@ func (r *rate) known(now time.Time) float64 {
 	return r.perSecond
 }
 
+// throughput is that of all peers together in one direction, in bytes per second.
+type throughput struct{ perSecond, peak float64 }
+
+// add takes a sample, and reports whether the throughput is near its recent peak.
+func (t *throughput) add(bytes int64, elapsed, smoothing time.Duration) bool {
+	t.perSecond += (float64(bytes) - t.perSecond*elapsed.Seconds()) / (elapsed + smoothing).Seconds()
+	t.peak = max(t.perSecond, t.peak*(1-elapsed.Seconds()/retryAfter.Seconds()))
+	return t.perSecond > t.peak/2
+}
+
 func (m *Monitor) updateRates(d Direction, now time.Time, elapsed time.Duration) {
-	sharing := 0
+	sharing, bytes, best := 0, int64(0), 0.0
 	for _, p := range m.peers {
+		bytes, best = bytes+p.rates[d].bytes, max(best, p.rates[d].known(now))
 		if p.rates[d].busy {
 			sharing++
 		}
 	}
+	full := m.own[d].add(bytes, elapsed, d.smoothing()) && m.own[d].perSecond > best/slowFactor
 	for _, p := range m.peers {
 		r := &p.rates[d]
 		if r.stalled += elapsed; r.bytes > 0 {
 			r.add(float64(r.bytes)*float64(max(sharing, 1))/r.stalled.Seconds(), d.smoothing(), now)
 			if !m.slow(p, d, now, forgetAfter) {
-				r.slowSince = time.Time{}
+				r.slowSince, r.confirmed = time.Time{}, false
+			} else if r.blocked && !full && !r.slowSince.IsZero() && now.Sub(r.slowSince) >= confirmAfter {
+				r.confirmed = true
 			}
 		}
 		if r.slowSince.IsZero() && m.slow(p, d, now, retryAfter) {
@@ -140,7 +151,7 @@ func (m *Monitor) SlowPeers() (slow []layout.NodeID) {
 	defer m.mu.Unlock()
 	now := time.Now()
 	for id, p := range m.peers {
-		reported := func(d Direction) bool { return p.rates[d].confirmedSlow() && m.slow(p, d, now, forgetAfter) }
+		reported := func(d Direction) bool { return p.rates[d].confirmed && m.slow(p, d, now, forgetAfter) }
 		if reported(Send) || reported(Receive) {
 			slow = append(slow, id)
 		}
@@ -162,7 +173,7 @@ func (m *Monitor) Link(node layout.NodeID, now time.Time) Link {
 	defer m.mu.Unlock()
 	p := m.peer(node)
 	r, maxAge := &p.rates[Receive], retryAfter
-	if !r.slowSince.IsZero() && !r.confirmedSlow() {
+	if !r.slowSince.IsZero() && !r.confirmed {
 		maxAge = confirmAfter
 	}
 	return Link{Loopback: p.loopback, RoundTrip: p.rtt, Rate: r.known(now), AtLimit: r.atLimit(now, maxAge)}

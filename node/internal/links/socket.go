@@ -15,6 +15,7 @@ type socketState struct {
 	packets            uint32 // acknowledged or received in any order
 	packetSize         int64
 	unsent, unacked    int64 // bytes
+	receiverFull       bool  // the peer is not reading
 	recovering         bool  // packets that this node sent are lost
 	resent, outOfOrder uint32
 	rtt, minRTT        time.Duration
@@ -39,12 +40,13 @@ func (m *Monitor) Connected(node layout.NodeID, conn net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peer(node)
-	if p.loopback = isLoopback(conn); p.rtt == 0 || state.minRTT < p.rtt {
+	if p.loopback = IsLoopback(conn); p.rtt == 0 || state.minRTT < p.rtt {
 		p.rtt = state.minRTT
 	}
 }
 
-func isLoopback(conn net.Conn) bool {
+// IsLoopback reports whether both ends of a connection are on one host.
+func IsLoopback(conn net.Conn) bool {
 	local, _ := conn.LocalAddr().(*net.TCPAddr)
 	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
 	return local != nil && remote != nil && (remote.IP.IsLoopback() || remote.IP.Equal(local.IP))

@@ -18,7 +18,7 @@ const (
 // Tune prepares a peer connection for a full link. A kernel that lacks an option does without it.
 func Tune(conn net.Conn) {
 	raw := Socket(conn)
-	if raw == nil || isLoopback(conn) {
+	if raw == nil || IsLoopback(conn) {
 		return
 	}
 	_ = raw.Control(func(fd uintptr) {
@@ -37,7 +37,8 @@ func readSocket(raw syscall.RawConn, d Direction) (socketState, bool) {
 	state := socketState{
 		bytes: int64(info.Bytes_acked), packets: info.Delivered, packetSize: int64(info.Snd_mss),
 		unsent: int64(info.Notsent_bytes), unacked: int64(info.Unacked) * int64(info.Snd_mss),
-		recovering: info.Lost > 0, outOfOrder: info.Rcv_ooopack, resent: info.Total_retrans,
+		receiverFull: info.Unacked == 0 && info.Notsent_bytes > 0 && info.Snd_wnd < info.Snd_mss,
+		recovering:   info.Lost > 0, outOfOrder: info.Rcv_ooopack, resent: info.Total_retrans,
 		rtt: time.Duration(info.Rtt) * time.Microsecond, minRTT: time.Duration(info.Min_rtt) * time.Microsecond,
 	}
 	if d == Receive {

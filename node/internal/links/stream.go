@@ -60,7 +60,7 @@ func (s *Stream) Use(conn net.Conn, raw syscall.RawConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.conn, s.raw, s.waiting = conn, raw, false
-	s.windowed = raw != nil && !isLoopback(conn)
+	s.windowed = raw != nil && !IsLoopback(conn)
 }
 
 // Wait is called before a read or write of the connection. forData is false for a request, and for
@@ -89,7 +89,7 @@ func (s *Stream) End(complete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.monitor.streams, s)
-	s.peer.window.remove(s)
+	s.peer.window.cancel(s)
 	if !complete {
 		return
 	}

@@ -93,7 +93,12 @@ func (w *window) admit() {
 func (m *Monitor) poll(p *peer) {
 	w, now := &p.window, time.Now()
 	for s := range w.holders {
-		if w.holders[s] = min(w.holders[s], s.outstanding(now)); w.holders[s] == 0 {
+		left, rtt := s.outstanding(now)
+		if left < w.holders[s] && rtt > 0 { // on a fast link, most streams end before they are sampled
+			w.delivered++
+			w.rttSum += rtt
+		}
+		if w.holders[s] = min(w.holders[s], left); left == 0 {
 			delete(w.holders, s)
 		}
 	}
@@ -112,18 +117,19 @@ func (m *Monitor) poll(p *peer) {
 	}
 }
 
-func (s *Stream) outstanding(now time.Time) int64 {
+// outstanding returns zeros for a stream that is stuck, or that waits for its receiver and not for the link.
+func (s *Stream) outstanding(now time.Time) (bytes int64, rtt time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state, ok := s.monitor.readSocket(s.raw, Send)
-	if !ok || now.Sub(s.own) > stuckAfter+2*state.rtt {
-		return 0
+	if !ok || state.receiverFull || now.Sub(s.own) > stuckAfter+2*state.rtt {
+		return 0, 0
 	}
-	return s.unwritten + state.unsent + state.unacked
+	return s.unwritten + state.unsent + state.unacked, state.rtt
 }
 
-func (w *window) remove(s *Stream) {
-	delete(w.holders, s)
+// cancel removes a stream from the queue. What it has written counts until poll finds it acknowledged.
+func (w *window) cancel(s *Stream) {
 	w.queue = slices.DeleteFunc(w.queue, func(a *admission) bool { return a.stream == s })
 }
 

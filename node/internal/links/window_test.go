@@ -18,13 +18,14 @@ import (
 type fakeSocket struct {
 	syscall.RawConn
 	acked atomic.Int64
+	full  atomic.Bool
 }
 
 func fakeMonitor() *Monitor {
 	m := NewMonitor(5*time.Second, func(context.Context, layout.NodeID) bool { return false })
 	m.readSocket = func(raw syscall.RawConn, _ Direction) (socketState, bool) {
 		acked := raw.(*fakeSocket).acked.Load()
-		return socketState{bytes: acked, unacked: minWindow - acked}, true
+		return socketState{bytes: acked, unacked: minWindow - acked, receiverFull: raw.(*fakeSocket).full.Load()}, true
 	}
 	return m
 }
@@ -55,12 +56,12 @@ func TestWindowAdmitsAnotherStream(t *testing.T) {
 	const event = 30 * time.Millisecond
 	for _, tc := range []struct {
 		name string
-		do   func(*Stream, *fakeSocket)
+		do   func(*fakeSocket)
 		want time.Duration
 	}{
-		{"acknowledged", func(_ *Stream, socket *fakeSocket) { socket.acked.Add(1000) }, event},
-		{"ended", func(s *Stream, _ *fakeSocket) { s.End(false) }, event},
-		{"stuck", func(*Stream, *fakeSocket) {}, stuckAfter},
+		{"acknowledged", func(socket *fakeSocket) { socket.acked.Add(1000) }, event},
+		{"not read", func(socket *fakeSocket) { socket.full.Store(true) }, event},
+		{"stuck", func(*fakeSocket) {}, stuckAfter},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := fakeMonitor()
@@ -70,7 +71,7 @@ func TestWindowAdmitsAnotherStream(t *testing.T) {
 			if first.Done(minWindow); err != nil || time.Since(first.began) > 0 {
 				t.Fatalf("a single stream or a small write has waited: %v", err)
 			}
-			time.AfterFunc(event, func() { tc.do(first, socket) })
+			time.AfterFunc(event, func() { tc.do(socket) })
 			err = second.Admit(t.Context(), minWindow)
 			if waited := time.Since(first.began); err != nil || waited < tc.want || waited > tc.want+maxPoll {
 				t.Errorf("%s: admitted after %s, want %s; %v", tc.name, waited, tc.want, err)
