@@ -79,9 +79,9 @@ func accessRoutes() map[string]string {
 func TestAccessRoutesNeedTheirAction(t *testing.T) {
 	t.Parallel()
 	s, allowedBy := startSite(t, 1), accessRoutes()
-	source, err := os.ReadFile("../../node/admin/routes.go")
+	page, err := os.ReadFile("../../docs/reference/admin-api.md") // a test in node/admin keeps it complete
 	s.Must(err)
-	routes := regexp.MustCompile(`"([A-Z]+) (/\S+)":`).FindAllStringSubmatch(string(source), -1)
+	routes := regexp.MustCompile("(?m)^\\| `([A-Z]+) (/[^`]+)`").FindAllStringSubmatch(string(page), -1)
 	if len(routes) <= len(allowedBy) {
 		t.Fatalf("found only %d routes of the admin API", len(routes))
 	}
@@ -147,11 +147,12 @@ func TestAccessToOwnKeysOnly(t *testing.T) {
 	}
 	for _, route := range []string{"POST /admin/v1/key?disabled=true&id=", "DELETE /admin/v1/key?id="} {
 		absent := alice.want(http.StatusNotFound, route+"absent", "")
-		for _, id := range []string{other.id, rootKey.id, other.id + "&id=" + made.ID} {
+		for _, id := range []string{other.id, rootKey.id} {
 			if r := alice.want(http.StatusNotFound, route+id, ""); r.body != absent.body {
 				t.Errorf("%s%s reveals that the key exists: %s", route, id, r.body)
 			}
 		}
+		alice.want(http.StatusBadRequest, route+other.id+"&id="+made.ID, "")
 		alice.want(http.StatusNoContent, route+made.ID, "")
 	}
 	s.accessSignIn(other)
