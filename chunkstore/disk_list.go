@@ -1,9 +1,11 @@
 package chunkstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -24,6 +26,24 @@ func (d *Disk) Index(after layout.ChunkID, limit int) []Info {
 		infos[i] = Info{ID: e.id, Size: e.size}
 	}
 	return infos
+}
+
+// SortByPosition sorts chunks by where they begin on the drive, so that reading them in that
+// order needs few seeks. Chunks that the drive does not have come first.
+func (d *Disk) SortByPosition(ids []layout.ChunkID) {
+	starts := make(map[layout.ChunkID]place, len(ids))
+	for _, id := range ids {
+		d.mu.RLock()
+		if e, found := d.index.find(id); found {
+			c := chunk{entry: e, table: d.index.table(e)}
+			starts[id], _ = c.locate(0)
+		}
+		d.mu.RUnlock()
+	}
+	slices.SortFunc(ids, func(a, b layout.ChunkID) int {
+		x, y := starts[a], starts[b]
+		return cmp.Or(cmp.Compare(x.segment, y.segment), cmp.Compare(x.unit, y.unit))
+	})
 }
 
 func (d *Disk) entries(after layout.ChunkID, limit int) []entry {
