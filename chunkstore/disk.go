@@ -75,6 +75,10 @@ type DiskConfig struct {
 	// OpenSegments is how many segments are kept open for reading. Default 1024.
 	OpenSegments int
 
+	// Budget, if set, lends the memory in which concurrent writers to a slow drive collect up to
+	// 8 MiB each. Without it, their chunks are interleaved and take more seeks to read.
+	Budget Budget
+
 	// OnFence, if set, is called once, with the reason, when the store fences
 	// itself; it must not block. It is not called for a store that was already
 	// fenced when it was opened.
@@ -125,12 +129,13 @@ func (c DiskConfig) validate() error {
 // Disk is a Store in a directory of a file system: chunks in segments, an index
 // of them in memory.
 type Disk struct {
-	cfg  DiskConfig
-	fs   vfs.FS
-	log  *slog.Logger
-	id   layout.StoreID
-	lock io.Closer
-	can  abilities
+	cfg    DiskConfig
+	fs     vfs.FS
+	log    *slog.Logger
+	id     layout.StoreID
+	lock   io.Closer
+	can    abilities
+	medium vfs.Medium
 
 	segmentUnits uint32 // where a lane begins another segment
 	sequence     atomic.Uint64
@@ -141,6 +146,7 @@ type Disk struct {
 	graves      graveyard
 	bury        batcher[[]tombstone] // its batches own graves
 	files       openFiles
+	ahead       readAhead
 	keeper      keeper
 	closing     context.Context // ends when the store closes
 	stop        context.CancelFunc

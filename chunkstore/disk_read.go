@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // chunk is a committed chunk as a reader sees it: its content stays where it is
@@ -141,7 +142,7 @@ func (c *chunk) readTail() (table []place, label []byte, err error) {
 	return c.parseTail(b)
 }
 
-// Open implements Store. It reads nothing: the index knows where the blocks are.
+// Open implements Store. It waits for no read: the index knows where the blocks are.
 func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) (Reader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("open chunk %s: %w", id, err)
@@ -157,7 +158,12 @@ func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) 
 	if count >= 0 && count < end-first {
 		end = first + count
 	}
-	return &diskReader{disk: d, ctx: ctx, chunk: c, seal: NewSeal(id), next: first, end: end}, nil
+	r := &diskReader{disk: d, ctx: ctx, chunk: c, seal: NewSeal(id), next: first, end: end, requested: first}
+	if r.windowed = d.medium != vfs.Fast && end-first > 1; r.windowed {
+		d.ahead.readers.Add(1)
+		r.readAhead()
+	}
+	return r, nil
 }
 
 var _ RunReader = (*diskReader)(nil)
@@ -170,6 +176,8 @@ type diskReader struct {
 	seal      Seal
 	next, end int64
 	closed    bool
+	windowed  bool  // it reads ahead
+	requested int64 // the first block that has not been read ahead
 }
 
 // Next implements Reader. It reads the payload straight into buf.
@@ -211,6 +219,7 @@ func (r *diskReader) readTogether(buf []byte, n int64, dst [][]byte) [][]byte {
 		return dst
 	}
 	defer r.disk.observe("read", time.Now())
+	r.readAhead()
 	frames := buf[:(n-1)*MaxFrameSize+r.blockSize(r.next+n-1)+ChecksumSize]
 	if s.readAt(frames, at.offset()+offset) != nil {
 		return dst
@@ -250,6 +259,7 @@ func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, e
 		return 0, io.EOF
 	}
 	defer r.disk.observe("read", time.Now())
+	r.readAhead()
 	at, offset := r.chunk.locate(r.next)
 	n := 0
 	s, err := r.chunk.segment(at.segment)
@@ -290,6 +300,9 @@ func (r *diskReader) Close() error {
 	if !r.closed {
 		r.closed = true
 		r.chunk.release()
+		if r.windowed {
+			r.disk.ahead.readers.Add(-1)
+		}
 	}
 	return nil
 }

@@ -2,22 +2,13 @@ package chunkstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/vfs"
 )
-
-// stagingSize is the memory of a writer: a piece, or any record.
-const stagingSize = maxRecordUnits * unitSize
-
-// stagingPool recycles staging buffers, so that they exist per write under
-// way. Most of a buffer is never touched by short chunks.
-var stagingPool = sync.Pool{New: func() any { return (*[stagingSize]byte)(vfs.AlignedBuffer(stagingSize)) }}
 
 // Create implements Store. Nothing touches the drive before the first piece is
 // full or the chunk is committed.
@@ -35,7 +26,7 @@ func (d *Disk) Create(ctx context.Context, id layout.ChunkID, label []byte) (Wri
 func (d *Disk) newWriter(ctx context.Context, id layout.ChunkID, label []byte) *diskWriter {
 	return &diskWriter{
 		disk: d, ctx: ctx, id: id, seal: NewSeal(id), label: bytes.Clone(label),
-		staging: stagingPool.Get().(*[stagingSize]byte),
+		staging: newStaging(0), pieces: pieceWriter{disk: d},
 	}
 }
 
@@ -75,14 +66,12 @@ type diskWriter struct {
 	seal  Seal
 	seq   Sequence
 
-	staging  *[stagingSize]byte // nil once the writer has ended
-	filled   int                // frames
-	table    []place            // of the pieces
-	segments []*segment         // in use for the pieces
-	syncs    sync.WaitGroup     // of these segments, before the commit
-	moving   bool               // Disk.move or successor has claimed the chunk, which lies elsewhere so far
-	emptied  []*segment         // by the move
-	err      error              // the first one; sticky
+	staging *staging // nil once the writer has ended
+	filled  int      // frames
+	pieces  pieceWriter
+	moving  bool       // Disk.move or successor has claimed the chunk, which lies elsewhere so far
+	emptied []*segment // by the move
+	err     error      // the first one; sticky
 }
 
 var errEnded = errors.New("writer has ended")
@@ -94,7 +83,7 @@ func (w *diskWriter) WriteBlock(block []byte) error {
 		return err
 	}
 	w.stage(block)
-	w.seal.AppendChecksum(w.staging[:w.filled], number, block)
+	w.seal.AppendChecksum(w.staging.bytes[:w.filled], number, block)
 	w.filled += ChecksumSize
 	return nil
 }
@@ -106,7 +95,7 @@ func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
 		return err
 	}
 	const _ = uint(pieceUnits*unitSize - pieceSize - FrameSpare) // there is room behind the last frame of a piece
-	room := w.staging[w.filled:][:size+FrameSpare]
+	room := w.staging.bytes[w.filled:][:size+FrameSpare]
 	if err := read(room); err != nil {
 		return w.fail(err)
 	}
@@ -146,6 +135,7 @@ func (w *diskWriter) begin(size int) (int64, error) {
 			return 0, w.fail(err)
 		}
 	}
+	w.staging = w.staging.grow(w.filled+size+ChecksumSize+FrameSpare, w.filled)
 	return number, nil
 }
 
@@ -156,36 +146,22 @@ func (w *diskWriter) fail(err error) error {
 	return w.err
 }
 
-func (w *diskWriter) stage(b []byte) { w.filled += copy(w.staging[w.filled:], b) }
+func (w *diskWriter) stage(b []byte) { w.filled += copy(w.staging.bytes[w.filled:], b) }
 
-// flush writes a full piece.
-func (w *diskWriter) flush() error {
+// flush hands on a full piece.
+func (w *diskWriter) flush() (err error) {
 	if !w.moving {
 		if err := w.disk.room(); err != nil { // there was some when the chunk began
 			return err
 		}
 	}
-	if len(w.table) == maxPieces {
+	if w.pieces.count == maxPieces {
 		return fmt.Errorf("longer than %d bytes", int64(maxPieces+1)*pieceBlocks*layout.BlockSize)
 	}
-	piece := w.staging[:pieceUnits*unitSize]
-	clear(piece[w.filled:])
-	s, unit, err := w.disk.long.reserve(pieceUnits)
-	if err != nil {
-		return err
-	}
-	if slices.Contains(w.segments, s) {
-		w.disk.release(s) // one use per writer is enough
-	} else {
-		w.segments = append(w.segments, s)
-	}
-	w.table = append(w.table, place{s.number, unit})
-	if _, err := s.writer.WriteAt(piece, int64(unit)*unitSize); err != nil {
-		return w.disk.writeError(err)
-	}
+	clear(w.staging.bytes[w.filled:pieceBytes])
 	w.filled = 0
-	w.disk.long.syncEarly(s, &w.syncs)
-	return nil
+	w.staging, err = w.pieces.add(w.staging)
+	return err
 }
 
 // Commit implements Writer.
@@ -197,7 +173,7 @@ func (w *diskWriter) Commit() error {
 	if w.err != nil {
 		return w.err
 	}
-	if err := w.ctx.Err(); err != nil {
+	if err := cmp.Or(w.pieces.stop(), w.ctx.Err()); err != nil {
 		return w.fail(err)
 	}
 	if !w.moving {
@@ -207,25 +183,24 @@ func (w *diskWriter) Commit() error {
 		defer w.disk.unclaim(w.id)
 	}
 	lane := &w.disk.short
-	if len(w.table) > 0 {
+	if w.pieces.count > 0 {
 		lane = &w.disk.long
 	}
 	r := w.record()
 	if err := lane.commits.add(r); err != nil {
 		return w.fail(err)
 	}
-	w.table, w.emptied = nil, r.emptied // the table is the chunk's now
+	w.pieces.table, w.emptied = nil, r.emptied // the table is the chunk's now
 	return nil
 }
 
 // record finishes what lies in the staging buffer.
 func (w *diskWriter) record() *record {
-	h := header{id: w.id, labelSize: len(w.label), pieces: len(w.table), size: w.seq.Size}
-	buf := w.staging[:int(h.units())*unitSize]
-	tail := len(buf) - int(h.tail())
-	clear(buf[w.filled:tail])
-	appendTail(buf[:tail], w.seal, w.table, w.label)
-	return &record{header: h, label: w.label, table: w.table, buf: buf, segments: w.segments, moving: w.moving}
+	h := header{id: w.id, labelSize: len(w.label), pieces: w.pieces.count, size: w.seq.Size}
+	size := int(h.units()) * unitSize
+	w.staging = w.staging.grow(size, w.filled)
+	clear(w.staging.bytes[w.filled:size])
+	return &record{header: h, label: w.label, body: &w.pieces, buf: w.staging.bytes[:size], moving: w.moving}
 }
 
 // Abort implements Writer.
@@ -233,14 +208,10 @@ func (w *diskWriter) Abort() {
 	if w.staging == nil {
 		return
 	}
-	stagingPool.Put(w.staging)
+	w.staging.free()
 	w.staging = nil
 	if w.err == nil {
 		w.err = errEnded
 	}
-	w.syncs.Wait()
-	w.disk.punchAll(w.table, pieceUnits)
-	for _, s := range w.segments {
-		w.disk.release(s)
-	}
+	w.pieces.close()
 }

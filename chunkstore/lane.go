@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // lane appends to one growing segment. A store has two, so that the batches of
@@ -16,6 +17,8 @@ type lane struct {
 	disk     *Disk
 	commits  batcher[*record]
 	unsynced atomic.Int64 // units of pieces since the last sync
+	writers  atomic.Int32 // of unfinished chunks that have pieces
+	turn     sync.Mutex   // see takeTurn
 
 	mu      sync.Mutex // guards reservations
 	segment *segment   // nil until the first
@@ -24,13 +27,22 @@ type lane struct {
 // record is a chunk about to be committed.
 type record struct {
 	header
-	label    []byte
-	table    []place
-	buf      []byte     // the record, but for its header's checksum; whole units
-	segments []*segment // of the pieces
-	moving   bool       // the chunk lies elsewhere so far
-	emptied  []*segment // by the move
-	at       place
+	label   []byte
+	body    *pieceWriter // stopped; its held pieces are written with the record
+	buf     []byte       // the record, but for its tail; whole units
+	moving  bool         // the chunk lies elsewhere so far
+	emptied []*segment   // by the move
+	at      place
+}
+
+// takeTurn lets one writer at a time append to a slow drive, so that the data arrives in the
+// order of its positions. It returns the function that ends the turn.
+func (l *lane) takeTurn() (end func()) {
+	if l.disk.medium == vfs.Fast {
+		return func() {}
+	}
+	l.turn.Lock()
+	return l.turn.Unlock
 }
 
 // reserve finds room for so many units at the end of a lane's segment, or
@@ -117,7 +129,7 @@ func (l *lane) interim() (*run, error) {
 	}
 	footer := encodeInterim(chunks, s.segmentHeader, s.told, unit)
 	s.told, s.toldOf = s.next, records
-	return &run{segment: s, unit: unit, buffers: [][]byte{footer}}, nil
+	return &run{segment: s, unit: unit, end: s.next, buffers: [][]byte{footer}}, nil
 }
 
 // close has the lane's segment sealed.
@@ -130,38 +142,33 @@ func (l *lane) close() {
 	}
 }
 
-// run is a run of records that lie one behind the other.
-type run struct {
-	segment *segment
-	unit    uint32
-	records []*record
-	buffers [][]byte
-}
-
 // write makes records durable with one sync, and visible.
 func (l *lane) write(records []*record) error {
 	d := l.disk
 	if err := d.writable(); err != nil {
 		return err
 	}
-	runs, err := l.place(records)
-	defer func() {
-		for _, r := range runs {
-			d.release(r.segment)
-		}
-	}()
-	if err != nil {
+	defer l.takeTurn()()
+	out := appender{lane: l}
+	defer out.release()
+	if err := l.place(&out, records); err != nil {
+		return err
+	}
+	if l == &d.short && d.medium == vfs.Spinning {
+		out.zeroAhead()
+	}
+	if err := out.write(); err != nil {
 		return err
 	}
 	var segments []*segment
-	for _, r := range runs {
-		if err := r.segment.writer.WriteBuffers(r.buffers, int64(r.unit)*unitSize); err != nil {
-			return d.writeError(err)
+	for _, r := range out.runs {
+		if !slices.Contains(segments, r.segment) {
+			segments = append(segments, r.segment)
 		}
-		segments = append(segments, r.segment)
 	}
 	for _, r := range records {
-		for _, s := range r.segments {
+		r.body.freeHeld()
+		for _, s := range r.body.segments {
 			if !slices.Contains(segments, s) {
 				segments = append(segments, s)
 			}
@@ -171,7 +178,7 @@ func (l *lane) write(records []*record) error {
 	if err := d.syncAll(segments); err != nil {
 		return err
 	}
-	d.show(runs)
+	d.show(out.runs)
 	return nil
 }
 
@@ -183,6 +190,9 @@ const earlySyncUnits = 16 << 20 / unitSize
 // during the commit, when the processors would wait. The caller keeps its use of the segment until
 // syncs is done.
 func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
+	if l.disk.medium != vfs.Fast {
+		return // its cache is small, and each sync costs seeks
+	}
 	// The kernel reports a write error to only one sync. A commit's sync must therefore not run
 	// beside this one, or it could succeed before this one has fenced the drive.
 	if l.unsynced.Add(pieceUnits) < earlySyncUnits || !l.commits.running.TryLock() {
@@ -195,41 +205,29 @@ func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 	})
 }
 
-// place finds room for records. The caller releases the runs' segments, also
-// after an error.
-func (l *lane) place(records []*record) (runs []*run, err error) {
-	last, err := l.interim()
+// place reserves space for records and their held pieces, and completes the records.
+func (l *lane) place(out *appender, records []*record) error {
+	footer, err := l.interim()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if last != nil {
-		runs = append(runs, last)
+	if footer != nil {
+		out.runs = append(out.runs, footer)
 	}
 	for _, r := range records {
-		s, unit, err := l.reserve(r.units())
+		if err := r.body.place(out, r.body.buffers()); err != nil {
+			return err
+		}
+		last, at, err := out.add(r.buf)
 		if err != nil {
-			return runs, err
+			return err
 		}
-		if last == nil || last.segment != s || last.unit+unitsOf(last.buffers) != unit {
-			last = &run{segment: s, unit: unit}
-			runs = append(runs, last)
-		} else {
-			l.disk.release(s) // one use per run is enough
-		}
-		r.at = place{s.number, unit}
-		r.sequence = l.disk.sequence.Add(1)
-		r.encode(r.buf[len(r.buf)-headerSize:], s.salt, unit)
+		r.at, r.sequence = at, l.disk.sequence.Add(1)
+		appendTail(r.buf[:len(r.buf)-int(r.tail())], NewSeal(r.id), r.body.table, r.label)
+		r.encode(r.buf[len(r.buf)-headerSize:], last.segment.salt, at.unit)
 		last.records = append(last.records, r)
-		last.buffers = append(last.buffers, r.buf)
 	}
-	return runs, nil
-}
-
-func unitsOf(buffers [][]byte) (units uint32) {
-	for _, b := range buffers {
-		units += uint32(len(b) / unitSize)
-	}
-	return units
+	return nil
 }
 
 // syncAll makes segments durable. It is the only way to do so: once the store
@@ -272,8 +270,8 @@ func (d *Disk) show(runs []*run) {
 				r.emptied = d.hide(r.id)
 			}
 			run.segment.records = append(run.segment.records, r.id)
-			d.index.put(e, r.table)
-			d.count(e, r.table, 1)
+			d.index.put(e, r.body.table)
+			d.count(e, r.body.table, 1)
 		}
 	}
 }

@@ -19,7 +19,7 @@ type abilities struct {
 func (d *Disk) probe() error {
 	name := path.Join(d.cfg.Dir, probeName)
 	can, err := d.tryProbe(name, vfs.Direct)
-	if err != nil {
+	if err != nil && d.Fenced() == nil {
 		// Some file systems take the flag and refuse the write.
 		can, err = d.tryProbe(name, vfs.Buffered)
 	}
@@ -28,6 +28,9 @@ func (d *Disk) probe() error {
 	}
 	d.can = can
 	d.log.Debug("file system capabilities", "direct", can.direct, "allocate", can.allocate, "punch", can.punch)
+	if d.medium != vfs.Fast {
+		d.log.Info("drive syncs slowly; using long writes and read-ahead", "dir", d.cfg.Dir, "medium", d.medium)
+	}
 	return nil
 }
 
@@ -47,6 +50,13 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can abilities, err error) {
 	can.direct = f.Direct()
 	can.allocate = can.direct && (full || f.Allocate(0, 4*unitSize) == nil)
 	can.punch = f.Punch(0, unitSize) == nil
+	if err == nil && !full {
+		if d.medium, err = vfs.MediumOf(f); vfs.IsFull(err) {
+			err = nil // nothing but the probe was lost
+		} else if err != nil {
+			err = d.raiseFence(err)
+		}
+	}
 	return can, errors.Join(err, f.Close(), d.fs.Remove(name))
 }
 

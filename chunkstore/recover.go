@@ -433,8 +433,9 @@ func (d *Disk) verify(found *foundChunk) error {
 	c := chunk{entry: found.entry}
 	defer c.release()
 	c.add(d.segments[c.at.segment])
-	buffer := stagingPool.Get().(*[stagingSize]byte)
-	defer stagingPool.Put(buffer)
+	staged := newStaging(maxRecordUnits * unitSize)
+	defer staged.free()
+	buffer := staged.bytes
 	record := buffer[:int64(c.units())*unitSize]
 	if err := c.read(record, c.at); err != nil {
 		return err

@@ -85,6 +85,7 @@ type segment struct {
 	told      uint32 // interim footers tell of what lies before, and
 	toldOf    int    // of so many records
 	allocated uint32 // units that have room on the drive, if room is allocated
+	zeroed    uint32 // see zeroAhead
 
 	writer vfs.File // nil once sealed
 
