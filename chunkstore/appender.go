@@ -16,8 +16,9 @@ type run struct {
 
 // appender appends buffers to a lane, with one write for those that are adjacent.
 type appender struct {
-	lane *lane
-	runs []*run // each has a use of its segment until release
+	lane    *lane
+	runs    []*run // each has a use of its segment until release
+	written int    // of the runs
 }
 
 // add reserves space for a buffer of whole units, whose content may change until write.
@@ -27,7 +28,7 @@ func (a *appender) add(buf []byte) (*run, place, error) {
 	if err != nil {
 		return nil, place{}, err
 	}
-	if n := len(a.runs); n > 0 && a.runs[n-1].segment == s && a.runs[n-1].end == unit {
+	if n := len(a.runs); n > a.written && a.runs[n-1].segment == s && a.runs[n-1].end == unit {
 		a.lane.disk.release(s) // one use per run is enough
 	} else {
 		a.runs = append(a.runs, &run{segment: s, unit: unit})
@@ -62,7 +63,8 @@ func (a *appender) zeroAhead() {
 }
 
 func (a *appender) write() error {
-	for _, r := range a.runs {
+	for _, r := range a.runs[a.written:] {
+		a.written++
 		if err := r.segment.writer.WriteBuffers(r.buffers, int64(r.unit)*unitSize); err != nil {
 			return a.lane.disk.writeError(err)
 		}

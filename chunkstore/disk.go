@@ -180,9 +180,9 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	d.files.limit = int64(cfg.OpenSegments)
 	d.closing, d.stop = context.WithCancel(context.Background())
 	for _, l := range []*lane{&d.short, &d.long} {
-		l.disk, l.commits.do = d, l.write
+		l.disk, l.commits.do = d, l.commit
 	}
-	d.bury.do = func(batch [][]tombstone) error { return d.writeTombstones(slices.Concat(batch...)) }
+	d.bury.do = func(b *batch[[]tombstone]) error { return d.writeTombstones(slices.Concat(b.close()...)) }
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("open drive %s: %w", cfg.Dir, err), d.Close())

@@ -2,7 +2,6 @@ package chunkstore
 
 import (
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,9 +18,11 @@ type lane struct {
 	unsynced atomic.Int64 // units of pieces since the last sync
 	writers  atomic.Int32 // of unfinished chunks that have pieces
 	turn     sync.Mutex   // see takeTurn
+	shared   time.Time    // when a commit last met another writer; guarded by commits.running
 
 	mu      sync.Mutex // guards reservations
 	segment *segment   // nil until the first
+	drained time.Time  // see backlog
 }
 
 // record is a chunk about to be committed.
@@ -74,6 +75,7 @@ func (l *lane) take(units uint32) error {
 		return l.disk.writeError(err)
 	}
 	s.next += units
+	l.drained = time.Now().Add(min(max(time.Until(l.drained), 0)+time.Duration(units)*unitTime, maxGather))
 	s.users.Add(1)
 	return nil
 }
@@ -142,46 +144,6 @@ func (l *lane) close() {
 	}
 }
 
-// write makes records durable with one sync, and visible.
-func (l *lane) write(records []*record) error {
-	d := l.disk
-	if err := d.writable(); err != nil {
-		return err
-	}
-	defer l.takeTurn()()
-	out := appender{lane: l}
-	defer out.release()
-	if err := l.place(&out, records); err != nil {
-		return err
-	}
-	if l == &d.short && d.medium == vfs.Spinning {
-		out.zeroAhead()
-	}
-	if err := out.write(); err != nil {
-		return err
-	}
-	var segments []*segment
-	for _, r := range out.runs {
-		if !slices.Contains(segments, r.segment) {
-			segments = append(segments, r.segment)
-		}
-	}
-	for _, r := range records {
-		r.body.freeHeld()
-		for _, s := range r.body.segments {
-			if !slices.Contains(segments, s) {
-				segments = append(segments, s)
-			}
-		}
-	}
-	l.unsynced.Store(0)
-	if err := d.syncAll(segments); err != nil {
-		return err
-	}
-	d.show(out.runs)
-	return nil
-}
-
 // earlySyncUnits is how much is written to a lane before it is synced even though nothing commits.
 const earlySyncUnits = 16 << 20 / unitSize
 
@@ -203,31 +165,6 @@ func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 		defer l.commits.running.Unlock()
 		_ = l.disk.syncAll([]*segment{s}) // a failure fences the drive, or recurs at the commit
 	})
-}
-
-// place reserves space for records and their held pieces, and completes the records.
-func (l *lane) place(out *appender, records []*record) error {
-	footer, err := l.interim()
-	if err != nil {
-		return err
-	}
-	if footer != nil {
-		out.runs = append(out.runs, footer)
-	}
-	for _, r := range records {
-		if err := r.body.place(out, r.body.buffers()); err != nil {
-			return err
-		}
-		last, at, err := out.add(r.buf)
-		if err != nil {
-			return err
-		}
-		r.at, r.sequence = at, l.disk.sequence.Add(1)
-		appendTail(r.buf[:len(r.buf)-int(r.tail())], NewSeal(r.id), r.body.table, r.label)
-		r.encode(r.buf[len(r.buf)-headerSize:], last.segment.salt, at.unit)
-		last.records = append(last.records, r)
-	}
-	return nil
 }
 
 // syncAll makes segments durable. It is the only way to do so: once the store
