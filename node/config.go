@@ -177,6 +177,10 @@ type Config struct {
 	// Default: for ever, for its parts were acknowledged.
 	MaxUploadAge time.Duration
 
+	// TrustClock ends compliance locks at their date by the system clock, even after downtime.
+	// Default: downtime extends them, so that a clock that is set ahead cannot end them early.
+	TrustClock bool
+
 	// RegistryTimeout bounds how long a request waits for the registry through an election
 	// before it is answered 503.
 	RegistryTimeout time.Duration
