@@ -39,6 +39,10 @@ type Config struct {
 	// drives are used.
 	StoreDirs []string
 
+	// NoChunksInDataDir leaves out the store in DataDir, so that only StoreDirs hold chunks. A node
+	// that has such a store refuses to start until it is moved to StoreDirs, or drained and marked dead.
+	NoChunksInDataDir bool
+
 	// Name is the operator's name for the node, unique in the cluster. It is
 	// recorded in DataDir and must not change. Default: that; for a new node, the host
 	// name, made unique with the node's ID if needed.

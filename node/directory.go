@@ -50,9 +50,12 @@ func (c Config) namesNoOthers() bool {
 	return len(c.Seeds) == 0 && c.BootstrapExpect <= 1 && c.Invitation == nil
 }
 
-// checkDirectories reports why no new node should be created in the configured directories.
+// checkDirectories reports why the node should not start in the configured directories.
 func (c Config) checkDirectories() error {
 	err := errors.Join(datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
+	if c.NoChunksInDataDir {
+		err = errors.Join(err, datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs))
+	}
 	if err == nil && c.namesNoOthers() {
 		err = datadir.CheckLeftovers(c.DataDir, c.StoreDirs, c.ClusterSecret != "")
 	}

@@ -69,10 +69,10 @@ func (n *Node) announcement(open []cluster.StoreInfo) []cluster.StoreInfo {
 			return !slices.ContainsFunc(usable, func(s *localStore) bool { return s.ID() == info.ID })
 		})
 	}
-	for _, k := range n.formation.identity().Stores { // the compact form must tell these from the open ones
-		infos = withMissing(infos, cluster.StoreInfo{ID: k.Store})
+	for _, id := range n.knownStores() { // the compact form must tell these from the open ones
+		infos = withMissing(infos, cluster.StoreInfo{ID: id})
 	}
-	return withMissing(infos, cluster.StoreInfo{ID: n.formation.identity().Store})
+	return infos
 }
 
 func withMissing(infos []cluster.StoreInfo, missing cluster.StoreInfo) []cluster.StoreInfo {

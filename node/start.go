@@ -38,7 +38,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		CacheBytes: n.cfg.registryCache(doctor.Memory()),
 		Observe:    observer(n.metrics.latencies.registry), Displaced: n.displaced, Now: n.clusterTime,
 	}
-	if err := n.makeRegistry(cfg, n.stores[0].ID()); err != nil {
+	if err := n.makeRegistry(cfg, n.firstStore()); err != nil {
 		return err
 	}
 	n.registry, err = n.openRegistry(ctx, cfg)

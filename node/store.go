@@ -41,7 +41,7 @@ type localStore struct {
 func (n *Node) openStores(id datadir.Identity) error {
 	datadir.RestoreStoreIdentities(n.cfg.DataDir, n.cfg.StoreDirs, id, n.log)
 	stores, err := datadir.OpenStores(datadir.StoresConfig{
-		DataDir: n.cfg.DataDir, Dirs: n.cfg.StoreDirs, Identity: id, Change: n.formation.update,
+		DataDir: n.cfg.DataDir, Dirs: n.cfg.StoreDirs, NoOwnStore: n.cfg.NoChunksInDataDir, Identity: id, Change: n.formation.update,
 		OnFence: func(store layout.StoreID, reason error) {
 			n.tell(metadata.EventStoreFenced, store, reason.Error())
 			tick.Wake(n.fenced)
@@ -62,6 +62,14 @@ func (n *Node) openStores(id datadir.Identity) error {
 		n.onClose(closeData, s.Disk.Close)
 	}
 	return nil
+}
+
+// firstStore is the store that a new node has created in its data directory, or zero.
+func (n *Node) firstStore() layout.StoreID {
+	if n.cfg.NoChunksInDataDir || n.formation.identity().Registry != 0 {
+		return layout.StoreID{}
+	}
+	return n.stores[0].ID()
 }
 
 // watchStores announces the states of this node's stores until ctx ends.
@@ -94,6 +102,7 @@ func (n *Node) watchStores(ctx context.Context) error {
 		n.reopenForFullStores()
 		select {
 		case <-ctx.Done():
+			n.rememberStores() // operators stop the node right after they mark a drive dead
 			return nil
 		case <-n.fenced:
 		case <-tick.EndOf(storeInterval):
@@ -127,6 +136,7 @@ func (n *Node) rememberStores() {
 		return
 	}
 	topology, _ := n.registry.LocalTopology()
+	n.rememberRetired(topology)
 	for _, s := range topology.Stores {
 		if s.Node != n.id {
 			continue
@@ -147,12 +157,40 @@ func (n *Node) rememberStores() {
 	}
 }
 
+// rememberRetired records whether the next start can do without the store in the data directory.
+func (n *Node) rememberRetired(t metadata.Topology) {
+	id := n.formation.identity()
+	var retired layout.StoreID
+	if t.Duty(id.Store).State == metadata.DutyDead {
+		if slots := plan.CountSlots(t)[id.Store]; slots.Held+slots.Leaving == 0 {
+			retired = id.Store
+		}
+	}
+	if retired == id.Retired {
+		return
+	}
+	if err := n.formation.update(func(id *datadir.Identity) { id.Retired = retired }); err != nil {
+		n.log.Warn("cannot save a drive's state in node.json", "store", id.Store, "err", err)
+	}
+}
+
+// knownStores are all stores that node.json lists, open or not.
+func (n *Node) knownStores() (known []layout.StoreID) {
+	id := n.formation.identity()
+	if !id.Store.IsZero() {
+		known = append(known, id.Store)
+	}
+	for _, k := range id.Stores {
+		known = append(known, k.Store)
+	}
+	return known
+}
+
 // missingStores are the node's stores that are not open, whatever the reason.
 func (n *Node) missingStores() (missing []layout.StoreID) {
-	id := n.formation.identity()
-	for _, k := range slices.Concat([]datadir.KnownStore{{Store: id.Store}}, id.Stores) {
-		if _, open := n.localStore(k.Store); !open {
-			missing = append(missing, k.Store)
+	for _, id := range n.knownStores() {
+		if _, open := n.localStore(id); !open {
+			missing = append(missing, id)
 		}
 	}
 	return missing

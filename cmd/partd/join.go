@@ -72,6 +72,11 @@ func accept(cmd *cobra.Command, c node.Config, address, token string) (node.Conf
 	if at := datadir.Unmounted(c.DataDir); at != "" {
 		return c, fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount its drive first", at)
 	}
+	if c.NoChunksInDataDir { // before the token is used
+		if err := datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs); err != nil {
+			return c, err
+		}
+	}
 	got, err := node.Accept(cmd.Context(), address, token)
 	if err != nil {
 		return c, err

@@ -21,7 +21,8 @@ are not changed, and no data is lost.
 
 If the "store" directory inside the data directory is lost permanently,
 --new-drive creates an empty one. The node then rebuilds its chunks from the
-other drives.
+other drives. If chunks_in_data_dir is false and all drives are lost, it creates
+the drive in the first directory of store_dirs.
 
 Stop the node first. Run the command as the account that runs partd, with the
 same settings as "partd serve".`,
@@ -29,7 +30,7 @@ same settings as "partd serve".`,
 		Args:    noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	newStore := cmd.Flags().Bool("new-store", false, "replace the lost \"store\" directory in the data directory with an empty one")
+	newStore := cmd.Flags().Bool("new-store", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
 	cliflag.Alias(cmd.Flags(), "new-drive", "new-store")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
@@ -64,7 +65,7 @@ func replaceStore(w io.Writer, cfg node.Config) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(w, `Created an empty "store" directory. Start the node, then mark the lost drive dead:
+	_, err = fmt.Fprintf(w, `Created an empty drive. Start the node, then mark the lost drive dead:
   partctl drive replace %s --override no-margin
 `, lost)
 	return err

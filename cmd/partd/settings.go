@@ -49,10 +49,12 @@ var defaults = serveConfig{node: node.Config{}.WithDefaults(), logFormat: "text"
 // settings is the only list of them: flags, environment, file, "config check"
 // and docs/reference/configuration.md all come from here.
 var settings = []setting{
-	{key: "data_dir", kind: "path", help: "directory for the node's identity, its copy of the registry and its first drive; required",
+	{key: "data_dir", kind: "path", help: "directory for the node's identity, its copy of the registry and, unless chunks_in_data_dir is false, its first drive; required",
 		field: text(func(c *serveConfig) *string { return &c.node.DataDir })},
 	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives (11 before cluster version 7), one directory per drive; each directory must exist, and an empty one is initialized automatically",
 		field: list(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
+	{key: "chunks_in_data_dir", kind: booleanKind, help: "store chunks in data_dir as well as in store_dirs; set it to false to keep only the registry there, for example on a small SSD; on an existing node, first move or drain the drive in data_dir",
+		field: negated(func(c *serveConfig) *bool { return &c.node.NoChunksInDataDir })},
 	{key: "name", kind: "text", help: "node name, which must be unique in the cluster and cannot be changed later; default: the host name if it is unique, otherwise a generated name",
 		field: text(func(c *serveConfig) *string { return &c.node.Name })},
 	{key: "zone", kind: "text", help: "failure domain of the node; chunks are spread across zones; write zone/rack to name a rack in a zone",
@@ -255,6 +257,18 @@ func boolean(of func(*serveConfig) *bool) field {
 			return err
 		},
 		show: func(c *serveConfig) string { return strconv.FormatBool(*of(c)) },
+	}
+}
+
+// negated is a boolean setting whose field holds the opposite, so that its default is true.
+func negated(of func(*serveConfig) *bool) field {
+	return field{
+		set: func(c *serveConfig, s string) error {
+			on, err := units.ParseBool(s)
+			*of(c) = err == nil && !on
+			return err
+		},
+		show: func(c *serveConfig) string { return strconv.FormatBool(!*of(c)) },
 	}
 }
 

@@ -154,6 +154,9 @@ func TestEverySettingReachesTheConfiguration(t *testing.T) {
 			continue
 		}
 		var c, zero serveConfig
+		if s.show(&zero) == "true" {
+			value = "false"
+		}
 		if err := s.set(&c, value); err != nil {
 			t.Errorf("%s: set %q: %v", s.key, value, err)
 		}

@@ -43,8 +43,11 @@ type Identity struct {
 	// Bootstrapped is true once this node, the proposer, told Raft the first
 	// voters.
 	Bootstrapped bool `json:"bootstrapped,omitempty"`
-	// Store is the store in the data directory, from the node's first start on.
+	// Store is the store in the data directory, from the node's first start on. Zero
+	// after that: the data directory stores no chunks.
 	Store layout.StoreID `json:"store"`
+	// Retired equals Store while that is marked dead and has no slots left.
+	Retired layout.StoreID `json:"retired_store,omitzero"`
 	// Stores are those in directories of their own; see OpenStores.
 	Stores []KnownStore `json:"stores,omitempty"`
 	// NewStore is the next one while it is being made.

@@ -18,7 +18,7 @@ import (
 // directory is made again in these steps, each of which is durable before the next:
 //
 //  1. recovering/ is made in the empty directory, with all that belongs there: the
-//     registry, the mirrored files, and a new store, for the old one is lost
+//     registry, the mirrored files, and a new store if the directory had one
 //  2. one after the other, each takes its place
 //  3. node.json is the last
 //
@@ -65,7 +65,7 @@ func FindMirror(dirs []string) (newest Mirror, err error) {
 // Recovered is what Recover made.
 type Recovered struct {
 	Registry metadata.SurvivorReport
-	Lost     layout.StoreID // the store that was on the lost drive; zero: it is there
+	Lost     layout.StoreID // the store that was on the lost drive; zero: none was lost
 	Store    layout.StoreID // the empty one in its place
 }
 
@@ -140,6 +140,9 @@ func (m Mirror) fill(ctx context.Context, dir, part string) (r Recovered, err er
 	}
 	if err := MirrorFiles(m.Dir, part); err != nil {
 		return r, err
+	}
+	if id.lacksOwnStore() {
+		return r, Save(part, m.owns(id))
 	}
 	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(part, StoreDir), Cluster: m.Cluster})
 	if err != nil {

@@ -83,7 +83,8 @@ func restoreIdentity(dir string, id Identity) (string, error) {
 
 // ReplaceStore creates an empty store in the place of the missing store of the data
 // directory, and returns the ID of the missing one. That stays the node's, so it is used
-// again if it is found in one of storeDirs. The node must not be running.
+// again if it is found in one of storeDirs. A node without such a store gets one in storeDirs
+// instead, if it has lost all of them. The node must not be running.
 func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err error) {
 	lock, err := lockAsOwner(dir)
 	if err != nil {
@@ -97,30 +98,62 @@ func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err erro
 	if err != nil {
 		return lost, err
 	}
-	for _, storeDir := range storeDirs {
-		if store, _, err := chunkstore.Identify(vfs.OS{}, storeDir); err == nil && store == id.Store {
-			return lost, fmt.Errorf("drive %s is not lost: it was found in %s, so it needs no replacement", store, storeDir)
-		}
+	if id.lacksOwnStore() {
+		return replaceLastStore(dir, storeDirs, id)
+	}
+	if storeDir := findStore(id.Store, storeDirs); storeDir != "" {
+		return lost, fmt.Errorf("drive %s is not lost: it was found in %s, so it needs no replacement", id.Store, storeDir)
 	}
 	own := filepath.Join(dir, StoreDir)
-	if _, _, err := chunkstore.Identify(vfs.OS{}, own); !errors.Is(err, fs.ErrNotExist) {
-		return lost, fmt.Errorf("%s still holds drive data; to replace it, move the directory away first", own)
+	store, err := createStore(dir, own, id)
+	if err != nil {
+		return lost, err
+	}
+	lost, id.Store, id.NewStore = id.Store, store, layout.StoreID{}
+	id.Stores = append(id.Stores, KnownStore{Store: lost, Dir: own})
+	return lost, Save(dir, id)
+}
+
+// replaceLastStore creates a store in the first of storeDirs. Without any store the node cannot
+// start, and so cannot learn that its drives were marked dead.
+func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.StoreID, err error) {
+	if len(storeDirs) == 0 {
+		return lost, errors.New("this node stores no chunks in its data directory; name the new drive with --store-dirs")
+	}
+	target := filepath.Clean(storeDirs[0])
+	for _, k := range id.Stores {
+		if at := findStore(k.Store, append([]string{k.Dir}, storeDirs...)); at != "" && !k.Dead {
+			return layout.StoreID{}, fmt.Errorf("drive %s is not lost: it was found in %s; start the node, and replace other drives with \"partctl drive replace\"", k.Store, at)
+		}
+		if !k.Dead && (lost.IsZero() || k.Dir == target) {
+			lost = k.Store
+		}
+	}
+	if lost.IsZero() {
+		return lost, errors.New("all drives of this node are already marked dead; start the node with an empty drive in store_dirs")
+	}
+	if _, err := os.Stat(target); err != nil || Unmounted(target) != "" {
+		return lost, fmt.Errorf("%s does not exist or is not mounted; mount an empty drive there first", target)
+	}
+	_, err = createStore(dir, target, id) // the next start adds it to Stores
+	return lost, err
+}
+
+// createStore creates an empty store in storeDir, and saves its ID as NewStore.
+func createStore(dir, storeDir string, id Identity) (store layout.StoreID, err error) {
+	if _, _, err := chunkstore.Identify(vfs.OS{}, storeDir); !errors.Is(err, fs.ErrNotExist) {
+		return store, fmt.Errorf("%s still holds drive data; to replace it, move the directory away first", storeDir)
 	}
 	// The ID is durable before the store exists, so that an interrupted run leaves no foreign store.
 	id.NewStore = layout.NewStoreID()
 	if err := Save(dir, id); err != nil {
-		return lost, err
+		return store, err
 	}
-	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: own, ID: id.NewStore, Make: true, Cluster: id.Cluster})
+	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: storeDir, ID: id.NewStore, Make: true, Cluster: id.Cluster})
 	if err != nil {
-		return lost, err
+		return store, err
 	}
-	if err := disk.Close(); err != nil {
-		return lost, err
-	}
-	lost, id.Store, id.NewStore = id.Store, id.NewStore, layout.StoreID{}
-	id.Stores = append(id.Stores, KnownStore{Store: lost, Dir: own})
-	return lost, Save(dir, id)
+	return id.NewStore, disk.Close()
 }
 
 // repairFile restores a file from its copy. A damaged file is kept with the suffix .damaged.

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,7 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A node has a store in its data directory, and others in directories of their
+// A node usually has a store in its data directory, and others in directories of their
 // own, one for each further drive. Which store a directory holds is written in
 // it, so drives may change places. Which stores the node has made is written in
 // node.json: one that is not found is missing, and one that the node did not
@@ -66,11 +68,13 @@ type Store struct {
 	Err  error            // why it is not
 }
 
-// StoresConfig says which stores to open. All fields but Dirs and FS are required.
+// StoresConfig says which stores to open. All fields but Dirs, NoOwnStore, Observer and FS are required.
 type StoresConfig struct {
 	DataDir  string
 	Dirs     []string // of the stores besides the one in the data directory
 	Identity Identity // of a node that has a cluster
+	// NoOwnStore opens only Dirs; see CheckNoOwnStore.
+	NoOwnStore bool
 	// Change makes a change of the identity durable.
 	Change func(func(*Identity)) error
 	// OnFence hears of stores that fence themselves; it must not block.
@@ -98,14 +102,13 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	if err := keepCopies(cfg.DataDir); err != nil { // the node can run without them, for example on a full drive
 		cfg.Logger.Warn("cannot copy node.json and secrets.json; the next start tries again", "err", err)
 	}
-	stores = append(stores, Store{Dir: o.own})
-	for _, dir := range cfg.Dirs {
-		stores = append(stores, Store{Dir: filepath.Clean(dir)})
+	if stores, err = o.directories(); err != nil {
+		return nil, err
 	}
 	for i := range stores {
 		o.identify(&stores[i])
 	}
-	if cfg.Identity.Store.IsZero() {
+	if !cfg.NoOwnStore && cfg.Identity.isNew() {
 		if err := o.openFirst(&stores[0]); err != nil {
 			return stores, err
 		}
@@ -122,17 +125,44 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	if err := o.remember(); err != nil {
 		return stores, err
 	}
+	if !cfg.NoOwnStore && cfg.Identity.lacksOwnStore() {
+		if err := o.takeOwn(stores[0]); err != nil {
+			return stores, err
+		}
+	}
 	for _, k := range missing {
 		stores = addMissing(stores, k)
 	}
+	return stores, o.checkAnyOpen(stores)
+}
+
+// directories applies NoOwnStore, and returns where to look for stores.
+func (o *opener) directories() (stores []Store, err error) {
+	for _, dir := range o.Dirs {
+		stores = append(stores, Store{Dir: filepath.Clean(dir)})
+	}
+	if o.NoOwnStore {
+		return stores, o.dropOwn()
+	}
+	if o.Identity.lacksOwnStore() {
+		err = o.prepareOwn()
+	}
+	return append([]Store{{Dir: o.own}}, stores...), err
+}
+
+func (o *opener) checkAnyOpen(stores []Store) error {
 	var errs []error
 	for _, s := range stores {
 		if s.Disk != nil {
-			return stores, nil
+			return nil
 		}
 		errs = append(errs, fmt.Errorf("drive %s: %w", s.Dir, s.Err))
 	}
-	return stores, errors.Join(errs...)
+	if o.Identity.lacksOwnStore() && len(o.found) == 0 {
+		errs = append(errs, fmt.Errorf("check store_dirs and mount the drives; if all are lost permanently, mount an empty one and run: %s --store-dirs %s --new-drive",
+			repairCommand(o.DataDir), terminal.Word(cmp.Or(strings.Join(o.Dirs, ","), "DIR"))))
+	}
+	return errors.Join(errs...)
 }
 
 // opener opens the stores of a node once.
@@ -154,7 +184,7 @@ func (o *opener) identify(s *Store) {
 	case twice:
 		s.Err = fmt.Errorf("drive %s is also in %s; %w", id, there, errTwice)
 		return
-	case !o.Identity.owns(id) && !(s.Dir == o.own && o.Identity.Store.IsZero()):
+	case !o.Identity.owns(id) && !(s.Dir == o.own && o.Identity.isNew()):
 		s.Err = fmt.Errorf("cannot use drive %s: %w", id, errForeign)
 		if cluster != o.Identity.Cluster && !slices.Contains(o.Identity.Predecessors, cluster) {
 			s.Err = fmt.Errorf("%w, in cluster %s. To delete its data permanently and use the drive here, stop the node and run: %s", s.Err, cluster, emptyCommand(s.Dir))

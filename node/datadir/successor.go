@@ -370,6 +370,9 @@ func (d *Directory) successorPath() string { return filepath.Join(d.path, succes
 
 // checkStore looks whether takeStore can do its work.
 func (d *Directory) checkStore(to Successor) error {
+	if d.id.lacksOwnStore() {
+		return nil
+	}
 	store, cluster, err := chunkstore.Identify(vfs.OS{}, d.storePath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && d.id.Store.IsZero():
@@ -386,9 +389,12 @@ func (d *Directory) checkStore(to Successor) error {
 	return nil
 }
 
-// takeStore relabels the store. A node that had none gets one, so that from now
+// takeStore relabels the store. A new node gets one, so that from now
 // on it must not be missing.
 func (d *Directory) takeStore() error {
+	if d.id.lacksOwnStore() {
+		return nil // OpenStores relabels the others
+	}
 	to := d.id.Successor.Cluster
 	if err := d.checkStore(*d.id.Successor); err != nil {
 		return err

@@ -1,0 +1,109 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// The store in the data directory, the node's own store, is optional (chunks_in_data_dir).
+// A node stops having one only if that store was moved to another directory, or if the registry
+// no longer needs it. One write of node.json then moves its ID from Store to Stores. No files
+// are deleted.
+
+// isNew reports whether the node has not finished its first start.
+func (id Identity) isNew() bool { return id.Store.IsZero() && id.Registry == 0 }
+
+// lacksOwnStore reports whether the node has run without a store in its data directory.
+func (id Identity) lacksOwnStore() bool {
+	return id.Store.IsZero() && len(id.Stores) > 0 && !id.isNew()
+}
+
+// gaveUp reports whether the node may start without opening a store.
+func (id Identity) gaveUp(store layout.StoreID) bool {
+	if store == id.Store {
+		return store == id.Retired
+	}
+	return slices.ContainsFunc(id.Stores, func(k KnownStore) bool { return k.Store == store && k.Dead })
+}
+
+// CheckNoOwnStore returns nil if the node in dir can run with only the stores in storeDirs,
+// without abandoning chunks.
+func CheckNoOwnStore(dir string, storeDirs []string) error {
+	if len(storeDirs) == 0 {
+		return errors.New("chunks_in_data_dir is false, so store_dirs must list at least one drive")
+	}
+	id, err := read(dir)
+	if err != nil {
+		return nil // the node is new, or Load reports the error
+	}
+	return id.checkNoOwnStore(filepath.Join(dir, StoreDir), storeDirs)
+}
+
+func (id Identity) checkNoOwnStore(own string, storeDirs []string) error {
+	const advice = `Move that directory to a drive in store_dirs. Or start with chunks_in_data_dir set to true, run "partctl drive drain %[1]s", ` +
+		`and when the drive is empty, "partctl drive replace %[1]s". See docs/reference/hardware.md`
+	if store, _, err := chunkstore.Identify(vfs.OS{}, own); err == nil && !id.gaveUp(store) {
+		if other := findStore(store, storeDirs); other != "" {
+			return fmt.Errorf("chunks_in_data_dir is false, but drive %s is in both %s and %s; if the second is complete, rename or unmount the first", store, own, other)
+		}
+		return fmt.Errorf("chunks_in_data_dir is false, but drive %s in %s is still in use. "+advice, store, own)
+	}
+	if !id.Store.IsZero() && !id.gaveUp(id.Store) && findStore(id.Store, storeDirs) == "" {
+		return fmt.Errorf("chunks_in_data_dir is false, but drive %s, which was in %s, is still in use and is not in store_dirs. "+advice, id.Store, own)
+	}
+	return nil
+}
+
+// findStore returns which of dirs holds a store, or "".
+func findStore(store layout.StoreID, dirs []string) string {
+	for _, dir := range dirs {
+		if found, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && found == store {
+			return dir
+		}
+	}
+	return ""
+}
+
+// dropOwn records that the node has no store in its data directory.
+func (o *opener) dropOwn() error {
+	if err := o.Identity.checkNoOwnStore(o.own, o.Dirs); err != nil || o.Identity.Store.IsZero() {
+		return err
+	}
+	former := KnownStore{Store: o.Identity.Store, Dir: o.own, Dead: o.Identity.gaveUp(o.Identity.Store)}
+	o.Logger.Info("the data directory no longer stores chunks", "store", former.Store, "dir", o.own)
+	return o.change(func(i *Identity) {
+		i.Stores, i.Store, i.Retired = append(slices.Clone(i.Stores), former), layout.StoreID{}, layout.StoreID{}
+		i.Registry = max(i.Registry, 1) // early releases marked the first registry by Store alone
+	})
+}
+
+// prepareOwn creates the directory for the own store of a node that had none.
+func (o *opener) prepareOwn() error {
+	if err := os.Mkdir(o.own, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncDir(o.DataDir)
+}
+
+// takeOwn records s, which is new or was moved back, as the store in the data directory.
+func (o *opener) takeOwn(s Store) error {
+	if s.Disk == nil {
+		return nil
+	}
+	if o.Identity.gaveUp(s.ID) {
+		o.Logger.Warn("the drive in the data directory is marked dead; to store chunks there again, stop the node and move its directory away", "store", s.ID, "dir", s.Dir)
+		return nil
+	}
+	o.Logger.Warn("the data directory now stores chunks, because chunks_in_data_dir is true", "store", s.ID, "dir", s.Dir)
+	return o.change(func(i *Identity) {
+		i.Store, i.Stores = s.ID, slices.DeleteFunc(slices.Clone(i.Stores), func(k KnownStore) bool { return k.Store == s.ID })
+	})
+}
