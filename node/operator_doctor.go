@@ -161,6 +161,9 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	c = c.WithDefaults()
 	dirs := append([]string{nearest(c.DataDir)}, c.StoreDirs...)
 	checks := new(doctor.Drives).Examine(ctx, vfs.OS{}, dirs)
+	if err := datadir.CheckMmap(dirs[0]); err != nil {
+		checks = append(checks, admin.Check{Check: "drives", Found: err.Error(), Cure: datadir.MmapAdvice})
+	}
 	for _, dir := range dirs {
 		if mount := datadir.Unmounted(dir); mount != "" {
 			checks = append(checks, doctor.Store(dir, "nothing is mounted at "+mount))

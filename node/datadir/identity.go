@@ -228,11 +228,15 @@ func writeSynced(path string, b []byte) (err error) {
 
 func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }
 
-// Lock makes sure no other process uses dir until the file is closed.
+// Lock makes sure no other process uses dir until the file is closed. It refuses a
+// directory that cannot hold a registry (CheckMmap).
 func Lock(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, explain(dir, err)
+	}
+	if err := checkMmap(dir, f); err != nil {
+		return nil, errors.Join(fmt.Errorf("%w; %s", err, MmapAdvice), f.Close())
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		return nil, errors.Join(fmt.Errorf("directory %s %w: %w", dir, ErrInUse, err), f.Close())

@@ -1,0 +1,38 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// CheckMmap returns an error if the file system of dir is known to lack shared mmap, which the
+// Raft log needs. Chunks do not need it.
+func CheckMmap(dir string) error {
+	f, err := os.CreateTemp(dir, ".mmap-*")
+	if err != nil {
+		return nil // other checks report a directory that is not writable
+	}
+	defer f.Close()
+	_ = os.Remove(f.Name()) // at worst, an empty file stays
+	return checkMmap(dir, f)
+}
+
+// checkMmap is CheckMmap with an open file in dir, which may be empty.
+func checkMmap(dir string, f *os.File) error {
+	mapped, err := unix.Mmap(int(f.Fd()), 0, 1, unix.PROT_READ, unix.MAP_SHARED)
+	switch {
+	case err == nil:
+		return unix.Munmap(mapped)
+	case errors.Is(err, unix.ENODEV), errors.Is(err, errors.ErrUnsupported):
+		// The error is not wrapped, because ENODEV would be taken for a failing drive.
+		return fmt.Errorf("the file system of %s does not support shared mmap, which the registry needs (typical of mergerfs with cache.files=off)", dir)
+	}
+	return nil
+}
+
+// MmapAdvice says what to do about an error of CheckMmap.
+const MmapAdvice = "put data_dir on a local file system such as ext4 or XFS, list a directory of this file system in store_dirs, " +
+	"and set chunks_in_data_dir to false; see docs/reference/hardware.md"
