@@ -102,7 +102,9 @@ func (r *Raft) digestWhileOpen() {
 			return
 		}
 		before := d.audits.latest()
+		release := r.state.HoldCache()
 		digest, err := d.compute(r.ctx)
+		release()
 		switch {
 		case err == nil:
 			r.logAudit(before.AuditResult, d.audits.latest().AuditResult)

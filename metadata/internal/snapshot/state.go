@@ -80,6 +80,8 @@ type Database struct {
 	users  int                // guarded by state.mu
 	old    bool               // guarded by state.mu: close and remove after the last user
 	idle   *sync.Cond
+
+	cacheHold sync.Mutex // locked by HoldCache
 }
 
 const (
@@ -147,6 +149,8 @@ func (s *State) open(number uint64) (*Database, error) {
 	}
 	opts := Options(s.fs)
 	opts.Lock, opts.Cache = lock, pebble.NewCache(cmp.Or(s.cfg.CacheBytes, opts.CacheSize))
+	// A small cache means little memory, so memtables that wait for a flush get at most twice its size.
+	opts.MemTableStopWritesThreshold = min(opts.MemTableStopWritesThreshold, max(4, int(2*opts.Cache.MaxSize()/int64(opts.MemTableSize))))
 	defer func() {
 		if !s.GaveUp() { // an Open that was left behind may still use it
 			opts.Cache.Unref() // the database has a reference of its own
