@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
@@ -204,7 +205,7 @@ type Config struct {
 	SnapshotEntries int
 
 	// RegistryCache limits the memory that caches the registry's rows, in bytes. Default: 1/32 of
-	// the memory of the machine or container, from 64 MiB to 4 GiB.
+	// the memory of the machine or container, from 64 MiB to 4 GiB; below 1 GiB of memory, 1/16.
 	RegistryCache int
 
 	// BackupDir gets a backup of the registry every BackupInterval, and keeps the last
@@ -226,7 +227,8 @@ type Config struct {
 	OrphanInterval time.Duration
 
 	// PayloadMemory bounds the payload this node holds in memory for its own clients, in
-	// MiB. A request that finds no room for two seconds is answered 503.
+	// MiB. A request that finds no room for two seconds is answered 503. Default: 128, or a quarter
+	// of the memory of the machine or container if that is less.
 	PayloadMemory int
 
 	// HealInterval is the pause between two passes over the part records that look for
@@ -326,7 +328,9 @@ func (c Config) WithDefaults() Config {
 	c.GCGrace = cmp.Or(c.GCGrace, 10*time.Minute)
 	c.GCInterval = cmp.Or(c.GCInterval, 10*time.Second)
 	c.OrphanInterval = cmp.Or(c.OrphanInterval, time.Hour)
-	c.PayloadMemory = cmp.Or(c.PayloadMemory, 128)
+	if c.PayloadMemory == 0 {
+		c.PayloadMemory = defaultPayloadMemory(MemoryLimit())
+	}
 	c.HealInterval = cmp.Or(c.HealInterval, 10*time.Minute)
 	c.HealBandwidth = cmp.Or(c.HealBandwidth, 64<<20)
 	c.OutGrace = cmp.Or(c.OutGrace, 10*time.Minute)
@@ -348,6 +352,13 @@ func (c Config) WithDefaults() Config {
 	}
 	return c
 }
+
+// MemoryLimit returns how many bytes the machine or container allows this process, or math.MaxInt64
+// if that is unknown. The defaults of PayloadMemory and RegistryCache follow it.
+func MemoryLimit() int64 { return doctor.Memory() }
+
+// defaultPayloadMemory is in MiB, for a process that may use so many bytes.
+func defaultPayloadMemory(memory int64) int { return int(min(max(memory>>20/4, 16), 128)) }
 
 func (c Config) checkProbeTimeout() error {
 	if d := c.GossipProbeTimeout; d < cluster.MinProbeTimeout || d > cluster.MaxProbeTimeout {

@@ -43,7 +43,7 @@ func TestStoresFitIntoAnAnnouncement(t *testing.T) {
 }
 
 func TestTheRegistryCacheFollowsMemoryUnlessItIsSet(t *testing.T) {
-	for memory, want := range map[int64]int64{512 << 20: 64 << 20, 32 << 30: 1 << 30, 1 << 40: 4 << 30, 1<<63 - 1: 64 << 20} {
+	for memory, want := range map[int64]int64{128 << 20: 16 << 20, 512 << 20: 32 << 20, 1 << 30: 64 << 20, 32 << 30: 1 << 30, 1 << 40: 4 << 30, 1<<63 - 1: 64 << 20} {
 		if got := (Config{}).registryCache(memory); got != want {
 			t.Errorf("the default with %d bytes of memory is %d, want %d", memory, got, want)
 		}
@@ -70,5 +70,13 @@ func TestShortSecretsAreNamed(t *testing.T) {
 	c := Config{SecretAccessKey: strings.Repeat("s", 15), AdminToken: strings.Repeat("t", 16)}
 	if got := c.guessable(); !slices.Equal(got, []string{"secret access key"}) {
 		t.Errorf("%q", got)
+	}
+}
+
+func TestPayloadMemoryFollowsMemory(t *testing.T) {
+	for memory, want := range map[int64]int{32 << 20: 16, 256 << 20: 64, 512 << 20: 128, 1<<63 - 1: 128} {
+		if got := defaultPayloadMemory(memory); got != want {
+			t.Errorf("the default with %d bytes of memory is %d MiB, want %d", memory, got, want)
+		}
 	}
 }

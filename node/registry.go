@@ -70,6 +70,7 @@ const (
 	minDefaultRegistryCache = 64 << 20
 	maxDefaultRegistryCache = 4 << 30
 	registryCacheShare      = 32 // the default is the memory divided by this
+	smallRegistryCacheShare = 16 // or by this, up to minDefaultRegistryCache
 )
 
 // registryCache returns the size of the cache for a process that may use so much memory;
@@ -81,7 +82,8 @@ func (c Config) registryCache(memory int64) int64 {
 	case memory == math.MaxInt64:
 		return minDefaultRegistryCache
 	}
-	return min(max(memory/registryCacheShare, minDefaultRegistryCache), maxDefaultRegistryCache)
+	least := min(max(memory/smallRegistryCacheShare, minRegistryCache), minDefaultRegistryCache)
+	return min(max(memory/registryCacheShare, least), maxDefaultRegistryCache)
 }
 
 func (c Config) checkRegistryCache() error {

@@ -5,8 +5,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -42,7 +40,7 @@ func gcPercent(floor, live, roots uint64) int {
 // keepHeapFloor adjusts GOGC after each collection until ctx ends, unless the operator has set it.
 // GOMEMLIMIT needs no special case, because the runtime gives it priority over GOGC.
 func keepHeapFloor(ctx context.Context, environ []string) {
-	if slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, "GOGC=") && v != "GOGC=" }) {
+	if hasVariable(environ, "GOGC") {
 		return
 	}
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}, {Name: "/gc/heap/allocs:bytes"}}

@@ -59,6 +59,7 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	greeter := newGreeter(cmd.OutOrStdout(), environ)
 	greeter.consoleURL = cfg.ConsoleURL
 	cfg.Greet, cfg.InContainer = greeter.greet, inImage()
+	limitMemory(node.MemoryLimit(), environ)
 	var current atomic.Pointer[node.Node]
 	open := func(ctx context.Context) (*node.Node, error) {
 		n, err := node.Open(ctx, cfg)

@@ -135,3 +135,24 @@ func TestMemoryIsTheLeastOfAllLimits(t *testing.T) {
 		t.Errorf("of a group above: %d", got)
 	}
 }
+
+func TestMemoryFindsTheLimitOfNestedGroups(t *testing.T) {
+	const v1 = "5:cpu:/other\n4:memory:/a/b\n0::/\n"
+	for name, tc := range map[string]struct{ groups, mounts, file, text string }{
+		"v1":                  {v1, "", "sys/fs/cgroup/memory/a/b/memory.limit_in_bytes", "4096\n"},
+		"v1, a parent":        {v1, "", "sys/fs/cgroup/memory/a/memory.limit_in_bytes", "4096\n"},
+		"v1, a hidden parent": {v1, "", "sys/fs/cgroup/memory/memory.stat", "rss 1\nhierarchical_memory_limit 4096\n"},
+		"v1, in a container": {v1, "1 2 0:3 /a /cg/mem rw - cgroup cgroup rw,memory\n2 2 0:4 /a /cg/cpu rw - cgroup cgroup rw,cpu\n",
+			"cg/mem/b/memory.limit_in_bytes", "4096\n"},
+		"v2, in a container": {"0::/\n", "", "sys/fs/cgroup/memory.max", "4096\n"},
+		"v2, MemoryHigh":     {"0::/a/b\n", "1 2 0:3 / /cg rw shared:9 - cgroup2 cgroup2 rw\n", "cg/a/memory.high", "4096\n"},
+	} {
+		root := fstest.MapFS{
+			"proc/self/cgroup": {Data: []byte(tc.groups)}, "proc/self/mountinfo": {Data: []byte(tc.mounts)}, tc.file: {Data: []byte(tc.text)},
+			"sys/fs/cgroup/memory/other/memory.limit_in_bytes": {Data: []byte("1\n")},
+		}
+		if got := memory(root); got != 4096 {
+			t.Errorf("%s: %d", name, got)
+		}
+	}
+}
