@@ -24,7 +24,8 @@ type driven struct {
 	id   Identity
 	had  map[string]layout.StoreID // by directory
 
-	change func() error // called before a change is made durable
+	noOwnStore bool
+	change     func() error // called before a change is made durable
 }
 
 func newDriven(t *testing.T) *driven {
@@ -98,7 +99,7 @@ func (d *driven) tryOpen(dirs ...string) ([]Store, error) {
 		}
 	}
 	return OpenStores(StoresConfig{
-		DataDir: d.path("data"), Dirs: dirs, Identity: d.id, Logger: slog.New(slog.DiscardHandler), OnFence: func(layout.StoreID, error) {},
+		DataDir: d.path("data"), Dirs: dirs, NoOwnStore: d.noOwnStore, Identity: d.id, Logger: slog.New(slog.DiscardHandler), OnFence: func(layout.StoreID, error) {},
 		Change: func(change func(*Identity)) error {
 			if err := d.change(); err != nil {
 				return err

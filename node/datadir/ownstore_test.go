@@ -1,0 +1,76 @@
+package datadir
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestChunksInTheDataDirectoryAreNeverAbandoned(t *testing.T) {
+	for want, change := range map[string]func(d *driven){
+		"is still in use":      func(*driven) {},
+		"is not in store_dirs": func(d *driven) { d.rename("data/store", "elsewhere") },
+		"is in both": func(d *driven) {
+			if err := os.CopyFS(d.path("c"), os.DirFS(d.path("data/store"))); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		d := newDriven(t)
+		change(d)
+		d.noOwnStore = true
+		if _, err := d.tryOpen("a", "b", "c"); err == nil || !strings.Contains(err.Error(), want) || d.id.Store != d.had[StoreDir] {
+			t.Errorf("OpenStores = %v, want %q and no change", err, want)
+		}
+	}
+	if CheckNoOwnStore(t.TempDir(), nil) == nil {
+		t.Error("a node without any drive was accepted")
+	}
+}
+
+func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
+	d := newDriven(t)
+	d.id.Registry = 0 // as early releases left it
+	d.save()
+	d.rename("data/store", "c")
+	d.noOwnStore = true
+	d.check([]string{"a", "b", "c"}, "a: a", "b: b", "c: store")
+	if !d.id.lacksOwnStore() || !d.id.Made() {
+		t.Errorf("after the move: %+v", d.id)
+	}
+	d.check([]string{"a", "b"}, "a: a", "b: b", "c: store: missing")
+	if _, err := d.tryOpen("none"); err == nil || !strings.Contains(err.Error(), "--new-drive") {
+		t.Errorf("without any drive: %v", err)
+	}
+	d.rename("c", "data/store")
+	d.noOwnStore = false
+	d.check([]string{"a", "b"}, "store: store", "a: a", "b: b")
+	if d.id.Store != d.had[StoreDir] || len(d.id.Stores) != 2 {
+		t.Errorf("after the move back: %+v", d.id)
+	}
+}
+
+func TestAnInterruptedStartStillGetsANewOwnStore(t *testing.T) {
+	for writes := range 3 {
+		d := newDriven(t)
+		d.id.Retired, d.noOwnStore = d.id.Store, true
+		d.save()
+		d.check([]string{"a", "b"}, "a: a", "b: b")
+		d.rename("data/store", "old")
+		d.noOwnStore = false
+		d.change = func() error {
+			if writes--; writes == -1 {
+				return os.ErrClosed
+			}
+			return nil
+		}
+		if _, err := d.tryOpen("a", "b"); !errors.Is(err, os.ErrClosed) {
+			t.Fatalf("the start was not interrupted: %v", err)
+		}
+		d.check([]string{"a", "b"}, "store: new", "a: a", "b: b")
+		if d.id.Store.IsZero() || len(d.id.Stores) != 3 {
+			t.Errorf("%+v", d.id)
+		}
+	}
+}
