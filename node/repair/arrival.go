@@ -125,15 +125,15 @@ func (a *arrivals) settle(ctx context.Context, healed *Healed) {
 
 // copy makes a chunk from the one of another store.
 func (h *Healer) copy(ctx context.Context, l layout.Layout, i int, from chunkstore.Store, start starter) error {
-	info, err := from.Stat(ctx, l.Chunk(i))
-	if err != nil {
-		return err
-	}
 	r, err := from.Open(ctx, l.Chunk(i), 0, -1)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, whose read-ahead saves a seek for the label
+	if err != nil {
+		return err
+	}
 	return h.write(ctx, l, i, start, movedPerByte(l.Scheme, true), func(begin beginner) error {
 		w, err := begin(info.Label)
 		if err != nil {

@@ -18,14 +18,15 @@ func (h *Healer) verify(ctx context.Context, l layout.Layout, i int) error {
 // Verify looks at all of a chunk: header and label, every block, and whether it
 // is as long as its record wants. Damage of any kind is ErrCorrupt.
 func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int64) (err error) {
-	if _, err := s.Stat(ctx, id); err != nil {
-		return err
-	}
 	r, err := s.Open(ctx, id, 0, -1)
 	if err != nil {
 		return err
 	}
-	return errors.Join(readWhole(r, id, want, func([]byte) error { return nil }), r.Close())
+	if err := errors.Join(readWhole(r, id, want, func([]byte) error { return nil }), r.Close()); err != nil {
+		return err
+	}
+	_, err = s.Stat(ctx, id) // last, because the label follows the blocks on the drive
+	return err
 }
 
 // readRun is how many blocks are read at a time, at most.

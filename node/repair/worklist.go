@@ -54,14 +54,18 @@ func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []si
 	return list
 }
 
-// healAll heals chunks, those first whose part has the fewest others left.
+// healAll heals chunks, those first whose part has the fewest others left. Then it follows the
+// order in which the parts were written, which is also their order on the drives.
 func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *Healed) error {
 	if len(list) > 0 {
 		h.healing.Add(1)
 		defer h.healing.Add(-1)
 	}
 	slices.SortStableFunc(list, func(a, b sick) int {
-		return cmp.Compare(a.good-int(a.part.Layout.Scheme.Data), b.good-int(b.part.Layout.Scheme.Data))
+		return cmp.Or(
+			cmp.Compare(a.good-int(a.part.Layout.Scheme.Data), b.good-int(b.part.Layout.Scheme.Data)),
+			a.part.Modified.Compare(b.part.Modified),
+		)
 	})
 	var mu sync.Mutex // of a and healed
 	workers, work := errgroup.WithContext(ctx)
