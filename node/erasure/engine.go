@@ -74,7 +74,8 @@ type Config struct {
 	Hedge time.Duration
 
 	// Stall is how long a chunk may make no progress even when the stream
-	// cannot go on without it. Then the stream fails. Default 10s.
+	// cannot go on without it. Then the stream fails. Default 30s, in which a sleeping
+	// drive spins up.
 	Stall time.Duration
 
 	// Memory is what all streams that reserve some have for the payload in their
@@ -107,7 +108,7 @@ func New(cfg Config) *Engine {
 		cfg.Hedge = 500 * time.Millisecond
 	}
 	if cfg.Stall == 0 {
-		cfg.Stall = 10 * time.Second
+		cfg.Stall = 30 * time.Second
 	}
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)

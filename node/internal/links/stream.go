@@ -153,9 +153,11 @@ func (s *Stream) supervise(now time.Time) {
 	if !s.waiting && !s.queued || now.Sub(s.own) < pingAfter {
 		return
 	}
-	if s.waiting && s.conn != nil && now.Sub(s.alive(now)) >= s.monitor.timeout {
+	// The drive of a peer that responds may be spinning up.
+	alive, timeout := s.alive(now), s.monitor.timeout
+	if s.waiting && s.conn != nil && now.Sub(Latest(alive, extend(s.own, s.peer.heard, stallFactor*timeout))) >= timeout {
 		_ = s.conn.SetDeadline(s.began) // this fails only if the connection is closed already
-	} else if s.congested(now) {
+	} else if s.congested(now) || now.Sub(Latest(alive, s.peer.heard)) >= timeout/2 {
 		s.monitor.pingIfSilent(s.peer, now)
 	}
 }
