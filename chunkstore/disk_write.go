@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -162,6 +163,15 @@ func (w *diskWriter) flush() (err error) {
 	w.filled = 0
 	w.staging, err = w.pieces.add(w.staging)
 	return err
+}
+
+// QueueMoved returns when a slow drive last finished a long write, for which this writer may have
+// been waiting. It is safe for concurrent use.
+func (w *diskWriter) QueueMoved() time.Time {
+	if at := w.disk.long.turned.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
 }
 
 // Commit implements Writer.

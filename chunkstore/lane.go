@@ -15,10 +15,11 @@ import (
 type lane struct {
 	disk     *Disk
 	commits  batcher[*record]
-	unsynced atomic.Int64 // units of pieces since the last sync
-	writers  atomic.Int32 // of unfinished chunks that have pieces
-	turn     sync.Mutex   // see takeTurn
-	shared   time.Time    // when a commit last met another writer; guarded by commits.running
+	unsynced atomic.Int64              // units of pieces since the last sync
+	writers  atomic.Int32              // of unfinished chunks that have pieces
+	turn     sync.Mutex                // see takeTurn
+	turned   atomic.Pointer[time.Time] // when the last turn ended
+	shared   time.Time                 // when a commit last met another writer; guarded by commits.running
 
 	mu      sync.Mutex // guards reservations
 	segment *segment   // nil until the first
@@ -43,7 +44,10 @@ func (l *lane) takeTurn() (end func()) {
 		return func() {}
 	}
 	l.turn.Lock()
-	return l.turn.Unlock
+	return func() {
+		l.turned.Store(new(time.Now()))
+		l.turn.Unlock()
+	}
 }
 
 // reserve finds room for so many units at the end of a lane's segment, or

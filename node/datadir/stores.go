@@ -81,6 +81,8 @@ type StoresConfig struct {
 	OnFence func(layout.StoreID, error)
 	// Observer, if set, returns the chunkstore.DiskConfig.Observe of a store.
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
+	// Budget, if set, is the chunkstore.DiskConfig.Budget of every store.
+	Budget chunkstore.Budget
 	// FS holds the chunks. Default: vfs.OS.
 	FS     vfs.FS
 	Logger *slog.Logger
@@ -318,6 +320,7 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 	cfg := chunkstore.DiskConfig{
 		Dir: dir, ID: id, Make: makeIt, Cluster: o.Identity.Cluster, FS: o.FS, Logger: o.Logger,
 		ReserveBytes: reserve(dir),
+		Budget:       o.Budget,
 		OpenSegments: min(openSegmentsPerDrive, openSegmentsPerNode/(1+len(o.Dirs))),
 		OnFence:      func(err error) { o.OnFence(id, err) },
 	}

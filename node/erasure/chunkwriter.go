@@ -24,6 +24,18 @@ type chunkWriter struct {
 	last time.Time // when it last finished one, or was given one while idle
 
 	reported bool
+	drive    queuedWriter // nil unless the chunk is on this node
+}
+
+// queuedWriter is a ShardWriter that waits in line with the other writers of its drive.
+type queuedWriter interface{ QueueMoved() time.Time }
+
+// maxQueued is for how long the progress of other writers of its drive excuses a chunk.
+const maxQueued = 2 * time.Second
+
+// queued reports whether the chunk's drive is busy, and has made progress within limit.
+func (c *chunkWriter) queued(now time.Time, limit time.Duration) bool {
+	return c.drive != nil && now.Sub(c.last) < limit+maxQueued && now.Sub(c.drive.QueueMoved()) < limit
 }
 
 func newChunkWriter(i int, s layout.Scheme, cancel context.CancelFunc) *chunkWriter {
@@ -42,6 +54,7 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 	} else {
 		// Abort does nothing after a commit.
 		defer w.Abort()
+		all.created(c, w)
 	}
 	var room [inFlight]*batch
 	for steps := c.take(room[:0]); len(steps) > 0; steps = c.take(room[:0]) {

@@ -239,7 +239,7 @@ func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now 
 		}
 	}
 	late := func(c *chunkWriter) bool {
-		if now.Sub(c.last) < limit {
+		if now.Sub(c.last) < limit || c.queued(now, limit) {
 			return false
 		}
 		p := c.link.Progress()
@@ -255,6 +255,12 @@ func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now 
 }
 
 // What the chunks' own goroutines say:
+
+func (ws *chunkWriters) created(c *chunkWriter, w ShardWriter) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	c.drive, _ = w.(queuedWriter)
+}
 
 func (ws *chunkWriters) good(c *chunkWriter) bool {
 	ws.mu.Lock()

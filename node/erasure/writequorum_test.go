@@ -39,3 +39,20 @@ func TestStragglers(t *testing.T) {
 		})
 	}
 }
+
+type movedAt time.Time
+
+func (m movedAt) QueueMoved() time.Time { return time.Time(m) }
+
+func TestAChunkInAMovingQueueIsNotLate(t *testing.T) {
+	now := time.Now()
+	for _, c := range []struct {
+		waited, moved time.Duration
+		late          int
+	}{{time.Second, time.Millisecond, 0}, {time.Second, time.Second, 1}, {3 * time.Second, time.Millisecond, 1}} {
+		all := []*chunkWriter{{last: now.Add(-c.waited)}, {last: now.Add(-c.waited), due: 1, drive: movedAt(now.Add(-c.moved))}}
+		if late := stragglers(all, 1, time.Second/2, time.Minute, now); len(late) != c.late {
+			t.Errorf("%+v: %d chunks are late", c, len(late))
+		}
+	}
+}
