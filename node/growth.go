@@ -24,11 +24,24 @@ const (
 	usageKept = 14 * day
 )
 
-// watchGrowth notes the usage until ctx ends.
+// watchGrowth notes the usage until ctx ends. So that an idle disk can sleep, it saves the history only
+// at shutdown, and at most hourly if the usage has changed.
 func (n *Node) watchGrowth(ctx context.Context) error {
 	file := filepath.Join(n.cfg.DataDir, usageFile)
 	kept := loadState[usage](n, file)
 	n.usage.Store(&kept)
+	saved, savedAt := kept.last(), time.Now()
+	save := func() {
+		u := *n.usage.Load()
+		if u.last() == saved {
+			return
+		}
+		saved, savedAt = u.last(), time.Now()
+		if err := saveState(file, u); err != nil {
+			n.log.Warn("cannot save the usage history", "err", err)
+		}
+	}
+	defer save()
 	return every(ctx, min(time.Minute, n.cfg.HealInterval), func() error {
 		before, now := *n.usage.Load(), usageAt{Time: n.cfg.Now().UTC()}
 		if !before.due(now.Time) {
@@ -43,11 +56,18 @@ func (n *Node) watchGrowth(ctx context.Context) error {
 		}
 		after := before.with(now)
 		n.usage.Store(&after)
-		if err := saveState(file, after); err != nil {
-			n.log.Warn("cannot save the usage history", "err", err)
+		if now.Bytes != saved.Bytes && time.Since(savedAt) >= time.Hour {
+			save()
 		}
 		return nil
 	})
+}
+
+func (u usage) last() usageAt {
+	if len(u) == 0 {
+		return usageAt{}
+	}
+	return u[len(u)-1]
 }
 
 // span is from the first entry to the last.

@@ -27,6 +27,7 @@ import (
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/manage"
 	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/internal/schedule"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -119,6 +120,7 @@ type Node struct {
 	lost          []datadir.Store // that could not be opened
 	garbage       *repair.Collector
 	walker        *repair.Walker
+	tasks         *schedule.Tasks
 	making        repair.Pacer // of what the node makes to heal, however many stores it has
 	census        atomic.Pointer[census]
 	backups       *backups.Schedule // nil: the node makes none

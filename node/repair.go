@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,12 +10,15 @@ import (
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/schedule"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 )
 
 // openRepair prepares the background work of the node.
 func (n *Node) openRepair() {
+	n.tasks = schedule.New(n.cfg.Now, loadState[map[string]schedule.State](n, filepath.Join(n.cfg.DataDir, tasksFile)))
+	n.lifecycle.Schedule = n.tasks.Add("lifecycle scan")
 	n.garbage = repair.NewCollector(repair.CollectorConfig{
 		Queue: n.registry, Stores: chunkHolders{n}, Leads: func() bool { return n.Leading() && n.split() == nil && !n.holdsChunks() },
 		Grace: n.cfg.GCGrace, Interval: n.cfg.GCInterval, CommitsAtOnce: 8, Logger: n.log,
@@ -37,7 +41,8 @@ func (n *Node) openRepair() {
 		salvage := repair.NewSalvage(repair.SalvageConfig{Healer: s.healer, PartOf: object.PartOf, Reach: n.storeByID})
 		s.orphans = repair.NewOrphans(repair.OrphansConfig{
 			Cluster: n.formation.identity().Cluster, Records: orphanRecords{n.registry, n.split}, Store: s, Freed: s.freed.add, Interval: n.cfg.OrphanInterval, Logger: n.log,
-			Needs: n.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
+			Schedule: n.tasks.Add("orphan scan of drive " + s.ID().String()),
+			Needs:    n.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
 		}, loadState[repair.OrphansState](n, orphansFile))
 		n.walker.Add(s.healer, s.orphans, func() int { return s.Usage().Chunks })
 		s.reencoder = repair.NewReencoder(repair.ReencoderConfig{
@@ -46,9 +51,28 @@ func (n *Node) openRepair() {
 		}, loadState[repair.ReencoderState](n, reencodeFile))
 		s.scrub = repair.NewScrub(repair.ScrubConfig{
 			Store: s, Owner: object.Owner, Healer: s.healer, Period: n.cfg.ScrubPeriod, Pick: rand.IntN, Tell: tell, Logger: n.log,
+			Now: n.cfg.Now, Sort: s.SortByPosition,
 			Save: func(state repair.ScrubState) error { return saveState(scrubFile, state) },
 		}, loadState[repair.ScrubState](n, scrubFile))
 	}
+}
+
+const tasksFile = "tasks.json" // in the data directory
+
+func (n *Node) saveTasks(ctx context.Context) error {
+	file := filepath.Join(n.cfg.DataDir, tasksFile)
+	return n.tasks.Run(ctx, func(states map[string]schedule.State) error { return saveState(file, states) }, n.log)
+}
+
+// overdueTasks names the background tasks that are far behind their schedule.
+func (n *Node) overdueTasks() []string {
+	names := n.tasks.Overdue()
+	for _, s := range n.stores {
+		if s.scrub.Overdue() {
+			names = append(names, "scrub of drive "+s.ID().String())
+		}
+	}
+	return names
 }
 
 // stateFile in the data directory says how far a worker has come on a store.

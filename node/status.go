@@ -57,6 +57,8 @@ type nodeStatus struct {
 
 	Provisioning string `json:"provisioning,omitempty"`
 
+	OverdueTasks []string `json:"overdue_tasks,omitempty"`
+
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 }
 
@@ -90,6 +92,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	}
 	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
 	node.Outdated = s.Outdated
+	node.OverdueTasks = s.OverdueTasks
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
 	node.OtherHistory = s.OtherHistory
@@ -179,6 +182,7 @@ func (n *Node) ownStatus() nodeStatus {
 	}
 	if n.isOpen() {
 		s.FreeBytes, s.Missing = s.Stores[0].FreeBytes, n.missingStores()
+		s.OverdueTasks = n.overdueTasks()
 		for _, x := range n.lost {
 			s.Stores = append(s.Stores, storeStatus{ID: x.ID, Dir: x.Dir, FreeBytes: -1, Fault: x.Err.Error()})
 		}

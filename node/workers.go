@@ -39,6 +39,7 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	serve("bucket restore", restores.Run)
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)
+	serve("schedule", n.saveTasks)
 	serve("drive audit", n.walker.Run)
 	for _, s := range n.stores {
 		serve("orphans", s.orphans.Run)

@@ -72,6 +72,7 @@ const (
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
 	ReasonBackupOld           = "backup_old"
+	ReasonTaskOverdue         = "task_overdue"
 	ReasonRestoreHold         = "restore_hold"
 	ReasonGCPaused            = "gc_paused"
 	ReasonKeyMissing          = "encryption_key_missing"
@@ -675,6 +676,17 @@ var findings = []finding{
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.BackupsOld.nodes() },
 		cure:  func(*Status) [][]string { return commands("partctl", "registry", "backup", "registry.backup") },
+	},
+	{
+		code: ReasonTaskOverdue, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		means: "a drive has not been fully scrubbed for three times `scrub_period`, or a lifecycle or orphan scan began two days ago and has not succeeded since",
+		risk:  "damage goes unnoticed, or expired and unreferenced data keeps using space",
+		do:    "leave the node running until the task has [caught up](background-work.md#downtime-and-wrong-clocks). If it makes no progress, check the node's clock, check that healing is not paused, and search the log for `will retry`",
+		found: func(s *Status) string { return s.Upkeep.TasksOverdue.message("background tasks are overdue") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.TasksOverdue.nodes() },
+		cure: func(*Status) [][]string {
+			return [][]string{{"partctl", "scrub", "status"}, {"partctl", "lifecycle", "status"}}
+		},
 	},
 	{
 		code: ReasonProvisioning, health: HealthOK, severity: SeverityWarning, patience: time.Hour,

@@ -97,6 +97,9 @@ type Node struct {
 	// MissingKeys are the IDs of key-encryption keys that records need and the node lacks.
 	MissingKeys []string `json:"missing_keys,omitempty"`
 
+	// OverdueTasks names the background tasks that are far behind their schedule.
+	OverdueTasks []string `json:"overdue_tasks,omitempty"`
+
 	// Provisioning says how the node's provisioning document differs from the registry.
 	Provisioning string `json:"provisioning,omitempty"`
 

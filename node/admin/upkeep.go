@@ -16,6 +16,7 @@ type Upkeep struct {
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
+	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
 }
 
 // Lapse is one such node, with the time or the error.
@@ -39,6 +40,7 @@ func (u *Upkeep) Add(n Node) {
 	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
+	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
 	if b := n.Backup; b != nil {
 		u.BackupsOld.addIf(b.Old, n, b.String())
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/schedule"
 )
 
 const (
@@ -62,6 +63,9 @@ type Lifecycle struct {
 
 	// Awaited reports whether replication has yet to deliver a version, which then stays. Optional.
 	Awaited func(*metadata.Object) (bool, error)
+
+	// Schedule carries the time of the next pass across restarts. Optional.
+	Schedule schedule.Task
 
 	mu     sync.Mutex
 	status LifecycleStatus
@@ -117,21 +121,32 @@ func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, e
 // Run makes passes while this node leads, until ctx ends. Each begins at a random bucket, so
 // frequent changes of the leader do not starve the buckets with late names.
 func (w *Lifecycle) Run(ctx context.Context) error {
-	for pause := lifecycleInterval; ; {
+	passed, pause := w.Schedule.Resume(lifecycleInterval, day)
+	w.note(func(s *LifecycleStatus) { s.Passed = passed.Truncate(time.Second) })
+	for retry := schedule.StartDelay; ; {
 		w.note(func(s *LifecycleStatus) { s.Next = w.Now().Add(pause).Truncate(time.Second) })
 		if tick.Sleep(ctx, pause) != nil {
 			return nil
 		}
-		if pause = lifecycleInterval; !w.Leads() {
+		if pause = schedule.StartDelay; !w.Leads() {
+			w.Schedule.Skip()
 			continue
 		}
 		p, began := &lifecyclePass{Lifecycle: w, first: rand.Int()}, time.Now()
+		w.Schedule.Begin()
 		err := p.run(ctx)
 		if err != nil && ctx.Err() == nil {
 			w.Logger.WarnContext(ctx, "cannot apply lifecycle rules; will retry", "err", err)
 		}
-		if took := time.Since(began); !errors.Is(err, errNotLeading) {
-			pause = max(0, passPeriod(took-p.paused)-took)
+		switch took := time.Since(began); {
+		case errors.Is(err, errNotLeading):
+		case err != nil && len(p.failed) == 0: // it could not begin, as when other nodes are still starting
+			pause, retry = retry, min(2*retry, lifecycleInterval)
+		default:
+			pause, retry = max(0, passPeriod(took-p.paused)-took), schedule.StartDelay
+		}
+		if err == nil {
+			w.Schedule.Finish(pause)
 		}
 	}
 }

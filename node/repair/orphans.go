@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/schedule"
 )
 
 // Records says what the records of the registry name.
@@ -20,7 +21,7 @@ type Records interface {
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
 }
 
-// OrphansConfig says how to look for orphans. All fields are required.
+// OrphansConfig says how to look for orphans. All fields but Schedule are required.
 type OrphansConfig struct {
 	Cluster layout.ClusterID
 	Records Records
@@ -34,6 +35,8 @@ type OrphansConfig struct {
 	// Interval is the pause before a pass over the store, and how long a chunk
 	// that may be an orphan waits in a pass at most until the registry is asked.
 	Interval time.Duration
+	// Schedule carries that pause across restarts.
+	Schedule schedule.Task
 	// Save keeps the state for the next start of the node.
 	Save   func(OrphansState) error
 	Logger *slog.Logger
@@ -58,8 +61,9 @@ type Orphans struct {
 	walker *Walker // nil: see sweepLabels
 	drive  *drive
 
-	turn sync.Mutex // one pass at a time
-	now  OrphansState
+	turn  sync.Mutex // one pass at a time
+	now   OrphansState
+	saved OrphansState
 
 	mu     sync.Mutex
 	last   Pass
@@ -80,7 +84,7 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 	if from.Cluster != cfg.Cluster {
 		from = OrphansState{}
 	}
-	return &Orphans{cfg: cfg, now: from, wake: make(chan struct{}, 1)}
+	return &Orphans{cfg: cfg, now: from, saved: from, wake: make(chan struct{}, 1)}
 }
 
 // Wake makes Run start its next pass without a pause.
@@ -106,12 +110,12 @@ func (o *Orphans) Last() (last Pass, passes int) {
 // backup, and parts wait to be stored anew from what only such a pass finds, once all nodes
 // have followed. A store that is empty has nothing to offer.
 func (o *Orphans) Run(ctx context.Context) error {
-	pause, soon, isNew := o.cfg.Interval, soonest, o.now.Cluster != o.cfg.Cluster
+	_, pause := o.cfg.Schedule.Resume(o.cfg.Interval, o.cfg.Interval)
+	soon, isNew := soonest, o.now.Cluster != o.cfg.Cluster
 	if isNew {
 		pause = 0
 	}
-	for {
-		urgent := pause < o.cfg.Interval
+	for urgent := isNew; ; urgent = pause < o.cfg.Interval {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -119,12 +123,16 @@ func (o *Orphans) Run(ctx context.Context) error {
 			urgent = true
 		case <-time.After(pause):
 		}
+		o.cfg.Schedule.Begin()
 		pass, err := o.sweep(ctx, urgent)
 		isNew = isNew && (err != nil || pass.Chunks > 0)
 		if pause = o.cfg.Interval; isNew || err != nil || pass.Needed > 0 {
 			pause, soon = min(pause, soon), min(2*soon, pause)
 		} else {
 			soon = soonest
+		}
+		if err == nil {
+			o.cfg.Schedule.Finish(pause)
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -236,10 +244,14 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 // reach notes how far the pass has come.
 func (o *Orphans) reach(s OrphansState) {
 	s.Cluster = o.cfg.Cluster
-	o.now = s
+	if o.now = s; s == o.saved {
+		return
+	}
 	if err := o.cfg.Save(s); err != nil {
 		o.cfg.Logger.Warn("cannot save the progress of the orphan scan", "err", err)
+		return
 	}
+	o.saved = s
 }
 
 // unnamed returns the chunks whose own part does not name them. That alone says

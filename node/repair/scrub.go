@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,12 +16,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Scrub reads every chunk of one store in full, slowly, and has damage healed. It
-// goes on where it was when the node starts anew.
+// Scrub reads every chunk of one store in full once per period, and has damage healed. After a
+// restart it continues where it was, and catches up with its schedule.
 type Scrub struct {
 	cfg ScrubConfig
 
 	told     int          // of Damaged; only Run touches it
+	saved    ScrubState   // likewise
 	verified atomic.Int64 // bytes
 
 	mu        sync.Mutex
@@ -31,14 +31,18 @@ type Scrub struct {
 	interrupt func() // ends the pass under way
 }
 
-// ScrubConfig says how to scrub a store. All fields are required.
+// ScrubConfig says how to scrub a store. All fields but Now and Sort are required.
 type ScrubConfig struct {
 	Store chunkstore.Replacer // the node's own
 	// Owner reads the label of a chunk: the part that names it, if any does.
 	Owner  func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	Healer *Healer
-	// Period is how long one pass over the store takes.
+	// Period is the time between the starts of two passes, including downtime.
 	Period time.Duration
+	// Now is the wall clock. Nil: time.Now.
+	Now func() time.Time
+	// Sort puts chunks in the order of the disk. Nil: they are read in the order of their IDs.
+	Sort func([]layout.ChunkID)
 	// Pick returns a random number below n: the chunk that a pass begins with, so
 	// that the stores of a cluster do not read the same parts at the same time.
 	Pick func(n int) int
@@ -50,8 +54,7 @@ type ScrubConfig struct {
 	Logger *slog.Logger
 }
 
-// ScrubState is how far a scrub has come. Its times are of the wall clock, and
-// for people.
+// ScrubState is how far a scrub has come. Its times are of the wall clock.
 type ScrubState struct {
 	Position layout.ChunkID `json:"-"`
 	After    string         `json:"after"` // Position as text; "" at the start of a pass
@@ -69,14 +72,21 @@ type ScrubState struct {
 	// read since then. Zero: there was none.
 	Verified time.Time `json:"verified"`
 	Damaged  int       `json:"damaged"` // found since the store's first scrub
+	// BatchRead is how many chunks of the batch after Position were read, and BatchSum the checksum of their IDs.
+	BatchRead int    `json:"batch_read,omitempty"`
+	BatchSum  uint64 `json:"batch_sum,omitempty,string"`
 }
 
 // NewScrub returns a Scrub that goes on from a saved state.
 func NewScrub(cfg ScrubConfig, from ScrubState) *Scrub {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
 	s := &Scrub{cfg: cfg, told: from.Damaged, now: from, interrupt: func() {}}
 	if at, err := layout.ParseChunkID(from.After); err == nil {
 		s.now.Position = at
 	}
+	s.saved = s.now
 	return s
 }
 
@@ -91,8 +101,7 @@ func (s *Scrub) State() ScrubState {
 func (s *Scrub) Verified() int64 { return s.verified.Load() }
 
 // Hurry has all of the store read now: it ends the pass under way and begins one that
-// rests after each chunk for as long as reading it took, so that half of the drive's
-// time is left to clients. One that hurries already goes on.
+// does not wait between its steps. One that hurries already goes on.
 func (s *Scrub) Hurry() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,12 +113,16 @@ func (s *Scrub) Hurry() {
 
 // Run scrubs until ctx ends, one pass after the other.
 func (s *Scrub) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
+	defer s.save()
+	for first := true; ctx.Err() == nil; first = false {
 		pass, end := context.WithCancel(ctx)
 		s.enter(end)
+		if _, chunks := s.skip(1); first && chunks > 0 && !s.State().Hurried {
+			_ = tick.Sleep(pass, min(scrubStartDelay, s.cfg.Period/100))
+		}
 		if err := s.pass(pass); err != nil && pass.Err() == nil {
 			s.cfg.Logger.Log(ctx, levelOf(err), "scrub was interrupted; will retry", "err", err)
-			_ = tick.Sleep(pass, time.Minute) // or until the next pass is due
+			_ = tick.Sleep(pass, min(time.Minute, max(time.Second, s.cfg.Period/100))) // or until Hurry
 		}
 		end()
 	}
@@ -126,48 +139,32 @@ func (s *Scrub) enter(interrupt func()) {
 	}
 }
 
-// pass reads what is left of a pass. Unless it hurries it takes the period for the
-// whole store, so a store of few chunks is read slowly, too.
+// pass reads what is left of a pass, or waits for the next one and reads that.
 func (s *Scrub) pass(ctx context.Context) error {
+	if err := s.await(ctx); err != nil {
+		return err
+	}
 	_, total := s.skip(math.MaxInt)
 	s.advance(func(n *ScrubState) { n.Total = total })
-	pause := s.cfg.Period / time.Duration(total+1)
-	if now := s.State(); now.Position == (layout.ChunkID{}) && !now.Wrapped {
+	if !s.State().underWay() {
 		s.begin(total)
 	}
 	for {
-		page := s.cfg.Store.Index(s.State().Position, listPage)
-		if now := s.State(); now.Wrapped {
-			end := from(now)
-			page = slices.DeleteFunc(page, func(x chunkstore.Info) bool { return x.ID.Compare(end) > 0 })
-		} else if len(page) == 0 && now.From != "" {
+		switch batch, now := s.nextBatch(), s.State(); {
+		case len(batch) > 0:
+			if err := s.readBatch(ctx, batch); err != nil {
+				return err
+			}
+		case now.From != "" && !now.Wrapped:
 			s.advance(func(n *ScrubState) { n.Position, n.After, n.Wrapped = layout.ChunkID{}, "", true })
-			continue
-		}
-		for _, info := range page {
-			began := time.Now()
-			if err := s.scrub(ctx, info); err != nil {
-				return err
-			}
-			took := time.Since(began)
-			left := pause - took
-			if s.State().Hurried {
-				left = took
-			}
-			if err := tick.Sleep(ctx, left); err != nil {
-				return err
-			}
-			s.advance(func(n *ScrubState) { n.Position, n.After, n.Read = info.ID, info.ID.String(), n.Read+1 })
-		}
-		if len(page) == 0 {
+		default:
 			s.advance(func(n *ScrubState) {
-				n.Position, n.After, n.From, n.Wrapped, n.Hurried, n.Verified = layout.ChunkID{}, "", "", false, false, n.Began
+				*n = ScrubState{Began: n.Began, Read: n.Read, Total: n.Total, Verified: n.Began, Damaged: n.Damaged}
 			})
 			s.save()
 			s.tell()
-			return tick.Sleep(ctx, min(pause, time.Hour)) // an empty store may fill up
+			return nil
 		}
-		s.save()
 	}
 }
 
@@ -175,7 +172,7 @@ func (s *Scrub) pass(ctx context.Context) error {
 func (s *Scrub) begin(total int) {
 	at, _ := s.skip(s.cfg.Pick(total + 1))
 	s.advance(func(n *ScrubState) {
-		n.Began, n.Read, n.Position = time.Now(), 0, at
+		n.Began, n.Read, n.Position = s.clock(), 0, at
 		if at != (layout.ChunkID{}) {
 			n.After, n.From = at.String(), at.String()
 		}
@@ -217,7 +214,12 @@ func (s *Scrub) advance(change func(*ScrubState)) {
 }
 
 func (s *Scrub) save() {
-	if err := s.cfg.Save(s.State()); err != nil {
+	state := s.State()
+	if state == s.saved {
+		return
+	}
+	s.saved = state
+	if err := s.cfg.Save(state); err != nil {
 		s.cfg.Logger.Warn("cannot save the progress of the scrub", "err", err)
 	}
 }
@@ -231,6 +233,9 @@ func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 	}
 	if err == nil {
 		s.verified.Add(info.Size)
+	}
+	if errors.Is(err, chunkstore.ErrUnavailable) { // an offline drive must not count as verified
+		return err
 	}
 	if !errors.Is(err, chunkstore.ErrCorrupt) {
 		return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -66,12 +65,12 @@ func TestScrubGoesOnWhereItWas(t *testing.T) {
 	if err := b.scrub(0, ScrubState{}, func(s ScrubState) { kept = s; stop() }).pass(ctx); ctx.Err() == nil {
 		t.Fatalf("the scrub was not stopped: %v", err)
 	}
-	if kept.After == "" || !kept.Verified.IsZero() || kept.Began.IsZero() {
+	if kept.Read != listPage || !kept.Verified.IsZero() || kept.Began.IsZero() {
 		t.Fatalf("kept %+v", kept)
 	}
 	b.lose(&b.parts[0], 0, true)              // before the position: not looked at again
 	b.lose(&b.parts[len(b.parts)-1], 0, true) // behind it
-	s := b.scrub(0, ScrubState{After: kept.After, Began: kept.Began}, func(ScrubState) {})
+	s := b.scrub(0, kept, func(ScrubState) {})
 	if err := s.pass(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -145,8 +144,7 @@ func TestScrubBeginsAnywhereAndReadsAll(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A scrub that takes its time reads all of its store at once when it is told to, also if
-// the node ends on the way; and takes its time again afterwards.
+// Hurry starts a pass that is not due, and that pass survives a restart.
 func TestScrubInAHurry(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -162,24 +160,21 @@ func TestScrubInAHurry(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var kept ScrubState
-	s, opened := run(ScrubState{}, func(s ScrubState) { kept = s; stop() })
+	s, opened := run(ScrubState{Verified: time.Now()}, func(s ScrubState) { kept = s; stop() })
 	done := make(chan error)
 	go func() { done <- s.Run(ctx) }()
-	for opened.Load() == 0 { // it rests behind the first chunk, or is about to
-		runtime.Gosched()
-	}
 	s.Hurry()
 	if err := <-done; err != nil || !kept.Hurried || kept.Read != listPage || kept.Total != chunks {
 		t.Fatalf("half-way: %v, %+v", err, kept)
 	}
-	if n := opened.Load(); n < listPage+1 || n > listPage+2 { // the first one twice
+	if n := opened.Load(); n != listPage {
 		t.Errorf("%d chunks were read for a page of %d", n, listPage)
 	}
 
 	b.lose(&b.parts[1], 0, true) // it was looked at, and is not again
 	ctx, stop = context.WithCancel(t.Context())
 	s, opened = run(kept, func(s ScrubState) {
-		if kept = s; !s.Verified.IsZero() {
+		if kept = s; !s.Hurried {
 			stop()
 		}
 	})
@@ -189,16 +184,5 @@ func TestScrubInAHurry(t *testing.T) {
 	}
 	if n := opened.Load(); n != chunks-listPage {
 		t.Errorf("%d chunks were read, of %d", n, chunks-listPage)
-	}
-
-	ctx, stop = context.WithCancel(t.Context())
-	s, opened = run(kept, func(ScrubState) { t.Error("an unhurried pass has come to an end") })
-	go func() { done <- s.Run(ctx) }()
-	for opened.Load() == 0 {
-		runtime.Gosched()
-	}
-	stop()
-	if err := <-done; err != nil {
-		t.Error(err)
 	}
 }

@@ -1,0 +1,85 @@
+package repair
+
+import (
+	"context"
+	"hash/crc64"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+)
+
+// A pass takes batches of chunks in the order of their IDs, and reads each batch in the order of the
+// disk. At most one batch is read again after a restart.
+const (
+	batchChunks = 16_384
+	batchBytes  = 8 << 30
+)
+
+// nextBatch returns the chunks after the position, or none at the end of the store or of the pass.
+func (s *Scrub) nextBatch() []chunkstore.Info {
+	state := s.State()
+	batch, end := s.cfg.Store.Index(state.Position, batchChunks), from(state)
+	var bytes int64
+	for i, info := range batch {
+		if bytes >= batchBytes || state.Wrapped && info.ID.Compare(end) > 0 {
+			return batch[:i]
+		}
+		bytes += info.Size
+	}
+	return batch
+}
+
+// readBatch verifies a batch, and moves the position past it.
+func (s *Scrub) readBatch(ctx context.Context, batch []chunkstore.Info) error {
+	ids, sizes := make([]layout.ChunkID, len(batch)), make(map[layout.ChunkID]int64, len(batch))
+	for i, info := range batch {
+		ids[i], sizes[info.ID] = info.ID, info.Size
+	}
+	last := ids[len(ids)-1]
+	if s.cfg.Sort != nil {
+		s.cfg.Sort(ids)
+	}
+	for _, id := range s.unread(ids) {
+		if err := s.await(ctx); err != nil {
+			return err
+		}
+		began := time.Now()
+		if err := s.scrub(ctx, chunkstore.Info{ID: id, Size: sizes[id]}); err != nil {
+			return err
+		}
+		s.advance(func(n *ScrubState) { n.Read, n.BatchRead, n.BatchSum = n.Read+1, n.BatchRead+1, sumIDs(n.BatchSum, id) })
+		if s.State().Read%listPage == 0 {
+			s.save()
+		}
+		if err := s.rest(ctx, time.Since(began)); err != nil {
+			return err
+		}
+	}
+	s.advance(func(n *ScrubState) { n.Position, n.After, n.BatchRead, n.BatchSum = last, last.String(), 0, 0 })
+	return nil
+}
+
+// rest leaves half of the drive's time to clients. The limit is for a chunk that waited for healing.
+func (s *Scrub) rest(ctx context.Context, worked time.Duration) error {
+	return tick.Sleep(ctx, min(worked, 10*time.Second))
+}
+
+// unread skips the start of a batch if exactly those chunks were read before. Otherwise chunks were
+// moved or deleted meanwhile, and the batch starts over.
+func (s *Scrub) unread(ids []layout.ChunkID) []layout.ChunkID {
+	state := s.State()
+	if n := state.BatchRead; n >= 0 && n <= len(ids) && sumIDs(0, ids[:n]...) == state.BatchSum {
+		return ids[n:]
+	}
+	s.advance(func(n *ScrubState) { n.Read, n.BatchRead, n.BatchSum = max(0, n.Read-n.BatchRead), 0, 0 })
+	return ids
+}
+
+func sumIDs(sum uint64, ids ...layout.ChunkID) uint64 {
+	for _, id := range ids {
+		sum = crc64.Update(sum, crc64.MakeTable(crc64.ECMA), append(id.Attempt[:], id.Index))
+	}
+	return sum
+}

@@ -1,0 +1,78 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/partstore/partstore/internal/tick"
+)
+
+const (
+	// scrubSteps is the number of steps in a pass: one a day by default. The disk can sleep between them.
+	scrubSteps = 7
+	// overduePeriods is the age at which the last complete pass is too old. On schedule, it stays below two periods.
+	overduePeriods = 3
+	// scrubStartDelay gives the registry time to catch up, which healing needs.
+	scrubStartDelay = 10 * time.Second
+	// clockPoll bounds each sleep, because timers notice neither a suspend nor a change of the clock.
+	clockPoll = time.Minute
+	// clockGrace is how long a clock may be behind the saved state. It often is just after a boot.
+	clockGrace = 10 * time.Minute
+)
+
+var errClockSetBack = errors.New("the saved progress is dated in the future, so the scrub starts over")
+
+// underWay reports whether a pass has begun and not ended.
+func (s ScrubState) underWay() bool { return s.After != "" || s.Wrapped || s.BatchRead > 0 }
+
+// due returns when the next chunk is to be read. Steps count from when the pass was due, so a late
+// pass catches up.
+func (s ScrubState) due(period time.Duration) time.Time {
+	start := s.Verified.Add(period)
+	if !s.underWay() {
+		return start
+	}
+	if s.Verified.IsZero() || s.Began.Before(start) {
+		start = s.Began
+	}
+	step := min(int64(s.Read)*scrubSteps/int64(max(s.Total, 1)), scrubSteps-1)
+	return start.Add(period / scrubSteps * time.Duration(step))
+}
+
+// clock returns the time without its monotonic reading.
+func (s *Scrub) clock() time.Time { return s.cfg.Now().UTC() }
+
+// Overdue reports whether data has gone unverified for much longer than the period.
+func (s *Scrub) Overdue() bool {
+	state := s.State()
+	since := cmp.Or(state.Verified, state.Began)
+	age := s.clock().Sub(since)
+	return !since.IsZero() && age/overduePeriods > s.cfg.Period && age > time.Hour
+}
+
+// await returns when the next chunk is due. It saves the progress before it sleeps.
+func (s *Scrub) await(ctx context.Context) error {
+	state := s.State()
+	for behind := time.Duration(0); !state.Hurried; {
+		now := s.clock()
+		pause := min(state.due(s.cfg.Period).Sub(now), clockPoll)
+		if pause <= 0 {
+			break
+		}
+		if state.Began.After(now) || state.Verified.After(now) {
+			if behind >= min(clockGrace, s.cfg.Period) {
+				s.advance(func(n *ScrubState) { *n = ScrubState{Damaged: n.Damaged} })
+				return errClockSetBack
+			}
+			pause = min(pause, s.cfg.Period)
+			behind += pause
+		}
+		s.save()
+		if err := tick.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,114 @@
+package repair
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testrand"
+)
+
+const (
+	day        = 24 * time.Hour
+	homeChunks = 70
+)
+
+// homeServer scrubs one drive weekly, and keeps only the saved state between its runs.
+type homeServer struct {
+	chunkstore.Replacer
+	bench *healBench
+	file  []byte
+	saves int
+	read  []layout.ChunkID
+	ahead time.Duration
+	takes time.Duration // to read a chunk
+	sort  func([]layout.ChunkID)
+}
+
+func onHomeServer(t *testing.T, test func(*testing.T, *homeServer)) {
+	r, b := testrand.New(t), newHealBench(t)
+	for range homeChunks {
+		b.put(r, 1)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		test(t, &homeServer{Replacer: b.stores[0], bench: b, file: []byte("{}"), sort: slices.Reverse[[]layout.ChunkID]})
+	})
+}
+
+func (h *homeServer) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
+	h.read = append(h.read, id)
+	time.Sleep(h.takes)
+	return h.Replacer.Open(ctx, id, first, count)
+}
+
+func (h *homeServer) run(t *testing.T, uptime time.Duration) *Scrub {
+	var state ScrubState
+	if err := json.Unmarshal(h.file, &state); err != nil {
+		t.Fatal(err)
+	}
+	s := h.bench.scrub(0, state, func(s ScrubState) { h.file, _ = json.Marshal(s); h.saves++ })
+	s.cfg.Store, s.cfg.Period, s.cfg.Sort = h, 7*day, h.sort
+	s.cfg.Now = func() time.Time { return time.Now().Add(h.ahead) }
+	ctx, cancel := context.WithTimeout(t.Context(), uptime)
+	defer cancel()
+	s.Run(ctx)
+	return s
+}
+
+func TestScrubKeepsItsPeriodOnTwoHoursADay(t *testing.T) {
+	onHomeServer(t, func(t *testing.T, h *homeServer) {
+		for days := 1; days <= 28; days++ {
+			if s := h.run(t, 2*time.Hour); len(h.read) != days*homeChunks/7 || h.saves != days || s.Overdue() {
+				t.Fatalf("day %d: %d reads, %d saves, state %s", days, len(h.read), h.saves, h.file)
+			}
+			time.Sleep(22 * time.Hour)
+		}
+		if !slices.IsSortedFunc(h.read[:homeChunks], func(a, b layout.ChunkID) int { return b.Compare(a) }) {
+			t.Error("the chunks were not read in the order of the disk")
+		}
+		time.Sleep(30 * day)
+		h.bench.stores[0].away.Store(true)
+		if !h.run(t, time.Hour).Overdue() {
+			t.Error("an offline drive is not overdue after a month")
+		}
+		h.bench.stores[0].away.Store(false)
+		if h.run(t, time.Minute).Overdue() {
+			t.Errorf("the scrub did not catch up: %s", h.file)
+		}
+	})
+}
+
+func TestScrubSavesAtShutdownAndSkipsNoMovedChunk(t *testing.T) {
+	onHomeServer(t, func(t *testing.T, h *homeServer) {
+		h.takes = time.Second
+		h.run(t, scrubStartDelay+5500*time.Millisecond)
+		if read := h.run(t, 0).State().Read; read != 3 {
+			t.Fatalf("%d chunks are saved as read, want 3", read)
+		}
+		h.sort = nil
+		state := h.run(t, 6*day+time.Hour).State()
+		slices.SortFunc(h.read, layout.ChunkID.Compare)
+		if n := len(slices.Compact(h.read)); n != homeChunks || state.Read != homeChunks || state.Verified.IsZero() {
+			t.Errorf("%d chunks were read; state %s", n, h.file)
+		}
+	})
+}
+
+func TestScrubSurvivesAWrongClock(t *testing.T) {
+	onHomeServer(t, func(t *testing.T, h *homeServer) {
+		h.ahead = 3650 * day
+		h.run(t, 8*day)
+		h.ahead, h.saves = 0, 0
+		if h.run(t, clockGrace/2); h.saves > 0 {
+			t.Error("a clock that was briefly behind changed the progress")
+		}
+		if at := h.run(t, 7*day).State().Verified; time.Since(at).Abs() > 7*day {
+			t.Errorf("no pass in the week after the clock was corrected: %s", h.file)
+		}
+	})
+}
