@@ -25,6 +25,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/lost"
 	"github.com/partstore/partstore/node/internal/manage"
 	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/internal/schedule"
@@ -120,6 +121,7 @@ type Node struct {
 	lost          []datadir.Store // that could not be opened
 	garbage       *repair.Collector
 	walker        *repair.Walker
+	lostParts     *lost.Parts
 	tasks         *schedule.Tasks
 	making        repair.Pacer // of what the node makes to heal, however many stores it has
 	census        atomic.Pointer[census]

@@ -17,6 +17,7 @@ const (
 	serviceStatus  = "status"
 	serviceDrop    = "chunks/drop"
 	serviceSuspect = "chunks/suspect"
+	serviceLost    = "parts/lost"
 	serviceSweep   = "gc/sweep"
 	serviceHold    = "gc/hold"
 	serviceScrub   = "scrub"
@@ -42,6 +43,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceStatus:         handler(n.handleStatus),
 		serviceDrop:           handler(n.handleDrop),
 		serviceSuspect:        n.handleSuspect,
+		serviceLost:           handler(n.handleLost),
 		serviceSweep:          handler(n.handleSweep),
 		serviceHold:           handler(n.handleHold),
 		serviceScrub:          handler(n.handleScrub),

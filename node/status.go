@@ -211,6 +211,7 @@ func (n *Node) healed() (all admin.Heal) {
 		all.RebuildSeconds += s.healer.Spent().Seconds()
 	}
 	if n.isOpen() {
+		all.LostParts = n.lostParts.Count()
 		if began := n.walker.Last().Began; !began.IsZero() {
 			all.AuditAgeSeconds = time.Since(began).Seconds()
 		}

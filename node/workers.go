@@ -40,6 +40,7 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	serve("peers", n.keepPeers)
 	serve("garbage", n.garbage.Run)
 	serve("schedule", n.saveTasks)
+	serve("lost parts", n.lostParts.Run)
 	serve("drive audit", n.walker.Run)
 	for _, s := range n.stores {
 		serve("orphans", s.orphans.Run)

@@ -14,7 +14,7 @@ import (
 )
 
 func newObject(e *env) *cobra.Command {
-	return group("object", "Inspect the chunks of an object", newObjectInspect(e))
+	return group("object", "Inspect the chunks of an object, and list lost objects", newObjectInspect(e), newObjectLost(e))
 }
 
 func newObjectInspect(e *env) *cobra.Command {

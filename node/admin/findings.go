@@ -62,6 +62,7 @@ const (
 	ReasonAlone         = "registry_alone"
 	ReasonSetting       = "scheme_setting"
 	ReasonChunksMissing = "chunks_missing"
+	ReasonObjectsLost   = "objects_lost"
 
 	ReasonInconsistent    = "registry_inconsistent"
 	ReasonCutOff          = "node_cut_off"
@@ -253,6 +254,17 @@ var findings = []finding{
 			return s.Feeds.Blocking.message("writes are refused until notifications are delivered")
 		},
 		cure: showFeeds,
+	},
+	{
+		code: ReasonObjectsLost, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		means: "some objects have too few intact chunks to be read or healed, and no offline drive has the missing ones, unless you marked it dead",
+		risk:  "downloads of these objects fail",
+		do:    "list the [lost objects](background-work.md#lost-objects). Upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes",
+		found: func(s *Status) string {
+			return s.Upkeep.PartsLost.message("objects are lost; unreadable parts were found by")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.PartsLost.nodes() },
+		cure:  func(*Status) [][]string { return commands("partctl", "object", "lost") },
 	},
 	{
 		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,

@@ -130,6 +130,8 @@ type Heal struct {
 	// AuditAgeSeconds is how long ago the last complete drive audit began. It is absent if there
 	// was none since the node started.
 	AuditAgeSeconds float64 `json:"audit_age_seconds,omitempty"`
+	// LostParts is how many unreadable parts the node has recorded. Several nodes can record the same part.
+	LostParts int `json:"lost_parts,omitempty"`
 }
 
 // Lifecycle is how far a node has come in applying the lifecycle rules of all

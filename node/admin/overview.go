@@ -141,6 +141,8 @@ func (s *Status) consequence() string {
 		return "some data cannot be read now"
 	case s.Health == HealthUnavailable:
 		return s.Reasons[0].Risk
+	case len(s.Upkeep.PartsLost) > 0:
+		return "some objects are lost"
 	case len(s.Unhealed) > 0: // the count of parts goes by their records, which do not know
 		return "some chunks are missing and could not be healed"
 	}

@@ -16,6 +16,7 @@ type Upkeep struct {
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
+	PartsLost            Lapses `json:"parts_lost,omitempty"`
 	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
 }
 
@@ -41,6 +42,9 @@ func (u *Upkeep) Add(n Node) {
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
+	if h := n.Heal; h != nil {
+		u.PartsLost.addIf(h.LostParts > 0, n, count(h.LostParts, "part"))
+	}
 	if b := n.Backup; b != nil {
 		u.BackupsOld.addIf(b.Old, n, b.String())
 	}

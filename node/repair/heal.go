@@ -64,6 +64,9 @@ func (h *Healer) heal(ctx context.Context, s sick) (done outcome, err error) {
 		if l.IsDurable(s.index) { // else the index lists it
 			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
 		}
+		if h.cfg.Unhealed != nil && errors.Is(err, erasure.ErrTooFewShards) {
+			h.cfg.Unhealed(ctx, s.part)
+		}
 		if h.cfg.Lost != nil && errors.Is(err, erasure.ErrTooFewShards) && h.holdersRespond(ctx, l) {
 			err = errors.Join(err, h.cfg.Lost(ctx, s.part.Upload))
 		}

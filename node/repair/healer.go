@@ -37,6 +37,8 @@ type HealerConfig struct {
 	KeepsChunks func() bool
 	// Lost is told about an upload, again and again, while a part of it has too few intact chunks. Optional.
 	Lost func(context.Context, layout.UploadID) error
+	// Unhealed gets each part whose other chunks did not suffice to rebuild one, for whatever reason. Optional.
+	Unhealed func(context.Context, metadata.OwnedPart)
 
 	// Prefer says which chunks of a part to read. Nil: the data chunks.
 	Prefer func(layout.Layout) erasure.Preference

@@ -67,7 +67,8 @@ var inProcess = []scenario{
 	}},
 	{"a drive is slow", "DriveSlow", slowDrive},
 	{"a clock is wrong", "ClockWrong", wrongClock},
-	{"a node was off for a month", "NotRead", lateScrub},
+	{"a node was off for a month, and healing is paused", "NotRead TaskOverdue", lateScrub},
+	{"the only copy of an object is damaged", "ObjectsLost!", lostObject},
 	{"a registry is damaged and cannot be fetched", "RegistryDamaged", damagedRegistry},
 	{"the registry of a single node is damaged", "RegistryDamaged!", damagedLoneRegistry},
 	{"a recovered registry is not released", "RestoreHold", recoveredRegistry},
@@ -224,12 +225,31 @@ func wrongClock(x *trial) func() {
 	return func() { ahead.Store(0) }
 }
 
-func lateScrub(x *trial) func() {
+func damagedObject(x *trial) nodes {
+	const text = "the only copy"
 	c := x.nodes(1)
 	x.seed(c.Client(1))
+	x.must(c.Client(1).PutObject(x.Context(), bucket, "damaged", strings.NewReader(text), int64(len(text))))
+	c.Damage(1, []byte(text))
+	return c
+}
+
+func lostObject(x *trial) func() {
+	c := damagedObject(x)
+	x.partctl("scrub", "run")
+	return func() { x.must(x.put(c.Client(1), "damaged")) }
+}
+
+// The scrub would catch up at once, but it waits for the damaged chunk to be healed.
+func lateScrub(x *trial) func() {
+	c := damagedObject(x)
+	x.partctl("repair", "pause")
 	state := fmt.Appendf(nil, `{"began": %[1]q, "verified": %[1]q}`, time.Now().AddDate(0, -1, 0).Format(time.RFC3339))
 	x.must(c.Stop(1), os.WriteFile(filepath.Join(c.Dir(1), "scrub.json"), state, 0o600), c.Start(1))
-	return func() { x.partctl("scrub", "run") }
+	return func() {
+		x.must(x.put(c.Client(1), "damaged"))
+		x.partctl("repair", "resume")
+	}
 }
 
 // Damage alone is over before anybody is called. Here a firewall also keeps the node from

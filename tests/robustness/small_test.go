@@ -369,7 +369,9 @@ func TestUseAllDrivesOfANode(t *testing.T) {
 	s.awaitAdvice(admin.ReasonUnreadable, giveUp)
 	s.partctl(4, "store", "replace", s.words["DRIVE"], "--admin", s.AdminURL(1))
 	s.do(giveUp)
-	s.awaitStatus("only chunks are missing", func(st admin.Status) bool { return st.Health == admin.HealthOK && len(st.Unhealed) > 0 })
+	s.awaitStatus("only objects are lost", func(st admin.Status) bool {
+		return st.Health == admin.HealthDegraded && st.Reasons[0].Code == admin.ReasonObjectsLost && st.Groups.Whole == st.Groups.Total
+	})
 	if lost := len(s.unreadable()); lost == 0 || lost > 48 {
 		t.Errorf("%d of %d objects are lost with one of two drives", lost, len(s.objects))
 	}
