@@ -153,6 +153,10 @@ type Config struct {
 	// Now is the wall clock that dates versions and ends retention periods. Default: time.Now.
 	Now func() time.Time
 
+	// TrustClock ends a compliance retention at its date by Now, for the commands that this node
+	// proposes, from Version8 on. Default: its whole period must also have passed in registry time.
+	TrustClock bool
+
 	// Logger receives all logs of the registry and of Raft. Default: discard.
 	Logger *slog.Logger
 

@@ -20,7 +20,9 @@ type replica struct{ *Raft }
 
 func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	if r.Knows(Version7) {
-		cmd = txn.Envelope(ctx, cmd, r.cfg.Now())
+		clocked := txn.Envelope(ctx, cmd, r.cfg.Now())
+		clocked.Trusted = r.cfg.TrustClock && r.Knows(Version8)
+		cmd = clocked
 	}
 	return r.propose(ctx, cmd)
 }

@@ -38,6 +38,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		CacheBytes: n.cfg.registryCache(doctor.Memory()),
 		Observe:    observer(n.metrics.latencies.registry), Displaced: n.displaced, Now: n.clusterTime,
 	}
+	cfg.TrustClock = n.cfg.TrustClock
 	if err := n.makeRegistry(cfg, n.firstStore()); err != nil {
 		return err
 	}
@@ -56,6 +57,9 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		if err := n.formation.update(func(id *datadir.Identity) { id.Version = v }); err != nil {
 			return err
 		}
+	}
+	if cfg.TrustClock && id.Version > metadata.Version1 && id.Version < metadata.Version8 {
+		n.log.Warn("trust_clock takes effect only at cluster version 8; finish the upgrade of all nodes")
 	}
 	n.attempts.Now = n.registry.Now
 	n.openRepair()

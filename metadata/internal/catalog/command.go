@@ -202,8 +202,8 @@ func DecodeCommand(b []byte) (txn.Command, txn.Version, error) {
 	if len(b) < 2 || len(b) > txn.MaxCommandSize {
 		return nil, txn.Never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))
 	}
-	if b[0] < txn.CommandVersion || b[0] > txn.PinnedCommandVersion {
-		return nil, txn.Never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], txn.PinnedCommandVersion)
+	if b[0] < txn.CommandVersion || b[0] > txn.TrustedCommandVersion {
+		return nil, txn.Never, fmt.Errorf("%w: command version %d; this binary reads up to %d", codec.ErrMalformed, b[0], txn.TrustedCommandVersion)
 	}
 	empty := kinds[b[1]].empty
 	if empty == nil {
@@ -217,6 +217,8 @@ func DecodeCommand(b []byte) (txn.Command, txn.Version, error) {
 		cmd = &txn.ClockedCommand{Command: cmd, Origin: &txn.Origin{}}
 	case txn.PinnedCommandVersion:
 		cmd = &txn.ClockedCommand{Command: cmd, Pinned: true}
+	case txn.TrustedCommandVersion:
+		cmd = &txn.ClockedCommand{Command: cmd, Pinned: true, Trusted: true}
 	}
 	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(kindSince(cmd.CommandKind()))}
 	if err := c.DecodeAll(cmd.Code); err != nil {

@@ -147,6 +147,47 @@ func TestRetentionEndsWhenBothClocksSaySo(t *testing.T) {
 	w.ok(w.tryDestroy(o, false))
 }
 
+func TestGovernanceEndsAtItsDateFromVersion8(t *testing.T) {
+	w := newTwice(t, lockBucket)
+	o := w.putLocked(w.retain(txn.Governance, 30*oneDay))
+	w.clock = o.Lock.Until // the cluster was down
+	w.is(w.tryDestroy(o, false), txn.ErrObjectLocked)
+	w.b.must(&RaiseVersion{To: txn.Version8})
+	w.clock = o.Lock.Until.Add(-time.Millisecond)
+	w.is(w.tryDestroy(o, false), txn.ErrObjectLocked)
+	w.clock = o.Lock.Until
+	w.ok(w.tryDestroy(o, false))
+}
+
+func TestRefusalSaysWhenComplianceReallyEnds(t *testing.T) {
+	w := newTwice(t, lockBucket)
+	w.b.must(&RaiseVersion{To: txn.Version8})
+	o := w.putLocked(w.retain(txn.Compliance, 10*oneDay))
+	const locked = "object version is locked by COMPLIANCE retention until 2030-01-11T00:00:00Z (10 days left)"
+	w.clock = testClock.Add(time.Second)
+	w.equal(fmt.Sprint(w.tryDestroy(o, true)), locked)
+	w.clock = testClock.Add(15 * oneDay)
+	w.equal(fmt.Sprint(w.tryDestroy(o, true)), locked+"; it ends at 2030-01-26T00:00:00Z if the cluster keeps running, "+
+		"because downtime and clock changes do not count unless the server sets trust_clock")
+	w.pass(10 * oneDay)
+	w.ok(w.tryDestroy(o, false))
+}
+
+func TestTrustedClockEndsComplianceAtItsDate(t *testing.T) {
+	w := newTwice(t, lockBucket)
+	w.b.must(&RaiseVersion{To: txn.Version8})
+	o, other := w.putLocked(w.retain(txn.Compliance, oneDay)), w.putLocked(w.retain(txn.Compliance, oneDay))
+	for _, early := range []time.Duration{time.Millisecond, 0} {
+		remove := &objects.DeleteVersions{Request: layout.NewRequestID(), Bucket: o.Bucket, List: []objects.VersionDeleteEntry{{Key: o.Key, ID: o.Version()}}}
+		w.b.must(&txn.ClockedCommand{Command: remove, Now: o.Lock.Until.Add(-early), Trusted: true})
+		v, err := objects.FindVersion(w.b.DB, o.Bucket, o.Key, o.Version())
+		w.ok(err)
+		w.equal(v != nil, early > 0)
+	}
+	w.clock = o.Lock.Until
+	w.is(w.tryDestroy(other, true), txn.ErrObjectLocked) // the trust ends with its command
+}
+
 func TestRetentionUntilTheYear9999(t *testing.T) {
 	w := newTwice(t, lockBucket)
 	until := time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
@@ -338,6 +379,7 @@ func TestNoCommandEndsAComplianceLock(t *testing.T) {
 		for i := range all {
 			t.Run(fmt.Sprintf("%s/kind %d", c.name, all[i].CommandKind()), func(t *testing.T) {
 				w, o := complianceLocked(t, c.null)
+				w.b.must(&RaiseVersion{To: txn.Known})
 				w.clock = w.clock.Add(c.skew)
 				o = w.survives(o, append(w.againstLock(o), samples()...)[i])
 				w.clock = testClock.Add(5 * oneYear)

@@ -85,8 +85,8 @@ func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 		return txn.Refuse(txn.ErrBucketReplaced), err
 	}
 	if txn.ValidDate(x.Now) {
-		m.Now = x.Now.Truncate(time.Millisecond)
-		defer func() { m.Now = time.Time{} }()
+		m.Now, m.ClockTrusted = x.Now.Truncate(time.Millisecond), x.Trusted
+		defer func() { m.Now, m.ClockTrusted = time.Time{}, false }()
 	}
 	if x.Origin != nil {
 		m.Origin = *x.Origin

@@ -22,8 +22,8 @@ const (
 // Lock is what protects a version from permanent deletion.
 type Lock struct {
 	txn.Retention
-	// NotBefore is the registry time before which the retention does not end, whatever the wall
-	// clocks say. The state machine sets it, and ignores it in a command.
+	// NotBefore is the registry time before which a compliance retention does not end, unless the
+	// wall clock is trusted. The state machine sets it, and ignores it in a command.
 	NotBefore layout.RegistryTime
 	Hold      LegalHold
 }
@@ -72,13 +72,16 @@ func refuseLocked(e txn.LockedError) (r txn.Result, err error) {
 	return r, err
 }
 
-// timeLeft returns how long a retention still lasts, or 0 if it has ended. It lasts until both the
-// wall clock and registry time say so.
+// timeLeft returns how long a retention still lasts, or 0 if it has ended. Unless it ends at its
+// date, it lasts until both the wall clock and registry time say so.
 func (b *BucketState) timeLeft(l Lock) time.Duration {
 	if l.Mode == 0 {
 		return 0
 	}
 	left := max(0, l.Until.Sub(b.Now())) // Sub saturates
+	if b.M.endsAtDate(l.Mode) {
+		return left
+	}
 	if now := b.M.Meta.Time; l.NotBefore > now {
 		if l.NotBefore-now > math.MaxInt64/layout.RegistryTime(time.Millisecond) {
 			return math.MaxInt64
@@ -88,11 +91,27 @@ func (b *BucketState) timeLeft(l Lock) time.Duration {
 	return left
 }
 
+// endsAtDate reports whether the wall clock alone ends a retention.
+func (m *Machine) endsAtDate(mode txn.LockMode) bool {
+	return m.Meta.Version() >= txn.Version8 && (mode == txn.Governance || m.ClockTrusted)
+}
+
+// lateEnd returns LockedError.Ends. The two clocks always differ a little, so it ignores a delay
+// of under a minute until the date has passed.
+func (b *BucketState) lateEnd(until time.Time, left time.Duration) time.Time {
+	ends := b.Now().Add(left)
+	onTime := b.Now().Before(until) && ends.Sub(until) < time.Minute
+	if onTime || left == math.MaxInt64 || b.M.Meta.Version() < txn.Version8 {
+		return time.Time{}
+	}
+	return ends.Add(time.Second - 1).Truncate(time.Second)
+}
+
 // CheckLock refuses if a lock is in force. bypass overrides governance retention, and nothing else.
 func (b *BucketState) CheckLock(l Lock, bypass bool) (txn.Result, error) {
 	e := txn.LockedError{Hold: l.Hold == HoldOn}
 	if left := b.timeLeft(l); left > 0 && (l.Mode == txn.Compliance || !bypass) {
-		e.Retention, e.Left = l.Retention, left
+		e.Retention, e.Left, e.Ends = l.Retention, left, b.lateEnd(l.Until, left)
 	}
 	if !e.Hold && e.Mode == 0 {
 		return txn.Result{}, nil

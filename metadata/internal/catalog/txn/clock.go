@@ -16,6 +16,8 @@ type ClockedCommand struct {
 
 	Pinned  bool // since Version8: the command is refused if one of the buckets was replaced
 	Buckets []BucketIdentity
+
+	Trusted bool // since Version8: Now alone decides whether a compliance retention has ended
 }
 
 // Clocked attaches the proposer's wall clock to a command. The result needs Version7.
@@ -23,7 +25,7 @@ func Clocked(cmd Command, now time.Time) Command { return &ClockedCommand{Comman
 
 // Envelope is Clocked, and also attaches the origin of ctx. Parts are frequent and never appear in
 // a feed, so they get none.
-func Envelope(ctx context.Context, cmd Command, now time.Time) Command {
+func Envelope(ctx context.Context, cmd Command, now time.Time) *ClockedCommand {
 	x, ok := cmd.(*ClockedCommand)
 	if !ok {
 		x = &ClockedCommand{Command: cmd}
@@ -37,6 +39,8 @@ func Envelope(ctx context.Context, cmd Command, now time.Time) Command {
 
 func (x *ClockedCommand) Version() byte {
 	switch {
+	case x.Trusted:
+		return TrustedCommandVersion
 	case x.Pinned:
 		return PinnedCommandVersion
 	case x.Origin != nil:
@@ -47,7 +51,7 @@ func (x *ClockedCommand) Version() byte {
 
 func (x *ClockedCommand) Code(c *codec.Coder) {
 	Needs(c, Version7)
-	if c.Time(&x.Now); x.Pinned {
+	if c.Time(&x.Now); x.Pinned || x.Trusted {
 		Needs(c, Version8)
 		CodePointer(c, &x.Origin, (*Origin).Code)
 		codec.List(c, &x.Buckets, maxPins, (*BucketIdentity).Code)

@@ -7,11 +7,11 @@ import (
 // A Command is one change to the registry. On the log and between nodes it is
 //
 //	offset  size  field
-//	0       1     command version: 1; since Version7 2 or 3; since Version8 4
+//	0       1     command version: 1; since Version7 2 or 3; since Version8 4 or 5
 //	1       1     kind
 //	2       8     from version 2 on: the proposer's wall clock, microseconds since 1970
 //	        ...   in version 3: the Origin
-//	        ...   in version 4: whether an Origin follows, that Origin, and the pinned buckets
+//	        ...   in versions 4 and 5: whether an Origin follows, that Origin, and the pinned buckets
 //	        ...   fields of the kind, in the order its code method visits them
 //
 // Each command also has a method Apply, which takes the Machine of its own layer. See
@@ -32,6 +32,7 @@ const (
 	ClockedCommandVersion = 2
 	OriginCommandVersion  = 3
 	PinnedCommandVersion  = 4
+	TrustedCommandVersion = 5 // like 4, from a proposer that trusts its clock
 
 	KindCreateBucket   Kind = 1
 	KindDeleteBucket   Kind = 2

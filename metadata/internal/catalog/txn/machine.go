@@ -37,7 +37,8 @@ type Machine struct {
 	Meta  Meta
 	Now   time.Time // the proposer's wall clock, from the command being applied; zero if it has none
 
-	Origin Origin // of the command being applied
+	Origin       Origin // of the command being applied
+	ClockTrusted bool   // likewise; see ClockedCommand.Trusted
 
 	Index        indexer
 	Touched      [Tables]bool // cached tables that were written since the last Publish

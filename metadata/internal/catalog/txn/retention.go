@@ -58,6 +58,9 @@ type LockedError struct {
 	// Left is how long the retention still lasts, at most 292 years. It exceeds the time to Until
 	// if the cluster was down or its clocks moved forward since the retention was set.
 	Left time.Duration
+	// Ends is when a compliance retention ends if the cluster keeps running. It is set, from
+	// Version8 on, only if that is noticeably later than Until.
+	Ends time.Time
 }
 
 // Unwrap returns ErrObjectLocked.
@@ -72,7 +75,12 @@ func (e *LockedError) Error() string {
 	if e.Hold {
 		hold = "a legal hold and by "
 	}
-	return fmt.Sprintf("%v by %s%v retention until %s (%s left)", ErrObjectLocked, hold, e.Mode, e.Until.UTC().Format(time.RFC3339), formatLeft(e.Left))
+	text := fmt.Sprintf("%v by %s%v retention until %s (%s left)", ErrObjectLocked, hold, e.Mode, e.Until.UTC().Format(time.RFC3339), formatLeft(e.Left))
+	if !e.Ends.IsZero() {
+		text += fmt.Sprintf("; it ends at %s if the cluster keeps running, because downtime and clock changes do not count unless the server sets trust_clock",
+			e.Ends.UTC().Format(time.RFC3339))
+	}
+	return text
 }
 
 func formatLeft(d time.Duration) string {
@@ -90,4 +98,5 @@ func (e *LockedError) Code(c *codec.Coder) {
 	c.Bool(&e.Hold)
 	e.Retention.Code(c)
 	c.Size((*int64)(&e.Left))
+	CodeEnd(c, &e.Ends, func(t *time.Time, c *codec.Coder) { c.Time(t) })
 }
