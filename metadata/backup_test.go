@@ -26,8 +26,8 @@ func TestBackupOfARunningClusterIsConsistent(t *testing.T) {
 			t.Fatalf("Backup: %v", err)
 		}
 		report, err := verifyBytes(out.Bytes())
-		if err != nil || len(report.Problems) > 0 {
-			t.Fatalf("VerifyBackup = %v, %v", report.Problems, err)
+		if err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 {
+			t.Fatalf("VerifyBackup = %v, %v", append(report.Problems, report.DerivedProblems...), err)
 		}
 		if !bytes.Contains(out.Bytes(), mark.ID[:]) {
 			t.Error("the backup has not what was acknowledged before")

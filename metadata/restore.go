@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
@@ -30,7 +29,8 @@ import (
 //
 // Nothing counts before the whole backup was verified; a backup that is damaged
 // or contradicts itself leaves no registry. An index that is wrong is left out,
-// and the leader builds it again. The registry is durable on return.
+// and the leader builds it again. DerivedProblems are recomputed. The registry is
+// durable on return.
 func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }
@@ -68,6 +68,13 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		if err := then(s); err != nil {
 			return err
 		}
+		// After then: log entries must be applied to the rows that first decided them.
+		if len(report.DerivedProblems) > 0 {
+			if err := verify.Recompute(s.DB()); err != nil {
+				return err
+			}
+			cfg.Logger.Warn("recomputed wrong counters of the registry", "problems", report.DerivedProblems)
+		}
 		self := cfg.owner().Server
 		servers := raft.Configuration{Servers: []raft.Server{{ID: self.ID(), Address: self.Address()}}}
 		began, err := catalog.BeginHistory(s.DB(), raft.EncodeConfiguration(servers))
@@ -95,8 +102,8 @@ func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(ro
 	if _, _, err := verify.VerifyRows(r, report, progress, s.DB()); err != nil {
 		return err
 	}
-	if len(report.Problems) > 0 {
-		return disk.Damagef("backup", "rows contradict each other: %s", strings.Join(report.Problems, "; "))
+	if err := verify.Contradiction(report.Problems); err != nil {
+		return err
 	}
 	return then(s)
 }

@@ -78,6 +78,32 @@ func TestRestoredBackupIsACluster(t *testing.T) {
 	c.sameState()
 }
 
+func TestRestoreRecomputesAWrongCounter(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = willing{} })
+	stock(t, c.nodes[0])
+	plantRow(c, "Bb", []byte{9, 9})
+	var backup bytes.Buffer
+	if err := c.leader().Backup(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+	cfg := Config{Dir: t.TempDir(), Node: testNodeID(1), Cluster: layout.ClusterID{6}}
+	if report, err := RestoreBackup(&backup, cfg, func(int) {}); err != nil || len(report.DerivedProblems) != 1 {
+		t.Fatalf("RestoreBackup = %q, %v", report.DerivedProblems, err)
+	}
+	restored, err := Salvage(t.Context(), cfg, SalvageSources{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer restored.Close()
+	if err := restored.rows(&backup); err != nil {
+		t.Fatal(err)
+	}
+	if report, err := VerifyBackup(&backup, func(int) {}); err != nil || report.Rows.Buckets != 1 || len(report.DerivedProblems) > 0 {
+		t.Errorf("the restored rows: %+v, %v", report, err)
+	}
+}
+
 // What is no backup leaves nothing, and nothing that is there is overwritten.
 func TestRestoreRefusesWhatIsNoBackup(t *testing.T) {
 	r := testrand.New(t)

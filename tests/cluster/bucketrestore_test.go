@@ -228,8 +228,8 @@ func TestBucketRestoreResumesFromARegistryBackup(t *testing.T) {
 	stalled := awaitRestore(ctx, c, 1, func(r admin.BucketRestore) bool { return r.State == admin.RestoreStalled })
 	var backup bytes.Buffer
 	c.Must(adminOf(c, 1).RegistryBackup(ctx, &backup))
-	if report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {}); err != nil || len(report.Problems) > 0 || stalled.Deleted == 0 {
-		t.Fatalf("the backup after %d keys: %v %v", stalled.Deleted, report.Problems, err)
+	if report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {}); err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 || stalled.Deleted == 0 {
+		t.Fatalf("the backup after %d keys: %v %v", stalled.Deleted, append(report.Problems, report.DerivedProblems...), err)
 	}
 
 	otherKeys.Store(false)

@@ -262,8 +262,8 @@ func (r *quotaRace) checkCounters() {
 	}
 	var backup bytes.Buffer
 	r.Must(adminOf(r.Cluster, 1).RegistryBackup(r.T.Context(), &backup))
-	if report, err := metadata.VerifyBackup(&backup, func(int) {}); err != nil || len(report.Problems) > 0 {
-		r.T.Errorf("the rows disagree: %v, %v", report.Problems, err)
+	if report, err := metadata.VerifyBackup(&backup, func(int) {}); err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 {
+		r.T.Errorf("the rows disagree: %v, %v", append(report.Problems, report.DerivedProblems...), err)
 	}
 }
 

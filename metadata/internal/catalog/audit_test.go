@@ -158,7 +158,7 @@ func TestSmallStreamNamesBadRows(t *testing.T) {
 	b, _ := newAuditBench(t)
 	b.plant(objects.NamesKey(testUpload(1)), nil)
 	report, err := verify.VerifyBackup(bytes.NewBuffer(backupOf(t, b)), func(int) {})
-	if err != nil || len(report.Problems) != 1 || !strings.Contains(report.Problems[0], "reference count is 0") {
-		t.Errorf("VerifyBackup = %q, %v", report.Problems, err)
+	if err != nil || len(report.DerivedProblems) != 1 || !strings.Contains(report.DerivedProblems[0], "reference count is 0") {
+		t.Errorf("VerifyBackup = %q, %v", report.DerivedProblems, err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,18 +57,21 @@ func backupOf(t testing.TB, b *bench) []byte {
 	return out.Bytes()
 }
 
-// verify counts the problems of the index as Problems too. It returns an error if the one pass over
-// a stream comes to another verdict than the passes over a file.
+// verify counts the problems of the index and of derived rows as Problems too. It returns an error if the one pass over
+// a stream comes to another verdict than the passes over a file, or if a restore would fail unexpectedly.
 func verifyBytes(b []byte) (verify.BackupReport, error) {
 	report, err := verify.VerifyBackup(bytes.NewReader(b), func(int) {})
 	if err != nil {
 		return report, err
 	}
 	k, err := verify.Checker{Stream: bytes.NewReader(b[verify.BackupHeaderSize:]), Index: report.Index}.Run()
-	if (k.Problems == nil) != (report.Problems == nil) || (k.IndexProblems == nil) != (report.IndexProblems == nil) {
+	if (len(k.Problems)+len(k.DerivedProblems) == 0) != (len(report.Problems)+len(report.DerivedProblems) == 0) || (k.IndexProblems == nil) != (report.IndexProblems == nil) {
 		err = errors.Join(err, fmt.Errorf("as a stream: %q, %q", k.Problems, k.IndexProblems))
 	}
-	report.Problems = append(report.Problems, report.IndexProblems...)
+	if len(report.Problems) == 0 && len(report.DerivedProblems) > 0 {
+		err = errors.Join(err, recomputeBackup(b))
+	}
+	report.Problems = slices.Concat(report.Problems, report.DerivedProblems, report.IndexProblems)
 	return report, err
 }
 

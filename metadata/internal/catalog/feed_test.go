@@ -455,6 +455,8 @@ func TestTheRowCheckMissesNoFeedRow(t *testing.T) {
 		if found := b.audit(); len(found.Problems) == 0 || found.Unsafe {
 			t.Errorf("without row %q, the audit finds %+v", key, found)
 		}
+		_, err := verifyBytes(backupOf(t, b))
+		noErrors(t, err)
 		b.plant([]byte(key), value)
 	}
 	if b.plant(txn.BucketKey("b"), bucket); len(b.audit().Problems) == 0 {

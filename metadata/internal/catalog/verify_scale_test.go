@@ -124,7 +124,7 @@ func verifySynthetic(t testing.TB, f *os.File, n int, stream bool, sample func()
 			sample()
 		}
 	})
-	if err != nil || report.Rows.Objects != n || len(report.Problems)+len(report.IndexProblems) > 0 {
+	if err != nil || report.Rows.Objects != n || len(report.Problems)+len(report.DerivedProblems)+len(report.IndexProblems) > 0 {
 		t.Fatalf("VerifyBackup = %+v, %v", report, err)
 	}
 }
@@ -154,7 +154,7 @@ func TestVerifyKeepsNothingForAnObject(t *testing.T) {
 			check.Source, check.Stream = nil, io.NewSectionReader(f, verify.BackupHeaderSize, 1<<50)
 		}
 		k, err := check.Run()
-		if err != nil || k.Counts.Objects != n || len(k.Problems)+len(k.IndexProblems) > 0 {
+		if err != nil || k.Counts.Objects != n || len(k.Problems)+len(k.DerivedProblems)+len(k.IndexProblems) > 0 {
 			t.Fatalf("%+v, %q, %q, %v", k.Counts, k.Problems, k.IndexProblems, err)
 		}
 		return most

@@ -54,7 +54,7 @@ func (u *UploadRow) Code(c *codec.Coder) {
 	u.Optional.CodeAlone(c)
 }
 
-func (u *UploadRow) listingKey() []byte { return ListingKey(u.Bucket, u.Key, u.seq) }
+func (u *UploadRow) ListingKey() []byte { return ListingKey(u.Bucket, u.Key, u.seq) }
 
 // DoneRow remembers how an upload ended, for as long as a repeat of the
 // command that ended it may come.
@@ -161,7 +161,7 @@ func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error)
 		}
 	}
 	u.seq = m.NextSequence()
-	return txn.Result{}, errors.Join(m.Put(UploadKey(u.ID), u.Code), m.Put(u.listingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
+	return txn.Result{}, errors.Join(m.Put(UploadKey(u.ID), u.Code), m.Put(u.ListingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
 }
 
 type AbortUpload struct{ Ref UploadRef }
@@ -217,7 +217,7 @@ func (m *Machine) endUpload(u *UploadRow, done DoneRow) error {
 	return errors.Join(
 		m.Delete(UploadKey(u.ID)),
 		m.Delete(CountKey(u.ID)),
-		m.Delete(u.listingKey()),
+		m.Delete(u.ListingKey()),
 		m.PutFor(txn.AttemptLifetime, DoneKey(u.ID), done.Code),
 	)
 }

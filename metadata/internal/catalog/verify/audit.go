@@ -39,7 +39,7 @@ func Audit(rows pebble.Reader, pace func(took time.Duration) error) (digest [32]
 	if err != nil {
 		return digest, result, err
 	}
-	return hash.Sum(), maintenance.AuditResult{Index: at.Index, Problems: shorten(k.Problems), IndexProblems: shorten(k.IndexProblems), Unsafe: k.unsafe || len(k.IndexProblems) > 0}, nil
+	return hash.Sum(), maintenance.AuditResult{Index: at.Index, Problems: shorten(slices.Concat(k.Problems, k.DerivedProblems)), IndexProblems: shorten(k.IndexProblems), Unsafe: k.unsafe || len(k.IndexProblems) > 0}, nil
 }
 
 // shorten makes problems fit an AuditResult.

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -88,19 +89,22 @@ type rowCheck struct {
 	IndexProblems []string
 	unsafe        bool // some problem is about which chunks are in use
 
+	DerivedProblems []string
+	corrections     []correction
+
 	cursors Cursors
 	index   indexCheck
 
 	meta      txn.Meta
 	buckets   map[string]bool
 	domains   []objects.Domain
-	lastEvent uint64
+	events    eventCheck
 	users     map[string]bool
 	access    accessCheck
 	versions  versionCheck
 	stubs     stubCheck
-	said      map[string]objects.Usage // what is said to be in buckets
-	held      map[string]objects.Usage // by the objects there are
+	said      map[string]objects.UsageRow // what is said to be in buckets
+	held      map[string]objects.Usage    // by the objects and open uploads there are
 	quotas    map[string]objects.UserQuota
 	members   map[layout.NodeID]bool
 	stores    map[layout.StoreID]bool
@@ -116,7 +120,7 @@ type rowCheck struct {
 func NewRowCheck(source rowSource) *rowCheck {
 	return &rowCheck{
 		cursors: Cursors{source: source}, index: indexCheck{sums: NewLedger()}, stubs: newStubCheck(),
-		buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]objects.Usage{}, held: map[string]objects.Usage{}, members: map[layout.NodeID]bool{},
+		buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]objects.UsageRow{}, held: map[string]objects.Usage{}, members: map[layout.NodeID]bool{},
 		stores: map[layout.StoreID]bool{}, uploads: newUploadsCheck(), quotas: map[string]objects.UserQuota{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, issuers: map[string]bool{}, roles: map[string]bool{}},
 	}
@@ -335,7 +339,7 @@ func (k *rowCheck) layout(p *objects.Part) {
 func (k *rowCheck) usage(key, value []byte) error {
 	var u objects.UsageRow
 	err := codec.Decode(value, u.Code)
-	k.said[string(key)], k.versions.seqs[string(key)] = u.Usage, u.Seq
+	k.said[string(key)] = u
 	return err
 }
 
@@ -369,7 +373,9 @@ func (k *rowCheck) finish(index uint64) {
 	k.finishIndex()
 	k.finishVersions()
 	k.finishStubs()
+	k.finishUsage()
 	k.finishQuotas()
+	k.finishEvents()
 	k.finishComparisons()
 	k.finishFeeds()
 	k.finishReplicas()
@@ -383,11 +389,6 @@ func (k *rowCheck) finish(index uint64) {
 	for _, d := range k.domains {
 		if !k.buckets[d.Bucket] {
 			k.problem("domain %s is bound to bucket %q, which does not exist", d.Name, d.Bucket)
-		}
-	}
-	for bucket := range k.buckets {
-		if said, held := k.said[bucket], k.held[bucket]; said.Objects != held.Objects || said.Bytes != held.Bytes {
-			k.problem("bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", bucket, held.Objects, held.Bytes, said.Objects, said.Bytes)
 		}
 	}
 	for bucket := range k.said {
@@ -416,16 +417,28 @@ func CountRows(ctx context.Context, rows pebble.Reader, n *RowCounts) error {
 	})
 }
 
+// eventCheck has the number of the last event by its counter, and the range of those that were found.
+type eventCheck struct{ said, first, last uint64 }
+
 // event checks a row of the ring.
 func (k *rowCheck) event(key, value []byte) error {
 	if len(key) == 0 {
-		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&k.lastEvent) })
+		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&k.events.said) })
 	}
 	if len(key) != 8 {
 		return fmt.Errorf("%w: event", codec.ErrMalformed)
 	}
-	if n := binary.BigEndian.Uint64(key); n > k.lastEvent || n+topology.MaxEvents <= k.lastEvent {
-		k.problem("event %d is kept, the last one is %d", n, k.lastEvent)
-	}
+	k.events.last = binary.BigEndian.Uint64(key)
+	k.events.first = cmp.Or(k.events.first, k.events.last)
 	return codec.Decode(value, new(topology.Event).Code)
+}
+
+func (k *rowCheck) finishEvents() {
+	switch e := k.events; {
+	case e.last-e.first >= topology.MaxEvents:
+		k.problem("event %d is kept, the last one is %d", e.first, e.last)
+	case e.last > e.said, e.last > 0 && e.said-e.first >= topology.MaxEvents:
+		fix := correction{[]byte{txn.RowEvent}, func(c *codec.Coder) { c.Uint(&e.last) }}
+		k.derivedProblem(fix, "the last event is number %d, but its counter is at %d", e.last, e.said)
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -18,9 +19,9 @@ type feedCheck struct {
 }
 
 type consumerCheck struct {
-	kind        objects.ConsumerKind
-	hasRules    bool
-	said, found feeds.RetrySummary
+	feeds.ConsumerRow
+	hasRules bool
+	found    feeds.RetrySummary
 }
 
 // feed checks a row E.
@@ -54,7 +55,7 @@ func (k *rowCheck) consumer(key, value []byte) error {
 	if c.Cursor < f.Trimmed || c.Cursor > f.Head {
 		k.problem("the cursor of consumer %q of bucket %q is outside its feed", c.Target, c.Bucket)
 	}
-	f.consumers[c.Target] = &consumerCheck{kind: c.Kind, said: c.Retries}
+	f.consumers[c.Target] = &consumerCheck{ConsumerRow: c}
 	return nil
 }
 
@@ -114,20 +115,19 @@ func (k *rowCheck) finishFeeds() {
 		switch current := k.versions.buckets[ref.Bucket].Feed == ref.ID; {
 		case current == (f.Expires != 0):
 			k.problem("bucket %q and its feed disagree on whether the bucket was deleted", ref.Bucket)
-		case current && f.Head > k.versions.seqs[ref.Bucket]:
-			k.problem("bucket %q has a feed entry with change number %d, but its counter is at %d", ref.Bucket, f.Head, k.versions.seqs[ref.Bucket])
 		case len(f.consumers) == 0:
 			k.problem("the feed of bucket %q has no consumer", ref.Bucket)
 		case f.next != f.End:
 			k.problem("the feed of bucket %q lacks its last entries", ref.Bucket)
 		}
 		for target, c := range f.consumers {
-			replicated[ref] = replicated[ref] || c.kind == objects.ConsumerReplication
+			replicated[ref] = replicated[ref] || c.Kind == objects.ConsumerReplication
 			if !c.hasRules {
 				k.problem("consumer %q of bucket %q has no rules", target, ref.Bucket)
 			}
-			if c.said.Count != c.found.Count || c.said.Failed != c.found.Failed || !c.said.Oldest.Equal(c.found.Oldest) {
-				k.problem("the retries of consumer %q of bucket %q do not match its counters", target, ref.Bucket)
+			if said := c.Retries; said.Count != c.found.Count || said.Failed != c.found.Failed || !said.Oldest.Equal(c.found.Oldest) {
+				c.Retries = c.found
+				k.derivedProblem(correction{c.Key(txn.RowConsumer), c.Code}, "the retries of consumer %q of bucket %q do not match its counters", target, ref.Bucket)
 			}
 		}
 	}

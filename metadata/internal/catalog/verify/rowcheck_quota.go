@@ -14,39 +14,67 @@ func (k *rowCheck) userQuota(key, value []byte) error {
 	return err
 }
 
-// finishQuotas compares the bytes of open uploads with their parts, and each user's usage with the
-// counters of the user's buckets.
-func (k *rowCheck) finishQuotas() {
-	uploads := map[string]objects.Usage{}
-	for id, u := range k.uploads.tracked {
-		if u.count.Counted && u.count.Bytes != u.bytes {
-			k.problem("upload %s has %d bytes, but its counter says %d", id, u.bytes, u.count.Bytes)
+// finishUsage compares the counters of each bucket with its versions, open uploads and feed.
+func (k *rowCheck) finishUsage() {
+	for name, b := range k.versions.buckets {
+		said, held := k.said[name], k.held[name]
+		want := said
+		want.Usage, want.Seq = held, max(said.Seq, k.lastChange(&b))
+		fix := correction{objects.UsageKey(name), want.Code}
+		if said.Objects != held.Objects || said.Bytes != held.Bytes {
+			k.derivedProblem(fix, "bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", name, held.Objects, held.Bytes, said.Objects, said.Bytes)
 		}
-		if u.listed != nil {
-			bucket := u.listed.ChargedBucket()
-			uploads[bucket] = uploads[bucket].Plus(u.count.Usage())
+		if said.NoncurrentObjects != held.NoncurrentObjects || said.NoncurrentBytes != held.NoncurrentBytes || said.DeleteMarkers != held.DeleteMarkers {
+			k.derivedProblem(fix, "bucket %q has %d noncurrent versions of %d bytes and %d delete markers, but its counters say %d, %d and %d", name,
+				held.NoncurrentObjects, held.NoncurrentBytes, held.DeleteMarkers, said.NoncurrentObjects, said.NoncurrentBytes, said.DeleteMarkers)
+		}
+		if said.UploadBytes != held.UploadBytes {
+			k.derivedProblem(fix, "bucket %q has %d bytes in open uploads, but its counter says %d", name, held.UploadBytes, said.UploadBytes)
+		}
+		if said.Uploads != held.Uploads || said.UploadParts != held.UploadParts {
+			k.derivedProblem(fix, "bucket %q has %d open uploads with %d parts, but its counters say %d and %d", name, held.Uploads, held.UploadParts, said.Uploads, said.UploadParts)
+		}
+		const behind = "bucket %q has change number %d, but its counter is at %d"
+		switch {
+		case want.Seq == said.Seq:
+		case said.Seq == 0: // the stamps of the row are lost too
+			k.problem(behind, name, want.Seq, said.Seq)
+		default:
+			k.derivedProblem(fix, behind, name, want.Seq, said.Seq)
 		}
 	}
+}
+
+// lastChange returns the highest change number in the versions and the feed of a bucket.
+func (k *rowCheck) lastChange(b *objects.Bucket) (seq uint64) {
+	if found := k.versions.found[b.Name]; found != nil {
+		seq = found.lastSeq
+	}
+	if feed := k.feeds[b.FeedRef()]; feed != nil {
+		seq = max(seq, feed.Head)
+	}
+	return seq
+}
+
+// finishQuotas compares each user's usage with what the user's buckets hold.
+func (k *rowCheck) finishQuotas() {
 	owned := map[string]objects.Charge{}
 	for name, b := range k.versions.buckets {
-		switch said, open := k.said[name], uploads[name]; {
-		case said.UploadBytes != open.UploadBytes:
-			k.problem("bucket %q has %d bytes in open uploads, but its counter says %d", name, open.UploadBytes, said.UploadBytes)
-		case said.Uploads != open.Uploads || said.UploadParts != open.UploadParts:
-			k.problem("bucket %q has %d open uploads with %d parts, but its counters say %d and %d", name, open.Uploads, open.UploadParts, said.Uploads, said.UploadParts)
-		}
-		owned[b.Owner] = owned[b.Owner].Plus(k.said[name].Charge())
+		owned[b.Owner] = owned[b.Owner].Plus(k.held[name].Charge())
 	}
 	for user, q := range k.quotas {
-		switch sum := owned[user]; {
+		sum, want := owned[user], q
+		want.Bytes, want.Objects, want.OtherRecords, want.UploadParts = sum.Bytes, sum.Objects, sum.Others, sum.Parts
+		fix := correction{objects.QuotaKey(user), want.Code}
+		switch {
 		case !k.users[user] && user != access.RootUser:
 			k.problem("user %q has a quota but does not exist", user)
 		case q.Quota == objects.Quota{}:
 			k.problem("user %q has a quota without a limit", user)
 		case sum.Bytes != q.Bytes || sum.Objects != q.Objects:
-			k.problem("user %q owns %d objects of %d bytes, but the quota counts %d of %d", user, sum.Objects, sum.Bytes, q.Objects, q.Bytes)
+			k.derivedProblem(fix, "user %q owns %d objects of %d bytes, but the quota counts %d of %d", user, sum.Objects, sum.Bytes, q.Objects, q.Bytes)
 		case q.Counted && sum != q.Charge():
-			k.problem("user %q owns %d delete markers and uploads and %d parts, but the quota counts %d and %d", user, sum.Others, sum.Parts, q.OtherRecords, q.UploadParts)
+			k.derivedProblem(fix, "user %q owns %d delete markers and uploads and %d parts, but the quota counts %d and %d", user, sum.Others, sum.Parts, q.OtherRecords, q.UploadParts)
 		}
 	}
 }

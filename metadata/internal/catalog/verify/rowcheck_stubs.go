@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -79,8 +80,14 @@ func (k *rowCheck) finishStubs() {
 		if b.Migrating != running || b.Indexing != (running && j.State != objects.MigrationCopying) {
 			k.problem("bucket %q and its migration disagree on its state", name)
 		}
-		if left, failed := k.stubs.left[name], k.stubs.failed[name]; left != j.Left || failed != j.Failed {
-			k.problem("bucket %q has %d stubs of %d bytes and %d failures, but its migration says %d, %d and %d",
+		switch left, failed := k.stubs.left[name], k.stubs.failed[name]; {
+		case left == j.Left && failed == j.Failed:
+		case !running && left.Versions > 0, !found:
+			k.problem("bucket %q has %d stubs, but no running migration", name, left.Versions)
+		default:
+			want := j
+			want.Left, want.Failed = left, failed
+			k.derivedProblem(correction{objects.MigrationKey(name), want.Code}, "bucket %q has %d stubs of %d bytes and %d failures, but its migration says %d, %d and %d",
 				name, left.Versions, left.Bytes, failed, j.Left.Versions, j.Left.Bytes, j.Failed)
 		}
 	}
@@ -88,7 +95,7 @@ func (k *rowCheck) finishStubs() {
 		if lacks.Count < 0 {
 			k.problem("migration entry %q has no stub", entry)
 		} else {
-			k.problem("stub %q is unknown to its migration", entry)
+			k.derivedProblem(correction{txn.RowKey(txn.RowStub, []byte(entry)), objects.CodeFailure(new(string))}, "stub %q is unknown to its migration", entry)
 		}
 	}
 	if n := k.stubs.rows.Unnamed(); n > 0 {

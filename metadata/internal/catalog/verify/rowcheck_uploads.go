@@ -117,8 +117,13 @@ func (k *rowCheck) garbage(key, value []byte) error {
 		k.layout(g.Part)
 	case objects.GarbageRest:
 		u := k.upload(g.Upload)
+		if u.left != nil {
+			k.unsafeProblem("upload %s has its unused parts in the garbage queue twice", g.Upload)
+		}
 		if u.left = &g; !bytes.Equal(u.rest, key) {
-			k.unsafeProblem("upload %s has an inconsistent position in the garbage queue", g.Upload)
+			u.rest = bytes.Clone(key)
+			fix := correction{objects.RestKey(g.Upload), func(c *codec.Coder) { c.Fixed(u.rest) }}
+			k.unsafeDerivedProblem(fix, "upload %s has an inconsistent position in the garbage queue", g.Upload)
 		}
 	default:
 		k.uploads.discarded.add(k.uploads.sums.bucketOf(g.Upload[:]), g.Upload)
@@ -156,7 +161,11 @@ func (k *rowCheck) openUpload(_, value []byte) error {
 	var row objects.UploadRow
 	err := codec.Decode(value, row.Code)
 	u := k.upload(row.ID)
-	if u.open = true; u.listed == nil || *u.listed != row.UploadRef {
+	if u.open = true; u.listed == nil {
+		u.listed = &row.UploadRef
+		fix := correction{row.ListingKey(), func(c *codec.Coder) { c.Fixed(row.ID[:]) }}
+		k.unsafeDerivedProblem(fix, "open upload %s is not listed", row.ID)
+	} else if *u.listed != row.UploadRef {
 		k.unsafeProblem("open upload %s is not listed as one of %q in bucket %q", row.ID, row.Key, row.Bucket)
 	}
 	if !k.buckets[row.Bucket] && !row.Hidden() {
@@ -186,7 +195,8 @@ func (k *rowCheck) named(key, value []byte) error {
 	}
 	names, err := summarize(txn.RowNames, value)
 	if err == nil && names < 2 {
-		k.unsafeProblem("upload %s has an invalid reference count of %d", layout.UploadID(key), names)
+		// If the upload is shared, a later correction replaces this one.
+		k.unsafeDerivedProblem(correction{key: objects.NamesKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), names)
 	}
 	k.cursors.Remember(txn.RowNames, key, names)
 	return err
@@ -263,11 +273,7 @@ func (k *rowCheck) finishUploads() {
 		switch {
 		case u.listed != nil && !u.open:
 			k.unsafeProblem("upload %s is listed and not open", id)
-		case u.open && u.count.Parts != u.parts, !u.open && u.count.Parts != 0:
-			k.unsafeProblem("upload %s has a part count of %d but %d parts (open: %t)", id, u.count.Parts, u.parts, u.open)
-		case u.miscounted():
-			k.unsafeProblem("upload %s is referenced by %d objects, but its reference count is %d%s", id, u.objects, u.names, u.example())
-		case u.rest != nil && (u.left == nil || u.object == nil), u.left != nil && u.left.Left != u.more:
+		case u.rest != nil && (u.left == nil || u.object == nil):
 			k.unsafeProblem("upload %s left parts to the garbage queue; there are %d, an object: %t", id, u.more, u.object != nil)
 		case u.object != nil && (u.object.Parts != u.parts || u.object.Size != u.bytes):
 			k.unsafeProblem("object %q has %d parts of %d bytes in all; there are %d of %d", u.object.Key, u.object.Parts, u.object.Size, u.parts, u.bytes)
@@ -277,9 +283,75 @@ func (k *rowCheck) finishUploads() {
 			k.unsafeProblem("%d parts of upload %s are not referenced", u.parts, id)
 		}
 	}
+	k.finishUploadCounters()
 	if n := k.uploads.sums.Unnamed(); n > 0 {
 		k.unsafeProblem("at least %d uploads do not match their objects or reference counts%s", n, k.cursors.namingHint())
 	}
+}
+
+// finishUploadCounters adds the open uploads to their buckets, and checks the counters of all uploads.
+// If both an upload and its bucket count more than there is, the counters are right and rows are lost.
+func (k *rowCheck) finishUploadCounters() {
+	for _, u := range k.uploads.tracked {
+		if u.listed != nil {
+			bucket := u.listed.ChargedBucket()
+			k.held[bucket] = k.held[bucket].Plus(u.trueCount().Usage())
+		}
+	}
+	lacksObjects := false
+	for bucket, said := range k.said {
+		held := k.held[bucket]
+		lacksObjects = lacksObjects || said.Objects > held.Objects || said.NoncurrentObjects > held.NoncurrentObjects
+	}
+	for id, u := range k.uploads.tracked {
+		k.checkPartCount(id, u)
+		if u.miscounted() {
+			fix := correction{key: objects.NamesKey(id)}
+			if u.objects > 1 {
+				fix.code = func(c *codec.Coder) { c.Uint(&u.objects) }
+			}
+			k.unsafeDerivedProblem(fix, "upload %s is referenced by %d objects, but its reference count is %d%s", id, u.objects, u.names, u.example())
+		}
+		if u.names > u.objects && lacksObjects {
+			k.unsafeProblem("an object that references upload %s is missing%s", id, u.example())
+		}
+		if u.left != nil && u.left.Left != u.more {
+			want := *u.left
+			want.Left = u.more
+			k.unsafeDerivedProblem(correction{txn.RowKey(txn.RowGarbage, u.rest), want.Code}, "upload %s left %d parts to the garbage queue; there are %d", id, u.left.Left, u.more)
+		}
+	}
+}
+
+// checkPartCount checks the row c of an upload.
+func (k *rowCheck) checkPartCount(id layout.UploadID, u *uploadCheck) {
+	want, fix := u.trueCount(), correction{key: objects.CountKey(id)}
+	if u.open {
+		fix.code = want.Code
+	}
+	if u.count.Parts != want.Parts {
+		k.unsafeDerivedProblem(fix, "upload %s has a part count of %d but %d parts (open: %t)", id, u.count.Parts, u.parts, u.open)
+	}
+	if u.count.Bytes != want.Bytes {
+		k.derivedProblem(fix, "upload %s has %d bytes, but its counter says %d", id, want.Bytes, u.count.Bytes)
+	}
+	if u.listed != nil && u.count.Parts > want.Parts {
+		if bucket := u.listed.ChargedBucket(); k.said[bucket].UploadBytes > k.held[bucket].UploadBytes {
+			k.unsafeProblem("a part of the open upload %s in bucket %q is missing", id, bucket)
+		}
+	}
+}
+
+// trueCount returns what row c should say.
+func (u *uploadCheck) trueCount() *objects.PartCount {
+	if !u.open {
+		return &objects.PartCount{}
+	}
+	count := u.count
+	if count.Parts = u.parts; count.Counted {
+		count.Bytes = u.bytes
+	}
+	return &count
 }
 
 // miscounted reports whether row N disagrees with the objects. A single object needs no row.

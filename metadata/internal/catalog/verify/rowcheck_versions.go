@@ -14,7 +14,6 @@ import (
 // B, O, b, i, o, v, so whatever compares a version with its bucket waits for the last row.
 type versionCheck struct {
 	buckets map[string]objects.Bucket
-	seqs    map[string]uint64          // the last change number of each bucket, by its row B
 	found   map[string]*bucketVersions // what the versions of each bucket need
 	byID    *Ledger                    // the versions that need a row i, less the rows i
 
@@ -38,7 +37,7 @@ type keyVersions struct {
 
 func newVersionCheck() versionCheck {
 	return versionCheck{
-		buckets: map[string]objects.Bucket{}, seqs: map[string]uint64{}, found: map[string]*bucketVersions{},
+		buckets: map[string]objects.Bucket{}, found: map[string]*bucketVersions{},
 		byID: NewLedger(),
 	}
 }
@@ -190,21 +189,17 @@ func (k *rowCheck) finishVersions() {
 			k.problem("bucket %q has versions, but was never versioned", name)
 		case found.locked && !b.ObjectLock:
 			k.problem("bucket %q has locked versions, but no object lock", name)
-		case found.lastSeq > k.versions.seqs[name]:
-			k.problem("bucket %q has a version with change number %d, but its counter is at %d", name, found.lastSeq, k.versions.seqs[name])
-		}
-	}
-	for name := range k.buckets {
-		if said, held := k.said[name], k.held[name]; said.NoncurrentObjects != held.NoncurrentObjects || said.NoncurrentBytes != held.NoncurrentBytes || said.DeleteMarkers != held.DeleteMarkers {
-			k.problem("bucket %q has %d noncurrent versions of %d bytes and %d delete markers, but its counters say %d, %d and %d", name,
-				held.NoncurrentObjects, held.NoncurrentBytes, held.DeleteMarkers, said.NoncurrentObjects, said.NoncurrentBytes, said.DeleteMarkers)
 		}
 	}
 	for entry, lacks := range k.versions.byID.named() {
-		if lacks.Count < 0 {
+		const unlisted = "version %q cannot be found by its ID"
+		switch {
+		case lacks.Count < 0:
 			k.problem("version index entry %q has no noncurrent version", entry)
-		} else {
-			k.problem("version %q cannot be found by its ID", entry)
+		case lacks.Count == 1:
+			k.derivedProblem(correction{txn.RowKey(txn.RowVersionID, []byte(entry)), objects.CodeSeq(new(uint64(lacks.Bytes)))}, unlisted, entry)
+		default:
+			k.problem(unlisted, entry)
 		}
 	}
 	if n := k.versions.byID.Unnamed(); n > 0 {

@@ -24,6 +24,10 @@ type BackupReport struct {
 	// restore, which builds the index again.
 	IndexProblems []string
 
+	// DerivedProblems are wrong counters and missing lookup rows; at most maxProblems. They do not
+	// prevent a restore, which recomputes them.
+	DerivedProblems []string
+
 	LockBuckets []string // the buckets with object lock, sorted
 }
 
@@ -54,7 +58,7 @@ func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into
 	check := Checker{Index: report.Index, Visit: count}
 	if into != nil {
 		check.Visit = nil
-		check.Source = func(prefix []byte, visit func(key, value []byte) error) error { return txn.Scan(into, prefix, visit) }
+		check.Source = databaseSource(into)
 		err = LoadRows(r, into, count)
 	} else {
 		check.Source, check.Stream, err = openBackupRows(r)
@@ -67,8 +71,12 @@ func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into
 		return at, nil, err
 	}
 	report.Time, report.Rows, report.LockBuckets = k.meta.Time, k.Counts, k.versions.lockBuckets()
-	report.Problems, report.IndexProblems = k.Problems, k.IndexProblems
+	report.Problems, report.IndexProblems, report.DerivedProblems = k.Problems, k.IndexProblems, k.DerivedProblems
 	return k.meta.Position(), k.servers, nil
+}
+
+func databaseSource(db *pebble.DB) rowSource {
+	return func(prefix []byte, visit func(key, value []byte) error) error { return txn.Scan(db, prefix, visit) }
 }
 
 // maxBufferedBackup is the size up to which a stream is kept in memory, to be read like a file.
