@@ -37,3 +37,28 @@ func TestComplianceLockOutlastsClocksAYearAhead(t *testing.T) {
 		t.Error("the locked version has changed")
 	}
 }
+
+func TestLocksAfterDowntime(t *testing.T) {
+	c := startOldVersions(t, 1, layout.Scheme{})
+	lock := func(mode string, days int) string {
+		until := c.now().AddDate(0, 0, days).UTC().Format(time.RFC3339)
+		return c.put("locked", http.Header{"X-Amz-Object-Lock-Mode": {mode}, "X-Amz-Object-Lock-Retain-Until-Date": {until}}).target()
+	}
+	startOnDay31 := func(trustClock bool) {
+		c.Must(c.Stop(1))
+		c.ahead.Store(int64(31 * 24 * time.Hour))
+		c.trustClock.Store(trustClock)
+		c.Must(c.Start(1))
+		c.WaitReady()
+	}
+	governance, compliance, longer := lock("GOVERNANCE", 30), lock("COMPLIANCE", 30), lock("COMPLIANCE", 60)
+
+	startOnDay31(false)
+	c.do(http.StatusNoContent, "DELETE", governance, nil, nil)
+	if _, body := c.do(http.StatusForbidden, "DELETE", compliance, nil, nil); !bytes.Contains(body, []byte("it ends at")) {
+		t.Errorf("the refusal does not give the real end: %s", body)
+	}
+	startOnDay31(true)
+	c.do(http.StatusNoContent, "DELETE", compliance, nil, nil)
+	c.do(http.StatusForbidden, "DELETE", longer, nil, nil)
+}

@@ -36,6 +36,7 @@ type oldVersions struct {
 	kept        []oldVersion
 	seed        uint64
 	ahead       atomic.Int64 // how far the clocks of all nodes and the client are ahead
+	trustClock  atomic.Bool  // of nodes that start from now on
 }
 
 func startOldVersions(t *testing.T, nodes int, scheme layout.Scheme) *oldVersions {
@@ -44,7 +45,7 @@ func startOldVersions(t *testing.T, nodes int, scheme layout.Scheme) *oldVersion
 	c.sealingKeys.Store(new(datadir.NewSecrets().SealingKeys))
 	c.Cluster = startNodes(t, nodes, scheme, eagerly, func(cfg *node.Config) {
 		cfg.OutGrace, cfg.HealInterval, cfg.OrphanInterval = time.Hour, 200*time.Millisecond, 200*time.Millisecond
-		cfg.SealingKeys, cfg.Now = *c.sealingKeys.Load(), c.now
+		cfg.SealingKeys, cfg.Now, cfg.TrustClock = *c.sealingKeys.Load(), c.now, c.trustClock.Load()
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	encrypted := http.Header{"X-Amz-Server-Side-Encryption": {"AES256"}}
@@ -193,7 +194,7 @@ func (c *oldVersions) restoreBackup(meanwhile func()) {
 	var backup bytes.Buffer
 	c.Must(adminOf(c.Cluster, c.Nodes).RegistryBackup(c.T.Context(), &backup))
 	report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {})
-	if err != nil || len(report.Problems) > 0 || report.Rows.Versions <= len(c.kept) || !slices.Equal(report.LockBuckets, []string{bucket}) {
+	if err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 || report.Rows.Versions <= len(c.kept) || !slices.Equal(report.LockBuckets, []string{bucket}) {
 		c.T.Fatalf("VerifyBackup = %+v, %v", report, err)
 	}
 	c.do(http.StatusOK, "PUT", "/held?legal-hold", nil, []byte("<LegalHold><Status>ON</Status></LegalHold>"))
