@@ -18,6 +18,10 @@ var errAuditFailed = errors.New("the registry audit found inconsistent rows; run
 // auditPause is how many times its working time must pass from the start of one audit to the next.
 const auditPause = 200
 
+// idleAuditInterval is the time between the audits of an idle registry that has not changed since
+// it passed one. Their log entries also record the time, which expires rows and attempts.
+const idleAuditInterval = 24 * time.Hour
+
 // Audit describes the latest check of all rows.
 type Audit struct {
 	AuditResult // the latest that this node knows of; zero if there is none
@@ -103,6 +107,7 @@ func (r *Raft) tendAudits() {
 		})
 	})
 	proposed, first := time.Now(), true
+	var audited uint64 // Changes after the last audit, which counts as one
 	r.whileLeading(interval, func() {
 		recorded, err := r.RecordedAudit()
 		if err != nil || d.busy() {
@@ -112,10 +117,15 @@ func (r *Raft) tendAudits() {
 		r.recordAudit(own.AuditResult, recorded)
 		// A failure from before this node started may have been fixed since.
 		wanted := d.audits.want(false) || first && own.Index == 0 && recorded.Failed()
-		if !wanted && !auditDue(min(time.Since(proposed), time.Since(own.Began)), r.cfg.DigestInterval, own.Work) {
+		pause := r.cfg.DigestInterval
+		if r.Idle() && r.Changes() == audited && !own.Failed() {
+			pause = max(pause, idleAuditInterval)
+		}
+		if !wanted && !auditDue(min(time.Since(proposed), time.Since(own.Began)), pause, own.Work) {
 			return
 		}
-		proposed, first = time.Now(), false
+		proposed, first, audited = time.Now(), false, r.Changes()+1
+		r.wakeUp(r.ctx)
 		if _, err := r.propose(r.ctx, &catalog.TakeDigest{}); err != nil {
 			r.log.Info("cannot start a registry consistency check; will retry", "err", err)
 			if wanted {

@@ -8,7 +8,7 @@ import (
 
 func TestCommandsAreChangesAndTimeIsNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newQuietWorld(t, 1)
+		w := newQuietWorld(t, 3)
 		p := w.theLeader()
 		time.Sleep(time.Second)
 		before, applied := p.Changes(), p.fsm.applied.load()

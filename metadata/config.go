@@ -110,8 +110,8 @@ type Config struct {
 	// CacheBytes limits the memory for rows that were read from disk. Default 64 MiB.
 	CacheBytes int64
 
-	// TickInterval is how often an idle leader records that time has passed.
-	// Default 10s.
+	// TickInterval is how often an idle leader records that time has passed, unless it is the
+	// only member. Default 10s.
 	TickInterval time.Duration
 
 	// MembersInterval is how often the leader looks for a member to promote.

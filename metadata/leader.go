@@ -106,26 +106,13 @@ func (r *Raft) leadWhileElected() {
 		case <-retry:
 			r.becomeReady()
 		case <-ticker.C:
+			again = r.tickUnlessIdle()
+		case <-r.idle.wake:
 			again = r.advanceTime()
 		case <-again:
 			again = r.advanceTime()
 		}
 	}
-}
-
-// expiryTicks is how many times faster the leader ticks while expired rows are left. One entry
-// deletes at most 576, so by default an idle cluster deletes about 5,000 a second instead of 58.
-const expiryTicks = 100
-
-// advanceTime records registry time, if this node leads. It returns a timer for an early tick, or nil.
-func (r *Raft) advanceTime() <-chan time.Time {
-	if _, ok := r.leads(); !ok {
-		return nil
-	}
-	if _, err := r.proposePack(txn.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
-		return nil // after an error, the next regular tick will do as well
-	}
-	return time.After(r.cfg.TickInterval / expiryTicks)
 }
 
 // spreadCommits has all servers hear of what is committed within CommitTimeout. Under load

@@ -51,6 +51,7 @@ type Raft struct {
 	resyncs   resyncs
 
 	lead       leadership
+	idle       idleness
 	local      *packer         // leader: commands of this node and of followers, into the log
 	remote     *packer         // follower: commands of this node, to the leader
 	confirms   *rounds[uint64] // leader: read indexes
@@ -101,6 +102,7 @@ func newRaft(cfg Config) *Raft {
 	r.Catalog = catalog.New(replica{r})
 	r.patience = newPatience(cfg.HeartbeatTimeout)
 	r.lead.changing, r.lead.deposed = make(chan struct{}, 1), make(chan uint64)
+	r.idle.wake = make(chan struct{}, 1)
 	r.admission.open = make(chan struct{})
 	r.mirroring.look = make(chan struct{}, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
@@ -335,6 +337,9 @@ func (r *Raft) failure() error {
 func (r *Raft) Close() error { return r.close() }
 
 func (r *Raft) shutdown() error {
+	if r.hasStarted() {
+		r.wakeUp(r.ctx) // idle time counts towards compliance retention
+	}
 	r.cancel(errClosed)
 	r.workers.Wait()
 	var errs []error
@@ -395,5 +400,6 @@ func (r *Raft) endRaft() error {
 
 // Now returns a registry time that has passed on every node that could decide
 // about it: an attempt that begins with it is never ahead of the registry. It
-// may lag by TickInterval, and more on a node that is cut off.
+// may lag by TickInterval, and more on a node that is cut off or Idle; see
+// AttemptTime and RunningTime.
 func (r *Raft) Now() layout.RegistryTime { return layout.RegistryTime(r.fsm.time.Load()) }

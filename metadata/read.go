@@ -19,6 +19,7 @@ import (
 type replica struct{ *Raft }
 
 func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
+	r.wakeUp(ctx)
 	if r.Knows(Version7) {
 		clocked := txn.Envelope(ctx, cmd, r.cfg.Now())
 		clocked.Trusted = r.cfg.TrustClock && r.Knows(Version8)

@@ -139,3 +139,8 @@ func (n *Node) ownGarbage() (all repair.Amount) {
 	}
 	return all
 }
+
+// garbageQueue lets grace periods pass while the registry is idle.
+type garbageQueue struct{ *metadata.Raft }
+
+func (q garbageQueue) Now() layout.RegistryTime { return q.RunningTime() }

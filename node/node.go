@@ -100,6 +100,7 @@ type Node struct {
 	objects       *object.Service   // set before servesClients
 	migrator      *migrate.Migrator // likewise
 	servesClients atomic.Bool       // the client ports no longer answer that the node is starting
+	trialPassed   atomic.Bool       // the last trial write of Ready
 
 	view      atomic.Pointer[layout.View]
 	viewStale chan struct{}

@@ -1,10 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/manage"
 )
@@ -48,7 +52,24 @@ func (n *Node) Ready(ctx context.Context) error {
 	if err := n.checkClock(ctx); err != nil {
 		return err
 	}
-	return n.tryStores(ctx)
+	return n.checkDrives(ctx)
+}
+
+// checkDrives is tryStores, except on an idle node whose last trial passed. A probe must not keep
+// its drives awake, so there it only looks for a reason to doubt that result.
+func (n *Node) checkDrives(ctx context.Context) error {
+	if n.trialPassed.Load() && n.registry.Idle() && !slices.ContainsFunc(n.stores, n.looksFailed) {
+		return nil
+	}
+	err := n.tryStores(ctx)
+	n.trialPassed.Store(err == nil)
+	return err
+}
+
+// looksFailed reads only the drive's identity, which stays in the page cache.
+func (n *Node) looksFailed(s *localStore) bool {
+	_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), s.dir)
+	return err != nil || s.Fenced() != nil
 }
 
 var errStarting = manage.ErrStarting

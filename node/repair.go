@@ -21,7 +21,7 @@ func (n *Node) openRepair() {
 	n.lifecycle.Schedule = n.tasks.Add("lifecycle scan")
 	n.lostParts = n.openLostParts()
 	n.garbage = repair.NewCollector(repair.CollectorConfig{
-		Queue: n.registry, Stores: chunkHolders{n}, Leads: func() bool { return n.Leading() && n.split() == nil && !n.holdsChunks() },
+		Queue: garbageQueue{n.registry}, Stores: chunkHolders{n}, Leads: func() bool { return n.Leading() && n.split() == nil && !n.holdsChunks() },
 		Grace: n.cfg.GCGrace, Interval: n.cfg.GCInterval, CommitsAtOnce: 8, Logger: n.log,
 		Tell: func(kind, reason string) { n.tell(kind, layout.StoreID{}, reason) },
 	})
@@ -35,7 +35,7 @@ func (n *Node) openRepair() {
 		reencodeFile := n.stateFile("reencode", s.ID())
 		s.healer = repair.NewHealer(repair.HealerConfig{
 			Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
-			Stores: &n.holders, Prefer: n.holders.Prefer, Topology: n.registry.Topology, Now: n.registry.Now, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
+			Stores: &n.holders, Prefer: n.holders.Prefer, Topology: n.registry.Topology, Now: n.registry.RunningTime, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
 			Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad, Lost: n.registry.MarkDamaged, Unhealed: n.lostParts.Check,
 			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
 		})

@@ -61,7 +61,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 	if cfg.TrustClock && id.Version > metadata.Version1 && id.Version < metadata.Version8 {
 		n.log.Warn("trust_clock takes effect only at cluster version 8; finish the upgrade of all nodes")
 	}
-	n.attempts.Now = n.registry.Now
+	n.attempts.Now = n.registry.AttemptTime
 	n.openRepair()
 	n.openNotifications()
 	n.openOperator()

@@ -18,7 +18,7 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 		return nil, err
 	}
 	now := time.Now()
-	times := eventTimes(kept, registryNow, now)
+	times := eventTimes(kept, max(registryNow, o.Registry.RunningTime()), now)
 	events := make([]admin.Event, len(kept))
 	for i, e := range kept {
 		events[i] = admin.Event{

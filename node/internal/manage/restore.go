@@ -104,7 +104,7 @@ func (o *Operator) describeRestore(r metadata.BucketRestore) admin.BucketRestore
 		RestoreRequest: admin.RestoreRequest{Bucket: r.Bucket, To: r.To, Prefix: r.Prefix, Inexact: r.Inexact},
 		RestoreCounts:  admin.RestoreCounts{Checked: r.Checked, Restored: r.Restored, Deleted: r.Deleted, Skipped: r.Skipped},
 	}
-	switch idle := time.Duration(int64(o.Registry.Now())-int64(r.Advanced)) * time.Millisecond; {
+	switch idle := time.Duration(int64(o.Registry.RunningTime())-int64(r.Advanced)) * time.Millisecond; {
 	case r.State == metadata.RestoreDone:
 		d.State = admin.RestoreDone
 	case r.State == metadata.RestoreAborted:
