@@ -73,7 +73,6 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 			if err := verify.Recompute(s.DB()); err != nil {
 				return err
 			}
-			cfg.Logger.Warn("recomputed wrong counters of the registry", "problems", report.DerivedProblems)
 		}
 		self := cfg.owner().Server
 		servers := raft.Configuration{Servers: []raft.Server{{ID: self.ID(), Address: self.Address()}}}

@@ -283,6 +283,7 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	r := &s.report
 	v.log.Term = max(v.log.Term, r.LastTerm)
 	r.Source, r.Damage, r.Stored = b.name, v.damage, max(v.log.Last, v.claim, r.Last)
+	r.DerivedProblems = report.DerivedProblems
 	r.Complete = r.Last == r.Stored && v.endProven()
 	// Rows behind the log mean that the node was not stopped. Those of a single node may be a file
 	// copy, which is not certain to start.

@@ -58,6 +58,8 @@ type SurvivorReport struct {
 	Damage   []string // what could not be read
 	Stored   uint64   // the last entry known to have been stored; those after Last are lost
 	Complete bool     // the copy provably has every entry that the node stored
+
+	DerivedProblems []string // of the rows, which Recover recomputes; see BackupReport
 }
 
 // OpenSurvivor takes up the registry in cfg.Dir, which no other process may

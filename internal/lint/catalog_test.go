@@ -12,8 +12,9 @@ import (
 const catalogDir = "metadata/internal/catalog"
 
 // rowWriters are the catalog's files that may write to Pebble: the one for primary rows, the one for
-// their index, and the one that loads a backup, which brings its own index rows.
-var rowWriters = []string{catalogDir + "/txn/write.go", catalogDir + "/objects/indexwrite.go", catalogDir + "/verify/backup.go"}
+// their index, the one that loads a backup, which brings its own index rows, and the one that corrects
+// its counters, on which the index does not depend.
+var rowWriters = []string{catalogDir + "/txn/write.go", catalogDir + "/objects/indexwrite.go", catalogDir + "/verify/backup.go", catalogDir + "/verify/recompute.go"}
 
 // pebbleWrites are the methods of pebble.Writer that change rows, with their numbers of arguments.
 var pebbleWrites = map[string]int{
