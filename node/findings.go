@@ -24,7 +24,11 @@ func (n *Node) watchFindings(ctx context.Context) error {
 		lasting = nil
 		n.found.Store(nil)
 	}
-	return n.everyOnLeader(ctx, min(n.cfg.OutGrace/8, findInterval), reset, func(ctx context.Context) {
+	interval := findInterval
+	if n.cfg.namesNoOthers() {
+		interval /= 2 // it asks no other node, and records its first findings before it becomes idle
+	}
+	return n.everyOnLeader(ctx, min(n.cfg.OutGrace/8, interval), reset, func(ctx context.Context) {
 		o := n.operator()
 		s, err := o.Status(ctx)
 		if err != nil || ctx.Err() != nil { // canceled calls make nodes look unresponsive

@@ -183,8 +183,8 @@ func newRegistryVerify(e *env) *cobra.Command {
 		Short: "Verify a registry backup",
 		Long: `Check every checksum and row of a backup, and the references between rows. No
 running node is needed. The exit status is 1 if the file is damaged or is not a
-backup, and 3 if its rows are inconsistent. Wrong index rows are listed but are
-not an error, because a restore rebuilds the index.`,
+backup, and 3 if its rows are inconsistent. Wrong counters and index rows are
+listed but are not an error, because a restore recomputes them.`,
 		Example: "  partctl registry verify registry.backup",
 		Args:    exactly("FILE"),
 		RunE:    e.offline(e.registryVerify),
@@ -222,8 +222,11 @@ type backupReport struct {
 	Problems     []string            `json:"problems"`
 	LockBuckets  []string            `json:"lock_buckets,omitempty"`
 
-	IndexProblems []string `json:"index_problems,omitempty"`
+	IndexProblems   []string `json:"index_problems,omitempty"`
+	DerivedProblems []string `json:"derived_problems,omitempty"`
 }
+
+const recomputedHeading = "These counters or lookup rows are wrong in the backup. A restore recomputes them:"
 
 func printProblems(w io.Writer, heading string, problems []string) {
 	if len(problems) > 0 {
@@ -240,7 +243,7 @@ func (e *env) printBackupFile(path string, r metadata.BackupReport) error {
 }
 
 func (e *env) printBackup(name string, bytes int64, r metadata.BackupReport) error {
-	b := backupReport{name, bytes, r.Cluster, r.Created, r.Index, r.Time, r.Rows, append([]string{}, r.Problems...), r.LockBuckets, r.IndexProblems}
+	b := backupReport{name, bytes, r.Cluster, r.Created, r.Index, r.Time, r.Rows, append([]string{}, r.Problems...), r.LockBuckets, r.IndexProblems, r.DerivedProblems}
 	err := e.print(b, func(w io.Writer) {
 		t := newTable(w)
 		t.AppendRow(row("file", b.File))
@@ -255,6 +258,7 @@ func (e *env) printBackup(name string, bytes int64, r metadata.BackupReport) err
 		fmt.Fprintln(w)
 		printRows(w, b.Rows)
 		printProblems(w, "The rows are inconsistent:", b.Problems)
+		printProblems(w, recomputedHeading, b.DerivedProblems)
 		printProblems(w, "The index is wrong. A restore rebuilds it; on a running cluster, run partctl registry reindex:", b.IndexProblems)
 	})
 	if err == nil && len(b.Problems) > 0 {

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bytes"
+	"encoding/binary"
 	"encoding/json"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,4 +76,28 @@ func TestTakeoverCommands(t *testing.T) {
 	registry(1, "no copy of the registry", "recover", "--data-dir", dir, "--cluster-secret-file", secret)
 
 	registry(0, "partctl registry adopt --data-dir DIR "+old, "restore", goldenBackup, "--data-dir", dir, "--confirm", old)
+}
+
+func TestRestoreListsTheCountersThatItRecomputes(t *testing.T) {
+	b, err := os.ReadFile(goldenBackup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const checksumAt, rowsAt, endSize = 45, 49, 8 // the backup has one frame
+	rows := b[rowsAt : len(b)-endSize]
+	rows[bytes.Index(rows, []byte("\x02Bb"))+4]++ // the object count of bucket b
+	binary.LittleEndian.PutUint32(b[checksumAt:], crc32.Checksum(rows, crc32.MakeTable(crc32.Castagnoli)))
+	path := filepath.Join(t.TempDir(), "backup")
+	if err := os.WriteFile(path, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var backup backupReport
+	status, stdout, stderr := partctl(t, newFakeCluster(), "registry", "verify", path, "-o", "json")
+	if err := json.Unmarshal([]byte(stdout), &backup); err != nil || status != 0 || len(backup.DerivedProblems) != 1 {
+		t.Fatalf("verify = %d\n%s%s", status, stdout, stderr)
+	}
+	status, stdout, stderr = partctl(t, newFakeCluster(), "registry", "restore", path, "--data-dir", t.TempDir(), "--name", "node1", "--confirm", backup.Cluster.String())
+	if status != 0 || !strings.Contains(stdout, backup.DerivedProblems[0]) {
+		t.Errorf("restore = %d\n%s%s", status, stdout, stderr)
+	}
 }

@@ -67,6 +67,8 @@ type copyReport struct {
 	Damage       []string            `json:"damage"`       // what could not be read
 	Stored       uint64              `json:"stored_index"` // entries after last_index up to here are lost
 	Complete     bool                `json:"complete"`     // provably nothing that the node stored is lost
+
+	DerivedProblems []string `json:"derived_problems,omitempty"`
 }
 
 func (t *takeover) recover(ctx context.Context) (err error) {
@@ -122,6 +124,7 @@ func (t *takeover) recoverNow(ctx context.Context, d *datadir.Directory, r *reco
 func newCopyReport(s metadata.SurvivorReport) *copyReport {
 	c := &copyReport{Committed: s.Committed, Last: s.Last, LastTerm: s.LastTerm, RegistryTime: s.Time, Written: s.Written, Members: len(s.Members)}
 	c.Source, c.Damage, c.Stored, c.Complete = s.Source, append([]string{}, s.Damage...), s.Stored, s.Complete
+	c.DerivedProblems = s.DerivedProblems
 	for _, m := range s.Members {
 		if m.Voter {
 			c.Voters++
@@ -153,6 +156,7 @@ func (r *recoverResult) write(w io.Writer) {
 		}
 		fmt.Fprintln(w, "  "+damage)
 	}
+	printProblems(w, "These counters or lookup rows are wrong in the copy. A recovery recomputes them:", c.DerivedProblems)
 	fmt.Fprintf(w, "\n%s\n", c.loss())
 	if r.Done {
 		r.writeNext(w)

@@ -74,8 +74,9 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	if done != nil {
 		r.did(done)
 	}
-	return t.env.print(restoreResult{r, report.Created, report.LockBuckets}, func(w io.Writer) {
+	return t.env.print(restoreResult{r, report.Created, report.LockBuckets, report.DerivedProblems}, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
+		printProblems(w, recomputedHeading, report.DerivedProblems)
 		writeLockBuckets(w, report)
 		if r.Done {
 			r.writeNext(w)
@@ -97,6 +98,8 @@ type restoreResult struct {
 	takeoverResult
 	Created     time.Time `json:"backup_created"`
 	LockBuckets []string  `json:"lock_buckets,omitempty"`
+
+	DerivedProblems []string `json:"derived_problems,omitempty"`
 }
 
 // writeLockBuckets warns that a restore undoes what object lock has promised since the backup.
