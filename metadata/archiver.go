@@ -249,7 +249,6 @@ func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 		return 0, err
 	}
 	out := &limitedWriter{io.NewOffsetWriter(file, archiveHeaderSize), int64(usage.AvailBytes) - int64(r.space.limit(usage))}
-	defer r.state.HoldCache()()
 	m, err := r.backUpRows(r.ctx, out)
 	if err != nil {
 		return 0, err

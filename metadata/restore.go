@@ -129,6 +129,7 @@ func (r *Raft) Backup(ctx context.Context, w io.Writer) error {
 
 // backUpRows writes a backup of this node's rows and returns their position.
 func (r *Raft) backUpRows(ctx context.Context, w io.Writer) (at txn.Position, err error) {
+	defer r.state.HoldCache()()
 	err = r.view(func(rows pebble.Reader) (err error) {
 		if at, err = txn.ReadPosition(rows); err != nil {
 			return err
