@@ -58,6 +58,7 @@ func (r *Raft) openMirror(dir string, create bool) (m *mirror, err error) {
 	m = &mirror{dir: dir, end: func() {}}
 	files := cfg.journal()
 	if create {
+		files.Segments = r.Knows(Version8)
 		if err := journal.Format(files); err != nil {
 			return nil, err
 		}
@@ -227,7 +228,7 @@ func (r *Raft) tendMirror() error {
 		return err
 	case m != nil:
 		others := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return dir == m.dir })
-		return errors.Join(r.refresh(m), r.removeMirrors(others))
+		return errors.Join(r.refresh(m), r.upgradeMirror(m), r.removeMirrors(others))
 	case votes && len(others) == 0 && r.Leads():
 		return r.makeMirror(dirs)
 	}
@@ -273,7 +274,7 @@ func (r *Raft) makeMirror(dirs []string) error {
 
 func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
-	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) { // damaged, or of an earlier registry
+	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) { // damaged, or of an earlier registry
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
 			return err
@@ -299,6 +300,17 @@ func (r *Raft) mirrorTo(dir string) error {
 		r.closeSoon(m)
 	}
 	return err
+}
+
+// upgradeMirror converts the mirror's log once no earlier release can need it.
+func (r *Raft) upgradeMirror(m *mirror) error {
+	if !r.Knows(Version8) {
+		return nil
+	}
+	if err := m.journal.ConvertToSegments(r.ctx); err != nil {
+		return fmt.Errorf("convert the log in %s: %w", m.dir, err)
+	}
+	return nil
 }
 
 // refresh gives the mirror the newest snapshot, and shortens its log.

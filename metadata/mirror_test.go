@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
@@ -21,6 +23,19 @@ import (
 func mirrorIn(cfg *Config, dir string) {
 	cfg.Mirrors = Mirrors{Dirs: func() []string { return []string{dir} }}
 	cfg.MirrorInterval = 5 * time.Millisecond
+	cfg.Pledges = anyVersion{}
+}
+
+// anyVersion lets a cluster raise its version.
+type anyVersion struct{ noPledges }
+
+func (anyVersion) Ask(context.Context, layout.NodeID, Version) error { return nil }
+
+func (c *cluster) raise(v Version) {
+	c.t.Helper()
+	if err := c.leader().RaiseVersion(c.t.Context(), v); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 func (c *cluster) mirrored(n *testNode) {
@@ -52,7 +67,13 @@ func TestARegistryIsMadeOfItsMirror(t *testing.T) {
 		fill()
 		return n.mirroring.now.journal.Log.First() > 60
 	})
-	for range 2 {
+	for _, v := range []Version{Version7, Version8, Version8} {
+		c.raise(v)
+		fill()
+		c.eventually("a log that earlier releases can read until version 8", func() bool {
+			_, err := os.Stat(filepath.Join(dir, journal.LogName))
+			return (err == nil) == (v < Version8)
+		})
 		c.stop(n)
 		info, err := LookAtMirror(dir)
 		if err != nil || info.Node != n.id || info.Cluster != c.id || info.Last == 0 {
@@ -134,6 +155,12 @@ func (l *lone) check(acked int, when string) {
 // that alone.
 func TestNoCrashTakesWhatTheMirrorHas(t *testing.T) {
 	t.Parallel()
+	for _, v := range []Version{Version7, Version8} {
+		t.Run(fmt.Sprint("version ", v), func(t *testing.T) { crashWithMirror(t, v) })
+	}
+}
+
+func crashWithMirror(t *testing.T, v Version) {
 	rng := testrand.New(t)
 	l := &lone{T: t, disk: newVirtualDisk(rng), mirror: newVirtualDisk(rng)}
 	if err := l.disk.fs.MkdirAll("", 0o700); err != nil {
@@ -142,6 +169,7 @@ func TestNoCrashTakesWhatTheMirrorHas(t *testing.T) {
 	l.c = newCluster(t, 1, l.use)
 	l.n = l.c.nodes[0]
 	stock(t, l.n)
+	l.c.raise(v)
 	alone := 0
 	for round := range 45 {
 		first, second := l.mirror, l.disk

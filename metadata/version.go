@@ -97,6 +97,7 @@ func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if err := results[0].Err(); err != nil {
 		return err
 	}
+	r.lookAfterMirror() // its format depends on the version
 	r.log.Info("raised the cluster version", "version", v)
 	return nil
 }

@@ -43,6 +43,9 @@ type Config struct {
 	FS      vfs.FS
 	OpenLog func(path string, create bool) (File, error)
 
+	// Segments makes Format create the log as segments, not with OpenLog. It is for mirrors.
+	Segments bool
+
 	// Accept returns an error for an entry that must not be stored.
 	Accept func(*raft.Log) error
 
@@ -97,7 +100,7 @@ func Format(cfg Config) error {
 // checkUnused makes an empty log if there is none, and makes sure that one
 // that is there was never used.
 func checkUnused(cfg Config) error {
-	l, err := cfg.OpenLog(filepath.Join(cfg.Dir, LogName), true)
+	l, err := cfg.openFile(true)
 	if err != nil {
 		return err
 	}
@@ -123,7 +126,7 @@ func Open(cfg Config) (_ *Journal, err error) {
 			err = errors.Join(err, j.Close())
 		}
 	}()
-	if j.log, err = cfg.OpenLog(filepath.Join(cfg.Dir, LogName), false); err != nil {
+	if j.log, err = cfg.openFile(false); err != nil {
 		return nil, err
 	}
 	if j.witness, err = disk.OpenSector(cfg.FS, filepath.Join(cfg.Dir, WitnessName), "witness"); err != nil {

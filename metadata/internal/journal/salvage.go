@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -38,7 +39,7 @@ type Remains struct {
 // only if a file cannot be opened for another reason, such as its permissions.
 func Salvage(fs vfs.FS, dir string) (*Remains, error) {
 	r := &Remains{entries: map[uint64]raft.Log{}}
-	errs := []error{r.readLog(filepath.Join(dir, LogName)), r.readWitness(fs, dir), r.readVote(fs, dir)}
+	errs := []error{r.readEntries(fs, dir), r.readWitness(fs, dir), r.readVote(fs, dir)}
 	for _, err := range errs {
 		if disk.IsRefusal(err) {
 			return nil, err
@@ -75,6 +76,33 @@ func (r *Remains) readVote(fs vfs.FS, dir string) error {
 	v, err := decodeVote(b)
 	r.Term = max(r.Term, v.term)
 	return err
+}
+
+// readEntries reads the log in either format. Segments do not prove where the log ends.
+func (r *Remains) readEntries(fs vfs.FS, dir string) error {
+	path := filepath.Join(dir, SegmentsName)
+	segments, err := listSegments(fs, path)
+	if errors.Is(err, os.ErrNotExist) {
+		return r.readLog(filepath.Join(dir, LogName))
+	}
+	for _, s := range segments {
+		_, errScan := s.scan(fs, path, r.readRecord)
+		err = errors.Join(err, errScan)
+	}
+	return err
+}
+
+func (r *Remains) readRecord(change record, _ int) {
+	if change.last < r.Last {
+		maps.DeleteFunc(r.entries, func(index uint64, _ raft.Log) bool { return index > change.last })
+	}
+	r.Last = change.last
+	for _, l := range change.entries {
+		if _, err := unseal(l); err == nil {
+			l.Data, l.Extensions = slices.Clone(l.Data), slices.Clone(l.Extensions) // releases the segment's buffer
+			r.keep(*l)
+		}
+	}
 }
 
 // readLog follows the tree of the log file. If that is damaged, it also searches all pages.

@@ -1,0 +1,97 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+)
+
+// SegmentsName is the directory that replaces the file LogName in a mirror.
+const SegmentsName = "mirror-log"
+
+// openFile opens the log in the format that it has. Segments take precedence, because an
+// interrupted conversion can leave both.
+func (cfg Config) openFile(create bool) (File, error) {
+	dir, bolt := filepath.Join(cfg.Dir, SegmentsName), filepath.Join(cfg.Dir, LogName)
+	if create && cfg.Segments {
+		if err := cfg.FS.MkdirAll(dir, 0o700); err != nil {
+			return nil, err
+		}
+	}
+	_, err := cfg.FS.Stat(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return cfg.OpenLog(bolt, create)
+	}
+	if err == nil {
+		err = disk.SyncDir(cfg.FS, cfg.Dir) // the new name must be durable before the old file goes
+	}
+	if err == nil {
+		err = errors.Join(cfg.FS.RemoveAll(bolt), cfg.FS.RemoveAll(bolt+disk.NewSuffix))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return openSegmentLog(cfg.FS, dir)
+}
+
+// ConvertToSegments moves the log of a mirror from bbolt to segments, unless it is already there.
+// Appends wait meanwhile, so the mirror is complete at all times. The caller must not read or
+// close the journal concurrently.
+func (j *Journal) ConvertToSegments(ctx context.Context) error {
+	if _, done := j.log.(*segmentLog); done {
+		return nil
+	}
+	c := j.Log
+	c.turn.take()
+	defer c.turn.giveUp()
+	if c.broken != nil {
+		return c.broken
+	}
+	fs, dir := c.cfg.FS, filepath.Join(c.cfg.Dir, SegmentsName)
+	if err := c.copyToSegments(ctx, dir+disk.NewSuffix); err != nil {
+		return errors.Join(err, fs.RemoveAll(dir+disk.NewSuffix))
+	}
+	if err := fs.Rename(dir+disk.NewSuffix, dir); err != nil {
+		return c.breakDown(err)
+	}
+	segments, err := c.cfg.openFile(false)
+	if err != nil {
+		return c.breakDown(err)
+	}
+	old := j.log
+	j.log, c.inner = segments, segments
+	return old.Close()
+}
+
+// copyBytes is how much of a log is copied with one sync.
+const copyBytes = 8 << 20
+
+func (c *Log) copyToSegments(ctx context.Context, dir string) (err error) {
+	if err := errors.Join(c.cfg.FS.RemoveAll(dir), c.cfg.FS.MkdirAll(dir, 0o700)); err != nil {
+		return err
+	}
+	to, err := openSegmentLog(c.cfg.FS, dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, to.Close()) }()
+	for index := c.First(); c.has(index) && ctx.Err() == nil; {
+		var batch []*raft.Log
+		for size := 0; c.has(index) && size < copyBytes; index++ {
+			l := new(raft.Log)
+			if err := c.Read(index, l); err != nil {
+				return c.failed(err)
+			}
+			batch, size = append(batch, l), size+entrySize(l)
+		}
+		if err := to.StoreLogs(batch); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,251 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+)
+
+// segmentLog holds the entries of a mirror in a directory of segments. Each change is one record,
+// which costs one write and one sync, and the newest intact record says which entries the log has.
+//
+// A torn or damaged record is skipped. Log tells the two apart: if a later record or the witness
+// shows that the write had completed, its entries are reported missing.
+type segmentLog struct {
+	fs   vfs.FS
+	dir  string
+	lock vfs.File
+
+	turn        turn // guards the rest
+	first, last uint64
+	locations   map[uint64]location // by index
+	newest      segment             // the highest number in use
+	tail        tail
+
+	// The segment that was read last. Entries are read in order, and small reads are slow on FUSE.
+	cached        []byte
+	cachedSegment segment
+}
+
+// location is where an entry is stored.
+type location struct {
+	segment segment
+	offset  int
+}
+
+// tail is where the next record goes, if it fits. It is zero before the first record.
+type tail struct {
+	segment      segment
+	file         vfs.File
+	offset, size int
+}
+
+// ErrInUse reports a mirror that is still open, for example because a write to it is blocked.
+var ErrInUse = errors.New("the mirror is in use")
+
+// openSegmentLog opens the log in dir. An empty directory is an empty log.
+func openSegmentLog(fs vfs.FS, dir string) (File, error) {
+	lock, err := fs.OpenDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	l := &segmentLog{fs: fs, dir: dir, lock: lock, turn: newTurn(), locations: map[uint64]location{}}
+	if err = l.flock(syscall.LOCK_EX | syscall.LOCK_NB); err == nil {
+		err = l.replay()
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+// flock is used instead of vfs.FS.Lock, which holds a process-wide mutex while it waits for the drive.
+func (l *segmentLog) flock(how int) error {
+	if l.lock.Fd() == vfs.InvalidFd { // a file system in memory
+		return nil
+	}
+	err := syscall.Flock(int(l.lock.Fd()), how)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return ErrInUse
+	}
+	return err
+}
+
+func (l *segmentLog) replay() error {
+	segments, err := listSegments(l.fs, l.dir)
+	if err != nil {
+		return err
+	}
+	var latest *record
+	for _, s := range segments {
+		size, err := s.scan(l.fs, l.dir, func(r record, offset int) {
+			latest, l.tail = &r, tail{segment: s, offset: offset}
+			l.apply(r)
+		})
+		if err != nil {
+			return err
+		}
+		if l.newest = s; l.tail.segment == s {
+			l.tail.size = size
+		}
+	}
+	if latest == nil {
+		return nil
+	}
+	if l.tail.file, err = l.fs.OpenReadWrite(filepath.Join(l.dir, l.tail.segment.name()), vfs.WriteCategoryUnspecified); err != nil {
+		return err
+	}
+	// After a failed sync or a killed process, the latest record may exist only in the page cache.
+	return l.write(*latest)
+}
+
+// apply updates the index for a record that is stored at the tail.
+func (l *segmentLog) apply(r record) {
+	l.first, l.last = r.first, r.last
+	if len(r.entries) == 0 {
+		maps.DeleteFunc(l.locations, func(index uint64, _ location) bool { return index < r.first || index > r.last })
+	}
+	offset := l.tail.offset + recordHeaderSize
+	for _, entry := range r.entries {
+		l.locations[entry.Index] = location{l.tail.segment, offset}
+		offset += entrySize(entry)
+	}
+}
+
+// write stores a record at the tail, durably.
+func (l *segmentLog) write(r record) error {
+	l.cached = nil
+	_, err := l.tail.file.WriteAt(r.encode(l.tail.segment.salt), int64(l.tail.offset))
+	if err == nil {
+		err = l.tail.file.SyncData()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errInDoubt, err)
+	}
+	l.apply(r)
+	l.tail.offset += r.size()
+	return nil
+}
+
+// add writes a record, to a new segment if necessary.
+func (l *segmentLog) add(r record) error {
+	if l.tail.offset+r.size() > l.tail.size {
+		l.newest = l.newest.next()
+		size := max(segmentSize, r.size())
+		f, err := l.newest.create(l.fs, l.dir, size)
+		if err != nil {
+			return err
+		}
+		full := l.tail
+		l.tail = tail{segment: l.newest, file: f, size: size}
+		if err := full.close(); err != nil {
+			return err
+		}
+	}
+	return l.write(r)
+}
+
+func (t tail) close() error {
+	if t.file == nil {
+		return nil
+	}
+	return t.file.Close()
+}
+
+// StoreLog implements raft.LogStore.
+func (l *segmentLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs implements raft.LogStore. The entries must continue the log.
+func (l *segmentLog) StoreLogs(entries []*raft.Log) error {
+	l.turn.take()
+	defer l.turn.giveUp()
+	r := record{first: l.first, last: entries[len(entries)-1].Index, entries: entries}
+	if r.first == 0 {
+		r.first = entries[0].Index
+	}
+	return l.add(r)
+}
+
+// DeleteRange implements raft.LogStore. The range must include one end of the log.
+func (l *segmentLog) DeleteRange(from, to uint64) error {
+	l.turn.take()
+	defer l.turn.giveUp()
+	var r record
+	if from > l.first {
+		r = record{first: l.first, last: from - 1}
+	} else if to < l.last {
+		r = record{first: to + 1, last: l.last}
+	}
+	if err := l.add(r); err != nil {
+		return err
+	}
+	if err := l.removeUnused(); err != nil {
+		return fmt.Errorf("%w: %w", errInDoubt, err) // any other error would mean that the log is unchanged
+	}
+	return nil
+}
+
+// removeUnused deletes the segments before the first entry. That needs no sync, because later
+// records override a segment that reappears.
+func (l *segmentLog) removeUnused() error {
+	oldest := l.tail.segment
+	if l.first > 0 {
+		oldest = l.locations[l.first].segment
+	}
+	segments, err := listSegments(l.fs, l.dir)
+	for _, s := range segments {
+		if s.number < oldest.number {
+			err = errors.Join(err, l.fs.Remove(filepath.Join(l.dir, s.name())))
+		}
+	}
+	return err
+}
+
+// GetLog implements raft.LogStore.
+func (l *segmentLog) GetLog(index uint64, entry *raft.Log) error {
+	l.turn.take()
+	defer l.turn.giveUp()
+	at, ok := l.locations[index]
+	if !ok {
+		return raft.ErrLogNotFound
+	}
+	if l.cached == nil || l.cachedSegment != at.segment {
+		b, err := at.segment.read(l.fs, l.dir)
+		if err != nil {
+			return err
+		}
+		l.cached, l.cachedSegment = b, at.segment
+	}
+	if *entry, ok = decodeEntry(l.cached[min(at.offset, len(l.cached)):]); !ok {
+		return disk.Damagef("log", "entry %d is truncated", index)
+	}
+	return nil
+}
+
+// FirstIndex implements raft.LogStore.
+func (l *segmentLog) FirstIndex() (uint64, error) {
+	l.turn.take()
+	defer l.turn.giveUp()
+	return l.first, nil
+}
+
+// LastIndex implements raft.LogStore.
+func (l *segmentLog) LastIndex() (uint64, error) {
+	l.turn.take()
+	defer l.turn.giveUp()
+	return l.last, nil
+}
+
+// Close releases the directory.
+func (l *segmentLog) Close() error {
+	l.turn.take()
+	defer l.turn.giveUp()
+	return errors.Join(l.tail.close(), l.flock(syscall.LOCK_UN), l.lock.Close())
+}
