@@ -197,4 +197,6 @@ func (r *Raft) hangs(id raft.ServerID, applied uint64) bool {
 func (r *Raft) slowness() time.Duration { return max(r.pace.now(), r.patience.slow()) }
 
 // stuck reports whether this node's log has gone nowhere for too long.
-func (r *Raft) stuck() bool { return r.pace.stuck(stuckTimeouts * r.cfg.HeartbeatTimeout) }
+func (r *Raft) stuck() bool {
+	return r.pace.stuck(r.stretch(stuckTimeouts*r.cfg.HeartbeatTimeout, stuckAppends))
+}

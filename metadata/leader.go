@@ -195,6 +195,6 @@ func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc,
 	case r.self:
 		return codec.Server{}, nil, nil, errNotLeader // we lead; the caller looks again
 	}
-	ctx, cancel := context.WithTimeout(known.ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(known.ctx, r.stretch(callTimeout, commitAppends))
 	return known.server, ctx, cancel, nil
 }

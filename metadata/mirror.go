@@ -137,7 +137,7 @@ func (r *Raft) beginMirror(m *mirror) error {
 		err = r.cfg.Mirrors.Begun(m.dir, lost)
 	}
 	if err == nil {
-		m.end, err = r.journal.Mirror(r.ctx, m.journal, lost)
+		m.end, err = r.journal.Mirror(r.ctx, m.journal, r.mirrorTimeout, lost)
 	}
 	if err != nil {
 		r.setMirror(nil, err)
@@ -150,6 +150,15 @@ func (r *Raft) beginMirror(m *mirror) error {
 		r.log.Info("the registry is mirrored on a second drive", "dir", m.dir)
 	}
 	return nil
+}
+
+// mirrorTimeout is how long a write waits for the mirror before it continues without. A single node
+// has no other copy, so it lets a sleeping drive spin up, within driveTimeout.
+func (r *Raft) mirrorTimeout() time.Duration {
+	if r.isOnlyServer() {
+		return max((maxStretch-2)*r.cfg.Timeout, DefaultTimeout)
+	}
+	return DefaultTimeout
 }
 
 var errBeginning = errors.New("the mirror is still being created")

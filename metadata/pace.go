@@ -13,6 +13,7 @@ type pace struct {
 	took    [paceAppends]time.Duration // of the last appends
 	appends int                        // so far
 	began   time.Time                  // of the one under way; zero: none
+	ended   time.Time                  // of the last one that succeeded
 }
 
 const (
@@ -33,6 +34,7 @@ func (p *pace) measure(append func() error) error {
 	if err == nil {
 		p.took[p.appends%paceAppends] = max(time.Since(began), 1)
 		p.appends++
+		p.ended = time.Now()
 	}
 	return err
 }
@@ -48,6 +50,24 @@ func (p *pace) now() time.Duration {
 	took := p.took
 	slices.Sort(took[:])
 	return took[paceAppends-1-paceIgnores]
+}
+
+// fastest is the shortest of the recent appends, which a busy CPU affects least; 0: there were
+// too few to know.
+func (p *pace) fastest() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Min(p.took[:])
+}
+
+// slowest is the longest of the recent appends; 0: none has succeeded for a minute.
+func (p *pace) slowest() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.ended) > time.Minute {
+		return 0
+	}
+	return slices.Max(p.took[:])
 }
 
 // stuck reports whether an append has been under way for longer than patience.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
@@ -48,17 +49,23 @@ type packer struct {
 	flush func(pack []*waiting)
 	wake  chan struct{}
 
-	serial func() bool // reports whether to have only one pack in flight
-	turn   sync.Mutex  // held for that pack
+	serial  func() bool    // reports whether to have only one pack in flight
+	turn    chan time.Time // taken for that pack; holds the time until which it may gather commands
+	pace    *pace
+	arrived chan struct{} // wakes gather
 
-	mu    sync.Mutex
-	queue []*waiting
+	mu      sync.Mutex
+	queue   []*waiting
+	pending int // commands whose callers are waiting
+	peak    int // the most that were pending since the last pack was taken
 }
 
 // newPacker starts workers that call flush, each for one pack at a time, until
 // ctx ends. flush must answer every command of its pack.
-func newPacker(ctx context.Context, wg *sync.WaitGroup, serial func() bool, flush func([]*waiting)) *packer {
-	p := &packer{ctx: ctx, flush: flush, serial: serial, wake: make(chan struct{}, packsInFlight)}
+func newPacker(ctx context.Context, wg *sync.WaitGroup, serial func() bool, pace *pace, flush func([]*waiting)) *packer {
+	p := &packer{ctx: ctx, flush: flush, serial: serial, pace: pace, wake: make(chan struct{}, packsInFlight)}
+	p.turn, p.arrived = make(chan time.Time, 1), make(chan struct{}, 1)
+	p.turn <- time.Time{}
 	for range packsInFlight {
 		wg.Go(p.work)
 	}
@@ -79,10 +86,20 @@ func (p *packer) work() {
 
 // flushNext flushes the next pack, and reports whether there was one.
 func (p *packer) flushNext() bool {
-	if p.serial() {
-		p.turn.Lock()
-		defer p.turn.Unlock()
+	if !p.serial() {
+		return p.flushQueued()
 	}
+	deadline := <-p.turn
+	p.gather(deadline)
+	flushed := p.flushQueued()
+	if flushed {
+		deadline = time.Now().Add(p.pace.gatherTime())
+	}
+	p.turn <- deadline
+	return flushed
+}
+
+func (p *packer) flushQueued() bool {
 	pack := p.take()
 	if len(pack) > 0 {
 		p.flush(pack)
@@ -106,6 +123,7 @@ func (p *packer) take() (pack []*waiting) {
 			bytes += size
 		}
 	}
+	p.peak = len(p.queue)
 	clear(p.queue[:n])
 	p.queue = p.queue[n:]
 	if len(p.queue) == 0 {
@@ -128,8 +146,12 @@ func (p *packer) submit(ctx context.Context, commands ...catalog.Proposal) []out
 		answerAll(all, errBusy)
 	} else {
 		p.queue = append(p.queue, all...)
+		p.pending += len(all)
+		p.peak = max(p.peak, p.pending)
 		tick.Wake(p.wake)
+		tick.Wake(p.arrived)
 		p.mu.Unlock()
+		defer p.leave(len(all))
 	}
 	outcomes := make([]outcome, len(all))
 	for i, w := range all {
@@ -142,4 +164,10 @@ func (p *packer) submit(ctx context.Context, commands ...catalog.Proposal) []out
 		}
 	}
 	return outcomes
+}
+
+func (p *packer) leave(commands int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pending -= commands
 }

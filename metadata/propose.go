@@ -53,26 +53,35 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer r.observe("commit", time.Now())
-	ctx, cancel := r.bound(ctx)
-	defer cancel()
+	began := time.Now()
+	defer r.observe("commit", began)
 	var last error
 	for {
 		to := r.remote
 		if r.raft.State() == raft.Leader {
 			to = r.local
 		}
-		out := to.submit(ctx, p)[0]
+		try, cancel := context.WithDeadline(ctx, began.Add(r.driveTimeout())) // it grows if the drive slows down
+		out, expired := to.submit(try, p)[0], try.Err() != nil
+		cancel()
 		if out.err == nil {
 			return out.result.Payload, out.result.Err()
 		}
 		if errors.Is(out.err, ErrOneCopy) && r.hopeless() {
 			return nil, out.err
 		}
-		if last == nil || ctx.Err() == nil {
+		if last == nil || !expired {
 			last = out.err // that the time is up explains nothing
 		}
-		if err := r.pause(ctx, last); err != nil {
+		// If the log is only busy with an earlier entry, this is still a wait for the drive.
+		timeout := r.stretch(r.cfg.Timeout, commitAppends)
+		if errors.Is(out.err, raft.ErrEnqueueTimeout) {
+			timeout = r.driveTimeout()
+		}
+		retry, cancel := context.WithDeadline(ctx, began.Add(timeout))
+		err := r.pause(retry, last)
+		cancel()
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -239,8 +239,8 @@ func (r *Raft) raftConfig() *raft.Config {
 func (r *Raft) work() {
 	// A single server has no round trip for a second pack to overlap. That pack would only wait
 	// for the log, and make the commands behind it wait for one more append.
-	r.local = newPacker(r.ctx, &r.workers, func() bool { return len(r.servers()) == 1 }, r.flushToLog)
-	r.remote = newPacker(r.ctx, &r.workers, func() bool { return false }, r.flushToLeader)
+	r.local = newPacker(r.ctx, &r.workers, r.isOnlyServer, &r.pace, r.flushToLog)
+	r.remote = newPacker(r.ctx, &r.workers, func() bool { return false }, &r.pace, r.flushToLeader)
 	r.confirms = newRounds(r.ctx, &r.workers, r.confirmReadIndex)
 	r.fetches = newRounds(r.ctx, &r.workers, r.fetchReadIndex)
 	r.workers.Go(r.watchLeader)

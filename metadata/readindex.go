@@ -22,7 +22,7 @@ func (r *Raft) sync(ctx context.Context) error {
 		r.noteSync(began) // there is nothing to wait for, so the read needs no deadline either
 		return r.inService()
 	}
-	ctx, cancel := r.bound(ctx)
+	ctx, cancel := context.WithTimeout(ctx, r.driveTimeout())
 	defer cancel()
 	index, err := r.readIndex(ctx)
 	if err != nil {

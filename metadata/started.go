@@ -43,3 +43,6 @@ func isClosed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// isOnlyServer reports whether the cluster is known to have a single node.
+func (r *Raft) isOnlyServer() bool { return len(r.latestServers()) == 1 }

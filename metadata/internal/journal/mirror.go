@@ -22,14 +22,12 @@ import (
 // it may be brought up again.
 type mirror struct {
 	*Journal
-	lost func(error)
+	timeout func() time.Duration // how long the journal waits for the mirror once it is done itself
+	lost    func(error)
 
 	gone   atomic.Bool
 	writes sync.WaitGroup
 }
-
-// mirrorPatience is how long a journal waits for its mirror once it is done itself.
-const mirrorPatience = 5 * time.Second
 
 var (
 	// ErrGap reports a mirror that lacks entries which the log does not have any more:
@@ -39,7 +37,7 @@ var (
 	// ErrOlder reports a journal that is older than its mirror, and cannot go on from there.
 	ErrOlder = errors.New("the registry is older than its mirror")
 
-	errMirrorLate = fmt.Errorf("the mirror's drive did not respond for %s", mirrorPatience)
+	errMirrorLate = errors.New("the mirror's drive did not respond")
 	errLogCut     = errors.New("the end of the log was removed")
 )
 
@@ -51,7 +49,8 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 	stored := make(chan error, 1)
 	m.writes.Go(func() { stored <- store(m.Journal) })
 	err := do()
-	late := time.NewTimer(mirrorPatience)
+	timeout := m.timeout()
+	late := time.NewTimer(timeout)
 	defer late.Stop()
 	select {
 	case errMirror := <-stored:
@@ -60,7 +59,7 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 		}
 		m.leave(errMirror)
 	case <-late.C:
-		m.leave(errMirrorLate)
+		m.leave(fmt.Errorf("%w for %s", errMirrorLate, timeout))
 	}
 	return err
 }
@@ -75,9 +74,9 @@ func (m *mirror) leave(err error) {
 // Mirror brings to up to what j has, whose word counts, and makes it the mirror. Lost
 // hears, once, why it is none any more; it must not wait for the journal. End, which is
 // never nil, ends it, and returns when nothing is written there.
-func (j *Journal) Mirror(ctx context.Context, to *Journal, lost func(error)) (end func(), err error) {
+func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func() time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
-	m := &mirror{Journal: to, lost: func(err error) { failed = err }}
+	m := &mirror{Journal: to, timeout: timeout, lost: func(err error) { failed = err }}
 	end = func() {
 		m.gone.Store(true)
 		m.writes.Wait()

@@ -11,7 +11,8 @@ import (
 func TestAMirrorThatDoesNotAnswerIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lost []error
-		m := &mirror{lost: func(err error) { lost = append(lost, err) }}
+		const mirrorPatience = 5 * time.Second
+		m := &mirror{timeout: func() time.Duration { return mirrorPatience }, lost: func(err error) { lost = append(lost, err) }}
 		answers, stored := make(chan struct{}), 0
 		write := func() time.Duration {
 			start := time.Now()
