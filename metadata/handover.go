@@ -28,6 +28,10 @@ const (
 	slowFactor = 4
 	slowLooks  = 3
 
+	// busyLooks replaces slowLooks if the other voter is slow too. The latencies of equal drives
+	// under a saturating load can differ by slowFactor for several seconds.
+	busyLooks = 60
+
 	// stuckTimeouts is how many HeartbeatTimeouts an append may take before
 	// its leader falls silent; see transport.
 	stuckTimeouts = 5
@@ -71,7 +75,7 @@ func (b *betterLeader) look(seats []seat, self int) (to int, why string) {
 		b.slow = 0
 		return -1, ""
 	}
-	if b.slow++; b.slow < slowLooks {
+	if b.slow++; b.slow < slowLooks || seats[to].pace > slowAppend && b.slow < busyLooks {
 		return -1, ""
 	}
 	return to, fmt.Sprintf("log appends take %s here and %s on the new leader", own.pace, seats[to].pace)

@@ -89,6 +89,19 @@ func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
 	})
 }
 
+func TestLeadershipMovesBetweenBusyDrivesOnlyForALastingDifference(t *testing.T) {
+	seats := make([]seat, 2)
+	for i, latency := range []time.Duration{840 * time.Millisecond, 180 * time.Millisecond} {
+		seats[i].votes, seats[i].caughtUp, seats[i].room, seats[i].pace = true, true, roomEnough, latency
+	}
+	var better betterLeader
+	for look := 1; look <= busyLooks; look++ {
+		if to, _ := better.look(seats, 0); (to == 1) != (look == busyLooks) {
+			t.Fatalf("check %d chose seat %d", look, to)
+		}
+	}
+}
+
 const spinUp = 12 * time.Second
 
 func TestASingleNodeWaitsForItsDrive(t *testing.T) {
