@@ -79,7 +79,7 @@ func newScrubRun(e *env) *cobra.Command {
 		Short: "Start a scrub of all drives or the given drives now",
 		Long: `Start reading and verifying all data on the given drives, or on every drive that
 is not marked dead. Damaged chunks are healed automatically. This scrub ignores
-scrub_period and reads about half of the time. It continues after a restart.
+scrub_period and slows down only for clients. It continues after a restart.
 "partctl scrub status" shows the progress.
 
 If a drive is unreachable, the others still start and the exit status is 4.`,

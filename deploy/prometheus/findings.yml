@@ -128,6 +128,15 @@ groups:
           summary: "The change feed of a bucket is full, and a notification target with --on-full block has not accepted its changes."
           description: "Impact: writes and deletes in this bucket get 503 until the backlog shrinks. Reads continue. Fix: repair the receiver; partctl feed status shows its last error. To accept writes now and lose the oldest notifications, run partctl target update NAME --on-full drop."
           runbook: docs/reference/health-codes.md#feed_blocked
+      - alert: PartstoreObjectsLost
+        expr: max by (job) (max_over_time(partstore_finding{code="objects_lost",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some objects have too few intact chunks to be read or healed, and no offline drive has the missing ones, unless you marked it dead."
+          description: "Impact: downloads of these objects fail. Fix: list the lost objects. Upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes."
+          runbook: docs/reference/health-codes.md#objects_lost
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
         for: 5m
@@ -407,6 +416,15 @@ groups:
           summary: "A scheduled registry backup failed on the named nodes, or is an hour overdue. Earlier backups are kept."
           description: "Impact: if every copy of the registry is lost, you lose all writes since the newest backup. Fix: check that backup_dir is mounted, writable and has free space. The node retries within 15 minutes. Until then, back up the registry manually."
           runbook: docs/reference/health-codes.md#backup_old
+      - alert: PartstoreTaskOverdue
+        expr: max by (job) (max_over_time(partstore_finding{code="task_overdue",severity="warning"}[2m])) > 0
+        for: 60m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A drive has not been fully scrubbed for three times scrub_period, or a lifecycle or orphan scan began two days ago and has not succeeded since."
+          description: "Impact: damage goes unnoticed, or expired and unreferenced data keeps using space. Fix: leave the node running until the task has caught up. If it makes no progress, check the node's clock, check that healing is not paused, and search the log for will retry."
+          runbook: docs/reference/health-codes.md#task_overdue
       - alert: PartstoreProvisioningDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="provisioning_differs",severity="warning"}[2m])) > 0
         for: 60m

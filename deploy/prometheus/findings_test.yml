@@ -254,6 +254,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
+  - name: objects_lost, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="objects_lost",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreObjectsLost",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: objects_lost, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="objects_lost",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreObjectsLost",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
   - name: registry_differs, critical, lasts
     interval: 1m
     input_series:
@@ -810,6 +828,24 @@ tests:
         values: '_ 1 stale _x61'
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreBackupOld",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 0}]
+  - name: task_overdue, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="task_overdue",severity="warning",job="partstore",instance="node1"}'
+        values: '1x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 1}]
+  - name: task_overdue, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="task_overdue",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: provisioning_differs, warning, lasts

@@ -21,9 +21,10 @@ import (
 type Scrub struct {
 	cfg ScrubConfig
 
-	told     int          // of Damaged; only Run touches it
-	saved    ScrubState   // likewise
-	verified atomic.Int64 // bytes
+	told     int           // of Damaged; only Run touches it
+	saved    ScrubState    // likewise
+	worked   time.Duration // since the last rest; likewise
+	verified atomic.Int64  // bytes
 
 	mu        sync.Mutex
 	now       ScrubState
@@ -31,7 +32,7 @@ type Scrub struct {
 	interrupt func() // ends the pass under way
 }
 
-// ScrubConfig says how to scrub a store. All fields but Now and Sort are required.
+// ScrubConfig says how to scrub a store. All fields but Now, Sort and Load are required.
 type ScrubConfig struct {
 	Store chunkstore.Replacer // the node's own
 	// Owner reads the label of a chunk: the part that names it, if any does.
@@ -43,6 +44,8 @@ type ScrubConfig struct {
 	Now func() time.Time
 	// Sort puts chunks in the order of the disk. Nil: they are read in the order of their IDs.
 	Sort func([]layout.ChunkID)
+	// Load is the client load, from 0 to 1. Nil: the scrub does not yield.
+	Load func(context.Context) float64
 	// Pick returns a random number below n: the chunk that a pass begins with, so
 	// that the stores of a cluster do not read the same parts at the same time.
 	Pick func(n int) int

@@ -61,9 +61,17 @@ func (s *Scrub) readBatch(ctx context.Context, batch []chunkstore.Info) error {
 	return nil
 }
 
-// rest leaves half of the drive's time to clients. The limit is for a chunk that waited for healing.
+// scrubBurst is how long the scrub reads without a rest. Each rest may cost it a seek.
+const scrubBurst = 100 * time.Millisecond
+
+// rest yields to clients in proportion to their load.
 func (s *Scrub) rest(ctx context.Context, worked time.Duration) error {
-	return tick.Sleep(ctx, min(worked, 10*time.Second))
+	if s.worked += worked; s.worked < scrubBurst || s.cfg.Load == nil {
+		return ctx.Err()
+	}
+	pause := time.Duration((yieldShare - 1) * s.cfg.Load(ctx) * float64(s.worked))
+	s.worked = 0
+	return tick.Sleep(ctx, min(pause, maxYield))
 }
 
 // unread skips the start of a batch if exactly those chunks were read before. Otherwise chunks were
