@@ -126,7 +126,8 @@ var mayImport = map[string][]string{
 	"cmd/partd":            {"internal/cliflag", "internal/units", "internal/embedded", "internal/layout", "internal/repeats", "internal/terminal", "internal/textfile", "internal/version", "internal/vfs", "chunkstore", "node", "node/admin", "node/cluster", "node/datadir", "node/provision/manifest", "node/support"},
 	"cmd/partctl":          {"internal/tick", "internal/cliflag", "internal/units", "internal/durability", "internal/identity", "internal/jsondoc", "internal/simulation", "internal/layout", "internal/terminal", "internal/textfile", "internal/version", "metadata", "node/admin", "node/datadir", "node/provision/manifest", "node/support", "node/traffic"},
 	"cmd/partprobe":        {},
-	"tests/bench":          {"internal/load", "internal/load/content", "internal/load/faults", "internal/load/judge", "internal/load/report", "internal/load/processes", "internal/load/store"},
+	"tests/slowdisk":       {},
+	"tests/bench":          {"internal/qsclient", "internal/load", "internal/load/content", "internal/load/faults", "internal/load/judge", "internal/load/report", "internal/load/processes", "internal/load/store"},
 	"tests/mutants":        {},
 	"tests/chaos":          {"internal/load/faults/drive"},
 	"tests/compose":        {},
@@ -177,6 +178,7 @@ var owner = map[string][]string{
 	"github.com/hajimehoshi/bitmapfont/v3":    {"node/qingstor/picture"},
 	"github.com/minio/crc64nvme":              {"internal/checksum"},
 	"github.com/klauspost/cpuid/v2":           {"internal/digest"},
+	"github.com/hanwen/go-fuse/v2":            {"tests/slowdisk"},
 	"github.com/anishathalye/porcupine":       {"internal/history"},
 }
 
