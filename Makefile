@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign recovery proof lint clients fuzz bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow help
+.PHONY: build package test campaign recovery proof lint clients fuzz slowdisk bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow help
 
 ## build: build everything into bin/
 build:
@@ -37,12 +37,16 @@ clients:
 fuzz:
 	@scripts/fuzz
 
+## slowdisk: build the model of a spinning drive that bench uses
+slowdisk:
+	@go -C tests/slowdisk build -o ../../bin/ .
+
 ## bench: measure S3 workloads on one node and on six. BENCHFLAGS='-only PUT' does less, and -s3 compares another store
-bench: build
+bench: build slowdisk
 	@go run ./tests/bench $(BENCHFLAGS)
 
 ## bench-report: run bench and write the results into docs/reference/benchmarks.md
-bench-report: build
+bench-report: build slowdisk
 	@go run ./tests/bench -report docs/reference/benchmarks.md $(BENCHFLAGS)
 
 ## mutants: plant known bugs in package metadata; the tests must catch each

@@ -19,6 +19,7 @@ type bucket struct {
 	name   string
 	system string // the store's name in messages
 	pids   []int
+	drive  modelDrive
 
 	endpoints []store.Store
 	next      atomic.Uint64
@@ -38,7 +39,7 @@ type request func(ctx context.Context, n int) (int64, error)
 const setupClients = 32
 
 func createBucket(ctx context.Context, system string, to target, payload string) (*bucket, error) {
-	b := &bucket{name: fmt.Sprintf("bench-%016x", rand.Uint64()), system: system, pids: to.pids, filled: map[int64]bool{}}
+	b := &bucket{name: fmt.Sprintf("bench-%016x", rand.Uint64()), system: system, pids: to.pids, drive: to.drive, filled: map[int64]bool{}}
 	b.endpoints, b.hangUp = store.Target{
 		Endpoints: to.endpoints, AccessKeyID: to.accessKey, SecretAccessKey: to.secret, Dialect: "s3", Region: "us-east-1", Payload: payload,
 	}.Open(2 * setupClients)
@@ -58,6 +59,9 @@ func (b *bucket) s3() store.S3 {
 
 // prepare does the unmeasured work before a turn, and returns the turn's request.
 func (b *bucket) prepare(ctx context.Context, w workload) (request, error) {
+	if w.cold {
+		return b.prepareCold(ctx, w)
+	}
 	if !w.writes() {
 		return b.reader(w), b.fillOnce(ctx, w.size)
 	}
@@ -142,12 +146,16 @@ func (b *bucket) reader(w workload) request {
 
 func (b *bucket) get(ctx context.Context, size int64, n int, r content.Range) (int64, error) {
 	key, want := readObject(size, n)
+	return b.getAndVerify(ctx, key, r, content.Object{want})
+}
+
+func (b *bucket) getAndVerify(ctx context.Context, key string, r content.Range, want content.Object) (int64, error) {
 	body, err := b.s3().GetObject(ctx, b.name, key, r.Header())
 	if err != nil {
 		return 0, err
 	}
 	defer body.Close()
-	_, got, err := content.Match(body, r, content.Object{want})
+	_, got, err := content.Match(body, r, want)
 	if err != nil {
 		return 0, fmt.Errorf("GET %s: %w", key, err)
 	}

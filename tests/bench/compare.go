@@ -19,8 +19,14 @@ import (
 type outcome struct {
 	workload
 	// turns has one report for each round: first Partstore's, then the other store's.
-	turns [2][]report.Report
+	turns [2][]turnResult
 	err   error
+}
+
+// turnResult is what one store did in one round.
+type turnResult struct {
+	report.Report
+	seeks int64 // on a model drive
 }
 
 // errSkipped marks a row that this machine cannot measure. It does not fail the run.
@@ -33,7 +39,7 @@ func compare(ctx context.Context, o options) (err error) {
 		return err
 	}
 	if o.report != "" {
-		if _, _, err := readAroundResults(o.report); err != nil {
+		if _, _, err := readAroundResults(o.report, o.reportMarker()); err != nil {
 			return err
 		}
 	}
@@ -43,6 +49,9 @@ func compare(ctx context.Context, o options) (err error) {
 	for i, s := range sections {
 		if s.other.endpoints == "" {
 			continue
+		}
+		if _, err := s.other.drive.counters(); err != nil {
+			return err
 		}
 		if others[i], err = createBucket(ctx, s.other.name, s.other.target(), "unsigned"); err != nil {
 			return err
@@ -64,7 +73,7 @@ func compare(ctx context.Context, o options) (err error) {
 		return errors.New("interrupted")
 	}
 	if o.report != "" {
-		failures = append(failures, writeReport(o.report, text))
+		failures = append(failures, writeReport(o.report, o.reportMarker(), text))
 	}
 	return errors.Join(failures...)
 }
@@ -73,18 +82,16 @@ func compare(ctx context.Context, o options) (err error) {
 func (s section) measure(ctx context.Context, o options, other *bucket) (outcomes []outcome, failures error) {
 	measure := func(w workload) outcome { return measureOwn(ctx, o, w) }
 	if !s.own {
-		c, remove, err := startCluster(ctx, o, s.nodes, o.tls)
-		var b *bucket
+		b, remove, err := s.start(ctx, o)
 		if err == nil {
-			defer remove()
-			b, err = createBucket(ctx, own, s3Target(c, nil), "unsigned")
+			defer func() { failures = errors.Join(failures, remove()) }()
 		}
 		buckets := slices.DeleteFunc([]*bucket{b, other}, func(b *bucket) bool { return b == nil })
 		measure = func(w workload) outcome {
 			if err != nil {
 				return outcome{workload: w, err: err}
 			}
-			return takeTurns(w, o.repeats, buckets, func(b *bucket) (report.Report, error) { return b.turn(ctx, w, o.duration, nil) })
+			return takeTurns(w, o.repeats, buckets, func(b *bucket) (turnResult, error) { return b.turn(ctx, w, o.duration, nil) })
 		}
 	}
 	for _, w := range s.workloads {
@@ -106,8 +113,31 @@ func (s section) measure(ctx context.Context, o options, other *bucket) (outcome
 	return outcomes, failures
 }
 
+// start starts the section's cluster, on a model drive if it needs one, and creates a bucket.
+func (s section) start(ctx context.Context, o options) (b *bucket, remove func() error, err error) {
+	var drive modelDrive
+	removeDrive := func() error { return nil }
+	if s.spinning {
+		if drive, removeDrive, err = startModelDrive(o); err != nil {
+			return nil, nil, err
+		}
+		o.dir = drive.mountPoint()
+	}
+	c, removeCluster, err := startCluster(ctx, o, s.nodes, o.tls)
+	if err != nil {
+		return nil, nil, errors.Join(err, removeDrive())
+	}
+	remove = func() error { removeCluster(); return removeDrive() }
+	to := s3Target(c, nil)
+	to.drive = drive
+	if b, err = createBucket(ctx, own, to, "unsigned"); err != nil {
+		return nil, nil, errors.Join(err, remove())
+	}
+	return b, remove, nil
+}
+
 // takeTurns gives each store one turn in each round. The store that goes first alternates.
-func takeTurns(w workload, rounds int, buckets []*bucket, turn func(*bucket) (report.Report, error)) outcome {
+func takeTurns(w workload, rounds int, buckets []*bucket, turn func(*bucket) (turnResult, error)) outcome {
 	out := outcome{workload: w}
 	for round := range rounds {
 		for place := range buckets {
@@ -130,14 +160,14 @@ func measureOwn(ctx context.Context, o options, w workload) outcome {
 		rounds = 1
 	}
 	for len(out.turns[0]) < o.repeats && out.err == nil {
-		var reports []report.Report
+		var reports []turnResult
 		reports, out.err = measureOnNewCluster(ctx, o, w, rounds)
 		out.turns[0] = append(out.turns[0], reports...)
 	}
 	return out
 }
 
-func measureOnNewCluster(ctx context.Context, o options, w workload, rounds int) ([]report.Report, error) {
+func measureOnNewCluster(ctx context.Context, o options, w workload, rounds int) ([]turnResult, error) {
 	c, remove, err := startCluster(ctx, o, nodes, o.tls || w.tls)
 	if err != nil {
 		return nil, err
@@ -174,7 +204,7 @@ func measureOnNewCluster(ctx context.Context, o options, w workload, rounds int)
 	case killed, frozen:
 		fault = inject
 	}
-	out := takeTurns(w, rounds, []*bucket{b}, func(b *bucket) (report.Report, error) { return b.turn(ctx, w, o.duration, fault) })
+	out := takeTurns(w, rounds, []*bucket{b}, func(b *bucket) (turnResult, error) { return b.turn(ctx, w, o.duration, fault) })
 	return out.turns[0], out.err
 }
 
@@ -197,7 +227,7 @@ var flush = func() {
 }
 
 // turn measures a workload once. It calls fault, unless that is nil, while requests are in flight.
-func (b *bucket) turn(ctx context.Context, w workload, duration time.Duration, fault func() error) (rep report.Report, err error) {
+func (b *bucket) turn(ctx context.Context, w workload, duration time.Duration, fault func() error) (rep turnResult, err error) {
 	send, err := b.prepare(ctx, w)
 	if err != nil {
 		return rep, fmt.Errorf("prepare: %w", err)
@@ -214,12 +244,16 @@ func (b *bucket) turn(ctx context.Context, w workload, duration time.Duration, f
 	if err != nil {
 		return rep, err
 	}
+	before, err := b.drive.counters()
+	if err != nil {
+		return rep, err
+	}
 	meter, end := report.NewMeter(string(w.verb)), time.Now().Add(duration)
 	least := w.clients // requests, even if the time is up
 	if fault != nil {
 		least = min(w.limit, 8*w.clients) // so that the nodes are connected when the fault comes
 	}
-	more := func(n int) bool { return n < least || time.Now().Before(end) && (!w.writes() || n < w.limit) }
+	more := func(n int) bool { return n < least || time.Now().Before(end) && (w.limit == 0 || n < w.limit) }
 	err = sendWhile(ctx, w.clients, more, func(ctx context.Context, n int) (int64, error) {
 		if fault != nil && n == least*3/4 {
 			if err := fault(); err != nil {
@@ -236,7 +270,7 @@ func (b *bucket) turn(ctx context.Context, w workload, duration time.Duration, f
 	if err != nil {
 		return rep, err
 	}
-	rep = *meter.Report()
+	rep.Report = *meter.Report()
 	if rep.Servers, err = used(); err != nil {
 		return rep, err
 	}
@@ -244,5 +278,6 @@ func (b *bucket) turn(ctx context.Context, w workload, duration time.Duration, f
 	if w.slow && rep.Operations[string(w.verb)].P50 < syncDelay.Seconds()*1000 {
 		return rep, fmt.Errorf("%w: its writes do not wait for fsync or fdatasync in the given processes", errSkipped)
 	}
-	return rep, nil
+	rep.seeks, err = b.drive.seeksSince(before, w, rep.Bytes)
+	return rep, err
 }

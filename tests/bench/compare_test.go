@@ -37,7 +37,8 @@ func planOf(t *testing.T, args ...string) ([]section, error) {
 }
 
 func TestBadFlagsAreRefused(t *testing.T) {
-	for _, args := range []string{"-repeats 0", "-duration 0s", "-s3-pids 1,x", "-s3-single-pids -1", "-partload -report x", "-partload -s3-single x", "-only PUT 4"} {
+	for _, args := range []string{"-repeats 0", "-duration 0s", "-s3-pids 1,x", "-s3-single-pids -1", "-partload -report x", "-partload -s3-single x", "-only PUT 4",
+		"-s3-spinning x", "-s3-spinning-drive x", "-summary -partload"} {
 		if _, err := parse(strings.Fields(args)...); err == nil {
 			t.Errorf("%s was accepted", args)
 		}
@@ -50,8 +51,8 @@ func TestPlanStaysWithinItsBytes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if gb := bytesWritten(sections, repeats) / 1e9; gb > 30 || gb < 25 {
-			t.Errorf("%d rounds write %.1f GB, want just under 30", repeats, gb)
+		if gb := bytesWritten(sections, repeats) / 1e9; gb > 60 || gb < 50 {
+			t.Errorf("%d rounds write %.1f GB, want just under 60", repeats, gb)
 		}
 		for _, s := range sections {
 			for _, w := range s.workloads {
@@ -86,15 +87,15 @@ func TestOnlySelectsRows(t *testing.T) {
 }
 
 // rated is a turn of one second with parts of 1 MiB.
-func rated(rate int64) report.Report {
+func rated(rate int64) turnResult {
 	op := report.Operation{Count: rate, PerSecond: float64(rate), P99: 7}
-	return report.Report{Operations: map[string]report.Operation{string(putPart): op}, BytesPerSec: float64(rate * miB), ServersCPU: 1}
+	return turnResult{Report: report.Report{Operations: map[string]report.Operation{string(putPart): op}, BytesPerSec: float64(rate * miB), ServersCPU: 1}}
 }
 
 func TestStoresTakeTurnsAndRatiosPairTheirRounds(t *testing.T) {
 	w, order, rates := workload{verb: putPart, size: miB, clients: 8, limit: 8}, "", []int64{100, 50, 400, 200, 400, 100}
 	buckets := []*bucket{{system: "A"}, {system: "B"}}
-	out := takeTurns(w, 3, buckets, func(b *bucket) (report.Report, error) {
+	out := takeTurns(w, 3, buckets, func(b *bucket) (turnResult, error) {
 		order += b.system
 		return rated(rates[len(order)-1]), nil
 	})
@@ -102,9 +103,9 @@ func TestStoresTakeTurnsAndRatiosPairTheirRounds(t *testing.T) {
 		t.Errorf("the order is %s", order)
 	}
 	failing := func(err error) outcome {
-		return takeTurns(w, 3, buckets, func(b *bucket) (report.Report, error) {
+		return takeTurns(w, 3, buckets, func(b *bucket) (turnResult, error) {
 			if b.system == "B" {
-				return report.Report{}, err
+				return turnResult{}, err
 			}
 			return rated(1), nil
 		})

@@ -1,6 +1,6 @@
 // Bench measures Partstore on this machine through S3, on one node and on six, and compares it with
 // other running S3 stores. It prints tables and can write them into docs/reference/benchmarks.md.
-// It expects partd and partload in -bin, and keeps the nodes' data under -dir.
+// It expects partd, partload and slowdisk in -bin, and keeps the nodes' data under -dir.
 //
 // With -partload it instead runs a larger matrix of partload workloads on six nodes, and Go
 // benchmarks of individual components. Each of those results is saved immediately, so another run
@@ -30,9 +30,10 @@ type options struct {
 	only              string
 	tls, fresh, micro bool
 	report, setting   string
-	partload          bool
+	partload, summary bool
 	maxGB             float64
 	other, single     otherStore // of six nodes, and of one
+	spinning          otherStore // of one node on a model drive
 	otherVersion      string
 }
 
@@ -50,12 +51,13 @@ func main() {
 }
 
 func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
-	f.StringVar(&o.bin, "bin", "bin", "`directory` of partd and partload")
+	f.StringVar(&o.bin, "bin", "bin", "`directory` of partd, partload and slowdisk")
 	f.StringVar(&o.dir, "dir", "bin/bench", "`directory` for the nodes' data during the run")
 	f.DurationVar(&o.duration, "duration", 3*time.Second, "`time` for each store in each round of a row")
-	f.IntVar(&o.repeats, "repeats", 3, "`number` of rounds for each row")
+	f.IntVar(&o.repeats, "repeats", 5, "`number` of rounds for each row")
 	f.StringVar(&o.only, "only", "", "run only the rows whose name or table heading contains `text`")
-	f.Float64Var(&o.maxGB, "max-gb", 30, "most `GB` of payload and parity to write to all stores together")
+	f.BoolVar(&o.summary, "summary", false, "run only the README's rows and the spinning drive; -report then writes the summary section")
+	f.Float64Var(&o.maxGB, "max-gb", 60, "most `GB` of payload and parity to write to all stores together")
 	f.BoolVar(&o.tls, "tls", false, "mutual TLS between the nodes in all rows")
 	f.StringVar(&o.report, "report", "", "write the results section of this Markdown `file`")
 	f.StringVar(&o.setting, "setting", "", "measure only what this `NAME=VALUE` of partd costs, as a ratio to the default")
@@ -65,12 +67,14 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	f.BoolVar(&o.micro, "micro", true, "with -partload: run Go's benchmarks too")
 	o.other.flags(f, "s3", "six nodes")
 	o.single.flags(f, "s3-single", "one node")
+	o.spinning.flags(f, "s3-spinning", "one node on a model of a spinning drive")
+	f.StringVar((*string)(&o.spinning.drive), "s3-spinning-drive", "", "`directory` of the running slowdisk that holds that store's data")
 	f.StringVar(&o.other.name, "s3-name", "s3", "`name` of the other store in the tables")
 	f.StringVar(&o.otherVersion, "s3-version", unknown, "`version` of the other store in the report")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
-	o.single.name = o.other.name
+	o.single.name, o.spinning.name = o.other.name, o.other.name
 	switch {
 	case f.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q; quote a value that contains spaces", f.Arg(0))
@@ -78,6 +82,10 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 		return o, errors.New("-duration and -repeats must be above 0")
 	case o.report != "" && (o.partload || o.setting != ""):
 		return o, errors.New("-report writes only the S3 rows; remove -partload and -setting")
+	case (o.spinning.endpoints == "") != (o.spinning.drive == ""):
+		return o, errors.New("set both -s3-spinning and -s3-spinning-drive")
+	case (o.summary || o.spinning.endpoints != "") && (o.partload || o.setting != ""):
+		return o, errors.New("-summary and -s3-spinning apply only to the S3 rows; remove -partload and -setting")
 	case o.partload && o.single.endpoints != "":
 		return o, errors.New("-partload measures only six nodes; remove -s3-single")
 	}

@@ -125,6 +125,7 @@ type target struct {
 	endpoints         []string
 	pids              []int
 	accessKey, secret string
+	drive             modelDrive
 }
 
 // measureRow measures a row on the nodes that meet no trouble.
@@ -200,6 +201,7 @@ func resetPeakRSS(pid int) error {
 type otherStore struct {
 	name, endpoints string
 	pids            []int
+	drive           modelDrive
 }
 
 func (s *otherStore) flags(f *flag.FlagSet, name, size string) {
@@ -223,7 +225,7 @@ func (s otherStore) takes(p phase, r row) bool {
 
 func (s otherStore) target() target {
 	return target{
-		dialect: "s3", endpoints: strings.Split(s.endpoints, ","), pids: s.pids,
+		dialect: "s3", endpoints: strings.Split(s.endpoints, ","), pids: s.pids, drive: s.drive,
 		accessKey: os.Getenv("BENCH_S3_ACCESS_KEY_ID"), secret: os.Getenv("BENCH_S3_SECRET_ACCESS_KEY"),
 	}
 }

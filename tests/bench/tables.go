@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/load/report"
 )
 
 // comparison is everything that the default run reports.
@@ -34,7 +37,7 @@ func (c comparison) markdown() string {
 	} else {
 		fmt.Fprintf(&b, "- **Drive limit:** %s MiB/s%s, from\n  `fio %s`.\n", c.drive.number(), c.drive.span(), strings.Join(fioArgs(), " "))
 	}
-	fmt.Fprintf(&b, "- **Method:** medians of %d rounds. A turn lasts %s, or until it has written its share of the run's %g GB.\n", o.repeats, o.duration, o.maxGB)
+	fmt.Fprintf(&b, "- **Method:** medians of %d rounds. A turn lasts %s, unless a note below its table says otherwise.\n", o.repeats, o.duration)
 	if o.tls {
 		b.WriteString("  All rows use TLS between Partstore's nodes.\n")
 	}
@@ -48,9 +51,31 @@ func (c comparison) markdown() string {
 				notes += fmt.Sprintf("\n%s: %s\n", out.workload, firstLine(out.err))
 			}
 		}
-		b.WriteString(notes)
+		b.WriteString(notes + t.shortTurns(o.duration))
 	}
 	return b.String()
+}
+
+// shortTurns lists the rows in which a turn reached its limit before the time was up.
+func (t table) shortTurns(duration time.Duration) string {
+	var list string
+	for _, out := range t.outcomes {
+		seconds := over(reportsOf(slices.Concat(out.turns[:]...)), func(r report.Report) float64 { return r.Seconds })
+		if short, _ := slices.BinarySearch(seconds, duration.Seconds()); short > 0 {
+			list += fmt.Sprintf("- %s: %d of %d turns, the shortest after %.2f s\n", out.workload, short, len(seconds), seconds.least())
+		}
+	}
+	if list == "" {
+		return ""
+	}
+	return "\nThese turns reached their byte limit and ended early:\n\n" + list
+}
+
+func reportsOf(turns []turnResult) (reports []report.Report) {
+	for _, turn := range turns {
+		reports = append(reports, turn.Report)
+	}
+	return reports
 }
 
 func firstLine(err error) string {
@@ -60,6 +85,10 @@ func firstLine(err error) string {
 
 func (s section) head() []string {
 	switch {
+	case s.spinning && s.other.endpoints == "":
+		return []string{"workload", "Partstore", "seeks"}
+	case s.spinning:
+		return []string{"workload", "Partstore", s.other.name, "ratio (range)", "seeks, Partstore", "seeks, " + s.other.name}
 	case s.own:
 		return []string{"workload", "Partstore", "CPU ms", "p99 ms", "longest gap ms"}
 	case s.other.endpoints == "":
@@ -79,7 +108,7 @@ func (s section) cells(out outcome, drive series) []string {
 		return cells
 	}
 	name, operation := out.workload.String(), row{operation: string(out.verb)}
-	mine, theirs := figuresOf(operation, out.turns[0]), figuresOf(operation, out.turns[1])
+	mine, theirs := figuresOf(operation, reportsOf(out.turns[0])), figuresOf(operation, reportsOf(out.turns[1]))
 	rate := func(f figures) string {
 		if out.large() {
 			return f.mib.number() + " MiB/s"
@@ -90,13 +119,17 @@ func (s section) cells(out outcome, drive series) []string {
 	if out.large() && out.writes() && len(drive) > 0 {
 		share = fmt.Sprintf("%.0f%%", 100*mine.mib.median()*s.expansion()/drive.median())
 	}
+	ratios := out.ratios()
 	switch {
+	case s.spinning && s.other.endpoints == "":
+		return []string{name, rate(mine), out.seeks(0).number()}
+	case s.spinning:
+		return []string{name, rate(mine), rate(theirs), ratios.number() + ratios.span(), out.seeks(0).number(), out.seeks(1).number()}
 	case s.own:
 		return []string{name, rate(mine), cpuText(mine.nodesPerOp), mine.p99.number(), mine.gap.number()}
 	case s.other.endpoints == "":
 		return []string{name, rate(mine), cpuText(mine.nodesPerOp), mine.p99.number(), share}
 	}
-	ratios := out.ratios()
 	return []string{name, rate(mine), rate(theirs), ratios.number() + ratios.span(), cpuText(mine.nodesPerOp), cpuText(theirs.nodesPerOp), share}
 }
 
@@ -107,6 +140,15 @@ func (out outcome) ratios() (ratios series) {
 	}
 	slices.Sort(ratios)
 	return ratios
+}
+
+// seeks returns a store's seeks per request.
+func (out outcome) seeks(store int) (seeks series) {
+	for _, turn := range out.turns[store] {
+		seeks = append(seeks, float64(turn.seeks)/float64(turn.Operations[string(out.verb)].Count))
+	}
+	slices.Sort(seeks)
+	return seeks
 }
 
 // span writes the lowest and highest value in parentheses, if there are several values.

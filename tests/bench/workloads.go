@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"time"
 )
 
 const kiB, miB = 1 << 10, 1 << 20
@@ -26,9 +28,11 @@ type workload struct {
 	verb    verb
 	size    int64 // of each object or part
 	clients int
-	// limit is the most requests in one turn. It is 0 for reads, which end only when the time is up.
+	// limit is the most requests in one turn. It is 0 for cached reads, which end only when the time is up.
 	limit int
 
+	summary bool // the README shows it
+	cold    bool // each read comes from the drive
 	slow    bool // every sync is delayed
 	signed  bool // payloads are signed
 	tls     bool // between nodes
@@ -43,24 +47,40 @@ const (
 // comparedWorkloads run on Partstore and on the other store.
 func comparedWorkloads() []workload {
 	return []workload{
-		{verb: putPart, size: 64 * miB, clients: 4, limit: 20},
+		{verb: putPart, size: 64 * miB, clients: 4, limit: 20, summary: true},
 		{verb: putPart, size: 5 * miB, clients: 8, limit: 128},
 		{verb: putObject, size: 10 * miB, clients: 8, limit: 64},
 		{verb: putObject, size: miB, clients: 8, limit: 384},
 		{verb: putObject, size: 100 * kiB, clients: 16, limit: 2000},
 		{verb: putObject, size: 4 * kiB, clients: 1, limit: 4000},
-		{verb: putObject, size: 4 * kiB, clients: 16, limit: 10_000},
-		{verb: putObject, size: 4 * kiB, clients: 1, limit: 500, slow: true},
+		{verb: putObject, size: 4 * kiB, clients: 16, limit: 20_000, summary: true},
+		{verb: putObject, size: 4 * kiB, clients: 1, limit: 500, slow: true, summary: true},
 		{verb: getObject, size: 256 * miB, clients: 1},
-		{verb: getObject, size: 256 * miB, clients: 4},
+		{verb: getObject, size: 256 * miB, clients: 4, summary: true},
 		{verb: getObject, size: 10 * miB, clients: 8},
 		{verb: getObject, size: 100 * kiB, clients: 16},
 		{verb: getObject, size: 4 * kiB, clients: 1},
-		{verb: getObject, size: 4 * kiB, clients: 16},
+		{verb: getObject, size: 4 * kiB, clients: 16, summary: true},
 		{verb: getRange, size: 256 * miB, clients: 8},
 		{verb: headObject, size: 4 * kiB, clients: 32},
 		{verb: listObjects, size: 4 * kiB, clients: 8},
 		{verb: deleteObject, size: kiB, clients: 32, limit: 2000},
+	}
+}
+
+// spinningWorkloads run on the model drive. The limits of the large ones are what that drive can
+// transfer in a turn.
+func spinningWorkloads(turn time.Duration) []workload {
+	limit := func(size float64, clients int) int {
+		return clients * int(math.Ceil(modelBytesPerSecond*turn.Seconds()/size/float64(clients)))
+	}
+	return []workload{
+		{verb: putPart, size: cliPartSize, clients: cliClients, limit: limit(cliPartSize, cliClients)},
+		{verb: putObject, size: 3 * miB, clients: 8, limit: limit(3*miB, 8)},
+		{verb: putObject, size: 20 * kiB, clients: 16, limit: 4000},
+		{verb: putObject, size: 20 * kiB, clients: 1, limit: 1000},
+		{verb: getObject, size: 128 * miB, clients: 1, limit: limit(128*miB, 1), cold: true},
+		{verb: getObject, size: 3 * miB, clients: 8, limit: limit(3*miB, 8), cold: true},
 	}
 }
 
@@ -88,6 +108,10 @@ func (w workload) String() string {
 	}
 	name := fmt.Sprintf("%s × %d", what, w.clients)
 	switch {
+	case w.cold && w.size > cliPartSize:
+		name += ", cold, multipart"
+	case w.cold:
+		name += ", cold"
 	case w.slow:
 		name += ", slow drive"
 	case w.signed:
@@ -112,7 +136,7 @@ func sizeText(size int64) string {
 // large reports whether the workload's rate is shown in MiB/s.
 func (w workload) large() bool { return w.size >= miB && w.verb != getRange }
 
-func (w workload) writes() bool { return w.limit > 0 }
+func (w workload) writes() bool { return w.limit > 0 && !w.cold }
 
 // objectsToRead is how many objects of a size the reads choose from.
 func objectsToRead(size int64) int {
@@ -128,6 +152,7 @@ type section struct {
 	nodes     int
 	other     otherStore // without endpoints if there is none
 	own       bool       // each workload gets a new cluster
+	spinning  bool       // the stores are on model drives
 	workloads []workload
 }
 
@@ -140,16 +165,17 @@ func (s section) expansion() float64 {
 	return 1.5
 }
 
-// plan returns the sections that -only selects, with limits that keep the run within -max-gb.
+// plan returns the sections that -only and -summary select, with limits that keep the run within -max-gb.
 func plan(o options) ([]section, error) {
 	var sections []section
 	for _, s := range []section{
 		{title: "One node", nodes: 1, other: o.single, workloads: comparedWorkloads()},
 		{title: "Six nodes (4+2)", nodes: nodes, other: o.other, workloads: comparedWorkloads()},
+		{title: "One node on a spinning drive (a model)", nodes: 1, other: o.spinning, spinning: true, workloads: spinningWorkloads(o.duration)},
 		{title: "Signatures, TLS and failures on six nodes", nodes: nodes, own: true, workloads: ownWorkloads()},
 	} {
 		s.workloads = slices.DeleteFunc(s.workloads, func(w workload) bool {
-			return !strings.Contains(s.title+": "+w.String(), o.only)
+			return o.summary && !w.summary && !s.spinning || !strings.Contains(s.title+": "+w.String(), o.only)
 		})
 		if len(s.workloads) > 0 {
 			sections = append(sections, s)
@@ -170,13 +196,13 @@ func plan(o options) ([]section, error) {
 
 // scaleLimits scales the limits to a whole number of requests for each client, so that no client
 // is idle at the end of a turn. Small objects cost little space and much time to delete, so their
-// limits never grow.
+// limits never grow. The model drive keeps its limits.
 func scaleLimits(sections []section, percent int) []section {
 	sections = slices.Clone(sections)
 	for i := range sections {
 		workloads := slices.Clone(sections[i].workloads)
 		for j, w := range workloads {
-			if w.writes() && (w.large() || percent < 100) {
+			if !sections[i].spinning && w.writes() && (w.large() || percent < 100) {
 				workloads[j].limit = max(1, w.limit*percent/100/w.clients) * w.clients
 			}
 		}
@@ -194,6 +220,8 @@ func bytesWritten(sections []section, repeats int) float64 {
 		for _, w := range s.workloads {
 			if w.writes() {
 				payload += int64(repeats*w.limit) * w.size
+			} else if w.cold {
+				payload += int64(w.limit) * w.size
 			} else if s.own || !filled[w.size] {
 				payload += int64(objectsToRead(w.size)) * w.size
 				filled[w.size] = true
