@@ -177,6 +177,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 		ghosts: map[layout.ChunkID][]tombstone{},
 	}
 	d.unclaimed = sync.NewCond(&d.mu)
+	d.ahead.turn = make(chan struct{}, 1)
 	d.files.limit = int64(cfg.OpenSegments)
 	d.closing, d.stop = context.WithCancel(context.Background())
 	for _, l := range []*lane{&d.short, &d.long} {

@@ -159,9 +159,8 @@ func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) 
 		end = first + count
 	}
 	r := &diskReader{disk: d, ctx: ctx, chunk: c, seal: NewSeal(id), next: first, end: end, requested: first}
-	if r.windowed = d.medium != vfs.Fast && end-first > 1; r.windowed {
-		d.ahead.readers.Add(1)
-		r.readAhead()
+	if d.medium != vfs.Fast {
+		r.beginReadAhead()
 	}
 	return r, nil
 }

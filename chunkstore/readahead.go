@@ -1,8 +1,8 @@
 package chunkstore
 
 import (
-	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -15,12 +15,29 @@ const (
 	// driveWindowBlocks is divided among the readers of a drive. It limits their use of the page
 	// cache, and how long another request waits behind them.
 	driveWindowBlocks = 96 << 20 / layout.BlockSize
+	// maxTurnWait keeps readers from waiting for one that is stuck in a full queue.
+	maxTurnWait = time.Second
 )
 
 // readAhead is the state that the readers of a drive share.
 type readAhead struct {
 	readers atomic.Int64
-	turn    sync.Mutex // keeps the requests of one window together in the drive's queue
+	turn    chan struct{} // holds a token, which keeps the requests of one window together in the drive's queue
+}
+
+// beginReadAhead makes the first request of a reader of a slow drive.
+func (r *diskReader) beginReadAhead() {
+	switch {
+	case r.end-r.next > 2:
+		r.windowed = true
+		r.disk.ahead.readers.Add(1)
+		r.readAhead()
+	case r.next < r.end:
+		// A download that is short of memory opens a reader for each block or two. That must not cost a seek each.
+		if piece := (r.end - 1) / pieceBlocks * pieceBlocks; piece >= r.next && r.chunk.together(piece) > 1 {
+			r.chunk.request(piece, r.chunk.together(piece))
+		}
+	}
 }
 
 // readAhead requests the next window when half of the previous one is left.
@@ -33,8 +50,13 @@ func (r *diskReader) readAhead() {
 	if r.requested-r.next > window/2 {
 		return
 	}
-	shared.turn.Lock()
-	defer shared.turn.Unlock()
+	if window > pieceBlocks {
+		select {
+		case shared.turn <- struct{}{}:
+			defer func() { <-shared.turn }()
+		case <-time.After(maxTurnWait):
+		}
+	}
 	for end := min(r.requested+window, r.end); r.requested < end; {
 		blocks := min(r.chunk.together(r.requested), r.end-r.requested)
 		r.chunk.request(r.requested, blocks)

@@ -236,7 +236,7 @@ func TestReadAheadKeepsToTheRangeAndTheWindow(t *testing.T) {
 	if drive.ahead/mib != 20 {
 		t.Errorf("a whole read of 20 MiB read %d bytes ahead", drive.ahead)
 	}
-	for count, want := range map[int64]int64{1: 0, 20: 20, -1: 128} {
+	for count, want := range map[int64]int64{0: 0, 1: 8, 20: 20, -1: 128} {
 		drive.ahead = 0
 		r, err := d.Open(t.Context(), chunkstoretest.ID(0), 8, count)
 		if err != nil {
@@ -299,7 +299,11 @@ func concurrentWorkload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 func TestPowerLossOnASpinningDrive(t *testing.T) {
 	t.Parallel()
 	rng := testrand.New(t)
-	for n := range 400 {
+	step := 1
+	if testing.Short() {
+		step = 9
+	}
+	for n := 0; n < 400; n += step {
 		m := vfs.NewMem()
 		h, finished := concurrentWorkload(t, cutAfter(directDrive{m}, n))
 		h.check(t, m.Crash())

@@ -56,6 +56,7 @@ func (f *osFile) claimedMedium() Medium {
 // ReadAhead ignores errors, which the read that follows reports.
 func (f *osFile) ReadAhead(start, end int64) {
 	_ = f.control("fadvise", func(fd int) (err error) {
+		err = unix.Fadvise(fd, start, end-start, unix.FADV_WILLNEED) // one request, if the drive allows it
 		for at := start &^ (Align - 1); at < end && err == nil; at += adviceBytes {
 			err = unix.Fadvise(fd, at, min(adviceBytes, end-at), unix.FADV_WILLNEED)
 		}
