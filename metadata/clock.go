@@ -63,9 +63,12 @@ func (r *Raft) AttemptTime() layout.RegistryTime {
 
 // wakeUp records the time that has passed while the registry was idle, and waits for that. If
 // it fails, the write that follows reports the cause.
-func (r *Raft) wakeUp(ctx context.Context) {
+func (r *Raft) wakeUp(ctx context.Context) { r.recordIdleTime(ctx, maxIdleLag) }
+
+// recordIdleTime does nothing unless the recorded time is more than lag behind.
+func (r *Raft) recordIdleTime(ctx context.Context, lag layout.RegistryTime) {
 	applied := r.fsm.applied.load()
-	if r.clock() <= r.Now()+maxIdleLag || !r.leadsAlone() || r.space.now() == roomNone {
+	if r.clock() <= r.Now()+lag || !r.leadsAlone() || r.space.now() == roomNone {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, spinUpTimeout)

@@ -338,7 +338,7 @@ func (r *Raft) Close() error { return r.close() }
 
 func (r *Raft) shutdown() error {
 	if r.hasStarted() {
-		r.wakeUp(r.ctx) // idle time counts towards compliance retention
+		r.recordIdleTime(r.ctx, min(maxIdleLag, layout.RegistryTime(r.cfg.TickInterval.Milliseconds()))) // idle time counts towards compliance retention
 	}
 	r.cancel(errClosed)
 	r.workers.Wait()
