@@ -127,6 +127,7 @@ func (s *agingStore) play(steps string) {
 			s.put("b", "k", int64(step[0]-'0'), map[string]metadata.Optional{
 				"t": {Tags: metadata.Tags{"a": "1"}},
 				"h": {Lock: metadata.Lock{Hold: metadata.HoldOn}},
+				"c": {Lock: metadata.Lock{Retention: metadata.Retention{Mode: metadata.Compliance, Until: s.now.Add(5 * day)}}},
 				"r": {Lock: metadata.Lock{Retention: metadata.Retention{Mode: metadata.Governance, Until: s.now.Add(5 * day)}}},
 			}[step[1:]])
 		}
@@ -251,11 +252,11 @@ func TestLifecycleSparesWhatChangesDuringTheScan(t *testing.T) {
 	}
 }
 
-// Rule 8: clocks that are all a year ahead end no retention, because registry time has not passed.
+// Rule 8: clocks that are all a year ahead end no compliance retention, because registry time has not passed.
 func TestLifecycleKeepsLockedVersionsWhenClocksJump(t *testing.T) {
 	s := newAgingStore(t, metadata.Known)
 	s.create(metadata.Bucket{Name: "b"}, LifecycleRule{NoncurrentDays: 1, ExpireMarkers: true})
-	s.play("on lock 1r 2 x")
+	s.play("on lock 1c 2r x")
 	s.now = s.now.Add(365 * day)
 	if s.play("scan"); s.left() != "1x" || s.worker.Status().Locked != 1 {
 		t.Errorf("%q left; status %+v", s.left(), s.worker.Status())

@@ -87,8 +87,8 @@ func TestScrubSavesAtShutdownAndSkipsNoMovedChunk(t *testing.T) {
 	onHomeServer(t, func(t *testing.T, h *homeServer) {
 		h.takes = time.Second
 		h.run(t, scrubStartDelay+5500*time.Millisecond)
-		if read := h.run(t, 0).State().Read; read != 3 {
-			t.Fatalf("%d chunks are saved as read, want 3", read)
+		if read := h.run(t, 0).State().Read; read != 5 {
+			t.Fatalf("%d chunks are saved as read, want 5", read)
 		}
 		h.sort = nil
 		state := h.run(t, 6*day+time.Hour).State()
