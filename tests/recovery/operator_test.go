@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -76,12 +77,33 @@ func (c *cluster) recover(wait time.Duration) {
 			c.t.Logf("recovered: %d of %d objects lost; commands: %q", lost, len(c.Objects), o.ran)
 			return
 		}
+		o.restoreLost()
 		if a, ok := o.advice(); ok {
 			o.follow(a)
 			acted = time.Now()
 		}
 		if time.Since(acted) > patience {
 			c.t.Fatalf("dead end: %v\nno further command is named; these were run: %q", err, o.ran)
+		}
+	}
+}
+
+// restoreLost uploads the objects that "partctl object lost" lists again, once health has named that command.
+func (o *operator) restoreLost() {
+	o.t.Helper()
+	for _, m := range o.members() {
+		var list admin.LostList
+		if !o.tried[m.name+": partctl object lost"] || m.ask(&list, "object", "lost") != nil {
+			continue
+		}
+		for _, lost := range list.Objects {
+			i := slices.IndexFunc(o.Objects, func(x object) bool { return x.Key == lost.Key })
+			if i < 0 || !o.Objects[i].mayBeLost {
+				o.t.Fatalf("%s is listed as lost, but a copy has survived", lost.Key)
+			}
+			if _, err := m.request(http.MethodPut, o.Objects[i].path(), nil, o.Objects[i].body()); err != nil {
+				o.t.Log(err) // it stays in the list
+			}
 		}
 	}
 }
@@ -194,6 +216,10 @@ func (o *operator) follow(a advice) {
 func (o *operator) execute(a advice) string {
 	o.t.Helper()
 	out, status := a.on.run(a.words...)
+	for end := time.Now().Add(o.wait); strings.Contains(out, "start the other nodes first") && time.Now().Before(end); {
+		time.Sleep(time.Second) // they may be starting
+		out, status = a.on.run(a.words...)
+	}
 	for _, m := range append([]*machine{a.on}, o.members()...) {
 		if status != 0 && needsStop.MatchString(out) && m.running() {
 			m.stop()
