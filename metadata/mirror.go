@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
@@ -28,6 +29,9 @@ type Mirrors struct {
 	// Begun is called with the directory of a mirror before that counts, for what else has
 	// to be there. Drop says that this could not be kept.
 	Begun func(dir string, drop func(error)) error
+
+	// Stalled, if set, is called when a write stops waiting for the mirror in dir. It must not block.
+	Stalled func(dir string, err error)
 }
 
 // ErrOlder reports a registry that is older than its mirror: an earlier copy of the
@@ -48,7 +52,8 @@ type mirror struct {
 	dir       string
 	journal   *journal.Journal
 	snapshots *snapshot.Store
-	end       func() // returns when nothing is written any more
+	end       func()      // returns when nothing is written any more
+	verify    atomic.Bool // VerifyMirror was called
 }
 
 // openMirror opens the mirror in dir. With create, it makes an empty one if there is none.
@@ -131,7 +136,12 @@ func (r *Raft) learnFromMirrors() error {
 // beginMirror makes m the mirror once it has all.
 func (r *Raft) beginMirror(m *mirror) error {
 	r.setMirror(m, errBeginning)
-	lost := func(err error) { r.loseMirror(m, err) }
+	lost := func(err error) {
+		r.loseMirror(m, err)
+		if stalled := r.cfg.Mirrors.Stalled; stalled != nil && errors.Is(err, journal.ErrMirrorLate) {
+			stalled(m.dir, err)
+		}
+	}
 	var err error
 	if r.cfg.Mirrors.Begun != nil {
 		err = r.cfg.Mirrors.Begun(m.dir, lost)
@@ -153,9 +163,10 @@ func (r *Raft) beginMirror(m *mirror) error {
 }
 
 // mirrorTimeout is how long a write waits for the mirror before it continues without. A single node
-// has no other copy, so it lets a sleeping drive spin up, within driveTimeout.
-func (r *Raft) mirrorTimeout() time.Duration {
-	if r.isOnlyServer() {
+// has no other copy, so it lets a sleeping drive spin up, within driveTimeout. A drive that
+// was written in the last minute cannot be asleep.
+func (r *Raft) mirrorTimeout(idle time.Duration) time.Duration {
+	if idle > time.Minute && r.isOnlyServer() {
 		return max((maxStretch-2)*r.cfg.Timeout, DefaultTimeout)
 	}
 	return DefaultTimeout
@@ -229,6 +240,14 @@ func (r *Raft) tendMirror() error {
 		r.setMirror(nil, fault)
 		r.closeSoon(m)
 		m = nil
+	}
+	if m != nil {
+		if damage := r.checkMirror(m); damage != nil {
+			if err := r.discardMirror(m, damage); err != nil {
+				return err
+			}
+			m = nil
+		}
 	}
 	switch {
 	case enough:

@@ -130,12 +130,27 @@ func TestASingleNodeWaitsForItsMirror(t *testing.T) {
 		defer w.close()
 		n := w.theLeader()
 		w.within(time.Minute, "a mirror", n.isMirrored)
+		time.Sleep(5 * time.Minute)
 		d.takes.Store(int64(spinUp))
 		time.AfterFunc(time.Second, func() { d.takes.Store(0) })
 		began := time.Now()
 		newUpload(t, n, "b", "key")
 		if took := time.Since(began); took < spinUp || !n.isMirrored() {
 			t.Errorf("acknowledged after %s, without the mirror", took)
+		}
+
+		for _, want := range []time.Duration{DefaultTimeout, time.Second} { // the drive is awake now
+			d.takes.Store(int64(spinUp))
+			if want < DefaultTimeout {
+				time.AfterFunc(want, func() { n.AbandonMirror("mirror") })
+			}
+			began = time.Now()
+			newUpload(t, n, "b", "key")
+			if took := time.Since(began); took.Round(time.Second) != want {
+				t.Errorf("waited %s for a hung mirror, want %s", took, want)
+			}
+			time.Sleep(2 * time.Duration(d.takes.Swap(0)))
+			w.within(time.Minute, "a mirror", n.isMirrored)
 		}
 	})
 }

@@ -28,11 +28,13 @@ func (n *Node) mirrors() metadata.Mirrors {
 func (n *Node) mirrorDirs() (dirs []string) {
 	for _, s := range n.stores {
 		if s.Missing() == nil && s.Fenced() == nil && datadir.OnOtherDrive(s.dir, n.cfg.DataDir) {
-			dirs = append(dirs, filepath.Join(s.dir, datadir.MirrorDir))
+			dirs = append(dirs, s.mirrorDir())
 		}
 	}
 	return dirs
 }
+
+func (s *localStore) mirrorDir() string { return filepath.Join(s.dir, datadir.MirrorDir) }
 
 func (n *Node) beginMirror(dir string, drop func(error)) error {
 	n.mirror.mu.Lock()

@@ -52,7 +52,7 @@ func (n *Node) openRepair() {
 		}, loadState[repair.ReencoderState](n, reencodeFile))
 		s.scrub = repair.NewScrub(repair.ScrubConfig{
 			Store: s, Owner: object.Owner, Healer: s.healer, Period: n.cfg.ScrubPeriod, Pick: rand.IntN, Tell: tell, Logger: n.log,
-			Now: n.cfg.Now, Sort: s.SortByPosition, Load: n.clientLoad,
+			Now: n.cfg.Now, Sort: s.SortByPosition, Load: n.clientLoad, Finished: func() { n.registry.VerifyMirror(s.mirrorDir()) },
 			Save: func(state repair.ScrubState) error { return saveState(scrubFile, state) },
 		}, loadState[repair.ScrubState](n, scrubFile))
 	}

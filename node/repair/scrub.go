@@ -32,7 +32,7 @@ type Scrub struct {
 	interrupt func() // ends the pass under way
 }
 
-// ScrubConfig says how to scrub a store. All fields but Now, Sort and Load are required.
+// ScrubConfig says how to scrub a store. All fields but Now, Sort, Load and Finished are required.
 type ScrubConfig struct {
 	Store chunkstore.Replacer // the node's own
 	// Owner reads the label of a chunk: the part that names it, if any does.
@@ -52,6 +52,8 @@ type ScrubConfig struct {
 	// Save keeps the state for the next start of the node. What is lost of it
 	// is scrubbed twice.
 	Save func(ScrubState) error
+	// Finished is called after each complete pass.
+	Finished func()
 	// Tell is as of HealerConfig.
 	Tell   func(kind, reason string)
 	Logger *slog.Logger
@@ -166,6 +168,9 @@ func (s *Scrub) pass(ctx context.Context) error {
 			})
 			s.save()
 			s.tell()
+			if s.cfg.Finished != nil {
+				s.cfg.Finished()
+			}
 			return nil
 		}
 	}

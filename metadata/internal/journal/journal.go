@@ -69,6 +69,8 @@ type Journal struct {
 
 	log           File
 	witness, vote *disk.Sector
+
+	abandon chan struct{} // see Abandon
 }
 
 // Format makes sure that there is a journal: an empty one, durably, if there was
@@ -120,7 +122,7 @@ func checkUnused(cfg Config) error {
 // Open opens what Format made, reads all of it and compares log and vote
 // with each other. Whether log and snapshots fit is for others to see.
 func Open(cfg Config) (_ *Journal, err error) {
-	j := &Journal{}
+	j := &Journal{abandon: make(chan struct{}, 1)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, j.Close())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
@@ -22,11 +24,13 @@ import (
 // it may be brought up again.
 type mirror struct {
 	*Journal
-	timeout func() time.Duration // how long the journal waits for the mirror once it is done itself
+	timeout func(idle time.Duration) time.Duration // how long the journal waits for the mirror once it is done itself
 	lost    func(error)
 
-	gone   atomic.Bool
-	writes sync.WaitGroup
+	abandoned <-chan struct{}
+	written   atomic.Pointer[time.Time] // nil before the first write
+	gone      atomic.Bool
+	writes    sync.WaitGroup
 }
 
 var (
@@ -37,7 +41,8 @@ var (
 	// ErrOlder reports a journal that is older than its mirror, and cannot go on from there.
 	ErrOlder = errors.New("the registry is older than its mirror")
 
-	errMirrorLate = errors.New("the mirror's drive did not respond")
+	// ErrMirrorLate reports a mirror that the journal has stopped waiting for.
+	ErrMirrorLate = errors.New("the mirror's drive did not respond")
 	errLogCut     = errors.New("the end of the log was removed")
 )
 
@@ -46,10 +51,14 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 	if m == nil || m.gone.Load() {
 		return do()
 	}
-	stored := make(chan error, 1)
+	began, stored := time.Now(), make(chan error, 1)
 	m.writes.Go(func() { stored <- store(m.Journal) })
 	err := do()
-	timeout := m.timeout()
+	idle := time.Duration(math.MaxInt64)
+	if at := m.written.Load(); at != nil {
+		idle = began.Sub(*at)
+	}
+	timeout := m.timeout(idle)
 	late := time.NewTimer(timeout)
 	defer late.Stop()
 	select {
@@ -57,12 +66,18 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 		if errMirror == nil && err != nil {
 			errMirror = fmt.Errorf("the mirror has what the journal could not store: %w", err)
 		}
+		m.written.Store(new(time.Now()))
 		m.leave(errMirror)
+	case <-m.abandoned:
+		m.leave(ErrMirrorLate)
 	case <-late.C:
-		m.leave(fmt.Errorf("%w for %s", errMirrorLate, timeout))
+		m.leave(fmt.Errorf("%w for %s", ErrMirrorLate, timeout))
 	}
 	return err
 }
+
+// Abandon makes the journal that is mirrored to j continue without it, even during a write.
+func (j *Journal) Abandon() { tick.Wake(j.abandon) }
 
 // leave has the journal go on without its mirror because of err; nil: it stays.
 func (m *mirror) leave(err error) {
@@ -74,9 +89,9 @@ func (m *mirror) leave(err error) {
 // Mirror brings to up to what j has, whose word counts, and makes it the mirror. Lost
 // hears, once, why it is none any more; it must not wait for the journal. End, which is
 // never nil, ends it, and returns when nothing is written there.
-func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func() time.Duration, lost func(error)) (end func(), err error) {
+func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle time.Duration) time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
-	m := &mirror{Journal: to, timeout: timeout, lost: func(err error) { failed = err }}
+	m := &mirror{Journal: to, abandoned: to.abandon, timeout: timeout, lost: func(err error) { failed = err }}
 	end = func() {
 		m.gone.Store(true)
 		m.writes.Wait()

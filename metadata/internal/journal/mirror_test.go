@@ -12,7 +12,7 @@ func TestAMirrorThatDoesNotAnswerIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lost []error
 		const mirrorPatience = 5 * time.Second
-		m := &mirror{timeout: func() time.Duration { return mirrorPatience }, lost: func(err error) { lost = append(lost, err) }}
+		m := &mirror{timeout: func(time.Duration) time.Duration { return mirrorPatience }, lost: func(err error) { lost = append(lost, err) }}
 		answers, stored := make(chan struct{}), 0
 		write := func() time.Duration {
 			start := time.Now()
@@ -25,7 +25,7 @@ func TestAMirrorThatDoesNotAnswerIsLeft(t *testing.T) {
 		if took := write(); took != mirrorPatience {
 			t.Errorf("the first write took %s, want %s", took, mirrorPatience)
 		}
-		if took := write(); took != 0 || stored != 2 || len(lost) != 1 || !errors.Is(lost[0], errMirrorLate) {
+		if took := write(); took != 0 || stored != 2 || len(lost) != 1 || !errors.Is(lost[0], ErrMirrorLate) {
 			t.Errorf("the second took %s; %d stored; lost: %v", took, stored, lost)
 		}
 		close(answers)

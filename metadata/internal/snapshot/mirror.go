@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"errors"
+	"io"
 	"path/filepath"
 
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -100,4 +101,30 @@ func (s *Store) Reaches() (index uint64) {
 		}
 	}
 	return index
+}
+
+// Verify reads the newest snapshot, if there is one, and checks its checksums.
+func (s *Store) Verify(ctx context.Context) error {
+	list, err := s.List()
+	if err != nil || len(list) == 0 {
+		return err
+	}
+	b, err := readFile(s.cfg.FS, filepath.Join(s.cfg.Dir, list[0].ID, manifestName), manifestHeader+manifestMax)
+	if err != nil {
+		return err
+	}
+	if _, err := parseManifest(b); err != nil {
+		return err
+	}
+	_, r, err := s.Open(list[0].ID)
+	if err != nil {
+		return err
+	}
+	for err == nil && ctx.Err() == nil {
+		_, err = io.CopyN(io.Discard, r, snapshotFrame)
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return errors.Join(err, ctx.Err(), r.Close())
 }

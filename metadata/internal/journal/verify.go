@@ -1,0 +1,96 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+)
+
+// Present returns an error if a file that the journal writes to was deleted. It needs only
+// metadata that the kernel caches.
+func (j *Journal) Present() (err error) {
+	cfg, log := j.Log.cfg, ""
+	switch l := j.log.(type) {
+	case *boltLog:
+		log = LogName
+	case *segmentLog:
+		log = filepath.Join(SegmentsName, l.tailName())
+	}
+	for _, name := range []string{VoteName, WitnessName, log} {
+		_, errStat := cfg.FS.Stat(filepath.Join(cfg.Dir, name))
+		err = errors.Join(err, errStat)
+	}
+	return err
+}
+
+// tailName is empty before the first record.
+func (l *segmentLog) tailName() string {
+	l.turn.take()
+	defer l.turn.giveUp()
+	if l.tail.file == nil {
+		return ""
+	}
+	return l.tail.segment.name()
+}
+
+// Verify reads the whole journal. Entries may be appended meanwhile, but not removed.
+func (j *Journal) Verify(ctx context.Context) error {
+	if err := j.verifySectors(); err != nil {
+		return err
+	}
+	if l, ok := j.log.(*segmentLog); ok {
+		return l.verify(ctx)
+	}
+	for index, last := max(j.Log.First(), 1), j.Log.Last(); index <= last && ctx.Err() == nil; index++ {
+		j.Log.turn.take()
+		err := j.Log.Read(index, new(raft.Log))
+		j.Log.turn.giveUp()
+		if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (j *Journal) verifySectors() error {
+	j.Log.turn.take()
+	defer j.Log.turn.giveUp()
+	j.Votes.turn.take()
+	defer j.Votes.turn.giveUp()
+	_, err := Look(j.Log.cfg.FS, j.Log.cfg.Dir)
+	return err
+}
+
+// verify checks that a replay would find every entry. It does not delay appends.
+func (l *segmentLog) verify(ctx context.Context) error {
+	l.turn.take()
+	missing := maps.Clone(l.locations)
+	l.turn.giveUp()
+	segments, err := listSegments(l.fs, l.dir)
+	if err != nil {
+		return err
+	}
+	for _, s := range segments {
+		_, err := s.scan(l.fs, l.dir, func(r record, offset int) {
+			offset += recordHeaderSize
+			for _, entry := range r.entries {
+				if missing[entry.Index] == (location{s, offset}) {
+					delete(missing, entry.Index)
+				}
+				offset += entrySize(entry)
+			}
+		})
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	if len(missing) > 0 {
+		return disk.Damagef("log", "unreadable entries: %d", len(missing))
+	}
+	return nil
+}

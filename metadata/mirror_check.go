@@ -1,0 +1,58 @@
+package metadata
+
+import (
+	"errors"
+	"os"
+
+	"github.com/partstore/partstore/metadata/internal/disk"
+	"github.com/partstore/partstore/metadata/internal/journal"
+)
+
+// VerifyMirror has the mirror in dir, if there is one, read in the background and rebuilt if it
+// is damaged.
+func (r *Raft) VerifyMirror(dir string) {
+	if m := r.mirrorAt(dir); m != nil {
+		m.verify.Store(true)
+		r.lookAfterMirror()
+	}
+}
+
+// AbandonMirror stops waiting for the mirror in dir, if there is one, because its drive hangs.
+func (r *Raft) AbandonMirror(dir string) {
+	if m := r.mirrorAt(dir); m != nil {
+		r.loseMirror(m, journal.ErrMirrorLate)
+		m.journal.Abandon()
+	}
+}
+
+func (r *Raft) mirrorAt(dir string) *mirror {
+	r.mirroring.mu.Lock()
+	defer r.mirroring.mu.Unlock()
+	if m := r.mirroring.now; m != nil && m.dir == dir && r.mirroring.fault == nil {
+		return m
+	}
+	return nil
+}
+
+// checkMirror returns why m must be rebuilt, or nil. It reads the drive only after VerifyMirror.
+func (r *Raft) checkMirror(m *mirror) error {
+	if err := m.journal.Present(); errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if !m.verify.Swap(false) {
+		return nil
+	}
+	err := errors.Join(m.journal.Verify(r.ctx), m.snapshots.Verify(r.ctx))
+	if r.ctx.Err() == nil && !disk.IsOutOfFiles(err) {
+		return err
+	}
+	m.verify.Store(true) // the result says nothing about the mirror
+	return nil
+}
+
+func (r *Raft) discardMirror(m *mirror, damage error) error {
+	r.log.Warn("the registry mirror is damaged or missing; rebuilding it", "dir", m.dir, "err", damage)
+	r.setMirror(nil, damage)
+	r.closeSoon(m)
+	return r.removeMirror(m.dir)
+}

@@ -1,0 +1,57 @@
+package metadata
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestADamagedMirrorIsRebuilt(t *testing.T) {
+	t.Parallel()
+	for name, pattern := range map[string]string{"deleted": "", "log": "mirror-log/*", "manifest": "snapshots/*/[mM]*", "table": "snapshots/*/*/*.sst"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			must := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			dir := filepath.Join(t.TempDir(), "mirror")
+			c := newCluster(t, 1, func(cfg *Config) { mirrorIn(cfg, dir) })
+			n := c.nodes[0]
+			stock(t, n)
+			c.raise(Version8)
+			c.mirrored(n)
+			u, old := newUpload(t, n, "b", "key"), n.mirrorAt(dir)
+			must(n.raft.Snapshot().Error())
+			c.eventually("a snapshot", func() bool { return old.snapshots.Newest() == n.snapshots.Newest() })
+			for range 3 {
+				n.VerifyMirror(dir)
+				c.eventually("an intact mirror that is kept", func() bool { return !old.verify.Load() })
+			}
+			if pattern == "" {
+				must(os.Rename(dir, dir+"-gone"))
+			} else {
+				files, err := filepath.Glob(filepath.Join(dir, pattern))
+				must(err)
+				for _, file := range files {
+					f, err := os.OpenFile(file, os.O_WRONLY, 0)
+					must(err)
+					_, err = f.WriteString("bad sector")
+					must(err)
+					must(f.Close())
+				}
+				n.VerifyMirror(dir)
+			}
+			c.eventually("a new mirror", func() bool { m := n.mirrorAt(dir); return m != nil && m != old })
+			c.stop(n)
+			must(os.RemoveAll(n.dir))
+			_, err := RestoreMirror(t.Context(), dir, c.config(n))
+			must(err)
+			c.start(n)
+			_, err = n.Upload(t.Context(), u)
+			must(err)
+		})
+	}
+}
