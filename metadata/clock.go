@@ -27,8 +27,9 @@ const (
 // idleness lets the only member of a registry stop recording time, so that its drive can sleep.
 // See DESIGN.md, "An idle single node".
 type idleness struct {
-	after atomic.Uint64 // the value of Changes at the last regular tick, even a skipped one; 0: none
-	wake  chan struct{} // has a token when a tick is needed now
+	after  atomic.Uint64             // the value of Changes at the last regular tick, even a skipped one; 0: none
+	wake   chan struct{}             // has a token when a tick is needed now
+	waking atomic.Pointer[time.Time] // since when a write has waited for that tick, or nil
 
 	topology uint64 // the version that a tick has followed; only tickUnlessIdle uses it
 }
@@ -78,9 +79,18 @@ func (r *Raft) recordIdleTime(ctx context.Context, lag layout.RegistryTime) {
 	leading := r.lead.known.ctx
 	r.lead.mu.Unlock()
 	defer context.AfterFunc(leading, cancel)()
+	r.idle.waking.CompareAndSwap(nil, new(time.Now()))
 	r.idle.after.Store(0)
 	tick.Wake(r.idle.wake)
-	_ = r.fsm.applied.wait(ctx, applied+1)
+	if r.fsm.applied.wait(ctx, applied+1) == nil {
+		r.idle.waking.Store(nil)
+	}
+}
+
+// Waking reports whether the first write after an idle period is waiting for a drive to spin up.
+func (r *Raft) Waking() bool {
+	since := r.idle.waking.Load()
+	return since != nil && time.Since(*since) < spinUpTimeout
 }
 
 // tickUnlessIdle is the regular advanceTime. Even on a single node, one tick follows every change
@@ -95,6 +105,7 @@ func (r *Raft) tickUnlessIdle() <-chan time.Time {
 	before := r.Now()
 	again := r.advanceTime()
 	if r.Now() > before {
+		r.idle.waking.Store(nil)
 		r.idle.topology = topology
 		r.idle.after.Store(changes)
 	}

@@ -132,7 +132,12 @@ func TestASingleNodeWaitsForItsMirror(t *testing.T) {
 		w.within(time.Minute, "a mirror", n.isMirrored)
 		time.Sleep(5 * time.Minute)
 		d.takes.Store(int64(spinUp))
-		time.AfterFunc(time.Second, func() { d.takes.Store(0) })
+		time.AfterFunc(time.Second, func() {
+			d.takes.Store(0)
+			if !n.Waking() {
+				t.Error("the registry does not report that it is waking")
+			}
+		})
 		began := time.Now()
 		newUpload(t, n, "b", "key")
 		if took := time.Since(began); took < spinUp || !n.isMirrored() {

@@ -25,7 +25,7 @@ import (
 func (n *Node) serveClients() {
 	objects := object.New(object.Config{
 		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
-		Avoid: n.avoid.Add, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
+		Avoid: n.avoid.Add, GiveUp: n.giveUpDrive, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
 		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Now: n.cfg.Now, Logger: n.log,
 	})
 	n.migrator = n.newMigrator(objects)

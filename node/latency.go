@@ -33,6 +33,11 @@ func (n *Node) storeObserver(id layout.StoreID, dir string) func(do string, took
 	measure := observer(n.metrics.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
 	return func(do string, took time.Duration) {
 		measure(do, took)
+		if do == "sync" {
+			if s, ok := n.localStore(id); ok {
+				s.probes.synced.Store(new(time.Now()))
+			}
+		}
 		n.tap.AddDrive(n.cfg.Name, dir, do, took)
 	}
 }

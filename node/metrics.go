@@ -99,7 +99,7 @@ func newMetrics(n *Node) *metrics {
 	m.registry.MustRegister(newMarginGauges(n))
 	m.ofStores(n, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *localStore) float64 { return float64(n.room(s)) })
 	m.ofStores(n, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(s *localStore) float64 {
-		space, _ := s.Space() // 0 if it is not known, as the room is
+		space, _ := s.lastSpace() // 0 if it is not known, as the room is
 		return float64(space.CapacityBytes)
 	})
 	m.ofStores(n, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(s *localStore) float64 { return float64(s.Usage().LiveBytes) })
@@ -293,7 +293,7 @@ func (n *Node) registryStatus() metadata.Status {
 
 // room is what is left in a store, 0 if that is not known.
 func (n *Node) room(s *localStore) int64 {
-	space, err := s.Space()
+	space, err := s.lastSpace()
 	if err != nil {
 		n.log.Debug("cannot read the free space of a drive", "err", err)
 	}

@@ -20,7 +20,7 @@ type mirror struct {
 }
 
 func (n *Node) mirrors() metadata.Mirrors {
-	return metadata.Mirrors{Dirs: n.mirrorDirs, Begun: n.beginMirror}
+	return metadata.Mirrors{Dirs: n.mirrorDirs, Begun: n.beginMirror, Stalled: n.mirrorStalled}
 }
 
 // mirrorDirs are the places for a mirror: on each drive that takes writes, but for that of

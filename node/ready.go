@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/internal/probe"
 )
 
 // Ready returns nil if the node can serve clients: it is registered, can read
@@ -58,7 +58,7 @@ func (n *Node) Ready(ctx context.Context) error {
 // checkDrives is tryStores, except on an idle node whose last trial passed. A probe must not keep
 // its drives awake, so there it only looks for a reason to doubt that result.
 func (n *Node) checkDrives(ctx context.Context) error {
-	if n.trialPassed.Load() && n.registry.Idle() && !slices.ContainsFunc(n.stores, n.looksFailed) {
+	if n.trialPassed.Load() && (n.registry.Idle() || n.registry.Waking()) && n.drivesLookHealthy() {
 		return nil
 	}
 	err := n.tryStores(ctx)
@@ -66,10 +66,20 @@ func (n *Node) checkDrives(ctx context.Context) error {
 	return err
 }
 
-// looksFailed reads only the drive's identity, which stays in the page cache.
-func (n *Node) looksFailed(s *localStore) bool {
-	_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), s.dir)
-	return err != nil || s.Fenced() != nil
+// drivesLookHealthy reports whether a drive responds and none has failed. It reads only their
+// identities, which stay in the page cache.
+func (n *Node) drivesLookHealthy() (responds bool) {
+	for _, s := range n.stores {
+		_, err := s.probes.identity.Start(func() (struct{}, error) {
+			_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), s.dir)
+			return struct{}{}, err
+		}).Result()
+		if err != nil && !errors.Is(err, probe.ErrPending) || s.Fenced() != nil {
+			return false
+		}
+		responds = responds || err == nil
+	}
+	return responds
 }
 
 var errStarting = manage.ErrStarting

@@ -175,7 +175,7 @@ func (n *Node) ownStatus() nodeStatus {
 		if err := x.Fenced(); err != nil {
 			s.Fenced, told.Fault = append(s.Fenced, x.ID()), err.Error()
 		}
-		if err := x.Missing(); err != nil {
+		if err := x.absence(); err != nil {
 			told.Fault = err.Error()
 		}
 		s.Stores = append(s.Stores, told)

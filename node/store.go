@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/internal/probe"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 )
@@ -27,6 +28,7 @@ const storeInterval = time.Second
 type localStore struct {
 	*chunkstore.Disk
 	dir       string
+	probes    driveProbes
 	orphans   *repair.Orphans
 	healer    *repair.Healer
 	reencoder *repair.Reencoder
@@ -58,8 +60,12 @@ func (n *Node) openStores(id datadir.Identity) error {
 			n.tell(metadata.EventStoreMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
 			continue
 		}
-		n.stores = append(n.stores, &localStore{Disk: s.Disk, dir: s.Dir})
-		n.onClose(closeData, s.Disk.Close)
+		local := &localStore{Disk: s.Disk, dir: s.Dir}
+		n.stores = append(n.stores, local)
+		n.onClose(closeData, func() error {
+			local.probes.trial.Wait()
+			return local.Close()
+		})
 	}
 	return nil
 }
@@ -113,13 +119,13 @@ func (n *Node) watchStores(ctx context.Context) error {
 // state is what others hear of the store. One that is missing is the same to them as if
 // the node had started without it, until it is back.
 func (s *localStore) state() cluster.StoreState {
-	if s.Missing() != nil {
+	if s.absence() != nil {
 		return cluster.StoreMissing
 	}
 	if s.Fenced() != nil {
 		return cluster.StoreFenced
 	}
-	if space, err := s.Space(); err == nil {
+	if space, err := s.lastSpace(); err == nil {
 		s.room = s.room.next(space)
 	}
 	if s.room == roomNone {
@@ -249,21 +255,37 @@ func (n *Node) servedStore(id layout.StoreID) (chunkstore.Store, bool) {
 // tryStores returns nil if a store of this node makes things durable, or would if it
 // had room: clients can still read and delete, and other nodes may have some.
 func (n *Node) tryStores(ctx context.Context) error {
-	var errs []error
-	for _, s := range n.stores {
-		err := s.Fenced()
-		if err == nil {
-			var id layout.AttemptID
-			if id, err = n.attempts.Next(); err == nil {
-				err = object.TrialWrite(ctx, s, id)
+	trials := make([]*probe.Call[struct{}], len(n.stores))
+	for {
+		var errs error
+		for i, s := range n.stores {
+			if trials[i] == nil { // other callers may share it
+				trials[i] = s.probes.trial.Start(func() (struct{}, error) { return struct{}{}, n.trialWrite(context.WithoutCancel(ctx), s) })
 			}
+			_, err := trials[i].Result()
+			if err == nil || errors.Is(err, chunkstore.ErrFull) {
+				return nil
+			}
+			errs = errors.Join(errs, fmt.Errorf("drive at %s: %w", s.dir, err))
 		}
-		if err == nil || errors.Is(err, chunkstore.ErrFull) {
-			return nil
+		if !errors.Is(errs, probe.ErrPending) || tick.Sleep(ctx, trialPoll) != nil {
+			return errs
 		}
-		errs = append(errs, fmt.Errorf("drive at %s: %w", s.dir, err))
 	}
-	return errors.Join(errs...)
+}
+
+// trialPoll is how often tryStores checks on slow drives.
+const trialPoll = 50 * time.Millisecond
+
+func (n *Node) trialWrite(ctx context.Context, s *localStore) error {
+	if err := s.Fenced(); err != nil {
+		return err
+	}
+	id, err := n.attempts.Next()
+	if err != nil {
+		return err
+	}
+	return object.TrialWrite(ctx, s, id)
 }
 
 // tryStore returns a trial of stores that are being avoided.

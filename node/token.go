@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/probe"
 )
 
 // ownToken is the bearer token that the node makes for its operator API.
@@ -22,7 +23,11 @@ func (n *Node) makeToken() (token, file string) {
 	path, err := filepath.Abs(filepath.Join(n.cfg.DataDir, datadir.TokenName))
 	if err == nil && n.token.token == "" && n.formation.identity().Formed {
 		n.token.token, err = datadir.Token(n.cfg.DataDir)
-		n.mirrorFiles()
+		// If the mirror's drive hangs or sleeps, the copy finishes in the background.
+		_, _ = new(probe.Probe[struct{}]).Start(func() (struct{}, error) {
+			n.mirrorFiles()
+			return struct{}{}, nil
+		}).Result()
 	}
 	if err != nil {
 		n.log.Warn("cannot read or create the admin API token", "err", err)

@@ -52,6 +52,10 @@ type Sink struct {
 	Quorum int        // chunks that must be durable; 0: the scheme's write quorum
 	Create CreateFunc // called once for every index, in parallel
 	Report ReportFunc // may be nil
+
+	// GiveUp, if set, can end the wait for a chunk before Config.Stall. It is asked about chunks
+	// that have made no progress since a given time, while another chunk has finished its work.
+	GiveUp func(index int, since time.Time) bool
 }
 
 // Write reads the body to its end and writes its shards. It returns when every

@@ -18,6 +18,7 @@ type chunkWriters struct {
 	hedge  time.Duration
 	stall  time.Duration
 	report ReportFunc
+	giveUp func(index int, since time.Time) bool
 	wake   chan struct{} // one of them fell idle or failed, or a batch is free
 
 	mu      sync.Mutex // guards what the writers change
@@ -32,6 +33,7 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 		hedge:  e.writes.late(e.cfg.Hedge),
 		stall:  e.cfg.Stall,
 		report: sink.Report,
+		giveUp: sink.GiveUp,
 		wake:   make(chan struct{}, 1),
 	}
 	if ws.report == nil {
@@ -199,7 +201,7 @@ func (ws *chunkWriters) slowestStep() time.Duration {
 func (ws *chunkWriters) giveUpStragglers(now time.Time) {
 	ws.mu.Lock()
 	var left []*batch
-	for _, c := range stragglers(ws.all, ws.quorum, ws.hedge, ws.stall, now) {
+	for _, c := range append(ws.hung(), stragglers(ws.all, ws.quorum, ws.hedge, ws.stall, now)...) {
 		c.err = fmt.Errorf("%w for %s", ErrSlow, now.Sub(c.last).Round(time.Millisecond))
 		c.cancel()
 		for len(c.queue) > 0 {
@@ -216,6 +218,19 @@ func (ws *chunkWriters) giveUpStragglers(now time.Time) {
 	for _, b := range left {
 		b.release()
 	}
+}
+
+// hung returns the chunks that Sink.GiveUp picks. The caller holds mu.
+func (ws *chunkWriters) hung() (out []*chunkWriter) {
+	if ws.giveUp == nil || !slices.ContainsFunc(ws.all, func(c *chunkWriter) bool { return c.err == nil && c.idle() }) {
+		return nil
+	}
+	for _, c := range ws.all {
+		if c.err == nil && !c.idle() && ws.giveUp(c.index, c.last) {
+			out = append(out, c)
+		}
+	}
+	return out
 }
 
 // stragglers picks the good chunks to give up. One is late when a quorum of others

@@ -268,6 +268,7 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) era
 			}
 			return store.Create(ctx, layout.ChunkID{Attempt: id, Index: uint8(i)}, encoded)
 		},
+		GiveUp: func(i int, since time.Time) bool { return s.cfg.GiveUp != nil && s.cfg.GiveUp(place.Store(i), since) },
 		Report: func(i int, err error) {
 			if place.Store(i).IsZero() {
 				return

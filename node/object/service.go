@@ -42,6 +42,8 @@ type Config struct {
 	// Recheck tries such stores once more.
 	Avoid   func(layout.StoreID, error)
 	Recheck func(context.Context)
+	// GiveUp, if set, reports whether to stop waiting for a store that has made no progress since then.
+	GiveUp func(id layout.StoreID, since time.Time) bool
 	// AvoidReads is the stores to be read from last.
 	AvoidReads *Avoidance
 	// Suspect hears of chunks that could not be read.
