@@ -33,9 +33,17 @@ type queuedWriter interface{ QueueMoved() time.Time }
 // maxQueued is for how long the progress of other writers of its drive excuses a chunk.
 const maxQueued = 2 * time.Second
 
+// progressed returns the last progress of the chunk, or of the queue that it may be waiting in.
+func (c *chunkWriter) progressed() time.Time {
+	if c.drive == nil {
+		return c.last
+	}
+	return links.Latest(c.last, c.drive.QueueMoved())
+}
+
 // queued reports whether the chunk's drive is busy, and has made progress within limit.
 func (c *chunkWriter) queued(now time.Time, limit time.Duration) bool {
-	return c.drive != nil && now.Sub(c.last) < limit+maxQueued && now.Sub(c.drive.QueueMoved()) < limit
+	return now.Sub(c.last) < limit+maxQueued && now.Sub(c.progressed()) < limit
 }
 
 func newChunkWriter(i int, s layout.Scheme, cancel context.CancelFunc) *chunkWriter {

@@ -226,7 +226,7 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 		return nil
 	}
 	for _, c := range ws.all {
-		if c.err == nil && !c.idle() && ws.giveUp(c.index, c.last) {
+		if c.err == nil && !c.idle() && ws.giveUp(c.index, c.progressed()) {
 			out = append(out, c)
 		}
 	}
