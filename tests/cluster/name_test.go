@@ -87,11 +87,10 @@ func TestAHostNameThatGossipDoesNotShowIsStillTaken(t *testing.T) {
 	for i := 4; i <= 5; i++ {
 		_, err := c.Cluster.Add(t.Context())
 		c.Must(err)
-		names := awaitUniqueNames(c, i-1)
-		id, err := datadir.Load(c.Dir(i), "")
-		c.Must(err)
-		if want := host + "-" + id.Node.String()[:8]; !slices.Contains(names, want) {
-			t.Errorf("names %q, want %s among them", names, want)
-		}
+		c.Eventually("the new node has a name of its own", func() bool { // the stopped one may still be listed
+			names := awaitUniqueNames(c, i-1)
+			id, err := datadir.Load(c.Dir(i), "")
+			return err == nil && slices.Contains(names, host+"-"+id.Node.String()[:8])
+		})
 	}
 }
