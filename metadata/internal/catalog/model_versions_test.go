@@ -316,12 +316,13 @@ func (m *model) changeVersion(x *objects.ChangeVersion) error {
 	return nil
 }
 
-// retains reports whether retention still protects a version. Compliance needs both clocks to pass it.
+// retains reports whether retention still protects a version. Compliance needs both clocks to pass it,
+// and so does governance before version 8.
 func (m *model) retains(b *modelBucket, l objects.Lock, bypass bool) bool {
 	if l.Mode == 0 || l.Mode == txn.Governance && bypass {
 		return false
 	}
-	dated, timed := m.clock(b).Before(l.Until), m.slots.now < l.NotBefore && l.Mode == txn.Compliance
+	dated, timed := m.clock(b).Before(l.Until), m.slots.now < l.NotBefore && (l.Mode == txn.Compliance || m.version < txn.Version8)
 	if timed && !dated {
 		m.reached["only registry time keeps a lock"]++
 	}
