@@ -30,6 +30,7 @@ type mirror struct {
 	abandoned <-chan struct{}
 	written   atomic.Pointer[time.Time] // nil before the first write
 	gone      atomic.Bool
+	starting  sync.Mutex // keeps a write from starting after end
 	writes    sync.WaitGroup
 }
 
@@ -46,13 +47,34 @@ var (
 	errLogCut     = errors.New("the end of the log was removed")
 )
 
+// start runs write in the background, unless the mirror is gone.
+func (m *mirror) start(write func()) bool {
+	m.starting.Lock()
+	defer m.starting.Unlock()
+	if m.gone.Load() {
+		return false
+	}
+	m.writes.Go(write)
+	return true
+}
+
+// end refuses new writes and waits for the running ones.
+func (m *mirror) end() {
+	m.starting.Lock()
+	m.gone.Store(true)
+	m.starting.Unlock()
+	m.writes.Wait()
+}
+
 // along runs do while the mirror, if there is one, stores the same.
 func (m *mirror) along(store func(*Journal) error, do func() error) error {
-	if m == nil || m.gone.Load() {
+	if m == nil {
 		return do()
 	}
 	began, stored := time.Now(), make(chan error, 1)
-	m.writes.Go(func() { stored <- store(m.Journal) })
+	if !m.start(func() { stored <- store(m.Journal) }) {
+		return do()
+	}
 	err := do()
 	idle := time.Duration(math.MaxInt64)
 	if at := m.written.Load(); at != nil {
@@ -92,10 +114,7 @@ func (m *mirror) leave(err error) {
 func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle time.Duration) time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
 	m := &mirror{Journal: to, abandoned: to.abandon, timeout: timeout, lost: func(err error) { failed = err }}
-	end = func() {
-		m.gone.Store(true)
-		m.writes.Wait()
-	}
+	end = m.end
 	if to.Log.Last() > 0 && to.Log.term > j.Votes.Term() {
 		return end, fmt.Errorf("%w, which has term %d", ErrOlder, to.Log.term)
 	}
