@@ -66,6 +66,7 @@ func test(t *testing.T, limits Limits, body func(f *fixture)) {
 		var wg sync.WaitGroup
 		wg.Go(func() { _ = f.worker.Run(t.Context()) })
 		t.Cleanup(wg.Wait)
+		synctest.Wait() // otherwise the first check of the limits can run amid the first writes
 		body(f)
 	})
 }
