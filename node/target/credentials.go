@@ -73,7 +73,7 @@ func (c credentials) redact(err error) error {
 	if err == nil {
 		return nil
 	}
-	secrets := []string{c.Secret, c.Query, c.Token, base64.StdEncoding.EncodeToString([]byte(c.User + ":" + c.Secret))}
+	secrets := []string{c.Secret, afterScheme(c.Secret), c.Query, c.Token, base64.StdEncoding.EncodeToString([]byte(c.User + ":" + c.Secret))}
 	query, _ := url.ParseQuery(c.Query) // it returns the values that are valid
 	for _, values := range query {
 		secrets = append(secrets, slices.DeleteFunc(values, func(v string) bool { return len(v) < minQueryToken })...)

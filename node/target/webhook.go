@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -49,7 +50,7 @@ func (w *webhook) send(ctx context.Context, m Message) error {
 	if c := w.credentials; c.User != "" {
 		req.SetBasicAuth(c.User, c.Secret)
 	} else if c.Secret != "" {
-		req.Header.Set("Authorization", "Bearer "+c.Secret)
+		req.Header.Set("Authorization", authorization(c.Secret))
 	}
 	resp, err := w.transport.RoundTrip(req)
 	if err != nil {
@@ -70,6 +71,25 @@ func (w *webhook) send(ctx context.Context, m Message) error {
 		return fmt.Errorf("%w: %w", ErrRejected, err)
 	}
 	return err
+}
+
+// authorization returns the Authorization header for a secret.
+func authorization(secret string) string {
+	if afterScheme(secret) != "" {
+		return secret
+	}
+	return "Bearer " + secret
+}
+
+// afterScheme returns the rest of a secret that begins with an authentication scheme, or else "". As at
+// MinIO, the first of two words is a scheme. A longer passphrase remains a bearer token.
+func afterScheme(secret string) string {
+	words := strings.Fields(secret)
+	if len(words) == 2 || len(words) > 2 && (strings.EqualFold(words[0], "Bearer") || strings.Contains(words[1], "=")) {
+		_, rest, _ := strings.Cut(secret, words[0])
+		return strings.TrimSpace(rest)
+	}
+	return ""
 }
 
 func (w *webhook) close() { w.transport.CloseIdleConnections() }

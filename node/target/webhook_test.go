@@ -47,6 +47,23 @@ func TestWebhookRequest(t *testing.T) {
 	}
 }
 
+func TestWebhookTokensWithAScheme(t *testing.T) {
+	t.Parallel()
+	d, _ := newDirectory(t)
+	headers := make(chan string, 1)
+	add(t, d, "hook", "webhook", Settings{URL: new(serve(t, func(_ http.ResponseWriter, r *http.Request) { headers <- r.Header.Get("Authorization") }))})
+	for token, added := range map[string]string{
+		"Bearer x": "", "Splunk x": "", "Bearer two words": "", "Token id=1, key=2": "", "x": "Bearer ", "a long passphrase": "Bearer ",
+	} {
+		update(t, d, "hook", Settings{Secret: &token})
+		check(t, send(t, d, "hook", "{}"))
+		if got := <-headers; got != added+token {
+			t.Errorf("%q is sent as %q", token, got)
+		}
+	}
+	failsWith(t, (&credentials{Secret: "Splunk " + secret}).redact(errors.New("bad token "+secret)), "bad token [redacted]")
+}
+
 func TestWebhookStatuses(t *testing.T) {
 	t.Parallel()
 	d, _ := newDirectory(t)
