@@ -8,11 +8,17 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
+// The beginnings of the names of deletes.
+const (
+	removedGroup = "s3:ObjectRemoved:"
+	expiredGroup = "s3:LifecycleExpiration:"
+)
+
 // s3Event returns the S3 name of a change, or "" if it has none.
 func s3Event(e metadata.FeedEntry) string {
-	removed := "s3:ObjectRemoved:"
+	removed := removedGroup
 	if e.Origin.Cause == metadata.CauseLifecycle {
-		removed = "s3:LifecycleExpiration:"
+		removed = expiredGroup
 	}
 	switch e.Type {
 	case metadata.ChangePut:
@@ -68,9 +74,8 @@ func checkS3Event(event string) error {
 	return object.Refuse(ErrInvalid, "Unknown event %.100q. Use a name such as s3:ObjectCreated:* or s3:ObjectRemoved:Delete.", event)
 }
 
-// hasS3Event reports whether a list of names, which may end in a star, includes a change.
-func hasS3Event(names []string, e metadata.FeedEntry) bool {
-	event := s3Event(e)
+// hasS3Event reports whether a list of names, which may end in a star, includes an event.
+func hasS3Event(names []string, event string) bool {
 	return event != "" && slices.ContainsFunc(names, func(name string) bool {
 		group, all := strings.CutSuffix(name, "*")
 		return name == event || all && strings.HasPrefix(event, group)

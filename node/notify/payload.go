@@ -18,8 +18,8 @@ const timeForm = "2006-01-02T15:04:05.000Z"
 // event is a change, with what payloads say beyond its feed entry.
 type event struct {
 	metadata.FeedEntry
-	owner  string // of the bucket
-	ruleID string
+	owner string // of the bucket
+	rule  *Rule  // that matched
 }
 
 type s3Message struct {
@@ -100,10 +100,10 @@ func (e event) sequencer() string { return fmt.Sprintf("%016X", e.Seq) }
 
 // record returns what Amazon's and MinIO's records share. The key is not encoded.
 func (e event) record() (r s3Record) {
-	r.Region, r.EventTime, r.EventName = dialect.Region, e.Time.UTC().Format(timeForm), s3Event(e.FeedEntry)
+	r.Region, r.EventTime, r.EventName = dialect.Region, e.Time.UTC().Format(timeForm), e.rule.eventName(e.FeedEntry)
 	r.UserIdentity.ID, r.RequestParameters.SourceIP = e.principal(), e.Origin.Address
 	r.ResponseElements.RequestID, r.ResponseElements.HostID = e.Origin.RequestID, e.Origin.RequestID
-	r.S3.SchemaVersion, r.S3.ConfigurationID = "1.0", e.ruleID
+	r.S3.SchemaVersion, r.S3.ConfigurationID = "1.0", e.rule.ID
 	r.S3.Bucket.Name, r.S3.Bucket.Owner.ID, r.S3.Bucket.ARN = e.Bucket, e.owner, "arn:aws:s3:::"+e.Bucket
 	r.S3.Object = s3Object{Key: e.Key, Sequencer: e.sequencer()}
 	r.S3.Object.Size, r.S3.Object.ETag = e.contents()
@@ -176,7 +176,7 @@ type qingStorRecord struct {
 func (e event) qingStorPayload(zone string) []byte {
 	r := qingStorRecord{Source: "qingstor", Version: "1.0", Type: qingStorEvents[e.Type].payload, Time: e.Time.UTC().Format(timeForm), Zone: zone}
 	r.User.ID, r.Response.RequestID = e.Origin.User, e.Origin.RequestID
-	r.QingStor.SchemaVersion, r.QingStor.RuleID, r.QingStor.Bucket.Name = "1.0", e.ruleID, e.Bucket
+	r.QingStor.SchemaVersion, r.QingStor.RuleID, r.QingStor.Bucket.Name = "1.0", e.rule.ID, e.Bucket
 	o := &r.QingStor.Object
 	o.Name, o.Sequencer = e.Key, e.sequencer()
 	o.Size, o.ETag = e.contents()

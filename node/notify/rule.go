@@ -17,11 +17,12 @@ import (
 
 // Limits of a bucket's configuration.
 const (
-	MaxRules    = 100
-	maxEvents   = 64   // per rule or stream
-	maxGlobs    = 200  // per bucket; each is compared with every key
-	maxIDBytes  = 255  // as at Amazon
-	maxKeyBytes = 1024 // of a prefix, suffix or glob
+	MaxRules     = 100
+	maxEvents    = 64   // per rule or stream
+	maxGlobs     = 200  // per bucket; each is compared with every key
+	maxIDBytes   = 255  // as at Amazon
+	maxKeyBytes  = 1024 // of a prefix, suffix or glob
+	maxWildcards = 16   // in a prefix or suffix
 )
 
 // ErrInvalid is the kind of every refusal of a rule or a stream's filter.
@@ -61,6 +62,43 @@ type Filter struct {
 
 func (f Filter) isPrefix() bool { return strings.EqualFold(f.Name, "prefix") }
 
+// matches reports whether a key passes the filter. With wildcards, a star stands for any text.
+func (f Filter) matches(key string, wildcards bool) bool {
+	wildcards = wildcards && strings.Contains(f.Value, "*")
+	switch {
+	case wildcards && f.isPrefix():
+		return policy.NewEffort().Like(f.Value+"*", key)
+	case wildcards:
+		return policy.NewEffort().Like("*"+f.Value, key)
+	case f.isPrefix():
+		return strings.HasPrefix(key, f.Value)
+	}
+	return strings.HasSuffix(key, f.Value)
+}
+
+// isMinIO reports whether the rule's filters, events and payload follow MinIO's conventions.
+func (r *Rule) isMinIO() bool { return strings.HasPrefix(r.Destination, minioARN) }
+
+// wildcards returns the largest number of wildcards in one of the rule's S3 filters.
+func (r *Rule) wildcards() (n int) {
+	if r.isMinIO() {
+		for _, f := range r.Filters {
+			n = max(n, strings.Count(f.Value, "*"))
+		}
+	}
+	return n
+}
+
+// eventName returns the S3 name of a change for this rule. MinIO reports an expiry like any other
+// delete, so its rules get Amazon's name only if they ask for it.
+func (r *Rule) eventName(e metadata.FeedEntry) string {
+	name := s3Event(e)
+	if kind, expiry := strings.CutPrefix(name, expiredGroup); expiry && r.isMinIO() && !hasS3Event(r.Events, name) {
+		return removedGroup + kind
+	}
+	return name
+}
+
 // matches reports whether the rule asks for a change.
 func (r *Rule) matches(e metadata.FeedEntry) bool {
 	if r.Kind == QingStor {
@@ -68,11 +106,11 @@ func (r *Rule) matches(e metadata.FeedEntry) bool {
 			(len(r.Globs) == 0 || slices.ContainsFunc(r.Globs, func(glob string) bool { return policy.NewEffort().Glob(glob, e.Key) }))
 	}
 	for _, f := range r.Filters {
-		if f.isPrefix() && !strings.HasPrefix(e.Key, f.Value) || !f.isPrefix() && !strings.HasSuffix(e.Key, f.Value) {
+		if !f.matches(e.Key, r.isMinIO()) {
 			return false
 		}
 	}
-	return hasS3Event(r.Events, e)
+	return hasS3Event(r.Events, r.eventName(e))
 }
 
 // check validates everything but the destination.
@@ -82,6 +120,8 @@ func (r *Rule) check() error {
 		return object.Refuse(ErrInvalid, "The ID of a notification rule can have at most %d bytes", maxIDBytes)
 	case len(r.Events) == 0 || len(r.Events) > maxEvents:
 		return object.Refuse(ErrInvalid, "A notification rule must have 1 to %d events", maxEvents)
+	case r.wildcards() > maxWildcards:
+		return object.Refuse(ErrInvalid, "A prefix or suffix can have at most %d wildcards", maxWildcards)
 	}
 	checkEvent := checkS3Event
 	if r.Kind == QingStor {

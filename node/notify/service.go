@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -70,7 +69,11 @@ func (s *Service) ConfigureAs(ctx context.Context, by object.Subject, b metadata
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
+	version := metadata.Version7
+	if slices.ContainsFunc(rules, func(r Rule) bool { return r.wildcards() > 0 }) {
+		version = metadata.Version8 // an older node would take the star literally and skip the events
+	}
+	if err := s.cfg.Registry.Require(version); err != nil {
 		return err
 	}
 	setBy, byTarget := by.Grantee(), map[string][]Rule{}
@@ -148,11 +151,12 @@ func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.Fe
 	if err != nil {
 		return false, err
 	}
-	for _, r := range rules {
+	for i := range rules {
+		r := &rules[i]
 		if !r.matches(e) {
 			continue
 		}
-		body, err := s.payload(r, event{e, c.Owner, r.ID})
+		body, err := s.payload(event{e, c.Owner, r})
 		if err == nil && r.SetBy != "" && c.Owner != metadata.RootUser { // root has every grant, and Send checks the other
 			_, err = s.cfg.Targets.Granted(ctx, c.Target, c.Owner)
 		}
@@ -172,11 +176,11 @@ func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.Fe
 }
 
 // payload returns the message in the form that the rule's destination selects.
-func (s *Service) payload(r Rule, e event) ([]byte, error) {
+func (s *Service) payload(e event) ([]byte, error) {
 	switch {
-	case r.Kind == QingStor:
+	case e.rule.Kind == QingStor:
 		return e.qingStorPayload(s.cfg.Zone), nil
-	case strings.HasPrefix(r.Destination, minioARN):
+	case e.rule.isMinIO():
 		attributes, err := s.attributes(e)
 		return e.minioPayload(attributes), err
 	}

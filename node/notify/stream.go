@@ -66,7 +66,7 @@ type Stream struct {
 
 // Open starts a stream, which must be closed. The returned context ends when the node shuts down.
 func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream, error) {
-	rule := Rule{ID: "Config", Events: l.Events, Filters: []Filter{{"prefix", l.Prefix}, {"suffix", l.Suffix}}} // MinIO's ID
+	rule := Rule{ID: "Config", Destination: minioARN, Events: l.Events, Filters: []Filter{{"prefix", l.Prefix}, {"suffix", l.Suffix}}} // MinIO's ID and conventions
 	if len(l.Events) == 0 {
 		rule.Events = []string{"s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:LifecycleExpiration:*", "s3:ObjectTagging:*"}
 	}
@@ -193,7 +193,7 @@ func (st *Stream) writeAll(ctx context.Context, w io.Writer, access Access, all 
 }
 
 func (st *Stream) write(w io.Writer, sight Sight, entry metadata.FeedEntry) (err error) {
-	e := event{entry, sight.Owner, st.rule.ID}
+	e := event{entry, sight.Owner, &st.rule}
 	var attributes object.Attributes
 	if sight.Metadata {
 		if attributes, err = st.service.attributes(e); err != nil {

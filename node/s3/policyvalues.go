@@ -66,7 +66,8 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 	case "ListMultipartUploads":
 		c.describeListing(op, "max-uploads")
 	case "ListenBucketNotification", "ListenNotification":
-		op.Set(policy.KeyPrefix, c.query["prefix"])
+		fixed, _, _ := strings.Cut(c.query["prefix"], "*") // a wildcard must not reach keys that a condition excludes
+		op.Set(policy.KeyPrefix, fixed)
 	case "CopyObject":
 		op.SetDirective(h.Get("X-Amz-Metadata-Directive"))
 	case "UploadPart", "UploadPartCopy", "CompleteMultipartUpload":

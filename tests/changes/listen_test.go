@@ -79,7 +79,7 @@ func TestListenOnEveryNode(t *testing.T) {
 	s.ok("PUT", "/photos", "")
 	var streams []eventStream
 	for i := 1; i <= 3; i++ {
-		streams = append(streams, s.listen(i, rootKey, "/photos?events=s3:ObjectCreated:*&events=s3:ObjectRemoved:*&prefix=img/&suffix=.jpg", 200))
+		streams = append(streams, s.listen(i, rootKey, "/photos?events=s3:ObjectCreated:*&events=s3:ObjectRemoved:*&prefix=img/&suffix=*.jpg", 200))
 	}
 	pinged := s.listen(1, rootKey, "/photos?events=s3:ObjectAccessed:*&ping=1", 200)
 	for _, key := range []string{"img/a.png", "other/a.jpg", "img/a%20b.jpg"} {
@@ -124,6 +124,9 @@ func TestListenPermissions(t *testing.T) {
 	s.listen(1, app, "/shared?events=", 403)
 	s.ok("PUT", "/shared?policy", `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"arn:aws:s3:::shared"}}`)
 	s.listen(1, app, "/shared?events=", 403)
+
+	allow(listens, `,"Condition":{"StringLike":{"s3:prefix":"team-?/*"}}`)
+	s.listen(1, app, "/shared?events=&prefix=team-*/", 403)
 
 	allow(listens, `,"Condition":{"StringLike":{"s3:prefix":"app/*"}}`)
 	s.listen(1, app, "/shared?events=", 403)
