@@ -80,3 +80,15 @@ func TestExpirationHeader(t *testing.T) {
 		t.Errorf("a tagged object modified at %v: %q", modified, got)
 	}
 }
+
+func TestMinIOsRuleWithoutFilterCoversTheBucket(t *testing.T) {
+	s := newBucket(t)
+	const exported = "<Rule><ID>all</ID><Status>Enabled</Status><Expiration><Days>3</Days></Expiration></Rule>"
+	s.must(setting("lifecycle", "<LifecycleConfiguration>"+exported+"<ExpiryUpdatedAt>2026-01-02T03:04:05.678Z</ExpiryUpdatedAt></LifecycleConfiguration>"), 200)
+	if shown := s.must(call("GET", "?lifecycle", ""), 200).body; !strings.HasSuffix(shown, exported+"</LifecycleConfiguration>") {
+		t.Errorf("the rule is shown as %s", shown)
+	}
+	s.Eventually("the rule applies to any key", func() bool {
+		return strings.Contains(s.must(call("PUT", "/any/key", "x"), 200).header.Get("X-Amz-Expiration"), `rule-id="all"`)
+	})
+}

@@ -29,6 +29,9 @@ type lifecycle struct {
 	Rules   []lifecycleRule `xml:"Rule"`
 
 	MinimumSize string `xml:",omitempty" request:"-"` // the value of minimumSizeHeader
+
+	// ExpiryUpdatedAt is when MinIO last changed an exported document. It is not a setting, and is not stored.
+	ExpiryUpdatedAt string `xml:",omitempty"`
 }
 
 type lifecycleRule struct {
@@ -249,6 +252,7 @@ func (c *call) putLifecycle(ctx context.Context) error {
 	if err := d.check(); err != nil {
 		return err
 	}
+	d.ExpiryUpdatedAt = ""
 	switch d.MinimumSize = c.r.Header.Get(minimumSizeHeader); d.MinimumSize {
 	case "", defaultMinimumSize, varyingMinimumSize:
 	default:

@@ -72,8 +72,8 @@ func (r lifecycleRule) refuse(code signature.Code, why string) error {
 func (r lifecycleRule) checkFilter() error {
 	f := r.criteria()
 	switch {
-	case (r.Prefix != nil) == (r.Filter != nil):
-		return r.refuse(errMalformedXML, "exactly one of Filter and Prefix is required; an empty Filter selects all objects")
+	case r.Prefix != nil && r.Filter != nil:
+		return r.refuse(errMalformedXML, "a rule cannot have both Filter and Prefix; put the prefix into the Filter")
 	case r.Filter != nil && (r.Filter.given() > 1 || r.Filter.And != nil && r.Filter.given() > 0):
 		return r.refuse(errMalformedXML, "a Filter can have only one element; put several conditions into And")
 	case r.Filter != nil && r.Filter.And != nil && f.given() == 0:

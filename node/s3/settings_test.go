@@ -197,7 +197,7 @@ func TestLifecycleSetting(t *testing.T) {
 		code   string
 	}{
 		{logs, 400, "MalformedXML"},
-		{on + days, 400, "MalformedXML"},
+		{"<filter><Prefix>logs/</Prefix></filter>" + on + days, 400, "MalformedXML"},
 		{"<Prefix/>" + logs + days, 400, "MalformedXML"},
 		{"<Prefix/><Status>on</Status>" + days, 400, "MalformedXML"},
 		{logs + "<Expiration><Days>0</Days></Expiration>", 400, "InvalidArgument"},
@@ -221,6 +221,7 @@ func TestLifecycleSetting(t *testing.T) {
 		{logs + days, logs + days, `"expiration":{"days":3},"state":"unchecked"`},
 		{"<Prefix>logs/</Prefix>" + on + abort, "<Prefix>logs/</Prefix>" + on + abort, `"abort_incomplete_multipart_upload":{"days_after_initiation":7}`},
 		{"<Filter><Prefix/></Filter><Prefix>logs/</Prefix>" + on + days, "<Prefix>logs/</Prefix>" + on + days, `"prefix":"logs/"`}, // minio-go
+		{on + days, on + days, `"prefix":""`},
 		{tagged + days, tagged + days, "not_implemented"},
 		{logs + days + abort, logs + days + abort, "not_implemented"},
 		{sizes + days, sizes + days, "not_implemented"},
