@@ -20,6 +20,8 @@ const (
 
 const metaPrefix = "X-Amz-Meta-"
 
+const defaultContentType = "binary/octet-stream"
+
 // keptHeaders are the headers of HTTP that are kept with an object.
 var keptHeaders = append(slices.Clone(object.HTTPAttributes), "content-language")
 
@@ -88,7 +90,7 @@ func readUserMetadata(kept object.Attributes, h http.Header) error {
 // writeAttributes puts what was kept with an object into an answer.
 func writeAttributes(h http.Header, o metadata.Object) {
 	kept := object.Attributes(o.Headers)
-	h.Set("Content-Type", "binary/octet-stream")
+	h.Set("Content-Type", defaultContentType)
 	for _, name := range keptHeaders {
 		if value := kept[name]; value != "" {
 			h.Set(name, value)

@@ -96,6 +96,9 @@ func (v *versionItem) encode(b *xmlBuffer) {
 		v.encodeData(b)
 	}
 	b.owner(v.Owner)
+	if !v.DeleteMarker {
+		b.details(v.objectDetails)
+	}
 	b.WriteString(end)
 }
 
@@ -104,6 +107,7 @@ func (o *objectItem) encode(b *xmlBuffer) {
 	b.text("LastModified", o.LastModified)
 	o.encodeData(b)
 	b.owner(o.Owner)
+	b.details(o.objectDetails)
 }
 
 // encodeData writes the elements that a delete marker lacks.
@@ -125,6 +129,17 @@ func (b *xmlBuffer) owner(u *user) {
 		b.text("DisplayName", u.DisplayName)
 		b.WriteString("</Owner>")
 	}
+}
+
+func (b *xmlBuffer) details(d objectDetails) {
+	if len(d.UserMetadata) > 0 {
+		b.WriteString("<UserMetadata>")
+		for _, h := range d.UserMetadata {
+			b.text(h.Name, h.Value)
+		}
+		b.WriteString("</UserMetadata>")
+	}
+	b.optional("UserTags", d.UserTags)
 }
 
 func (b *xmlBuffer) prefixes(all []commonPrefix) {

@@ -50,6 +50,9 @@ func fillRandomly(t *testing.T, r *rand.Rand, v reflect.Value) {
 				fillRandomly(t, r, v.Field(i))
 			}
 		}
+		if v.Type() == reflect.TypeFor[listedHeader]() {
+			v.Field(0).SetString(elementName(metaPrefix + v.Field(0).String()))
+		}
 	default:
 		t.Fatalf("cannot fill a %s", v.Type())
 	}
@@ -76,6 +79,15 @@ func (v versionItem) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
 		IsLatest  bool
 		objectItem
 	}{h.Key, h.VersionID, h.IsLatest, v.objectItem}, xml.StartElement{Name: xml.Name{Local: "Version"}})
+}
+
+// MarshalXML is the reference for elements that are named after headers.
+func (m userMetadata) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
+	var all struct{ Headers []detail }
+	for _, h := range m {
+		all.Headers = append(all.Headers, detail{xml.Name{Local: h.Name}, h.Value})
+	}
+	return e.EncodeElement(all, start)
 }
 
 func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {

@@ -42,6 +42,7 @@ type objectItem struct {
 	ChecksumAlgorithm string `xml:",omitempty"`
 	ChecksumType      string `xml:",omitempty"`
 	Owner             *user  `xml:",omitempty"`
+	objectDetails
 }
 
 type commonPrefix struct{ Prefix string }
@@ -127,13 +128,16 @@ func (c *call) objects(ctx context.Context, after string, owners bool) (list obj
 	if q.Limit == 0 {
 		return list, "", nil
 	}
-	page, err := c.Registry.Objects(ctx, c.bucket.Name, q)
+	page, details, err := c.objectPage(ctx, q)
 	if err != nil {
 		return list, "", err
 	}
 	list.Contents = make([]objectItem, 0, len(page.Objects))
 	for i := range page.Objects {
 		list.Contents = append(list.Contents, c.listed(&page.Objects[i], spell, owners))
+	}
+	for i, d := range details {
+		list.Contents[i].objectDetails = d
 	}
 	list.Prefixes = spell.prefixes(page.CommonPrefixes)
 	list.Truncated = page.Next != ""

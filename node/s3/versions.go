@@ -44,8 +44,9 @@ func (c *call) listVersions(ctx context.Context) error {
 		return err
 	}
 	var page metadata.VersionPage
+	var details []objectDetails
 	if q.Limit > 0 {
-		if page, err = c.Objects.ListVersions(ctx, c.bucket.Name, metadata.VersionQuery{ListQuery: q, VersionMarker: metadata.VersionID(version)}); err != nil {
+		if page, details, err = c.versionPage(ctx, metadata.VersionQuery{ListQuery: q, VersionMarker: metadata.VersionID(version)}); err != nil {
 			return err
 		}
 	}
@@ -57,6 +58,9 @@ func (c *call) listVersions(ctx context.Context) error {
 	for i := range page.Versions {
 		v := &page.Versions[i]
 		list.Versions[i] = versionItem{c.listed(&v.Object, spell, true), string(v.Version()), v.Latest, v.DeleteMarker}
+	}
+	for i, d := range details {
+		list.Versions[i].objectDetails = d
 	}
 	return c.list(&list)
 }
