@@ -88,5 +88,8 @@ func TestAnExpiryIsARemovalUnderAMinIOARN(t *testing.T) {
 		if err != nil || sent != (tc.want != "") || sent && strings.Count(bodies, `ventName":"`+tc.want+`"`) != 2 {
 			t.Errorf("%+v: sent %s, %v", tc, bodies, err)
 		}
+		if sent && !strings.Contains(bodies, `"userAgent":"Internal: [ILM-Expiry]"`) {
+			t.Errorf("%s is not marked as an expiry", bodies)
+		}
 	}
 }

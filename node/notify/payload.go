@@ -129,6 +129,9 @@ func (e event) minioRecord(attributes object.Attributes) s3Record {
 	r.EventVersion, r.EventSource = "2.0", "minio:s3"
 	r.RequestParameters.PrincipalID, r.RequestParameters.Region = r.UserIdentity.ID, r.Region
 	r.Source = &minioSource{Host: e.Origin.Address, UserAgent: e.Origin.UserAgent}
+	if e.Origin.Cause == metadata.CauseLifecycle {
+		r.Source.UserAgent = "Internal: [ILM-Expiry]" // how MinIO's receivers recognize an expiry
+	}
 	if attributes == nil || attributes.Encrypted() { // reading the metadata of an SSE-C object needs its key
 		return r
 	}
