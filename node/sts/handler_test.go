@@ -99,8 +99,7 @@ func TestParameters(t *testing.T) {
 		form(assumeRole) + strings.Repeat("&", maxParameters):                    validationError,
 		form(assumeRole, "ExternalId", strings.Repeat("x", maxBody)):             validationError,
 		form(assumeRole, "DurationSeconds", "899"):                               validationError,
-		form(assumeRole, "DurationSeconds", "43201"):                             validationError,
-		form(assumeRole, "DurationSeconds", "18446744074"):                       validationError,
+		form(assumeRole, "DurationSeconds", "-86400"):                            validationError,
 		form(assumeRole, "DurationSeconds", "1h"):                                validationError,
 		form(assumeRole, "RoleSessionName", "a"):                                 validationError,
 		form(assumeRole, "RoleSessionName", "name\n"):                            validationError,
@@ -164,6 +163,15 @@ func TestSignatures(t *testing.T) {
 	}
 }
 
+func TestLongDurationsAreShortened(t *testing.T) {
+	f := newFixture(t)
+	for _, seconds := range []string{"43201", "86400", "31536000", "18446744074"} {
+		if c := f.assume(root, "DurationSeconds", seconds); c.Expiration != f.now.Add(12*time.Hour).UTC().Format(time.RFC3339) {
+			t.Errorf("a session of %s seconds ends at %s", seconds, c.Expiration)
+		}
+	}
+}
+
 func TestWebIdentity(t *testing.T) {
 	f := newFixture(t)
 	ask := func(pairs ...string) reply {
@@ -183,7 +191,9 @@ func TestWebIdentity(t *testing.T) {
 	if got.Owner != "usr-reader" || !got.Identity.Restricted || got.Identity.Claims["sub"] != "pod" {
 		t.Errorf("session of %s: %+v", got.Owner, got.Identity)
 	}
-	f.refused(ask("DurationSeconds", "1801"), validationError)
+	if long := f.granted(ask("DurationSeconds", "86400")); long.Expiration != c.Expiration {
+		t.Errorf("the session ends at %s, want the role's limit %s", long.Expiration, c.Expiration)
+	}
 	f.refused(ask("RoleArn", "reader"), validationError)
 	f.refused(ask("RoleArn", "arn:aws:iam::1:role/other"), accessDenied)
 	f.refused(ask("WebIdentityToken", "bad"), invalidIdentityToken)

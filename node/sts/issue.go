@@ -73,10 +73,7 @@ func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (gra
 	if err != nil {
 		return grant{}, who, err
 	}
-	if r.duration > who.MaxDuration {
-		return grant{}, who, refuse(validationError, "DurationSeconds exceeds the maximum session duration of the role, which is %d seconds.", who.MaxDuration/time.Second)
-	}
-	x, err := s.newSession(who.Role, r, cmp.Or(r.duration, min(defaultDuration, who.MaxDuration)))
+	x, err := s.newSession(who.Role, r, min(cmp.Or(r.duration, defaultDuration), who.MaxDuration))
 	if err != nil {
 		return grant{}, who, err
 	}

@@ -112,9 +112,10 @@ func (p parameters) request(a action) (r request, err error) {
 		return r, refuse(validationError, "RoleSessionName must have 2 to 64 characters: letters, digits and _+=,.@-")
 	}
 	if text, given := p["DurationSeconds"]; given {
-		seconds, err := strconv.ParseUint(text, 10, 31)
-		if r.duration = time.Duration(seconds) * time.Second; err != nil || r.duration < minDuration || r.duration > maxDuration {
-			return r, refuse(validationError, "DurationSeconds must be a whole number from %d to %d.", minDuration/time.Second, maxDuration/time.Second)
+		seconds, err := strconv.ParseUint(text, 10, 64)
+		// MinIO's clients ask for days. They renew by the expiration in the response.
+		if r.duration = time.Duration(min(seconds, uint64(maxDuration/time.Second))) * time.Second; err != nil || r.duration < minDuration {
+			return r, refuse(validationError, "DurationSeconds must be a whole number of at least %d.", minDuration/time.Second)
 		}
 	}
 	if text, given := p["Policy"]; given {

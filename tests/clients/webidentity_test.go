@@ -170,8 +170,11 @@ func (c webCluster) refuseBadTokens(t *testing.T, valid string) {
 	}
 	_, err := c.assume(t, 0, valid, func(in *sts.AssumeRoleWithWebIdentityInput) { in.RoleArn = aws.String(placeholderRole) })
 	wantAWSCode(t, err, "AccessDenied")
-	_, err = c.assume(t, 0, valid, func(in *sts.AssumeRoleWithWebIdentityInput) { in.DurationSeconds = aws.Int32(3601) })
-	wantAWSCode(t, err, "ValidationError")
+	out, err := c.assume(t, 0, valid, func(in *sts.AssumeRoleWithWebIdentityInput) { in.DurationSeconds = aws.Int32(86400) })
+	noError(t, err)
+	if left := time.Until(*out.Credentials.Expiration); left > time.Hour+time.Minute {
+		t.Errorf("the session lasts %s, but the role allows an hour", left)
+	}
 }
 
 func (c webCluster) revokeSessions(t *testing.T, token string) {
