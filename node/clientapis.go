@@ -61,9 +61,9 @@ func (n *Node) newSTS() (*sts.Service, http.Handler) {
 	service := &sts.Service{Principals: n.iam, Registry: n.registry, Ring: n.ring, Cluster: n.formation.cluster()}
 	service.ConsoleRing = n.consoleRing
 	service.WebIdentity = oidc.NewVerifier(n.registry, n.iam.Now, n.log)
-	return service, sts.NewHandler(sts.Config{
+	return service, s3.WithCORS(n.cfg.CORSOrigins, sts.NewHandler(sts.Config{
 		Service: service, TrustedProxies: n.proxies, Memory: n.memory, Now: n.cfg.Now, Observer: n.observe, Logger: n.log,
-	})
+	}))
 }
 
 // minioPaths serves MinIO's health URLs, also while the node is starting.

@@ -147,7 +147,7 @@ type Config struct {
 	CustomDomains []string
 
 	// CORSOrigins are the web origins, such as "https://app.example.com", that may use
-	// buckets without CORS rules through the S3 API. Default: none.
+	// STS, ListBuckets and buckets without CORS rules through the S3 API. Default: none.
 	CORSOrigins []string
 
 	// S3SignatureV2 is whether the S3 API accepts Signature Version 2: "on" or "off".

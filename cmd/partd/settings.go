@@ -124,7 +124,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.QingStorZone })},
 	{key: "custom_domains", kind: "list of domains", help: "domains below which users can bind host names to their buckets (the QingStor CNAME API); do not list a domain that contains the cluster's own host names, unless those are in base_domains; default: no new names can be bound, and existing ones keep working",
 		field: list(func(c *serveConfig) *[]string { return &c.node.CustomDomains })},
-	{key: "cors_origins", kind: "list of origins", help: "CORS origins, such as https://app.example.com, that the S3 API allows for buckets without CORS rules; * is a wildcard; at most 100; default: none",
+	{key: "cors_origins", kind: "list of origins", help: "CORS origins, such as https://app.example.com, that the S3 API allows for STS, ListBuckets and buckets without CORS rules; * is a wildcard; at most 100; default: none",
 		field: list(func(c *serveConfig) *[]string { return &c.node.CORSOrigins })},
 	{key: "s3_signature_v2", kind: "on or off", help: "whether the S3 API accepts Signature Version 2 in headers, presigned URLs and forms",
 		field: text(func(c *serveConfig) *string { return &c.node.S3SignatureV2 })},

@@ -35,7 +35,7 @@ type Config struct {
 	// What stands before one names a bucket. Default: none.
 	BaseDomains []string
 
-	// CORSOrigins may use buckets that have no CORS rules from a browser. See
+	// CORSOrigins may list buckets, and use those that have no CORS rules, from a browser. See
 	// CheckCORSOrigins. Default: none.
 	CORSOrigins []string
 

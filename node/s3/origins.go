@@ -42,6 +42,25 @@ func defaultCORS(origins []string) object.CORS {
 	}}}
 }
 
+// WithCORS lets scripts of the origins read the responses of another API on the S3 port. The S3
+// handler answers their preflights.
+func WithCORS(origins []string, api http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		allowOrigins(origins, r, w.Header())
+		api.ServeHTTP(w, r)
+	}
+}
+
+// allowOrigins adds the CORS headers for a request that names no bucket.
+func allowOrigins(origins []string, r *http.Request, out http.Header) {
+	if len(origins) == 0 {
+		return
+	}
+	out.Set("Vary", "Origin")
+	judge := object.Judge{Effort: *object.NewEffort()}
+	_ = judge.ApplyCORS(defaultCORS(origins), r, out) // an origin that is too costly to compare is not allowed
+}
+
 // preflight reports whether a browser is asking for permission to send a request. It
 // repeats that request's URL, whose signature is for another method.
 func (c *call) preflight() bool { return c.r.Method == http.MethodOptions }
@@ -49,7 +68,11 @@ func (c *call) preflight() bool { return c.r.Method == http.MethodOptions }
 // allowOrigin adds the CORS headers to the response. refused is the error of the checks so
 // far, if any: scripts need the headers to read it.
 func (c *call) allowOrigin(ctx context.Context, refused error) error {
-	if c.addr.level == serviceLevel || c.console != nil {
+	if c.console != nil {
+		return nil
+	}
+	if c.addr.level == serviceLevel {
+		allowOrigins(c.CORSOrigins, c.r, c.w.Header())
 		return nil
 	}
 	rules, err := c.Objects.CORSRules(ctx, c.r, c.addr.bucket, c.bucket, refused != nil && rowOf(refused).status >= http.StatusInternalServerError)

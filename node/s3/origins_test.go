@@ -87,9 +87,27 @@ func TestCORSOrigins(t *testing.T) {
 	s := newSingleNode(t, func(cfg *node.Config) { cfg.CORSOrigins = []string{"https://*.site.test"} })
 	s.must(askToPut("/mybucket/k", origin), 200)
 	s.refuses(askToPut("/mybucket/k", "https://other.test"), 403, "AccessForbidden")
+	s.refuses(askToPut("/", "https://other.test"), 403, "AccessForbidden")
+	const callSTS = "/?Action=GetCallerIdentity&Version=2011-06-15"
+	for _, target := range []string{"/", callSTS} {
+		for sent, want := range map[string]string{origin: origin, "https://other.test": ""} {
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.endpoint+target, nil)
+			s.Must(err)
+			r.Header.Set("Origin", sent)
+			resp, err := http.DefaultClient.Do(r) // s.must accepts only responses of the S3 API
+			s.Must(err)
+			resp.Body.Close()
+			if h := resp.Header; h.Get("Access-Control-Allow-Origin") != want || h.Get("Vary") != "Origin" {
+				t.Errorf("%s from %s: %v", target, sent, h)
+			}
+		}
+	}
 	from := []string{"Origin: " + origin}
 	for _, a := range []answer{
 		s.must(askToPut("/missing/k", origin), 200),
+		s.must(askToPut("/", origin), 200),
+		s.must(askToPut(callSTS, origin), 200),
+		s.must(request{target: "/", header: from}, 200),
 		s.must(request{method: "PUT", target: "/mybucket/k", header: from}, 200),
 		s.must(request{target: "/missing/k", header: from}, 404),
 		s.must(anonymous(request{target: "/mybucket/k", header: from}), 403),

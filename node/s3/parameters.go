@@ -33,7 +33,11 @@ const (
 // sent, with one reading of the plus sign.
 func (c *call) readParameters(plus string) (err error) {
 	if c.preflight() { // its query belongs to the request that follows
-		c.route, err = dispatch(c.r.Method, c.addr.level, nil, nil)
+		l := c.addr.level
+		if l == serviceLevel && len(c.CORSOrigins) > 0 {
+			l = bucketLevel // STS and ListBuckets are answered like a bucket without rules
+		}
+		c.route, err = dispatch(c.r.Method, l, nil, nil)
 		return err
 	}
 	joinRepeats(c.sent.Header)
