@@ -111,10 +111,18 @@ func (m *identityModel) itemStep(ctx context.Context) (got, want error) {
 			m.c.CreateUserGroup, m.c.ChangeUserGroup, m.c.DeleteUserGroup, txn.ErrUserGroupNotFound, txn.ErrUserGroupExists, txn.ErrUserGroupInUse,
 		}.step(ctx, m.Rand)
 	}
-	p := access.Provider{Name: name, Issuer: m.pick(modelIssuers), Audiences: []string{m.pick(modelNames)}}
+	p := access.Provider{Name: name, Issuer: m.pick(modelIssuers), Audiences: []string{m.pick(modelNames)}, JWKSURL: m.pick([]string{"", "https://keys"})}
+	shares := m.r.Knows(txn.Version8)
+	if shares {
+		p.InternalURL = m.pick([]string{"", "https://internal"})
+	}
+	taken := anyValue(m.providers, func(o access.Provider) bool {
+		sameKeys := o.JWKSURL == p.JWKSURL && (p.JWKSURL != "" || o.InternalURL == p.InternalURL)
+		return o.Issuer == p.Issuer && o.Name != name && (sameKeys || !shares)
+	})
 	old := m.providers[name]
 	got, want = modelItem[access.Provider]{
-		m.providers, name, p, when(anyValue(m.providers, func(o access.Provider) bool { return o.Issuer == p.Issuer && o.Name != name }), txn.ErrIssuerTaken),
+		m.providers, name, p, when(taken, txn.ErrIssuerTaken),
 		anyValue(m.users, func(u access.User) bool { return u.Trust.Provider == name }),
 		m.c.CreateProvider, m.c.ChangeProvider, m.c.DeleteProvider, txn.ErrProviderNotFound, txn.ErrProviderExists, txn.ErrProviderInUse,
 	}.step(ctx, m.Rand)
@@ -252,14 +260,19 @@ func (m *identityModel) compare(t *testing.T) {
 	}
 	for _, issuer := range modelIssuers {
 		var want *access.ProviderRoles
-		for _, p := range m.providers {
+		for _, p := range byName(m.providers) {
 			if p.Issuer != issuer {
 				continue
 			}
-			want = &access.ProviderRoles{Provider: p}
+			one := &access.ProviderRoles{Provider: p}
+			if want == nil {
+				want = one
+			} else {
+				want.Others = append(want.Others, one)
+			}
 			for _, u := range byName(m.users) {
 				if u.Trust.Provider == p.Name {
-					want.Roles = append(want.Roles, u)
+					one.Roles = append(one.Roles, u)
 				}
 			}
 		}
@@ -279,7 +292,7 @@ func TestAccessRowsFollowTheModel(t *testing.T) {
 				Rand: random, users: map[string]access.User{}, keys: map[string]access.AccessKey{},
 				policies: map[string]access.NamedPolicy{}, groups: map[string]access.UserGroup{}, providers: map[string]access.Provider{},
 			}
-			m.c, m.r = newCatalog(t, txn.Version7)
+			m.c, m.r = newCatalog(t, []txn.Version{txn.Version7, txn.Version8}[round%2])
 			var results []error
 			for step := range 500 {
 				steps := []func(context.Context) (error, error){m.itemStep, m.itemStep, m.userStep, m.userStep, m.keyStep}

@@ -45,7 +45,7 @@ type Item interface {
 	// Validate checks what can be checked without other rows.
 	Validate() error
 	// check refuses an item that contradicts other rows.
-	check(pebble.Reader) (txn.Result, error)
+	check(pebble.Reader, txn.Version) (txn.Result, error)
 }
 
 var ItemKinds = map[ItemKind]struct {
@@ -166,7 +166,7 @@ func (m *Machine) PutItem(it Item) (txn.Result, error) {
 	if it.Validate() != nil {
 		return txn.Refuse(txn.ErrInvalid), nil //nolint:nilerr // a refusal is a result
 	}
-	if r, err := it.check(m.Batch); Refused(r, err) {
+	if r, err := it.check(m.Batch, m.Meta.Version()); Refused(r, err) {
 		return r, err
 	}
 	if p, ok := it.(*Provider); ok {

@@ -44,7 +44,7 @@ func (p *NamedPolicy) Validate() error {
 	return validateName("policy", p.Name)
 }
 
-func (*NamedPolicy) check(pebble.Reader) (txn.Result, error) { return txn.Result{}, nil }
+func (*NamedPolicy) check(pebble.Reader, txn.Version) (txn.Result, error) { return txn.Result{}, nil }
 
 // CreatePolicy creates a named policy.
 func (r *Catalog) CreatePolicy(ctx context.Context, p NamedPolicy) error {

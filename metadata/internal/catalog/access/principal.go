@@ -113,28 +113,38 @@ func policiesOf(rows pebble.Reader, u *User) ([]NamedPolicy, error) {
 type ProviderRoles struct {
 	Provider Provider
 	Roles    []User // by ID, including disabled ones
+
+	Others []*ProviderRoles // further providers with the same issuer, by name; set only in the first
 }
 
-// ProviderRoles finds the provider with exactly this issuer, or returns ErrProviderNotFound.
+// ProviderRoles finds the providers with exactly this issuer, or returns ErrProviderNotFound.
 func (r *Catalog) ProviderRoles(ctx context.Context, issuer string, f txn.Freshness) (*ProviderRoles, error) {
 	return providerRoles.Run(ctx, r.db, &r.providers, issuer, f)
 }
 
-func loadProviderRoles(rows pebble.Reader, issuer string) (p *ProviderRoles, bytes int, err error) {
+func loadProviderRoles(rows pebble.Reader, issuer string) (first *ProviderRoles, bytes int, err error) {
+	byName := map[string]*ProviderRoles{}
 	err = eachItem(rows, func(provider Provider) {
-		if provider.Issuer == issuer {
-			p, bytes = &ProviderRoles{Provider: provider}, len(issuer)+len(provider.JWKS)
+		if provider.Issuer != issuer {
+			return
+		}
+		p := &ProviderRoles{Provider: provider}
+		byName[provider.Name], bytes = p, bytes+len(issuer)+len(provider.JWKS)
+		if first == nil {
+			first = p
+		} else {
+			first.Others = append(first.Others, p)
 		}
 	})
 	if err != nil {
 		return nil, 0, err
-	} else if p == nil {
+	} else if first == nil {
 		return nil, 0, txn.ErrProviderNotFound
 	}
 	err = txn.Each(rows, txn.RowUser, (*User).Code, func(u User) {
-		if u.Trust.Provider == p.Provider.Name {
+		if p := byName[u.Trust.Provider]; p != nil {
 			p.Roles, bytes = append(p.Roles, u), bytes+txn.CacheEntryBytes+u.listBytes()
 		}
 	})
-	return p, bytes, err
+	return first, bytes, err
 }

@@ -2,6 +2,7 @@ package access
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"slices"
@@ -15,7 +16,7 @@ import (
 // Provider is an OpenID Connect provider whose tokens can assume roles.
 type Provider struct {
 	Name      string
-	Issuer    string   // no two providers have the same
+	Issuer    string   // since Version8, providers can share one; see Conflicts
 	Audiences []string // a token must have one of them
 	Claims    []string // exposed as policy variables, in addition to sub
 	CAFile    string   // a file on every node with the PEM certificates to trust when fetching
@@ -27,6 +28,8 @@ type Provider struct {
 	ClientID         string   // of the console; if it is empty, the console does not offer the provider
 	ClientSecretFile string   // a file on every node; empty for a public client
 	Scopes           []string // requested in addition to openid, profile and email
+
+	InternalURL string // replaces Issuer in the requests of nodes; since Version8
 }
 
 func (p *Provider) ItemID() (ItemKind, string) { return ItemProvider, p.Name }
@@ -43,11 +46,18 @@ func (p *Provider) Code(c *codec.Coder) {
 	c.String(&p.ClientID, MaxProviderText)
 	c.String(&p.ClientSecretFile, MaxProviderText)
 	CodeStrings(c, &p.Scopes, MaxProviderValues, MaxProviderText)
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && p.InternalURL == "" {
+		return
+	}
+	txn.Needs(c, txn.Version8)
+	if c.String(&p.InternalURL, MaxProviderText); p.InternalURL == "" {
+		c.Fail("the provider has an empty tail")
+	}
 }
 
 // Validate returns an InvalidAccessError if the registry cannot store the provider.
 func (p *Provider) Validate() error {
-	texts := slices.Concat([]string{p.Issuer, p.CAFile, p.TokenFile, p.JWKSURL, p.ClientID, p.ClientSecretFile}, p.Audiences, p.Claims, p.Scopes)
+	texts := slices.Concat([]string{p.Issuer, p.InternalURL, p.CAFile, p.TokenFile, p.JWKSURL, p.ClientID, p.ClientSecretFile}, p.Audiences, p.Claims, p.Scopes)
 	switch {
 	case p.Issuer == "" || len(p.Audiences) == 0 && p.ClientID == "":
 		return invalid("a provider needs an issuer, and an audience or a client ID")
@@ -61,9 +71,19 @@ func (p *Provider) Validate() error {
 	return validateName("provider", p.Name)
 }
 
-func (p *Provider) check(rows pebble.Reader) (r txn.Result, err error) {
+// Conflicts reports whether two providers have the same issuer and the same source of keys, so that
+// nothing tells their tokens apart.
+func (p *Provider) Conflicts(q *Provider) bool {
+	return p.Name != q.Name && p.Issuer == q.Issuer && p.keySource() == q.keySource()
+}
+
+func (p *Provider) keySource() string {
+	return cmp.Or(string(p.JWKS), p.JWKSURL, p.InternalURL, p.Issuer)
+}
+
+func (p *Provider) check(rows pebble.Reader, v txn.Version) (r txn.Result, err error) {
 	err = eachItem(rows, func(other Provider) {
-		if other.Issuer == p.Issuer && other.Name != p.Name {
+		if p.Conflicts(&other) || v < txn.Version8 && other.Issuer == p.Issuer && other.Name != p.Name {
 			r = RefuseAbout(txn.ErrIssuerTaken, other.Name)
 		}
 	})
@@ -74,7 +94,7 @@ func (p *Provider) check(rows pebble.Reader) (r txn.Result, err error) {
 func (p *Provider) Equal(q *Provider) bool {
 	return p.Name == q.Name && p.Issuer == q.Issuer && slices.Equal(p.Audiences, q.Audiences) && slices.Equal(p.Claims, q.Claims) &&
 		p.CAFile == q.CAFile && p.TokenFile == q.TokenFile && p.JWKSURL == q.JWKSURL && bytes.Equal(p.JWKS, q.JWKS) && p.AllowHTTP == q.AllowHTTP &&
-		p.ClientID == q.ClientID && p.ClientSecretFile == q.ClientSecretFile && slices.Equal(p.Scopes, q.Scopes)
+		p.ClientID == q.ClientID && p.ClientSecretFile == q.ClientSecretFile && slices.Equal(p.Scopes, q.Scopes) && p.InternalURL == q.InternalURL
 }
 
 // revokeIfChanged gives the roles of a provider new epochs if p differs from the stored row. Their

@@ -112,7 +112,7 @@ func (t *Target) Validate() error {
 	return validateName("target", t.Name)
 }
 
-func (t *Target) check(rows pebble.Reader) (txn.Result, error) {
+func (t *Target) check(rows pebble.Reader, _ txn.Version) (txn.Result, error) {
 	for _, id := range t.Users {
 		if _, found, err := GetUser(rows, id); err != nil || !found {
 			return RefuseAbout(txn.ErrUserNotFound, id), err

@@ -32,7 +32,7 @@ func (g *UserGroup) Validate() error {
 	return validateAttached("policy", g.Policies)
 }
 
-func (g *UserGroup) check(rows pebble.Reader) (txn.Result, error) {
+func (g *UserGroup) check(rows pebble.Reader, _ txn.Version) (txn.Result, error) {
 	return requireItems(rows, ItemPolicy, g.Policies.List()...)
 }
 

@@ -122,7 +122,7 @@ func NewRowCheck(source rowSource) *rowCheck {
 		cursors: Cursors{source: source}, index: indexCheck{sums: NewLedger()}, stubs: newStubCheck(),
 		buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]objects.UsageRow{}, held: map[string]objects.Usage{}, members: map[layout.NodeID]bool{},
 		stores: map[layout.StoreID]bool{}, uploads: newUploadsCheck(), quotas: map[string]objects.UserQuota{}, versions: newVersionCheck(),
-		access: accessCheck{items: map[string]bool{}, issuers: map[string]bool{}, roles: map[string]bool{}},
+		access: accessCheck{items: map[string]bool{}, roles: map[string]bool{}},
 	}
 }
 

@@ -3,6 +3,7 @@ package verify
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 
@@ -13,11 +14,11 @@ import (
 
 // accessCheck is what rowCheck remembers of items and users. Items sort before users, and users before keys.
 type accessCheck struct {
-	items   map[string]bool // by row key
-	issuers map[string]bool
-	groups  []access.UserGroup // they sort before their policies, and so are checked last
-	targets []access.Target    // they sort before their users
-	roles   map[string]bool
+	items     map[string]bool // by row key
+	providers []*access.Provider
+	groups    []access.UserGroup // they sort before their policies, and so are checked last
+	targets   []access.Target    // they sort before their users
+	roles     map[string]bool
 }
 
 func (k *rowCheck) item(key, value []byte) error {
@@ -43,10 +44,10 @@ func (k *rowCheck) item(key, value []byte) error {
 	case *access.Target:
 		k.access.targets = append(k.access.targets, *it)
 	case *access.Provider:
-		if k.access.issuers[it.Issuer] {
-			k.problem("provider %q has the same issuer as another provider", name)
+		if slices.ContainsFunc(k.access.providers, it.Conflicts) {
+			k.problem("provider %q has the same issuer and keys as another provider", name)
 		}
-		k.access.issuers[it.Issuer] = true
+		k.access.providers = append(k.access.providers, it)
 	}
 	return nil
 }
