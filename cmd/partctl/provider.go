@@ -41,7 +41,7 @@ console_url on the nodes, and register the redirect URI that this command prints
 		if settings.Issuer == "" || len(settings.Audiences) == 0 && settings.ClientID == "" {
 			return fmt.Errorf("%w: --issuer is required, with --audience, --client-id or both", errUsage)
 		}
-		if err := refuseEmpty(cmd, "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file"); err != nil {
+		if err := refuseEmpty(cmd, "internal-url", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file"); err != nil {
 			return err
 		}
 		if jwksFile != "" {
@@ -61,7 +61,8 @@ console_url on the nodes, and register the redirect URI that this command prints
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&settings.Issuer, "issuer", "", "issuer `URL`, exactly as in the iss claim of the tokens (required)")
-	flags.StringArrayVar(&settings.Audiences, "audience", nil, "`value` that the aud claim must contain for STS (required without --client-id; repeat to accept any of several)")
+	flags.StringVar(&settings.InternalURL, "internal-url", "", "`URL` at which the nodes reach the issuer, including its path (default: the issuer)")
+	flags.StringArrayVar(&settings.Audiences, "audience", nil, "`value` that the aud or azp claim must contain for STS (required without --client-id; repeat to accept any of several)")
 	flags.StringArrayVar(&settings.Claims, "claim", nil, "`name` of a claim to make available as ${jwt:NAME} in policies; list only claims that users cannot edit (repeatable)")
 	flags.BoolVar(&settings.AllowHTTP, "allow-http", false, "allow plain HTTP; anyone who can intercept it can then forge tokens")
 	flags.StringVar(&settings.CAFile, "issuer-ca-file", "", "`path` on the nodes of a PEM file with the provider's CA certificates")
@@ -71,7 +72,7 @@ console_url on the nodes, and register the redirect URI that this command prints
 	flags.StringVar(&settings.ClientID, "client-id", "", "client `ID` of the console at the provider; enables single sign-on")
 	flags.StringVar(&settings.ClientSecretFile, "client-secret-file", "", "`path` on the nodes of a file with the client secret; its name must end in client-secret")
 	flags.StringArrayVar(&settings.Scopes, "scope", nil, "`name` of a scope that the console requests besides openid, profile and email (repeatable)")
-	refuseRepeats(cmd, "issuer", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file")
+	refuseRepeats(cmd, "issuer", "internal-url", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file")
 	return cmd
 }
 
@@ -111,6 +112,9 @@ func newProviderShow(e *env) *cobra.Command {
 				t := newTable(w)
 				t.AppendRow(row("name", p.Name))
 				t.AppendRow(row("issuer", p.Issuer))
+				if p.InternalURL != "" {
+					t.AppendRow(row("internal_url", p.InternalURL))
+				}
 				t.AppendRow(row("audiences", wordList(p.Audiences)))
 				t.AppendRow(row("claims", wordList(p.Claims)))
 				t.AppendRow(row("keys", keySource(p)))

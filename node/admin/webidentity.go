@@ -42,6 +42,8 @@ type ProviderSettings struct {
 	JWKSURL   string          `json:"jwks_url,omitempty"`
 	JWKS      json.RawMessage `json:"jwks,omitempty"`
 
+	InternalURL string `json:"internal_url,omitempty"` // replaces the issuer in the requests of nodes
+
 	// For signing in to the console.
 	ClientID         string   `json:"client_id,omitempty"`
 	ClientSecretFile string   `json:"client_secret_file,omitempty"` // a path on every node

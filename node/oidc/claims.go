@@ -48,6 +48,47 @@ func (c claims) get(name string) any {
 	return nil
 }
 
+func (c claims) has(name string) bool { return len(c.candidates(name)) > 0 }
+
+// unknownClaim is the value of a claim that could not be read. It matches no trust rule, and is left out
+// of the session, so every Deny that tests it applies.
+type unknownClaim struct{}
+
+// Limits of the claims in one log line.
+const (
+	maxLoggedClaims = 32
+	maxLoggedValue  = 512 // characters
+)
+
+// describe returns the named claims for the log.
+func (c claims) describe(names []string) string {
+	var parts []string
+	for i, name := range names {
+		if i == maxLoggedClaims {
+			parts = append(parts, fmt.Sprintf("and %d more", len(names)-i))
+			break
+		}
+		parts = append(parts, name+"="+describeValue(c.candidates(name)))
+	}
+	return strings.Join(parts, " ")
+}
+
+func describeValue(candidates []any) string {
+	switch {
+	case len(candidates) == 0:
+		return "(missing)"
+	case len(candidates) > 1:
+		return "(ambiguous)"
+	case candidates[0] == unknownClaim{}:
+		return "(unknown)"
+	}
+	text, _ := json.Marshal(candidates[0]) // it was decoded from JSON
+	if short := fmt.Sprintf("%.*s", maxLoggedValue, text); len(short) < len(text) {
+		return short + "..."
+	}
+	return string(text)
+}
+
 func (c claims) candidates(name string) (found []any) {
 	if value, ok := c[name]; ok {
 		found = append(found, value)

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxExchanges = 16 // concurrent requests from one node to token endpoints
+	maxExchanges = 16 // concurrent requests from one node to token and UserInfo endpoints
 
 	endpointsTTL       = 5 * time.Minute
 	failedEndpointsTTL = 5 * time.Second
@@ -85,62 +85,68 @@ func fetchEndpoints(ctx context.Context, p metadata.Provider) (discovery, error)
 // errInvalidGrant means that the provider refused the authorization code.
 var errInvalidGrant = errors.New("invalid_grant")
 
-// exchange returns the ID token for an authorization code. It discards access and refresh tokens.
-func (v *Verifier) exchange(ctx context.Context, p metadata.Provider, endpoints discovery, form url.Values) (string, error) {
+// tokens is the response of a token endpoint, without the refresh token.
+type tokens struct {
+	ID     string `json:"id_token"`
+	Access string `json:"access_token"`
+}
+
+// exchange returns the tokens for an authorization code.
+func (v *Verifier) exchange(ctx context.Context, p metadata.Provider, endpoints discovery, form url.Values) (tokens, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	select {
 	case v.exchanges <- struct{}{}:
 		defer func() { <-v.exchanges }()
 	case <-ctx.Done():
-		return "", &SignInError{Outage: true, Message: "Too many sign-ins are in progress. Try again."}
+		return tokens{}, &SignInError{Outage: true, Message: "Too many sign-ins are in progress. Try again."}
 	}
-	token, err := requestToken(ctx, p, endpoints, form)
+	issued, err := requestToken(ctx, p, endpoints, form)
 	switch {
 	case errors.Is(err, errInvalidGrant):
-		return "", refused("%s refused the authorization code, which may have expired or been used. Sign in again.", p.Name)
+		return tokens{}, refused("%s refused the authorization code, which may have expired or been used. Sign in again.", p.Name)
 	case err != nil:
 		v.logOutage(ctx, p, err)
-		return "", unreachable(p)
+		return tokens{}, unreachable(p)
 	}
-	return token, nil
+	return issued, nil
 }
 
 // errorCode matches the error codes of OAuth. Nothing else from a token endpoint is logged, because
 // it could repeat the client secret.
 var errorCode = regexp.MustCompile(`^(invalid|unauthorized|unsupported|access|server|temporarily)_[a-z_]{1,16}$`)
 
-func requestToken(ctx context.Context, p metadata.Provider, endpoints discovery, form url.Values) (string, error) {
+func requestToken(ctx context.Context, p metadata.Provider, endpoints discovery, form url.Values) (tokens, error) {
 	f, err := newFetcher(p)
 	if err != nil {
-		return "", err
+		return tokens{}, err
 	}
 	defer f.client.CloseIdleConnections()
 	req, err := tokenRequest(ctx, p, endpoints, form)
 	if err != nil {
-		return "", err
+		return tokens{}, err
 	}
-	resp, err := f.client.Do(req)
+	resp, err := f.do(req)
 	if err != nil {
-		return "", err
+		return tokens{}, err
 	}
 	defer resp.Body.Close()
 	var body struct {
-		IDToken string `json:"id_token"`
-		Error   string `json:"error"`
+		tokens
+		Error string `json:"error"`
 	}
 	err = json.NewDecoder(io.LimitReader(resp.Body, maxResponseSize)).Decode(&body)
 	switch {
 	case body.Error == errInvalidGrant.Error():
-		return "", errInvalidGrant
+		return tokens{}, errInvalidGrant
 	case errorCode.MatchString(body.Error):
-		return "", fmt.Errorf("%s returned the error %s; check client_id, client_secret_file and the redirect URI", req.URL, body.Error)
+		return tokens{}, fmt.Errorf("%s returned the error %s; check client_id, client_secret_file and the redirect URI", req.URL, body.Error)
 	case resp.StatusCode != http.StatusOK:
-		return "", fmt.Errorf("%s returned status %d", req.URL, resp.StatusCode)
-	case err != nil || body.IDToken == "":
-		return "", fmt.Errorf("%s did not return an ID token in a JSON object of at most 1 MiB", req.URL)
+		return tokens{}, fmt.Errorf("%s returned status %d", req.URL, resp.StatusCode)
+	case err != nil || body.ID == "":
+		return tokens{}, fmt.Errorf("%s did not return an ID token in a JSON object of at most 1 MiB", req.URL)
 	}
-	return body.IDToken, nil
+	return body.tokens, nil
 }
 
 // tokenRequest authenticates the client with HTTP Basic, the default of OAuth, unless the provider

@@ -36,9 +36,10 @@ var jwtForm = regexp.MustCompile(`^eyJ[\w-]+\.[\w-]+\.[\w-]+$`)
 
 // fetcher makes the requests of one fetch.
 type fetcher struct {
-	client *http.Client
-	token  string // from token_file
-	home   string // the only origin that receives the token
+	provider metadata.Provider
+	client   *http.Client
+	token    string // from token_file
+	home     string // the only origin that receives the token
 }
 
 // fetchKeys downloads the signing keys of a provider. It reads ca_file and token_file each time,
@@ -77,7 +78,7 @@ func fetchKeys(ctx context.Context, p metadata.Provider) (signingKeys, error) {
 }
 
 func newFetcher(p metadata.Provider) (*fetcher, error) {
-	f := &fetcher{home: tokenOrigin(p)}
+	f := &fetcher{provider: p, home: tokenOrigin(p)}
 	if p.TokenFile != "" {
 		var err error
 		if f.token, err = readFile(p.TokenFile); err != nil {
@@ -136,12 +137,13 @@ type discovery struct {
 	JWKSURI               string   `json:"jwks_uri"`
 	AuthorizationEndpoint string   `json:"authorization_endpoint"`
 	TokenEndpoint         string   `json:"token_endpoint"`
+	UserInfoEndpoint      string   `json:"userinfo_endpoint"`
 	AuthMethods           []string `json:"token_endpoint_auth_methods_supported"`
 	SendsIssuer           bool     `json:"authorization_response_iss_parameter_supported"`
 }
 
 func discoveryURL(p metadata.Provider) string {
-	return strings.TrimSuffix(p.Issuer, "/") + discoveryPath
+	return strings.TrimSuffix(cmp.Or(p.InternalURL, p.Issuer), "/") + discoveryPath
 }
 
 // discover fetches the discovery document. go-oidc's discovery is not used, because it reads
@@ -156,10 +158,18 @@ func (f *fetcher) discover(ctx context.Context, p metadata.Provider) (discovery,
 	if json.Unmarshal(document, &found) != nil {
 		return discovery{}, fmt.Errorf("%s did not return an OIDC discovery document", address)
 	}
+	if p.InternalURL != "" {
+		found.useInternalURL(p)
+	}
 	if found.Issuer != p.Issuer {
 		return discovery{}, fmt.Errorf("%s names the issuer %.200q instead of %q", address, found.Issuer, p.Issuer)
 	}
 	return found, nil
+}
+
+func (f *fetcher) do(req *http.Request) (*http.Response, error) {
+	nameIssuer(req, f.provider)
+	return f.client.Do(req)
 }
 
 func (f *fetcher) get(ctx context.Context, address string) ([]byte, error) {
@@ -171,7 +181,7 @@ func (f *fetcher) get(ctx context.Context, address string) ([]byte, error) {
 	if f.token != "" && req.URL.Scheme == "https" && origin(address) == f.home {
 		req.Header.Set("Authorization", "Bearer "+f.token)
 	}
-	resp, err := f.client.Do(req)
+	resp, err := f.do(req)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +204,9 @@ func (f *fetcher) get(ctx context.Context, address string) ([]byte, error) {
 
 // tokenOrigin returns where token_file may be sent: only to an address that the operator entered,
 // never to one from a discovery document.
-func tokenOrigin(p metadata.Provider) string { return origin(cmp.Or(p.JWKSURL, p.Issuer)) }
+func tokenOrigin(p metadata.Provider) string {
+	return origin(cmp.Or(p.JWKSURL, p.InternalURL, p.Issuer))
+}
 
 // origin returns the scheme, host and port of a URL that checkURL accepted.
 func origin(address string) string {

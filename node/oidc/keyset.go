@@ -131,6 +131,12 @@ func (c *keyCache) verify(ctx context.Context, token *jose.JSONWebSignature) ([]
 	return payload, err
 }
 
+// knows reports whether a cached key signed the token. It fetches nothing.
+func (c *keyCache) knows(token *jose.JSONWebSignature) bool {
+	_, err := c.verifyWith(c.state.Load(), token)
+	return err == nil
+}
+
 func (c *keyCache) verifyWith(state *keyState, token *jose.JSONWebSignature) ([]byte, error) {
 	keys := state.keys
 	if c.now().Sub(state.fetched) >= maxKeyAge {

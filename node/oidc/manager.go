@@ -52,7 +52,7 @@ func (m Manager) PutProvider(ctx context.Context, settings metadata.Provider) (O
 	if err != nil {
 		return Unchanged, err
 	}
-	return m.put(func() (Outcome, error) {
+	outcome, err := m.put(func() (Outcome, error) {
 		switch old, err := m.Registry.Provider(ctx, p.Name); {
 		case errors.Is(err, metadata.ErrProviderNotFound):
 			return Created, m.Registry.CreateProvider(ctx, p)
@@ -62,6 +62,10 @@ func (m Manager) PutProvider(ctx context.Context, settings metadata.Provider) (O
 			return UpdatedAndRevoked, m.Registry.ChangeProvider(ctx, old, p)
 		}
 	})
+	if errors.Is(err, metadata.ErrIssuerTaken) {
+		err = fmt.Errorf("%w; to share an issuer, each provider needs its own jwks, jwks_url or internal_url, and the cluster needs version 8", err)
+	}
+	return outcome, err
 }
 
 // DeleteProvider deletes a provider that no role trusts, so that it has no sessions.

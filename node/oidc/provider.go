@@ -35,7 +35,7 @@ func BuildProvider(p metadata.Provider) (metadata.Provider, error) {
 		}
 		p.JWKS = compact.Bytes()
 	}
-	for _, check := range []func(*metadata.Provider) error{(*metadata.Provider).Validate, checkTokenSettings, checkKeySource, checkClient} {
+	for _, check := range []func(*metadata.Provider) error{(*metadata.Provider).Validate, checkTokenSettings, checkInternalURL, checkKeySource, checkClient} {
 		if err := check(&p); err != nil {
 			return metadata.Provider{}, err
 		}

@@ -90,3 +90,28 @@ func trusts(effort *policy.Effort, role metadata.User, c claims) bool {
 		return len(rule) > 0
 	})
 }
+
+// ruleClaims returns the sorted names of the claims that the rules of the enabled roles test.
+func ruleClaims(roles []metadata.User) (names []string) {
+	for _, role := range roles {
+		if role.Disabled {
+			continue
+		}
+		for _, rule := range role.Trust.Rules.List() {
+			names = slices.AppendSeq(names, maps.Keys(rule))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// requestedRoles returns the role with a name, if it exists, or all roles if the name is empty.
+func requestedRoles(roles []metadata.User, name string) []metadata.User {
+	if name == "" {
+		return roles
+	}
+	if i := slices.IndexFunc(roles, func(role metadata.User) bool { return role.Name == name }); i >= 0 {
+		return roles[i : i+1]
+	}
+	return nil
+}

@@ -24,6 +24,9 @@ const CallbackPath = "/oidc/callback/"
 // baseScopes are always requested. profile and email give the name that the console shows.
 var baseScopes = []string{"openid", "profile", "email"}
 
+// nameClaims give the name that the console shows, in order of preference.
+var nameClaims = []string{"preferred_username", "email", "name", subjectClaim}
+
 // RedirectURI returns the console's redirect URI for a provider. Each provider has its own, so that
 // the code of one is never sent to another (RFC 9700, section 4.4.2).
 func RedirectURI(consoleURL, provider string) string { return consoleURL + CallbackPath + provider }
@@ -44,6 +47,10 @@ const askAdministrator = "An administrator can find the cause in the node's log.
 
 func unreachable(p metadata.Provider) error {
 	return &SignInError{Outage: true, Message: fmt.Sprintf("The identity provider %s is unreachable or misconfigured. %s", p.Name, askAdministrator)}
+}
+
+func invalidIDToken(p metadata.Provider) error {
+	return refused("The ID token from %s is invalid or has expired. %s", p.Name, askAdministrator)
 }
 
 var errNoSuchProvider = refused("This identity provider is no longer offered. Reload the page.")
@@ -107,14 +114,15 @@ func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending 
 	if err := back.check(pending); err != nil {
 		return nil, err
 	}
-	found, err := v.registry.ProviderRoles(ctx, pending.Issuer, metadata.ReadCurrent)
-	if errors.Is(err, metadata.ErrProviderNotFound) || err == nil && (found.Provider.Name != pending.Provider || found.Provider.ClientID == "") {
-		err = errNoSuchProvider
-	}
+	all, err := v.providersOf(ctx, pending.Issuer)
 	if err != nil {
 		return nil, err
 	}
-	p := found.Provider
+	i := slices.IndexFunc(all, func(p *metadata.ProviderRoles) bool { return p.Provider.Name == pending.Provider })
+	if i < 0 || all[i].Provider.ClientID == "" {
+		return nil, errNoSuchProvider
+	}
+	p, roles := all[i].Provider, all[i].Roles
 	endpoints, err := v.endpointsOf(ctx, p)
 	if err != nil {
 		return nil, err
@@ -122,23 +130,44 @@ func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending 
 	if endpoints.SendsIssuer && back.Issuer == "" {
 		return nil, refused("The response does not name its issuer, although %s always does. Sign in again.", p.Name)
 	}
-	token, err := v.exchange(ctx, p, endpoints, url.Values{
+	issued, err := v.exchange(ctx, p, endpoints, url.Values{
 		"grant_type": {"authorization_code"}, "code": {back.Code}, "code_verifier": {pending.Verifier},
 		"redirect_uri": {RedirectURI(consoleURL, p.Name)},
 	})
 	if err != nil {
 		return nil, err
 	}
-	who, c, err := v.verifyIDToken(ctx, p, token, pending.Nonce)
+	c, err := v.verifyIDToken(ctx, p, issued.ID, pending.Nonce)
 	switch {
 	case errors.Is(err, sts.ErrProviderUnreachable):
 		return nil, unreachable(p)
 	case errors.Is(err, sts.ErrInvalidIdentityToken), errors.Is(err, sts.ErrExpiredIdentityToken):
-		return nil, refused("The ID token from %s is invalid or has expired. %s", p.Name, askAdministrator)
+		return nil, invalidIDToken(p)
 	case err != nil:
 		return nil, err
 	}
-	return assumable(who, found.Roles, c)
+	return v.offerRoles(ctx, p, roles, issued.Access, c)
+}
+
+// offerRoles returns the identity of a verified ID token once for each role that trusts it.
+func (v *Verifier) offerRoles(ctx context.Context, p metadata.Provider, roles []metadata.User, accessToken string, c claims) ([]sts.WebIdentity, error) {
+	complete := v.addUserInfo(ctx, p, roles, accessToken, c)
+	who, err := identify(p, p.ClientID, c)
+	if err != nil {
+		_ = v.invalid(ctx, p.Name, err.Error()) // the page has its own message
+		return nil, invalidIDToken(p)
+	}
+	for _, name := range nameClaims {
+		who.DisplayName = cmp.Or(who.DisplayName, fmt.Sprintf("%.128s", scalar(c[name])))
+	}
+	choices, err := assumable(who, roles, c)
+	if err != nil {
+		v.logRefusal(ctx, p, roles, c, err.Error())
+		if !complete {
+			err = unreachable(p)
+		}
+	}
+	return choices, err
 }
 
 // check compares the state first, so that a crafted link cannot put its own text on the page.
@@ -159,23 +188,25 @@ func (back Callback) check(pending sts.PendingSignIn) error {
 }
 
 // verifyIDToken adds the checks of OpenID Connect Core, section 3.1.3.7, to those for STS.
-func (v *Verifier) verifyIDToken(ctx context.Context, p metadata.Provider, token, nonce string) (sts.WebIdentity, claims, error) {
+func (v *Verifier) verifyIDToken(ctx context.Context, p metadata.Provider, token, nonce string) (claims, error) {
 	signed, c, err := parseToken(token)
 	if err != nil {
-		return sts.WebIdentity{}, nil, v.invalid(ctx, p.Name, err.Error())
+		return nil, v.invalid(ctx, p.Name, err.Error())
 	}
-	who, err := v.authenticate(ctx, p, []string{p.ClientID}, token, signed, c)
+	id, err := v.authenticate(ctx, p, token, signed, c)
 	if err != nil {
-		return sts.WebIdentity{}, nil, err
+		return nil, err
+	}
+	if _, err := selectAudience([]string{p.ClientID}, id.Audience); err != nil {
+		return nil, v.invalid(ctx, p.Name, err.Error())
 	}
 	if audiences, _ := c["aud"].([]any); (c["azp"] != nil || len(audiences) > 1) && c["azp"] != p.ClientID {
-		return sts.WebIdentity{}, nil, v.invalid(ctx, p.Name, fmt.Sprintf("its azp claim is %.100q instead of the client ID", scalar(c["azp"])))
+		return nil, v.invalid(ctx, p.Name, fmt.Sprintf("its azp claim is %.100q instead of the client ID", scalar(c["azp"])))
 	}
 	if c["nonce"] != nonce {
-		return sts.WebIdentity{}, nil, v.invalid(ctx, p.Name, "its nonce is not that of the sign-in")
+		return nil, v.invalid(ctx, p.Name, "its nonce is not that of the sign-in")
 	}
-	who.DisplayName = fmt.Sprintf("%.128s", cmp.Or(scalar(c["preferred_username"]), scalar(c["email"]), scalar(c["name"]), who.Subject))
-	return who, c, nil
+	return c, nil
 }
 
 func assumable(who sts.WebIdentity, roles []metadata.User, c claims) (choices []sts.WebIdentity, _ error) {

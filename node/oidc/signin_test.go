@@ -31,6 +31,8 @@ type signInFixture struct {
 	document    map[string]any // discovery
 	changes     claims         // to the ID token
 	respond     http.HandlerFunc
+	userInfo    string // the response of that endpoint; empty for a failure
+	userInfos   atomic.Int64
 	asked       url.Values // the last authorization request
 	discoveries atomic.Int64
 	exchanges   atomic.Int64
@@ -46,6 +48,14 @@ func newSignInFixture(t *testing.T) *signInFixture {
 		f.exchanges.Add(1)
 		f.respond(w, r)
 	})
+	mux.HandleFunc("GET /userinfo", func(w http.ResponseWriter, r *http.Request) {
+		f.userInfos.Add(1)
+		if f.userInfo == "" || r.Header.Get("Authorization") != "Bearer hunter2" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		fmt.Fprint(w, f.userInfo)
+	})
+	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) { w.Write(keySet(t, f.signer)) })
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	f.respond, f.document = f.issueToken, map[string]any{
@@ -80,7 +90,7 @@ func (f *signInFixture) issueToken(w http.ResponseWriter, r *http.Request) {
 	default:
 		c := claims{"aud": "console", "nonce": f.asked.Get("nonce")}
 		maps.Copy(c, f.changes)
-		fmt.Fprintf(w, `{"id_token": %q}`, f.token(c))
+		fmt.Fprintf(w, `{"id_token": %q, "access_token": "hunter2"}`, f.token(c))
 	}
 }
 
@@ -196,6 +206,7 @@ func TestSignInRefusesBadTokens(t *testing.T) {
 		{"nonce", claims{"nonce": "other"}},
 		{"nonce", claims{"nonce": []string{"a"}}},
 		{"audience", claims{"aud": "partstore"}},
+		{"audience", claims{"aud": "account", "azp": "console"}},
 		{"azp", claims{"azp": "wiki"}},
 		{"azp", claims{"aud": []string{"console", "wiki"}}},
 		{"different provider", claims{"iss": "https://other.invalid"}},

@@ -41,7 +41,7 @@ type Verifier struct {
 	log      *slog.Logger
 	elapsed  func() time.Time // for the age of cached keys
 
-	exchanges chan struct{} // holds a value for each request to a token endpoint
+	exchanges chan struct{} // holds a value for each request to a token or UserInfo endpoint
 
 	mu     sync.Mutex
 	caches map[string]providerCache // by provider name
@@ -64,28 +64,58 @@ func NewVerifier(registry Registry, clock func() (time.Time, error), log *slog.L
 
 // Verify implements sts.Verifier.
 func (v *Verifier) Verify(ctx context.Context, token, roleName string) (sts.WebIdentity, error) {
+	return v.VerifyWithUserInfo(ctx, token, "", roleName)
+}
+
+// VerifyWithUserInfo is Verify with an optional access token, with which it asks the provider for claims
+// that the token lacks.
+func (v *Verifier) VerifyWithUserInfo(ctx context.Context, token, accessToken, roleName string) (sts.WebIdentity, error) {
 	signed, c, err := parseToken(token) // until authenticate succeeds, the claims only select the provider
 	if err != nil {
 		return sts.WebIdentity{}, v.invalid(ctx, "", err.Error())
 	}
 	issuer, _ := c["iss"].(string)
-	found, err := v.registry.ProviderRoles(ctx, issuer, metadata.ReadCurrent)
-	if errors.Is(err, metadata.ErrProviderNotFound) {
-		return sts.WebIdentity{}, v.invalid(ctx, "", fmt.Sprintf("no provider has the issuer %.200q", issuer))
-	} else if err != nil {
-		return sts.WebIdentity{}, err
-	}
-	who, err := v.authenticate(ctx, found.Provider, found.Provider.Audiences, token, signed, c)
+	found, err := v.selectProvider(ctx, issuer, roleName, signed)
 	if err != nil {
 		return sts.WebIdentity{}, err
 	}
-	role, cause, err := selectRole(found.Roles, roleName, c)
+	p, roles := found.Provider, requestedRoles(found.Roles, roleName)
+	id, err := v.authenticate(ctx, p, token, signed, c)
 	if err != nil {
-		v.log.InfoContext(ctx, "web identity token cannot assume a role", "provider", found.Provider.Name, "subject", who.Subject, "err", cause)
+		return sts.WebIdentity{}, err
+	}
+	audiences := id.Audience
+	if party, ok := c["azp"].(string); ok { // Keycloak's access tokens name the client only here
+		audiences = append(audiences, party)
+	}
+	audience, err := selectAudience(p.Audiences, audiences)
+	if err != nil {
+		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+	}
+	if accessToken != "" && id.AccessTokenHash != "" && id.VerifyAccessToken(accessToken) != nil {
+		return sts.WebIdentity{}, v.invalid(ctx, p.Name, "its at_hash claim does not match WebIdentityAccessToken")
+	}
+	complete := v.addUserInfo(ctx, p, roles, accessToken, c)
+	who, err := identify(p, audience, c)
+	if err != nil {
+		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+	}
+	role, cause, err := selectRole(roles, roleName, c)
+	if err != nil {
+		v.logRefusal(ctx, p, roles, c, cause)
+		if !complete {
+			err = errUnreachable
+		}
 		return sts.WebIdentity{}, err
 	}
 	who.Role, who.MaxDuration = role, cmp.Or(role.Trust.MaxDuration, defaultMaxDuration)
 	return who, nil
+}
+
+// logRefusal logs why a verified token gets none of the roles, with the claims that their rules test.
+func (v *Verifier) logRefusal(ctx context.Context, p metadata.Provider, roles []metadata.User, c claims, cause string) {
+	v.log.InfoContext(ctx, "web identity token cannot assume a role", "provider", p.Name, "subject", scalar(c[subjectClaim]),
+		"claims", c.describe(ruleClaims(roles)), "err", cause)
 }
 
 // parseToken returns a token and its unverified claims. Its errors do not quote the token.
@@ -119,52 +149,53 @@ type verifiedPayload []byte
 
 func (p verifiedPayload) VerifySignature(context.Context, string) ([]byte, error) { return p, nil }
 
-// authenticate checks the signature and the standard claims. It leaves the role empty.
-func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, accepted []string, token string, signed *jose.JSONWebSignature, c claims) (sts.WebIdentity, error) {
+// authenticate checks the signature and the standard claims, except the audience.
+func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, token string, signed *jose.JSONWebSignature, c claims) (*gooidc.IDToken, error) {
 	payload, err := v.cacheOf(p).keys.verify(ctx, signed)
 	switch {
 	case errors.Is(err, errNoKeys):
-		return sts.WebIdentity{}, errUnreachable // the fetch has logged why
+		return nil, errUnreachable // the fetch has logged why
 	case errors.Is(err, errBadSignature):
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+		return nil, v.invalid(ctx, p.Name, err.Error())
 	case err != nil:
-		return sts.WebIdentity{}, err
+		return nil, err
 	}
 	now, err := v.clock()
 	if err != nil {
-		return sts.WebIdentity{}, err
+		return nil, err
 	}
 	if err := c.checkRegistered(); err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+		return nil, v.invalid(ctx, p.Name, err.Error())
 	}
 	id, err := gooidc.NewVerifier(p.Issuer, verifiedPayload(payload), &gooidc.Config{
-		SkipClientIDCheck:    true, // identify accepts any of several audiences
+		SkipClientIDCheck:    true, // selectAudience accepts any of several audiences
 		SupportedSigningAlgs: []string{signed.Signatures[0].Header.Algorithm},
 		Now:                  func() time.Time { return now },
 	}).Verify(ctx, token)
 	if expired := new(gooidc.TokenExpiredError); errors.As(err, &expired) {
 		v.log.InfoContext(ctx, "web identity token has expired", "provider", p.Name, "subject", fmt.Sprintf("%.256v", c[subjectClaim]), "expired", expired.Expiry.UTC())
-		return sts.WebIdentity{}, sts.ErrExpiredIdentityToken
+		return nil, sts.ErrExpiredIdentityToken
 	} else if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, fmt.Sprintf("%.300s", err))
+		return nil, v.invalid(ctx, p.Name, fmt.Sprintf("%.300s", err))
 	}
-	who, err := identify(p, accepted, id.Audience, c)
-	if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+	if subject, _ := c[subjectClaim].(string); subject == "" {
+		return nil, v.invalid(ctx, p.Name, "it has no sub claim")
 	}
-	return who, nil
+	return id, nil
 }
 
-// identify checks the audience and subject of a verified token, and collects its policy variables.
-func identify(p metadata.Provider, accepted, audiences []string, c claims) (sts.WebIdentity, error) {
+// selectAudience returns the first of a token's audiences that is accepted.
+func selectAudience(accepted, audiences []string) (string, error) {
 	i := slices.IndexFunc(audiences, func(audience string) bool { return slices.Contains(accepted, audience) })
 	if i < 0 {
-		return sts.WebIdentity{}, fmt.Errorf("its audience is %.100q, but the provider accepts %q", audiences[:min(len(audiences), 4)], accepted)
+		return "", fmt.Errorf("its audience is %.100q, but the provider accepts %q", audiences[:min(len(audiences), 4)], accepted)
 	}
-	subject, _ := c[subjectClaim].(string)
-	if subject == "" {
-		return sts.WebIdentity{}, errors.New("it has no sub claim")
-	}
+	return audiences[i], nil
+}
+
+// identify collects the policy variables of a verified token. It leaves the role empty.
+func identify(p metadata.Provider, audience string, c claims) (sts.WebIdentity, error) {
+	subject := scalar(c[subjectClaim])
 	variables, size := map[string]string{subjectClaim: subject}, len(subjectClaim)+len(subject)
 	lists, space := map[string][]string{}, maxListsSize
 	for _, name := range p.Claims {
@@ -179,7 +210,7 @@ func identify(p metadata.Provider, accepted, audiences []string, c claims) (sts.
 	if size > maxVariablesSize {
 		return sts.WebIdentity{}, fmt.Errorf("the claims %q have %d bytes; the limit is %d", slices.Sorted(maps.Keys(variables)), size, maxVariablesSize)
 	}
-	return sts.WebIdentity{Subject: subject, Audience: audiences[i], Provider: p.Issuer, Claims: variables, Lists: lists}, nil
+	return sts.WebIdentity{Subject: subject, Audience: audience, Provider: p.Issuer, Claims: variables, Lists: lists}, nil
 }
 
 // selectRole returns the role to assume, or a cause for the log and an error for the caller.

@@ -222,3 +222,32 @@ func TestListClaims(t *testing.T) {
 		t.Errorf("got the lists %q, want %q", who.Lists, want)
 	}
 }
+
+func TestAuthorizedPartyCountsAsAudience(t *testing.T) {
+	f := newFixture(t)
+	for _, aud := range []any{"account", []string{"broker", "account"}, nil} {
+		if who := f.verify(f.token(claims{"aud": aud, "azp": "partstore"}), "app", nil); who.Audience != "partstore" {
+			t.Errorf("the audience is %q", who.Audience)
+		}
+		f.verify(f.token(claims{"aud": aud, "azp": "wiki"}), "app", errInvalid)
+		f.logged("wiki")
+	}
+	f.verify(f.token(claims{"azp": "wiki"}), "app", nil)
+}
+
+func TestARefusalLogsTheClaimsOfTheRules(t *testing.T) {
+	f := newSignInFixture(t)
+	f.putRole(UpdatedAndRevoked, "app", metadata.TrustRule{"groups": "ops", "org.id": "1"})
+	f.putRole(Created, "second", metadata.TrustRule{"team": "a"})
+	f.changes = claims{"groups": []string{"/ops"}, "team": 7, "phone": "private"}
+	const ofApp = `claims="groups=[\"/ops\"] org.id=(missing)`
+	f.verify(f.token(f.changes), "app", errNotTrusted)
+	f.logged(ofApp + `"`)
+	f.verify(f.token(f.changes), "", errNotTrusted)
+	f.logged(ofApp + ` team=7"`)
+	_, err := f.signIn(nil)
+	f.wantRefusal(err, "No role allows", false)
+	f.logged(ofApp + ` team=7"`)
+	f.verify(f.token(claims{"team": strings.Repeat("x", 2*maxLoggedValue)}), "second", errNotTrusted)
+	f.logged(`"` + strings.Repeat("x", maxLoggedValue-1) + `..."`)
+}

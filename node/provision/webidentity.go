@@ -21,6 +21,7 @@ func (c *compiler) provider(p manifest.Provider) (item, error) {
 		}
 		row.Claims, row.Scopes, row.JWKS = *cmp.Or(p.Claims, &old.Claims), *cmp.Or(p.Scopes, &old.Scopes), *cmp.Or(p.JWKS, &old.JWKS)
 		set(e, "issuer", &row.Issuer, &p.Issuer)
+		set(e, "internal_url", &row.InternalURL, p.InternalURL)
 		set(e, "allow_http", &row.AllowHTTP, p.AllowHTTP)
 		set(e, "ca_file", &row.CAFile, p.CAFile)
 		set(e, "token_file", &row.TokenFile, p.TokenFile)
@@ -37,9 +38,9 @@ func (c *compiler) provider(p manifest.Provider) (item, error) {
 		if !e.differs("jwks", !sameJSON(row.JWKS, old.JWKS)) {
 			row.JWKS = old.JWKS // any change would revoke the sessions
 		}
-		for id, other := range e.state {
-			if other, ok := other.Item.(*metadata.Provider); ok && id != e.id && other.Issuer == row.Issuer {
-				return nil, fmt.Errorf("provider %q has the same issuer", other.Name)
+		for _, other := range e.state {
+			if other, ok := other.Item.(*metadata.Provider); ok && row.Conflicts(other) {
+				return nil, fmt.Errorf("provider %q has the same issuer; give each its own jwks, jwks_url or internal_url", other.Name)
 			}
 		}
 		return &row, nil

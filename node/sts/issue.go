@@ -69,7 +69,7 @@ func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (gra
 	if _, err := s.Principals.Now(); err != nil { // before a wrong clock makes the token look expired
 		return grant{}, WebIdentity{}, err
 	}
-	who, err := s.WebIdentity.Verify(ctx, r.identityToken, r.role)
+	who, err := s.verifyWebIdentity(ctx, r)
 	if err != nil {
 		return grant{}, who, err
 	}

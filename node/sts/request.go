@@ -42,7 +42,7 @@ const (
 // and tags are ignored: no policy can refer to them, and data catalogs send them.
 var accepted = map[action][]string{
 	assumeRole:                {"RoleArn", "RoleSessionName", "DurationSeconds", "Policy", "ExternalId", "Tags", "TransitiveTagKeys"},
-	assumeRoleWithWebIdentity: {"RoleArn", "RoleSessionName", "DurationSeconds", "Policy", "WebIdentityToken"},
+	assumeRoleWithWebIdentity: {"RoleArn", "RoleSessionName", "DurationSeconds", "Policy", "WebIdentityToken", "WebIdentityAccessToken"},
 	getCallerIdentity:         {},
 }
 
@@ -88,6 +88,7 @@ type request struct {
 	sessionName   string
 	duration      time.Duration
 	policy        []byte // compacted
+	accessToken   string // for the provider's UserInfo endpoint
 	identityToken string
 }
 
@@ -126,6 +127,9 @@ func (p parameters) request(a action) (r request, err error) {
 	r.identityToken = strings.TrimSpace(p["WebIdentityToken"]) // token files often end with a newline
 	if a == assumeRoleWithWebIdentity && (r.identityToken == "" || len(r.identityToken) > maxIdentityToken) {
 		return r, refuse(validationError, "WebIdentityToken is required, and may have at most %d bytes.", maxIdentityToken)
+	}
+	if r.accessToken = strings.TrimSpace(p["WebIdentityAccessToken"]); len(r.accessToken) > maxIdentityToken {
+		return r, refuse(validationError, "WebIdentityAccessToken may have at most %d bytes.", maxIdentityToken)
 	}
 	return r, nil
 }

@@ -16,6 +16,22 @@ type Verifier interface {
 	Verify(ctx context.Context, token, roleName string) (WebIdentity, error)
 }
 
+// userInfoVerifier is a Verifier that can ask the provider for claims that the token lacks.
+type userInfoVerifier interface {
+	VerifyWithUserInfo(ctx context.Context, token, accessToken, roleName string) (WebIdentity, error)
+}
+
+func (s *Service) verifyWebIdentity(ctx context.Context, r request) (WebIdentity, error) {
+	if r.accessToken == "" {
+		return s.WebIdentity.Verify(ctx, r.identityToken, r.role)
+	}
+	v, ok := s.WebIdentity.(userInfoVerifier)
+	if !ok {
+		return WebIdentity{}, refuse(validationError, "WebIdentityAccessToken is not supported.")
+	}
+	return v.VerifyWithUserInfo(ctx, r.identityToken, r.accessToken, r.role)
+}
+
 // WebIdentity is a verified token and the role that it may assume.
 type WebIdentity struct {
 	Role        metadata.User // the row whose trust rules matched; its epoch goes into the session
@@ -32,6 +48,6 @@ type WebIdentity struct {
 var (
 	ErrInvalidIdentityToken = errors.New("invalid web identity token")
 	ErrExpiredIdentityToken = errors.New("the web identity token has expired")
-	ErrProviderUnreachable  = errors.New("cannot get the signing keys of the identity provider")
+	ErrProviderUnreachable  = errors.New("cannot get the signing keys or UserInfo of the identity provider")
 	ErrAccessDenied         = errors.New("not authorized to assume the role")
 )

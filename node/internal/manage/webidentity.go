@@ -39,7 +39,7 @@ func (o *Operator) Provider(ctx context.Context, name string) (admin.Provider, e
 
 func (o *Operator) describeProvider(p metadata.Provider, roles []metadata.User) admin.Provider {
 	described := admin.Provider{Roles: []string{}, RedirectURI: o.redirectURI(p.Name, p.ClientID), ProviderSettings: admin.ProviderSettings{
-		Name: p.Name, Issuer: p.Issuer, Audiences: append([]string{}, p.Audiences...), Claims: p.Claims,
+		Name: p.Name, Issuer: p.Issuer, InternalURL: p.InternalURL, Audiences: append([]string{}, p.Audiences...), Claims: p.Claims,
 		AllowHTTP: p.AllowHTTP, CAFile: p.CAFile, TokenFile: p.TokenFile, JWKSURL: p.JWKSURL, JWKS: p.JWKS,
 		ClientID: p.ClientID, ClientSecretFile: p.ClientSecretFile, Scopes: p.Scopes,
 	}}
@@ -54,7 +54,7 @@ func (o *Operator) describeProvider(p metadata.Provider, roles []metadata.User) 
 // PutProvider implements admin.WebIdentityService.
 func (o *Operator) PutProvider(ctx context.Context, s admin.ProviderSettings) (admin.PutResult, error) {
 	outcome, err := o.webIdentities().PutProvider(ctx, metadata.Provider{
-		Name: s.Name, Issuer: s.Issuer, Audiences: s.Audiences, Claims: s.Claims,
+		Name: s.Name, Issuer: s.Issuer, InternalURL: s.InternalURL, Audiences: s.Audiences, Claims: s.Claims,
 		AllowHTTP: s.AllowHTTP, CAFile: s.CAFile, TokenFile: s.TokenFile, JWKSURL: s.JWKSURL, JWKS: s.JWKS,
 		ClientID: s.ClientID, ClientSecretFile: s.ClientSecretFile, Scopes: s.Scopes,
 	})

@@ -60,6 +60,7 @@ type Provider struct {
 	Claims            *[]string
 	AllowHTTP         *bool
 	CAFile, TokenFile *string // paths on the nodes
+	InternalURL       *string
 	JWKSURL           *string
 	JWKS              *[]byte // compact JSON; empty to remove it
 

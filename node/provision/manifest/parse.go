@@ -122,6 +122,7 @@ func readProvider(item Item, v value) Provider {
 		"jwks_url":   into(&p.JWKSURL, value.optionalText),
 		"jwks":       optional(&p.JWKS, value.jwks),
 
+		"internal_url":       into(&p.InternalURL, value.optionalText),
 		"client_id":          into(&p.ClientID, value.optionalText),
 		"client_secret_file": into(&p.ClientSecretFile, value.optionalText),
 		"scopes":             into(&p.Scopes, value.list),

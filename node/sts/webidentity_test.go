@@ -1,0 +1,29 @@
+package sts
+
+import (
+	"context"
+	"strings"
+	"testing"
+)
+
+type needsAccessToken struct{ Verifier }
+
+func (v needsAccessToken) VerifyWithUserInfo(ctx context.Context, token, accessToken, role string) (WebIdentity, error) {
+	if accessToken != "access" {
+		return WebIdentity{}, ErrAccessDenied
+	}
+	return v.Verify(ctx, token, role)
+}
+
+func TestAccessTokenReachesTheVerifier(t *testing.T) {
+	f := newFixture(t)
+	f.addRole(nil)
+	ask := func(accessToken string) reply {
+		return f.send(post(form(assumeRoleWithWebIdentity, "WebIdentityToken", "good", "WebIdentityAccessToken", accessToken)))
+	}
+	f.refused(ask("access"), validationError)
+	f.service.WebIdentity = needsAccessToken{f.service.WebIdentity}
+	f.granted(ask("access\n"))
+	f.refused(ask("other"), accessDenied)
+	f.refused(ask(strings.Repeat("a", maxIdentityToken+1)), validationError)
+}
