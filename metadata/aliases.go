@@ -32,6 +32,7 @@ type (
 	BucketQuery        = objects.BucketQuery
 	BucketRestore      = transfer.BucketRestore
 	BucketRights       = objects.BucketRights
+	BucketDocument     = objects.BucketDocument
 	BucketSettings     = objects.BucketSettings
 	Checksum           = objects.Checksum
 	CompletePart       = objects.CompletePart
@@ -216,11 +217,13 @@ const (
 	OwnershipDeleted     = objects.OwnershipDeleted
 	PolicyForm           = objects.PolicyForm
 	ProvisionBucket      = access.ProvisionBucket
+	ProvisionDocument    = access.ProvisionDocument
 	ProvisionGroup       = access.ProvisionGroup
 	ProvisionKey         = access.ProvisionKey
 	ProvisionPolicy      = access.ProvisionPolicy
 	ProvisionProvider    = access.ProvisionProvider
 	ProvisionQuota       = access.ProvisionQuota
+	ProvisionTarget      = access.ProvisionTarget
 	ProvisionUser        = access.ProvisionUser
 	ReadCurrent          = txn.ReadCurrent
 	ReadRecent           = txn.ReadRecent

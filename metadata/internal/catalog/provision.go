@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -46,8 +47,16 @@ func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, e
 	if isLimit {
 		code = limit.DecodeRow
 	}
+	document, isDocument := it.(*objects.BucketDocument)
+	if isDocument {
+		var usage objects.UsageRow
+		if _, err := txn.GetRow(rows, objects.UsageKey(document.Bucket), usage.Code); err != nil {
+			return p, err
+		}
+		code, document.ChangeNumber = objects.CodeSetting(&document.Document), usage.Seq
+	}
 	found, err := txn.GetRow(rows, key, code)
-	if found || isLimit { // no row means no limit
+	if found || isLimit || isDocument { // no row means no limit, or an empty document
 		p.Item = it
 	}
 	_, err2 := txn.GetRow(rows, id.RecordKey(), access.CodeRevision(&p.Revision))
@@ -79,12 +88,13 @@ func (x *provision) Code(c *codec.Coder) {
 		c.Fail("provisioning kind %#x is unknown", id.Kind)
 		return
 	}
+	txn.Needs(c, id.Kind.Since())
 	x.Item.Code(c)
 }
 
 func (x *provision) Apply(m *Machine) (txn.Result, error) {
-	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) {
-		id := x.Item.ProvisionID()
+	id := x.Item.ProvisionID()
+	return m.OnceSince(id.Kind.Since(), x.Request, func() (txn.Result, error) {
 		old, err := getProvisioned(m.Batch, id)
 		if err != nil {
 			return txn.Result{}, err
@@ -105,6 +115,8 @@ func (x *provision) put(m *Machine, old objects.ProvisionItem) (txn.Result, erro
 	case *objects.BucketSettings:
 		was, _ := old.(*objects.BucketSettings)
 		return m.putBucketSettings(was, it)
+	case *objects.BucketDocument:
+		return feeds.PutDocument(m.Machine, it)
 	case *access.User:
 		return m.PutUser(*it, x.Request)
 	case *objects.UserLimit:

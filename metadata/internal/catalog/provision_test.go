@@ -88,3 +88,38 @@ func TestRowCheckRefusesMalformedRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestProvisioningTargetsAndDocuments(t *testing.T) {
+	target := &access.Target{Name: "hook", Type: access.TargetWebhook}
+	rules := &objects.BucketDocument{
+		Bucket: "photos", Owner: access.RootUser, Setting: objects.SettingNotification, Document: []byte("rules"),
+		Subscriptions: []objects.Subscription{{Target: "hook", Rules: []byte("rule")}},
+	}
+	unset := Provisioned{Item: &objects.BucketDocument{Bucket: rules.Bucket, Setting: rules.Setting}}
+	ctx := t.Context()
+	c, r := newCatalog(t, txn.Version7)
+	want := func(was Provisioned, it objects.ProvisionItem, result error, records, consumers int) {
+		t.Helper()
+		if err := c.Provision(ctx, was, 1, it); !errors.Is(err, result) || r.b.rows(txn.RowProvision) != records || r.b.rows(txn.RowConsumer) != consumers {
+			t.Fatalf("got %v, %d records and %d consumers", err, r.b.rows(txn.RowProvision), r.b.rows(txn.RowConsumer))
+		}
+	}
+	want(Provisioned{}, target, txn.ErrNotYet, 0, 0)
+	want(unset, rules, txn.ErrNotYet, 0, 0)
+
+	c, r = newCatalog(t, txn.Version8)
+	want(Provisioned{}, target, nil, 1, 0)
+	want(unset, rules, txn.ErrBucketNotFound, 1, 0)
+	noErrors(t, c.CreateBucket(ctx, objects.Bucket{Name: "photos", Owner: access.RootUser}))
+	foreign := *rules
+	foreign.Owner = "usr-other"
+	want(unset, &foreign, txn.ErrBucketNotFound, 1, 0)
+	want(unset, rules, nil, 2, 1)
+	want(unset, rules, txn.ErrAccessChanged, 2, 1)
+	if report, err := verifyBytes(backupOf(t, r.b)); err != nil || len(report.Problems) > 0 {
+		t.Errorf("backup: %q, %v", report.Problems, err)
+	}
+	state, err := c.Provisioned(ctx, rules.ProvisionID())
+	noErrors(t, err)
+	want(state[rules.ProvisionID()], &objects.BucketDocument{Bucket: rules.Bucket, Owner: rules.Owner, Setting: rules.Setting}, nil, 2, 0)
+}

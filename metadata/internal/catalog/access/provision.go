@@ -17,6 +17,10 @@ const (
 	ProvisionPolicy                 = ProvisionKind(ItemPolicy)
 	ProvisionGroup                  = ProvisionKind(ItemGroup)
 	ProvisionProvider               = ProvisionKind(ItemProvider)
+
+	// These need Version8.
+	ProvisionTarget                 = ProvisionKind(ItemTarget)
+	ProvisionDocument ProvisionKind = 'd' // one setting of a bucket
 )
 
 // ProvisionID identifies an item. The name of a user or a key is its ID.
@@ -33,6 +37,15 @@ func (u *User) ProvisionID() ProvisionID        { return ProvisionID{ProvisionUs
 func (p *NamedPolicy) ProvisionID() ProvisionID { return ProvisionID{ProvisionPolicy, p.Name} }
 func (g *UserGroup) ProvisionID() ProvisionID   { return ProvisionID{ProvisionGroup, g.Name} }
 func (p *Provider) ProvisionID() ProvisionID    { return ProvisionID{ProvisionProvider, p.Name} }
+func (t *Target) ProvisionID() ProvisionID      { return ProvisionID{ProvisionTarget, t.Name} }
+
+// Since returns the cluster version that provisioning items of this kind needs.
+func (k ProvisionKind) Since() txn.Version {
+	if k == ProvisionTarget || k == ProvisionDocument {
+		return txn.Version8
+	}
+	return txn.Version7
+}
 
 func CodeRevision(revision *uint64) func(*codec.Coder) {
 	return func(c *codec.Coder) {

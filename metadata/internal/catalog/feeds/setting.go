@@ -52,3 +52,18 @@ func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {
 func (r *Catalog) ChangeSetting(ctx context.Context, bucket string, s objects.Setting, document []byte) error {
 	return r.db.Do(ctx, &ChangeSetting{Request: layout.NewRequestID(), Bucket: bucket, Setting: s, Document: document})
 }
+
+// PutDocument stores a provisioned setting together with its consumers. A refusal writes nothing.
+func PutDocument(m *objects.Machine, d *objects.BucketDocument) (txn.Result, error) {
+	var b objects.Bucket
+	if found, err := m.Get(txn.BucketKey(d.Bucket), b.Code); err != nil || !found || b.Owner != d.Owner {
+		return txn.Refuse(txn.ErrBucketNotFound), err
+	}
+	if kind := slices.Index(SubscribedSettings[:], d.Setting); kind > 0 {
+		return (&Subscribe{Bucket: d.Bucket, Kind: objects.ConsumerKind(kind), Document: d.Document, Subscriptions: d.Subscriptions}).store(m)
+	}
+	if d.Setting == "" || len(d.Subscriptions) > 0 {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	return txn.Result{}, m.PutSetting(d.Bucket, d.Setting, d.Document)
+}

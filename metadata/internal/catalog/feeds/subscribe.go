@@ -21,7 +21,7 @@ import (
 const SubscriptionForm = 8
 
 // MaxSubscriptions limits the targets of one bucket setting.
-const MaxSubscriptions = 16
+const MaxSubscriptions = objects.MaxSubscriptions
 
 // SubscribedSettings has the setting that defines the consumers of each kind.
 var SubscribedSettings = [...]objects.Setting{objects.ConsumerNotification: objects.SettingNotification, objects.ConsumerReplication: objects.SettingReplication}
@@ -42,10 +42,7 @@ func (x *Subscribe) Code(c *codec.Coder) {
 	c.String(&x.Bucket, txn.MaxNameSize)
 	codec.Uint(c, &x.Kind, objects.ConsumerReplication)
 	c.Bytes(&x.Document, objects.MaxSettingSize)
-	codec.List(c, &x.Subscriptions, MaxSubscriptions, func(s *objects.Subscription, c *codec.Coder) {
-		c.String(&s.Target, txn.MaxNameSize)
-		c.Bytes(&s.Rules, objects.MaxSettingSize)
-	})
+	objects.CodeSubscriptions(c, &x.Subscriptions)
 	txn.CodeEnd(c, &x.Replaces, func(digest *[sha256.Size]byte, c *codec.Coder) {
 		txn.Needs(c, txn.Version8)
 		c.Fixed(digest[:])

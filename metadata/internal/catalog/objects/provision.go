@@ -1,12 +1,15 @@
 package objects
 
 import (
+	"strings"
+
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ProvisionItem is a *BucketSettings, *AccessKey, *User, *UserLimit, *NamedPolicy, *UserGroup or *Provider.
+// ProvisionItem is a *BucketSettings, *AccessKey, *User, *UserLimit, *NamedPolicy, *UserGroup,
+// *Provider, *Target or *BucketDocument.
 type ProvisionItem interface {
 	Code(*codec.Coder)
 	ProvisionID() access.ProvisionID
@@ -33,6 +36,11 @@ func EmptyItem(id access.ProvisionID) (ProvisionItem, []byte) {
 		return &access.UserGroup{}, access.ItemKey(access.ItemGroup, id.Name)
 	case access.ProvisionProvider:
 		return &access.Provider{}, access.ItemKey(access.ItemProvider, id.Name)
+	case access.ProvisionTarget:
+		return &access.Target{}, access.ItemKey(access.ItemTarget, id.Name)
+	case access.ProvisionDocument:
+		bucket, setting, _ := strings.Cut(id.Name, "/")
+		return &BucketDocument{Bucket: bucket, Setting: Setting(setting)}, SettingKey(bucket, Setting(setting))
 	}
 	return nil, nil
 }
@@ -58,4 +66,41 @@ func (b *BucketSettings) Code(c *codec.Coder) {
 		CodeSetting(s.Document)(c)
 	}
 	b.CodeTail(c)
+}
+
+// MaxSubscriptions limits the targets of one bucket setting.
+const MaxSubscriptions = 16
+
+// CodeSubscriptions codes the subscriptions in a command.
+func CodeSubscriptions(c *codec.Coder, list *[]Subscription) {
+	codec.List(c, list, MaxSubscriptions, func(s *Subscription, c *codec.Coder) {
+		c.String(&s.Target, txn.MaxNameSize)
+		c.Bytes(&s.Rules, MaxSettingSize)
+	})
+}
+
+// BucketDocument is a setting of a bucket that is provisioned as an item of its own.
+type BucketDocument struct {
+	Bucket   string
+	Setting  Setting
+	Document []byte // nil if not set
+
+	// ChangeNumber is that of the bucket when the item was read. It is not encoded.
+	ChangeNumber uint64
+
+	// These are only written, and are empty in an item that was read.
+	Owner         string         // that the bucket must have
+	Subscriptions []Subscription // of a notification or replication setting
+}
+
+func (d *BucketDocument) ProvisionID() access.ProvisionID {
+	return access.ProvisionID{Kind: access.ProvisionDocument, Name: d.Bucket + "/" + string(d.Setting)}
+}
+
+func (d *BucketDocument) Code(c *codec.Coder) {
+	c.String(&d.Bucket, txn.MaxNameSize)
+	c.String((*string)(&d.Setting), txn.MaxNameSize)
+	CodeSetting(&d.Document)(c)
+	c.String(&d.Owner, txn.MaxNameSize)
+	CodeSubscriptions(c, &d.Subscriptions)
 }
