@@ -64,7 +64,7 @@ var mayImport = map[string][]string{
 	"node/iam":                              {"internal/cache", "internal/identity", "metadata", "node/object", "node/policy", "node/sealing"},
 	"node/oidc":                             {"internal/authorities", "internal/identity", "internal/textfile", "metadata", "node/iam", "node/policy", "node/sts"},
 	"node/sts":                              {"internal/cache", "internal/identity", "internal/layout", "metadata", "node/dialect", "node/front", "node/iam", "node/object", "node/policy", "node/s3/signature", "node/sealing", "node/shares"},
-	"node/provision":                        {"internal/identity", "internal/jsondoc", "metadata", "node/admin", "node/iam", "node/object", "node/oidc", "node/provision/manifest", "node/s3", "node/sealing"},
+	"node/provision":                        {"internal/identity", "internal/jsondoc", "metadata", "node/admin", "node/iam", "node/notify", "node/object", "node/oidc", "node/provision/manifest", "node/replicate", "node/s3", "node/sealing", "node/target"},
 	"node/provision/manifest":               {"internal/jsondoc", "internal/textfile", "internal/units"},
 	"node/target":                           {"internal/authorities", "metadata", "node/remote", "node/sealing"},
 	"node/sealing":                          {"internal/layout"},

@@ -57,26 +57,35 @@ var (
 // ParseBytes accepts a number of bytes with an optional binary unit in any letter case:
 // "4096", "64MiB", "1.5 GiB", "512Mi". It refuses "64MB" and "64M", which some tools read
 // as powers of 1000 and others as powers of 1024.
-func ParseBytes(text string) (int64, error) {
+func ParseBytes(text string) (int64, error) { return parseBytes(text, false) }
+
+// ParseSIBytes is ParseBytes, but reads "64MB" and "64M" as powers of 1000, as mc and Kubernetes do.
+func ParseSIBytes(text string) (int64, error) { return parseBytes(text, true) }
+
+func parseBytes(text string, si bool) (int64, error) {
 	m := sizeForm.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil || len(text) > maxText {
 		return 0, fmt.Errorf("%.64q is not a size: use a number with B, KiB, MiB, GiB or TiB, such as 64MiB", text)
 	}
-	number, prefix, shift := m[1], strings.ToUpper(m[2]), 0
+	number, prefix, base, power := m[1], strings.ToUpper(m[2]), int64(1024), 0
 	if prefix != "" {
-		if m[3] == "" {
+		if m[3] == "" && !si {
 			return 0, fmt.Errorf("%q has an ambiguous unit: write %s%siB", text, number, prefix)
 		}
-		shift = 10 * (strings.Index("KMGTP", prefix) + 1)
+		if m[3] == "" {
+			base = 1000
+		}
+		power = strings.Index("KMGTP", prefix) + 1
 	}
 	if thousands.MatchString(number) {
 		return 0, fmt.Errorf("%q is ambiguous: write it without a thousands separator, or in a smaller unit", text)
 	}
 	n, _ := new(big.Rat).SetString(number) // sizeForm matched
-	if shift == 0 && !n.IsInt() {
+	if power == 0 && !n.IsInt() {
 		return 0, fmt.Errorf("%q is not a whole number of bytes: add a unit, such as MiB", text)
 	}
-	bytes := new(big.Int).Lsh(n.Num(), uint(shift))
+	bytes := new(big.Int).Exp(big.NewInt(base), big.NewInt(int64(power)), nil)
+	bytes.Mul(bytes, n.Num())
 	if bytes.Quo(bytes, n.Denom()); !bytes.IsInt64() {
 		return 0, fmt.Errorf("%q is too large", text)
 	}

@@ -59,6 +59,11 @@ func (p *bucketPlan) encodeSettings() (err error) {
 			return fmt.Errorf("cors_origins: %w", err)
 		}
 	}
+	if p.CORS != nil && len(*p.CORS) > 0 {
+		if p.cors, err = s3.StoredCORS(*p.CORS); err != nil {
+			return fmt.Errorf("cors: %w", withoutCode(err))
+		}
+	}
 	switch {
 	case p.Policy != nil:
 		p.policyField = "policy"
@@ -95,6 +100,9 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 		row.Policy = p.policy
 	}
 	if p.CORSOrigins != nil && e.differs("cors_origins", !bytes.Equal(row.CORS, p.cors)) {
+		row.CORS = p.cors
+	}
+	if p.CORS != nil && e.differs("cors", !bytes.Equal(row.CORS, p.cors)) {
 		row.CORS = p.cors
 	}
 	if p.ACLs != nil && e.differs("acls", metadata.ReadOwnership(row.Ownership).EnablesACLs() != *p.ACLs) {

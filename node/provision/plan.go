@@ -42,8 +42,9 @@ type edit struct {
 	id    metadata.ProvisionID
 	now   time.Time
 
-	fields []string // that differ
-	note   string
+	fields  []string // that differ
+	note    string
+	creates bool // a setting that the bucket did not have
 }
 
 // current returns a copy of an item, or fallback if it does not exist.
@@ -95,7 +96,9 @@ func Compile(d *manifest.Document, keys *iam.Service) (*Plan, error) {
 		add(&c, "user", d.Users, c.user),
 		add(&c, "quota", usersWithQuota(d.Users), c.userQuota),
 		add(&c, "role", d.Roles, c.role),
+		add(&c, "target", d.Targets, c.target),
 		add(&c, "bucket", d.Buckets, c.bucket),
+		c.settings(),
 		add(&c, "key", d.Keys, c.key),
 	)
 	if errs = append(errs, c.contradictions()...); len(errs) > 0 {

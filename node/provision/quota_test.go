@@ -35,9 +35,9 @@ func TestQuotasAreProvisioned(t *testing.T) {
 
 func TestInvalidQuotasAreRefused(t *testing.T) {
 	for document, want := range map[string]string{
-		"buckets: {abc: {quota: 10GiB}}":                      "such as {bytes: 100GiB",
+		"buckets: {abc: {quota: 10}}":                         "such as {bytes: 100GiB",
 		"buckets: {abc: {quota: {}}}":                         "bytes or objects is required",
-		"buckets: {abc: {quota: {bytes: 10GB}}}":              "KiB, MiB",
+		"buckets: {abc: {quota: {bytes: 10XB}}}":              "100GiB or 100GB",
 		"buckets: {abc: {quota: {objects: 0}}}":               "above zero",
 		"buckets: {abc: {quota: {bytes: 2000PiB}}}":           "at most",
 		"users: {bob: {quota: {bytes: 2000PiB}}}":             "at most",

@@ -148,7 +148,7 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 // refusals are the conflicts that arise when another item changes after it was read.
 var refusals = []error{
 	metadata.ErrUserNotFound, metadata.ErrPolicyNotFound, metadata.ErrUserGroupNotFound, metadata.ErrProviderNotFound,
-	metadata.ErrIssuerTaken, metadata.ErrRoleWithKeys,
+	metadata.ErrIssuerTaken, metadata.ErrRoleWithKeys, metadata.ErrBucketNotFound,
 }
 
 // decide returns the row to write, or nil, and the outcome that writing it has.
@@ -160,6 +160,9 @@ func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 		outcome.Result, outcome.Note = skipped, "was deleted"
 		return nil, outcome
 	}
+	if v := it.id.Kind.Since(); r.Registry.Require(v) != nil {
+		return nil, conflict(it, fmt.Errorf("it needs cluster version %d; upgrade every node", v))
+	}
 	row, err := it.merge(&e)
 	if err == nil {
 		err = r.checkReferences(it)
@@ -167,7 +170,7 @@ func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 	switch outcome.Note = e.note; {
 	case err != nil:
 		return nil, conflict(it, err)
-	case was.Item == nil:
+	case was.Item == nil, e.creates && (due || r.mode != byRevision):
 		outcome.Result = admin.ProvisionCreated
 	case len(e.fields) == 0:
 		if outcome.Result = admin.ProvisionUnchanged; !due {
@@ -186,7 +189,7 @@ func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 }
 
 var nouns = map[metadata.ProvisionKind]string{
-	metadata.ProvisionBucket: "bucket", metadata.ProvisionUser: "user",
+	metadata.ProvisionBucket: "bucket", metadata.ProvisionUser: "user", metadata.ProvisionTarget: "target",
 	metadata.ProvisionPolicy: "policy", metadata.ProvisionGroup: "group", metadata.ProvisionProvider: "provider",
 }
 

@@ -341,6 +341,8 @@ func TestCompileNamesEveryMistake(t *testing.T) {
 func FuzzDocument(f *testing.F) {
 	f.Add(first)
 	f.Add(second)
+	f.Add(withSettings)
+	f.Add("x-a: &a {quota: 1GB}\nbuckets: [abc, {name: def, <<: *a}]")
 	f.Add(`{"keys": {"web": {"user": "root", "secret_env": "OLD", "expires": "2030-01-31", "description": "\ud83d\ude00", "scope": {"file": "logs.json"}}}}`)
 	f.Add("buckets:\n  abc: &a {policy: {Statement: {Effect: Deny, Principal: '*', Action: s3:GetObject, Resource: 'arn:aws:s3:::abc/*'}}}\n  def: *a")
 	keys := keySettings(f)

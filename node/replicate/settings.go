@@ -1,8 +1,10 @@
 package replicate
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -83,6 +85,35 @@ func (s *Settings) Put(ctx context.Context, by Caller, c Config) error {
 		return err
 	}
 	return s.Registry.Subscribe(ctx, b.Name, metadata.ConsumerReplication, document, subs)
+}
+
+// Stored validates the rules as Put does, except for their targets, and returns the document and the
+// subscriptions that replace the document was. now is the bucket's change number. If the rules are
+// those of was, so is the document.
+func (c Config) Stored(was []byte, now uint64) (document []byte, subs []metadata.Subscription, err error) {
+	if err := c.check(); err != nil {
+		return nil, nil, err
+	}
+	before, _, err := Decode(was)
+	if err != nil {
+		return nil, nil, err
+	}
+	given := c.Rules
+	c.Rules = slices.Clone(given)
+	c.nameRules()
+	for i := range min(len(c.Rules), len(before.Rules)) {
+		c.Rules[i].Since = before.Rules[i].Since
+	}
+	if document, err = c.encode(); err == nil && !bytes.Equal(document, was) {
+		c.Rules = slices.Clone(given)
+		c.setSince(before, now)
+		c.nameRules()
+		document, err = c.encode()
+	}
+	if err == nil {
+		subs, err = c.subscriptions()
+	}
+	return document, subs, err
 }
 
 // authorize checks that a setting gives the caller nothing new. Replication runs with the rights

@@ -72,6 +72,13 @@ func (c *call) putCORS(ctx context.Context) error {
 	if err := c.readXML(&d); err != nil {
 		return err
 	}
+	if err := d.check(); err != nil {
+		return err
+	}
+	return c.keepXML(ctx, d, http.StatusOK)
+}
+
+func (d corsDocument) check() error {
 	if len(d.Rules) == 0 || len(d.Rules) > maxCORSRules {
 		return object.Refuse(errMalformedXML, "A CORS configuration must have 1 to %d rules", maxCORSRules)
 	}
@@ -80,7 +87,7 @@ func (c *call) putCORS(ctx context.Context) error {
 			return object.Refuse(signature.InvalidRequest, "%s", why)
 		}
 	}
-	return c.keepXML(ctx, d, http.StatusOK)
+	return nil
 }
 
 // wrong says what is wrong with a rule, "" for nothing.

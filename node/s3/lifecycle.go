@@ -268,16 +268,21 @@ func (c *call) putLifecycle(ctx context.Context) error {
 			return err
 		}
 	}
+	d.setGiven(before, c.Now())
+	c.w.Header().Set(minimumSizeHeader, cmp.Or(d.MinimumSize, defaultMinimumSize))
+	return c.keepXML(ctx, d, http.StatusOK)
+}
+
+// setGiven records when each rule was set. A rule that has not changed keeps its time.
+func (d lifecycle) setGiven(before []object.LifecycleRule, now time.Time) {
 	rules := d.read()
 	for i := range rules {
-		rules[i].Given = c.Now()
+		rules[i].Given = now
 	}
 	object.KeepGiven(rules, before)
 	for i := range d.Rules {
 		d.Rules[i].Given = rules[i].Given.Unix()
 	}
-	c.w.Header().Set(minimumSizeHeader, cmp.Or(d.MinimumSize, defaultMinimumSize))
-	return c.keepXML(ctx, d, http.StatusOK)
 }
 
 // tellExpiration sets x-amz-expiration if a lifecycle rule will expire the object. A

@@ -5,8 +5,13 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 )
 
@@ -53,6 +58,63 @@ func OriginsCORS(origins []string) ([]byte, error) {
 	document, err := xml.Marshal(corsDocument{Rules: []corsRule{rule}})
 	if len(document) > maxPolicy {
 		return nil, fmt.Errorf("the origins have more than %d bytes", maxPolicy)
+	}
+	return marked(document), err
+}
+
+// StoredCORS validates a request body as PutBucketCors does, and returns its stored form.
+func StoredCORS(body []byte) ([]byte, error) {
+	var d corsDocument
+	if err := parseStrictXML(body, maxSettingElements, &d); err != nil {
+		return nil, err
+	}
+	if err := d.check(); err != nil {
+		return nil, err
+	}
+	return storedXML(d)
+}
+
+// StoredLifecycle validates a request body as PutBucketLifecycleConfiguration does, and returns its
+// stored form. Rules that the stored document was already has keep the time at which they were set.
+func StoredLifecycle(body, was []byte, now time.Time) ([]byte, error) {
+	var d, before lifecycle
+	if err := parseStrictXML(body, maxSettingElements, &d); err != nil {
+		return nil, err
+	}
+	if err := d.check(); err != nil {
+		return nil, err
+	}
+	if Wrote(was) {
+		if err := readKept(was, &before); err != nil {
+			return nil, err
+		}
+	}
+	d.Space, d.MinimumSize = before.Space, before.MinimumSize
+	d.setGiven(before.read(), now)
+	return storedXML(d)
+}
+
+// StoredEncryption returns the stored form of default encryption with SSE-S3.
+func StoredEncryption() ([]byte, error) {
+	var rule encryptionRule
+	rule.Default.Algorithm = object.KeyAlgorithm
+	return storedXML(bucketEncryption{Space: namespace, Rules: []encryptionRule{rule}})
+}
+
+// CheckObjectTags validates the tags that a rule selects objects by.
+func CheckObjectTags(tags metadata.Tags) error {
+	var list []tag
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		list = append(list, tag{key, tags[key]})
+	}
+	_, err := keptTags(list)
+	return err
+}
+
+func storedXML(v any) ([]byte, error) {
+	document, err := xml.Marshal(v)
+	if len(document) >= metadata.MaxSettingSize {
+		return nil, fmt.Errorf("the rules have more than %d KiB when stored", metadata.MaxSettingSize>>10)
 	}
 	return marked(document), err
 }

@@ -15,18 +15,27 @@ import (
 
 // Add creates a target. It does not contact it.
 func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetType, s Settings) (t metadata.Target, err error) {
-	if err := checkIdentity(name, kind); err != nil {
-		return t, err
-	}
-	t = metadata.Target{Name: name, Type: kind}
-	var c credentials
-	if err := s.apply(&t, &c); err != nil {
-		return t, err
-	}
-	if t.Sealed, err = d.seal(name, c); err != nil {
+	if t, err = d.Draft(metadata.Target{Name: name, Type: kind}, s); err != nil {
 		return t, err
 	}
 	return t, d.Registry.CreateTarget(ctx, t)
+}
+
+// Draft validates settings and returns t with them applied. It does not use the registry. Sealed
+// changes only if the credentials do.
+func (d *Directory) Draft(t metadata.Target, s Settings) (metadata.Target, error) {
+	if err := checkIdentity(t.Name, t.Type); err != nil {
+		return t, err
+	}
+	c, err := d.open(t)
+	if err != nil {
+		return t, err
+	}
+	was := c
+	if err = s.apply(&t, &c); err == nil && c != was {
+		t.Sealed, err = d.seal(t.Name, c)
+	}
+	return t, err
 }
 
 // Update changes some settings of a target. Buckets keep their backlog for it.

@@ -28,4 +28,8 @@ func TestProvisioning(t *testing.T) {
 	if out := m.run("partctl apply -f - <<'EOF'\n" + example + "EOF"); !strings.Contains(out, "7 created, 1 changed, 1 unchanged") {
 		t.Errorf("the example of the reference:\n%s", out)
 	}
+	example = manual.Read(t, "reference/provisioning.md#bucket-rules").Blocks[0].Text
+	if out := m.run("HOOK_TOKEN=a SITE2_SECRET=b partctl apply --dry-run -f - <<'EOF'\n" + example + "EOF"); !strings.Contains(out, "7 to create") {
+		t.Errorf("the example with bucket rules:\n%s", out)
+	}
 }

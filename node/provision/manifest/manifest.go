@@ -30,6 +30,7 @@ type Document struct {
 	Providers []Provider
 	Users     []User
 	Roles     []Role
+	Targets   []Target
 	Buckets   []Bucket
 	Keys      []Key
 }
@@ -98,6 +99,12 @@ type Bucket struct {
 	Versioning       *bool // false suspends it, if it is enabled
 	ObjectLock       *bool
 	DefaultRetention *Retention
+
+	// An empty value removes the setting.
+	CORS, Lifecycle *[]byte // XML, as in a request of the S3 API
+	Encryption      *bool
+	Notifications   *[]Notification
+	Replication     *[]Replication
 }
 
 // Key is an access key. Its name is the access key ID.
@@ -112,7 +119,7 @@ type Key struct {
 	Description         *string
 }
 
-// Secret is the secret of an access key. It is hidden when printed.
+// Secret is the secret of an access key or a target. It is hidden when printed.
 type Secret string
 
 // Format implements fmt.Formatter.

@@ -3,6 +3,7 @@ package manifest
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,13 +27,14 @@ func Parse(text string, src Source) (*Document, error) {
 		return nil, err
 	}
 	d := &Document{Revision: 1}
-	value{p, root, root.Line, ""}.read(fields{
+	value{p, withoutExtensions(root), root.Line, ""}.read(fields{
 		"revision":  func(v value) { d.Revision = v.revision() },
 		"policies":  section(&d.Policies, readPolicy),
 		"groups":    section(&d.Groups, readGroup),
 		"providers": section(&d.Providers, readProvider),
 		"users":     section(&d.Users, readUser),
 		"roles":     section(&d.Roles, readRole),
+		"targets":   section(&d.Targets, readTarget),
 		"buckets":   section(&d.Buckets, readBucket),
 		"keys":      section(&d.Keys, readKey),
 	})
@@ -62,8 +64,7 @@ func (v value) revision() uint64 {
 func section[T any](items *[]T, read func(Item, value) T) func(value) {
 	return func(v value) {
 		if v.node.Kind == yaml.SequenceNode {
-			v.fail(`expected one "NAME: {...}" for each item, not a list`)
-			return
+			v.node = v.byName()
 		}
 		v.members(func(name string, member value) {
 			switch v.items++; {
@@ -77,6 +78,28 @@ func section[T any](items *[]T, read func(Item, value) T) func(value) {
 			}
 		})
 	}
+}
+
+// byName turns a list of items into a mapping. An item is NAME, {name: NAME, ...} or {NAME: {...}}.
+func (v value) byName() *yaml.Node {
+	var pairs []*yaml.Node
+	for _, e := range v.elements() {
+		switch n, i := e.node, memberIndex(e.node, "name"); {
+		case n.Kind == yaml.ScalarNode:
+			if e.text() != "" {
+				pairs = append(pairs, n, mapping(nil))
+			}
+		case i >= 0 && n.Content[i+1].Kind == yaml.ScalarNode:
+			if e.node = n.Content[i+1]; e.text() != "" {
+				pairs = append(pairs, e.node, mapping(slices.Concat(n.Content[:i], n.Content[i+2:])))
+			}
+		case n.Kind == yaml.MappingNode && len(n.Content) == 2:
+			pairs = append(pairs, n.Content...)
+		default:
+			e.fail(`expected a name, or fields that include "name: NAME"`)
+		}
+	}
+	return mapping(pairs)
 }
 
 // into returns a function that reads a field into a variable.
@@ -175,7 +198,7 @@ func (v value) trust() (rules []map[string]string) {
 
 func readBucket(item Item, v value) Bucket {
 	b := Bucket{Item: item}
-	v.exclude(v.read(fields{
+	given := v.read(fields{
 		"owner":        into(&b.Owner, value.text),
 		"policy":       into(&b.Policy, value.document),
 		"public_read":  into(&b.PublicRead, value.prefixes),
@@ -186,7 +209,15 @@ func readBucket(item Item, v value) Bucket {
 		"versioning":        optional(&b.Versioning, value.versioning),
 		"object_lock":       optional(&b.ObjectLock, value.boolean),
 		"default_retention": optional(&b.DefaultRetention, value.retention),
-	}), "policy", "public_read")
+
+		"cors":          optional(&b.CORS, value.cors),
+		"lifecycle":     optional(&b.Lifecycle, value.lifecycle),
+		"encryption":    optional(&b.Encryption, value.encryption),
+		"notifications": optional(&b.Notifications, rules(readNotification)),
+		"replication":   optional(&b.Replication, rules(readReplication)),
+	})
+	v.exclude(given, "policy", "public_read")
+	v.exclude(given, "cors", "cors_origins")
 	v.checkLock(b)
 	return b
 }

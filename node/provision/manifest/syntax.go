@@ -99,9 +99,9 @@ func syntaxError(text string, err error) error {
 // budget is what is left of the limits. An alias counts each time it is used.
 type budget struct{ values, bytes int }
 
-var plainTags = []string{"!!map", "!!seq", "!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp"}
+var plainTags = []string{"!!map", "!!seq", "!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp", mergeTag}
 
-// resolve replaces the aliases below n, and refuses the YAML features that would be ignored.
+// resolve replaces the aliases and merge keys below n, and refuses the YAML features that would be ignored.
 func (left *budget) resolve(n *yaml.Node, depth int) error {
 	left.values--
 	left.bytes -= len(n.Value)
@@ -110,8 +110,6 @@ func (left *budget) resolve(n *yaml.Node, depth int) error {
 		return fmt.Errorf("line %d: with its aliases expanded, the document has more than %d values or %d KiB", n.Line, maxValues, MaxTotalSize>>10)
 	case depth > maxDepth:
 		return fmt.Errorf("line %d: values or aliases are nested more than %d levels deep", n.Line, maxDepth)
-	case n.Tag == "!!merge":
-		return fmt.Errorf("line %d: merge keys (<<) are not supported; repeat the fields", n.Line)
 	case !slices.Contains(plainTags, n.Tag):
 		return fmt.Errorf("line %d: YAML tags are not supported; quote a value that begins with an exclamation mark", n.Line)
 	}
@@ -123,7 +121,7 @@ func (left *budget) resolve(n *yaml.Node, depth int) error {
 			return err
 		}
 	}
-	return nil
+	return expandMerge(n)
 }
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }

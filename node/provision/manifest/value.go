@@ -101,6 +101,9 @@ const noSecrets = "a secret cannot be written in the document; use secret_env or
 // refusedFields explains fields that users may expect.
 var refusedFields = map[string]string{
 	"secret":            noSecrets,
+	"password":          noSecrets,
+	"token":             noSecrets,
+	"auth_token":        noSecrets,
 	"secret_key":        noSecrets,
 	"secret_access_key": noSecrets,
 }
@@ -114,6 +117,8 @@ func (v value) anyText() (text string, ok bool) {
 		v.fail("expected one value, not a list or a mapping")
 	case v.node.Style == 0 && strings.IndexAny(v.node.Value, "“‘„\u00a0") == 0:
 		v.fail("the value starts with a typographic quote or a non-breaking space; use plain ones")
+	case v.node.Style&(yaml.FoldedStyle|yaml.LiteralStyle) != 0:
+		return strings.TrimRight(v.node.Value, "\n"), true
 	default:
 		return v.node.Value, true
 	}
@@ -181,7 +186,7 @@ func (v value) expiry() *Expiry {
 	if text == "" || strings.EqualFold(text, "never") {
 		return &Expiry{}
 	}
-	if d, err := units.ParseDuration(text); err == nil && d > 0 {
+	if d, ok := parsePeriod(text); ok {
 		return &Expiry{After: d}
 	}
 	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02 15:04:05Z07:00"} {
@@ -189,7 +194,7 @@ func (v value) expiry() *Expiry {
 			return &Expiry{At: at.UTC().Truncate(time.Second)}
 		}
 	}
-	v.fail("expected a duration (30d), a date (2030-01-31) or a time with its zone (2030-01-31T12:00:00Z) in the years 2000 to 2200, or never")
+	v.fail("expected a duration (30d, 1y), a date (2030-01-31) or a time with its zone (2030-01-31T12:00:00Z) in the years 2000 to 2200, or never")
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -30,10 +31,10 @@ func (v value) versioning() bool {
 
 func (v value) retention() (r Retention) {
 	if v.node.Kind != yaml.MappingNode {
-		if !strings.EqualFold(v.node.Value, "none") {
-			v.fail("expected none, or a mode and a period, such as {mode: governance, days: 30}")
-		}
-		return r
+		return v.shortRetention(v.text())
+	}
+	if pair := v.node.Content; len(pair) == 2 && retentionMode.MatchString(pair[0].Value) { // {governance: 30d}
+		return v.shortRetention(pair[0].Value + ":" + pair[1].Value)
 	}
 	given := v.read(fields{
 		"mode":  into(&r.Compliance, value.compliance),
@@ -43,6 +44,23 @@ func (v value) retention() (r Retention) {
 	v.require(given, "mode")
 	if v.exclude(given, "days", "years"); !given["days"] && !given["years"] {
 		v.fail("days or years is required")
+	}
+	return r
+}
+
+var retentionMode = regexp.MustCompile(`^(?i)(governance|compliance)[: ]*`)
+
+// shortRetention reads none, or a text such as governance:30d.
+func (v value) shortRetention(text string) (r Retention) {
+	if text == "" || isNone(text) {
+		return r
+	}
+	if m := retentionMode.FindStringSubmatch(text); m != nil {
+		r.Compliance = strings.EqualFold(m[1], "compliance")
+		r.Days, r.Years = parseCalendar(text[len(m[0]):])
+	}
+	if r.Days == 0 && r.Years == 0 {
+		v.fail("expected none, or a mode and a period, such as governance:30d or compliance:1y")
 	}
 	return r
 }
