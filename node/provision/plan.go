@@ -104,6 +104,7 @@ func Compile(d *manifest.Document, keys *iam.Service) (*Plan, error) {
 	if errs = append(errs, c.contradictions()...); len(errs) > 0 {
 		return nil, manifest.Join(errs)
 	}
+	c.warnAboutPlainTargets(d.Targets)
 	return &c.Plan, nil
 }
 

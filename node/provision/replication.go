@@ -2,6 +2,8 @@ package provision
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -61,4 +63,19 @@ func toSwitch(enabled *bool) replicate.Switch {
 		return replicate.Enabled
 	}
 	return replicate.Disabled
+}
+
+// warnAboutPlainTargets finds encrypted buckets whose target has no TLS. Their objects are never sent.
+func (c *compiler) warnAboutPlainTargets(targets []manifest.Target) {
+	for _, t := range targets {
+		if t.URL == nil || !strings.HasPrefix(strings.ToLower(string(*t.URL)), "http:") {
+			continue
+		}
+		uses := func(r manifest.Replication) bool { return r.Target == t.Name }
+		for _, b := range c.buckets {
+			if b.Encryption != nil && *b.Encryption && b.Replication != nil && slices.ContainsFunc(*b.Replication, uses) {
+				c.Warnings = append(c.Warnings, fmt.Sprintf("line %d: bucket %q: encrypted objects are not replicated until target %q has an https URL", b.Line, b.Name, t.Name))
+			}
+		}
+	}
 }

@@ -112,6 +112,7 @@ func TestRulesFromFiles(t *testing.T) {
 		{"cors", `{"CORSRules": [{"AllowedOrigins": ["*"], "AllowedMethods": ["GET"]}]}`, ""},
 		{"cors", `<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>`, ""},
 		{"lifecycle", `{"Rules": [{"Status": "Enabled", "Expiration": {"Days": 7}, "Filter": {"Prefx": "a/"}}]}`, "Prefx"},
+		{"lifecycle", `{"Rules": [{"Status": "Enabled", "Expiration": {"Days": "7d"}, "Filter": {}}]}`, "whole numbers"},
 		{"lifecycle", `{"Rules": [{"Status": "Enabled", "Expiration": {"Days": 7}, "Filter": {"Prefix": ["a/", "b/"]}}]}`, "Prefix"},
 		{"lifecycle", `{"Rules": [{"Status": "Enabled", "Expiration": {"Days": 7}, "Filter": {"Prefix": []}}]}`, "Prefix"},
 		{"lifecycle", `{"Rules": [{"Status": "Enabled", "Expiration": {"Days": 7}, "Filter": {"Prefix": "a/", "Prefix": ""}}]}`, "repeats"},
@@ -174,5 +175,13 @@ func TestSettingsWaitForVersion8(t *testing.T) {
 	const text = "{buckets: {media: {lifecycle: {expire: 1}}}, keys: {web: {bucket: media, secret_env: OLD}}}"
 	if written := f.start(text, `lifecycle "media": it needs cluster version 8; upgrade every node`); written != "bucket media created; key web created" {
 		t.Errorf("wrote %s", written)
+	}
+}
+
+func TestEncryptedBucketWithAPlainTargetIsWarnedAbout(t *testing.T) {
+	f := newFixture(t, metadata.Known)
+	secure, plain := f.plan(withSettings).Warnings, f.plan(strings.Replace(withSettings, "https://site", "http://site", 1)).Warnings
+	if len(secure) != 0 || len(plain) != 1 || !strings.Contains(plain[0], `target "site" has an https URL`) {
+		t.Errorf("got %q and %q", secure, plain)
 	}
 }

@@ -65,7 +65,7 @@ func OriginsCORS(origins []string) ([]byte, error) {
 // StoredCORS validates a request body as PutBucketCors does, and returns its stored form.
 func StoredCORS(body []byte) ([]byte, error) {
 	var d corsDocument
-	if err := parseStrictXML(body, maxSettingElements, &d); err != nil {
+	if err := parseRules(body, &d); err != nil {
 		return nil, err
 	}
 	if err := d.check(); err != nil {
@@ -78,7 +78,7 @@ func StoredCORS(body []byte) ([]byte, error) {
 // stored form. Rules that the stored document was already has keep the time at which they were set.
 func StoredLifecycle(body, was []byte, now time.Time) ([]byte, error) {
 	var d, before lifecycle
-	if err := parseStrictXML(body, maxSettingElements, &d); err != nil {
+	if err := parseRules(body, &d); err != nil {
 		return nil, err
 	}
 	if err := d.check(); err != nil {
@@ -108,6 +108,15 @@ func CheckObjectTags(tags metadata.Tags) error {
 		list = append(list, tag{key, tags[key]})
 	}
 	_, err := keptTags(list)
+	return err
+}
+
+// parseRules explains the error that a request would get only as a code.
+func parseRules(body []byte, v any) error {
+	err := parseStrictXML(body, maxSettingElements, v)
+	if err != nil && !errors.As(err, new(*object.Refusal)) {
+		return fmt.Errorf("%w: check the syntax, and that days, sizes and seconds are whole numbers without a unit", err)
+	}
 	return err
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,8 +22,8 @@ import (
 
 const provisionedTargets = `
 targets:
-  hook: {type: webhook, url: "%s/hook", secret_env: TOKEN}
-  site: {type: s3, url: "%[1]s", bucket: copy, access_key_id: test-key, secret_env: SECRET}
+  hook: {type: webhook, url: "%s/hook", secret_env: TOKEN, ca_file: ca.pem}
+  site: {type: s3, url: "%[1]s", bucket: copy, access_key_id: test-key, secret_env: SECRET, ca_file: ca.pem}
 buckets:
   - copy
   - {name: media, encryption: true, lifecycle: {expire: 1y}, notifications: hook, replication: site}
@@ -42,7 +43,7 @@ func provisionBeforeTargets(t *testing.T, nodes int, scheme layout.Scheme) {
 	var site atomic.Pointer[string] // nil while the targets are down
 	var missed, notified atomic.Bool
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", *site.Load() }}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case site.Load() == nil:
 			missed.CompareAndSwap(false, r.URL.Path == "/hook")
@@ -56,7 +57,8 @@ func provisionBeforeTargets(t *testing.T, nodes int, scheme layout.Scheme) {
 	}))
 	t.Cleanup(server.Close)
 	p := admin.Provisioning{Document: fmt.Sprintf(provisionedTargets, server.URL), Env: map[string]string{"TOKEN": "token", "SECRET": "test-secret"}}
-	document, err := manifest.Parse(p.Document, manifest.Attachments{Variables: p.Env})
+	p.Files = map[string]string{"ca.pem": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))}
+	document, err := manifest.Parse(p.Document, manifest.Attachments{Files: p.Files, Variables: p.Env})
 	if err != nil {
 		t.Fatal(err)
 	}
