@@ -48,6 +48,7 @@ func (n *Node) serveClients() {
 		Replication: replication, ReplicationProgress: n.replicationProgress(),
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
 		Fetcher:     fetcher,
+		Region:      n.cfg.S3Region,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	})
 	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))

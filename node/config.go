@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -141,6 +143,9 @@ type Config struct {
 	// below one names a bucket or zone. QingStorZone is the zone ID shown to clients.
 	BaseDomains  []string
 	QingStorZone string
+
+	// S3Region is the region of all buckets, as S3 clients see it.
+	S3Region string
 
 	// CustomDomains are the domains below which users may bind host names to
 	// their buckets. Default: none.
@@ -316,6 +321,7 @@ func (c Config) WithDefaults() Config {
 	c.AdminLocalAccess = cmp.Or(c.AdminLocalAccess, LocalAccessAuto)
 	c.PeerTLS = cmp.Or(c.PeerTLS, "auto")
 	c.QingStorZone = cmp.Or(c.QingStorZone, "pek3a")
+	c.S3Region = cmp.Or(c.S3Region, dialect.Region)
 	c.SmallPartLimit = cmp.Or(c.SmallPartLimit, layout.DefaultCopyLimit)
 	c.MaxBuckets = cmp.Or(c.MaxBuckets, 10_000)
 	c.MaxOpenUploads = cmp.Or(c.MaxOpenUploads, 100_000)
@@ -435,6 +441,9 @@ func (c Config) Validate() error {
 	if c.S3SignatureV2 != "on" && c.S3SignatureV2 != "off" {
 		errs = append(errs, fmt.Errorf("s3_signature_v2 must be on or off, not %q", c.S3SignatureV2))
 	}
+	if !regionName.MatchString(c.S3Region) {
+		errs = append(errs, fmt.Errorf("invalid s3_region %.100q: use up to 64 letters, digits, hyphens and underscores, such as eu-west-1", c.S3Region))
+	}
 	if c.Rebalance != "on" && c.Rebalance != "off" {
 		errs = append(errs, fmt.Errorf("rebalance must be on or off, not %q", c.Rebalance))
 	}
@@ -447,6 +456,8 @@ func (c Config) Validate() error {
 	}
 	return errors.Join(errs...)
 }
+
+var regionName = regexp.MustCompile(`^[\w-]{1,64}$`)
 
 func (c Config) checkSmallPartLimit() error {
 	if c.SmallPartLimit < 1<<10 || c.SmallPartLimit > layout.SmallPartSize {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -35,7 +36,7 @@ func (e *env) client(ctx context.Context) (*admin.Client, error) {
 		return nil, err
 	}
 	var all *admin.Client
-	for address := range strings.SplitSeq(cmp.Or(e.address, e.getenv(addressEnv), defaultAddress), ",") {
+	for address := range strings.SplitSeq(cmp.Or(e.address, e.getenv(addressEnv), miniocompat.ThisContainer().AdminURL()), ",") {
 		one, err := clientOf(ctx, strings.TrimSpace(address), token, authorities)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errUsage, err)

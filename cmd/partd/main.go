@@ -8,10 +8,12 @@ package main
 import (
 	"context"
 	"os"
+
+	"github.com/partstore/partstore/internal/miniocompat"
 )
 
 func main() {
 	args, environ, hidden := hideToken(os.Args, os.Environ())
 	prepare(args, environ, hidden)
-	os.Exit(run(context.Background(), args[1:], stdio{in: os.Stdin, out: os.Stdout, err: os.Stderr}, environ))
+	os.Exit(run(context.Background(), miniocompat.CommandLine(args), stdio{in: os.Stdin, out: os.Stdout, err: os.Stderr}, environ))
 }

@@ -1,21 +1,10 @@
 package main
 
 import (
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 )
-
-// refuseMinIOCommand explains a command line that was left over from a MinIO container.
-func refuseMinIOCommand(args []string) error {
-	if len(args) == 0 || args[0] != "server" && args[0] != "minio" {
-		return nil
-	}
-	return fmt.Errorf(`%w: %q is a MinIO command. In a container, remove the command: the image keeps its data in /data `+
-		`and serves the console on port 9001. Otherwise run "partd serve --data-dir DIR --console-listen ADDRESS". `+
-		`See docs/guides/replace-minio.md`, errUsage, args[0])
-}
 
 // warnOfMinIOKeys warns if the environment has MinIO's root key and the settings have none.
 // Applications would be refused with the key that their operator believes to be in use.

@@ -76,11 +76,3 @@ func TestMinIOConsoleVariablesAreNotIgnoredSilently(t *testing.T) {
 		}
 	}
 }
-
-func TestAMinIOCommandIsRefused(t *testing.T) {
-	for _, command := range []string{"server /data", "server /data --console-address :9001", "minio server /data"} {
-		if status, _, stderr := partd(t, nil, strings.Fields(command)...); status != exitUsage || !strings.Contains(stderr, "remove the command") {
-			t.Errorf("%s: %d, %q", command, status, stderr)
-		}
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
 )
 
@@ -176,7 +177,7 @@ func fromEnviron(environ []string) (source, error) {
 		}
 		if key, ok := known[name]; ok {
 			src.values[key] = text
-		} else {
+		} else if !miniocompat.IsServiceVariable(pair) {
 			errs = append(errs, fmt.Errorf("environment: unknown variable %q", name))
 		}
 	}

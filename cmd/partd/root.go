@@ -41,10 +41,7 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	root := newRoot(std, environ)
 	cliflag.Extend(root, homeOf(environ))
 	root.SetArgs(args)
-	err := refuseMinIOCommand(args)
-	if err == nil {
-		err = root.ExecuteContext(ctx)
-	}
+	err := root.ExecuteContext(ctx)
 	switch {
 	case err == nil:
 		return exitDone
@@ -79,6 +76,8 @@ Exit status: 0 success, 1 error, 2 invalid command line.`,
 	})
 	root.AddCommand(
 		newServe(environ),
+		newServer(environ),
+		newMC(environ),
 		newJoin(environ),
 		newRecover(environ),
 		newRepair(environ),

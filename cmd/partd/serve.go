@@ -47,22 +47,34 @@ stops it immediately.`,
 
 // serve runs the node until the command's context ends.
 func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
-	ctx, cfg := cmd.Context(), c.node
+	cfg := c.withLogger(cmd)
+	c.warnOfMinIOKeys(cfg.Logger, environ)
+	c.warnOfMinIOConsole(cfg.Logger, environ)
+	greeter := newGreeter(cmd.OutOrStdout(), environ)
+	greeter.consoleURL = cfg.ConsoleURL
+	cfg.Greet = greeter.greet
+	return runNode(cmd.Context(), environ, func(ctx context.Context) (*node.Node, error) { return node.Open(ctx, cfg) })
+}
+
+// withLogger returns the node's configuration for this process, and logs suspicious settings.
+func (c serveConfig) withLogger(cmd *cobra.Command) node.Config {
+	cfg := c.node
+	cfg.InContainer = inImage()
 	cfg.RecentLog = new(support.Log)
 	cfg.Logger = newLogger(cmd.ErrOrStderr(), c.logFormat, c.logLevel, cfg.RecentLog.Handler())
 	warnings, _ := c.review() // validate has reported the errors
 	for _, warning := range warnings {
 		cfg.Logger.Warn("check this setting: " + warning)
 	}
-	c.warnOfMinIOKeys(cfg.Logger, environ)
-	c.warnOfMinIOConsole(cfg.Logger, environ)
-	greeter := newGreeter(cmd.OutOrStdout(), environ)
-	greeter.consoleURL = cfg.ConsoleURL
-	cfg.Greet, cfg.InContainer = greeter.greet, inImage()
+	return cfg
+}
+
+// runNode serves until ctx ends. It calls openNode again whenever the node must be reopened.
+func runNode(ctx context.Context, environ []string, openNode func(context.Context) (*node.Node, error)) error {
 	limitMemory(node.MemoryLimit(), environ)
 	var current atomic.Pointer[node.Node]
 	open := func(ctx context.Context) (*node.Node, error) {
-		n, err := node.Open(ctx, cfg)
+		n, err := openNode(ctx)
 		if err == nil {
 			current.Store(n)
 		}

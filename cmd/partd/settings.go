@@ -120,6 +120,8 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
 	{key: "base_domains", kind: "list of domains", help: "domains for virtual-hosted-style requests; a host name below one of them, or below localhost, names a bucket or QingStor zone; *.example.com means the same as example.com",
 		field: list(func(c *serveConfig) *[]string { return &c.node.BaseDomains })},
+	{key: "s3_region", kind: "text", help: "region that GetBucketLocation, HeadBucket and ListBuckets report; requests can be signed for any region; use the same value on every node",
+		field: text(func(c *serveConfig) *string { return &c.node.S3Region })},
 	{key: "qingstor_zone", kind: "text", help: "zone ID that QingStor clients see",
 		field: text(func(c *serveConfig) *string { return &c.node.QingStorZone })},
 	{key: "custom_domains", kind: "list of domains", help: "domains below which users can bind host names to their buckets (the QingStor CNAME API); do not list a domain that contains the cluster's own host names, unless those are in base_domains; default: no new names can be bound, and existing ones keep working",

@@ -4,7 +4,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 )
+
+// IsOwnFolder reports whether a node may create a folder of this name in its data directory.
+func IsOwnFolder(name string) bool {
+	switch name {
+	case StoreDir, RegistryDir, BackupsDir, DamagedDir, rebuildingDir, rebuiltDir, recoveringDir, successorDir:
+		return true
+	}
+	return strings.HasPrefix(name, QuarantinedPrefix)
+}
 
 // CheckMinIO refuses to create a node on directories that hold MinIO's data. The node would
 // start empty and answer 404 for objects that seem to be there. An existing node is accepted.
@@ -15,7 +25,7 @@ func CheckMinIO(dir string, storeDirs []string) error {
 	for _, d := range append([]string{dir}, storeDirs...) {
 		if _, err := os.Stat(filepath.Join(d, ".minio.sys")); err == nil {
 			return fmt.Errorf("%s holds MinIO data (.minio.sys), which Partstore cannot read. "+
-				"Use a new, empty directory or volume, and copy the objects over S3, for example with \"rclone copy\"", d)
+				"Use a new, empty directory or volume, keep MinIO running, and copy its data with \"partctl migrate start --all\"; see docs/guides/migrate-from-minio.md", d)
 		}
 	}
 	return nil

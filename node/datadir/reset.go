@@ -35,7 +35,13 @@ func wasDeleted(dir string) bool {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != lockFile }) {
 		return false
 	}
-	if dir, err = resolved(dir); err != nil {
+	return notRenamed(dir, t)
+}
+
+// notRenamed reports whether no directory beside dir holds the node of the trace.
+func notRenamed(dir string, t Trace) bool {
+	dir, err := resolved(dir)
+	if err != nil {
 		return false
 	}
 	siblings, err := os.ReadDir(filepath.Dir(dir))
@@ -55,6 +61,25 @@ func ForgetDeleted(dir string) (bool, error) {
 	if !wasDeleted(dir) {
 		return false, nil
 	}
+	return clearTraces(dir)
+}
+
+// ForgetEmptied is like ForgetDeleted, but also accepts a directory with unrelated files, and one
+// whose drive is mounted, such as a tmpfs. It keeps the trace of a drive that is not mounted.
+func ForgetEmptied(dir string) (bool, error) {
+	for _, name := range []string{IdentityFile, IdentityFile + copySuffix, SecretsFile, RegistryDir, StoreDir} {
+		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
+			return false, nil
+		}
+	}
+	t, at, _ := nearestTrace(dir) // the node reports a trace that it cannot read
+	if at == "" || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t) {
+		return false, nil
+	}
+	return clearTraces(dir)
+}
+
+func clearTraces(dir string) (bool, error) {
 	dir, err := resolved(dir)
 	if err != nil {
 		return false, err

@@ -52,8 +52,14 @@ func LeaveTrace(dir string, t Trace) error {
 
 // FindTrace returns the trace that LeaveTrace left, with the drive or without it.
 func FindTrace(dir string) (t Trace, found bool, err error) {
+	t, at, err := nearestTrace(dir)
+	return t, at != "", err
+}
+
+// nearestTrace also returns the directory that the trace is beside, or "" if there is no trace.
+func nearestTrace(dir string) (t Trace, beside string, err error) {
 	if dir, err = resolved(dir); err != nil {
-		return t, false, err
+		return t, "", err
 	}
 	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
 		b, err := os.ReadFile(traceOf(at, dir))
@@ -61,13 +67,13 @@ func FindTrace(dir string) (t Trace, found bool, err error) {
 		case errors.Is(err, fs.ErrNotExist), err == nil && len(b) == 0:
 			continue
 		case err != nil:
-			return t, false, err
+			return t, "", err
 		}
 		// One that a crash cut short is a trace as well; it only cannot say whose.
 		_ = json.Unmarshal(b, &t)
-		return t, true, nil
+		return t, at, nil
 	}
-	return t, false, nil
+	return t, "", nil
 }
 
 // traceOf is the path of the trace of dir beside one of the directories above it,

@@ -17,9 +17,6 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// region is what clients are told. A signature may name any.
-const region = dialect.Region
-
 type user struct {
 	ID          string
 	DisplayName string
@@ -63,7 +60,7 @@ func (c *call) listBuckets(ctx context.Context) error {
 		return err
 	}
 	for _, b := range buckets {
-		list.Buckets = append(list.Buckets, bucketItem{b.Name, xmlTime(b.Created), region})
+		list.Buckets = append(list.Buckets, bucketItem{b.Name, xmlTime(b.Created), c.Region})
 		after = b.Name
 	}
 	if count > len(buckets) {
@@ -93,10 +90,16 @@ func readToken(s string) (after string, err error) {
 
 type location struct {
 	XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ LocationConstraint"`
+	Region  string   `xml:",chardata"`
 }
 
-// getLocation answers with an empty element, which is how the region is written.
-func (c *call) getLocation(context.Context) error { return c.xml(location{}) }
+// getLocation returns the region. S3 writes us-east-1 as an empty element.
+func (c *call) getLocation(context.Context) error {
+	if c.Region == dialect.Region {
+		return c.xml(location{})
+	}
+	return c.xml(location{Region: c.Region})
+}
 
 // createBucket makes a bucket. Where the client believes it to be is all the same.
 func (c *call) createBucket(ctx context.Context) error {

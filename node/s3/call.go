@@ -162,7 +162,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.w.Header().Set("X-Amz-Bucket-Region", region)
+	c.w.Header().Set("X-Amz-Bucket-Region", c.Region)
 	return nil
 }
 

@@ -39,6 +39,9 @@ type Config struct {
 	// CheckCORSOrigins. Default: none.
 	CORSOrigins []string
 
+	// Region is reported for every bucket. A signature may name any. Default: us-east-1.
+	Region string
+
 	// Replication stores replication settings. Default: no target exists.
 	Replication *replicate.Settings
 
@@ -86,6 +89,9 @@ type handler struct {
 func NewHandler(cfg Config) http.Handler {
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
+	}
+	if cfg.Region == "" {
+		cfg.Region = dialect.Region
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/node"
+)
+
+func newServer(environ []string) *cobra.Command {
+	return &cobra.Command{
+		Use:     "server DIR",
+		Aliases: []string{"minio"},
+		Short:   "Run a single node with MinIO's command line and variables",
+		Long: `Run a single node as "minio server DIR" would. It accepts --address,
+--console-address, --certs-dir, --quiet, --json and MINIO_* variables.
+
+MinIO's defaults apply: short secrets, any CORS origin, and the root key
+minioadmin unless you set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Empty folders
+in DIR become buckets. See docs/reference/minio-server.md.`,
+		Example: `  partd server data --console-address :9001
+  partd minio server data`,
+		DisableFlagParsing: true,
+		RunE: func(cmd *cobra.Command, words []string) error {
+			args, err := miniocompat.ParseArguments(append([]string{cmd.CalledAs()}, words...))
+			switch {
+			case err != nil:
+				return fmt.Errorf("%w: %w; see docs/reference/minio-server.md", errUsage, err)
+			case args.Help:
+				return cmd.Help()
+			case args.Version:
+				_, err := fmt.Fprintln(cmd.OutOrStdout(), "minio version Partstore", version.String())
+				return err
+			}
+			return serveAsMinIO(cmd, args, environ)
+		},
+	}
+}
+
+func newMC(environ []string) *cobra.Command {
+	return &cobra.Command{
+		Use:                "mc ready ALIAS",
+		Short:              "Wait until the node is ready, as MinIO's mc does",
+		Example:            "  partd mc ready local",
+		DisableFlagParsing: true,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
+				return cmd.Help()
+			}
+			_, native, err := nativeSettings(environ)
+			if err != nil {
+				return err
+			}
+			adminURL := miniocompat.ThisContainer().AdminURL
+			if listen := native["admin_listen"]; listen != "" {
+				url, err := localURL(listen)
+				if err != nil {
+					return fmt.Errorf("admin_listen: %w", err)
+				}
+				adminURL = func() string { return url }
+			}
+			return miniocompat.RunMC(cmd.Context(), args, environ, adminURL, cmd.OutOrStdout())
+		},
+	}
+}
+
+// nativeSettings resolves all settings without flags, and also returns those that the user gave.
+func nativeSettings(environ []string) ([]value, miniocompat.Settings, error) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	addSettingFlags(flags)
+	values, err := resolve(flags, environ)
+	given := miniocompat.Settings{}
+	for _, v := range values {
+		if v.origin != "default" {
+			given[v.key] = v.text
+		}
+	}
+	return values, given, err
+}
+
+func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []string) error {
+	values, native, err := nativeSettings(environ)
+	if err != nil {
+		return err
+	}
+	server, err := miniocompat.NewServer(args, environ, native, miniocompat.ThisContainer().SecretsDir())
+	if err != nil {
+		return err
+	}
+	for i, v := range values {
+		values[i].text = cmp.Or(server.Settings[v.key], v.text)
+	}
+	c, err := build(values)
+	if err == nil {
+		err = server.Prepare()
+	}
+	if err != nil {
+		return err
+	}
+	cfg := c.withLogger(cmd)
+	for _, warning := range server.Warnings {
+		cfg.Logger.Warn(warning)
+	}
+	var watcher sync.WaitGroup
+	stop := func() {}
+	defer func() { stop(); watcher.Wait() }()
+	return runNode(cmd.Context(), environ, func(ctx context.Context) (*node.Node, error) {
+		stop()
+		watcher.Wait()
+		n, err := openBesideOthers(ctx, cfg, native["admin_listen"] == "")
+		if err != nil {
+			return nil, err
+		}
+		watching, cancel := context.WithCancel(ctx)
+		stop = cancel
+		watcher.Go(func() {
+			for n.Ready(watching) != nil {
+				if tick.Sleep(watching, 50*time.Millisecond) != nil {
+					return
+				}
+			}
+			if err := server.Started(); err != nil {
+				cfg.Logger.Warn("cannot remove the folders that became buckets", "err", err)
+			}
+			if !args.Quiet && !args.JSON {
+				printEndpoints(cmd.OutOrStdout(), cfg, n.Addrs())
+			}
+		})
+		return n, nil
+	})
+}
+
+// openBesideOthers opens a node and records its admin address. With anyAdminPort, it takes a free
+// port if the default one is in use.
+func openBesideOthers(ctx context.Context, cfg node.Config, anyAdminPort bool) (*node.Node, error) {
+	n, err := node.Open(ctx, cfg)
+	moved := anyAdminPort && errors.Is(err, syscall.EADDRINUSE)
+	if moved {
+		cfg.AdminListen = miniocompat.FreePort
+		n, err = node.Open(ctx, cfg)
+	}
+	if err != nil {
+		return nil, err
+	}
+	url, err := localURL(n.Addrs().Admin)
+	if err == nil {
+		err = miniocompat.ThisContainer().RecordAdmin(url)
+	}
+	switch {
+	case moved && err != nil: // health checks would report on the other server
+		return nil, errors.Join(fmt.Errorf("%s is in use, and another admin address cannot be recorded; set PARTSTORE_ADMIN_LISTEN: %w", miniocompat.DefaultAdmin, err), n.Close())
+	case moved:
+		cfg.Logger.Warn("the default admin port is in use; manage this node with: partctl --admin " + url)
+	case err != nil:
+		cfg.Logger.Warn("cannot record the admin address; manage this node with: partctl --admin "+url, "err", err)
+	}
+	return n, nil
+}
+
+// printEndpoints uses the labels that scripts wait for in MinIO's output.
+func printEndpoints(out io.Writer, cfg node.Config, addrs node.Addrs) {
+	fmt.Fprintln(out, "Partstore", version.String(), "is ready.")
+	if len(cfg.StoreDirs)+len(cfg.Seeds) == 0 {
+		fmt.Fprintln(out, "It has one drive, so a drive failure will lose data.")
+	}
+	for _, e := range []struct{ label, listen, public string }{{"API:", addrs.S3, cfg.S3URL}, {"WebUI:", addrs.Console, cfg.ConsoleURL}} {
+		url, err := localURL(e.listen)
+		if err != nil { // the listener is off
+			continue
+		}
+		if cfg.ClientTLSCert != "" {
+			url = "https" + url[len("http"):]
+		}
+		fmt.Fprintln(out, e.label, cmp.Or(e.public, url))
+	}
+}

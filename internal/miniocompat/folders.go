@@ -1,0 +1,131 @@
+package miniocompat
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/object"
+)
+
+// pendingDir has an empty folder for each bucket that is still to be created. The user's folders
+// cannot stay: the node may need their names, and a deleted bucket would return at the next start.
+const pendingDir = ".new-buckets"
+
+// findFolders adds the empty folders of the data directory to the buckets setting.
+func (s *Server) findFolders() error {
+	entries, err := os.ReadDir(s.dir())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the data directory: %w", err)
+	}
+	hasNode := !datadir.LacksIdentity(s.dir())
+	for _, e := range entries {
+		name := e.Name()
+		switch path := filepath.Join(s.dir(), name); {
+		case !e.IsDir(), name[0] == '.', vfs.IsSystemEntry(name), hasNode && datadir.IsOwnFolder(name), s.isConfigured(path):
+		case !object.IsBucketName(name):
+			s.warn("folder %q is ignored because its name is not a valid bucket name", path)
+		case !isEmptyTree(path):
+			s.warn("folder %q is ignored because it is not empty; upload its files with an S3 client", path)
+		default:
+			s.folders = append(s.folders, name)
+			s.addBucket(name, "")
+		}
+	}
+	pending, err := os.ReadDir(filepath.Join(s.dir(), pendingDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range pending {
+		if object.IsBucketName(e.Name()) {
+			s.addBucket(e.Name(), "")
+		}
+	}
+	return err
+}
+
+// isConfigured reports whether a setting names the folder or something in it.
+func (s *Server) isConfigured(folder string) bool {
+	info, err := os.Stat(folder)
+	if err != nil {
+		return false
+	}
+	for _, path := range append(strings.Split(s.Settings["store_dirs"], ","), s.Settings["backup_dir"], s.Settings["access_log_path"], s.Settings["client_tls_cert"]) {
+		for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+			if other, err := os.Stat(path); err == nil && os.SameFile(info, other) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isEmptyTree reports whether dir contains nothing but directories.
+func isEmptyTree(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() || !isEmptyTree(filepath.Join(dir, e.Name())) })
+}
+
+// removeEmptyTree removes directories only, so it fails if a file has appeared.
+func removeEmptyTree(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() {
+			err = errors.Join(err, removeEmptyTree(filepath.Join(dir, e.Name())))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return syscall.Rmdir(dir)
+}
+
+// Prepare makes the data directory ready for the node. Call it after validating the settings. It
+// can add to Warnings.
+func (s *Server) Prepare() error {
+	if err := datadir.Make(s.dir()); err != nil {
+		return err
+	}
+	lock, err := datadir.Lock(s.dir())
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	for _, name := range s.folders {
+		path := filepath.Join(s.dir(), name)
+		err := os.MkdirAll(filepath.Join(s.dir(), pendingDir, name), 0o700)
+		if err == nil {
+			err = removeEmptyTree(path)
+		}
+		if errors.Is(err, syscall.EBUSY) {
+			s.warn("%q is a mount point, but its bucket's objects are not stored there; to keep them, mount the volume at %s", path, s.dir())
+		} else if err != nil {
+			s.warn("cannot remove the empty folder %q, so every start creates its bucket if that is missing: %v", path, err)
+		}
+	}
+	if s.Settings["seeds"] == "" {
+		emptied, err := datadir.ForgetEmptied(s.dir())
+		if err != nil {
+			return err
+		}
+		if emptied {
+			s.warn("%s was emptied since the last start; starting a new, empty cluster", s.dir())
+		}
+	}
+	return errors.Join(s.markDefaultKey(), vfs.OS{}.SyncDir(s.dir()))
+}
+
+// Started records that the folders have become buckets. Call it once the node is ready.
+func (s *Server) Started() error {
+	if err := removeEmptyTree(filepath.Join(s.dir(), pendingDir)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

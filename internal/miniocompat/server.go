@@ -1,0 +1,87 @@
+// Package miniocompat translates MinIO's command line, environment variables and directory
+// conventions into Partstore's settings, and implements "mc ready".
+//
+// Invariants:
+//
+//   - Every argument and MINIO_* variable is applied, named in a warning, or refused. It is refused
+//     if ignoring it would weaken security or redundancy.
+//   - The default root key never opens a directory that last ran with another key.
+//   - No file of the user is moved or deleted.
+package miniocompat
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Addresses of the listeners that MinIO does not have.
+const (
+	DefaultAdmin = "127.0.0.1:7073"
+	FreePort     = "127.0.0.1:0"
+)
+
+// Settings are values by the keys of partd's configuration file.
+type Settings map[string]string
+
+// Server is one start of "minio server".
+type Server struct {
+	Settings Settings
+	Warnings []string
+
+	env        variables // those that have not been read yet
+	folders    []string  // that become buckets
+	defaultKey bool
+}
+
+// NewServer combines a command line and the environment with native, the Partstore settings that
+// the user gave. Arguments override those, and they override MinIO's variables. secretsDir is where
+// a container's secrets are mounted, or "". NewServer changes nothing on disk.
+func NewServer(args Arguments, environ []string, native Settings, secretsDir string) (*Server, error) {
+	s := &Server{Settings: Settings{}, env: readVariables(environ)}
+	maps.Copy(s.Settings, native)
+	if err := s.applyArguments(args); err != nil {
+		return nil, err
+	}
+	err := errors.Join(s.applyVariables(), s.applyRootKey(secretsDir), s.applyCertificates(args.certsDir), s.applyDefaultBuckets(), s.findFolders())
+	if err := errors.Join(err, s.reviewUnread()); err != nil {
+		return nil, err
+	}
+	for key, value := range (Settings{
+		"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true",
+		"client_listen": FreePort, "peer_listen": FreePort, "gossip_listen": FreePort,
+	}) {
+		s.Settings[key] = cmp.Or(s.Settings[key], value)
+	}
+	return s, nil
+}
+
+func (s *Server) warn(format string, args ...any) {
+	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
+}
+
+// set applies a value from source, unless the setting already has one.
+func (s *Server) set(key, value, source string) {
+	switch old := s.Settings[key]; {
+	case value == "" || value == old:
+	case old == "":
+		s.Settings[key] = value
+	default:
+		s.warn("%s is ignored because another argument or setting determines %s", source, key)
+	}
+}
+
+// addBucket adds NAME or NAME:download to the buckets setting, unless that lists the name.
+func (s *Server) addBucket(name, option string) {
+	listed := splitList(s.Settings["buckets"])
+	if !slices.ContainsFunc(listed, func(item string) bool { return item == name || strings.HasPrefix(item, name+":") }) {
+		s.Settings["buckets"] = strings.Join(append(listed, name+option), ",")
+	}
+}
+
+func splitList(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",; \t\r\n", r) })
+}

@@ -1,0 +1,160 @@
+package miniocompat
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/units"
+)
+
+// variables are the environment variables that have a value.
+type variables map[string]string
+
+func readVariables(environ []string) variables {
+	env := variables{}
+	for _, pair := range environ {
+		if name, value, _ := strings.Cut(pair, "="); value != "" && !IsServiceVariable(pair) {
+			env[name] = value
+		}
+	}
+	return env
+}
+
+// take returns a value and removes it, so that the remaining variables are the unsupported ones.
+func (v variables) take(name string) string {
+	defer delete(v, name)
+	return v[name]
+}
+
+var serviceVariable = regexp.MustCompile(`^\w+_(SERVICE_HOST=.+|SERVICE_PORT(_\w+)?=\d+|PORT=(tcp|udp|sctp)://.+|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?=.+)$`)
+
+// IsServiceVariable reports whether NAME=VALUE has a form that Kubernetes injects for a Service.
+func IsServiceVariable(pair string) bool { return serviceVariable.MatchString(pair) }
+
+func parseSwitch(text string) (bool, error) {
+	switch strings.ToLower(text) {
+	case "enabled", "t":
+		return true, nil
+	case "disabled", "f":
+		return false, nil
+	}
+	return units.ParseBool(text)
+}
+
+func (s *Server) applyVariables() error {
+	for _, v := range []struct{ name, key string }{
+		{"MINIO_ADDRESS", "s3_listen"}, {"MINIO_CONSOLE_ADDRESS", "console_listen"},
+		{"MINIO_DOMAIN", "base_domains"}, {"MINIO_SERVER_URL", "s3_url"}, {"MINIO_API_CORS_ALLOW_ORIGIN", "cors_origins"},
+		{"MINIO_SITE_REGION", "s3_region"}, {"MINIO_REGION_NAME", "s3_region"}, {"MINIO_REGION", "s3_region"},
+	} {
+		s.set(v.key, s.env.take(v.name), v.name)
+	}
+	const redirect = "MINIO_BROWSER_REDIRECT_URL"
+	if text := strings.TrimSuffix(s.env.take(redirect), "/"); text != "" {
+		if u, err := url.Parse(text); err == nil && u.Path != "" || text == strings.TrimSuffix(s.Settings["s3_url"], "/") {
+			s.warn("%s is ignored because the console needs its own host name or port, without a path", redirect)
+		} else {
+			s.set("console_url", text, redirect)
+		}
+	}
+	if text := s.env.take("MINIO_BROWSER"); text != "" {
+		on, err := parseSwitch(text)
+		if err != nil {
+			return fmt.Errorf("MINIO_BROWSER must be on or off, not %q", text)
+		}
+		if !on {
+			s.Settings["console_listen"] = "off"
+		}
+	}
+	return nil
+}
+
+func (s *Server) applyDefaultBuckets() error {
+	const variable = "MINIO_DEFAULT_BUCKETS"
+	for _, item := range splitList(s.env.take(variable)) {
+		name, policy, _ := strings.Cut(item, ":")
+		switch policy {
+		case "", "none", "private", "upload":
+			s.addBucket(name, "")
+		case "download", "public":
+			s.addBucket(name, ":download")
+		default:
+			return fmt.Errorf("%s: unknown policy %q for bucket %q: use none or download", variable, policy, name)
+		}
+		if policy == "upload" || policy == "public" {
+			s.warn("%s: %q does not allow anonymous uploads or listings here; set a bucket policy for those", variable, item)
+		}
+	}
+	return nil
+}
+
+func isOff(text string) bool {
+	on, err := parseSwitch(text)
+	return err == nil && !on
+}
+
+func isOn(text string) bool {
+	on, err := parseSwitch(text)
+	return err == nil && on
+}
+
+func noParity(text string) bool { return text == "EC:0" }
+
+func always(string) bool { return true }
+
+func never(string) bool { return false }
+
+const addDrives = "list more drives in PARTSTORE_STORE_DIRS, and set the parity with PARTSTORE_SCHEME"
+
+// unsupported says, by prefix, which values of a variable can be ignored. The first match applies.
+var unsupported = []struct {
+	prefix    string
+	ignorable func(value string) bool
+	advice    string
+}{
+	{"MINIO_KMS_", isOff, "use SSE-S3, which needs no KMS; see docs/guides/encryption.md"},
+	{"MINIO_SSE_", isOff, "use SSE-S3; see docs/guides/encryption.md"},
+	{"MINIO_AUDIT_", isOff, "set PARTSTORE_ACCESS_LOG=all"},
+	{"MINIO_WORM", isOff, `use "partctl bucket create --object-lock"`},
+	{"MINIO_POLICY_", isOff, `use "partctl policy"`},
+	{"MINIO_IAM_OPA_", isOff, `use "partctl policy"`},
+	{"MINIO_API_ROOT_ACCESS", isOn, `use "partctl key disable"`},
+	{"MINIO_CERT_PASSWD", never, "decrypt private.key"},
+	{"MINIO_INTERFACE", never, "give an IP address in --address"},
+	{"MINIO_CONFIG", never, "pass the settings of that file as environment variables"},
+	{"MINIO_STORAGE_CLASS_STANDARD", noParity, addDrives},
+	{"MINIO_STORAGE_CLASS_RRS", noParity, addDrives},
+	{"MINIO_ERASURE_", never, addDrives},
+	{"MINIO_ENDPOINTS", never, addDrives},
+	{"MINIO_ARGS", never, addDrives},
+	{"MINIO_DISTRIBUTED_", isOff, "see docs/guides/deploy-a-cluster.md"},
+	{"MINIO_SCHEME", func(scheme string) bool { return scheme == "http" }, "use --certs-dir for TLS"},
+	{"MINIO_NOTIFY_", always, `use "partctl target add"`},
+	{"MINIO_IDENTITY_", always, "see docs/reference/sts.md"},
+	{"MINIO_PROMETHEUS_", always, "scrape /metrics on the admin port"},
+	{"MINIO_", always, "see docs/reference/minio-server.md"},
+}
+
+// reviewUnread warns about or refuses the remaining variables. It shows no value, which may be secret.
+func (s *Server) reviewUnread() error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(s.env)) {
+		for _, u := range unsupported {
+			if !strings.HasPrefix(name, u.prefix) {
+				continue
+			}
+			if u.ignorable(s.env[name]) {
+				s.warn("%s is not supported and is ignored; %s", name, u.advice)
+			} else {
+				errs = append(errs, fmt.Errorf("%s is not supported, and ignoring it could weaken security or redundancy. Remove it, and %s", name, u.advice))
+			}
+			break
+		}
+	}
+	return errors.Join(errs...)
+}
