@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/fetch"
@@ -79,6 +80,7 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 			_, err := n.registry.BucketRights(ctx, name)
 			return errors.Is(err, metadata.ErrBucketNotFound)
 		},
+		StartingUntil: time.Now().Add(n.cfg.MinIOLiveDelay),
 	}
 }
 

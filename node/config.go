@@ -147,6 +147,10 @@ type Config struct {
 	// S3Region is the region of all buckets, as S3 clients see it.
 	S3Region string
 
+	// MinIOLiveDelay is the longest time for which /minio/health/live fails while the node starts.
+	// Default: it never fails.
+	MinIOLiveDelay time.Duration
+
 	// CustomDomains are the domains below which users may bind host names to
 	// their buckets. Default: none.
 	CustomDomains []string

@@ -110,6 +110,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		return err
 	}
 	cfg := c.withLogger(cmd)
+	cfg.MinIOLiveDelay = miniocompat.LiveDelay
 	for _, warning := range server.Warnings {
 		cfg.Logger.Warn(warning)
 	}

@@ -16,6 +16,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Addresses of the listeners that MinIO does not have.
@@ -23,6 +24,10 @@ const (
 	DefaultAdmin = "127.0.0.1:7073"
 	FreePort     = "127.0.0.1:0"
 )
+
+// LiveDelay limits how long /minio/health/live waits for the node to be ready. Test containers
+// send requests as soon as it succeeds, but a liveness probe must not interrupt a long recovery.
+const LiveDelay = 15 * time.Second
 
 // Settings are values by the keys of partd's configuration file.
 type Settings map[string]string

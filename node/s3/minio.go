@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/node/front"
@@ -23,6 +24,11 @@ type MinIOPaths struct {
 
 	// LacksBucket reports whether a bucket is known not to exist.
 	LacksBucket func(ctx context.Context, name string) bool
+
+	// StartingUntil makes the liveness check fail before this time, until Ready first succeeds.
+	StartingUntil time.Time
+
+	wasReady atomic.Bool
 
 	mu      sync.Mutex
 	checked time.Time
@@ -65,7 +71,7 @@ func (m *MinIOPaths) serveHealth(w http.ResponseWriter, r *http.Request, live bo
 	switch {
 	case r.URL.Query().Get("maintenance") == "true": // asks whether the node may be stopped, so 200 could be a lie
 		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The maintenance check is not supported. Use partctl node ok-to-stop.")
-	case live || m.isReady(r.Context()):
+	case live && (m.wasReady.Load() || time.Now().After(m.StartingUntil)), m.isReady(r.Context()):
 		w.WriteHeader(http.StatusOK)
 	default:
 		w.Header().Set("Retry-After", "1")
@@ -81,6 +87,7 @@ func (m *MinIOPaths) isReady(ctx context.Context) bool {
 		defer cancel()
 		m.ready = m.Ready(ctx) == nil
 		m.checked = time.Now()
+		m.wasReady.CompareAndSwap(false, m.ready)
 	}
 	return m.ready
 }

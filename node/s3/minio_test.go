@@ -58,3 +58,18 @@ func TestMinIOPaths(t *testing.T) {
 		want(passed, "PUT", "s3.test", "/minio/admin/v3/add-user", true)
 	})
 }
+
+func TestLivenessCanWaitForTheStart(t *testing.T) {
+	starting := errors.New("starting")
+	for _, tc := range []struct {
+		left   time.Duration
+		ready  error
+		status int
+	}{{time.Hour, starting, 503}, {time.Hour, nil, 200}, {-time.Second, starting, 200}} {
+		paths := s3.MinIOPaths{StartingUntil: time.Now().Add(tc.left), Ready: func(context.Context) error { return tc.ready }}
+		w := httptest.NewRecorder()
+		if !paths.Serve(w, httptest.NewRequest("GET", "/minio/health/live", nil)) || w.Code != tc.status {
+			t.Errorf("%+v: status %d", tc, w.Code)
+		}
+	}
+}
