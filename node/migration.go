@@ -8,7 +8,6 @@ import (
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/target"
 )
 
 // newMigrator returns the Migrator from which objects reads what is not copied yet.
@@ -31,7 +30,7 @@ func (n *Node) runMigrations(ctx context.Context) error {
 }
 
 func (n *Node) migrationSource(ctx context.Context, name, bucket string) (source.Bucket, error) {
-	client, err := n.targets.S3(ctx, name, target.Operator)
+	client, err := n.targets.Source(ctx, name, bucket)
 	if err != nil {
 		return source.Bucket{}, err
 	}

@@ -32,6 +32,9 @@ the buckets of the root user and of the users in --users can use it.
 Use tls:// for NATS or Kafka over TLS. List every Kafka broker as it advertises
 itself: nodes connect to no other address.
 
+Without --bucket, an S3 target stands for the whole store, which
+"partctl migrate start --all" needs. Replication cannot use it.
+
 For an S3 store that needs the bucket in the host name, add --virtual-host and
 leave the bucket out of --url. Temporary credentials need --session-token-file.
 
@@ -58,6 +61,10 @@ This command does not contact the server. Run "partctl target test" next.`,
 			return err
 		}
 		return e.print(t, func(w io.Writer) {
+			if isWholeStore(t) {
+				fmt.Fprintf(w, "Added target %s. It has no --bucket, so it stands for the whole store, and only migrations can use it.\n", t.Name)
+				return
+			}
 			fmt.Fprintf(w, "Added target %s.\nARN: %s\n", t.Name, t.ARN)
 			if len(t.Users) == 0 {
 				fmt.Fprintf(w, "Only the root user's buckets can use it. To allow others, run: partctl target update %s --users USER\n", t.Name)
@@ -131,6 +138,8 @@ func newTargetList(e *env) *cobra.Command {
 	}
 }
 
+func isWholeStore(t admin.Target) bool { return t.Type == "s3" && t.Bucket == "" }
+
 func targetDetails(t admin.Target) (details []string) {
 	add := func(set bool, text string) {
 		if set {
@@ -142,6 +151,7 @@ func targetDetails(t admin.Target) (details []string) {
 	add(t.Topic != "", "topic="+t.Topic)
 	add(t.SASL != "", "sasl="+t.SASL)
 	add(t.Bucket != "", "bucket="+t.Bucket)
+	add(isWholeStore(t), "all-buckets")
 	add(t.VirtualHost, "virtual-host")
 	add(t.Bandwidth != 0, "bandwidth="+strings.ReplaceAll(size(t.Bandwidth), " ", "")+"/s")
 	add(t.OnFull != "", "on-full="+t.OnFull)

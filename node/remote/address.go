@@ -22,7 +22,7 @@ func CheckVirtualHost(endpoint, bucket string) error {
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
 		return errors.New("virtual-hosted addresses need a URL with a host name, not an IP address")
 	}
-	if len(bucket) > 63 || !hostLabels.MatchString(bucket) {
+	if len(bucket) > 63 || bucket != "" && !hostLabels.MatchString(bucket) {
 		return fmt.Errorf("the bucket name %.100q cannot be part of a host name; virtual-hosted addresses need up to 63 lower-case letters, digits, hyphens and dots", bucket)
 	}
 	return nil
@@ -32,7 +32,7 @@ func CheckVirtualHost(endpoint, bucket string) error {
 func (c *Client) address(r Request) *url.URL {
 	u := c.endpoint
 	switch {
-	case c.virtualHost:
+	case c.virtualHost && c.bucket != "":
 		u.Host, u.Path = c.bucket+"."+u.Host, "/"+r.Key
 	case r.Key == "":
 		u.Path = "/" + c.bucket

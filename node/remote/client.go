@@ -63,14 +63,29 @@ type Client struct {
 
 // New validates c. It does not contact the store.
 func New(c Config) (*Client, error) {
+	if err := checkBucket(c.Bucket); err != nil {
+		return nil, err
+	}
+	return NewStore(c)
+}
+
+func checkBucket(name string) error {
+	if name == "" || name == "." || name == ".." || strings.Contains(name, "/") {
+		return fmt.Errorf("invalid bucket name %q", name)
+	}
+	return nil
+}
+
+// NewStore is like New, but accepts an empty Bucket. Such a client addresses the store itself.
+func NewStore(c Config) (*Client, error) {
 	u, err := url.Parse(c.Endpoint)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
 		return nil, errors.New("the URL of an S3 store must have the form https://HOST[:PORT] or http://HOST[:PORT]")
 	case u.User != nil || u.Path != "" && u.Path != "/" || strings.ContainsAny(c.Endpoint, "?#"):
 		return nil, errors.New("the URL of an S3 store must not contain credentials, a path or a query; give the bucket separately")
-	case c.Bucket == "" || c.Bucket == "." || c.Bucket == ".." || strings.Contains(c.Bucket, "/"):
-		return nil, fmt.Errorf("invalid bucket name %q", c.Bucket)
+	case c.Bucket != "" && checkBucket(c.Bucket) != nil:
+		return nil, checkBucket(c.Bucket)
 	case c.AccessKeyID == "" || c.Secret == "":
 		return nil, errors.New("an S3 store needs an access key ID and a secret")
 	case c.Bandwidth < 0:
@@ -115,6 +130,21 @@ func (c *Client) WithHeader(name, value string) *Client {
 	maps.Copy(with.header, c.header)
 	with.header.Set(name, value)
 	return &with
+}
+
+// WithBucket returns a client for a bucket of the same store. It shares the connections and the
+// bandwidth limit of c.
+func (c *Client) WithBucket(name string) (*Client, error) {
+	err := checkBucket(name)
+	if err == nil && c.virtualHost {
+		err = CheckVirtualHost(c.Endpoint(), name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	with := *c
+	with.bucket = name
+	return &with, nil
 }
 
 // Close closes idle connections. Running requests continue.

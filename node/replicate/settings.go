@@ -128,7 +128,7 @@ func (s *Settings) authorize(ctx context.Context, by Caller, c Config) error {
 		if buckets[r.Target] == "" {
 			for _, user := range []string{by.Bucket.Owner, by.Subject.Grantee()} {
 				t, err := s.Targets.Granted(ctx, r.Target, user)
-				if errors.Is(err, target.ErrUnknown) || err == nil && t.Type != metadata.TargetS3 {
+				if errors.Is(err, target.ErrUnknown) || err == nil && (t.Type != metadata.TargetS3 || t.Bucket == "") {
 					return unknownTarget(r.Target)
 				} else if err != nil {
 					return err

@@ -148,6 +148,24 @@ func (d *Directory) Send(ctx context.Context, name, owner string, m Message) err
 // S3 returns the client of an S3 target that the buckets of owner may use. The Directory owns the
 // client. Call S3 again for each piece of work, so that changes of the target take effect.
 func (d *Directory) S3(ctx context.Context, name, owner string) (*remote.Client, error) {
+	c, err := d.s3(ctx, name, owner)
+	if err == nil && c.Bucket() == "" {
+		return nil, fmt.Errorf("target %q has no bucket, so only migrations can use it", name)
+	}
+	return c, err
+}
+
+// Source is S3 for the operator's migrations and comparisons. If the target has no bucket, the client
+// addresses the given one or, if that is "", the store itself.
+func (d *Directory) Source(ctx context.Context, name, bucket string) (*remote.Client, error) {
+	c, err := d.s3(ctx, name, Operator)
+	if err != nil || c.Bucket() != "" || bucket == "" {
+		return c, err
+	}
+	return c.WithBucket(bucket)
+}
+
+func (d *Directory) s3(ctx context.Context, name, owner string) (*remote.Client, error) {
 	t, err := d.recentlyGranted(ctx, name, owner)
 	if err != nil {
 		return nil, err
@@ -223,7 +241,7 @@ func (d *Directory) newClient(t metadata.Target) (*client, error) {
 	case metadata.TargetKafka:
 		c.sender, err = newKafka(t, secrets, roots)
 	case metadata.TargetS3:
-		c.s3, err = remote.New(remote.Config{
+		c.s3, err = remote.NewStore(remote.Config{
 			Endpoint: t.URL, Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Secret: secrets.Secret,
 			SessionToken: secrets.Token, VirtualHost: t.VirtualHost, RootCAs: roots, Bandwidth: t.Bandwidth,
 		})

@@ -18,6 +18,11 @@ func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetTy
 	if t, err = d.Draft(metadata.Target{Name: name, Type: kind}, s); err != nil {
 		return t, err
 	}
+	if kind == metadata.TargetS3 && t.Bucket == "" {
+		if r, ok := d.Registry.(interface{ Knows(metadata.Version) bool }); !ok || !r.Knows(metadata.Version8) {
+			return t, invalid("an s3 target needs a bucket until the cluster has version 8")
+		}
+	}
 	return t, d.Registry.CreateTarget(ctx, t)
 }
 
@@ -110,6 +115,10 @@ func (d *Directory) Test(ctx context.Context, t metadata.Target) error {
 	if c.s3 != nil {
 		ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 		defer cancel()
+		if t.Bucket == "" {
+			_, err := c.s3.ListBuckets(ctx)
+			return c.credentials.redact(err)
+		}
 		var listing struct {
 			XMLName struct{} `xml:"ListBucketResult"`
 		}

@@ -104,7 +104,7 @@ func (s Settings) apply(t *metadata.Target, c *credentials) error {
 	if err := s.checkFits(t.Type); err != nil {
 		return err
 	}
-	if t.Bucket != "" && s.Bucket != nil && *s.Bucket != t.Bucket {
+	if t.URL != "" && s.Bucket != nil && *s.Bucket != t.Bucket {
 		return invalid("the bucket of a target cannot change, because replication and migration track their progress in it; add another target")
 	}
 	if t.HasSessionToken && s.SessionToken == nil && (c.Token == "" || s.AccessKeyID != nil && *s.AccessKeyID != t.AccessKeyID) {
@@ -215,7 +215,7 @@ func checkForType(t *metadata.Target, c *credentials) error {
 		}
 	case metadata.TargetS3:
 		switch {
-		case !validBucket.MatchString(t.Bucket):
+		case t.Bucket != "" && !validBucket.MatchString(t.Bucket):
 			return invalid("an s3 target needs a bucket name of ASCII letters, digits, dots, underscores and hyphens")
 		case t.AccessKeyID == "" || c.Secret == "":
 			return invalid("an s3 target needs an access key ID and a secret")

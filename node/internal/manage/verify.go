@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/verify"
 	"github.com/partstore/partstore/node/migrate/source"
-	"github.com/partstore/partstore/node/target"
 )
 
 // maxVerifying limits the comparisons that run on one node at a time.
@@ -65,7 +64,7 @@ func (o *Operator) prepareVerify(ctx context.Context, q admin.VerifyRequest) (cf
 	} else if t.Type != metadata.TargetS3 {
 		return cfg, fmt.Errorf("%w: target %s has the type %s, but a comparison needs an s3 target", admin.ErrInvalid, t.Name, t.Type)
 	}
-	client, err := o.TargetDirectory.S3(ctx, q.Target, target.Operator)
+	client, err := o.TargetDirectory.Source(ctx, q.Target, b.Name)
 	if err != nil {
 		return cfg, fromTarget(err)
 	}
