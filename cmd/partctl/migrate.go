@@ -14,7 +14,7 @@ import (
 )
 
 func newMigrate(e *env) *cobra.Command {
-	return group("migrate", "Move a bucket here from another S3 store",
+	return group("migrate", "Move buckets here from another S3 store",
 		newMigrateStart(e), newMigrateStatus(e), newMigratePause(e), newMigrateCatchUp(e), newMigrateFinish(e), newMigrateCancel(e))
 }
 
@@ -32,7 +32,7 @@ func (e *env) onBucket(cmd *cobra.Command, required bool, f func(ctx context.Con
 		if err := refuseEmpty(cmd, "bucket"); err != nil {
 			return err
 		}
-		if required && *bucket == "" {
+		if all, _ := cmd.Flags().GetBool("all"); required && *bucket == "" && !all { // false without that flag
 			return fmt.Errorf("%w: --bucket is required", errUsage)
 		}
 		return f(ctx, c, *bucket)
@@ -79,12 +79,16 @@ func (w *migrationWait) over(m admin.Migration) bool {
 func newMigrateStart(e *env) *cobra.Command {
 	var wait migrationWait
 	cmd := &cobra.Command{
-		Use:   "start --from TARGET --bucket NAME",
-		Short: "Start or resume the migration of a bucket",
+		Use:   "start --from TARGET {--bucket NAME | --all}",
+		Short: "Start or resume the migration of one or all buckets",
 		Long: `Start to copy the bucket of an S3 target into a new or empty bucket, with its
 versions, ETags, modification times, metadata, tags and locks. Stop all writers
-and lifecycle rules at the source first. Partstore never writes there. An existing
-bucket of another user than usr-root is refused, unless --owner names that user.
+at the source first. Partstore never writes there. An existing bucket of another
+user than usr-root is refused, unless --owner names that user.
+
+--all needs a target that was added without --bucket. Each bucket then keeps its
+name, policy, lifecycle rules, tags, default encryption and CORS rules. The exit
+status is 3 if a bucket cannot be migrated. You can repeat the command.
 
 Clients get 503 until the source is indexed. From then on they can read and
 write, while the data is copied in the background. The migration continues if
@@ -92,21 +96,35 @@ you press Ctrl-C.
 
 If the bucket already has a migration, the command resumes it and retries the
 versions that failed.`,
-		Example: `  partctl migrate start --from old-photos --bucket photos
+		Example: `  partctl migrate start --from old --all --dry-run
+  partctl migrate start --from old --all
   partctl migrate start --from old-photos --bucket photos --wait 1h --for indexed
   partctl migrate start --bucket photos`,
 	}
 	from := cmd.Flags().String("from", "", "`name` of the S3 target to copy from; not needed to resume")
 	owner := cmd.Flags().String("owner", "", "`user` (name or ID) who owns the bucket, or is to own a new one (default: usr-root)")
 	refuseRepeats(cmd, "from", "owner")
+	dryRun := cmd.Flags().Bool("dry-run", false, "list what would and would not be copied, and change nothing")
+	skip := cmd.Flags().Bool("skip-settings", false, "do not copy policy, lifecycle rules, tags, default encryption and CORS rules")
 	wait.addFlags(cmd)
+	all := addAllFlag(cmd)
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) (err error) {
 		if err := errors.Join(refuseEmpty(cmd, "from", "owner"), wait.check(cmd)); err != nil {
 			return err
 		}
-		start := admin.MigrationStart{Bucket: bucket, From: *from}
+		start := admin.MigrationStart{Bucket: bucket, From: *from, SkipSettings: *skip}
 		if start.Owner, err = findUser(ctx, c, *owner); err != nil {
 			return err
+		}
+		switch {
+		case *dryRun && wait.patience > 0:
+			return fmt.Errorf("%w: --dry-run and --wait cannot be combined", errUsage)
+		case *all && *dryRun:
+			return e.planStore(ctx, c, start)
+		case *all:
+			return e.startStore(ctx, c, start, wait)
+		case *dryRun:
+			return e.planBucket(ctx, c, start)
 		}
 		m, err := c.StartMigrationFor(ctx, start)
 		if err != nil {
@@ -122,9 +140,10 @@ versions that failed.`,
 func newMigrateStatus(e *env) *cobra.Command {
 	var wait migrationWait
 	cmd := &cobra.Command{
-		Use:   "status [--bucket NAME]",
+		Use:   "status [--bucket NAME | --all]",
 		Short: "Show the progress and the failures of migrations",
-		Long: `Show all migrations, or one in detail.
+		Long: `Show all migrations, or one in detail. --all sums up all buckets of a store in
+one line, and names those that need attention or have no migration.
 
 The exit status is 3 if a migration has a problem, failed or dropped versions,
 or differences from its source, or if it ended in a state other than finished.
@@ -136,12 +155,15 @@ migration cannot get there without you.`,
 	}
 	failures := cmd.Flags().Int("failures", admin.DefaultMigrationFailures, fmt.Sprintf("maximum `number` of failed and of unverified versions to list, up to %d", admin.MaxMigrationFailures))
 	wait.addFlags(cmd)
+	all, from := addStoreFlags(cmd, "failures")
 	return e.onBucket(cmd, false, func(ctx context.Context, c *admin.Client, bucket string) error {
 		switch err := wait.check(cmd); {
 		case err != nil:
 			return err
+		case *all:
+			return e.showStore(ctx, c, *from, wait)
 		case bucket == "" && (wait.patience > 0 || cmd.Flags().Changed("failures")):
-			return fmt.Errorf("%w: --wait and --failures need --bucket", errUsage)
+			return fmt.Errorf("%w: --wait needs --bucket or --all, and --failures needs --bucket", errUsage)
 		case bucket == "":
 			return e.listMigrations(ctx, c)
 		case wait.patience > 0:
@@ -200,14 +222,19 @@ func (e *env) awaitMigration(ctx context.Context, c *admin.Client, bucket string
 }
 
 func newMigratePause(e *env) *cobra.Command {
-	return e.onBucket(&cobra.Command{
-		Use:   "pause --bucket NAME",
+	cmd := &cobra.Command{
+		Use:   "pause {--bucket NAME | --all}",
 		Short: "Pause a migration",
 		Long: `Pause indexing and the background copy. Clients still read from the source what
 is not copied yet. Objects that are partly copied start over when you resume
 with "partctl migrate start".`,
 		Example: "  partctl migrate pause --bucket photos",
-	}, true, func(ctx context.Context, c *admin.Client, bucket string) error {
+	}
+	all, from := addStoreFlags(cmd)
+	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
+		if *all {
+			return e.pauseStore(ctx, c, *from)
+		}
 		m, err := c.PauseMigration(ctx, bucket)
 		if err != nil {
 			return err

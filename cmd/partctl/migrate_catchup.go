@@ -13,7 +13,7 @@ import (
 
 func newMigrateCatchUp(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "catch-up --bucket NAME",
+		Use:   "catch-up {--bucket NAME | --all}",
 		Short: "Compare a bucket with its source and copy what it lacks",
 		Long: `Compare the bucket with a new listing of its source, and index the versions that
 are missing or newer. They are then copied in the background. What clients have
@@ -31,9 +31,13 @@ The exit status is 3 if differences are left.`,
 	cmd.Flags().BoolVar(&o.Delete, "delete", false, "permanently remove the versions that the source has deleted or replaced by older ones")
 	cmd.Flags().BoolVar(&o.Undelete, "undelete", false, "also copy the versions that clients may have deleted here before cluster version 8")
 	addDifferencesFlag(cmd, &o.Limit)
+	all, from := addStoreFlags(cmd, "delete", "undelete")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
 		if err := checkDifferencesFlag(o.Limit); err != nil {
 			return err
+		}
+		if *all {
+			return e.catchUpStore(ctx, c, *from, o.Limit)
 		}
 		result, err := c.CatchUpMigration(ctx, bucket, o)
 		if err != nil {

@@ -21,7 +21,7 @@ type finishedMigration struct {
 
 func newMigrateFinish(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "finish --bucket NAME",
+		Use:   "finish {--bucket NAME | --all}",
 		Short: "Compare a bucket with its source and end the migration",
 		Long: `Compare the bucket, version by version, with a new listing of its source. If
 they do not differ, end the migration. Lifecycle rules, replication and bucket
@@ -31,7 +31,8 @@ If they differ, the differences are listed and the migration stays open. Resolve
 them with "partctl migrate catch-up".
 
 The exit status is 0 only if the state is finished. It is 3 if there are
-differences, if versions were dropped, and with --skip-check.`,
+differences, if versions were dropped, and with --skip-check. With --all, it is 0
+only if every bucket that the source has now is finished.`,
 		Example: `  partctl migrate finish --bucket photos
   partctl migrate finish --bucket photos --drop-failed`,
 	}
@@ -39,9 +40,13 @@ differences, if versions were dropped, and with --skip-check.`,
 	drop := cmd.Flags().Bool("drop-failed", false, "remove the versions that could not be copied from the bucket; the source keeps them")
 	cmd.Flags().BoolVar(&o.SkipCheck, "skip-check", false, "end the migration without comparing, even if the source differs or is gone")
 	addDifferencesFlag(cmd, &o.Limit)
+	all, from := addStoreFlags(cmd, "drop-failed", "skip-check")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
 		if err := checkDifferencesFlag(o.Limit); err != nil {
 			return err
+		}
+		if *all {
+			return e.finishStore(ctx, c, *from, o.Limit)
 		}
 		m, err := c.Migration(ctx, bucket, admin.DefaultMigrationFailures)
 		if err != nil {
@@ -94,6 +99,8 @@ func refuseToFinish(m admin.Migration, drop bool) error {
 	return nil
 }
 
+const unlistedCaveat = "No comparison finds objects that the source does not list. MinIO hides a/b while any version or delete marker of a exists."
+
 func printFinished(w io.Writer, c admin.MigrationComparison, compared bool) {
 	if c.Left > 0 {
 		printMigrationFacts(w, c.Migration)
@@ -104,7 +111,7 @@ func printFinished(w io.Writer, c admin.MigrationComparison, compared bool) {
 	if describeMigration(w, c.Migration); !compared {
 		return
 	}
-	fmt.Fprintln(w, "No comparison finds objects that the source does not list. MinIO hides a/b while any version or delete marker of a exists.")
+	fmt.Fprintln(w, unlistedCaveat)
 	if c.Migration.State == admin.MigrationFinished {
 		fmt.Fprintf(w, "Before you switch off the source, run:\n  %s\n", verifyCommandFor(c.Migration))
 		fmt.Fprintln(w, "The comparison with the source found no difference.")

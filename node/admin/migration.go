@@ -141,7 +141,7 @@ var (
 	listMigrations  = shows[None, []Migration]("GET /v1/migrations").inConsole(policy.ViewCluster)
 	showMigration   = reveals[migrationQuery, Migration]("GET /v1/migration").withLimit("failures", DefaultMigrationFailures, 0, MaxMigrationFailures)
 	recheckSource   = reveals[sourceQuery, SourceCheck]("GET /v1/migration/source")
-	startMigration  = changes[MigrationStart, Migration]("POST /v1/migration", metadata.EventMigration, "start migration", "bucket", "from", "owner")
+	startMigration  = changes[MigrationStart, Migration]("POST /v1/migration", metadata.EventMigration, "start migration", "bucket", "from", "owner", "skip_settings")
 	pauseMigration  = changes[string, Migration]("POST /v1/migration/pause", metadata.EventMigration, "pause migration", "bucket").parameter("bucket")
 	dropFailed      = changes[string, Migration]("POST /v1/migration/drop-failed", metadata.EventMigration, "drop failed versions", "bucket").parameter("bucket")
 	finishMigration = changes[string, Migration]("POST /v1/migration/finish", metadata.EventMigration, "finish migration", "bucket").parameter("bucket")
@@ -177,6 +177,9 @@ type MigrationStart struct {
 	Bucket string `query:"bucket"`
 	From   string `query:"from"`  // the target; may be "" to resume
 	Owner  string `query:"owner"` // ID of the user who owns or is to own the bucket; default usr-root
+
+	// SkipSettings leaves out the settings that a migration from a target without a bucket copies.
+	SkipSettings bool `query:"skip_settings,omitzero"`
 }
 
 // StartMigration is StartMigrationFor with a bucket of root.
@@ -191,10 +194,10 @@ func (c *Client) StartMigrationFor(ctx context.Context, s MigrationStart) (Migra
 
 func (h *handler) startMigration(ctx context.Context, s MigrationStart) (Migration, error) {
 	switch {
-	case s.Owner == "":
+	case s.Owner == "" && !s.SkipSettings:
 		return h.cfg.Migrations.StartMigration(ctx, s.Bucket, s.From)
 	case h.cfg.StartMigration == nil:
-		return Migration{}, fmt.Errorf("%w: this server does not support owner", ErrInvalid)
+		return Migration{}, fmt.Errorf("%w: this server does not support owner or skip_settings", ErrInvalid)
 	}
 	return h.cfg.StartMigration(ctx, s)
 }
@@ -243,6 +246,9 @@ func (m OpenMigration) failing() bool {
 	return m.Failed > 0 || m.State == MigrationRetrying || m.State == MigrationStopped || m.State == MigrationDiffers
 }
 
+// maxNamedMigrations keeps a finding readable while hundreds of buckets are migrated.
+const maxNamedMigrations = 5
+
 // migrating describes the migrations that are failing, or the others.
 func (s *Status) migrating(failing bool) string {
 	var all []string
@@ -259,13 +265,16 @@ func (s *Status) migrating(failing bool) string {
 		}
 		all = append(all, text)
 	}
+	if more := len(all) - maxNamedMigrations; more > 0 {
+		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
+	}
 	return strings.Join(all, "; ")
 }
 
 // migrationStatusCommands show the details of the failing migrations.
 func migrationStatusCommands(s *Status) (all [][]string) {
 	for _, m := range s.Migrations {
-		if m.failing() {
+		if m.failing() && len(all) < maxNamedMigrations {
 			all = append(all, []string{"partctl", "migrate", "status", "--bucket", m.Bucket})
 		}
 	}

@@ -21,7 +21,10 @@ const (
 	lastRetry  = 3600 // that delay doubles up to this
 )
 
-const stubsPerPage = 1000
+const (
+	stubsPerPage = 1000
+	stubsPerPass = 100 // each of hundreds of jobs holds a page while it waits for a slot
+)
 
 // place identifies a stub in its bucket.
 type place struct {
@@ -36,7 +39,7 @@ type job struct {
 	metadata.MigrationRequest
 	stop    context.CancelFunc
 	retired bool // it has stopped, and the registry knows; only Run uses this
-	slots   chan struct{}
+	slots   targetSlots
 	hints   chan place
 	copies  sync.WaitGroup
 
@@ -91,6 +94,12 @@ var listed = metadata.ListPosition{Version: "listed"}
 
 // index adds one page of the source's flat listing or, after the last, completes the index.
 func (j *job) index(ctx context.Context, row metadata.Migration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case j.slots.indexes <- struct{}{}:
+		defer func() { <-j.slots.indexes }()
+	}
 	if row.Position == listed {
 		return j.completeIndex(ctx, row)
 	}
@@ -130,7 +139,7 @@ func (j *job) completeIndex(ctx context.Context, row metadata.Migration) error {
 
 // pass starts a copy of each stub in key order, but first of those that clients have read.
 func (j *job) pass(ctx context.Context, retry bool) error {
-	for q := (metadata.StubQuery{Limit: stubsPerPage}); ; {
+	for q := (metadata.StubQuery{Limit: stubsPerPass}); ; {
 		page, err := j.m.Registry.Stubs(ctx, j.Bucket, q)
 		if err != nil {
 			return err
@@ -157,10 +166,10 @@ func (j *job) start(ctx context.Context, at place, retry bool) {
 	select {
 	case <-ctx.Done():
 		return
-	case j.slots <- struct{}{}:
+	case j.slots.copies <- struct{}{}:
 	}
 	j.copies.Go(func() {
-		defer func() { <-j.slots }()
+		defer func() { <-j.slots.copies }()
 		defer j.mark(at, false)
 		// The page may be old, and a copy of a stub that is gone would be wasted.
 		found, err := j.m.Registry.Stubs(ctx, j.Bucket, metadata.StubQuery{After: &metadata.Object{Key: at.key, Seq: at.seq + 1}, Limit: 1})

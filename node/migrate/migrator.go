@@ -84,15 +84,15 @@ type Migrator struct {
 	meter   meter
 
 	mu    sync.Mutex
-	jobs  map[string]*job          // by bucket; only on the leader
-	slots map[string]chan struct{} // by target
+	jobs  map[string]*job        // by bucket; only on the leader
+	slots map[string]targetSlots // by target
 }
 
 // New returns a Migrator. It serves reads at once, and copies while Run is running.
 func New(cfg Config) *Migrator {
 	return &Migrator{
 		Config: cfg, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
-		jobs: map[string]*job{}, slots: map[string]chan struct{}{},
+		jobs: map[string]*job{}, slots: map[string]targetSlots{},
 	}
 }
 

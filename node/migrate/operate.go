@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,6 +103,16 @@ func Warnings(row metadata.Migration) []string {
 	return warnings
 }
 
+// NoteSettings removes the copied settings from those that a request names as not copied, and adds warnings.
+func NoteSettings(q *metadata.MigrationRequest, copied, warnings []string) {
+	lines, earlier := notes(metadata.Migration{MigrationRequest: *q})
+	lines = slices.DeleteFunc(lines, func(name string) bool { return slices.Contains(copied, name) })
+	for _, text := range append(earlier, warnings...) {
+		lines = append(lines, warningPrefix+strings.ReplaceAll(text, "\n", " "))
+	}
+	q.Notes = strings.Join(lines, "\n")
+}
+
 // Resume continues a migration, and has its failed versions tried again.
 func (m *Migrator) Resume(ctx context.Context, row metadata.Migration) (err error) {
 	if row, err = m.Registry.ReportMigration(ctx, row, ""); err != nil {
@@ -142,7 +153,7 @@ func (m *Migrator) forEach(ctx context.Context, bucket string, q metadata.StubQu
 const maxSkew = 15 * time.Minute
 
 // Recheck lists a page of the source again. It returns the page, and those of its versions that
-// were written after the migration started and that the bucket lacks.
+// were written after the migration started, or after its final comparison, and that the bucket lacks.
 func (m *Migrator) Recheck(ctx context.Context, row metadata.Migration, at metadata.ListPosition) (page source.Page, late []metadata.SourceVersion, err error) {
 	from, err := m.sourceOf(ctx, row.MigrationRequest)
 	if err != nil {
@@ -151,8 +162,12 @@ func (m *Migrator) Recheck(ctx context.Context, row metadata.Migration, at metad
 	if page, err = from.List(ctx, at); err != nil {
 		return page, nil, err
 	}
+	since := row.Started
+	if row.State == metadata.MigrationFinished && row.Differences == 0 && row.Compared.After(since) {
+		since = row.Compared
+	}
 	for _, v := range page.Versions {
-		if v.Modified.Before(row.Started.Add(-maxSkew)) {
+		if v.Modified.Before(since.Add(-maxSkew)) {
 			continue
 		}
 		o, err := m.Registry.ObjectVersion(ctx, row.Bucket, v.Key, metadata.Object{VersionID: v.VersionID}.Version())
@@ -164,7 +179,7 @@ func (m *Migrator) Recheck(ctx context.Context, row metadata.Migration, at metad
 		}
 		// An older version that the bucket lacks was deleted or overwritten here, unless the bucket
 		// still has its predecessor.
-		if v.Modified.After(row.Started) || err == nil && o.Modified.Before(v.Modified) && o.Modified.Before(row.Started) {
+		if v.Modified.After(since) || err == nil && o.Modified.Before(v.Modified) && o.Modified.Before(row.Started) {
 			late = append(late, v)
 		}
 	}

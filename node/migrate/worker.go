@@ -12,6 +12,12 @@ import (
 // copiesPerTarget limits the versions that are copied from one target at the same time.
 const copiesPerTarget = 16
 
+// indexesPerTarget limits the buckets of one target that are listed at the same time.
+const indexesPerTarget = 8
+
+// targetSlots are the semaphores that the jobs of one target share.
+type targetSlots struct{ copies, indexes chan struct{} }
+
 // Run measures the progress of all migrations, and carries them out while this node leads. It is safe
 // for two nodes to believe that they lead, because the registry accepts each step only once.
 func (m *Migrator) Run(ctx context.Context) error {
@@ -62,8 +68,8 @@ func (m *Migrator) arrange(ctx context.Context, due map[string]metadata.Migratio
 		}
 	}
 	for bucket, row := range due {
-		if m.slots[row.Target] == nil {
-			m.slots[row.Target] = make(chan struct{}, copiesPerTarget)
+		if _, ok := m.slots[row.Target]; !ok {
+			m.slots[row.Target] = targetSlots{make(chan struct{}, copiesPerTarget), make(chan struct{}, indexesPerTarget)}
 		}
 		if m.jobs[bucket] == nil {
 			ctx, stop := context.WithCancel(ctx)

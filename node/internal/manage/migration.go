@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/target"
@@ -110,7 +108,7 @@ func (o *Operator) StartMigrationFor(ctx context.Context, start admin.MigrationS
 	switch {
 	case err != nil && !errors.Is(err, admin.ErrNotFound):
 	case err != nil || row.State == metadata.MigrationFinished:
-		err = o.beginMigration(ctx, bucket, from, cmp.Or(start.Owner, iam.Root))
+		err = o.beginMigration(ctx, start)
 	case from != "" && from != row.Target:
 		err = fmt.Errorf("%w: %q is being migrated from target %q", admin.ErrRefused, bucket, row.Target)
 	default:
@@ -137,39 +135,6 @@ func (o *Operator) ownedBucket(ctx context.Context, name, owner string) (metadat
 		err = fmt.Errorf("%w: bucket %q belongs to %q, who could read the data; choose another bucket, or confirm with --owner %[3]s", admin.ErrRefused, name, b.Owner)
 	}
 	return b.Bucket, err
-}
-
-func (o *Operator) beginMigration(ctx context.Context, bucket, from, owner string) error {
-	if from == "" {
-		return fmt.Errorf("%w: %q has no migration to resume; to start one, name the target with --from", admin.ErrInvalid, bucket)
-	}
-	if err := o.Registry.Require(metadata.Version7); err != nil {
-		return err
-	}
-	if t, err := o.TargetDirectory.Granted(ctx, from, target.Operator); err != nil {
-		return err
-	} else if t.Type != metadata.TargetS3 {
-		return target.ErrUnknown
-	}
-	q, err := o.Migrator.Prepare(ctx, from, bucket)
-	if err != nil {
-		return err
-	}
-	ctx = metadata.PinBuckets(ctx, o.Now())
-	switch b, err := o.ownedBucket(ctx, bucket, owner); {
-	case errors.Is(err, metadata.ErrBucketNotFound):
-		if err := o.CreateBucket(ctx, admin.NewBucket{Name: bucket, Owner: owner}); err != nil {
-			return err
-		}
-	case err != nil:
-		return err
-	case b.Replica:
-		return fmt.Errorf("%w: %q is a replica, so only replication may write to it", admin.ErrRefused, bucket)
-	default:
-		migrate.KeepVersioning(&q, b)
-	}
-	_, err = o.Registry.StartMigration(ctx, q)
-	return err
 }
 
 // PauseMigration implements admin.MigrationService.

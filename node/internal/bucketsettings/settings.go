@@ -1,0 +1,139 @@
+// Package bucketsettings converts the bucket settings of another S3 store for a migration.
+//
+// A converted policy opens nothing that was closed at the source, and converted lifecycle rules
+// delete nothing earlier. What cannot be converted is left out with a warning, or is an error if the
+// bucket would be less protected without it.
+package bucketsettings
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/migrate/source"
+	"github.com/partstore/partstore/node/s3"
+)
+
+// maxWarnings limits the warnings about one setting, because a migration's notes are small.
+const maxWarnings = 4
+
+// Destination is the bucket that receives the settings.
+type Destination struct {
+	Bucket     string
+	Locked     bool // the source has object lock
+	Now        time.Time
+	Current    func(metadata.Setting) ([]byte, error) // nil if it is not set
+	CanEncrypt func() error
+}
+
+// Plan is what a migration does with the settings.
+type Plan struct {
+	Documents map[metadata.Setting][]byte // stored forms that the bucket lacks
+	Copied    []string                    // named as in source.Bucket.Uncopied
+	Warnings  []string
+}
+
+var settings = []struct {
+	subresource string
+	setting     metadata.Setting
+}{
+	{"policy", metadata.SettingPolicy}, {"lifecycle", metadata.SettingLifecycle}, {"tagging", metadata.SettingTags},
+	{"encryption", metadata.SettingEncryption}, {"cors", metadata.SettingCORS},
+}
+
+// Read plans the copy of a bucket's settings. It never plans to replace one that the destination has.
+func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error) {
+	if err := checkPolicyFormat(ctx, from, to.Bucket); err != nil {
+		return Plan{}, err
+	}
+	p := Plan{Documents: map[metadata.Setting][]byte{}}
+	for _, s := range settings {
+		name, document, err := from.Document(ctx, s.subresource)
+		if err != nil {
+			return Plan{}, err
+		}
+		current, err := to.Current(s.setting)
+		if err != nil {
+			return Plan{}, err
+		}
+		stored, warnings, err := to.convert(ctx, from, s.setting, document, current)
+		switch {
+		case err != nil:
+			return Plan{}, fmt.Errorf("%s: %w", name, err)
+		case stored == nil && len(current) > 0:
+			warnings = append(warnings, "the bucket here keeps its own setting")
+		case stored == nil:
+		case len(current) == 0:
+			p.Documents[s.setting] = stored
+		case s.setting != metadata.SettingEncryption && !bytes.Equal(stored, current):
+			return Plan{}, fmt.Errorf("%s: the bucket here already has a different setting", name)
+		}
+		if stored != nil {
+			p.Copied = append(p.Copied, name)
+		}
+		if more := len(warnings) - maxWarnings; more > 0 {
+			warnings = append(warnings[:maxWarnings], fmt.Sprintf("%d more changes; compare the setting with the source's", more))
+		}
+		for _, text := range warnings {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s: %.200s", name, text))
+		}
+	}
+	return p, nil
+}
+
+// checkPolicyFormat refuses a policy that another Partstore does not evaluate by today's S3 rules.
+// That of "partctl bucket create --download" means the same in every format.
+func checkPolicyFormat(ctx context.Context, from source.Bucket, bucket string) error {
+	format, err := from.PolicyHeader(ctx, s3.FormatHeader)
+	if err != nil || format == "" {
+		return err
+	}
+	if _, document, err := from.Document(ctx, "policy"); err != nil || bytes.Equal(document, s3.DownloadPolicy(bucket)[1:]) {
+		return err
+	}
+	return fmt.Errorf("the bucket policy has the format %.20q, so a copy could grant more", format)
+}
+
+func (to Destination) convert(ctx context.Context, from source.Bucket, setting metadata.Setting, document, current []byte) (stored []byte, warnings []string, err error) {
+	if document == nil {
+		return nil, nil, nil
+	}
+	switch setting {
+	case metadata.SettingPolicy:
+		minio, err := from.IsMinIO(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		c := policyConverter{bucket: to.Bucket, minio: minio}
+		if !minio {
+			_, block, err := from.Document(ctx, "publicAccessBlock")
+			if err != nil {
+				return nil, nil, err
+			}
+			c.restricted = bytes.Contains(block, []byte("<RestrictPublicBuckets>true<"))
+		}
+		return c.convert(document)
+	case metadata.SettingEncryption:
+		if bytes.Contains(document, []byte("aws:kms")) {
+			warnings = []string{"SSE-KMS becomes SSE-S3"}
+		}
+		if bytes.Contains(document, []byte(">SSE-C<")) {
+			warnings = append(warnings, "SSE-C is not blocked here")
+		}
+		stored, err = s3.MigratedEncryption()
+		return stored, warnings, errors.Join(err, to.CanEncrypt())
+	case metadata.SettingLifecycle:
+		stored, warnings, err = s3.MigratedLifecycle(document, current, to.Locked, to.Now)
+	case metadata.SettingTags:
+		stored, err = s3.MigratedTags(document)
+	case metadata.SettingCORS:
+		stored, err = s3.MigratedCORS(document)
+	}
+	if err != nil { // these three protect nothing
+		return nil, []string{err.Error()}, nil
+	}
+	return stored, warnings, nil
+}
