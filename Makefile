@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package test campaign recovery proof lint clients fuzz slowdisk bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow help
+.PHONY: build package release test campaign recovery proof lint clients fuzz slowdisk bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow help
 
 ## build: build everything into bin/
 build:
@@ -8,6 +8,10 @@ build:
 ## package: .deb, .tar.gz and image for amd64 and arm64, into bin/packages
 package:
 	@scripts/package
+
+## release: the packages, both multi-architecture images, the chart and the dependency list, into bin/release
+release:
+	@scripts/release
 
 ## test: the tests of the packages, in a few minutes
 test:
@@ -67,7 +71,7 @@ demo:
 
 ## prepare: build the image and write .env and the secrets, so that "docker compose up" works
 prepare:
-	@scripts/image
+	@scripts/image standard
 	@scripts/make-env
 
 ## up: compose cluster of six nodes; returns when it is healthy. PROFILES=three, six, six,monitoring ...

@@ -27,7 +27,7 @@ var (
 	version = "v0.0.0-test" + strings.ToLower(rand.Text()[:8])
 	// packages holds what was made for the architecture of this machine.
 	packages = filepath.Join(os.TempDir(), "partstore-"+version)
-	packed   = sync.OnceValue(func() error { return pack(root, packages, "umask 022") })
+	packed   = sync.OnceValue(pack)
 )
 
 func TestMain(m *testing.M) {
@@ -35,10 +35,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// pack runs scripts/package of a checkout, after a shell command.
-func pack(checkout, to, first string) error {
+// pack runs scripts/package.
+func pack() error {
 	_, err := try("env", "PACKAGE_VERSION="+version, "SOURCE_DATE_EPOCH=1700000000",
-		"sh", "-c", first+` && exec "$@"`, "sh", filepath.Join(checkout, "scripts/package"), "-o", to, runtime.GOARCH)
+		root+"/scripts/package", "-o", packages, runtime.GOARCH)
 	return err
 }
 
@@ -63,7 +63,7 @@ func loaded(t *testing.T) string {
 	t.Helper()
 	need(t, "docker", "info")
 	run(t, "docker", "load", "--input", packaged(t, ".image.tar.gz"))
-	t.Cleanup(func() { run(t, "docker", "rmi", "partstore:"+version) })
+	t.Cleanup(func() { run(t, "docker", "rmi", "partstore:"+version, "partstore:"+version[1:]) })
 	return "partstore:" + version
 }
 

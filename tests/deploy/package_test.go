@@ -21,6 +21,28 @@ func TestTheTarballHasProgramsThatKnowTheirVersion(t *testing.T) {
 	}
 }
 
+func TestPackagesHaveManPagesAndCompletions(t *testing.T) {
+	dir, deb := unpacked(t), t.TempDir()
+	run(t, "dpkg-deb", "--extract", packaged(t, ".deb"), deb)
+	run(t, "diff", "--recursive", "--exclude=doc", "--exclude=lintian", "--exclude=partstore", dir+"/share", deb+"/usr/share")
+	for _, program := range []string{"partd", "partctl", "partload"} {
+		run(t, "bash", "-ec", `source "$0/bash-completion/completions/$1"; complete -p "$1"
+			grep -q "^#compdef $1" "$0/zsh/vendor-completions/_$1"
+			grep -q "^complete -c $1" "$0/fish/vendor_completions.d/$1.fish"`, dir+"/share", program)
+
+		page := strings.ReplaceAll(run(t, "zcat", dir+"/share/man/man1/"+program+".1.gz"), `\-`, "-")
+		documented := "partload verify" // its reference has no section for each command
+		if program != "partload" {
+			documented = run(t, "grep", "-oP", `^#+ \K`+program+" .+", root+"/docs/reference/"+program+".md")
+		}
+		for command := range strings.Lines(documented) {
+			if command = strings.TrimSpace(command); !strings.Contains(page, "\n.SS "+command+"\n") {
+				t.Errorf("the man page lacks %q", command)
+			}
+		}
+	}
+}
+
 // The script installs, starts, upgrades and purges in a copy of this machine that ends with it.
 func TestTheLifeOfTheDebianPackage(t *testing.T) {
 	isolated := []string{"unshare", "--mount", "--net", "--pid", "--fork", "bash", "testdata/in-a-copy", t.TempDir(), packaged(t, ".deb")}
@@ -84,16 +106,4 @@ func TestTheImageIsThatOfTheDockerfile(t *testing.T) {
 	if got, want := describe(image), describe(image+"-built"); got != want {
 		t.Errorf("scripts/package makes\n%s\nand the Dockerfile\n%s", got, want)
 	}
-}
-
-func TestAnotherCheckoutGivesTheSameBytes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("packs everything again")
-	}
-	need(t, "git", "diff", "--quiet", "HEAD")
-	packaged(t, ".deb")
-	clone, again := filepath.Join(t.TempDir(), "another checkout"), t.TempDir()
-	run(t, "sh", "-c", `umask 077 && git clone "$0" "$1"`, root, clone)
-	must(t, pack(clone, again, "umask 077 && export TZ=XST-9 LC_ALL=C.UTF-8 GOAMD64=v3"))
-	run(t, "diff", "--recursive", packages, again)
 }

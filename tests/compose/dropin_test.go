@@ -1,0 +1,121 @@
+package compose
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+const minioImage = "partstore:minio"
+
+func needMinIOImage(t *testing.T) {
+	t.Helper()
+	if !*smoke {
+		t.Skip("needs the image: scripts/smoke")
+	}
+	if _, err := exec.LookPath("apt-get"); err != nil {
+		t.Skip("SKIPPED: building " + minioImage + " needs apt-get")
+	}
+}
+
+func TestOnlyTheImageNameChanges(t *testing.T) {
+	needMinIOImage(t)
+	ownKey := signature.Signer{AccessKeyID: "minio", Secret: "minio123", Region: "us-east-1"}
+	defaultKey := signature.Signer{AccessKeyID: "minioadmin", Secret: "minioadmin", Region: "us-east-1"}
+	password := filepath.Join(t.TempDir(), "password")
+	must(t, os.WriteFile(password, []byte(ownKey.Secret+"\n"), 0o644))
+
+	for _, tc := range []struct {
+		name, port, dataDir string
+		key                 signature.Signer
+		hasBucket, volatile bool
+	}{
+		{name: "bind-mount", port: "9000", dataDir: "/data", key: ownKey},
+		{name: "shell", port: "9000", dataDir: "/export", key: ownKey, hasBucket: true},
+		{name: "other-port", port: "9100", dataDir: "/data", key: defaultKey},
+		{name: "unprivileged", port: "9000", dataDir: "/data", key: ownKey},
+		{name: "no-command", port: "9000", dataDir: "/bitnami/minio/data", key: ownKey, hasBucket: true},
+		{name: "tmpfs", port: "9000", dataDir: "/data", key: defaultKey, hasBucket: true, volatile: true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			file, err := os.ReadFile("testdata/minio/" + tc.name + ".yml")
+			must(t, err)
+			block := strings.ReplaceAll(string(file), "${PASSWORD_FILE}", password)
+			compose := composeProject(t, regexp.MustCompile(`image: .*`).ReplaceAllString(block, "image: "+minioImage))
+			compose("up", "--detach")
+			id := compose("ps", "-q", "minio")
+			if tc.name == "bind-mount" {
+				t.Cleanup(func() { // the test's user may not be able to delete root's files
+					docker(t, "stop", id)
+					docker(t, "run", "--rm", "--network", "none", "--volumes-from", id, minioImage, "bash", "-O", "dotglob", "-c", "rm -rf /data/*")
+				})
+			}
+			bucketURL := func() string {
+				waitHealthy(t, id)
+				if strings.Contains(block, "/dev/tcp") { // an open port does not mean that the node is ready
+					docker(t, "exec", id, "timeout", "3m", "mc", "ready", "local")
+				}
+				return "http://" + docker(t, "port", id, tc.port) + "/uploads"
+			}
+
+			bucket := bucketURL()
+			if !tc.hasBucket {
+				sendSigned(t, tc.key, http.MethodPut, bucket, "")
+			}
+			sendSigned(t, tc.key, http.MethodPut, bucket+"/a.txt", "hello")
+			docker(t, "exec", id, "test", "-f", tc.dataDir+"/node.json")
+
+			docker(t, "restart", id)
+			bucket = bucketURL()
+			if tc.volatile {
+				sendSigned(t, tc.key, http.MethodPut, bucket+"/a.txt", "hello")
+			}
+			if got := sendSigned(t, tc.key, http.MethodGet, bucket+"/a.txt", ""); got != "hello" {
+				t.Errorf("after a restart, the object is %q", got)
+			}
+		})
+	}
+}
+
+// sendSigned does not retry: an application starts as soon as the health check passes.
+func sendSigned(t *testing.T, key signature.Signer, method, url, body string) string {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	must(t, err)
+	key.Presign(r, time.Hour, time.Now())
+	resp, err := http.DefaultClient.Do(r)
+	must(t, err)
+	defer resp.Body.Close()
+	got, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s %s: %s: %s, %v", method, url, resp.Status, got, err)
+	}
+	return string(got)
+}
+
+func TestTheMinIOImageHasToolsAndTheirLicences(t *testing.T) {
+	needMinIOImage(t)
+	docker(t, "run", "--rm", "--network", "none", minioImage, "sh", "-exc", `
+		test "$(whoami)" = root
+		test "$(echo a b | sed s/b/c/ | awk '{ print $2 }')" = c
+		sleep 0.01
+		partctl version
+		grep -q 'BEGIN CERTIFICATE' /etc/ssl/certs/ca-certificates.crt
+		ls /LICENSE /NOTICES /usr/share/common-licenses/GPL-3
+		cd /var/lib/dpkg/status.d
+		for package in *; do test -s "/usr/share/doc/$package/copyright"; done`)
+
+	out, err := exec.Command("docker", "run", "--rm", "--network", "none", minioImage, "mc", "mb", "local/photos").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "partctl bucket create") {
+		t.Errorf("mc mb must fail and name its equivalent: %v\n%s", err, out)
+	}
+}

@@ -1,0 +1,10 @@
+# The command names the program, and there is no key.
+services:
+  minio:
+    image: minio/minio
+    command: ["minio", "server", "--quiet", "--address", ":9100", "data"]
+    ports: ["127.0.0.1::9100"]
+    healthcheck:
+      test: wget -q --spider http://localhost:9100/minio/health/ready || exit 1
+      interval: 1s
+      retries: 300

@@ -1,0 +1,121 @@
+package deploy
+
+import (
+	"debug/elf"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
+	dir := t.TempDir()
+	run(t, "bash", "-ec", `cd "$0"; cp -r --parents scripts internal/version "$1"; cd "$1"
+		commit() { git -c user.name=test -c user.email=test@example.com commit --allow-empty -m test; }
+		git init; git add .; commit
+		source scripts/lib; git tag "$(release_version)"; commit`, root, dir)
+	for _, want := range []string{"is the tag of another commit", "the checkout has changes"} {
+		if _, err := try(dir + "/scripts/release"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		run(t, "touch", dir+"/uncommitted")
+	}
+}
+
+func TestRelease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds everything twice, for two architectures")
+	}
+	need(t, "apt-get", "--version")
+	t.Setenv("PACKAGE_VERSION", version)
+	t.Setenv("DEBIAN_PACKAGES", t.TempDir())
+	dir, number := t.TempDir(), version[1:]
+	run(t, root+"/scripts/release", "-o", dir)
+
+	t.Run("files", func(t *testing.T) {
+		if got := run(t, "env", "-C", dir, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"); strings.Count(got, ": OK") != 12 {
+			t.Errorf("checksums:\n%s", got)
+		}
+		for _, line := range []string{`^go\tstdlib\tgo1`, `^go\tgithub.com/hashicorp/raft\tv.*\th1:`, `^deb\tlibc6:arm64\t.*\tglibc=\d`} {
+			run(t, "grep", "-P", line, dir+"/partstore_"+number+"_dependencies.tsv")
+		}
+		chart := run(t, "tar", "-xOf", dir+"/partstore-"+number+".tgz", "partstore/Chart.yaml")
+		if !strings.Contains(chart, "\nversion: "+number) || !strings.Contains(chart, `appVersion: "`+number+`"`) {
+			t.Errorf("Chart.yaml:\n%s", chart)
+		}
+	})
+	t.Run("OCI archives", func(t *testing.T) {
+		checkArchitectures(t, dir+"/partstore_"+number+".oci.tar", "partd")
+		checkArchitectures(t, dir+"/partstore-minio_"+number+".oci.tar", "partd", "usr/bin/curl")
+	})
+	t.Run("docker load", func(t *testing.T) {
+		need(t, "docker", "info")
+		image := "partstore:" + number + "-minio"
+		run(t, "docker", "load", "--input", dir+"/partstore-minio_"+number+"_"+runtime.GOARCH+".image.tar.gz")
+		defer run(t, "docker", "rmi", image)
+		if got := run(t, "docker", "run", "--rm", "--network", "none", image, "partd", "version"); !strings.Contains(got, version) {
+			t.Errorf("the image has %s", got)
+		}
+	})
+	t.Run("arm64", func(t *testing.T) {
+		isolated := []string{"unshare", "--net", "--pid", "--fork", "--mount-proc"}
+		need(t, append(isolated, "qemu-aarch64", "--version")...)
+		t.Log(run(t, append(isolated, "bash", "testdata/store-on-arm64", dir+"/partstore_"+number+"_arm64.tar.gz", t.TempDir())...))
+	})
+	t.Run("another checkout gives the same bytes", func(t *testing.T) {
+		need(t, "git", "diff", "--quiet", "HEAD")
+		clone := filepath.Join(t.TempDir(), "another checkout")
+		run(t, "sh", "-c", `umask 077 && git clone "$0" "$1" && TZ=XST-9 LC_ALL=C.UTF-8 GOAMD64=v3 make -C "$1" release`, root, clone)
+		run(t, "diff", "--recursive", dir, clone+"/bin/release")
+	})
+}
+
+type ociDescriptor struct {
+	Digest   string
+	Platform struct{ Architecture string }
+}
+
+// checkArchitectures checks that an OCI archive holds one image, with the right programs for each architecture.
+func checkArchitectures(t *testing.T, archive string, programs ...string) {
+	t.Helper()
+	layout := t.TempDir()
+	run(t, "tar", "-C", layout, "-xf", archive)
+	blob := func(d ociDescriptor) string {
+		path := filepath.Join(layout, "blobs", strings.Replace(d.Digest, ":", "/", 1))
+		if sum := run(t, "sha256sum", path); !strings.HasPrefix(sum, filepath.Base(path)) {
+			t.Fatalf("wrong digest: %s", sum)
+		}
+		return path
+	}
+	read := func(path string) (document struct{ Manifests, Layers []ociDescriptor }) {
+		text, err := os.ReadFile(path)
+		must(t, err)
+		must(t, json.Unmarshal(text, &document))
+		return document
+	}
+	images := read(layout + "/index.json").Manifests
+	if len(images) != 1 {
+		t.Fatalf("%s has %d images", archive, len(images))
+	}
+	missing := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
+	for _, manifest := range read(blob(images[0])).Manifests {
+		tree, arch := t.TempDir(), manifest.Platform.Architecture
+		for _, layer := range read(blob(manifest)).Layers {
+			run(t, "tar", "-C", tree, "-xzf", blob(layer))
+		}
+		for _, program := range programs {
+			file, err := elf.Open(filepath.Join(tree, program))
+			must(t, err)
+			file.Close()
+			if file.Machine != missing[arch] {
+				t.Errorf("%s: %s for %s is built for %s", archive, program, arch, file.Machine)
+			}
+		}
+		delete(missing, arch)
+	}
+	if len(missing) > 0 {
+		t.Errorf("%s lacks %v", archive, missing)
+	}
+}
