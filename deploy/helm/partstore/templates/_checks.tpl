@@ -1,0 +1,32 @@
+{{/* Refuses combinations of values. values.schema.json checks single values. */}}
+{{- define "partstore.checks" -}}
+{{- $name := include "partstore.name" . }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" $name) }}
+  {{- fail (printf "the name %q must start with a letter and have at most 52 letters, digits and hyphens; set fullnameOverride" $name) }}
+{{- end }}
+{{- with .Values }}
+  {{- if and .persistence.existingClaim (gt (mul .replicas .persistence.drives) 1) }}
+    {{- fail "persistence.existingClaim needs replicas: 1 and persistence.drives: 1, because drives cannot share a volume" }}
+  {{- end }}
+  {{- range $port, $ingress := .ingress }}
+    {{- if and $ingress.enabled (not $ingress.host) }}
+      {{- fail (printf "set ingress.%s.host" $port) }}
+    {{- end }}
+  {{- end }}
+  {{- if and .ingress.s3.enabled .ingress.console.enabled (eq .ingress.s3.host .ingress.console.host) }}
+    {{- fail "ingress.console.host must differ from ingress.s3.host, or an uploaded page could steal console sessions" }}
+  {{- end }}
+  {{- if and .metrics.prometheusRule.enabled (not .metrics.serviceMonitor.enabled) }}
+    {{- fail "metrics.prometheusRule needs metrics.serviceMonitor.enabled, because the alerts select its job" }}
+  {{- end }}
+  {{- if and .metrics.serviceMonitor.enabled (ne (empty .tls.existingSecret) (empty .metrics.serviceMonitor.tlsConfig)) }}
+    {{- fail "set both tls.existingSecret and metrics.serviceMonitor.tlsConfig (with the certificate's serverName), or neither" }}
+  {{- end }}
+  {{- if hasKey (.podLabels | default dict) "app.kubernetes.io/name" }}
+    {{- fail "podLabels cannot set app.kubernetes.io/name, because it selects the pods" }}
+  {{- end }}
+  {{- range $key, $_ := pick (.settings | default dict) "secret_access_key" "cluster_secret" "sealing_keys" "admin_token" }}
+    {{- fail (printf "settings.%s is a secret; put it in the Secret that existingSecret names" $key) }}
+  {{- end }}
+{{- end }}
+{{- end }}

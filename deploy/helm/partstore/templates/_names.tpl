@@ -1,0 +1,27 @@
+{{- define "partstore.name" -}}
+{{- .Values.fullnameOverride | default (contains "partstore" .Release.Name | ternary .Release.Name (print .Release.Name "-partstore")) -}}
+{{- end }}
+
+{{/* Selectors are immutable, and the manifest of 0.3 has only this label. Its value tells releases apart. */}}
+{{- define "partstore.selector" -}}
+app.kubernetes.io/name: {{ include "partstore.name" . | quote }}
+{{- end }}
+
+{{- define "partstore.secret" -}}
+{{- .Values.existingSecret | default (include "partstore.name" .) -}}
+{{- end }}
+
+{{/* Alerts aggregate by job, so each cluster needs its own. */}}
+{{- define "partstore.job" -}}
+{{ .Release.Namespace }}/{{ include "partstore.name" . }}
+{{- end }}
+
+{{/* Takes a list: the root context, a suffix for the name, and additional labels. */}}
+{{- define "partstore.metadata" -}}
+{{- $root := first . -}}
+name: {{ print (include "partstore.name" $root) (index . 1) | quote }}
+{{- with $root.Release.Namespace }}
+namespace: {{ quote . }}
+{{- end }}
+labels: {{- merge (include "partstore.selector" $root | fromYaml) (last . | default dict) | toYaml | nindent 2 }}
+{{- end }}

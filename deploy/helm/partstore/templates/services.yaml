@@ -1,0 +1,28 @@
+# Nodes and Prometheus find all nodes by this name.
+apiVersion: v1
+kind: Service
+metadata: {{- include "partstore.metadata" (list . "-peers" (dict "app.kubernetes.io/component" "peers")) | nindent 2 }}
+spec:
+  clusterIP: None
+  # A node needs its seeds to become ready.
+  publishNotReadyAddresses: true
+  selector: {{- include "partstore.selector" . | nindent 4 }}
+  ports:
+    - {name: peer, port: 7071, targetPort: peer}
+    - {name: admin, port: 7073, targetPort: admin}
+---
+# For clients and browsers.
+apiVersion: v1
+kind: Service
+metadata: {{- include "partstore.metadata" (list . "" dict) | nindent 2 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{- include "partstore.selector" . | nindent 4 }}
+  ports:
+    {{- $protocol := empty .Values.tls.existingSecret | ternary "" ", appProtocol: https" }}
+    - {name: s3, port: 9000, targetPort: s3{{ $protocol }}}
+    - {name: qingstor, port: 7070, targetPort: qingstor{{ $protocol }}}
+    - {name: console, port: 9001, targetPort: console{{ $protocol }}}

@@ -1,0 +1,117 @@
+{{- include "partstore.checks" . }}
+{{- $name := include "partstore.name" . }}
+{{- $drives := list "data" }}
+{{- range untilStep 1 (int .Values.persistence.drives) 1 }}
+  {{- $drives = append $drives (print "drive" .) }}
+{{- end }}
+{{- $annotations := .Values.podAnnotations | default dict }}
+{{- with .Values.provisioning }}
+  {{- /* A node reads the document only when it starts. */}}
+  {{- $annotations = merge (dict "checksum/provisioning" (toJson . | sha256sum)) $annotations }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "partstore.metadata" (list . "" dict) | nindent 2 }}
+spec:
+  replicas: {{ int .Values.replicas }}
+  serviceName: {{ $name }}-peers
+  # No node becomes ready until the others have started.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: {{ .Values.updateStrategy }}
+    {{- if eq .Values.updateStrategy "OnDelete" }}
+    rollingUpdate: null
+    {{- end }}
+  minReadySeconds: {{ int .Values.minReadySeconds }}
+  selector:
+    matchLabels: {{- include "partstore.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "partstore.selector" . | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- with $annotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      # Service links are variables named PARTSTORE_..., like the settings.
+      enableServiceLinks: false
+      automountServiceAccountToken: {{ .Values.automountServiceAccountToken }}
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      {{- range $field, $value := pick .Values "serviceAccountName" "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" }}
+        {{- if $value }}{{ dict $field $value | toYaml | nindent 6 }}{{ end }}
+      {{- end }}
+      affinity: {{- include "partstore.affinity" . | nindent 8 }}
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      containers:
+        - name: partd
+          {{- with .Values.image }}
+          image: {{ print .repository ":" (.tag | default $.Chart.AppVersion) (empty .digest | ternary "" (print "@" .digest)) | quote }}
+          imagePullPolicy: {{ .pullPolicy }}
+          {{- end }}
+          args: [serve]
+          env: {{- include "partstore.environment" . | nindent 12 }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          ports:
+            - {name: qingstor, containerPort: 7070}
+            - {name: s3, containerPort: 9000}
+            - {name: console, containerPort: 9001}
+            - {name: peer, containerPort: 7071}
+            - {name: gossip, containerPort: 7072}
+            - {name: gossip-udp, containerPort: 7072, protocol: UDP}
+            - {name: admin, containerPort: 7073}
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          lifecycle:
+            # The Service stops sending requests before the node stops accepting them.
+            preStop: {sleep: {seconds: 5}}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
+          volumeMounts:
+            {{- range $drives }}
+            - {name: {{ . }}, mountPath: /{{ . }}}
+            {{- end }}
+            - {name: secrets, mountPath: /secrets, readOnly: true}
+            {{- if .Values.tls.existingSecret }}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.provisioning }}
+            - {name: provisioning, mountPath: /provisioning, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+      volumes:
+        - name: secrets
+          secret: {secretName: {{ include "partstore.secret" . | quote }}}
+        {{- with .Values.tls.existingSecret }}
+        - name: tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- if .Values.provisioning }}
+        - name: provisioning
+          configMap: {name: {{ $name }}-provisioning}
+        {{- end }}
+        {{- with .Values.persistence.existingClaim }}
+        - name: data
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+  {{- if not .Values.persistence.existingClaim }}
+  volumeClaimTemplates:
+    {{- range $drives }}
+    - metadata: {name: {{ . }}}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $.Values.persistence.storageClass }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ $.Values.persistence.size }}}
+    {{- end }}
+  {{- end }}
