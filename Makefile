@@ -97,6 +97,7 @@ generate:
 	@go test ./node/s3 -run DocumentedOperations -update
 	@go test ./node/admin -run 'TheManualHasTheCodes|TheAlerts' -update
 	@go test ./tests/monitoring -run 'TheBoards|TheMetricsReference' -update
+	@go -C tests/deploy test -run GeneratedFilesAreCurrent -update
 
 ## ci: exactly what CI runs
 ci:

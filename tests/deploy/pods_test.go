@@ -2,104 +2,36 @@ package deploy
 
 import (
 	"fmt"
-	mathrand "math/rand/v2"
 	"path/filepath"
-	"slices"
+	"runtime"
 	"strings"
 	"testing"
-
-	core "k8s.io/api/core/v1"
 )
 
-// secret creates the files of the Secret with the guide's commands.
-func secret(t *testing.T) (dir, rootSecret string) {
-	parent := t.TempDir()
-	run(t, "env", "-C", parent, "bash", "-ec", commands(t, "guides/kubernetes.md#deploy-the-cluster"))
-	dir = filepath.Join(parent, "secrets")
-	run(t, "chmod", "-R", "a+rX", dir)
-	return dir, run(t, "cat", filepath.Join(dir, "secret_access_key"))
-}
+const applicationSecret = "secret-of-the-application"
 
-// environment is that of one pod.
-func (m *manifests) environment(name, ip string) (all []string) {
-	for _, v := range m.partd().Env {
-		if v.ValueFrom != nil {
-			v.Value = map[string]string{"metadata.name": name, "status.podIP": ip}[v.ValueFrom.FieldRef.FieldPath]
-		}
-		all = append(all, v.Name+"="+v.Value)
-	}
-	return all
+// createSecrets returns a directory with a subdirectory for each Secret. The guide's commands create "partstore".
+func createSecrets(t *testing.T) string {
+	need(t, "openssl", "version")
+	dir := t.TempDir()
+	run(t, "env", "-C", dir, "bash", "-ec", commands(t, "guides/kubernetes.md#deploy-the-cluster")+`
+		mv secrets partstore
+		mkdir application certificate
+		printf operator >application/rootUser
+		printf `+applicationSecret+` >application/rootPassword
+		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -keyout certificate/tls.key -out certificate/tls.crt \
+			-subj /CN=s3.example.com -addext subjectAltName=DNS:s3.example.com
+		chmod -R a+rX .`)
+	return dir
 }
 
 func TestPartdAcceptsTheSettingsOfAPod(t *testing.T) {
-	m, _ := readManifests(t)
-	secrets, _ := secret(t)
-	command, here := []string{"env", "-i"}, strings.NewReplacer("=/secrets", "="+secrets, "=/data", "="+t.TempDir())
-	for _, variable := range m.environment("partstore-0", "127.0.0.1") {
-		command = append(command, here.Replace(variable))
+	secrets := createSecrets(t)
+	command, here := []string{"env", "-i"}, strings.NewReplacer("=/secrets", "="+secrets+"/partstore", "=/data", "="+t.TempDir())
+	for name, value := range readManifests(t, manifestFile).environment(t, 0, "127.0.0.1", secrets) {
+		command = append(command, here.Replace(name+"="+value))
 	}
 	run(t, append(command, filepath.Join(unpacked(t), "bin/partd"), "config", "check")...)
-}
-
-// kubelet runs the pods of the StatefulSet as containers in a network of their own.
-type kubelet struct {
-	*manifests
-	t                      *testing.T
-	image, secrets, claims string
-	subnet                 string // an address without its last number
-	running                []string
-}
-
-func newKubelet(t *testing.T, secrets string) *kubelet {
-	m, _ := readManifests(t)
-	k := &kubelet{manifests: m, t: t, image: loaded(t), secrets: secrets, claims: t.TempDir()}
-	need(t, "chgrp", fmt.Sprint(*m.pod().SecurityContext.FSGroup), k.claims)
-	k.subnet = fmt.Sprintf("198.19.%d.", mathrand.IntN(256)) // reserved for tests
-	run(t, "docker", "network", "create", "--internal", "--subnet", k.subnet+"0/24", version)
-	t.Cleanup(func() {
-		k.deleteAll()
-		run(t, "docker", "network", "rm", version)
-	})
-	return k
-}
-
-// startAll gives the pods addresses from first on, and waits until their probes succeed.
-func (k *kubelet) startAll(first int) {
-	for i := range int(*k.nodes.Spec.Replicas) {
-		k.start(fmt.Sprintf("%s-%d", k.nodes.Name, i), fmt.Sprint(k.subnet, first+i))
-	}
-	for i := range k.running {
-		for _, probe := range []*core.Probe{k.partd().LivenessProbe, k.partd().ReadinessProbe} {
-			await(k.t, curl(fmt.Sprintf("http://%s%d:%d%s", k.subnet, first+i, k.port(probe.HTTPGet.Port), probe.HTTPGet.Path))...)
-		}
-	}
-}
-
-func (k *kubelet) start(name, ip string) {
-	as, claim := k.pod().SecurityContext, filepath.Join(k.claims, name)
-	run(k.t, "install", "-d", "-m", "2775", "-g", fmt.Sprint(*as.FSGroup), claim, claim+"/lost+found") // a new drive, after fsGroup
-	command := []string{
-		"docker", "run", "--detach", "--hostname", name, "--network", version, "--ip", ip, "--network-alias", k.peers.Name,
-		"--user", fmt.Sprintf("%d:%d", *as.RunAsUser, *as.RunAsGroup), "--read-only", "--cap-drop", "ALL",
-	}
-	volumes := map[string]string{k.nodes.Spec.VolumeClaimTemplates[0].Name: claim, k.pod().Volumes[0].Name: k.secrets}
-	for _, v := range k.partd().VolumeMounts {
-		command = append(command, "--mount", fmt.Sprintf("type=bind,source=%s,target=%s,readonly=%t", volumes[v.Name], v.MountPath, v.ReadOnly))
-	}
-	for _, variable := range k.environment(name, ip) {
-		command = append(command, "--env", variable)
-	}
-	k.running = append(k.running, run(k.t, append(append(command, k.image), k.partd().Args...)...))
-}
-
-func (k *kubelet) deleteAll() {
-	for _, container := range k.running {
-		if k.t.Failed() {
-			k.t.Log(try("sh", "-c", `docker logs --tail 20 "$0" 2>&1`, container))
-		}
-		run(k.t, "docker", "rm", "--force", "--volumes", container)
-	}
-	k.running = nil
 }
 
 func curl(args ...string) []string {
@@ -111,24 +43,139 @@ func signIn(console, keyID, secret string) []string {
 	return curl("--json", fmt.Sprintf(`{"access_key": %q, "secret_key": %q}`, keyID, secret), console+"/api/session")
 }
 
-// The pods form a cluster, and find each other again when all come back with other addresses.
-func TestThePodsFormACluster(t *testing.T) {
-	secrets, rootSecret := secret(t)
-	k := newKubelet(t, secrets)
-	s3 := func(pod int, path string, args ...string) []string {
-		url := fmt.Sprintf("http://%s%d:%d%s", k.subnet, pod, k.port(k.clients.Spec.Ports[0].TargetPort), path)
-		return curl(append(args, "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "root:"+rootSecret, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", url)...)
+// request is a command that sends a request for s3.example.com to a port of a pod.
+func (k *kubelet) request(pod int, scheme, port, path string, args ...string) []string {
+	return curl(append(args, "--cacert", k.secrets+"/certificate/tls.crt", "--connect-to", "::"+k.address(pod, port), scheme+"://s3.example.com"+path)...)
+}
+
+// awaitS3 repeats a signed request until it succeeds. The key is ID:SECRET.
+func (k *kubelet) awaitS3(pod int, key, path string, args ...string) string {
+	k.t.Helper()
+	scheme := "http"
+	if protocol := k.clients.Spec.Ports[0].AppProtocol; protocol != nil {
+		scheme = *protocol
 	}
-	k.startAll(10)
-	// Only the second request counts: a bucket that an earlier try made is refused.
-	await(t, slices.Concat(s3(10, "/in-pods", "-X", "PUT"), []string{"--next"}, s3(11, "/in-pods/k", "-X", "PUT", "--data", "kept")[1:])...)
+	args = append(args, "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", key, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD")
+	return await(k.t, k.request(pod, scheme, "s3", path, args...)...)
+}
+
+// store uploads an encrypted, erasure-coded object, and returns a check that every pod serves it.
+func (k *kubelet) store(key, path string) (check func()) {
+	content := strings.Repeat("kept", 20_000)
+	k.awaitS3(0, key, path, "-X", "PUT", "--data", content, "-H", "x-amz-server-side-encryption: AES256")
+	return func() {
+		for i := range k.pods {
+			if got := k.awaitS3(i, key, path); got != content {
+				k.t.Errorf("pod %d returned other content for %s: %.40q", i, path, got)
+			}
+		}
+	}
+}
+
+func (k *kubelet) checkStatus(scheme string) {
+	k.t.Helper()
+	if status := await(k.t, "docker", "exec", k.pods[0].container, "partctl", "status"); !strings.Contains(status, scheme) || !strings.Contains(status, version[1:]) {
+		k.t.Errorf("want %s and %s in the status:\n%s", scheme, version, status)
+	}
+}
+
+// previousImage builds the image of release 0.3. With -short, it gives the current image another tag.
+func previousImage(t *testing.T, current string) string {
+	const commit = "130f66e8"
+	tag := strings.Replace(version, "test", "previous", 1)
+	if testing.Short() {
+		run(t, "docker", "tag", current, "partstore:"+tag)
+	} else {
+		need(t, "git", "cat-file", "-e", commit)
+		dir := t.TempDir()
+		run(t, "sh", "-c", `git -C "$0" archive "$1" | tar -xC "$2"`, root, commit, dir)
+		run(t, "env", "PACKAGE_VERSION="+tag, "SOURCE_DATE_EPOCH=1700000000", dir+"/scripts/package", "-o", dir, runtime.GOARCH)
+		run(t, "docker", "load", "--input", fmt.Sprintf("%s/partstore_%s_%s.image.tar.gz", dir, tag[1:], runtime.GOARCH))
+	}
+	t.Cleanup(func() { run(t, "docker", "rmi", "partstore:"+tag) })
+	return "partstore:" + tag
+}
+
+func imageValues(image string) string {
+	repository, tag, _ := strings.Cut(image, ":")
+	return fmt.Sprintf("image: {repository: %q, tag: %q}", repository, tag)
+}
+
+func TestThePodsKeepTheirDataThroughAnUpgrade(t *testing.T) {
+	current := loaded(t)
+	previous := previousImage(t, current)
+	for name, upgrade := range map[string]func(t *testing.T, from, to string){
+		"one node":          upgradeOneNode,
+		"three nodes":       upgradeThreeNodes,
+		"released manifest": upgradeReleasedManifest,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			upgrade(t, previous, current)
+		})
+	}
+}
+
+func upgradeOneNode(t *testing.T, from, to string) {
+	const key = "operator:" + applicationSecret
+	const values = "{existingSecret: partstore, root: {existingSecret: application}, persistence: {drives: 3}, provisioning: {buckets: {media: {}}}}"
+	k := newKubelet(t)
+	k.apply(rendered(t, values, imageValues(from)))
+	check := k.store(key, "/media/k")
+	k.apply(rendered(t, values, imageValues(to)))
+	check()
+	k.checkStatus("2+1")
+	await(t, signIn("http://"+k.address(0, "console"), "operator", applicationSecret)...)
+
+	// A change to the provisioning document alone restarts the pod.
+	k.apply(rendered(t, values, imageValues(to), "provisioning: {buckets: {added: {}}}"))
+	k.awaitS3(0, key, "/added")
+
+	// Pods join, whether kubectl scale or Helm adds them.
+	*k.nodes.Spec.Replicas = 2
+	k.apply(k.manifests)
+	check()
+	if !testing.Short() {
+		k.apply(rendered(t, values, imageValues(to), "replicas: 3"))
+		check()
+	}
+}
+
+func upgradeThreeNodes(t *testing.T, from, to string) {
+	k, values := newKubelet(t), fileText(t, allFeatures)
+	k.apply(rendered(t, values, imageValues(from)))
+	check := k.store("web:"+applicationSecret, "/media/k")
+	k.apply(rendered(t, values, imageValues(to)))
+	check()
+
+	// After an uninstall, the pods find their claims, and each other at new addresses.
 	k.deleteAll()
-	k.startAll(20)
-	if got := await(t, s3(25, "/in-pods/k")...); got != "kept" {
-		t.Errorf("read %q", got)
+	k.apply(k.manifests)
+	check()
+	k.checkStatus("2+1")
+
+	scrape := k.monitor.Spec.Endpoints[0]
+	token := scrape.Authorization.Credentials
+	bearer := "Authorization: Bearer " + fileText(t, filepath.Join(k.secrets, token.Name, token.Key))
+	if got := await(t, k.request(1, scrape.Scheme, scrape.Port, scrape.Path, "-H", bearer)...); !strings.Contains(got, "partstore_build_info") {
+		t.Errorf("metrics:\n%s", got)
 	}
-	await(t, signIn(fmt.Sprintf("http://%s25:%d", k.subnet, k.port(k.clients.Spec.Ports[2].TargetPort)), "root", rootSecret)...)
-	if status := await(t, "docker", "exec", k.running[0], "partctl", "status"); !strings.Contains(status, "4+2") || !strings.Contains(status, version) {
-		t.Errorf("status:\n%s", status)
+}
+
+func upgradeReleasedManifest(t *testing.T, from, to string) {
+	if testing.Short() {
+		t.Skip("six nodes are too slow for -short")
 	}
+	k := newKubelet(t)
+	apply := func(file, image string) {
+		m := readManifests(t, file)
+		m.pod().Containers[0].Image = image
+		k.apply(m)
+	}
+	apply(releasedManifest, from)
+	await(t, "sh", "-c", `echo 'buckets: {media: {}}' | docker exec -i "$0" partctl apply -f -`, k.pods[0].container)
+	check := k.store("root:"+fileText(t, k.secrets+"/partstore/secret_access_key"), "/media/k")
+	apply(manifestFile, to)
+	check()
+	k.checkStatus("4+2")
 }
