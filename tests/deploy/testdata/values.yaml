@@ -2,7 +2,7 @@
 replicas: 3
 existingSecret: partstore
 tls: {existingSecret: certificate}
-settings: {access_log: off, trust_clock: false, max_open_uploads: 2000000, trusted_proxies: [10.0.0.0/8, 172.16.0.0/12]}
+settings: {access_log: off, allow_short_secrets: false, max_open_uploads: 2000000, trusted_proxies: [10.0.0.0/8, 172.16.0.0/12]}
 ingress:
   s3: {enabled: true, host: s3.example.com, virtualHosts: true, tlsSecret: public, className: edge, annotations: {size: "0"}}
   console: {enabled: true, host: console.example.com}
