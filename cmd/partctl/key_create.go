@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -81,11 +80,7 @@ func newKeyCreate(e *env) *cobra.Command {
 		if e.output == formEnv && request.Secret != "" {
 			k.Secret = request.Secret
 		}
-		if err := e.printNewKey(k); err != nil {
-			return err
-		}
-		e.warnOfUnusableKey(ctx, c, k.Key)
-		return nil
+		return e.printNewKey(k)
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&f.request.Bucket, "bucket", "", "limit the key to this `bucket`")
@@ -229,6 +224,11 @@ func (e *env) printNewKey(k admin.NewKey) error {
 	if _, err := io.WriteString(e.out, text.String()); err != nil {
 		return fmt.Errorf("created the key %s, but could not print its secret: %w", k.ID, err)
 	}
+	if k.Warnings != nil {
+		for _, warning := range *k.Warnings {
+			fmt.Fprintln(terminal.NewWriter(e.err), "warning:", warning)
+		}
+	}
 	return nil
 }
 
@@ -248,31 +248,5 @@ func describeNewKey(w io.Writer, k admin.NewKey) {
 		fmt.Fprintln(w, "\nImported the key.")
 	} else {
 		fmt.Fprintln(w, "\nSave the secret now. It is not shown again.")
-	}
-}
-
-// warnOfUnusableKey warns about likely mistakes in a new key for one bucket. They are not errors,
-// because the bucket or the user's permissions can be created later.
-func (e *env) warnOfUnusableKey(ctx context.Context, c *admin.Client, k admin.Key) {
-	if k.Bucket == "" {
-		return
-	}
-	warn := func(format string, args ...any) {
-		fmt.Fprintf(terminal.NewWriter(e.err), "warning: "+format+"\n", args...)
-	}
-	if strings.HasPrefix(k.Prefix, "/") || strings.Contains(k.Prefix, "*") {
-		warn("the prefix is literal text, so this key works only for objects whose names start with %q", k.Prefix)
-	}
-	q := admin.Question{Key: k.ID, Action: "s3:PutObject", Bucket: k.Bucket, Object: k.Prefix + "a"}
-	if k.Access == admin.ReadOnly {
-		q.Action = "s3:GetObject"
-	}
-	x, err := c.Explain(ctx, q)
-	switch failure := new(admin.Error); {
-	case errors.As(err, &failure) && failure.Code == "bucket_not_found":
-		warn("the bucket %s does not exist yet; to create it, run: partctl bucket create %[1]s", k.Bucket)
-	case err == nil && !x.Allowed && x.Decided.Layer == "default":
-		warn("a scope only limits a key, and user %s may lack permissions in the bucket %s; check with: %s", k.User, k.Bucket,
-			terminal.Command([]string{"partctl", "policy", "explain", "--key", k.ID, q.Action, k.Bucket + "/" + q.Object}))
 	}
 }

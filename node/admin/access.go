@@ -124,6 +124,9 @@ type Key struct {
 type NewKey struct {
 	Key
 	Secret string `json:"secret,omitempty"` // empty for an imported key
+
+	// Warnings describe why the key may not work. The pointer keeps NewKey comparable.
+	Warnings *[]string `json:"warnings,omitempty"`
 }
 
 // KeyList is the answer to "key list".

@@ -29,6 +29,9 @@ func (s *Service) AddKey(ctx context.Context, spec KeySpec) (k metadata.AccessKe
 	if err := s.checkExpiry(k.Expires); err != nil {
 		return k, "", err
 	}
+	if err := CheckVersion(k.Scope, s.Registry.Require); err != nil {
+		return k, "", err
+	}
 	if k.User == Root {
 		if err := s.RegisterRoot(ctx); err != nil {
 			return k, "", err

@@ -4,6 +4,8 @@ import (
 	"encoding/base32"
 	"encoding/base64"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -71,6 +73,20 @@ func (k KeySpec) ScopeDocument() ([]byte, error) {
 		return nil, invalid("the prefix must be UTF-8 text, with at most %d bytes", maxPrefixSize)
 	}
 	return g.scope(k.Bucket, k.Prefix), nil
+}
+
+// Warnings describes likely mistakes in the prefix or the scope of a valid key.
+func (k KeySpec) Warnings() (warnings []string) {
+	if strings.HasPrefix(k.Prefix, "/") || strings.Contains(k.Prefix, "*") {
+		warnings = append(warnings, fmt.Sprintf("the prefix is literal text, so this key works only for objects whose names start with %q", k.Prefix))
+	}
+	if k.Scope != nil {
+		inScope, _ := checkDocument("scope", k.Scope) // Validate reports the error
+		for _, w := range inScope {
+			warnings = append(warnings, "scope: "+w)
+		}
+	}
+	return warnings
 }
 
 // BuildKey validates spec, which must name a user, and returns the row of the key with its

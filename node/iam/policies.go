@@ -44,18 +44,56 @@ func checkDocument(kind string, doc []byte) (warnings []string, err error) {
 	return p.Warnings(), nil
 }
 
+// CheckVersion refuses a valid policy or scope that some nodes may be unable to read. require is
+// Registry.Require. An empty document passes.
+func CheckVersion(doc []byte, require func(metadata.Version) error) error {
+	if len(doc) == 0 {
+		return nil
+	}
+	p, err := policy.ParseIdentity(doc)
+	if err != nil || p.Since() < metadata.Version8 {
+		return err
+	}
+	if err := require(p.Since()); err != nil {
+		return fmt.Errorf("the document has a Principal, an empty list, aws:groups or an admin: action of another store: %w", err)
+	}
+	return nil
+}
+
+// PreparePolicy returns what to store for a document that passed CheckPolicy, and its warnings.
+// It applies policy.CompleteListing unless the document equals the current one, so that saving a
+// policy of an earlier release again does not widen it.
+func PreparePolicy(current, doc []byte, require func(metadata.Version) error) (stored []byte, warnings []string, err error) {
+	if err := CheckVersion(doc, require); err != nil {
+		return nil, nil, err
+	}
+	if !sameJSON(current, doc) && require(metadata.Version8) == nil {
+		if completed, notes := policy.CompleteListing(doc); len(completed) <= metadata.MaxPolicySize {
+			doc, warnings = completed, notes
+		}
+	}
+	more, err := checkDocument("policy", doc)
+	return doc, append(warnings, more...), err
+}
+
 // PutPolicy creates a named policy or replaces its document.
 func (s *Service) PutPolicy(ctx context.Context, name string, doc []byte) (warnings []string, err error) {
-	if warnings, err = CheckPolicy(name, doc); err != nil {
+	if _, err = CheckPolicy(name, doc); err != nil {
 		return nil, err
 	}
 	for {
 		was, err := s.Registry.Policy(ctx, name)
+		isNew := errors.Is(err, metadata.ErrPolicyNotFound)
+		if err != nil && !isNew {
+			return nil, err
+		}
+		stored, warnings, err := PreparePolicy(was.Document, doc, s.Registry.Require)
 		switch {
-		case errors.Is(err, metadata.ErrPolicyNotFound):
-			err = s.Registry.CreatePolicy(ctx, metadata.NamedPolicy{Name: name, Document: doc, Created: time.Now()})
-		case err == nil:
-			err = s.Registry.ChangePolicy(ctx, was, metadata.NamedPolicy{Name: name, Document: doc, Created: was.Created})
+		case err != nil:
+		case isNew:
+			err = s.Registry.CreatePolicy(ctx, metadata.NamedPolicy{Name: name, Document: stored, Created: time.Now()})
+		default:
+			err = s.Registry.ChangePolicy(ctx, was, metadata.NamedPolicy{Name: name, Document: stored, Created: was.Created})
 		}
 		raced := errors.Is(err, metadata.ErrPolicyExists) || errors.Is(err, metadata.ErrPolicyNotFound) || errors.Is(err, metadata.ErrAccessChanged)
 		if !raced {

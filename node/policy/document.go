@@ -25,6 +25,8 @@ type statement struct {
 	Resource     list[text]
 	NotResource  list[text]
 	Condition    conditionEntries
+
+	hadRedundant bool // see dropRedundant
 }
 
 // checkFields reports a field that is missing or conflicts with another.

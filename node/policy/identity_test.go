@@ -57,13 +57,13 @@ func named(name string) metadata.BucketRights {
 func TestInvalidIdentityPolicies(t *testing.T) {
 	read := grant("Allow", "s3:GetObject", "b/*")
 	for document, want := range map[string]string{
-		"":                                  "not valid JSON",
-		"null":                              "Statement",
-		`{"Statement":[]}`:                  "Statement",
-		`{"Statement":[],"Statement":[]}`:   "twice",
-		string(policyOf(read, allowed(""))): "cannot have a Principal (statement 2)",
+		"":                                "not valid JSON",
+		"null":                            "Statement",
+		`{"Statement":[]}`:                "Statement",
+		`{"Statement":[],"Statement":[]}`: "twice",
+		string(policyOf(read, rule("Allow", "usr-bob", "s3:*", "b"))):        `cannot have a Principal other than "*" (statement 2)`,
 		string(policyOf(grant("Allow", "s3:GetObjekt", "b"))):                "s3:GetObjekt",
-		string(policyOf(grant("Allow", "admin:ServerTrace", "b"))):           "admin:ViewCluster",
+		string(policyOf(grant("Deny", "admin:ServerTrace", "b"))):            "admin:ViewCluster",
 		string(policyOf(grant("Allow", "ec2:*", "b"))):                       "ec2:*",
 		string(policyOf(grant("Deny", "sts:AssumeRole", "*"))):               "sts:AssumeRole",
 		string(policyOf(grant("Deny", "s3:HeadBucket", "b"))):                "s3:HeadBucket",
@@ -287,6 +287,10 @@ func FuzzParseIdentity(f *testing.F) {
 			t.Fatalf("%q has no statements", document)
 		}
 		p.Warnings()
+		completed, _ := policy.CompleteListing(document)
+		if _, err := policy.ParseIdentity(completed); err != nil {
+			t.Fatalf("%q was completed to %q: %v", document, completed, err)
+		}
 		claims := map[string]string{"sub": key}
 		holder, stranger := inSession(holding(p), nil, claims), inSession(alice, p, claims)
 		holder.Sees(policy.NewEffort(), "b", false)

@@ -47,14 +47,14 @@ func Decode(stored []byte) (Policy, error) {
 }
 
 func parse(text []byte) (Policy, error) {
-	version, statements, err := decode(text)
+	version, statements, err := decode(text, false)
 	if err != nil {
 		return nil, err
 	}
 	return newParser(currentFormat, version).policy(statements)
 }
 
-func decode(text []byte) (version string, _ []statement, _ error) {
+func decode(text []byte, identity bool) (version string, _ []statement, _ error) {
 	var d document[json.RawMessage]
 	if err := strictly(text, &d); err != nil {
 		return "", nil, malformed("Invalid policy: %s", jsondoc.Field(err))
@@ -63,6 +63,9 @@ func decode(text []byte) (version string, _ []statement, _ error) {
 	for i, raw := range d.Statements {
 		if err := strictly(raw, &statements[i]); err != nil {
 			return "", nil, inStatement(i, err)
+		}
+		if identity {
+			statements[i].dropRedundant()
 		}
 		if s := statements[i]; s.Action != nil && s.NotAction != nil || s.Resource != nil && s.NotResource != nil {
 			return "", nil, inStatement(i, malformed("Exactly one of Action and NotAction, and one of Resource and NotResource, is required"))
@@ -99,6 +102,9 @@ func (p *parser) policy(statements []statement) (Policy, error) {
 		s, err := parseStatement(written)
 		if err != nil {
 			return nil, inStatement(i, err)
+		}
+		if written.hadRedundant {
+			s.Since = metadata.Version8
 		}
 		if s.Index = i; s.Allow {
 			allow = append(allow, s)

@@ -1,9 +1,10 @@
 package policy
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/metadata"
 )
 
 // ParseIdentity parses an identity policy, a key scope or a session policy. It returns an
@@ -12,7 +13,7 @@ func ParseIdentity(doc []byte) (Policy, error) {
 	if err := checkSyntax(doc); err != nil {
 		return nil, err
 	}
-	version, statements, err := decode(doc)
+	version, statements, err := decode(doc, true)
 	if err != nil {
 		return nil, err
 	}
@@ -29,11 +30,42 @@ var (
 	minioRenamed = []string{"s3:deletebucketcors", "s3:headbucket"}
 )
 
-// identityStatement parses a statement that has no Principal, because it applies to its holder.
-func (p *parser) identityStatement(written statement) (s Statement, err error) {
-	if written.Principal != nil || written.NotPrincipal != nil {
-		return s, malformed("An identity policy, key scope or session policy cannot have a Principal")
+// dropRedundant removes what other stores write into identity policies without a meaning: the
+// Principal "*", and an empty list next to its opposite. Nodes refuse both before cluster version 8.
+func (s *statement) dropRedundant() {
+	if slices.Equal(s.Principal, principals{Everybody}) {
+		s.Principal, s.hadRedundant = nil, true
 	}
+	drop := func(l *list[text], opposite list[text]) {
+		if *l != nil && len(*l) == 0 && opposite != nil {
+			*l, s.hadRedundant = nil, true
+		}
+	}
+	drop(&s.NotAction, s.Action)
+	drop(&s.Action, s.NotAction)
+	drop(&s.NotResource, s.Resource)
+	drop(&s.Resource, s.NotResource)
+}
+
+// isUnknownAdmin reports whether a pattern starts with "admin:" and matches none of those actions.
+func (p *parser) isUnknownAdmin(pattern text) bool {
+	name := strings.ToLower(string(pattern))
+	return strings.HasPrefix(name, "admin:") && len(slices.Collect(matchingActions(p.effort, name, adminNames))) == 0
+}
+
+// identityStatement parses a statement that has no Principal, because it applies to its holder.
+func (p *parser) identityStatement(written statement) (Statement, error) {
+	if written.Principal != nil || written.NotPrincipal != nil {
+		return Statement{}, malformed(`An identity policy, key scope or session policy cannot have a Principal other than "*"`)
+	}
+	s, err := p.holderStatement(written)
+	if i := slices.IndexFunc(written.Action, p.isUnknownAdmin); i >= 0 {
+		s.unknownAdmin, s.Since = string(written.Action[i]), metadata.Version8
+	}
+	return s, err
+}
+
+func (p *parser) holderStatement(written statement) (s Statement, err error) {
 	actions, admin, err := p.s3Patterns(slices.Concat(written.Action, written.NotAction), written.Effect == "Allow" && written.NotAction == nil)
 	if err != nil {
 		return s, err
@@ -69,10 +101,11 @@ func (p *parser) s3Patterns(patterns []text, allows bool) (kept []text, admin bo
 	for _, pattern := range patterns {
 		name := strings.ToLower(string(pattern))
 		switch {
-		case strings.HasPrefix(name, "admin:"):
-			if len(slices.Collect(matchingActions(p.effort, name, adminNames))) == 0 {
+		case p.isUnknownAdmin(pattern):
+			if !allows {
 				return nil, false, malformed("Policy has invalid action: %.100q is not admin:ViewCluster, admin:ManageAccess or admin:ManageOwnKeys", string(pattern))
 			}
+		case strings.HasPrefix(name, "admin:"):
 			admin = true
 		case strings.HasPrefix(name, "kms:"), slices.Contains(minioAbsent, name):
 		case allows && (strings.HasPrefix(name, "sts:") || slices.Contains(minioRenamed, name)):
@@ -92,31 +125,4 @@ func identityResource(resource text) (_ text, ok bool) {
 		}
 	}
 	return resource, true
-}
-
-// Warnings describes the statements of an identity policy that name bucket actions and "b/*" but
-// not the bucket "b". MinIO applies these to the bucket; Amazon and Partstore do not. It also
-// describes those that allow admin: actions on some buckets only, which grants nothing.
-func (p Policy) Warnings() (warnings []string) {
-	e := NewEffort()
-	for _, s := range slices.SortedFunc(slices.Values(p), func(a, b Statement) int { return a.Index - b.Index }) {
-		if s.adminIgnored {
-			warnings = append(warnings, fmt.Sprintf(`statement %d: admin: actions cannot be limited to some buckets, so it does not grant them; use the Resource "*"`, s.Index+1))
-		}
-		if s.Beyond || s.names.without(objectActions).without(S3(S3ListAllMyBuckets, S3ListenNotification)).empty() {
-			continue
-		}
-		for _, resource := range s.Resources {
-			bucket, whole := strings.CutSuffix(resource, "/*")
-			covered := func(other Statement) bool {
-				return other.Allow == s.Allow && other.names.overlaps(s.names.without(objectActions).without(S3(S3ListAllMyBuckets, S3ListenNotification))) &&
-					slices.ContainsFunc(other.Resources, func(r string) bool { return !strings.Contains(r, "/") && e.Glob(r, bucket) })
-			}
-			if whole && !strings.Contains(bucket, "/") && !slices.ContainsFunc(p, covered) {
-				warnings = append(warnings, fmt.Sprintf("statement %d: %q matches objects only; add %q for bucket actions such as s3:ListBucket",
-					s.Index+1, "arn:aws:s3:::"+resource, "arn:aws:s3:::"+bucket))
-			}
-		}
-	}
-	return warnings
 }

@@ -36,6 +36,7 @@ type Statement struct {
 
 	admin        AdminActions // that it allows or denies
 	adminIgnored bool         // it would allow some, but its resources are not all buckets
+	unknownAdmin string       // the first admin: action that it allows and that does not exist here
 }
 
 // format is the kind of document that a statement comes from.
@@ -60,6 +61,14 @@ type Condition interface {
 
 // Current reports whether p is an S3 policy in the current format.
 func (p Policy) Current() bool { return len(p) > 0 && p[0].format == currentFormat }
+
+// Since returns the first cluster version in which every node can read p.
+func (p Policy) Since() (v metadata.Version) {
+	for i := range p {
+		v = max(v, p[i].Since)
+	}
+	return v
+}
 
 // Overhead estimates the memory of a parsed policy, without its texts.
 func (p Policy) Overhead() int {

@@ -93,6 +93,7 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 	if row.Owner != p.owner.Name {
 		return nil, fmt.Errorf("the bucket belongs to %q, not to %q, and its owner cannot change", row.Owner, p.owner.Name)
 	}
+	e.review.bucketPolicy(p.Item, p.policy)
 	if p.policyField != "" && e.differs(p.policyField, !samePolicy(row.Policy, p.policy)) {
 		if p.public && object.ReadPublicAccess(row.PublicAccess).BlockPolicies {
 			return nil, errors.New("the bucket has Block Public Access enabled, so a public policy is not allowed")

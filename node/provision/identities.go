@@ -42,15 +42,17 @@ func (c *compiler) policy(p manifest.Policy) (item, error) {
 	it := item{Item: p.Item, id: metadata.ProvisionID{Kind: metadata.ProvisionPolicy, Name: p.Name}}
 	it.merge = func(e *edit) (metadata.ProvisionItem, error) {
 		row, _ := current(e, e.id, metadata.NamedPolicy{Name: p.Name, Created: e.now})
-		if e.differs("document", !sameJSON(row.Document, p.Document)) {
-			row.Document = p.Document
+		document, warnings, err := iam.PreparePolicy(row.Document, p.Document, e.review.require)
+		if err != nil {
+			return nil, err
+		}
+		e.review.warn("policy", p.Item, warnings...)
+		if e.differs("document", !sameJSON(row.Document, document)) {
+			row.Document = document
 		}
 		return &row, row.Validate()
 	}
-	warnings, err := iam.CheckPolicy(p.Name, p.Document)
-	for _, w := range warnings {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d: policy %q: %s", p.Line, p.Name, w))
-	}
+	_, err := iam.CheckPolicy(p.Name, p.Document)
 	return it, err
 }
 

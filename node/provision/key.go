@@ -61,6 +61,9 @@ func (p *keyPlan) user(e *edit) string {
 }
 
 func (p *keyPlan) merge(e *edit) (metadata.ProvisionItem, error) {
+	if err := p.check(e); err != nil {
+		return nil, err
+	}
 	user := p.user(e)
 	if u, _ := current(e, userID(user), metadata.User{}); u.IsRole() {
 		return nil, fmt.Errorf("%q is a role, and a role cannot have access keys", u.Name)

@@ -45,6 +45,7 @@ type edit struct {
 	fields  []string // that differ
 	note    string
 	creates bool // a setting that the bucket did not have
+	review  review
 }
 
 // current returns a copy of an item, or fallback if it does not exist.
@@ -131,7 +132,7 @@ func (it item) invalid(err error) error {
 func (c *compiler) contradictions() (errs []error) {
 	state := map[metadata.ProvisionID]metadata.Provisioned{}
 	for _, it := range c.items {
-		row, err := it.merge(&edit{state: state, id: it.id, now: time.Now()})
+		row, err := it.merge(&edit{state: state, id: it.id, now: time.Now(), review: review{warnings: &c.Warnings}})
 		if err != nil {
 			errs = append(errs, it.invalid(err))
 			continue

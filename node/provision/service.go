@@ -82,7 +82,7 @@ type run struct {
 
 func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 	r := &run{Service: s, mode: m, conflicts: map[metadata.ProvisionID]bool{}}
-	r.result = admin.Provisioned{Revision: p.Revision, Applied: m != preview, Items: []admin.ProvisionedItem{}, Warnings: p.Warnings}
+	r.result = admin.Provisioned{Revision: p.Revision, Applied: m != preview, Items: []admin.ProvisionedItem{}}
 	if err := r.load(ctx, p); err != nil {
 		return r, err
 	}
@@ -153,7 +153,7 @@ var refusals = []error{
 
 // decide returns the row to write, or nil, and the outcome that writing it has.
 func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
-	was, e := r.state[it.id], edit{state: r.state, id: it.id, now: r.Now()}
+	was, e := r.state[it.id], edit{state: r.state, id: it.id, now: r.Now(), review: review{r.Registry, &r.result.Warnings}}
 	due := was.Revision < r.result.Revision
 	outcome := admin.ProvisionedItem{Kind: it.kind, Name: it.Name}
 	if was.Item == nil && !due && r.mode == byRevision {

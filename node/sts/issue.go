@@ -94,6 +94,9 @@ func (s *Service) newSession(user metadata.User, r request, d time.Duration) (*s
 	if err != nil {
 		return nil, err
 	}
+	if err := iam.CheckVersion(r.policy, s.Registry.Require); err != nil {
+		return nil, refuse(malformedPolicyDocument, "%v", err)
+	}
 	keyID := identity.SessionKeyPrefix + rand.Text()[:16]
 	return &session{
 		keyID: keyID, expires: now.Add(d).Truncate(time.Second), Secret: rand.Text()[:20] + rand.Text()[:20],

@@ -21,6 +21,7 @@ func TestAccessViews(t *testing.T) {
 	b.signIn(s.console(1)+"#/access", rootKey)
 
 	b.run("read-only key", func(b *browser) { accessReadOnlyKey(b, s) })
+	b.run("key that cannot work", accessKeyWarnings)
 	b.run("policy, group, user and explain", func(b *browser) { accessGrant(b, s) })
 	b.run("hostile names and long lists", func(b *browser) { accessLists(b, s) })
 	b.run("fewer permissions", func(b *browser) { accessLimited(b, s) })
@@ -106,6 +107,18 @@ func accessReadOnlyKey(b *browser, s *site) {
 	b.accessAwaitStatus(s, http.StatusForbidden, key, "GET", "/photos/2030/cat.jpg")
 }
 
+func accessKeyWarnings(b *browser) {
+	b.click("Create key")
+	b.fill("Bucket", "fotos")
+	b.fill("Prefix", "/<b>")
+	b.click("Create key")
+	b.awaitText("the bucket fotos does not exist", `start with "/<b>"`)
+	key := b.accessCreatedKey()
+	b.clickNear(key.id, "Delete")
+	b.accessConfirm("Delete key")
+	b.awaitNoText(key.id)
+}
+
 func accessGrant(b *browser, s *site) {
 	b.goTo("#/access?tab=policies")
 	b.click("Create policy")
@@ -116,7 +129,7 @@ func accessGrant(b *browser, s *site) {
 	b.fill("Policy document", "{")
 	b.click("Save policy")
 	b.awaitText("not valid JSON")
-	document := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject","s3:ListBucket"],"Resource":"arn:aws:s3:::photos/*",` +
+	document := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject","s3:ListBucket*"],"Resource":"arn:aws:s3:::photos/*",` +
 		`"Condition":{"StringNotLike":{"aws:Referer":"<a>&*"},"StringNotLike":{"aws:UserAgent":"bot, {x}"}}}]}`
 	b.fill("Policy document", strings.Replace(document, "GetObject", "GetObjekt", 1))
 	b.click("Save policy")

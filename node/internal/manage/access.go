@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/object"
 )
 
 // Users implements admin.Service.
@@ -111,7 +112,31 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 	if r.Secret != "" {
 		secret = ""
 	}
-	return admin.NewKey{Key: o.describeKey(k), Secret: secret}, nil
+	made := admin.NewKey{Key: o.describeKey(k), Secret: secret}
+	if warnings := append(spec.Warnings(), o.tryKey(ctx, made.Key)...); len(warnings) > 0 {
+		made.Warnings = &warnings
+	}
+	return made, nil
+}
+
+// tryKey warns if a new key cannot use its bucket. That is no error, because the bucket or the
+// user's permissions can be created later.
+func (o *Operator) tryKey(ctx context.Context, k admin.Key) (warnings []string) {
+	if k.Bucket == "" {
+		return nil
+	}
+	q := admin.Question{Key: k.ID, Action: "s3:PutObject", Bucket: k.Bucket, Object: k.Prefix + "a"}
+	if k.Access == admin.ReadOnly {
+		q.Action = "s3:GetObject"
+	}
+	switch x, err := o.Explain(ctx, q); {
+	case errors.Is(err, metadata.ErrBucketNotFound):
+		return []string{fmt.Sprintf("the bucket %s does not exist yet; to create it, run: partctl bucket create %[1]s", k.Bucket)}
+	case err == nil && !x.Allowed && x.Decided.Layer == string(object.LayerDefault):
+		return []string{fmt.Sprintf("a scope only limits a key, and user %s may lack permissions in the bucket %s; check with: partctl policy explain --key %s %s %[2]s/OBJECT",
+			k.User, k.Bucket, k.ID, q.Action)}
+	}
+	return nil
 }
 
 // summarizeScope returns the bucket, prefix and access that generate a scope, if any do.

@@ -2,7 +2,7 @@
 
 import {admin, s3} from '../../lib/api.js';
 import {formDialog, openDialog} from '../../lib/dialog.js';
-import {el, fill, newID} from '../../lib/dom.js';
+import {el, fill, newID, userText} from '../../lib/dom.js';
 import {field, input, select} from '../../lib/form.js';
 import {shellWord} from '../../lib/format.js';
 import {button, notice, snippet} from '../../lib/ui.js';
@@ -27,6 +27,7 @@ export function bucketSuggestions(signal) {
 function showSecret(key, session) {
   const dialog = openDialog({title: 'Key created', kind: 'large'},
     notice('warn', 'Copy the secret key now. It cannot be shown again.'),
+    (key.warnings ?? []).map(warning => notice('warn', userText(warning))),
     el('h3', 'Access key ID'), snippet(key.id, 'Copy access key ID'),
     el('h3', 'Secret key'), snippet(key.secret, 'Copy secret key'),
     el('h3', 'Settings for the AWS CLI and SDKs'), snippet([
