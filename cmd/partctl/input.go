@@ -17,9 +17,8 @@ import (
 // stdinPath is the file name that means standard input.
 const stdinPath = "-"
 
-// readInput returns the text of a file, or of standard input for "-". The limit is in bytes.
-// White space is kept, so that line numbers stay correct.
-func readInput(cmd *cobra.Command, path string, limit int) (string, error) {
+// readBytes returns the contents of a file, or of standard input for "-".
+func readBytes(cmd *cobra.Command, path string, limit int) ([]byte, error) {
 	type result struct {
 		data []byte
 		err  error
@@ -33,15 +32,23 @@ func readInput(cmd *cobra.Command, path string, limit int) (string, error) {
 	select {
 	case r = <-read:
 	case <-cmd.Context().Done():
-		return "", cmd.Context().Err()
+		return nil, cmd.Context().Err()
 	}
-	if r.err != nil {
-		return "", r.err
+	if len(r.data) > limit {
+		return nil, fmt.Errorf("%s: the input is larger than %s", inputName(path), size(int64(limit)))
 	}
-	text, err := textfile.Decode(r.data)
+	return r.data, r.err
+}
+
+// readInput returns the text of a file, or of standard input for "-". The limit is in bytes.
+// White space is kept, so that line numbers stay correct.
+func readInput(cmd *cobra.Command, path string, limit int) (string, error) {
+	data, err := readBytes(cmd, path, limit)
+	if err != nil {
+		return "", err
+	}
+	text, err := textfile.Decode(data)
 	switch {
-	case len(r.data) > limit:
-		err = fmt.Errorf("the input is larger than %s", size(int64(limit)))
 	case err != nil:
 	case strings.ContainsRune(text, 0):
 		err = errors.New("the input contains NUL bytes; save it as UTF-8")

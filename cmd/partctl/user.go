@@ -16,7 +16,7 @@ import (
 )
 
 func newUser(e *env) *cobra.Command {
-	return group("user", "Create, list, disable and delete users", newUserCreate(e), newUserList(e), newUserShow(e),
+	return group("user", "Create, list, disable and delete users", newUserCreate(e), newUserList(e), newUserShow(e), newUserImport(e),
 		newUserChange(e, "disable", "Disable a user until you enable it again",
 			`Disable a user. Within one second, every node rejects its access keys, temporary
 credentials and presigned URLs. Its buckets and objects are kept.`, "Disabled.",

@@ -63,8 +63,8 @@ func isWord(s, punctuation string) bool {
 // ID, in case it was swapped with the secret.
 func checkKeyID(id string) error {
 	switch {
-	case len(id) < minKeyIDSize || len(id) > maxKeyIDSize || !isWord(id, "._-"):
-		return invalid("invalid access key ID: use %d to %d ASCII letters, digits, dots, underscores and hyphens, starting with a letter or digit", minKeyIDSize, maxKeyIDSize)
+	case len(id) < minKeyIDSize || len(id) > maxKeyIDSize || !isWord(id, "._-@"):
+		return invalid("invalid access key ID: use %d to %d ASCII letters, digits and ._-@, starting with a letter or digit", minKeyIDSize, maxKeyIDSize)
 	case strings.HasPrefix(id, identity.SessionKeyPrefix):
 		return invalid("invalid access key ID: IDs that start with %s are reserved for temporary credentials", identity.SessionKeyPrefix)
 	}

@@ -1,0 +1,173 @@
+package minioiam
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
+)
+
+// user plans a restricted user, and the key that has its name and password.
+func (m *importer) user(s *step) error {
+	spec, statements, err := m.userSpec(s)
+	if err != nil {
+		return err
+	}
+	var hidingName string
+	shown, more := shownBuckets(statements)
+	hiding := encode(hideOthers(shown))
+	if more {
+		hidingName = fmt.Sprintf("minio-hide-%.6x", sha256.Sum256(hiding))
+		spec.Policies = append(spec.Policies, hidingName)
+		s.note("the policy %s hides the names of the buckets that it cannot list", hidingName)
+	}
+	row, err := iam.BuildUser(spec)
+	if err != nil {
+		return err
+	}
+	if row.Disabled = m.users[s.Name].Status.disabled(); row.Disabled {
+		s.note("it is disabled")
+	}
+	if m.exported.Unix() > 0 {
+		row.Created = m.exported // identifies the user if the import stops before its key
+	}
+	key, hasKey, err := m.buildKey(s, iam.KeySpec{User: row.ID, ID: s.Name, Secret: m.users[s.Name].SecretKey}, false)
+	was, exists := m.cluster.users[row.ID]
+	switch {
+	case err != nil:
+	case exists && (!was.Restricted || was.IsRole() || !hasKey && !was.Created.Equal(row.Created)):
+		err = fmt.Errorf("a different user %s exists", row.ID)
+	case exists && (was.Policies != row.Policies || was.Groups != row.Groups || was.Disabled != row.Disabled):
+		err = fmt.Errorf("the user %s exists with other policies, other groups or another state", row.ID)
+	case more:
+		err = m.addPolicy(s, hidingName, hiding)
+	}
+	if err != nil {
+		return err
+	}
+	if !exists {
+		create(s, m.cluster.users, row.ID, row, m.service.Registry.CreateUser)
+	}
+	if !hasKey {
+		create(s, m.cluster.keys, key.ID, key, m.service.Registry.CreateKey)
+	}
+	m.userIDs[s.Name] = row.ID
+	return nil
+}
+
+// userSpec returns a user's policies and groups, and all statements that apply to it.
+func (m *importer) userSpec(s *step) (spec iam.UserSpec, statements []statement, err error) {
+	spec = iam.UserSpec{Name: s.Name, Restricted: true}
+	if spec.Policies, statements, err = m.attached(s, m.userPolicies[s.Name]); err != nil {
+		return spec, nil, err
+	}
+	for _, name := range m.groupsOf[s.Name] {
+		more, ok := m.groupRules[name]
+		switch {
+		case !ok:
+			return spec, nil, fmt.Errorf("its group %.100q was skipped", name)
+		case len(spec.Groups) == metadata.MaxAttached:
+			return spec, nil, fmt.Errorf("it is in more than %d groups", metadata.MaxAttached)
+		}
+		spec.Groups, statements = append(spec.Groups, validName(name)), append(statements, more...)
+	}
+	return spec, statements, nil
+}
+
+// account plans a service account as a key of its parent.
+func (m *importer) account(s *step) (err error) {
+	a := m.accounts[s.Name]
+	spec := iam.KeySpec{User: m.userIDs[a.Parent], ID: s.Name, Secret: a.SecretKey, Description: a.description()}
+	var t translator
+	switch _, ofUser := m.users[a.Parent]; {
+	case a.Claims.Sub+a.Claims.LDAPUser+a.Claims.RoleARN != "":
+		return errExternal
+	case s.Name == "site-replicator-0":
+		return errors.New("it belongs to MinIO's site replication")
+	case ofUser && spec.User == "":
+		return fmt.Errorf("its user %.100q was skipped", a.Parent)
+	case ofUser:
+	case a.Parent == "" || a.Parent != m.root:
+		return fmt.Errorf("its user %.100q is not in the archive; if that is MinIO's root user, name it with --root-user", a.Parent)
+	default:
+		spec.User, t.root = iam.Root, m.root
+	}
+	if spec.Scope, s.Notes, err = a.scope(t); err != nil {
+		return err
+	}
+	if a.Expiration.Unix() > 0 {
+		if spec.Expires = a.Expiration.Truncate(time.Second); spec.Expires.Before(time.Now()) {
+			s.note("it has expired")
+		}
+	}
+	key, exists, err := m.buildKey(s, spec, a.Status.disabled())
+	if err != nil || exists {
+		return err
+	}
+	if key.User == iam.Root {
+		s.note("it belongs to %s", iam.Root)
+		s.writes = append(s.writes, m.service.RegisterRoot)
+	}
+	create(s, m.cluster.keys, key.ID, key, m.service.Registry.CreateKey)
+	return nil
+}
+
+// scope returns the inline policy, or nil if the key has all permissions of its parent.
+func (a serviceAccount) scope(t translator) (scope []byte, notes []string, err error) {
+	if len(a.SessionPolicy) == 0 || string(a.SessionPolicy) == "null" {
+		if a.Claims.Kind == "embedded-policy" {
+			err = errors.New("its inline policy is not in the archive")
+		}
+		return nil, nil, err
+	}
+	d, err := decode(a.SessionPolicy)
+	if err != nil || d.Version == "" && d.ID == "" && d.Statement == nil {
+		return nil, nil, err
+	}
+	statements, notes := t.policy(d)
+	return encode(withBucketList(statements)...), notes, nil
+}
+
+// description joins the name and the description into one line that fits a key.
+func (a serviceAccount) description() string {
+	const maxSize = 256
+	text := strings.Join(slices.DeleteFunc([]string{a.Name, a.Description}, func(s string) bool { return s == "" }), ": ")
+	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+	return strings.ToValidUTF8(text[:min(len(text), maxSize)], "")
+}
+
+// buildKey returns the row of a key, and whether the cluster has that very key. It accepts a short
+// secret, because applications already use it.
+func (m *importer) buildKey(s *step, spec iam.KeySpec, disabled bool) (key metadata.AccessKey, exists bool, err error) {
+	if spec.ID == "" || spec.Secret == "" {
+		return key, false, errors.New("its name or secret is empty")
+	}
+	builder := iam.Service{Ring: m.service.Ring, RootKeyID: m.service.RootKeyID, AllowShortSecrets: true}
+	if key, _, err = builder.BuildKey(spec); err != nil {
+		return key, false, err
+	}
+	if spec.Validate(m.service.AllowShortSecrets) != nil {
+		s.note(`its secret is short; replace it with "partctl key rotate"`)
+	}
+	if key.Disabled = disabled; disabled {
+		s.note("it is disabled")
+	}
+	was, exists := m.cluster.keys[key.ID]
+	if !exists {
+		return key, false, nil
+	}
+	switch secret, err := m.service.Ring.Open(was.ID, was.Sealed); {
+	case err != nil || secret != spec.Secret || was.User != key.User:
+		return key, false, errors.New("a different access key with this ID exists")
+	case !bytes.Equal(was.Scope, key.Scope) || !was.Expires.Equal(key.Expires) || was.Disabled != key.Disabled:
+		return key, false, errors.New("the access key exists with another scope, expiry or state")
+	}
+	return key, true, nil
+}
