@@ -19,9 +19,9 @@ func testUserImport(n realNode) {
 	for name, text := range map[string]string{
 		"policies": `{"readonly":` + read + `,"home":` + policyOf(rule("Allow", "s3:*", "moved/${aws:userid}/*")) +
 			`,"keep":` + policyOf(rule("Allow", "s3:*", "moved/*"), rule("Deny", "s3:DeleteObject", "moved/*")) + `}`,
-		"users":          `{"eve@example.com":{` + on + `},"viewer":{` + on + `},"keeper":{` + on + `},"former":{` + off + `}}`,
-		"user_mappings":  `{"eve@example.com":{"policy":"home"},"viewer":{"policy":"readonly"},"former":{"policy":"keep"}}`,
-		"groups":         `{"keepers":{"status":"enabled","members":["keeper"]},"paused":{"status":"disabled","members":["viewer"]}}`,
+		"users":          `{"eve@example.com":{` + on + `},"viewer":{` + on + `},"keeper":{` + on + `},"resting":{` + on + `},"former":{` + off + `}}`,
+		"user_mappings":  `{"eve@example.com":{"policy":"home"},"viewer":{"policy":"readonly"},"resting":{"policy":"keep"},"former":{"policy":"keep"}}`,
+		"groups":         `{"keepers":{"status":"enabled","members":["keeper"]},"paused":{"status":"disabled","members":["resting"]}}`,
 		"group_mappings": `{"keepers":{"policy":"keep"},"paused":{"policy":"keep"}}`,
 		"svcaccts": `{"inline":{"parent":"eve@example.com","sessionPolicy":` + read + `,` + on + `},"of-root":{"parent":"boss","sessionPolicy":` + read + `,` + on + `},
 			"inherits":{"parent":"keeper","sessionPolicy":null,"expiration":"1970-01-01T00:00:00Z",` + on + `},
@@ -34,9 +34,9 @@ func testUserImport(n realNode) {
 	path := n.file(archive.String())
 	n.want(1, "cannot read the archive", "user import", n.file("text"))
 	n.want(3, "--root-user", "user import --dry-run", path)
-	n.want(0, "14 created, 0 unchanged, 0 skipped", "user import --root-user boss", path)
-	n.want(0, "0 created, 14 unchanged, 0 skipped", "user import --root-user boss", path)
-	n.want(0, `import users created="14"`, "events")
+	n.want(0, "15 created, 0 unchanged, 0 skipped", "user import --root-user boss", path)
+	n.want(0, "0 created, 15 unchanged, 0 skipped", "user import --root-user boss", path)
+	n.want(0, `import users created="15"`, "events")
 
 	const home = "/moved/eve%40example.com/a"
 	n.must("bucket create moved")
@@ -49,6 +49,7 @@ func testUserImport(n realNode) {
 		"inline":          {"GET " + home: 200, "PUT " + home: 403, "GET /moved/a": 403},
 		"of-root":         {"GET /moved/a": 200, "PUT /moved/a": 403},
 		"inherits":        {"PUT /moved/a": 200, "DELETE /moved/a": 403},
+		"resting":         {"GET /moved/a": 403},
 		"former":          {"GET /moved/a": 403}, "expired": {"GET /moved/a": 403}, "stopped": {"GET /moved/a": 403},
 	} {
 		for request, status := range requests {

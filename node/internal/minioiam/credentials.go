@@ -21,9 +21,9 @@ func (m *importer) user(s *step) error {
 		return err
 	}
 	var hidingName string
-	shown, more := shownBuckets(statements)
-	hiding := encode(hideOthers(shown))
-	if more {
+	_, denies := shownBuckets(statements)
+	hiding := encode(denies...)
+	if denies != nil {
 		hidingName = fmt.Sprintf("minio-hide-%.6x", sha256.Sum256(hiding))
 		spec.Policies = append(spec.Policies, hidingName)
 		s.note("the policy %s hides the names of the buckets that it cannot list", hidingName)
@@ -32,7 +32,8 @@ func (m *importer) user(s *step) error {
 	if err != nil {
 		return err
 	}
-	if row.Disabled = m.users[s.Name].Status.disabled(); row.Disabled {
+	inDisabledGroup := slices.ContainsFunc(m.groupsOf[s.Name], func(name string) bool { return m.groups[name].Status.disabled() })
+	if row.Disabled = m.users[s.Name].Status.disabled() || inDisabledGroup; row.Disabled {
 		s.note("it is disabled")
 	}
 	if m.exported.Unix() > 0 {
@@ -46,7 +47,7 @@ func (m *importer) user(s *step) error {
 		err = fmt.Errorf("a different user %s exists", row.ID)
 	case exists && (was.Policies != row.Policies || was.Groups != row.Groups || was.Disabled != row.Disabled):
 		err = fmt.Errorf("the user %s exists with other policies, other groups or another state", row.ID)
-	case more:
+	case denies != nil:
 		err = m.addPolicy(s, hidingName, hiding)
 	}
 	if err != nil {
@@ -85,7 +86,7 @@ func (m *importer) userSpec(s *step) (spec iam.UserSpec, statements []statement,
 func (m *importer) account(s *step) (err error) {
 	a := m.accounts[s.Name]
 	spec := iam.KeySpec{User: m.userIDs[a.Parent], ID: s.Name, Secret: a.SecretKey, Description: a.description()}
-	var t translator
+	t := translator{inline: true}
 	switch _, ofUser := m.users[a.Parent]; {
 	case a.Claims.Sub+a.Claims.LDAPUser+a.Claims.RoleARN != "":
 		return errExternal

@@ -215,8 +215,7 @@ func (m *importer) attached(s *step, policies mapping) (names []string, statemen
 func (m *importer) group(s *step) error {
 	g, policies := m.groups[s.Name], m.groupPolicies[s.Name]
 	if g.Status.disabled() {
-		s.note("it is disabled, so its policies %q are not attached", policies.names())
-		policies = mapping{}
+		s.note("it is disabled, so its members are imported as disabled; MinIO refuses all their requests too")
 	}
 	names, statements, err := m.attached(s, policies)
 	if err != nil {

@@ -153,3 +153,18 @@ func FuzzArchive(f *testing.F) {
 		}
 	})
 }
+
+func TestScopesFollowMinIO(t *testing.T) {
+	const hides = `"Deny","Action":["s3:ListAllMyBuckets"],"Resource":["arn:aws:s3:::`
+	for from, want := range map[string]string{
+		`"Allow","Action":"s3:DeleteObject"`:                                              `["s3:DeleteObject"]`,
+		`"Deny","Action":"s3:GetBucketPolicy"`:                                            "s3:GetObjectAcl",
+		`"Deny","Action":"s3:ListBucket"`:                                                 hides + `b"]`,
+		`"Allow","Action":"s3:ListBucket","Condition":{"StringLike":{"s3:prefix":"a/*"}}`: hides + `*"]`,
+	} {
+		a := serviceAccount{SessionPolicy: []byte(`{"Statement":[{"Resource":"arn:aws:s3:::b/*","Effect":` + from + `}]}`)}
+		if got, _, err := a.scope(translator{inline: true}); err != nil || !strings.Contains(string(got), want) {
+			t.Errorf("%s: %s, %v; want %s", from, got, err, want)
+		}
+	}
+}

@@ -94,7 +94,8 @@ func decode(text []byte) (d document, err error) {
 
 // translator rewrites MinIO's policies so that they allow the same requests here, or fewer.
 type translator struct {
-	root string // the name of MinIO's root user, if the policy limits one of its keys
+	inline bool   // the policy limits a key
+	root   string // the name of MinIO's root user, if the policy limits one of its keys
 }
 
 // policy returns the new statements, and a note for each difference.
@@ -136,6 +137,11 @@ func (t translator) statement(s statement) (_ []statement, err error) {
 	}
 	s.Resource, s.NotResource = t.values(s.Resource), t.values(s.NotResource)
 	translated := s.split()
+	if t.inline && s.allows() && !s.names(policy.S3DeleteObjectVersion) { // only an inline policy must name it
+		for i := range translated {
+			translated[i].Action = slices.DeleteFunc(translated[i].Action, func(a string) bool { return a == policy.S3DeleteObjectVersion.String() })
+		}
+	}
 	if _, err := policy.ParseIdentity(encode(translated...)); err != nil {
 		reason, _, _ := strings.Cut(err.Error(), " (statement ")
 		return nil, errors.New(reason)
@@ -197,16 +203,22 @@ func (s statement) split() (statements []statement) {
 	if s.namesAdmin() {
 		statements = append(statements, statement{Sid: s.Sid, Effect: s.Effect, Action: list{"admin:*"}, Condition: s.Condition})
 	}
-	var buckets, objects list
+	var buckets, objects, contents list
 	whole := len(s.NotResource) == 0 // every resource includes its bucket
 	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
 		bucket, ok := bucketOf(resource)
 		if whole = whole && ok; ok {
-			buckets = append(buckets, bucket)
+			buckets, contents = append(buckets, bucket), append(contents, bucket+"/*")
 		}
 		if strings.ContainsAny(resource, "/*?") {
 			objects = append(objects, resource)
 		}
+	}
+	if s.names(policy.S3GetBucketPolicy) { // in MinIO, this decides who can read the ACL of an object
+		add(list{policy.S3GetObjectAcl.String(), policy.S3GetObjectVersionAcl.String()}, union(contents))
+	}
+	if !s.allows() && len(s.NotResource) > 0 {
+		buckets = append(buckets, arn+"${*}") // see hideOthers
 	}
 	if s.namesAll() && (whole || !s.allows() && len(s.NotResource) == 0) {
 		add(list{"s3:*"}, union(buckets, objects))
