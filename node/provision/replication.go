@@ -29,6 +29,9 @@ func replication(rules []manifest.Replication) (s setting) {
 			if t.Type != metadata.TargetS3 {
 				return fmt.Errorf("target %q has the type %s, but replication needs the type s3", t.Name, t.Type)
 			}
+			if t.Bucket == "" && t.URL != "" { // a stand-in has neither
+				return fmt.Errorf("target %q has no bucket, so only migrations can use it", t.Name)
+			}
 			if err := s3.CheckObjectTags(r.Tags); err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package provision
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -39,6 +40,9 @@ func (c *compiler) target(t manifest.Target) (item, error) {
 		row, err := directory.Draft(was, settings)
 		if err != nil {
 			return nil, err
+		}
+		if kind == metadata.TargetS3 && row.Bucket == "" {
+			return nil, errors.New("an s3 target needs a bucket")
 		}
 		compareTargets(e, was, row)
 		return &row, row.Validate()
