@@ -130,14 +130,14 @@ func (b *storeBucket) compared(result admin.MigrationComparison, err error) erro
 	return err
 }
 
-func (e *env) finishStore(ctx context.Context, c *admin.Client, target string, limit int) error {
+func (e *env) finishStore(ctx context.Context, c *admin.Client, target string, options admin.EndOptions) error {
 	s, err := e.eachBucket(ctx, c, target, "Comparing", func(_ string, b *storeBucket) error {
 		switch {
 		case b.open() && b.Migration.Failed == 0:
 			if err := refuseToFinish(*b.Migration, false); err != nil {
 				return err
 			}
-			return b.compared(c.EndMigration(ctx, b.Name, admin.EndOptions{Limit: limit}))
+			return b.compared(c.EndMigration(ctx, b.Name, options))
 		case b.Migration != nil && b.Migration.State == admin.MigrationFinished:
 			return refuseLateWrites(ctx, c, *b.Migration)
 		}
@@ -150,6 +150,9 @@ func (e *env) finishStore(ctx context.Context, c *admin.Client, target string, l
 		if s.printWithNotes(w); !s.Finished {
 			fmt.Fprintln(w, "The migration is not complete. Keep the source.")
 			return
+		}
+		if slices.ContainsFunc(s.Buckets, func(b *storeBucket) bool { return b.Comparison == nil }) {
+			fmt.Fprintln(w, "Buckets that were finished earlier were checked only for later writes, not for deletes or changed settings.")
 		}
 		fmt.Fprintln(w, unlistedCaveat)
 		fmt.Fprintln(w, "The comparison with the source found no difference.")

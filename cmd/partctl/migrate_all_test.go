@@ -106,3 +106,38 @@ func TestFinishAllOverlooksNoBucket(t *testing.T) {
 	n.must("migrate cancel --bucket skipped --yes")
 	n.want(3, "1 canceled, 2 finished", "migrate finish --all")
 }
+
+func TestFinishNoticesChangedSettings(t *testing.T) {
+	old, n := twoStores(t)
+	old.must("bucket create site --download")
+	old.must("bucket create vault --object-lock")
+	old.must("bucket create suspended")
+	old.wantS3(200, rootKey, "PUT /suspended?versioning", "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>")
+	if status, out, _ := n.run("migrate start --all --wait 2m"); status != 0 || strings.Contains(out, "not copied") {
+		t.Fatalf("exit status %d: %s", status, out)
+	}
+	old.wantS3(204, rootKey, "DELETE /site?policy", "")
+	old.wantS3(200, rootKey, "PUT /suspended?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+	old.wantS3(200, rootKey, "PUT /vault?object-lock", `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>
+		<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>`)
+	for _, name := range []string{"bucket policy", "versioning", "default retention"} {
+		n.want(3, "after the start: "+name+";", "migrate finish --all")
+	}
+	n.wantS3(204, rootKey, "DELETE /site?policy", "")
+	n.want(3, "2 copied, 1 finished", "migrate finish --all")
+	n.want(0, "checked only for later writes", "migrate finish --all --keep-settings")
+}
+
+func TestAWholeStoreIsNoReplicationTarget(t *testing.T) {
+	old, n := twoStores(t)
+	old.must("bucket create site --object-lock")
+	n.must("bucket create site --object-lock")
+	n.must("target add one --type s3 --bucket site --access-key-id test-key --url http://"+old.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))
+	n.want(1, "has no bucket", "apply -f", n.file("buckets: {site: {replication: old}}"))
+	n.want(1, "needs a bucket", "apply -f", n.file("targets: {all: {type: s3, url: 'http://"+old.cluster.Addrs(1).S3+"', access_key_id: id, secret_file: "+n.file(rootKey.Secret)+"}}"))
+	n.wantS3(404, rootKey, "GET /site?replication", "")
+	for target, status := range map[string]int{"old": 400, "one": 200} {
+		n.wantS3(status, rootKey, "PUT /site?replication", `<ReplicationConfiguration><Rule><Status>Enabled</Status><Prefix/>
+			<Destination><Bucket>arn:aws:s3:::`+target+`</Bucket></Destination></Rule></ReplicationConfiguration>`)
+	}
+}

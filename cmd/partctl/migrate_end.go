@@ -39,6 +39,7 @@ only if every bucket that the source has now is finished.`,
 	var o admin.EndOptions
 	drop := cmd.Flags().Bool("drop-failed", false, "remove the versions that could not be copied from the bucket; the source keeps them")
 	cmd.Flags().BoolVar(&o.SkipCheck, "skip-check", false, "end the migration without comparing, even if the source differs or is gone")
+	cmd.Flags().BoolVar(&o.KeepSettings, "keep-settings", false, "keep the bucket settings here, even if the source has changed its own since the start")
 	addDifferencesFlag(cmd, &o.Limit)
 	all, from := addStoreFlags(cmd, "drop-failed", "skip-check")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
@@ -46,7 +47,7 @@ only if every bucket that the source has now is finished.`,
 			return err
 		}
 		if *all {
-			return e.finishStore(ctx, c, *from, o.Limit)
+			return e.finishStore(ctx, c, *from, o)
 		}
 		m, err := c.Migration(ctx, bucket, admin.DefaultMigrationFailures)
 		if err != nil {

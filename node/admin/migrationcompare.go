@@ -23,6 +23,9 @@ type CatchUpOptions struct {
 type EndOptions struct {
 	SkipCheck bool `query:"skip_check"` // end it without a comparison
 	Limit     int  `query:"limit"`      // of the differences that are named
+
+	// KeepSettings ends it even if the source has changed its bucket settings since they were copied.
+	KeepSettings bool `query:"keep_settings,omitzero"`
 }
 
 // MigrationDifference is a version in which a bucket and its source differ.
@@ -47,7 +50,7 @@ type MigrationComparison struct {
 var (
 	CatchUpMigration = changes[CatchUpRequest, MigrationComparison]("POST /v1/migration/catch-up", metadata.EventMigration, "catch up with the source", "bucket", "delete", "undelete").
 				withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)
-	EndMigration = changes[EndRequest, MigrationComparison]("POST /v1/migration/end", metadata.EventMigration, "compare and finish migration", "bucket", "skip_check").
+	EndMigration = changes[EndRequest, MigrationComparison]("POST /v1/migration/end", metadata.EventMigration, "compare and finish migration", "bucket", "skip_check", "keep_settings").
 			withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)
 )
 

@@ -79,12 +79,29 @@ func denied(ctx context.Context, from source.Bucket, versions []metadata.SourceV
 // warningPrefix marks the lines of a migration's notes that are not names of settings.
 const warningPrefix = "warning: "
 
+// digestsPrefix marks the line with the digests of the source's settings. It is the first, because long notes are cut off.
+const digestsPrefix = "digests: "
+
+// NoteDigests records which settings the source has at the start. It must be the last change to the notes.
+func NoteDigests(q *metadata.MigrationRequest, digests []string) {
+	q.Notes = digestsPrefix + strings.Join(digests, " ") + "\n" + q.Notes
+}
+
+// Digests returns what NoteDigests has recorded, or nil if the migration does not copy settings.
+func Digests(row metadata.Migration) []string {
+	first, _, _ := strings.Cut(row.Notes, "\n")
+	if text, ok := strings.CutPrefix(first, digestsPrefix); ok {
+		return strings.Fields(text)
+	}
+	return nil
+}
+
 func notes(row metadata.Migration) (settings, warnings []string) {
 	settings = []string{}
 	for line := range strings.SplitSeq(row.Notes, "\n") {
 		if text, ok := strings.CutPrefix(line, warningPrefix); ok {
 			warnings = append(warnings, text)
-		} else if line != "" {
+		} else if line != "" && !strings.HasPrefix(line, digestsPrefix) {
 			settings = append(settings, line)
 		}
 	}

@@ -24,6 +24,19 @@ func TestSessionTokensAndVirtualHostsWaitForVersion8(t *testing.T) {
 	}
 }
 
+func TestATargetWithoutABucketWaitsForVersion8(t *testing.T) {
+	t.Parallel()
+	d, _ := newDirectory(t)
+	s := s3Settings()
+	add(t, d, "site", metadata.TargetS3, s)
+	_, err := d.Update(t.Context(), "site", Settings{Bucket: new("")})
+	failsWith(t, err, "cannot change")
+	s.Bucket = nil
+	_, err = d.Add(t.Context(), "store", metadata.TargetS3, s)
+	failsWith(t, err, "version 8")
+	add(t, &Directory{Registry: metadatatest.New(t, metadata.Version8), Ring: d.Ring}, "store", metadata.TargetS3, s)
+}
+
 func TestSessionTokenIsNeverDroppedSilently(t *testing.T) {
 	t.Parallel()
 	ctx, d := t.Context(), &Directory{Registry: metadatatest.New(t, metadata.Version8), Ring: ringOf(t, "a")}

@@ -104,6 +104,8 @@ func (c policyConverter) rewrite(document []byte) (stored []byte, warnings []str
 				out.Statement[i].limitToAnonymous()
 			}
 		}
+	} else if c.minio && slices.ContainsFunc(out.Statement, statement.writes) {
+		warnings = append(warnings, "it lets anyone write; unlike in MinIO, that includes requests that a read-only user signs")
 	}
 	if stored, err = c.encode(out); err != nil {
 		return nil, nil, err
@@ -161,6 +163,8 @@ func (c policyConverter) parse(text []byte) (s statement, err error) {
 
 func (s statement) allows() bool { return s.Effect == "Allow" }
 
+func (s statement) writes() bool { return s.names("s3:PutObject") || s.names("s3:DeleteObject") }
+
 func (s statement) names(action string) bool {
 	return slices.ContainsFunc(s.Action, func(pattern string) bool {
 		return policy.NewEffort().Glob(strings.ToLower(pattern), strings.ToLower(action))
@@ -191,4 +195,28 @@ func (s *statement) limitToAnonymous() {
 		s.Condition = map[string]map[string]json.RawMessage{}
 	}
 	s.Condition["StringEquals"] = equals
+}
+
+// storedStatements returns none if stored is not an S3 policy.
+func storedStatements(stored []byte) []statement {
+	var d policyDocument[statement]
+	if start := bytes.IndexByte(stored, '{'); start < 0 || json.Unmarshal(stored[start:], &d) != nil {
+		return nil
+	}
+	return d.Statement
+}
+
+func allowsAnyone(stored []byte) bool {
+	return slices.ContainsFunc(storedStatements(stored), func(s statement) bool { return s.allows() && bytes.Contains(s.Principal, []byte(`"*"`)) })
+}
+
+// allowsAllDownloads reports whether a converted policy grants at least what s3.DownloadPolicy does.
+func allowsAllDownloads(stored []byte, bucket string) (allowed bool) {
+	for _, s := range storedStatements(stored) {
+		if !s.allows() {
+			return false
+		}
+		allowed = allowed || len(s.Condition) == 0 && s.names("s3:GetObject") && slices.Contains(s.Resource, "arn:aws:s3:::"+bucket+"/*")
+	}
+	return allowed
 }

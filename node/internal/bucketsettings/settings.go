@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -34,6 +35,7 @@ type Plan struct {
 	Documents map[metadata.Setting][]byte // stored forms that the bucket lacks
 	Copied    []string                    // named as in source.Bucket.Uncopied
 	Warnings  []string
+	Digests   []string // of the source's settings, for Changed
 }
 
 var settings = []struct {
@@ -60,16 +62,16 @@ func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error)
 			return Plan{}, err
 		}
 		stored, warnings, err := to.convert(ctx, from, s.setting, document, current)
-		switch {
-		case err != nil:
+		if err == nil && len(current) > 0 && !same(s.setting, stored, current) {
+			err = to.mayKeep(s.setting, stored, current)
+			stored, warnings = nil, slices.Insert(warnings, 0, "the bucket here keeps its own setting")
+		}
+		if err != nil {
 			return Plan{}, fmt.Errorf("%s: %w", name, err)
-		case stored == nil && len(current) > 0:
-			warnings = append(warnings, "the bucket here keeps its own setting")
-		case stored == nil:
-		case len(current) == 0:
+		}
+		p.Digests = append(p.Digests, namedDigest(s.subresource, document))
+		if stored != nil && len(current) == 0 {
 			p.Documents[s.setting] = stored
-		case s.setting != metadata.SettingEncryption && !bytes.Equal(stored, current):
-			return Plan{}, fmt.Errorf("%s: the bucket here already has a different setting", name)
 		}
 		if stored != nil {
 			p.Copied = append(p.Copied, name)
@@ -82,6 +84,22 @@ func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error)
 		}
 	}
 	return p, nil
+}
+
+// mayKeep decides whether a migration can start although the bucket's setting is not the source's.
+func (to Destination) mayKeep(setting metadata.Setting, stored, current []byte) error {
+	if setting == metadata.SettingPolicy {
+		if stored == nil && allowsAnyone(current) {
+			return errors.New("the bucket here is public, but the source has no public policy that can be copied")
+		}
+		if same(setting, current, s3.DownloadPolicy(to.Bucket)) && allowsAllDownloads(stored, to.Bucket) {
+			return nil
+		}
+	}
+	if stored != nil {
+		return errors.New("the bucket here already has a different setting")
+	}
+	return nil
 }
 
 // checkPolicyFormat refuses a policy that another Partstore does not evaluate by today's S3 rules.

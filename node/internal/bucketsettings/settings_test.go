@@ -33,16 +33,21 @@ func (s store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s store) read(t *testing.T, now time.Time, current map[metadata.Setting][]byte) (Plan, error) {
+	from, to := s.open(t, now, current)
+	return Read(t.Context(), from, to)
+}
+
+func (s store) open(t *testing.T, now time.Time, current map[metadata.Setting][]byte) (source.Bucket, Destination) {
 	server := httptest.NewServer(s)
-	defer server.Close()
+	t.Cleanup(server.Close)
 	c, err := remote.New(remote.Config{Endpoint: server.URL, Bucket: "b", AccessKeyID: "id", Secret: "secret"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Read(t.Context(), source.New(c, "cluster", "b"), Destination{
+	return source.New(c, "cluster", "b"), Destination{
 		Bucket: "b", Locked: true, Now: now, CanEncrypt: func() error { return errors.New("no key") },
 		Current: func(name metadata.Setting) ([]byte, error) { return current[name], nil },
-	})
+	}
 }
 
 const (
@@ -67,6 +72,7 @@ func TestConversions(t *testing.T) {
 		stored, warning, err string // parts; "" means that there is none
 	}{
 		"public":            {from: withPolicy("minio", allow), stored: allow},
+		"public writes":     {from: withPolicy("minio", edit(allow, "Get", "Put")), stored: "PutObject", warning: "anyone write"},
 		"named user":        {from: withPolicy("", edit(allow, `"*"`, `{"AWS":"usr-root"}`)), warning: "names users"},
 		"variable":          {from: withPolicy("minio", edit(allow, "b/*", "b/${aws:username}/*")), warning: "variables"},
 		"negation":          {from: withPolicy("minio", edit(allow, "Action", "NotAction"), allow), stored: "[" + allow + "]", warning: "NotAction"},
@@ -118,6 +124,59 @@ func TestAnInterruptedStartCanBeRepeated(t *testing.T) {
 	}
 	if _, err := withPolicy("", allow).read(t, time.Now(), first.Documents); err == nil {
 		t.Error("a different policy was accepted")
+	}
+}
+
+// inOrder returns the same settings for both orders of "Get" and "Put".
+func inOrder(a, b string) store {
+	s := withPolicy("minio", strings.Replace(allow, "GetObject", a+`Object","s3:`+b+"Object", 1))
+	s["tagging"] = "<Tagging><TagSet><Tag><Key>" + a + "</Key><Value>v</Value></Tag><Tag><Key>" + b + "</Key><Value>v</Value></Tag></TagSet></Tagging>"
+	s["lifecycle"] = withRule(`<Filter/>` + expire)["lifecycle"]
+	return s
+}
+
+func TestOnlyRealChangesCount(t *testing.T) {
+	first, err := inOrder("Get", "Put").read(t, time.Now(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p, err := inOrder("Put", "Get").read(t, time.Now(), first.Documents); err != nil || len(p.Copied) != 3 {
+		t.Errorf("a repeated start in another order: %+v, %v", p, err)
+	}
+	for _, c := range []struct{ setting, old, edited, want string }{
+		{"lifecycle", "Enabled", "Disabled", ""},
+		{"lifecycle", "7", "70", "lifecycle rules"},
+		{"tagging", "<Tag>", "\n <Tag>", ""},
+		{"tagging", ">v<", ">w<", "bucket tags"},
+		{"policy", "b/*", "b/public/*", "bucket policy"},
+	} {
+		s := inOrder("Put", "Get")
+		s[c.setting] = strings.Replace(s[c.setting], c.old, c.edited, 1)
+		for _, current := range []map[metadata.Setting][]byte{first.Documents, nil} { // nil: removed here
+			from, to := s.open(t, time.Now(), current)
+			if names, err := Changed(t.Context(), from, to, first.Digests); err != nil || strings.Join(names, ",") != c.want {
+				t.Errorf("%+v: %q, %v", c, names, err)
+			}
+		}
+	}
+}
+
+func TestAPublicBucketTakesOnlyPublicData(t *testing.T) {
+	const listing = `{"Effect":"Allow","Principal":"*","Action":"s3:ListBucket","Resource":"arn:aws:s3:::b"}`
+	public := map[metadata.Setting][]byte{metadata.SettingPolicy: s3.DownloadPolicy("b")}
+	if p, err := withPolicy("minio", listing, allow).read(t, time.Now(), public); err != nil || len(p.Documents)+len(p.Copied) != 0 || len(p.Warnings) != 1 {
+		t.Errorf("a public source: %+v, %v", p, err)
+	}
+	for _, s := range []store{
+		{},
+		withPolicy("minio", listing),
+		withPolicy("", allow, deny),
+		withPolicy("minio", allow, strings.Replace(deny, "Action", "NotAction", 1)),
+		withPolicy("minio", strings.Replace(allow, "b/*", "b/a*", 1)),
+	} {
+		if _, err := s.read(t, time.Now(), public); err == nil {
+			t.Errorf("%v would become public", s)
+		}
 	}
 }
 

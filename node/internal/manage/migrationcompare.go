@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/bucketsettings"
 	"github.com/partstore/partstore/node/migrate"
 )
 
@@ -46,6 +47,11 @@ func (o *Operator) endMigration(ctx context.Context, bucket string, options admi
 		case options.SkipCheck:
 			return o.Migrator.End(ctx, row, metadata.ConcludeUnchecked)
 		}
+		if !options.KeepSettings {
+			if err := o.refuseChangedSettings(ctx, row); err != nil {
+				return err
+			}
+		}
 		if c, err = o.Migrator.Compare(ctx, row, migrate.Options{Limit: options.Limit}); err != nil || c.Left > 0 {
 			return err
 		}
@@ -58,6 +64,41 @@ func (o *Operator) endMigration(ctx context.Context, bucket string, options admi
 		m.State, m.Differences = admin.MigrationDiffers, c.Left
 	}
 	return describeComparison(m, c), err
+}
+
+// refuseChangedSettings fails if the source has changed a setting that the migration copies, and the bucket has not followed.
+func (o *Operator) refuseChangedSettings(ctx context.Context, row metadata.Migration) error {
+	digests := migrate.Digests(row)
+	if digests == nil {
+		return nil
+	}
+	from, err := o.Migrator.Source(ctx, row.Target, row.Bucket)
+	if err != nil {
+		return err
+	}
+	there, err := from.Settings(ctx)
+	if err != nil {
+		return err
+	}
+	here, err := o.Registry.Bucket(ctx, row.Bucket)
+	if err != nil {
+		return err
+	}
+	names, err := bucketsettings.Changed(ctx, from, bucketsettings.Destination{
+		Bucket: row.Bucket, Locked: row.ObjectLock, Now: o.Now(), CanEncrypt: o.Objects.CanEncrypt,
+		Current: func(s metadata.Setting) ([]byte, error) { return o.Registry.Setting(ctx, row.Bucket, s) },
+	}, digests)
+	if there.DefaultRetention != row.DefaultRetention && there.DefaultRetention != here.DefaultRetention {
+		names = append(names, "default retention")
+	}
+	if there.Versioning == metadata.VersioningEnabled && row.Versioning == metadata.VersioningSuspended && here.Versioning != there.Versioning {
+		names = append(names, "versioning")
+	}
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w: settings of %q changed at the source after the start: %s; make the same change here, or finish with --keep-settings",
+		admin.ErrRefused, row.Bucket, strings.Join(names, ", "))
 }
 
 // FinishMigration implements admin.MigrationService.

@@ -144,6 +144,7 @@ func (o *Operator) planSettings(ctx context.Context, p *migrationPlan) error {
 			admin.ErrRefused, err.Error(), q.Target, q.Bucket)
 	}
 	migrate.NoteSettings(q, p.settings.Copied, p.settings.Warnings)
+	migrate.NoteDigests(q, p.settings.Digests)
 	return nil
 }
 
