@@ -32,6 +32,8 @@ type item struct {
 	needs []metadata.ProvisionID // must exist
 	reads []metadata.ProvisionID // may exist
 
+	encrypted bool // a bucket that must not be created without its encryption
+
 	// merge returns what the item should be, given its current state. An error is a conflict.
 	merge func(*edit) (metadata.ProvisionItem, error)
 }

@@ -163,6 +163,9 @@ func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 	if v := it.id.Kind.Since(); r.Registry.Require(v) != nil {
 		return nil, conflict(it, fmt.Errorf("it needs cluster version %d; upgrade every node", v))
 	}
+	if it.encrypted && was.Item == nil && r.Registry.Require(metadata.Version8) != nil {
+		return nil, conflict(it, fmt.Errorf("its encryption needs cluster version %d; upgrade every node", metadata.Version8))
+	}
 	row, err := it.merge(&e)
 	if err == nil {
 		err = r.checkReferences(it)

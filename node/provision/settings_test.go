@@ -185,3 +185,16 @@ func TestEncryptedBucketWithAPlainTargetIsWarnedAbout(t *testing.T) {
 		t.Errorf("got %q and %q", secure, plain)
 	}
 }
+
+func TestBucketIsNotCreatedWithoutItsEncryption(t *testing.T) {
+	f := newFixture(t, metadata.Version7)
+	f.start("buckets: [old]")
+	const text = `{revision: 2, keys: {web: {bucket: new, secret_env: OLD}},
+  buckets: {new: {encryption: true}, old: {encryption: true, versioning: true}, plain: {encryption: false}}}`
+	const needs = " needs cluster version 8; upgrade every node"
+	written := f.start(text, `bucket "new": its encryption`+needs, `encryption "new": it`+needs, `encryption "old": it`+needs,
+		`encryption "plain": it`+needs, `key "web": it depends on bucket "new", which has a conflict`)
+	if written != "bucket old changed versioning; bucket plain created" {
+		t.Errorf("wrote %s", written)
+	}
+}
