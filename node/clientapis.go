@@ -39,7 +39,7 @@ func (n *Node) serveClients() {
 		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam,
 		Replication:   replication,
 		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
-		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Now: n.cfg.Now,
+		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Region: n.cfg.S3Region, Now: n.cfg.Now,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
 	sessions, stsAPI := n.newSTS()
@@ -88,6 +88,7 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 func (n *Node) openNotifications() {
 	n.notifications = notify.New(notify.Config{
 		Registry: n.registry, Targets: n.targets, Zone: cmp.Or(n.cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * n.cfg.FeedInterval,
+		Region: n.cfg.S3Region,
 	})
 }
 

@@ -25,7 +25,7 @@ func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handle
 		Admin: n.adminAPI, Memory: n.memory, Objects: n.objects, Usage: n.forClients(),
 		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.serveAsLoad(s3API, w, r) }),
 		TLS: n.certificate != nil, BaseDomains: n.cfg.BaseDomains, TrustedProxies: n.proxies,
-		Node: n.cfg.Name, Version: version.String(), Logger: n.log,
+		Region: n.cfg.S3Region, Node: n.cfg.Name, Version: version.String(), Logger: n.log,
 	}
 	cfg.URL, cfg.S3URL, _ = n.cfg.publicURLs() // Validate has checked them
 	if n.listeners.s3 != nil {

@@ -120,7 +120,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
 	{key: "base_domains", kind: "list of domains", help: "domains for virtual-hosted-style requests; a host name below one of them, or below localhost, names a bucket or QingStor zone; *.example.com means the same as example.com",
 		field: list(func(c *serveConfig) *[]string { return &c.node.BaseDomains })},
-	{key: "s3_region", kind: "text", help: "region that GetBucketLocation, HeadBucket and ListBuckets report; requests can be signed for any region; use the same value on every node",
+	{key: "s3_region", kind: "text", help: "region of all buckets in S3 responses, events, the console and aws:RequestedRegion; requests can be signed for any region; use the same value on every node",
 		field: text(func(c *serveConfig) *string { return &c.node.S3Region })},
 	{key: "qingstor_zone", kind: "text", help: "zone ID that QingStor clients see",
 		field: text(func(c *serveConfig) *string { return &c.node.QingStorZone })},

@@ -72,6 +72,7 @@ func (h *handler) getBuckets(w http.ResponseWriter, r *http.Request, s *sts.Cons
 // subject is the user as policy conditions see them in a request to /api/s3.
 func (h *handler) subject(r *http.Request, s *sts.ConsoleSession) object.Subject {
 	op := dialect.NewOperation(r)
+	op.Set(policy.KeyRequestedRegion, h.Region)
 	op.Set(policy.KeySignatureVersion, "AWS4-HMAC-SHA256")
 	op.Set(policy.KeyAuthType, "REST-HEADER")
 	op.Set(policy.KeySignatureAge, "0")

@@ -5,6 +5,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
@@ -44,6 +46,7 @@ type Config struct {
 	S3Port uint16 // 0 if the S3 API is off
 	TLS    bool   // the node has a certificate
 
+	Region         string   // of the S3 API; default us-east-1
 	BaseDomains    []string // of the S3 API
 	TrustedProxies front.Proxies
 
@@ -62,6 +65,7 @@ type handler struct {
 
 // NewHandler returns the console.
 func NewHandler(cfg Config) http.Handler {
+	cfg.Region = cmp.Or(cfg.Region, dialect.Region)
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
 	}

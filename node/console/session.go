@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/identity"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -87,7 +86,7 @@ func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.Cons
 	}
 	return writeJSON(w, http.StatusOK, sessionInfo{
 		UserID: s.User.ID, UserName: cmp.Or(s.User.Name, s.User.ID), AccessKey: s.Key.ID, Expires: s.Expires.UTC(),
-		S3URL: h.s3URL(r), Region: dialect.Region, Node: h.Node, Version: h.Version, Subject: subjectOf(s), DisplayName: s.DisplayName,
+		S3URL: h.s3URL(r), Region: h.Region, Node: h.Node, Version: h.Version, Subject: subjectOf(s), DisplayName: s.DisplayName,
 		Can: permissionsOf(actions), LimitedKey: len(s.Key.Scope) > 0 || !s.Key.Expires.IsZero(),
 	})
 }

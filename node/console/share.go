@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/sealing"
@@ -55,7 +54,7 @@ func (h *handler) share(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSe
 	query := get.URL.Query()
 	query.Set(signature.TokenHeader, temporary.Token)
 	get.URL.RawQuery = query.Encode()
-	signer := signature.Signer{AccessKeyID: temporary.AccessKeyID, Secret: temporary.Secret, Region: dialect.Region}
+	signer := signature.Signer{AccessKeyID: temporary.AccessKeyID, Secret: temporary.Secret, Region: h.Region}
 	signer.Presign(get, temporary.Expires.Sub(temporary.Issued), temporary.Issued)
 	return writeJSON(w, http.StatusOK, link{get.URL.String(), temporary.Expires.UTC()})
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -18,8 +17,9 @@ const timeForm = "2006-01-02T15:04:05.000Z"
 // event is a change, with what payloads say beyond its feed entry.
 type event struct {
 	metadata.FeedEntry
-	owner string // of the bucket
-	rule  *Rule  // that matched
+	owner  string // of the bucket
+	rule   *Rule  // that matched
+	region string
 }
 
 type s3Message struct {
@@ -100,7 +100,7 @@ func (e event) sequencer() string { return fmt.Sprintf("%016X", e.Seq) }
 
 // record returns what Amazon's and MinIO's records share. The key is not encoded.
 func (e event) record() (r s3Record) {
-	r.Region, r.EventTime, r.EventName = dialect.Region, e.Time.UTC().Format(timeForm), e.rule.eventName(e.FeedEntry)
+	r.Region, r.EventTime, r.EventName = e.region, e.Time.UTC().Format(timeForm), e.rule.eventName(e.FeedEntry)
 	r.UserIdentity.ID, r.RequestParameters.SourceIP = e.principal(), e.Origin.Address
 	r.ResponseElements.RequestID, r.ResponseElements.HostID = e.Origin.RequestID, e.Origin.RequestID
 	r.S3.SchemaVersion, r.S3.ConfigurationID = "1.0", e.rule.ID

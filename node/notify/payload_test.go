@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-var upload = event{owner: "usr-1", rule: &Rule{ID: "thumbs"}, FeedEntry: metadata.FeedEntry{
+var upload = event{region: "us-east-1", owner: "usr-1", rule: &Rule{ID: "thumbs"}, FeedEntry: metadata.FeedEntry{
 	Seq: 0x65F4A00000001, Type: metadata.ChangePut, Bucket: "b", Key: "img/a b&ä.jpg", VersionID: "v1", Size: 5, ETag: "e",
 	Time:   time.Date(2026, 12, 25, 11, 0, 0, 0, time.FixedZone("", 3600)),
 	Origin: metadata.Origin{User: "usr-2", Address: "192.0.2.1", RequestID: "R", UserAgent: "app"},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/target"
 )
@@ -34,6 +35,7 @@ type Config struct {
 	Registry Registry
 	Targets  Targets
 	Zone     string        // in QingStor's payloads
+	Region   string        // in the other payloads; default us-east-1
 	Recheck  time.Duration // how often a stream's caller is authenticated again; default 10 s
 }
 
@@ -50,6 +52,7 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
+	cfg.Region = cmp.Or(cfg.Region, dialect.Region)
 	cfg.Recheck = cmp.Or(cfg.Recheck, 10*time.Second)
 	s := &Service{cfg: cfg, streams: map[string]int{}}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -156,7 +159,7 @@ func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.Fe
 		if !r.matches(e) {
 			continue
 		}
-		body, err := s.payload(event{e, c.Owner, r})
+		body, err := s.payload(event{e, c.Owner, r, s.cfg.Region})
 		if err == nil && r.SetBy != "" && c.Owner != metadata.RootUser { // root has every grant, and Send checks the other
 			_, err = s.cfg.Targets.Granted(ctx, c.Target, c.Owner)
 		}

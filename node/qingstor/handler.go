@@ -49,6 +49,9 @@ type Config struct {
 	// Zone is the zone ID shown to clients. Default DefaultZone.
 	Zone string
 
+	// Region is the value of aws:RequestedRegion in policies. Default us-east-1.
+	Region string
+
 	// FetchHosts are the servers that objects may be fetched from: host, or
 	// host:port for other than the usual port. Default: none.
 	FetchHosts []string

@@ -42,6 +42,7 @@ func (c *call) loadOperation() (err error) {
 // newOperation returns the values that hold for every check of the request.
 func (c *call) newOperation() *dialect.Operation {
 	op := dialect.NewOperation(c.r)
+	op.Set(policy.KeyRequestedRegion, c.Region)
 	op.Set(policy.KeyContentSHA256, "UNSIGNED-PAYLOAD") // no QingStor signature covers a SHA-256
 	return op
 }

@@ -148,6 +148,7 @@ func (c *call) sentTags() (metadata.Tags, error) {
 // newOperation returns the values that hold for every check of the request: how it is sent and signed.
 func (c *call) newOperation() *dialect.Operation {
 	op := dialect.NewOperation(c.r)
+	op.Set(policy.KeyRequestedRegion, c.Region)
 	op.Set(policy.KeySignatureVersion, c.signing.version)
 	op.Set(policy.KeyAuthType, c.signing.authType)
 	if at, err := time.Parse("20060102T150405Z", c.signing.date); err == nil {
