@@ -80,3 +80,10 @@ func TestPayloadMemoryFollowsMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestInviteOnLoopbackNamesTheListener(t *testing.T) {
+	n := &Node{cfg: Config{PeerListen: "127.0.0.1:0"}.WithDefaults()}
+	if _, err := n.invite(invitationLifetime); err == nil || !strings.Contains(err.Error(), "peer_listen") {
+		t.Errorf("invite: %v", err)
+	}
+}

@@ -33,6 +33,10 @@ func (o operator) Invite(_ context.Context, lifetime time.Duration) (admin.Invit
 }
 
 func (n *Node) invite(lifetime time.Duration) (admin.Invitation, error) {
+	if !n.cfg.peerTLS() && isLoopback(n.cfg.PeerListen) {
+		return admin.Invitation{}, fmt.Errorf(`%w: joining with a token needs peer_tls and a peer_listen address that the new node can reach. `+
+			`This node listens on loopback; restart it with "partd serve" and the defaults of both settings`, admin.ErrRefused)
+	}
 	if !n.cfg.peerTLS() {
 		return admin.Invitation{}, fmt.Errorf("%w: joining with a token needs peer_tls, which is off on this node; set the seeds and secrets in the new node's configuration instead", admin.ErrRefused)
 	}

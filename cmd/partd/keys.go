@@ -29,7 +29,7 @@ Use the same settings as for "partd serve". The node can be running or stopped.`
 		}
 		keys, err := c.rootKey()
 		if err != nil {
-			return err
+			return c.explainMinIOKey(err, environ)
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", shellValue(keys.AccessKeyID), shellValue(keys.SecretAccessKey))
 		return nil

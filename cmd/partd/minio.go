@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -9,16 +10,35 @@ import (
 // warnOfMinIOKeys warns if the environment has MinIO's root key and the settings have none.
 // Applications would be refused with the key that their operator believes to be in use.
 func (c serveConfig) warnOfMinIOKeys(log *slog.Logger, environ []string) {
+	if name := c.ignoredMinIOKey(environ); name != "" {
+		log.Warn(name + " is ignored, so this node uses a generated root key. " + keepKeyAdvice)
+	}
+}
+
+const keepKeyAdvice = "To keep your key, set PARTSTORE_ACCESS_KEY_ID and PARTSTORE_SECRET_ACCESS_KEY, " +
+	"and PARTSTORE_ALLOW_SHORT_SECRETS=true if the secret is shorter than 16 bytes"
+
+// ignoredMinIOKey returns the name of a variable with MinIO's root key, if the settings have no key.
+func (c serveConfig) ignoredMinIOKey(environ []string) string {
 	if c.node.AccessKeyID != "" {
-		return
+		return ""
 	}
 	for _, variable := range environ {
-		if name, value, _ := strings.Cut(variable, "="); value != "" && slices.Contains([]string{"MINIO_ROOT_USER", "MINIO_ACCESS_KEY"}, name) {
-			log.Warn(name + " is ignored, so this node uses a generated root key. To keep your key, set PARTSTORE_ACCESS_KEY_ID and " +
-				"PARTSTORE_SECRET_ACCESS_KEY, and PARTSTORE_ALLOW_SHORT_SECRETS=true if the secret is shorter than 16 bytes")
-			return
+		name, value, _ := strings.Cut(variable, "=")
+		if value != "" && slices.Contains([]string{"MINIO_ROOT_USER", "MINIO_ACCESS_KEY"}, strings.TrimSuffix(name, "_FILE")) {
+			return name
 		}
 	}
+	return ""
+}
+
+// explainMinIOKey adds advice to an error if only MinIO's variables have a root key.
+func (c serveConfig) explainMinIOKey(err error, environ []string) error {
+	name := c.ignoredMinIOKey(environ)
+	if _, missing := c.rootKey(); name == "" || missing == nil {
+		return err
+	}
+	return fmt.Errorf("%w\nOnly \"partd server\" takes its root key from %s. %s", err, name, keepKeyAdvice)
 }
 
 // warnOfMinIOConsole warns about each of MinIO's console variables whose counterpart is not set.

@@ -18,6 +18,7 @@ func TestMinIOKeysAreNotIgnoredSilently(t *testing.T) {
 		{"MINIO_ROOT_USER=minioadmin", "", true},
 		{"MINIO_ACCESS_KEY=minioadmin", "", true},
 		{"MINIO_ROOT_USER=minioadmin", "minioadmin", false},
+		{"MINIO_ROOT_USER_FILE=user", "", true},
 		{"MINIO_ROOT_USER=", "", false},
 	} {
 		var log strings.Builder

@@ -38,7 +38,7 @@ stops it immediately.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, err := configure(cmd.Flags(), environ)
 		if err != nil {
-			return err
+			return cfg.explainMinIOKey(err, environ)
 		}
 		return cfg.serve(cmd, environ)
 	}

@@ -111,6 +111,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	}
 	cfg := c.withLogger(cmd)
 	cfg.MinIOLiveDelay = miniocompat.LiveDelay
+	cfg.Greet = func(node.Greeting) error { return nil } // or a later "partd serve" would announce a new cluster
 	for _, warning := range server.Warnings {
 		cfg.Logger.Warn(warning)
 	}
@@ -136,7 +137,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 				cfg.Logger.Warn("cannot remove the folders that became buckets", "err", err)
 			}
 			if !args.Quiet && !args.JSON {
-				printEndpoints(cmd.OutOrStdout(), cfg, n.Addrs())
+				printEndpoints(cmd.OutOrStdout(), cfg, n.Addrs(), server.Alone)
 			}
 		})
 		return n, nil
@@ -171,9 +172,9 @@ func openBesideOthers(ctx context.Context, cfg node.Config, anyAdminPort bool) (
 }
 
 // printEndpoints uses the labels that scripts wait for in MinIO's output.
-func printEndpoints(out io.Writer, cfg node.Config, addrs node.Addrs) {
+func printEndpoints(out io.Writer, cfg node.Config, addrs node.Addrs, alone bool) {
 	fmt.Fprintln(out, "Partstore", version.String(), "is ready.")
-	if len(cfg.StoreDirs)+len(cfg.Seeds) == 0 {
+	if alone && len(cfg.StoreDirs) == 0 {
 		fmt.Fprintln(out, "It has one drive, so a drive failure will lose data.")
 	}
 	for _, e := range []struct{ label, listen, public string }{{"API:", addrs.S3, cfg.S3URL}, {"WebUI:", addrs.Console, cfg.ConsoleURL}} {

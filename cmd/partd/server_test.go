@@ -16,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -67,6 +68,16 @@ func expectS3(t *testing.T, key, method, url string, status int) (region, body s
 	return resp.Header.Get("X-Amz-Bucket-Region"), string(b)
 }
 
+func awaitGreeted(t *testing.T, dir string) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if stored, err := datadir.LoadSecrets(dir); err == nil && stored.Told {
+			return
+		}
+	}
+	t.Fatal(`"partd serve" would announce a new cluster in this directory`)
+}
+
 func TestServerAcrossRestarts(t *testing.T) {
 	const byDefault, own, folders = "minioadmin", "minio123", "registry store backups"
 	dir := filepath.Join(t.TempDir(), "data")
@@ -83,6 +94,7 @@ func TestServerAcrossRestarts(t *testing.T) {
 		t.Errorf("region %q", region)
 	}
 	expectS3(t, byDefault, "DELETE", url+"/once", 204)
+	awaitGreeted(t, dir)
 	stop()
 
 	url, stop = startServer(t, dir, folders+" later")
@@ -96,6 +108,12 @@ func TestServerAcrossRestarts(t *testing.T) {
 	stop()
 	if status, _, stderr := partd(t, nil, "server", dir); status != exitError || !strings.Contains(stderr, "default key is not allowed") {
 		t.Errorf("without the root key: %d, %q", status, stderr)
+	}
+	for _, command := range [][]string{{"serve"}, {"config", "keys"}} {
+		status, _, stderr := partd(t, []string{"MINIO_ROOT_USER=" + own}, append(command, "--data-dir", dir)...)
+		if status != exitError || !strings.Contains(stderr, "PARTSTORE_ACCESS_KEY_ID") {
+			t.Errorf("%s with MinIO's key: %d, %q", command, status, stderr)
+		}
 	}
 
 	if err := os.RemoveAll(dir); err != nil {

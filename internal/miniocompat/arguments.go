@@ -63,7 +63,7 @@ func ParseArguments(args []string) (a Arguments, err error) {
 	if a.certsDir == "" && configDir != "" {
 		a.certsDir = filepath.Join(configDir, "certs")
 	}
-	if len(words) > 0 && words[0] == "minio" { // both the entry point and the command name the program
+	for len(words) > 0 && words[0] == "minio" { // both the entry point and the command may name the program
 		words = words[1:]
 	}
 	switch {

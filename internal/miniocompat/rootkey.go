@@ -78,7 +78,7 @@ func (s *Server) applyDefaultKey() error {
 	case err != nil:
 		return err
 	case stored.SecretAccessKey != "":
-		s.warn(`MINIO_ROOT_USER is not set, so the root key is the one stored in %s; "partd config keys" prints it`, s.dir())
+		s.warn(`MINIO_ROOT_USER is not set, so the root key is the one stored in %s; "partd config keys --data-dir %[1]s" prints it`, s.dir())
 	case datadir.HasCluster(s.dir()) && !exists(filepath.Join(s.dir(), defaultKeyMarker)):
 		return fmt.Errorf("%s last ran with its own root key, so the default key is not allowed. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD", s.dir())
 	default:

@@ -17,6 +17,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // Addresses of the listeners that MinIO does not have.
@@ -36,6 +38,7 @@ type Settings map[string]string
 type Server struct {
 	Settings Settings
 	Warnings []string
+	Alone    bool // neither the settings nor the data directory name another node
 
 	env        variables // those that have not been read yet
 	folders    []string  // that become buckets
@@ -55,13 +58,20 @@ func NewServer(args Arguments, environ []string, native Settings, secretsDir str
 	if err := errors.Join(err, s.reviewUnread()); err != nil {
 		return nil, err
 	}
-	for key, value := range (Settings{
-		"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true",
-		"client_listen": FreePort, "peer_listen": FreePort, "gossip_listen": FreePort,
-	}) {
+	defaults := Settings{"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true", "client_listen": FreePort}
+	if s.Alone = s.isAlone(); s.Alone { // other nodes could not reach these ports
+		defaults["peer_listen"], defaults["gossip_listen"] = FreePort, FreePort
+	}
+	for key, value := range defaults {
 		s.Settings[key] = cmp.Or(s.Settings[key], value)
 	}
 	return s, nil
+}
+
+func (s *Server) isAlone() bool {
+	peers, errPeers := datadir.LoadPeers(s.dir())
+	stored, errSecrets := datadir.LoadSecrets(s.dir())
+	return errPeers == nil && errSecrets == nil && len(peers)+len(stored.Seeds) == 0 && s.Settings["seeds"] == ""
 }
 
 func (s *Server) warn(format string, args ...any) {

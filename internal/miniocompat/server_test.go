@@ -134,3 +134,16 @@ func TestAContainerRemembersItsAdminAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterMemberKeepsItsPeerPorts(t *testing.T) {
+	inTempDir(t, "first/ joined/")
+	must(t, datadir.SavePeers("first", make([]datadir.Peer, 1)))
+	must(t, datadir.SaveSecrets("joined", datadir.Secrets{Seeds: []string{"first:7072"}}))
+	for dir, native := range map[string]string{"first": "", "joined": "", "new": "seeds=first:7072"} {
+		s, err := translate(dir, "", native)
+		must(t, err)
+		if s.Alone || s.Settings["peer_listen"]+s.Settings["gossip_listen"] != "" {
+			t.Errorf("%s: alone %t, %v", dir, s.Alone, s.Settings)
+		}
+	}
+}
