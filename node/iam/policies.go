@@ -55,7 +55,7 @@ func CheckVersion(doc []byte, require func(metadata.Version) error) error {
 		return err
 	}
 	if err := require(p.Since()); err != nil {
-		return fmt.Errorf("the document has a Principal, an empty list, aws:groups or an admin: action of another store: %w", err)
+		return fmt.Errorf("the document has a Principal, an empty list, aws:groups, or a Version or an admin: action of another store: %w", err)
 	}
 	return nil
 }

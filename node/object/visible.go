@@ -27,13 +27,21 @@ func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery
 		q.Owner = ""
 	}
 	named, allOwned, sees := q.Named, q.Owner != "", who.Visible()
+	// MinIO refuses a caller who sees no bucket. Only a permission for all buckets matches the empty name.
+	refused := who.Identity.FollowsMinIO() && !sees(&j.Effort, "", allOwned)
 	q.Named = func(name string) bool {
-		if j.Err() != nil || named != nil && !named(name) {
+		wanted := named == nil || named(name)
+		if j.Err() != nil || !wanted && !refused {
 			return false
 		}
 		j.ForKeys(1)
-		return sees(&j.Effort, name, allOwned || owned[name])
+		seen := sees(&j.Effort, name, allOwned || owned[name])
+		refused = refused && !seen
+		return wanted && seen
 	}
 	page, total, err := j.registry.Buckets(ctx, q)
-	return page, total, cmp.Or(err, j.Err())
+	if err = cmp.Or(err, j.Err()); err == nil && refused {
+		err = j.conclude(ground{layer: LayerDefault})
+	}
+	return page, total, err
 }

@@ -75,6 +75,12 @@ func (p Policy) Ruling(e *Effort, who Subject, need Need, bucket metadata.Bucket
 			who.Trace.skip(s, publicBlocked)
 			continue
 		}
+		if s.minio && need.All.Has(S3ListAllMyBuckets) { // Visible decides for each bucket
+			if s.Allow && s.names.overlaps(showingActions) {
+				r.clauses = append(r.clauses, clause{Statement: s, grants: need.All, every: true})
+			}
+			continue
+		}
 		c, why := r.match(e, s, who.Alone)
 		if why != "" {
 			who.Trace.skip(s, why)
@@ -102,7 +108,7 @@ func (r *Ruling) match(e *Effort, s *Statement, alone bool) (c clause, _ mismatc
 	if (named || everybody) == s.NotUsers {
 		return c, otherPrincipals
 	}
-	c = clause{Statement: s, grants: s.names}
+	c = clause{Statement: s, grants: s.namesFor(r.need)}
 	if s.format == qingstorFormat {
 		// Actions on a bucket may name it, or nothing; a listing may also name its prefix.
 		c.every = OnBucket.Has(r.need.Action) && (len(s.Resources) == 0 || slices.Contains(s.Resources, r.bucket))

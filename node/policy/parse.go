@@ -71,7 +71,7 @@ func decode(text []byte, identity bool) (version string, _ []statement, _ error)
 			return "", nil, inStatement(i, malformed("Exactly one of Action and NotAction, and one of Resource and NotResource, is required"))
 		}
 	}
-	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) {
+	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) && (!identity || d.Version != MinIOVersion) {
 		return "", nil, malformed("Invalid policy Version %.100q: use 2012-10-17", d.Version)
 	}
 	return d.Version, statements, nil
@@ -83,10 +83,11 @@ type parser struct {
 	format    format
 	variables bool // the Version of the document has them
 	identity  bool // the document is an identity policy or a limit
+	minio     bool // its Version is MinIOVersion
 }
 
 func newParser(f format, version string) *parser {
-	return &parser{effort: NewEffort(), format: f, variables: version == "2012-10-17"}
+	return &parser{effort: NewEffort(), format: f, variables: version == "2012-10-17" || version == MinIOVersion, minio: version == MinIOVersion}
 }
 
 func (p *parser) policy(statements []statement) (Policy, error) {
@@ -142,7 +143,7 @@ func (p *parser) statement(written statement) (s Statement, err error) {
 
 func (p *parser) actions(patterns []text, not bool) (names S3Actions, err error) {
 	for _, pattern := range patterns {
-		known := false
+		known := p.minio && strings.EqualFold(string(pattern), headBucketName)
 		for name := range matchingActions(p.effort, string(pattern), actionNames) {
 			names, known = names.union(actionsByName[name]), true
 		}

@@ -59,6 +59,9 @@ func (p *parser) identityStatement(written statement) (Statement, error) {
 		return Statement{}, malformed(`An identity policy, key scope or session policy cannot have a Principal other than "*"`)
 	}
 	s, err := p.holderStatement(written)
+	if p.minio {
+		p.followMinIO(&s, written)
+	}
 	if i := slices.IndexFunc(written.Action, p.isUnknownAdmin); i >= 0 {
 		s.unknownAdmin, s.Since = string(written.Action[i]), metadata.Version8
 	}
@@ -108,6 +111,8 @@ func (p *parser) s3Patterns(patterns []text, allows bool) (kept []text, admin bo
 		case strings.HasPrefix(name, "admin:"):
 			admin = true
 		case strings.HasPrefix(name, "kms:"), slices.Contains(minioAbsent, name):
+		case p.minio && name == headBucketName:
+			kept = append(kept, pattern)
 		case allows && (strings.HasPrefix(name, "sts:") || slices.Contains(minioRenamed, name)):
 		default:
 			kept = append(kept, pattern)

@@ -37,6 +37,9 @@ type Statement struct {
 	admin        AdminActions // that it allows or denies
 	adminIgnored bool         // it would allow some, but its resources are not all buckets
 	unknownAdmin string       // the first admin: action that it allows and that does not exist here
+
+	minio      bool // its document has MinIOVersion
+	headBucket bool // it applies to s3:HeadBucket, which only such documents have
 }
 
 // format is the kind of document that a statement comes from.

@@ -7,6 +7,7 @@ import (
 
 // Sees reports whether ListBuckets shows a bucket to a caller. The caller must own the bucket or
 // have an identity policy that mentions it, each limit must mention it, and no Deny may hide it.
+// Policies with MinIOVersion must instead all leave one of showingActions allowed.
 func (s *Subject) Sees(e *Effort, bucket string, owns bool) bool { return s.Visible()(e, bucket, owns) }
 
 // Visible returns Sees for many buckets. It compares each only with the resources that can match its name.
@@ -17,24 +18,47 @@ func (s *Subject) Visible() func(e *Effort, bucket string, owns bool) bool {
 	}
 	granted := resourceIndex{}
 	for _, p := range id.Policies {
-		granted.add(p.Policy)
+		granted.add(p.Policy.forBucketList(s))
 	}
 	var limits []resourceIndex
 	for _, p := range []Policy{id.Scope, id.Session} {
 		if p != nil {
-			limits = append(limits, resourceIndex{}.add(p))
+			limits = append(limits, resourceIndex{}.add(p.forBucketList(s)))
 		}
 	}
 	var near Policy
 	return func(e *Effort, bucket string, owns bool) bool {
+		left := showingActions
 		for _, limit := range limits {
-			if near = limit.narrow(near[:0], bucket); !near.mentions(e, who, bucket) || near.hides(e, who, bucket) {
+			near = limit.narrow(near[:0], bucket)
+			if left = left.without(near.withholds(e, who, bucket, false)); left.empty() {
 				return false
 			}
 		}
 		near = granted.narrow(near[:0], bucket)
-		return (owns || near.mentions(e, who, bucket)) && !near.hides(e, who, bucket)
+		return !left.without(near.withholds(e, who, bucket, owns)).empty()
 	}
+}
+
+// withholds returns the actions through which the statements do not show a bucket.
+func (p Policy) withholds(e *Effort, who caller, bucket string, owns bool) S3Actions {
+	var missing, denied S3Actions
+	if !owns && !p.mentions(e, who, bucket) {
+		missing = showingActions
+	}
+	for i := range p {
+		switch s := &p[i]; {
+		case !s.minio:
+		case s.Allow:
+			missing = missing.without(s.minioActionsOn(e, who, bucket))
+		default:
+			denied = denied.union(s.minioActionsOn(e, who, bucket))
+		}
+	}
+	if missing == showingActions || p.hides(e, who, bucket) {
+		return showingActions
+	}
+	return missing.union(denied)
 }
 
 // resourceIndex has the resources of statements by the fixed text at the start of their bucket name.
@@ -78,7 +102,7 @@ func (x resourceIndex) narrow(p Policy, bucket string) Policy {
 // mentions reports whether a resource of an Allow is the bucket or objects in it, whatever the conditions.
 func (p Policy) mentions(e *Effort, who caller, bucket string) bool {
 	for i := range p {
-		if s := &p[i]; s.Allow && !s.names.empty() && s.mentions(e, who, bucket) {
+		if s := &p[i]; s.Allow && !s.minio && !s.names.empty() && s.mentions(e, who, bucket) {
 			return true
 		}
 	}
@@ -110,7 +134,7 @@ func (s *Statement) mentions(e *Effort, who caller, bucket string) bool {
 // hides reports whether a Deny without conditions includes s3:ListAllMyBuckets and the bucket.
 func (p Policy) hides(e *Effort, who caller, bucket string) bool {
 	for i := range p {
-		if s := &p[i]; !s.Allow && s.Condition == nil && s.names.Has(S3ListAllMyBuckets) && s.covers(e, who, bucket, false) {
+		if s := &p[i]; !s.Allow && !s.minio && s.Condition == nil && s.names.Has(S3ListAllMyBuckets) && s.covers(e, who, bucket, false) {
 			return true
 		}
 	}

@@ -35,7 +35,7 @@ func (s *Statement) actionWarnings() []string {
 		return []string{`admin: actions cannot be limited to some buckets, so it does not grant them; use the Resource "*"`}
 	case s.unknownAdmin != "":
 		return []string{fmt.Sprintf("%.100q grants nothing: the only admin: actions are admin:ViewCluster, admin:ManageAccess and admin:ManageOwnKeys", s.unknownAdmin)}
-	case s.format == currentFormat && s.names.empty() && s.admin == 0:
+	case s.format == currentFormat && s.names.empty() && s.admin == 0 && !s.headBucket:
 		return []string{"it has no effect, because no request needs any of its actions"}
 	}
 	return nil
