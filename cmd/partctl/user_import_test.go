@@ -45,9 +45,9 @@ func testUserImport(n realNode) {
 	for id, requests := range map[string]map[string]int{
 		"eve@example.com": {"PUT " + home: 200, "GET /moved/a": 403, "GET /moved": 403, "PUT /own-bucket": 403},
 		"viewer":          {"GET /moved/a?versionId=null": 200, "GET /moved": 403, "GET /": 403, "PUT /moved/a": 403},
-		"keeper":          {"GET /moved": 200, "GET /": 200, "DELETE /moved/a?versionId=null": 403},
+		"keeper":          {"GET /moved": 200, "GET /": 200, "GET /?prefix=z": 200, "HEAD /moved": 200, "DELETE /moved?publicAccessBlock": 403, "DELETE /moved/a?versionId=null": 403},
 		"inline":          {"GET " + home: 200, "PUT " + home: 403, "GET /moved/a": 403},
-		"of-root":         {"GET /moved/a": 200, "PUT /moved/a": 403},
+		"of-root":         {"GET /moved/a": 200, "PUT /moved/a": 403, "GET /": 403},
 		"inherits":        {"PUT /moved/a": 200, "DELETE /moved/a": 403},
 		"resting":         {"GET /moved/a": 403},
 		"former":          {"GET /moved/a": 403}, "expired": {"GET /moved/a": 403}, "stopped": {"GET /moved/a": 403},

@@ -96,7 +96,7 @@ var mayImport = map[string][]string{
 	"node/internal/links":                   {"internal/layout"},
 	"node/internal/probe":                   {},
 	"node/internal/redundancy":              {"internal/layout", "metadata", "node/repair"},
-	"node/internal/manage":                  {"chunkstore", "internal/layout", "metadata", "node/admin", "node/feed", "node/holders", "node/iam", "node/internal/bucketsettings", "node/internal/minioiam", "node/internal/verify", "node/migrate", "node/migrate/source", "node/object", "node/oidc", "node/remote", "node/repair", "node/replica", "node/replicate", "node/s3", "node/sealing", "node/sts", "node/target"},
+	"node/internal/manage":                  {"chunkstore", "internal/layout", "metadata", "node/admin", "node/feed", "node/holders", "node/iam", "node/internal/bucketsettings", "node/internal/minioiam", "node/internal/verify", "node/migrate", "node/migrate/source", "node/object", "node/oidc", "node/remote", "node/repair", "node/replica", "node/replicate", "node/s3", "node/sealing", "node/shares", "node/sts", "node/target"},
 	"node/internal/plan":                    {"internal/layout", "metadata", "node/admin", "node/repair"},
 	"node/internal/lost":                    {"chunkstore", "internal/layout", "internal/tick", "metadata", "node/admin", "node/erasure", "node/holders", "node/repair"},
 	"node/internal/walk":                    {"node/remote"},

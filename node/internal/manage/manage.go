@@ -20,6 +20,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/target"
 )
 
@@ -36,6 +37,7 @@ type Operator struct {
 	ConsoleURL string
 	FeedLimits feed.Limits
 	Logger     *slog.Logger
+	Memory     *shares.Pool
 
 	Registry        *metadata.Raft
 	IAM             *iam.Service

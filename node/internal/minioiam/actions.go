@@ -63,13 +63,33 @@ var bucketRules = append(same(
 	{policy.S3ManageBucket, nil, by(policy.S3PutBucketPolicy)},
 }...)
 
+const headBucket = "s3:HeadBucket" // see policy.MinIOVersion
+
+var (
+	// ownActions are left out of an Allow of s3:*. MinIO lacks these features, and they reach beyond
+	// the bucket or around other limits.
+	ownActions = list{"s3:ManageBucket", "s3:PutBucketLogging", "s3:PutBucketPublicAccessBlock", "s3:Replicate*"}
+	// readACL follows s3:GetBucketPolicy in MinIO, whatever the key.
+	readACL = list{policy.S3GetObjectAcl.String(), policy.S3GetObjectVersionAcl.String()}
+)
+
 // names reports whether one of MinIO's statements applies to an action. Letter case matters there.
-func (s statement) names(action policy.S3Action) bool {
+func (s statement) names(action policy.S3Action) bool { return s.matches(action.String()) }
+
+func (s statement) matches(action string) bool {
 	e := policy.NewEffort()
 	matches := func(pattern string) bool {
-		return e.Glob(pattern, action.String()) || action == policy.S3GetObject && pattern == policy.S3GetObjectVersion.String()
+		return e.Glob(pattern, action) || action == policy.S3GetObject.String() && pattern == policy.S3GetObjectVersion.String()
 	}
 	return (len(s.Action) == 0 || slices.ContainsFunc(s.Action, matches)) && !slices.ContainsFunc(s.NotAction, matches)
+}
+
+// bucketActions returns the actions on buckets that the statement must name here.
+func (s statement) bucketActions() list {
+	if s.matches(headBucket) {
+		return append(s.actions(bucketRules), headBucket)
+	}
+	return s.actions(bucketRules)
 }
 
 // namesAll reports whether the statement applies to every S3 action.
@@ -98,7 +118,9 @@ func (s statement) namesAdmin() bool {
 	if s.allows() {
 		return len(s.NotAction) == 0 && slices.Contains(s.Action, "admin:*")
 	}
-	return len(s.Action) == 0 || slices.ContainsFunc(s.Action, func(a string) bool { return strings.HasPrefix(a, "admin:") })
+	everywhere := len(s.Resource) == 0 || slices.ContainsFunc(s.Resource, func(r string) bool { return strings.Trim(strings.TrimPrefix(r, arn), "*/") == "" })
+	return len(s.Action) == 0 || everywhere && slices.Contains(s.Action, "*") ||
+		slices.ContainsFunc(s.Action, func(a string) bool { return strings.HasPrefix(a, "admin:") })
 }
 
 // foreignActions returns the patterns of Action that have no counterpart here.
@@ -106,6 +128,6 @@ func (s statement) foreignActions() []string {
 	return slices.DeleteFunc(slices.Clone(s.Action), func(pattern string) bool {
 		one := statement{Effect: s.Effect, Action: list{pattern}}
 		hasRule := func(r rule) bool { return r.allowedBy != nil && one.names(r.action) }
-		return one.namesAdmin() || slices.ContainsFunc(objectRules, hasRule) || slices.ContainsFunc(bucketRules, hasRule)
+		return one.namesAdmin() || one.matches(headBucket) || slices.ContainsFunc(objectRules, hasRule) || slices.ContainsFunc(bucketRules, hasRule)
 	})
 }

@@ -73,6 +73,18 @@ func (m mapping) names() (names []string) {
 	return names
 }
 
+// Memory estimates the bytes that an import needs: for the archive, and for its files as text,
+// parsed, translated and planned.
+func Memory(data []byte) int64 {
+	var unpacked int64
+	if z, err := zip.NewReader(bytes.NewReader(data), int64(len(data))); err == nil {
+		for _, f := range z.File {
+			unpacked += int64(min(f.UncompressedSize64, maxUnpacked))
+		}
+	}
+	return int64(len(data)) + 4*min(unpacked, maxUnpacked)
+}
+
 // readArchive never quotes the contents of a file in an error, because they include secrets.
 func readArchive(data []byte) (*archive, error) {
 	if len(data) > admin.MaxIdentityArchive {

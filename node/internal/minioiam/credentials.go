@@ -2,7 +2,6 @@ package minioiam
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,17 +15,9 @@ import (
 
 // user plans a restricted user, and the key that has its name and password.
 func (m *importer) user(s *step) error {
-	spec, statements, err := m.userSpec(s)
+	spec, err := m.userSpec(s)
 	if err != nil {
 		return err
-	}
-	var hidingName string
-	_, denies := shownBuckets(statements)
-	hiding := encode(denies...)
-	if denies != nil {
-		hidingName = fmt.Sprintf("minio-hide-%.6x", sha256.Sum256(hiding))
-		spec.Policies = append(spec.Policies, hidingName)
-		s.note("the policy %s hides the names of the buckets that it cannot list", hidingName)
 	}
 	row, err := iam.BuildUser(spec)
 	if err != nil {
@@ -47,8 +38,6 @@ func (m *importer) user(s *step) error {
 		err = fmt.Errorf("a different user %s exists", row.ID)
 	case exists && (was.Policies != row.Policies || was.Groups != row.Groups || was.Disabled != row.Disabled):
 		err = fmt.Errorf("the user %s exists with other policies, other groups or another state", row.ID)
-	case denies != nil:
-		err = m.addPolicy(s, hidingName, hiding)
 	}
 	if err != nil {
 		return err
@@ -63,23 +52,22 @@ func (m *importer) user(s *step) error {
 	return nil
 }
 
-// userSpec returns a user's policies and groups, and all statements that apply to it.
-func (m *importer) userSpec(s *step) (spec iam.UserSpec, statements []statement, err error) {
+// userSpec returns a user's policies and groups.
+func (m *importer) userSpec(s *step) (spec iam.UserSpec, err error) {
 	spec = iam.UserSpec{Name: s.Name, Restricted: true}
-	if spec.Policies, statements, err = m.attached(s, m.userPolicies[s.Name]); err != nil {
-		return spec, nil, err
+	if spec.Policies, err = m.attached(s, m.userPolicies[s.Name]); err != nil {
+		return spec, err
 	}
 	for _, name := range m.groupsOf[s.Name] {
-		more, ok := m.groupRules[name]
 		switch {
-		case !ok:
-			return spec, nil, fmt.Errorf("its group %.100q was skipped", name)
+		case !m.hasGroup[name]:
+			return spec, fmt.Errorf("its group %.100q was skipped", name)
 		case len(spec.Groups) == metadata.MaxAttached:
-			return spec, nil, fmt.Errorf("it is in more than %d groups", metadata.MaxAttached)
+			return spec, fmt.Errorf("it is in more than %d groups", metadata.MaxAttached)
 		}
-		spec.Groups, statements = append(spec.Groups, validName(name)), append(statements, more...)
+		spec.Groups = append(spec.Groups, validName(name))
 	}
-	return spec, statements, nil
+	return spec, nil
 }
 
 // account plans a service account as a key of its parent.
@@ -133,7 +121,7 @@ func (a serviceAccount) scope(t translator) (scope []byte, notes []string, err e
 		return nil, nil, err
 	}
 	statements, notes := t.policy(d)
-	return encode(withBucketList(statements)...), notes, nil
+	return encode(statements...), notes, nil
 }
 
 // description joins the name and the description into one line that fits a key.

@@ -28,9 +28,8 @@ type importer struct {
 	steps   []step
 
 	// What was not skipped, by its name in the archive.
-	statements map[string][]statement // of each policy
-	groupRules map[string][]statement // of all policies of each group
-	userIDs    map[string]string
+	hasPolicy, hasGroup map[string]bool
+	userIDs             map[string]string
 }
 
 // rows are those of the cluster and those that are planned, by name or ID.
@@ -66,7 +65,7 @@ func Import(ctx context.Context, s *iam.Service, q admin.UserImport) (admin.Impo
 	}
 	m := &importer{
 		archive: a, service: s, root: cmp.Or(q.RootUser, s.RootKeyID),
-		statements: map[string][]statement{}, groupRules: map[string][]statement{}, userIDs: map[string]string{},
+		hasPolicy: map[string]bool{}, hasGroup: map[string]bool{}, userIDs: map[string]string{},
 	}
 	if err := m.load(ctx); err != nil {
 		return result, err
@@ -93,7 +92,7 @@ func (m *importer) load(ctx context.Context) error {
 		index(ctx, &m.cluster.groups, r.UserGroups, func(g metadata.UserGroup) string { return g.Name }),
 		index(ctx, &m.cluster.users, r.Users, func(u metadata.User) string { return u.ID }),
 		index(ctx, &m.cluster.keys, r.Keys, func(k metadata.AccessKey) string { return k.ID }),
-		r.Require(metadata.Version7),
+		r.Require(metadata.Version8),
 	)
 }
 
@@ -179,7 +178,7 @@ func (m *importer) policy(s *step) error {
 	if err := m.addPolicy(s, name, encode(statements...)); err != nil {
 		return err
 	}
-	m.statements[s.Name] = statements
+	m.hasPolicy[s.Name] = true
 	return nil
 }
 
@@ -195,21 +194,21 @@ func (m *importer) addPolicy(s *step, name string, text []byte) error {
 	return nil
 }
 
-// attached returns the new names and the statements of the policies of a user or group.
-func (m *importer) attached(s *step, policies mapping) (names []string, statements []statement, _ error) {
+// attached returns the new names of the policies of a user or group.
+func (m *importer) attached(s *step, policies mapping) (names []string, _ error) {
 	for _, name := range union(policies.names()) {
-		switch more, ok := m.statements[name]; {
+		switch {
 		case m.policies[name] == nil:
 			s.note("its policy %.100q is not in the archive, and grants nothing", name)
-		case !ok:
-			return nil, nil, fmt.Errorf("its policy %.100q was skipped", name)
+		case !m.hasPolicy[name]:
+			return nil, fmt.Errorf("its policy %.100q was skipped", name)
 		case len(names) == metadata.MaxAttached:
-			return nil, nil, fmt.Errorf("it has more than %d policies; merge some in MinIO and export again", metadata.MaxAttached)
+			return nil, fmt.Errorf("it has more than %d policies; merge some in MinIO and export again", metadata.MaxAttached)
 		default:
-			names, statements = append(names, policyName(name)), append(statements, more...)
+			names = append(names, policyName(name))
 		}
 	}
-	return names, statements, nil
+	return names, nil
 }
 
 func (m *importer) group(s *step) error {
@@ -217,7 +216,7 @@ func (m *importer) group(s *step) error {
 	if g.Status.disabled() {
 		s.note("it is disabled, so its members are imported as disabled; MinIO refuses all their requests too")
 	}
-	names, statements, err := m.attached(s, policies)
+	names, err := m.attached(s, policies)
 	if err != nil {
 		return err
 	}
@@ -235,6 +234,6 @@ func (m *importer) group(s *step) error {
 	} else if was.Policies != row.Policies {
 		return errors.New("a group with this name and other policies exists")
 	}
-	m.groupRules[s.Name] = statements
+	m.hasGroup[s.Name] = true
 	return nil
 }

@@ -120,13 +120,21 @@ func TestDamagedArchivesAreRefused(t *testing.T) {
 	}
 }
 
+func TestMemoryFollowsTheUnpackedSize(t *testing.T) {
+	const size = 1 << 20
+	if small, large := Memory(export(nil).Archive), Memory(export(files{"users": strings.Repeat(" ", size)}).Archive); small > size || large < size {
+		t.Errorf("%d and %d bytes", small, large)
+	}
+}
+
 func TestInexpressibleStatementsAllowLess(t *testing.T) {
-	const put, ldap = `"Action":["s3:RestoreObject"],"Resource":["arn:aws:s3:::`, `,"Condition":{"StringEquals":{"ldap:user":"a"}}`
+	const put, ldap = `"Action":["s3:RestoreObject"],"Resource":["arn:aws:s3:::`, `,"Condition":{"StringEquals":{"ldap:username":"a"}}`
 	for from, want := range map[string]string{
 		`"Allow",` + put + `b/*"]` + ldap:      "GrantsNothing",
 		`"Allow","Action":"admin:ServerInfo"`:  "GrantsNothing",
 		`"Deny",` + put + `b/*"]` + ldap:       `"Deny",` + put + `b/*"]}`,
 		`"Deny",` + put + `b/${ldap:user}/*"]`: `"Deny",` + put + `*"]}`,
+		`"Deny","Action":"*","Resource":"*"`:   `"Deny","Action":["admin:*"]}`,
 		`"Deny","Action":"admin:CreateUser"`:   `"Deny","Action":["admin:*"]}`,
 	} {
 		d, err := decode([]byte(`{"Statement":[{"Effect":` + from + `}]}`))
@@ -155,12 +163,13 @@ func FuzzArchive(f *testing.F) {
 }
 
 func TestScopesFollowMinIO(t *testing.T) {
-	const hides = `"Deny","Action":["s3:ListAllMyBuckets"],"Resource":["arn:aws:s3:::`
 	for from, want := range map[string]string{
-		`"Allow","Action":"s3:DeleteObject"`:                                              `["s3:DeleteObject"]`,
-		`"Deny","Action":"s3:GetBucketPolicy"`:                                            "s3:GetObjectAcl",
-		`"Deny","Action":"s3:ListBucket"`:                                                 hides + `b"]`,
-		`"Allow","Action":"s3:ListBucket","Condition":{"StringLike":{"s3:prefix":"a/*"}}`: hides + `*"]`,
+		`"Allow","Action":"s3:DeleteObject"`:   `["s3:DeleteObject"]`,
+		`"Deny","Action":"s3:GetBucketPolicy"`: "s3:GetObjectAcl",
+		`"Deny","Action":"s3:HeadBucket"`:      `["s3:HeadBucket"]`,
+		`"Allow","Action":"s3:*"`:              `"NotAction":["s3:ManageBucket"`,
+
+		`"Deny","Action":"s3:*","Condition":{"StringLike":{"ldap:user":"a"}}`: "GrantsNothing",
 	} {
 		a := serviceAccount{SessionPolicy: []byte(`{"Statement":[{"Resource":"arn:aws:s3:::b/*","Effect":` + from + `}]}`)}
 		if got, _, err := a.scope(translator{inline: true}); err != nil || !strings.Contains(string(got), want) {

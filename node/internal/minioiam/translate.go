@@ -42,6 +42,11 @@ type statement struct {
 
 func (s statement) allows() bool { return s.Effect == allow }
 
+// needsLDAP reports whether a condition excludes every user that can be imported.
+func (s statement) needsLDAP() bool {
+	return len(s.Condition["StringEquals"]["ldap:user"])+len(s.Condition["StringLike"]["ldap:user"]) > 0
+}
+
 // condition has values by operator and key.
 type condition map[string]map[string]list
 
@@ -70,7 +75,7 @@ func encode(statements ...statement) []byte {
 	if len(statements) == 0 {
 		statements = []statement{{Sid: "GrantsNothing", Effect: allow, Action: list{"kms:*"}}}
 	}
-	text, _ := json.Marshal(document{Version: "2012-10-17", Statement: statements}) // only strings, so it cannot fail
+	text, _ := json.Marshal(document{Version: policy.MinIOVersion, Statement: statements}) // only strings, so it cannot fail
 	return text
 }
 
@@ -110,6 +115,8 @@ func (t translator) policy(d document) (statements []statement, notes []string) 
 		translated, err := t.statement(s)
 		switch {
 		case err == nil:
+		case s.needsLDAP():
+			note("left out this %s: it applies only to LDAP users", s.Effect)
 		case s.allows():
 			note("left out this Allow: %v", err)
 		default:
@@ -214,18 +221,23 @@ func (s statement) split() (statements []statement) {
 			objects = append(objects, resource)
 		}
 	}
-	if s.names(policy.S3GetBucketPolicy) { // in MinIO, this decides who can read the ACL of an object
-		add(list{policy.S3GetObjectAcl.String(), policy.S3GetObjectVersionAcl.String()}, union(contents))
+	if s.names(policy.S3GetBucketPolicy) {
+		add(readACL, union(contents))
 	}
-	if !s.allows() && len(s.NotResource) > 0 {
-		buckets = append(buckets, arn+"${*}") // see hideOthers
+	allBut := statement{Sid: s.Sid, Effect: s.Effect, Resource: union(buckets, objects), Condition: s.Condition}
+	switch {
+	case !s.namesAll(), len(s.Resource) == 0, s.allows() && !whole:
+		add(s.bucketActions(), union(buckets))
+		add(s.actions(objectRules), objects)
+	case s.allows():
+		allBut.NotAction = ownActions
+		statements = append(statements, allBut)
+	case whole:
+		add(list{"s3:*"}, allBut.Resource)
+	default:
+		allBut.NotAction = union(readACL, list{"admin:*"})
+		statements = append(statements, allBut)
 	}
-	if s.namesAll() && (whole || !s.allows() && len(s.NotResource) == 0) {
-		add(list{"s3:*"}, union(buckets, objects))
-		return statements
-	}
-	add(s.actions(bucketRules), union(buckets))
-	add(s.actions(objectRules), objects)
 	return statements
 }
 
