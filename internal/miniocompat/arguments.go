@@ -35,7 +35,7 @@ const (
 		log-dir log-size log-prefix crossdomain-xml`
 )
 
-// ParseArguments reads the arguments that follow "minio".
+// ParseArguments reads a command line of the form [minio] server DIR.
 func ParseArguments(args []string) (a Arguments, err error) {
 	var configDir string
 	flags := flag.NewFlagSet("minio", flag.ContinueOnError)

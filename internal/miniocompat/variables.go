@@ -126,7 +126,7 @@ var unsupported = []struct {
 	{"MINIO_API_ROOT_ACCESS", isOn, `use "partctl key disable"`},
 	{"MINIO_CERT_PASSWD", never, "decrypt private.key"},
 	{"MINIO_INTERFACE", never, "give an IP address in --address"},
-	{"MINIO_CONFIG", never, "pass the settings of that file as environment variables"},
+	{"MINIO_CONFIG", never, "pass the settings that it refers to as environment variables"},
 	{"MINIO_STORAGE_CLASS_STANDARD", noParity, addDrives},
 	{"MINIO_STORAGE_CLASS_RRS", noParity, addDrives},
 	{"MINIO_ERASURE_", never, addDrives},

@@ -34,3 +34,20 @@ func TestOnlyADeletedSingleNodeIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptiedDirectoryIsForgottenUnlessItsDataMayExist(t *testing.T) {
+	for _, tc := range []struct {
+		folder           string
+		standalone, want bool
+	}{{"photos", true, true}, {StoreDir, true, false}, {"photos", false, false}} {
+		dir, trace := filepath.Join(t.TempDir(), "data"), aTrace()
+		trace.Standalone = tc.standalone
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, tc.folder), 0o700), writeTrace(traceOf(dir, dir), trace)); err != nil {
+			t.Fatal(err)
+		}
+		forgot, err := ForgetEmptied(dir)
+		if _, found, _ := FindTrace(dir); forgot != tc.want || found == tc.want || err != nil {
+			t.Errorf("%+v: forgotten %t, %v; trace found %t", tc, forgot, err, found)
+		}
+	}
+}
