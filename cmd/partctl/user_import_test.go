@@ -17,10 +17,10 @@ func testUserImport(n realNode) {
 	var archive strings.Builder
 	z := zip.NewWriter(&archive)
 	for name, text := range map[string]string{
-		"policies": `{"readonly":` + read + `,"home":` + policyOf(rule("Allow", "s3:*", "moved/${aws:userid}/*")) +
+		"policies": `{"readonly":` + read + `,"own-folder":` + policyOf(rule("Allow", "s3:*", "moved/${aws:userid}/*")) +
 			`,"keep":` + policyOf(rule("Allow", "s3:*", "moved/*"), rule("Deny", "s3:DeleteObject", "moved/*")) + `}`,
 		"users":          `{"eve@example.com":{` + on + `},"viewer":{` + on + `},"keeper":{` + on + `},"resting":{` + on + `},"former":{` + off + `}}`,
-		"user_mappings":  `{"eve@example.com":{"policy":"home"},"viewer":{"policy":"readonly"},"resting":{"policy":"keep"},"former":{"policy":"keep"}}`,
+		"user_mappings":  `{"eve@example.com":{"policy":"own-folder"},"viewer":{"policy":"readonly"},"resting":{"policy":"keep"},"former":{"policy":"keep"}}`,
 		"groups":         `{"keepers":{"status":"enabled","members":["keeper"]},"paused":{"status":"disabled","members":["resting"]}}`,
 		"group_mappings": `{"keepers":{"policy":"keep"},"paused":{"policy":"keep"}}`,
 		"svcaccts": `{"inline":{"parent":"eve@example.com","sessionPolicy":` + read + `,` + on + `},"of-root":{"parent":"boss","sessionPolicy":` + read + `,` + on + `},

@@ -200,8 +200,8 @@ func TestNATSDoesNotDialAdvertisedServer(t *testing.T) {
 	failsWith(t, send(t, d, "n", "x"), *url)
 }
 
+// Not parallel: the client library needs much of its connect timeout to read a line of 4 MiB.
 func TestNATSResponseIsLimited(t *testing.T) {
-	t.Parallel()
 	d, _ := newDirectory(t)
 	add(t, d, "n", "nats", Settings{URL: fakeNATS(t, strings.Repeat(" ", 2*maxBrokerResponse)), Subject: new("events")})
 	failsWith(t, send(t, d, "n", "x"), "more than 4 MiB")
