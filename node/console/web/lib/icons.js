@@ -43,6 +43,7 @@ const paths = {
   left: 'M14.5 6l-6 6l6 6',
   right: 'M9.5 6l6 6l-6 6',
   down: 'M6 9.5l6 6l6-6',
+  more: [5, 12, 19].map(x => circle(x, 12, .8)).join(''),
   theme: `${ring}M12 3v18M12 8h8M12 12h9M12 16h8`,
   signOut: 'M10 4H4v16h6M10 12h10M16 8l4 4l-4 4',
 };

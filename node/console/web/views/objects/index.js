@@ -4,17 +4,15 @@
 import {el, fill} from '../../lib/dom.js';
 import {choice, input, searchBox} from '../../lib/form.js';
 import {count, number} from '../../lib/format.js';
+import {menuButton} from '../../lib/menu.js';
 import {href, remember} from '../../lib/router.js';
 import {bucketHeader, button, empty, linkButton, notice, region} from '../../lib/ui.js';
-import {acceptDrops, pickFiles, pickFolder} from '../../upload/index.js';
+import {acceptDrops} from '../../upload/index.js';
+import {folderActions, rowActions, selectionActions} from './actions.js';
 import {showDetails} from './details.js';
-import {createFolder, folderPath, listingDenied} from './folders.js';
+import {folderPath, listingDenied} from './folders.js';
 import {folderOf, listPage, versioningOf} from './listing.js';
-import {download} from './object.js';
-import {deleteEntries} from './remove.js';
-import {undelete} from './restore.js';
 import {entryTable} from './rows.js';
-import {share} from './share.js';
 
 const filterDelay = 200, uploadRefreshDelay = 700;
 
@@ -75,24 +73,29 @@ export default function objects({root, params, signal, setTitle}) {
     update({key: ''});
   }
 
-  async function change(operation, entries) {
-    if (await operation(bucket, entries, signal) > 0) for (const {key} of entries) selected.delete(key);
-    await listing.reload();
+  // offer returns the actions of a table that apply to the entries. Their run takes no arguments.
+  function offer(table, entries) {
+    const view = {bucket, folder, deleted: state.deleted !== '', signal};
+    return table.filter(action => !action.when || action.when(entries, view)).map(action => ({...action, async run() {
+      const result = await action.run(entries, view);
+      if (table === folderActions || !(action.writes || action.deletes)) return;
+      if (result) for (const {key} of entries) selected.delete(key);
+      await listing.reload();
+    }}));
   }
 
   function showSelection() {
     const entries = shown.filter(e => selected.has(e.key));
-    fill(selection, entries.length > 0 && [
-      el('span', `${number(entries.length)} selected`),
-      state.deleted && entries.some(e => e.deleted || e.folder) && button('Undelete', () => change(undelete, entries), {icon: 'undo'}),
-      button('Delete', () => change(deleteEntries, entries), {kind: 'danger', icon: 'trash'}),
-    ]);
+    if (entries.length === 0) return fill(selection);
+    const offered = offer(selectionActions, entries), plain = offered.filter(action => !action.kind);
+    fill(selection, el('span', `${number(entries.length)} selected`),
+      plain.length > 0 && menuButton('Actions', plain, {kind: 'phone'}),
+      offered.map(({label, run, icon, kind = 'wide'}) => button(label, run, {icon, kind})));
   }
 
   const actions = {
     open, select: showSelection, link: ({key}) => href('objects', {bucket, prefix: key, deleted: state.deleted}),
-    download: ({key}) => download({bucket, key}), share: ({key}) => share({bucket, key}),
-    remove: entry => change(deleteEntries, [entry]), undelete: entry => change(undelete, [entry]),
+    offer: entry => offer(rowActions, [entry]),
   };
 
   async function render() {
@@ -131,14 +134,13 @@ export default function objects({root, params, signal, setTitle}) {
 
   root.classList.add('objects-view');
   setTitle(folder ? `${bucket}/${folder}` : bucket);
+  const here = offer(folderActions, [{key: folder, folder: true}]);
   fill(root,
-    bucketHeader(bucket, 'objects', [
-      button('New folder', () => createFolder(bucket, folder), {icon: 'newFolder'}),
-      button('Upload folder', () => pickFolder(target), {icon: 'folder'}),
-      button('Upload files', () => pickFiles(target), {kind: 'primary', icon: 'upload'}),
-    ]),
+    bucketHeader(bucket, 'objects', here.filter(a => a.writes).map(({label, run, icon, kind}) => button(label, run, {icon, kind}))),
     el('section.card.flush.object-browser',
-      el('div.toolbar.path', path, button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true})),
+      el('div.toolbar.path', path,
+        here.filter(a => !a.writes).map(({label, run, icon}) => button(el('span', label), run, {icon, kind: 'quiet', 'aria-label': label})),
+        button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true})),
       el('div.toolbar.filters', filter, choice('Show deleted', deleted), selection),
       listing));
   acceptDrops(root, target, signal);

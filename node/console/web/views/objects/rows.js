@@ -4,11 +4,12 @@ import {el, userText, visible} from '../../lib/dom.js';
 import {input} from '../../lib/form.js';
 import {size} from '../../lib/format.js';
 import {icon} from '../../lib/icons.js';
+import {menuButton} from '../../lib/menu.js';
 import {badge, button, table, time} from '../../lib/ui.js';
 import {iconOf} from './preview.js';
 
 // entryTable shows folders first. It keeps the keys of the checked rows in the set selected, and then calls
-// actions.select(). The other actions take an entry: link, open, download, share, remove and undelete.
+// actions.select(). The other actions take an entry: link, open, and offer, which returns what its row can do.
 export function entryTable(entries, folder, selected, actions) {
   const name = entry => entry.key.slice(folder.length) || '(this folder)';
   const all = input({type: 'checkbox', 'aria-label': 'Select all', onchange: () => select(entries, all.checked)});
@@ -24,8 +25,15 @@ export function entryTable(entries, folder, selected, actions) {
     actions.select();
   }
 
-  const action = (entry, verb, symbol, run) => button(`${verb} ${visible(name(entry))}`, () => run(entry),
-    {kind: 'quiet.small.wide', icon: symbol, iconOnly: true, title: verb});
+  function controls(entry) {
+    const offered = actions.offer(entry), subject = visible(name(entry));
+    return offered.length > 0 && [
+      offered.filter(action => action.quick).map(({label, icon, quick, run}) => button(label, run,
+        {kind: quick === 'icon' ? 'quiet.small.wide' : 'small.wide', icon, iconOnly: quick === 'icon', 'aria-label': `${label} ${subject}`})),
+      menuButton(`Actions for ${subject}`, offered, {kind: 'quiet.small', iconOnly: true, title: 'Actions'}),
+    ];
+  }
+
   const columns = [
     {title: el('label', all), kind: 'narrow', cell: entry => el('label', boxes.get(entry))},
     {title: 'Name', kind: 'main', cell: entry => [
@@ -36,14 +44,7 @@ export function entryTable(entries, folder, selected, actions) {
     ]},
     {title: 'Size', kind: 'number.muted', cell: entry => !entry.folder && !entry.deleted && size(entry.size)},
     {title: 'Modified', kind: 'wide.muted', cell: entry => !entry.folder && time(entry.modified)},
-    {kind: 'actions', cell: entry => [
-      entry.deleted && button('Undelete', () => actions.undelete(entry),
-        {kind: 'small.wide', icon: 'undo', 'aria-label': `Undelete ${visible(name(entry))}`}),
-      !entry.deleted && !entry.folder && [
-        action(entry, 'Download', 'download', actions.download), action(entry, 'Share', 'link', actions.share),
-      ],
-      action(entry, 'Delete', 'trash', actions.remove),
-    ]},
+    {kind: 'actions', cell: controls},
   ];
   select([], false);
   return table('Objects', columns, [...entries.filter(e => e.folder), ...entries.filter(e => !e.folder)]);

@@ -1,0 +1,45 @@
+// What the object browser can do with entries and with the open folder. An action has these properties:
+//
+//   label, icon, kind  describe its button.
+//   writes, deletes    say that it needs this permission where the entries are. It is hidden from a key without it.
+//                      writes is 'elsewhere' if the user chooses the destination.
+//   when(entries, view), if present, says whether it applies.
+//   run(entries, view) performs it. After one that writes or deletes, the list is read again, and a truthy result
+//                      clears the selection.
+//
+// view is {bucket, folder, deleted, signal}. Search results are at any depth below view.folder, but entries never
+// contains both a folder and something in it.
+
+import {pickFiles, pickFolder} from '../../upload/index.js';
+import {createFolder} from './folders.js';
+import {download} from './object.js';
+import {deleteEntries} from './remove.js';
+import {undelete} from './restore.js';
+import {share} from './share.js';
+
+const isObject = ([entry]) => !entry.folder && !entry.deleted;
+
+const undeleting = {label: 'Undelete', icon: 'undo', writes: true, run: (entries, {bucket, signal}) => undelete(bucket, entries, signal)};
+const deleting = {label: 'Delete', icon: 'trash', deletes: true, run: (entries, {bucket, signal}) => deleteEntries(bucket, entries, signal)};
+
+// On a phone, those without a kind are in the menu "Actions".
+export const selectionActions = [
+  {...undeleting, when: (entries, {deleted}) => deleted && entries.some(e => e.deleted || e.folder)},
+  {...deleting, kind: 'danger'},
+];
+
+// These get one entry. All are in the menu "Actions for NAME". quick is 'icon' or 'label' for a button in the row too.
+export const rowActions = [
+  {...undeleting, quick: 'label', when: ([entry]) => entry.deleted},
+  {label: 'Download', icon: 'download', quick: 'icon', when: isObject, run: ([{key}], {bucket}) => download({bucket, key})},
+  {label: 'Share', icon: 'link', quick: 'icon', when: isObject, run: ([{key}], {bucket}) => share({bucket, key})},
+  {...deleting, quick: 'icon'},
+];
+
+// These get the open folder as their entry, and do not reload the list. Those that write are in the page header,
+// and the others are next to the path.
+export const folderActions = [
+  {label: 'New folder', icon: 'newFolder', writes: true, run: (_, {bucket, folder}) => createFolder(bucket, folder)},
+  {label: 'Upload folder', icon: 'folder', writes: true, run: (_, {bucket, folder}) => pickFolder({bucket, prefix: folder})},
+  {label: 'Upload files', icon: 'upload', kind: 'primary', writes: true, run: (_, {bucket, folder}) => pickFiles({bucket, prefix: folder})},
+];
