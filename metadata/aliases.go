@@ -252,6 +252,7 @@ const (
 	SettingReplication   = objects.SettingReplication
 	SettingTags          = objects.SettingTags
 	SettingVersioning    = objects.SettingVersioning
+	SettingWebsite       = objects.SettingWebsite
 	Unversioned          = objects.Unversioned
 	Version1             = txn.Version1
 	Version2             = txn.Version2

@@ -25,6 +25,10 @@ const (
 // HTTPAttributes are the headers of HTTP that are kept.
 var HTTPAttributes = []string{"cache-control", "content-disposition", "content-encoding", "content-type", "expires"}
 
+// WebsiteRedirect is the header, and the attribute, with the location to which a website redirects
+// requests for the object.
+const WebsiteRedirect = "x-amz-website-redirect-location"
+
 // Storage classes. Both are kept alike.
 const (
 	Standard         = "STANDARD"

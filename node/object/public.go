@@ -64,6 +64,8 @@ func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metad
 		}
 	case metadata.SettingOwnership:
 		return s.cfg.Registry.Require(metadata.Version7)
+	case metadata.SettingWebsite:
+		return s.cfg.Registry.Require(metadata.Version8)
 	case metadata.SettingACL:
 		l, err := s.cfg.Settings.ACL(document)
 		if err != nil {

@@ -257,6 +257,6 @@ const alone = `list_locations process_image fetch_object
 	GetBucketTagging PutBucketTagging DeleteBucketTagging
 	GetBucketEncryption PutBucketEncryption DeleteBucketEncryption
 	GetPublicAccessBlock PutPublicAccessBlock DeletePublicAccessBlock
-	GetBucketWebsite DeleteBucketWebsite
+	GetBucketWebsite PutBucketWebsite DeleteBucketWebsite
 	ListReplica WriteReplica
 	GetObjectAcl PutObjectAcl GetObjectTagging PutObjectTagging DeleteObjectTagging RestoreObject`

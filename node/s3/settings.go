@@ -107,7 +107,7 @@ func words(document []byte) (string, error) {
 var documents = map[string]metadata.Setting{
 	"cors": metadata.SettingCORS, "encryption": metadata.SettingEncryption, "lifecycle": metadata.SettingLifecycle, "policy": metadata.SettingPolicy, "policyStatus": metadata.SettingPolicy,
 	"publicAccessBlock": metadata.SettingPublicAccess, "tagging": metadata.SettingTags, "ownershipControls": metadata.SettingOwnership,
-	"replication": metadata.SettingReplication,
+	"replication": metadata.SettingReplication, "website": metadata.SettingWebsite,
 }
 
 // unset is how S3 says that a setting is not there.
@@ -124,12 +124,6 @@ var unset = map[string]signature.Code{
 	"tagging":           "NoSuchTagSet", // of a bucket
 	"website":           "NoSuchWebsiteConfiguration",
 }
-
-// getUnset says that a setting is not there, or has no effect.
-func (c *call) getUnset(context.Context) error { return unset[c.route.params] }
-
-// deleteUnset ends a setting that cannot be there.
-func (c *call) deleteUnset(context.Context) error { return c.empty(http.StatusNoContent) }
 
 // deleteSetting ends a setting, whichever dialect made it.
 func (c *call) deleteSetting(ctx context.Context) error {

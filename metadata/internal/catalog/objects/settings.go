@@ -30,6 +30,7 @@ const (
 	SettingTags         Setting = "tags"
 	SettingEncryption   Setting = "encryption" // there if whatever is written to the bucket is to be encrypted
 	SettingOwnership    Setting = "ownership"  // see Ownership
+	SettingWebsite      Setting = "website"    // since Version8
 )
 
 // LaterForm begins a document of a form that came with Version2. Older programs take
@@ -125,6 +126,7 @@ type BucketRights struct {
 	Ownership   Ownership
 	Mirror      []byte // where missing objects are fetched from
 	Logging     []byte // where requests are logged
+	Website     []byte // how the website listener serves the bucket
 }
 
 // BucketRights finds a bucket and who may do what in it. A positive answer may be
@@ -165,8 +167,9 @@ func loadBucketRights(rows pebble.Reader, name string) (*BucketRights, int, erro
 	b.Ownership = ReadOwnership(ownership)
 	_, err6 := txn.GetRow(rows, SettingKey(name, SettingMirror), CodeSetting(&b.Mirror))
 	_, err7 := txn.GetRow(rows, SettingKey(name, SettingLogging), CodeSetting(&b.Logging))
-	if err = errors.Join(err, err2, err3, err4, err5, err6, err7); err == nil && (b.ACL != nil || b.Policy != nil || b.Ownership.EnablesACLs()) {
+	_, err8 := txn.GetRow(rows, SettingKey(name, SettingWebsite), CodeSetting(&b.Website))
+	if err = errors.Join(err, err2, err3, err4, err5, err6, err7, err8); err == nil && (b.ACL != nil || b.Policy != nil || b.Ownership.EnablesACLs()) {
 		_, err = txn.GetRow(rows, SettingKey(name, SettingPublicAccess), CodeSetting(&b.Public))
 	}
-	return b, len(b.ACL) + len(b.Policy) + len(b.Public) + len(b.CORS) + len(b.Lifecycle) + len(b.Mirror) + len(b.Logging), err
+	return b, len(b.ACL) + len(b.Policy) + len(b.Public) + len(b.CORS) + len(b.Lifecycle) + len(b.Mirror) + len(b.Logging) + len(b.Website), err
 }

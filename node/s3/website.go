@@ -1,0 +1,64 @@
+package s3
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/partstore/partstore/node/internal/website"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/s3/signature"
+)
+
+func (c *call) getWebsite(ctx context.Context) error {
+	document, err := c.kept(ctx)
+	if err != nil {
+		return err
+	}
+	site, err := ReadWebsite(document)
+	if err != nil {
+		return err
+	}
+	site.Space = namespace
+	return c.xml(site)
+}
+
+func (c *call) putWebsite(ctx context.Context) error {
+	var site website.Config
+	if err := c.readXML(&site); err != nil {
+		return err
+	}
+	document, err := StoredWebsite(site)
+	if err != nil {
+		return object.Refuse(signature.InvalidArgument, "Invalid website configuration: %v", err)
+	}
+	return c.keep(ctx, document, http.StatusOK)
+}
+
+// StoredWebsite validates a configuration as PutBucketWebsite does, and returns its stored form.
+func StoredWebsite(site website.Config) ([]byte, error) {
+	if err := site.Check(); err != nil {
+		return nil, err
+	}
+	site.Space = ""
+	return storedXML(site)
+}
+
+// ReadWebsite parses the stored form of a website configuration.
+func ReadWebsite(document []byte) (site website.Config, err error) {
+	if len(document) == 0 {
+		return site, unset["website"]
+	}
+	if err := readKept(document, &site); err != nil {
+		return site, err
+	}
+	return site, site.Check()
+}
+
+// MigratedWebsite returns the stored form of another store's website configuration.
+func MigratedWebsite(document []byte) ([]byte, error) {
+	var site website.Config
+	if err := parseStrictXML(document, maxSettingElements, &site); err != nil {
+		return nil, err
+	}
+	return StoredWebsite(site)
+}
