@@ -20,6 +20,7 @@ const (
 	userAttribute      = "x-qs-meta-" // before the name that the client chose
 	algorithmAttribute = "x-qs-encryption-customer-algorithm"
 	keyMD5Attribute    = "x-qs-encryption-customer-key-md5"
+	renameAttribute    = "partstore-rename" // recognizes the retry of a Rename; never shown
 )
 
 // HTTPAttributes are the headers of HTTP that are kept.

@@ -100,6 +100,9 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 		maps.Copy(a, c.Attributes)
 	} else {
 		maps.Copy(a, source.Headers)
+		if !itself {
+			delete(a, renameAttribute)
+		}
 		if c.StorageClass != a.StorageClass() && (c.StorageClass != "" || !itself) {
 			a.SetStorageClass(c.StorageClass)
 		}
@@ -118,20 +121,30 @@ func (s *Service) Move(ctx context.Context, bucket, key string, source func(cont
 				return source, err
 			}
 		}
-		if source.Stub != metadata.NoStub {
-			return source, s.fill(ctx, source)
-		}
-		if err := s.admitPlain(ctx, bucket, source.Headers, source.DataKey, plainSource); err != nil {
-			return source, err
-		}
-		optional, err := source.Optional, error(nil)
-		optional.PublicRead, optional.UploadACL, optional.Lock = false, "", metadata.Lock{}
-		if optional.DataKey, err = s.renewSeal(source); err != nil {
-			return source, err
-		}
-		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
-			Source: source, Bucket: bucket, Key: key, Headers: source.Headers, Modified: s.cfg.Now(), Move: true, Optional: optional,
-		})
+		return s.move(ctx, source, Target{Bucket: bucket, Key: key}, metadata.Condition{}, "")
+	})
+}
+
+// move commits a move if the source is unchanged and guard holds for the destination.
+func (s *Service) move(ctx context.Context, source metadata.Object, to Target, guard metadata.Condition, receipt string) (metadata.Object, error) {
+	if source.Stub != metadata.NoStub {
+		return source, s.fill(ctx, source)
+	}
+	if err := s.admitPlain(ctx, to.Bucket, source.Headers, source.DataKey, plainSource); err != nil {
+		return source, err
+	}
+	optional, err := source.Optional, error(nil)
+	optional.PublicRead, optional.UploadACL, optional.Lock = false, "", metadata.Lock{}
+	if optional.DataKey, err = s.renewSeal(source); err != nil {
+		return source, err
+	}
+	headers := metadata.Headers{}
+	maps.Copy(headers, source.Headers)
+	if delete(headers, renameAttribute); receipt != "" {
+		headers[renameAttribute] = receipt
+	}
+	return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
+		Source: source, Bucket: to.Bucket, Key: to.Key, Headers: headers, Modified: s.cfg.Now(), Move: true, Optional: optional, If: guard,
 	})
 }
 

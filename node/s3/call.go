@@ -94,7 +94,7 @@ func (c *call) hideKey(err error) error {
 
 // revealAbsent returns 404 to a caller who relies on object ACLs, and who may list the bucket.
 func (c *call) revealAbsent(err error) error {
-	if errors.Is(err, object.ErrDeniedAbsent) && c.route.header != copySource && c.mayListKey() {
+	if errors.Is(err, object.ErrDeniedAbsent) && c.route.header != copySource && c.route.action != object.MoveObject && c.mayListKey() {
 		return metadata.ErrObjectNotFound
 	}
 	return err

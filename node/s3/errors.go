@@ -85,6 +85,7 @@ var errorTable = []errorRow{
 	{metadata.ErrLockNotEnabled, 400, signature.InvalidRequest, "Bucket is missing Object Lock Configuration"},
 	{replicate.ErrInvalid, 400, signature.InvalidRequest, "The replication request is not valid"},
 	{metadata.ErrVersioned, 400, signature.InvalidRequest, "Objects in a versioned bucket cannot be appended to"},
+	{object.ErrTokenReused, 400, "IdempotencyParameterMismatch", "The client token was already used for a request with other parameters"},
 	{errBadRequest, 400, "", "The request is not valid"},
 	{errInvalidBucketName, 400, "", "The specified bucket is not valid."},
 	{errInvalidDigest, 400, "", "The Content-MD5 you specified was invalid."},

@@ -131,6 +131,9 @@ func (c *call) checkHeaders() error {
 			return object.Refuse(signature.NotImplemented, "The header %s is not supported", strings.ToLower(name))
 		}
 	}
+	if c.r.Header[renameSource] != nil && c.route.action != object.MoveObject {
+		return object.Refuse(signature.InvalidRequest, "The header x-amz-rename-source needs the query parameter renameObject")
+	}
 	reads := c.r.Method == http.MethodGet || c.r.Method == http.MethodHead
 	for _, name := range []string{ifMatch, ifNoneMatch, ifMatchModified, ifMatchSize} {
 		if !reads && c.r.Header[name] != nil && !slices.Contains(heeded[c.route.op], name) {

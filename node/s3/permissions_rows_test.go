@@ -126,7 +126,9 @@ var permissionRows = []permissionRow{
 	{"BucketAnalytics", call("PUT", "?metrics", ""), 501, accepts, "ManageBucket", ""},
 	{"MinIOReplication", call("PUT", "?replication-reset", ""), 501, accepts, "ManageBucket", ""},
 	{"BucketMetadata", call("POST", "?metadataTable", ""), 501, accepts, "ManageBucket", ""},
-	{"ObjectSpecials", call("PUT", "/object?renameObject", ""), 501, accepts, "ManageBucket", ""},
+	{"RenameObject", renameTo("new", "object"), 200, writes, "PutObject:new GetObject:object DeleteObject:object", ""},
+	{"RenameObject", renameTo("new", "tagged"), 200, writes, "PutObject:new GetObject:tagged DeleteObject:tagged", "PutObjectTagging:new GetObjectTagging:tagged"},
+	{"ObjectSpecials", call("PUT", "/object?encryption", ""), 501, accepts, "ManageBucket", ""},
 
 	{"GetObject", call("GET", "/object", ""), 200, reads, "GetObject:object", ""},
 	{"GetObject", call("GET", "/object?versionId=null", ""), 200, reads, "GetObjectVersion:object", ""},

@@ -23,6 +23,7 @@ const (
 // heeded are the conditions of operations that change an object.
 var heeded = map[string][]string{
 	"PutObject":               {ifMatch, ifNoneMatch},
+	"RenameObject":            {ifMatch, ifNoneMatch},
 	"CopyObject":              {ifMatch, ifNoneMatch},
 	"CompleteMultipartUpload": {ifMatch, ifNoneMatch},
 	"DeleteObject":            {ifMatch, ifMatchModified, ifMatchSize},

@@ -12,7 +12,7 @@ import (
 
 // authorise checks the permissions of the route. Forms, copy sources and the keys of a batch
 // delete are checked when they are known.
-func (c *call) authorise(context.Context) error {
+func (c *call) authorise(ctx context.Context) error {
 	key := c.addr.key
 	switch c.route.action {
 	case object.HeadBucket:
@@ -21,6 +21,8 @@ func (c *call) authorise(context.Context) error {
 		}
 	case object.CreateBucket:
 		return dialect.Checker(c.check).CreateBucket(c, c.need(), c.addr.bucket)
+	case object.MoveObject:
+		return c.authoriseRename(ctx)
 	case object.ListObjects, object.ListVersions:
 		key = c.query["prefix"]
 	case object.ManageBucket:

@@ -85,6 +85,7 @@ var samples = map[string]struct {
 	"PutObjectRetention":      {request{method: "PUT", target: "/bucket/object?retention", body: retentionOf(governance, date)}, 400},
 	"GetObjectLegalHold":      {request{target: "/bucket/object?legal-hold"}, 400},
 	"PutObjectLegalHold":      {request{method: "PUT", target: "/bucket/object?legal-hold", body: holdOf("ON")}, 400},
+	"RenameObject":            {request{method: "PUT", target: "/bucket/object?renameObject", header: []string{renameFrom + "object"}}, 200},
 	"ObjectSpecials":          {request{target: "/bucket/object?torrent"}, 501},
 	"CopyObject":              {request{method: "PUT", target: "/bucket/copy", header: []string{"X-Amz-Copy-Source: /bucket/object"}}, 200},
 	"PutObject":               {request{method: "PUT", target: "/bucket/object", body: "whole"}, 200},

@@ -1,0 +1,97 @@
+package object
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// ErrTokenReused reports a client token that an earlier rename used with other parameters.
+var ErrTokenReused = errors.New("the client token was used with other parameters")
+
+// Rename is a conditional move within a bucket that is safe to retry.
+type Rename struct {
+	// Source is the object to rename. The caller may read and delete it.
+	Source Target
+	// Key is the new key.
+	Key string
+	// Authorize checks that the caller may write this object under the new key.
+	Authorize func(metadata.Object) error
+	// Check evaluates the request's conditions. The destination is nil if the new key is free.
+	Check func(source metadata.Object, destination *metadata.Object) error
+	// GuardDestination says that Check depends on the destination. The rename then commits only if
+	// the destination is still absent, or still has the same ETag.
+	GuardDestination bool
+	// Token identifies the request across retries, or is empty. Parameters must be equal in a retry.
+	Token, Parameters string
+}
+
+// Rename moves an object like Move. A digest of the token is committed with the object, so every
+// node recognizes a retry for as long as that object is current.
+func (s *Service) Rename(ctx context.Context, r Rename) (metadata.Object, error) {
+	for range maxCopyTries {
+		if o, err := s.tryRename(ctx, r); !errors.Is(err, metadata.ErrObjectChanged) {
+			return o, err
+		}
+	}
+	return metadata.Object{}, metadata.ErrObjectChanged
+}
+
+func (s *Service) tryRename(ctx context.Context, r Rename) (metadata.Object, error) {
+	// The source is read first: if a concurrent retry has moved it, the destination shows that.
+	source, sourceErr := s.Stat(ctx, r.Source)
+	destination, err := s.current(ctx, r.Source.Bucket, r.Key)
+	if err != nil {
+		return metadata.Object{}, err
+	}
+	if destination != nil && r.Token != "" && strings.HasPrefix(destination.Headers[renameAttribute], shortDigest(r.Token)) {
+		if err = r.Authorize(*destination); err == nil && destination.Headers[renameAttribute] != r.receipt() {
+			err = ErrTokenReused
+		}
+		return *destination, err
+	}
+	if sourceErr != nil {
+		return source, sourceErr
+	}
+	if err := r.Authorize(source); err != nil {
+		return source, err
+	}
+	if err := r.Check(source, destination); err != nil || source.Key == r.Key {
+		return source, err
+	}
+	var guard metadata.Condition
+	if r.GuardDestination {
+		guard.Kind = metadata.IfAbsent
+		if destination != nil {
+			guard = metadata.Condition{Kind: metadata.IfETag, ETag: destination.ETag}
+		}
+	}
+	o, err := s.move(ctx, source, Target{Bucket: source.Bucket, Key: r.Key}, guard, r.receipt())
+	if errors.Is(err, metadata.ErrPrecondition) || errors.Is(err, metadata.ErrObjectNotFound) {
+		err = metadata.ErrObjectChanged
+	}
+	return o, err
+}
+
+// current returns the object under a key, or nil if there is none.
+func (s *Service) current(ctx context.Context, bucket, key string) (*metadata.Object, error) {
+	o, err := s.cfg.Registry.Object(ctx, bucket, key)
+	if errors.Is(err, metadata.ErrObjectNotFound) {
+		return nil, nil
+	}
+	return &o, err
+}
+
+// receipt is the value of renameAttribute, or "" without a token.
+func (r Rename) receipt() string {
+	if r.Token == "" {
+		return ""
+	}
+	return shortDigest(r.Token) + shortDigest(r.Parameters)
+}
+
+func shortDigest(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
