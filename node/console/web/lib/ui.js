@@ -67,9 +67,10 @@ export const meter = (label, share, tone = 'info') => el(`progress.${tone}`, {ma
 
 // table shows one row per item. A column is {title, cell(item), kind}. kind is a class list: 'main' takes the free
 // width, 'number' and 'actions' align right, 'narrow' is as small as possible, and 'wide' is hidden on a phone.
+// The column that orders the items may have sorted: 'ascending' or 'descending'.
 export const table = (label, columns, items) => el('div.table', el('table', {'aria-label': label},
-  el('thead', el('tr', columns.map(({title, kind = ''}) =>
-    el(`th.${kind}`, {scope: 'col'}, kind.includes('actions') ? el('span.sr-only', title || 'Actions') : title)))),
+  el('thead', el('tr', columns.map(({title, kind = '', sorted}) =>
+    el(`th.${kind}`, {scope: 'col', 'aria-sort': sorted}, kind.includes('actions') ? el('span.sr-only', title || 'Actions') : title)))),
   el('tbody', items.map(item => el('tr', columns.map(({cell, kind = ''}) => el(`td.${kind}`, cell(item))))))));
 
 const toneIcons = {good: 'check', warn: 'warning', bad: 'error', info: 'info', neutral: 'info'};

@@ -8,12 +8,12 @@ import {href, navigate} from '../../lib/router.js';
 import {breadcrumbs, empty, toast} from '../../lib/ui.js';
 import {listPage} from './listing.js';
 
-export function folderPath(bucket, folder, deleted) {
+export function folderPath(bucket, folder, {deleted, sort}) {
   const crumbs = [[userText(bucket), '']];
   for (const name of folder.split('/').slice(0, -1)) {
     crumbs.push([name.trim() ? userText(name) : el('em', '(no name)'), `${crumbs.at(-1)[1]}${name}/`]);
   }
-  return breadcrumbs(crumbs.map(([name, prefix]) => [name, prefix !== folder && href('objects', {bucket, prefix, deleted})]), 'Folder');
+  return breadcrumbs(crumbs.map(([name, prefix]) => [name, prefix !== folder && href('objects', {bucket, prefix, deleted, sort})]), 'Folder');
 }
 
 // createFolder stores an empty object whose key ends in a slash, as other S3 clients do, and opens the folder.

@@ -1,18 +1,20 @@
 // The object browser. The address holds its state: bucket, prefix (the folder and the filter), after (the page),
-// deleted, and key (the object whose details are open).
+// search, sort, deleted, and key (the object whose details are open).
 
 import {el, fill} from '../../lib/dom.js';
-import {choice, input, searchBox} from '../../lib/form.js';
+import {choice, input, searchBox, select} from '../../lib/form.js';
 import {count, number} from '../../lib/format.js';
 import {menuButton} from '../../lib/menu.js';
 import {href, remember} from '../../lib/router.js';
-import {bucketHeader, button, empty, linkButton, notice, region} from '../../lib/ui.js';
+import {bucketHeader, button, empty, linkButton, loading, notice, region} from '../../lib/ui.js';
 import {acceptDrops} from '../../upload/index.js';
 import {folderActions, rowActions, selectionActions} from './actions.js';
 import {showDetails} from './details.js';
 import {folderPath, listingDenied} from './folders.js';
-import {folderOf, listPage, versioningOf} from './listing.js';
+import {contains, folderOf, isMarkerOf, listPage, versioningOf} from './listing.js';
+import {results} from './results.js';
 import {entryTable} from './rows.js';
+import {orders, Scan} from './scan.js';
 
 const filterDelay = 200, uploadRefreshDelay = 700;
 
@@ -48,11 +50,12 @@ const versioningOff = bucket => notice('info', 'This bucket does not keep delete
   el('a', {href: href('settings', {bucket})}, 'settings'), '.');
 
 export default function objects({root, params, signal, setTitle}) {
-  const state = Object.fromEntries(['bucket', 'prefix', 'after', 'deleted', 'key'].map(name => [name, params.get(name) ?? '']));
+  const state = Object.fromEntries(['bucket', 'prefix', 'after', 'search', 'sort', 'deleted', 'key'].map(name => [name, params.get(name) ?? '']));
   const {bucket} = state, folder = folderOf(state.prefix), target = {bucket, prefix: folder};
   if (!bucket) return fill(root, noBucket());
+  if (!orders.has(state.sort)) state.sort = '';
   const selected = new Set(), path = el('div'), selection = el('div.actions.selection'), listing = region(render);
-  let address = location.hash, shown = [], renders = 0, filterTimer, uploadTimer;
+  let address = location.hash, shown = [], reading, scanned, filterTimer, uploadTimer;
 
   function update(changes) {
     if (signal.aborted || location.hash !== address) return; // the address changes before the view is left
@@ -60,11 +63,20 @@ export default function objects({root, params, signal, setTitle}) {
     address = location.hash;
   }
 
-  function search(changes) {
-    update({...changes, after: ''});
+  // applyControls lists what the controls above the list ask for.
+  function applyControls() {
+    clearTimeout(filterTimer);
+    update({prefix: folder + filter.value, search: search.value, sort: order.value, deleted: deleted.checked ? '1' : '', after: ''});
     selected.clear();
     showSelection();
-    listing.reload();
+    if (scanned || state.search || state.sort) fill(listing, loading());
+    return listing.reload();
+  }
+
+  async function sortBy(sort) {
+    order.value = sort;
+    await applyControls();
+    if (document.activeElement === document.body) listing.querySelector('[aria-sort] button')?.focus();
   }
 
   async function open({key}) {
@@ -79,7 +91,7 @@ export default function objects({root, params, signal, setTitle}) {
     return table.filter(action => !action.when || action.when(entries, view)).map(action => ({...action, async run() {
       const result = await action.run(entries, view);
       if (table === folderActions || !(action.writes || action.deletes)) return;
-      if (result) for (const {key} of entries) selected.delete(key);
+      if (result) for (const key of selected) if (entries.some(e => e.key === key || contains(e, {key}))) selected.delete(key);
       await listing.reload();
     }}));
   }
@@ -87,48 +99,74 @@ export default function objects({root, params, signal, setTitle}) {
   function showSelection() {
     const entries = shown.filter(e => selected.has(e.key));
     if (entries.length === 0) return fill(selection);
-    const offered = offer(selectionActions, entries), plain = offered.filter(action => !action.kind);
+    const outermost = entries.filter(entry => !entries.some(other => contains(other, entry)));
+    const offered = offer(selectionActions, outermost), plain = offered.filter(action => !action.kind);
     fill(selection, el('span', `${number(entries.length)} selected`),
-      plain.length > 0 && menuButton('Actions', plain, {kind: 'phone'}),
-      offered.map(({label, run, icon, kind = 'wide'}) => button(label, run, {icon, kind})));
+      plain.length > 0 && menuButton('Actions', plain, {kind: 'collapsed'}),
+      offered.map(({label, run, icon, kind = 'expanded'}) => button(label, run, {icon, kind})));
   }
 
   const actions = {
-    open, select: showSelection, link: ({key}) => href('objects', {bucket, prefix: key, deleted: state.deleted}),
-    offer: entry => offer(rowActions, [entry]),
+    open, select: showSelection, link: ({key}) => href('objects', {bucket, prefix: key, deleted: state.deleted, sort: state.sort}),
+    sort: sortBy, offer: entry => offer(rowActions, [entry]),
   };
 
-  async function render() {
-    const call = ++renders;
-    fill(path, folderPath(bucket, folder, state.deleted));
-    const [page, versioning] = await Promise.all([
-      listPage(state, signal).catch(error => error), state.deleted && versioningOf(bucket, signal),
-    ]);
-    if (call !== renders) return; // a later call owns the selection
-    // An empty object with the folder's own key only marks the folder.
-    shown = page.entries?.filter(e => e.key !== folder || e.size > 0 || e.deleted) ?? [];
-    showSelection();
-    if (page.code === 'NoSuchBucket') return noBucket();
-    if (page.status === 403 && !state.deleted) return listingDenied(bucket, folder, signal);
-    if (page instanceof Error) throw page;
+  function showEntries(entries) {
+    const foldersFirst = !state.search && orders.get(state.sort).column === 'Name';
+    shown = foldersFirst ? [...entries.filter(e => e.folder), ...entries.filter(e => !e.folder)] : entries;
+    for (const key of selected) if (!shown.some(e => e.key === key)) selected.delete(key);
+    return entryTable(shown, {folder, sort: state.sort}, selected, actions);
+  }
+
+  function showPage({entries: all, next}) {
+    const entries = all.filter(e => !isMarkerOf(folder, e));
     return [
-      versioning === 'Off' && versioningOff(bucket),
-      shown.length > 0 ? entryTable(shown, folder, selected, actions) : nothingHere(state, folder),
-      (shown.length > 0 || state.after) && pager(state, shown, page.next),
+      entries.length > 0 ? showEntries(entries) : nothingHere(state, folder),
+      (entries.length > 0 || state.after) && pager(state, entries, next),
     ];
   }
 
-  const filter = searchBox('Filter by prefix', {value: state.prefix.slice(folder.length), oninput() {
+  function showScan(scan, current) {
+    if (scan.complete && scan.found === 0 && !state.search) return nothingHere(state, folder);
+    scanned = {scan, element: results(scan, showEntries, current)};
+    return scanned.element;
+  }
+
+  async function render() {
+    reading?.abort();
+    reading = new AbortController();
+    const current = AbortSignal.any([signal, reading.signal]), scan = (state.search || state.sort) && new Scan(state, folder);
+    fill(path, folderPath(bucket, folder, state));
+    const [page, versioning] = await Promise.all([
+      (scan ? scan.step(current) : listPage(state, current)).catch(error => error), state.deleted && versioningOf(bucket, current),
+    ]);
+    current.throwIfAborted(); // a later call owns the selection
+    shown = [];
+    scanned = undefined;
+    showSelection();
+    if (page instanceof Error) {
+      if (page.code === 'NoSuchBucket') return noBucket();
+      if (page.status === 403 && !state.deleted && !state.search) return listingDenied(bucket, folder, signal);
+      throw page;
+    }
+    return [versioning === 'Off' && versioningOff(bucket), scan ? showScan(scan, current) : showPage(page)];
+  }
+
+  function oninput() {
     clearTimeout(filterTimer);
-    filterTimer = setTimeout(() => search({prefix: folder + filter.value}), filterDelay);
-  }});
-  const deleted = input({type: 'checkbox', checked: state.deleted !== '', onchange: () => search({deleted: deleted.checked ? '1' : ''})});
+    filterTimer = setTimeout(applyControls, filterDelay);
+  }
+  const search = searchBox('Search here and below', {value: state.search, oninput});
+  const filter = searchBox('Filter by prefix', {value: state.prefix.slice(folder.length), oninput});
+  const order = select([...orders].map(([id, {label}]) => [id, label]), {'aria-label': 'Sort order', value: state.sort, onchange: applyControls});
+  const deleted = input({type: 'checkbox', checked: state.deleted !== '', onchange: applyControls});
 
   addEventListener('uploaded', ({detail}) => {
     if (detail.bucket !== bucket || !detail.key.startsWith(state.prefix)) return;
     uploadTimer ??= setTimeout(() => {
       uploadTimer = undefined;
-      listing.reload();
+      if (scanned?.scan.complete === false) scanned.element.outdate(); // starting again for each upload would never end
+      else listing.reload();
     }, uploadRefreshDelay);
   }, {signal});
 
@@ -141,7 +179,7 @@ export default function objects({root, params, signal, setTitle}) {
       el('div.toolbar.path', path,
         here.filter(a => !a.writes).map(({label, run, icon}) => button(el('span', label), run, {icon, kind: 'quiet', 'aria-label': label})),
         button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true})),
-      el('div.toolbar.filters', filter, choice('Show deleted', deleted), selection),
+      el('div.toolbar.filters', search, order, filter, choice('Show deleted', deleted), selection),
       listing));
   acceptDrops(root, target, signal);
   if (state.key) open(state);

@@ -3,10 +3,15 @@
 import {isAbort, s3} from '../../lib/api.js';
 import {children, decodeKey, text} from '../../lib/xml.js';
 
-const pageSize = 200;
+export const pageSize = 200;
 
 export const folderOf = key => key.slice(0, key.lastIndexOf('/') + 1);
 export const nameOf = key => key.slice(folderOf(key).length) || key;
+
+// An empty object with a folder's own key only marks the folder.
+export const isMarkerOf = (folder, {key, size, deleted}) => key === folder && size === 0 && !deleted;
+
+export const contains = (outer, inner) => Boolean(outer.folder) && inner !== outer && inner.key.startsWith(outer.key);
 
 const entry = element => ({
   key: decodeKey(text(element, 'Key')), deleted: element.localName === 'DeleteMarker', size: Number(text(element, 'Size')),
@@ -30,10 +35,11 @@ function inKeyOrder(entries) {
 }
 
 // listPage resolves to one page of a folder: {entries, next}. next is the "after" of the following page, if any.
-export async function listPage({bucket, prefix, after, deleted}, signal) {
-  const query = {prefix, delimiter: '/'};
+// A recursive page has the objects at any depth, and no folders.
+export async function listPage({bucket, prefix, after, deleted}, signal, {limit = pageSize, recursive = false} = {}) {
+  const query = {prefix, delimiter: recursive ? null : '/'};
   const [current, all] = await Promise.all([
-    list(bucket, {'list-type': 2, ...query, 'start-after': after || null, 'max-keys': pageSize}, signal),
+    deleted && recursive ? {folders: []} : list(bucket, {'list-type': 2, ...query, 'start-after': after || null, 'max-keys': limit}, signal),
     deleted && list(bucket, {versions: '', ...query, 'key-marker': after || null}, signal),
   ]);
   const {folders, objects, truncated} = all || current, present = new Set(current.folders.map(f => f.key));
@@ -41,8 +47,8 @@ export async function listPage({bucket, prefix, after, deleted}, signal) {
     ...folders.map(f => ({...f, deleted: !present.has(f.key)})),
     ...objects.filter(o => o.latest).map(o => ({...o, versionId: undefined})),
   ]);
-  const entries = found.slice(0, pageSize);
-  return {entries, next: truncated || found.length > pageSize ? entries.at(-1)?.key : undefined};
+  const entries = found.slice(0, limit);
+  return {entries, next: truncated || found.length > limit ? entries.at(-1)?.key : undefined};
 }
 
 // objectsUnder yields the current objects with a prefix, a page at a time.

@@ -6,11 +6,22 @@ import {size} from '../../lib/format.js';
 import {icon} from '../../lib/icons.js';
 import {menuButton} from '../../lib/menu.js';
 import {badge, button, table, time} from '../../lib/ui.js';
+import {contains} from './listing.js';
 import {iconOf} from './preview.js';
+import {orders} from './scan.js';
 
-// entryTable shows folders first. It keeps the keys of the checked rows in the set selected, and then calls
-// actions.select(). The other actions take an entry: link, open, and offer, which returns what its row can do.
-export function entryTable(entries, folder, selected, actions) {
+// sortable returns the heading of a column. A click sorts by it, and a second click reverses the order.
+function sortable(title, sort, onSort) {
+  const {column, direction} = orders.get(sort), [other] = [...orders].find(([id, order]) => order.column === title && id !== sort);
+  return {
+    sorted: column === title ? direction : null,
+    title: el('button.sort', {type: 'button', 'aria-label': `Sort by ${title.toLowerCase()}`, onclick: () => onSort(other)}, title, icon('down')),
+  };
+}
+
+// entryTable keeps the keys of the checked rows in the set selected, and then calls actions.select(). actions.sort
+// takes an order. The others take an entry: link, open, and offer, which returns what its row can do.
+export function entryTable(entries, {folder, sort}, selected, actions) {
   const name = entry => entry.key.slice(folder.length) || '(this folder)';
   const all = input({type: 'checkbox', 'aria-label': 'Select all', onchange: () => select(entries, all.checked)});
   const boxes = new Map(entries.map(entry => [entry, input({
@@ -18,7 +29,9 @@ export function entryTable(entries, folder, selected, actions) {
   })]));
 
   function select(some, checked) {
-    for (const {key} of some) selected[checked ? 'add' : 'delete'](key);
+    // An action on a folder includes its contents, so a folder is checked only if the search results in it are.
+    const related = entries.filter(entry => some.some(other => contains(other, entry) || !checked && contains(entry, other)));
+    for (const {key} of [...some, ...related]) selected[checked ? 'add' : 'delete'](key);
     for (const [{key}, box] of boxes) box.checked = selected.has(key);
     all.checked = entries.every(({key}) => selected.has(key));
     all.indeterminate = !all.checked && entries.some(({key}) => selected.has(key));
@@ -36,16 +49,16 @@ export function entryTable(entries, folder, selected, actions) {
 
   const columns = [
     {title: el('label', all), kind: 'narrow', cell: entry => el('label', boxes.get(entry))},
-    {title: 'Name', kind: 'main', cell: entry => [
+    {...sortable('Name', sort, actions.sort), kind: 'main', cell: entry => [
       entry.folder
         ? el('a.named.folder', {href: actions.link(entry)}, icon('folder'), userText(name(entry)))
         : el('button.named', {type: 'button', onclick: () => actions.open(entry)}, icon(iconOf(entry.key)), userText(name(entry))),
       entry.deleted && badge('Deleted', 'warn'),
     ]},
-    {title: 'Size', kind: 'number.muted', cell: entry => !entry.folder && !entry.deleted && size(entry.size)},
-    {title: 'Modified', kind: 'wide.muted', cell: entry => !entry.folder && time(entry.modified)},
+    {...sortable('Size', sort, actions.sort), kind: 'number.muted', cell: entry => !entry.folder && !entry.deleted && size(entry.size)},
+    {...sortable('Modified', sort, actions.sort), kind: 'wide.muted', cell: entry => !entry.folder && time(entry.modified)},
     {kind: 'actions', cell: controls},
   ];
-  select([], false);
-  return table('Objects', columns, [...entries.filter(e => e.folder), ...entries.filter(e => !e.folder)]);
+  select(entries.filter(({key}) => selected.has(key)), true);
+  return table('Objects', columns, entries);
 }
