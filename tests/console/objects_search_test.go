@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/node/admin"
 )
 
-const searchField = "Search here and below"
+const searchField = "Search by name"
 
 // awaitFirstNames waits until the object browser's list starts with these names.
 func (b *browser) awaitFirstNames(names ...string) {
@@ -40,7 +42,7 @@ func TestSearchAndSort(t *testing.T) {
 	for _, part := range []struct {
 		name string
 		test func(*browser, *site)
-	}{{"sort", sortWholeFolder}, {"interrupted", searchInterrupted}, {"limit", searchLimit}, {"actions", searchActions}} {
+	}{{"sort", sortWholeFolder}, {"interrupted", searchInterrupted}, {"limit", searchLimit}, {"actions", searchActions}, {"read-only", searchReadOnly}} {
 		b.run(part.name, func(b *browser) {
 			s.T = b.t
 			defer func() { s.T = t }()
@@ -53,11 +55,11 @@ func sortWholeFolder(b *browser, s *site) {
 	b.goTo(objectsRoute("many"))
 	b.click("Sort by size")
 	b.awaitText("Sorted the whole list: 1,002 items.")
-	b.awaitFirstNames("y-largest", "x-oldest", "000.log")
+	b.awaitFirstNames("dir/", "y-largest", "x-oldest", "000.log")
 	b.click("Next")
-	b.awaitFirstNames("198.log")
+	b.awaitFirstNames("197.log")
 	b.click("Sort by size")
-	b.awaitFirstNames("000.log")
+	b.awaitFirstNames("dir/", "000.log")
 	b.choose("Sort order", "Name, Z to A")
 	b.reload()
 	b.awaitFirstNames("dir/", "y-largest", "x-oldest", "998.log")
@@ -69,7 +71,7 @@ func sortWholeFolder(b *browser, s *site) {
 		return modified("dir/a.log") != modified("y-largest")
 	})
 	b.click("Sort by modified")
-	b.awaitFirstNames("500.log")
+	b.awaitFirstNames("dir/", "500.log")
 	b.click("dir/")
 	b.awaitFirstNames("a.log", "b.log")
 	b.click("Sort by modified")
@@ -114,7 +116,7 @@ func searchLimit(b *browser, _ *site) {
 		const scan = new Scan({bucket: 'many', prefix: '', search: '', sort: '-size'}, '', 2);
 		document.querySelector('main').replaceChildren(results(scan, page => '[' + page.map(e => e.key) + ']', new AbortController().signal));
 	})`)
-	b.awaitText("1,002 items. Only the first 2 are listed.", "[y-largest,x-oldest]")
+	b.awaitText("1,002 items. Only the first 2 are listed.", "[dir/,y-largest]")
 }
 
 func searchActions(b *browser, s *site) {
@@ -154,4 +156,22 @@ func searchActions(b *browser, s *site) {
 	objectsExpect(s, objectPath("docs", "team/cafés/b.txt"), "team/cafés/b.txt")
 	b.fill("Filter by prefix", "20")
 	b.awaitRows(1)
+}
+
+func searchReadOnly(b *browser, s *site) {
+	s.s3("PUT", "/limited", "")
+	s.s3("PUT", "/limited/team/2026/plan.txt", "ours")
+	s.s3("PUT", "/limited/secret/plan.txt", "theirs")
+	key := s.newKey(admin.KeyRequest{BucketScope: admin.BucketScope{Bucket: "limited", Prefix: "team/", Access: admin.ReadOnly}})
+	b.signIn(s.console(1)+objectsRoute("limited", "search", "plan"), key)
+	b.awaitText("Access denied")
+	b.goTo(objectsRoute("limited", "prefix", "team/", "search", "plan"))
+	b.awaitText("Search complete: 1 match")
+	b.click("Select all")
+	b.click("Actions for 2026/plan.txt")
+	b.awaitText("1 selected", "Share")
+	for _, action := range []string{"Upload", "New folder", "Delete", "Rename", "Move"} {
+		b.awaitNoText(action)
+	}
+	b.await("!document.querySelector('.drop-area')")
 }

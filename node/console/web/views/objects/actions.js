@@ -17,6 +17,8 @@ import {deleteEntries} from './remove.js';
 import {undelete} from './restore.js';
 import {share} from './share.js';
 
+export const isPermitted = ({writes, deletes}, may) => (writes !== true || may.write) && (!deletes || may.delete);
+
 const isObject = ([entry]) => !entry.folder && !entry.deleted;
 
 const undeleting = {label: 'Undelete', icon: 'undo', writes: true, run: (entries, {bucket, signal}) => undelete(bucket, entries, signal)};

@@ -5,10 +5,11 @@ import {el, fill} from '../../lib/dom.js';
 import {choice, input, searchBox, select} from '../../lib/form.js';
 import {count, number} from '../../lib/format.js';
 import {menuButton} from '../../lib/menu.js';
+import {folderPermissions} from '../../lib/permissions.js';
 import {href, remember} from '../../lib/router.js';
 import {bucketHeader, button, empty, linkButton, loading, notice, region} from '../../lib/ui.js';
 import {acceptDrops} from '../../upload/index.js';
-import {folderActions, rowActions, selectionActions} from './actions.js';
+import {folderActions, isPermitted, rowActions, selectionActions} from './actions.js';
 import {showDetails} from './details.js';
 import {folderPath, listingDenied} from './folders.js';
 import {contains, folderOf, isMarkerOf, listPage, versioningOf} from './listing.js';
@@ -33,12 +34,12 @@ function pager({bucket, prefix, deleted, after}, entries, next) {
       next && linkButton('Next', page(next), {icon: 'right', kind: 'next'})));
 }
 
-function nothingHere({prefix, after}, folder) {
+function nothingHere({prefix, after}, folder, may) {
   if (after) return empty({icon: 'folder', title: 'No more objects'});
   if (prefix !== folder) {
     return empty({icon: 'search', title: 'No matching objects', text: 'The filter matches the start of a name, and is case-sensitive.'});
   }
-  return empty({icon: 'upload', title: `This ${folder ? 'folder' : 'bucket'} is empty`, text: 'Drop files or folders here to upload them.'});
+  return empty({icon: 'upload', title: `This ${folder ? 'folder' : 'bucket'} is empty`, text: may.write && 'Drop files or folders here to upload them.'});
 }
 
 const noBucket = () => empty({
@@ -51,11 +52,13 @@ const versioningOff = bucket => notice('info', 'This bucket does not keep delete
 
 export default function objects({root, params, signal, setTitle}) {
   const state = Object.fromEntries(['bucket', 'prefix', 'after', 'search', 'sort', 'deleted', 'key'].map(name => [name, params.get(name) ?? '']));
-  const {bucket} = state, folder = folderOf(state.prefix), target = {bucket, prefix: folder};
+  const {bucket} = state, folder = folderOf(state.prefix);
   if (!bucket) return fill(root, noBucket());
   if (!orders.has(state.sort)) state.sort = '';
   const selected = new Set(), path = el('div'), selection = el('div.actions.selection'), listing = region(render);
-  let address = location.hash, shown = [], reading, scanned, filterTimer, uploadTimer;
+  const headerButtons = el('div.folder-actions'), pathButtons = el('div.folder-actions');
+  const permissionsKnown = folderPermissions(bucket, folder, signal).then(showFolderActions);
+  let address = location.hash, may, shown = [], reading, scanned, filterTimer, uploadTimer;
 
   function update(changes) {
     if (signal.aborted || location.hash !== address) return; // the address changes before the view is left
@@ -88,12 +91,21 @@ export default function objects({root, params, signal, setTitle}) {
   // offer returns the actions of a table that apply to the entries. Their run takes no arguments.
   function offer(table, entries) {
     const view = {bucket, folder, deleted: state.deleted !== '', signal};
-    return table.filter(action => !action.when || action.when(entries, view)).map(action => ({...action, async run() {
+    return table.filter(action => isPermitted(action, may) && (!action.when || action.when(entries, view))).map(action => ({...action, async run() {
       const result = await action.run(entries, view);
       if (table === folderActions || !(action.writes || action.deletes)) return;
       if (result) for (const key of selected) if (entries.some(e => e.key === key || contains(e, {key}))) selected.delete(key);
       await listing.reload();
     }}));
+  }
+
+  function showFolderActions(permissions) {
+    may = permissions;
+    const here = offer(folderActions, [{key: folder, folder: true}]);
+    fill(headerButtons, here.filter(a => a.writes).map(({label, run, icon, kind}) => button(label, run, {icon, kind})));
+    fill(pathButtons, here.filter(a => !a.writes)
+      .map(({label, run, icon}) => button(el('span', label), run, {icon, kind: 'quiet', 'aria-label': label})));
+    if (may.write) acceptDrops(root, {bucket, prefix: folder}, signal);
   }
 
   function showSelection() {
@@ -112,8 +124,7 @@ export default function objects({root, params, signal, setTitle}) {
   };
 
   function showEntries(entries) {
-    const foldersFirst = !state.search && orders.get(state.sort).column === 'Name';
-    shown = foldersFirst ? [...entries.filter(e => e.folder), ...entries.filter(e => !e.folder)] : entries;
+    shown = state.search ? entries : [...entries.filter(e => e.folder), ...entries.filter(e => !e.folder)];
     for (const key of selected) if (!shown.some(e => e.key === key)) selected.delete(key);
     return entryTable(shown, {folder, sort: state.sort}, selected, actions);
   }
@@ -121,13 +132,13 @@ export default function objects({root, params, signal, setTitle}) {
   function showPage({entries: all, next}) {
     const entries = all.filter(e => !isMarkerOf(folder, e));
     return [
-      entries.length > 0 ? showEntries(entries) : nothingHere(state, folder),
+      entries.length > 0 ? showEntries(entries) : nothingHere(state, folder, may),
       (entries.length > 0 || state.after) && pager(state, entries, next),
     ];
   }
 
   function showScan(scan, current) {
-    if (scan.complete && scan.found === 0 && !state.search) return nothingHere(state, folder);
+    if (scan.complete && scan.found === 0 && !state.search) return nothingHere(state, folder, may);
     scanned = {scan, element: results(scan, showEntries, current)};
     return scanned.element;
   }
@@ -139,6 +150,7 @@ export default function objects({root, params, signal, setTitle}) {
     fill(path, folderPath(bucket, folder, state));
     const [page, versioning] = await Promise.all([
       (scan ? scan.step(current) : listPage(state, current)).catch(error => error), state.deleted && versioningOf(bucket, current),
+      permissionsKnown,
     ]);
     current.throwIfAborted(); // a later call owns the selection
     shown = [];
@@ -156,7 +168,7 @@ export default function objects({root, params, signal, setTitle}) {
     clearTimeout(filterTimer);
     filterTimer = setTimeout(applyControls, filterDelay);
   }
-  const search = searchBox('Search here and below', {value: state.search, oninput});
+  const search = searchBox('Search by name', {value: state.search, oninput});
   const filter = searchBox('Filter by prefix', {value: state.prefix.slice(folder.length), oninput});
   const order = select([...orders].map(([id, {label}]) => [id, label]), {'aria-label': 'Sort order', value: state.sort, onchange: applyControls});
   const deleted = input({type: 'checkbox', checked: state.deleted !== '', onchange: applyControls});
@@ -172,15 +184,11 @@ export default function objects({root, params, signal, setTitle}) {
 
   root.classList.add('objects-view');
   setTitle(folder ? `${bucket}/${folder}` : bucket);
-  const here = offer(folderActions, [{key: folder, folder: true}]);
   fill(root,
-    bucketHeader(bucket, 'objects', here.filter(a => a.writes).map(({label, run, icon, kind}) => button(label, run, {icon, kind}))),
+    bucketHeader(bucket, 'objects', headerButtons),
     el('section.card.flush.object-browser',
-      el('div.toolbar.path', path,
-        here.filter(a => !a.writes).map(({label, run, icon}) => button(el('span', label), run, {icon, kind: 'quiet', 'aria-label': label})),
-        button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true})),
+      el('div.toolbar.path', path, pathButtons, button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true})),
       el('div.toolbar.filters', search, order, filter, choice('Show deleted', deleted), selection),
       listing));
-  acceptDrops(root, target, signal);
   if (state.key) open(state);
 }

@@ -4,8 +4,9 @@ import {isMarkerOf, listPage} from './listing.js';
 
 const batchSize = 1000;
 
-// Folders have no size or date, so they go last.
-const by = (value, sign) => (a, b) => a.folder || b.folder ? Boolean(a.folder) - Boolean(b.folder) : sign * (value(a) - value(b));
+// Folders have no size or date. They go first, except in a search, which can find very many of them.
+const by = (value, sign) => (a, b, searching) =>
+  a.folder || b.folder ? (searching ? 1 : -1) * (Boolean(a.folder) - Boolean(b.folder)) : sign * (value(a) - value(b));
 
 // orders maps the parameter "sort" to an order. An entry's position is its place in key order, and breaks ties.
 export const orders = new Map([
@@ -41,7 +42,7 @@ export class Scan {
       if (isMarkerOf(folder, entry) || !fold(entry.key.slice(folder.length)).includes(needle)) continue;
       this.entries.push(Object.assign(entry, {position: this.found++, time: Date.parse(entry.modified)}));
     }
-    this.entries.sort((a, b) => compare(a, b) || a.position - b.position).splice(this.limit);
+    this.entries.sort((a, b) => compare(a, b, needle !== '') || a.position - b.position).splice(this.limit);
     this.checked += entries.length;
     this.#after = next;
     this.complete = next === undefined;
