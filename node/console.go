@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"path"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -34,14 +36,31 @@ func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handle
 	return console.NewHandler(cfg)
 }
 
-// publicURLs returns ConsoleURL and S3URL in the form in which browsers send an origin.
+// publicURLs returns ConsoleURL and S3URL in the form in which browsers write them, without a trailing slash.
 func (c Config) publicURLs() (consoleURL, s3URL string, err error) {
-	consoleURL, errConsole := parseOrigin("console_url", c.ConsoleURL)
+	origin, base, errConsole := parseConsoleURL(c.ConsoleURL)
 	s3URL, errS3 := parseOrigin("s3_url", c.S3URL)
-	if consoleURL != "" && consoleURL == s3URL {
-		return "", "", fmt.Errorf("console_url and s3_url are both %s, so uploaded pages could steal console sessions; give the console its own host name or port", s3URL)
+	if origin != "" && origin == s3URL {
+		return "", "", fmt.Errorf("console_url and s3_url are both at %s, so uploaded pages could steal console sessions; give the console its own host name or port", s3URL)
 	}
-	return consoleURL, s3URL, errors.Join(errConsole, errS3)
+	return origin + base, s3URL, errors.Join(errConsole, errS3)
+}
+
+var consoleURLForm = regexp.MustCompile(`^([^/]+//[^/]+)((?:/[\w.~-]+)*)/?$`)
+
+// parseConsoleURL splits console_url into its origin and its path, which may be empty.
+func parseConsoleURL(text string) (origin, base string, err error) {
+	if text == "" {
+		return "", "", nil
+	}
+	if parts := consoleURLForm.FindStringSubmatch(text); parts != nil {
+		origin, err = parseOrigin("console_url", parts[1])
+		if base = parts[2]; err == nil && (base == "" || base == path.Clean(base)) {
+			return origin, base, nil
+		}
+	}
+	return "", "", errors.New("console_url must be http:// or https:// with a host name, an optional port, " +
+		"and an optional path of letters, digits and -._~, such as https://example.com/console")
 }
 
 func parseOrigin(setting, text string) (string, error) {

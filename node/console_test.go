@@ -30,7 +30,9 @@ func TestTakenConsolePort(t *testing.T) {
 func TestPublicURLs(t *testing.T) {
 	for text, want := range map[string]string{
 		"HTTPS://Console.Example.com:443/": "https://console.example.com", "http://[::1]:9001": "http://[::1]:9001", "http://nas:443": "http://nas:443",
-		"example.com": "", "ftp://example.com": "", "https://": "", "https://example.com/console": "", "https://example.com?a": "",
+		"example.com": "", "ftp://example.com": "", "https://": "", "https://example.com?a": "",
+		"https://Example.com/My/ui/": "https://example.com/My/ui", "https://example.com/a/../b": "", "https://example.com//a": "",
+		"https://example.com/a%2Fb": "", "https://example.com/a#b": "", "https://s3.example.com/console": "",
 		"https://user@example.com": "", "https://example.com:99999": "",
 		"https://S3.example.com:443/": "", // the origin of the S3 API
 	} {

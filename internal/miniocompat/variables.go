@@ -56,11 +56,7 @@ func (s *Server) applyVariables() error {
 	}
 	const redirect = "MINIO_BROWSER_REDIRECT_URL"
 	if text := strings.TrimSuffix(s.env.take(redirect), "/"); text != "" {
-		if u, err := url.Parse(text); err == nil && u.Path != "" || text == strings.TrimSuffix(s.Settings["s3_url"], "/") {
-			s.warn("%s is ignored because the console needs its own host name or port, without a path", redirect)
-		} else {
-			s.set("console_url", text, redirect)
-		}
+		s.setConsoleURL(text, redirect)
 	}
 	if text := s.env.take("MINIO_BROWSER"); text != "" {
 		on, err := parseSwitch(text)
@@ -157,4 +153,27 @@ func (s *Server) reviewUnread() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// setConsoleURL keeps the console out of the origin of the S3 API, where MinIO's is often put under a path.
+func (s *Server) setConsoleURL(text, variable string) {
+	origin, path := splitURL(text)
+	switch s3Origin, _ := splitURL(s.Settings["s3_url"]); {
+	case origin == s3Origin:
+		s.warn("%s is ignored because the console needs another host name or port than the S3 API", variable)
+		return
+	case path != "" && s3Origin == "":
+		s.warn("%s has a path: do not serve the S3 API at the same host name and port, or uploaded pages can steal console sessions", variable)
+	}
+	s.set("console_url", text, variable)
+}
+
+// splitURL returns the normalized origin and the path of a URL. The node reports a malformed one.
+func splitURL(text string) (origin, path string) {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return text, ""
+	}
+	defaultPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), defaultPort), u.Path
 }

@@ -71,7 +71,13 @@ func (h *handler) getBuckets(w http.ResponseWriter, r *http.Request, s *sts.Cons
 
 // subject is the user as policy conditions see them in a request to /api/s3.
 func (h *handler) subject(r *http.Request, s *sts.ConsoleSession) object.Subject {
+	return h.subjectWith(r, s, func(*dialect.Operation) {})
+}
+
+// subjectWith is subject for an operation that has values of its own.
+func (h *handler) subjectWith(r *http.Request, s *sts.ConsoleSession, describe func(*dialect.Operation)) object.Subject {
 	op := dialect.NewOperation(r)
+	describe(op)
 	op.Set(policy.KeyRequestedRegion, h.Region)
 	op.Set(policy.KeySignatureVersion, "AWS4-HMAC-SHA256")
 	op.Set(policy.KeyAuthType, "REST-HEADER")

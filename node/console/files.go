@@ -32,13 +32,15 @@ var fileTypes = map[string]string{
 	".svg":  "image/svg+xml",
 }
 
+var errNoPage = refuse(http.StatusNotFound, "NotFound", "The console has no such page. To run it under a path, add the path to console_url.")
+
 // serveFile serves the page. Its files are public and contain no cluster data.
 func (h *handler) serveFile(w http.ResponseWriter, r *http.Request) {
 	name := cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")
 	content, err := web.ReadFile("web/" + name)
 	kind := fileTypes[path.Ext(name)]
 	if err != nil || kind == "" || r.Method != http.MethodGet && r.Method != http.MethodHead {
-		h.fail(w, r, errNoRoute)
+		h.fail(w, r, errNoPage)
 		return
 	}
 	header := w.Header()

@@ -12,6 +12,7 @@ import (
 	"math"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strings"
 
 	"github.com/partstore/partstore/node/dialect"
@@ -56,6 +57,7 @@ type Config struct {
 
 type handler struct {
 	Config
+	basePath string // of URL
 	mux      *http.ServeMux
 	patterns []string // of the API, so that tests cover every route
 	signIns  limiter
@@ -70,12 +72,16 @@ func NewHandler(cfg Config) http.Handler {
 		cfg.Memory = shares.New(128 << 20)
 	}
 	h := &handler{Config: cfg, mux: http.NewServeMux()}
+	if u, err := url.Parse(cfg.URL); err == nil {
+		h.basePath = u.Path
+	}
 	h.mux.HandleFunc("/", h.serveFile)
 	h.handle("/api/", func(http.ResponseWriter, *http.Request) error { return errNoRoute })
 	h.public("GET /api/config", h.getConfig)
 	h.public("POST /api/session", h.signIn)
 	h.public("GET /content", h.getContent)
 	h.private("GET /api/session", h.getSession)
+	h.private("GET /api/permissions", h.getPermissions)
 	h.handle("/api/s3", h.callS3)
 	h.private("GET /api/buckets", h.getBuckets)
 	h.private("POST /api/ticket", h.issueTicket)
@@ -87,7 +93,7 @@ func NewHandler(cfg Config) http.Handler {
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	protect(w.Header())
-	h.mux.ServeHTTP(w, r)
+	h.route(w, r)
 }
 
 // protect sets the headers that keep a response from running, being cached or being embedded by
@@ -136,7 +142,13 @@ func (h *handler) private(pattern string, serve func(http.ResponseWriter, *http.
 	})
 }
 
+// sessionHeader carries the page's token, which leaves Authorization to a proxy that asks for a password.
+const sessionHeader = "X-Partstore-Session"
+
 func (h *handler) openSession(r *http.Request) (*sts.ConsoleSession, error) {
+	if token := r.Header.Get(sessionHeader); token != "" {
+		return h.Sessions.OpenConsoleSession(r.Context(), token)
+	}
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
 		return nil, sts.ErrSessionEnded
@@ -188,7 +200,7 @@ func ServeUnencrypted(w http.ResponseWriter, r *http.Request) {
 func turnAway(w http.ResponseWriter, r *http.Request, why *refusal) {
 	protect(w.Header())
 	w.Header().Set("Connection", "close")
-	if strings.HasPrefix(r.URL.Path, "/api/") {
+	if strings.Contains(r.URL.Path, "/api/") {
 		why.write(w)
 	} else {
 		http.Error(w, why.Message, why.status)

@@ -70,7 +70,11 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if why.status >= http.StatusInternalServerError && r.Context().Err() == nil {
 		h.Logger.Warn("console request failed", "route", r.Pattern, "err", err)
 	}
-	if why.status == http.StatusUnauthorized {
+	if why.status == http.StatusUnauthorized && r.Header.Get(sessionHeader) != "" {
+		// After a 401, the browser would forget the password of a proxy.
+		why = &refusal{http.StatusForbidden, why.Code, why.Message}
+		w.Header().Set(sessionHeader, "ended")
+	} else if why.status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
 	// A browser that is still sending an upload would otherwise see a reset instead of the error.

@@ -29,7 +29,7 @@ type provider struct {
 func (h *handler) getConfig(w http.ResponseWriter, r *http.Request) error {
 	config := struct {
 		Providers []provider `json:"providers"`
-		URL       string     `json:"url,omitempty"` // the only origin at which they work
+		URL       string     `json:"url,omitempty"` // the only address at which they work
 	}{Providers: []provider{}}
 	if h.URL != "" {
 		ctx, cancel := context.WithTimeout(r.Context(), providersTimeout)
@@ -74,7 +74,7 @@ func returnToPage(w http.ResponseWriter, r *http.Request) error {
 			passed.Set(name, sent.Get(name))
 		}
 	}
-	w.Header().Set("Location", "/#/signin?"+passed.Encode())
+	w.Header().Set("Location", "../../#/signin?"+passed.Encode()) // relative, for a console under a path
 	w.WriteHeader(http.StatusSeeOther)
 	return nil
 }

@@ -35,9 +35,6 @@ var parameters = strings.Fields(`
 	continuation-token delimiter encoding-type fetch-owner key-marker max-buckets max-keys max-parts max-uploads
 	part-number-marker prefix start-after upload-id-marker version-id-marker`)
 
-// signatureHeaders would have no effect, because the session replaces the signature.
-var signatureHeaders = []string{"X-Amz-Security-Token", "X-Amz-Content-Sha256", "X-Amz-Date"}
-
 // objectHeaders are stored with an object or describe its data. HeadObject returns them with the
 // prefix X-Object-, so that the browser does not act on them.
 var objectHeaders = strings.Fields(`
@@ -55,10 +52,8 @@ func (h *handler) callS3(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range signatureHeaders {
-		if r.Header[name] != nil {
-			return invalid("The console does not accept the header %s.", name)
-		}
+	if err := checkHeaders(r.Header); err != nil {
+		return err
 	}
 	inner := s3Request(r, s, target, operations)
 	h.S3.ServeHTTP(newRelay(w, func(_ int, from http.Header) bool {
@@ -115,12 +110,12 @@ func escapeKey(key string) string {
 }
 
 // s3Request turns a request to the console into one for the S3 handler. It keeps the method, body,
-// headers, address and TLS state, so that policy conditions see the real client.
+// forwardedHeaders, address and TLS state, so that policy conditions see the real client.
 func s3Request(r *http.Request, s *sts.ConsoleSession, target *url.URL, allowed []string) *http.Request {
 	inner := r.Clone(s3.AsConsoleUser(r.Context(), s.Credential, allowed))
 	inner.URL, inner.RequestURI = target, target.RequestURI()
 	inner.Host = "localhost" // names no bucket
-	inner.Header.Del("Authorization")
+	inner.Header = headersForS3(inner.Header)
 	if r.ContentLength == 0 {
 		inner.Header.Del("Expect")
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/identity"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -29,6 +30,10 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) error {
 		return tooManyAttempts(w, wait)
 	}
 	token, err := h.Sessions.SignIn(r.Context(), sent.AccessKey, sent.SecretKey)
+	// Pasting often adds white space, but a secret may also really have it.
+	if trimmed := strings.TrimSpace(sent.SecretKey); err != nil && trimmed != sent.SecretKey {
+		token, err = h.Sessions.SignIn(r.Context(), sent.AccessKey, trimmed)
+	}
 	switch {
 	case errors.Is(err, sts.ErrWrongSecret):
 		h.Logger.Warn("console sign-in failed", "client", client, "access_key", sent.AccessKey, "err", err)
@@ -73,10 +78,30 @@ type sessionInfo struct {
 
 	Can        permissions `json:"can"`
 	LimitedKey bool        `json:"limited_key"` // it has a scope or an expiry
+	Scope      *keyScope   `json:"scope,omitempty"`
 
 	// Subject and DisplayName name the person of a web identity, whose user is a role.
 	Subject     string `json:"subject,omitempty"`
 	DisplayName string `json:"display_name,omitempty"`
+}
+
+// keyScope describes the scope of an access key. Its fields are empty for a custom scope.
+type keyScope struct {
+	Bucket string `json:"bucket"`
+	Prefix string `json:"prefix"`
+	Access string `json:"access"`
+}
+
+func describeScope(document []byte) *keyScope {
+	if len(document) == 0 {
+		return nil
+	}
+	spec, ok := iam.SummarizeScope(document)
+	if !ok {
+		return &keyScope{}
+	}
+	names := map[iam.Access]string{iam.ReadWrite: "read-write", iam.ReadOnly: "read-only", iam.WriteOnly: "write-only"}
+	return &keyScope{spec.Bucket, spec.Prefix, names[spec.Access]}
 }
 
 func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
@@ -87,7 +112,7 @@ func (h *handler) getSession(w http.ResponseWriter, r *http.Request, s *sts.Cons
 	return writeJSON(w, http.StatusOK, sessionInfo{
 		UserID: s.User.ID, UserName: cmp.Or(s.User.Name, s.User.ID), AccessKey: s.Key.ID, Expires: s.Expires.UTC(),
 		S3URL: h.s3URL(r), Region: h.Region, Node: h.Node, Version: h.Version, Subject: subjectOf(s), DisplayName: s.DisplayName,
-		Can: permissionsOf(actions), LimitedKey: len(s.Key.Scope) > 0 || !s.Key.Expires.IsZero(),
+		Can: permissionsOf(actions), LimitedKey: len(s.Key.Scope) > 0 || !s.Key.Expires.IsZero(), Scope: describeScope(s.Key.Scope),
 	})
 }
 

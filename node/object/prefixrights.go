@@ -32,3 +32,17 @@ func (s *Service) CheckIndirectWrites(ctx context.Context, who Subject, b metada
 	}
 	return s.NewJudge(ctx).CheckPrefix(who, CreateObject.Need(), b, prefix)
 }
+
+// ProbePrefix returns ErrDenied if the caller has a permission on no key with a prefix. It errs
+// towards allowing: use it to choose what to offer, and never to authorize a request.
+func (j *Judge) ProbePrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
+	r, err := j.RightsFor(who, need, b)
+	if err != nil {
+		return err
+	}
+	r.policy.Relax(prefix)
+	for i := range r.caller {
+		r.caller[i].Relax(prefix)
+	}
+	return r.decide(prefix+rand.Text(), func() (rowFacts, error) { return rowFacts{}, nil })
+}

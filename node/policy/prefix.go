@@ -32,3 +32,64 @@ func mayMatchBelow(pattern, prefix string) bool {
 	}
 	return strings.HasPrefix(pattern[:i], prefix) || strings.HasPrefix(prefix, pattern[:i])
 }
+
+// Relax is the opposite of Widen: afterwards, an arbitrary key with the prefix is allowed if some
+// key with it may be. It errs towards allowing, so it must not authorize a request.
+func (r *Ruling) Relax(prefix string) {
+	name := r.bucket + "/" + prefix
+	var kept []clause
+	for _, c := range r.clauses {
+		partly := slices.ContainsFunc(c.Resources, func(pattern string) bool { return mayMatchBelow(pattern, name) })
+		switch {
+		case c.Allow:
+			c.every, c.open = c.every || partly && !c.Beyond, false
+		case c.open || c.Beyond && partly:
+			continue
+		}
+		kept = append(kept, c)
+	}
+	r.clauses = kept
+}
+
+// NamedPrefixes returns, in order, the key prefixes of a bucket that the Allow statements of the
+// caller's identity policies and limits name. The caller may still be denied access to them.
+func (s *Subject) NamedPrefixes(bucket string) (prefixes []string) {
+	if s.Identity == nil {
+		return nil
+	}
+	policies := []Policy{s.Identity.Scope, s.Identity.Session}
+	for _, p := range s.Identity.Policies {
+		policies = append(policies, p.Policy)
+	}
+	for _, statement := range slices.Concat(policies...) {
+		if !statement.Allow || statement.Beyond {
+			continue
+		}
+		for i := range statement.Resources {
+			if prefix, ok := strings.CutPrefix(statement.fixedStart(i, s.caller()), bucket+"/"); ok && prefix != "" {
+				prefixes = append(prefixes, prefix)
+			}
+		}
+	}
+	slices.Sort(prefixes)
+	return slices.Compact(prefixes)
+}
+
+// fixedStart returns a resource up to its first wildcard, with its variables replaced.
+func (s *Statement) fixedStart(resource int, who caller) (start string) {
+	segments := template{{text: s.Resources[resource]}}
+	if s.templates != nil && s.templates[resource] != nil {
+		segments = s.templates[resource]
+	}
+	for _, part := range segments {
+		switch wildcard := strings.IndexAny(part.text, "*?"); {
+		case part.variable != nil:
+			start += part.variable(who)
+		case wildcard >= 0:
+			return start + part.text[:wildcard]
+		default:
+			start += part.text
+		}
+	}
+	return start
+}

@@ -42,6 +42,8 @@ type browser struct {
 	calls   int
 	session string
 
+	unlocked []string // proxies whose password has been entered
+
 	requests   []string // URLs that the page asked for
 	complaints []string // exceptions, and breaches of the page's policy
 
@@ -91,6 +93,13 @@ func startBrowser(t testing.TB) *browser {
 		b.checkConduct()
 	})
 	b.call("Browser.setDownloadBehavior", object{"behavior": "allowAndName", "downloadPath": b.downloads, "eventsEnabled": true}, nil)
+	b.newTab()
+	return b
+}
+
+// newTab opens a tab and switches to it. To switch back, restore b.session.
+func (b *browser) newTab() {
+	b.session = ""
 	var tab struct{ TargetID, SessionID string }
 	b.call("Target.createTarget", object{"url": "about:blank"}, &tab)
 	b.call("Target.attachToTarget", object{"targetId": tab.TargetID, "flatten": true}, &tab)
@@ -102,7 +111,6 @@ func startBrowser(t testing.TB) *browser {
 	b.call("Page.setInterceptFileChooserDialog", object{"enabled": true}, nil)
 	b.call("Page.addScriptToEvaluateOnNewDocument", object{"source": probe, "runImmediately": true}, nil)
 	b.resize(desktopWidth, screenHeight, "light")
-	return b
 }
 
 // checkConduct reports the complaints and the requests to other hosts since it was last called.
@@ -274,6 +282,7 @@ func (b *browser) awaitNoText(text string) {
 // open loads a page, even if only the route in its URL differs from the current one.
 func (b *browser) open(address string) {
 	b.t.Helper()
+	b.enterProxyPassword(address)
 	if b.eval(js("window.left = true; new URL(%s).href.split('#')[0] === location.href.split('#')[0]", address)) == "true" {
 		b.eval(js("history.pushState(null, '', %s); location.reload()", address))
 	} else {

@@ -66,10 +66,10 @@ func startOIDCProvider(t *testing.T) *oidcProvider {
 // sign-in to another node.
 func startOIDCSite(t *testing.T) (s *site, consoleURL string) {
 	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		i := max(1, map[string]int{"/api/oidc/start": 2, "/api/oidc/finish": 3}[r.In.URL.Path])
+		i := max(1, map[string]int{"/ui/api/oidc/start": 2, "/ui/api/oidc/finish": 3}[r.In.URL.Path])
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", s.Addrs(i).Console
 	}})
-	consoleURL = "http://" + strings.Replace(proxy.Listener.Addr().String(), "127.0.0.1", consoleHost, 1)
+	consoleURL = "http://" + strings.Replace(proxy.Listener.Addr().String(), "127.0.0.1", consoleHost, 1) + "/ui"
 	s = startSite(t, 3, func(cfg *node.Config) { cfg.ConsoleURL = consoleURL })
 	proxy.Start()
 	t.Cleanup(proxy.Close)
@@ -91,7 +91,9 @@ func TestSingleSignOn(t *testing.T) {
 	s.s3("PUT", "/docs", "")
 	s.s3("PUT", "/docs/report.txt", "text")
 	const route = "#/objects?bucket=docs"
-	tabSession := func(b *browser) accessSession { return accessSession{s, b.eval("sessionStorage['partstore.session']")} }
+	tabSession := func(b *browser) accessSession {
+		return accessSession{s, b.eval("sessionStorage['partstore.session/ui']")}
+	}
 
 	b.run("another address points to console_url", func(b *browser) {
 		b.open(s.console(1) + route)
@@ -153,7 +155,7 @@ func TestSingleSignOn(t *testing.T) {
 		uploadsOf("u-3")
 		b.blockParts(1, 2)
 		b.pickFiles("Upload files", b.randomFile("private.bin", uploadPartSize+1))
-		b.await("localStorage.length === 1")
+		b.await("Object.keys(localStorage).some(key => key.includes('upload'))")
 		for _, next := range [][2]string{{"u-4", "0"}, {"u-3", "1"}} {
 			b.click("Sign out")
 			if got := uploadsOf(next[0]); got != next[1] {

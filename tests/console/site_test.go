@@ -23,7 +23,8 @@ var rootKey = accessKey{"test-key", "test-secret"}
 // site is a real cluster, with clients of node 1 to set up and verify what the browser does.
 type site struct {
 	*testcluster.Cluster
-	admin *admin.Client
+	admin   *admin.Client
+	proxies []string // the console URL of each node, if it is behind nginx
 }
 
 // startSite starts a cluster that ends with the test. Six nodes use 4+2.
@@ -92,6 +93,7 @@ func (s *site) fetch(method, address, body string, headers ...string) response {
 	s.T.Helper()
 	r := s.request(method, address, body, headers)
 	r.URL.Host = strings.Replace(r.URL.Host, consoleHost, "127.0.0.1", 1) // r.Host keeps the name
+	passProxy(r)
 	return s.do(r)
 }
 
@@ -138,5 +140,8 @@ func (b *browser) submitKey(key accessKey) {
 
 // console returns the URL of a node's console, ending in a slash.
 func (s *site) console(node int) string {
+	if s.proxies != nil {
+		return s.proxies[node-1]
+	}
 	return "http://" + strings.Replace(s.Addrs(node).Console, "127.0.0.1", consoleHost, 1) + "/"
 }

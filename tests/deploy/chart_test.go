@@ -91,6 +91,7 @@ func TestChartValuesBecomeSettings(t *testing.T) {
 		{"ingress: {s3: {enabled: true, host: a.test, tlsSecret: a}}", 0, "S3_URL", "https://a.test"},
 		{"ingress: {s3: {enabled: true, host: a.test, virtualHosts: true}}", 0, "BASE_DOMAINS", "a.test"},
 		{"ingress: {console: {enabled: true, host: a.test}}", 0, "CONSOLE_URL", "http://a.test"},
+		{"ingress: {console: {enabled: true, host: a.test, path: /ui/}}", 0, "CONSOLE_URL", "http://a.test/ui"},
 	} {
 		if got := rendered(t, c.values).environment(t, c.pod, "127.0.0.1", "")["PARTSTORE_"+c.setting]; got != c.want {
 			t.Errorf("%s: %s is %q, want %q", c.values, c.setting, got, c.want)

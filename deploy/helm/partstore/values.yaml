@@ -63,6 +63,8 @@ ingress:
   console:
     enabled: false
     host: ""
+    # Such as /console.
+    path: /
     className: ""
     annotations: {}
     tlsSecret: ""

@@ -1,10 +1,11 @@
 // Starts the console: signs the user in, and shows the view that the address names.
 
-import {api, forgetToken, hasToken, isAbort} from './lib/api.js';
+import {api, isAbort} from './lib/api.js';
 import {closeDialogs} from './lib/dialog.js';
 import {el, fill, userText, visible} from './lib/dom.js';
 import {icon} from './lib/icons.js';
 import {currentRoute, href, refresh} from './lib/router.js';
+import {forgetToken, hasToken, signOutOtherTabs} from './lib/session.js';
 import {browserStore} from './lib/storage.js';
 import {button, empty, errorState, linkButton, loading} from './lib/ui.js';
 import * as uploads from './upload/index.js';
@@ -44,16 +45,24 @@ function toggleTheme() {
   }
 }
 
+const keyKinds = {'read-only': 'Read-only key', 'write-only': 'Write-only key'};
+
+// A key with a scope lacks most permissions of its user, so it is not shown under that name.
+function identity({scope, access_key: key, display_name: person, user_name: user}) {
+  if (!scope) return [el('strong', {title: person}, userText(person || user)), person && el('span.muted', 'as ', userText(user))];
+  const limit = scope.bucket ? `${scope.bucket}/${scope.prefix}` : key;
+  return [el('strong', {title: key}, keyKinds[scope.access] ?? 'Limited key'), el('span.muted', {title: visible(limit)}, userText(limit))];
+}
+
 const frame = () => el('div.frame',
   button('Skip to content', () => app.querySelector('main').focus(), {kind: 'skip'}),
   el('header.sidebar',
     el('a.brand', {href: href('buckets')}, el('img', {src: 'logo.svg', alt: ''}), 'Partstore'),
     el('nav', {'aria-label': 'Main'}, sections.map(([id, label, name]) => el('a', {href: href(id), 'data-section': id}, icon(name), label))),
     el('div.account',
-      el('p', el('strong', {title: session.display_name}, userText(session.display_name || session.user_name || session.user_id)),
-        session.display_name && el('span.muted', 'as ', userText(session.user_name)), el('span.muted', 'on ', userText(session.node))),
+      el('p', identity(session), el('span.muted', 'on ', userText(session.node))),
       button('Switch theme', toggleTheme, {kind: 'quiet', icon: 'theme', iconOnly: true}),
-      button('Sign out', () => signOut(), {kind: 'quiet', icon: 'signOut', iconOnly: true}))),
+      button('Sign out', signOutEverywhere, {kind: 'quiet', icon: 'signOut', iconOnly: true}))),
   el('main', {tabindex: -1}));
 
 function notFound({root}) {
@@ -96,15 +105,21 @@ function signOut(reason) {
   signIn({root: app, reason, signal: shown.signal, onSignedIn: start});
 }
 
+function signOutEverywhere() {
+  signOutOtherTabs();
+  signOut();
+}
+
 async function start() {
   if (!hasToken()) return signOut();
   fill(app, el('main.centered', loading()));
   try {
     session = await api('GET', 'session');
   } catch (error) {
-    if (hasToken()) fill(app, el('main.centered', errorState(error, start), button('Sign out', () => signOut(), {kind: 'quiet'})));
+    if (hasToken()) fill(app, el('main.centered', errorState(error, start), button('Sign out', signOutEverywhere, {kind: 'quiet'})));
     return;
   }
+  if (!hasToken()) return signOut(); // another tab signed out meanwhile
   fill(app, frame());
   uploads.start(session);
   await showView();

@@ -32,7 +32,7 @@ provision_file: /provisioning/provision.yaml
 log_format: json
 {{- range $port, $ingress := .Values.ingress }}
 {{- if .enabled }}
-{{ $port }}_url: http{{ if .tlsSecret }}s{{ end }}://{{ .host }}
+{{ $port }}_url: http{{ if .tlsSecret }}s{{ end }}://{{ .host }}{{ .path | default "" | trimSuffix "/" }}
 {{- if .virtualHosts }}
 base_domains: {{ quote .host }}
 {{- end }}

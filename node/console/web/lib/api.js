@@ -1,15 +1,11 @@
-// Requests to the console's server. The session token stays in this tab's sessionStorage.
+// Requests to the console's server.
 
 import {crc32, crc32Header} from './crc32.js';
-import {tabStore} from './storage.js';
+import {getToken} from './session.js';
 import {text} from './xml.js';
 
-const tokenKey = 'partstore.session';
+const sessionHeader = 'X-Partstore-Session';
 const defaultTimeout = 60_000;
-
-export const hasToken = () => tabStore.get(tokenKey) !== null;
-export const setToken = token => tabStore.set(tokenKey, token);
-export const forgetToken = () => tabStore.remove(tokenKey);
 
 // APIError is a failed request. Its status is 0 if there was no response.
 export class APIError extends Error {
@@ -38,23 +34,25 @@ function parseJSON(source) {
 // Parsing an empty response would make the browser build an error page, whose inline style violates the CSP.
 const xmlOf = request => request.responseText ? request.responseXML?.documentElement : undefined;
 
+const sessionEnded = request => request.getResponseHeader(sessionHeader) === 'ended';
+
 // failure reads S3's XML errors, the console's JSON errors, and the pages of a proxy.
 function failure(request) {
-  const {status} = request, xml = xmlOf(request), json = parseJSON(request.responseText);
+  const status = sessionEnded(request) ? 401 : request.status, xml = xmlOf(request), json = parseJSON(request.responseText);
   const fallback = {403: 'Access denied.', 404: 'Not found.', 413: 'The request is too large for the server or its proxy.'}[status];
   return new APIError(status, text(xml, 'Code') || json?.code || '',
     text(xml, 'Message') || json?.message || fallback || `The server responded with status ${status}.`);
 }
 
 // send resolves to {status, text, xml, header(name), headers()}, where xml is the root element. It uses
-// XMLHttpRequest for its upload progress and XML parser. A 401 dispatches "signedout" on window.
+// XMLHttpRequest for its upload progress and XML parser. An ended session dispatches "signedout" on window.
 function send(method, url, {headers = {}, body, signal, onProgress, timeout = defaultTimeout}) {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
-    const request = new XMLHttpRequest(), token = tabStore.get(tokenKey), abort = () => request.abort();
+    const request = new XMLHttpRequest(), token = getToken(), abort = () => request.abort();
     request.open(method, url);
     request.timeout = timeout;
-    if (token) request.setRequestHeader('Authorization', `Bearer ${token}`);
+    if (token) request.setRequestHeader(sessionHeader, token);
     for (const [name, value] of Object.entries(headers)) if (value != null) request.setRequestHeader(name, value);
     if (onProgress) request.upload.onprogress = event => onProgress(event.loaded);
     signal?.addEventListener('abort', abort);
@@ -64,7 +62,7 @@ function send(method, url, {headers = {}, body, signal, onProgress, timeout = de
     request.ontimeout = () => reject(new APIError(0, 'Timeout', 'The server did not respond in time.'));
     request.onload = () => {
       const {status} = request, xml = xmlOf(request);
-      if (status === 401 && token && token === tabStore.get(tokenKey)) dispatchEvent(new Event('signedout'));
+      if (sessionEnded(request) && token === getToken()) dispatchEvent(new Event('signedout'));
       // A slow copy or completion reports its error after status 200.
       if (status >= 300 || xml?.localName === 'Error') return reject(failure(request));
       const headers = () => request.getAllResponseHeaders().split('\r\n').filter(Boolean).map(line => line.split(/: (.*)/s, 2));
@@ -105,5 +103,7 @@ export function s3(method, {bucket, key, query, headers, body, ...options} = {})
     body = new TextEncoder().encode(String(body));
     headers = {'x-amz-checksum-crc32': crc32Header(crc32(body)), ...headers};
   }
+  // Browsers add a Cache-Control of their own, so that of an object has another name.
+  headers = Object.fromEntries(Object.entries(headers ?? {}).map(([name, value]) => [name.replace(/^cache-control$/i, 'X-Object-$&'), value]));
   return send(method, withQuery('api/s3', {bucket, key, ...query}), {headers, body, ...options});
 }

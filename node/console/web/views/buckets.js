@@ -1,13 +1,13 @@
 // The list of buckets.
 
-import {api, isAbort, s3} from '../lib/api.js';
+import {admin, api, isAbort, s3} from '../lib/api.js';
 import {formDialog, openDialog} from '../lib/dialog.js';
 import {el, fill, userText} from '../lib/dom.js';
 import {choice, field, input, searchBox} from '../lib/form.js';
 import {count, number, shellWord, size} from '../lib/format.js';
 import {icon} from '../lib/icons.js';
 import {href, navigate} from '../lib/router.js';
-import {badge, button, empty, linkButton, pageHeader, region, snippet, table, time, toast} from '../lib/ui.js';
+import {badge, button, empty, linkButton, notice, pageHeader, region, snippet, table, time, toast} from '../lib/ui.js';
 import {child, children, text} from '../lib/xml.js';
 import {setVersioning} from './settings/protection.js';
 
@@ -120,12 +120,27 @@ function pagedList(buckets, signal) {
   return el('section.card.flush', el('div.toolbar', filter, el('div.actions', status, previous, next)), rows);
 }
 
-async function bucketList(signal) {
+// otherBuckets tells an administrator about the buckets that S3 does not list for them.
+function otherBuckets(listed, session, signal) {
+  const hint = el('div', {hidden: true}), names = new Set(listed.map(b => b.name));
+  admin('GET', 'v1/buckets', {signal}).then(({buckets}) => {
+    const others = (buckets ?? []).filter(b => !names.has(b.name) && b.owner !== session.user_id);
+    hint.hidden = others.length === 0;
+    fill(hint, notice('info', `Other users own ${count(others.length, 'bucket')} not listed here: `,
+      userText(others.slice(0, 5).map(b => b.name).join(', ')), others.length > 5 && ' and more',
+      '. For access, your user needs a policy such as readwrite',
+      session.can.manage_access && [', which you can attach on the ', el('a', {href: href('access', {tab: 'users'})}, 'Access page')], '.'));
+  }, () => {}); // the list does not depend on it
+  return hint;
+}
+
+async function bucketList(session, signal) {
   const instead = state => el('section.card', empty(state));
   try {
     const buckets = children(child((await s3('GET', {signal})).xml, 'Buckets'), 'Bucket').map(row);
-    if (buckets.length > 0) return pagedList(buckets, signal);
-    return instead({icon: 'bucket', title: 'No buckets yet', text: 'A bucket holds your objects. Create one to start uploading.'});
+    const list = buckets.length > 0 ? pagedList(buckets, signal)
+      : instead({icon: 'bucket', title: 'No buckets yet', text: 'A bucket holds your objects. Create one to start uploading.'});
+    return el('div.stack', list, session.can.view_cluster && otherBuckets(buckets, session, signal));
   } catch (error) {
     if (error.status !== 403) throw error;
     return instead({icon: 'lock', title: 'You cannot list buckets',
@@ -138,7 +153,7 @@ export default function buckets({root, session, signal}) {
     pageHeader({title: 'Buckets', actions: [
       button('Connect a client', () => showClientSettings(session), {icon: 'terminal'}),
       button('Open by name', openByName),
-      button('Create bucket', createBucket, {kind: 'primary', icon: 'plus'}),
+      session.scope?.access !== 'read-only' && button('Create bucket', createBucket, {kind: 'primary', icon: 'plus'}),
     ]}),
-    region(() => bucketList(signal)));
+    region(() => bucketList(session, signal)));
 }

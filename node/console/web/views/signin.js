@@ -1,9 +1,10 @@
 // The sign-in page: access keys, and single sign-on through an OIDC provider.
 
-import {api, hasToken, setToken} from '../lib/api.js';
+import {api} from '../lib/api.js';
 import {el, fill, userText, visible} from '../lib/dom.js';
 import {choice, field, form, input} from '../lib/form.js';
 import {currentRoute} from '../lib/router.js';
+import {acceptToken, askOtherTabs, hasToken, setToken} from '../lib/session.js';
 import {tabStore} from '../lib/storage.js';
 import {button, loading, notice} from '../lib/ui.js';
 
@@ -41,18 +42,25 @@ async function leaveFor(provider) {
 
 function singleSignOn({providers, url}, onError) {
   // The provider returns the browser to url, and only that origin could read what this tab keeps.
-  if (url !== location.origin) return el('p.muted', 'Single sign-on is available at ', el('a', {href: `${url}/${location.hash}`}, url), '.');
+  if (`${url}/` !== new URL('.', location.href).href) {
+    return el('p.muted', 'Single sign-on is available at ', el('a', {href: `${url}/${location.hash}`}, url), '.');
+  }
   return providers.map(({name}) => button(`Sign in with ${name}`, () => leaveFor(name).catch(onError), {icon: 'user'}));
 }
+
+const keyHint = () => el('p.hint', 'Use the same key as in an S3 client, or ask your administrator for one. To see the root key, run ',
+  el('code', 'partd config keys'), ' on a node.');
 
 function showForm(view, message) {
   const id = input({name: 'username', autocomplete: 'username', required: true});
   const secret = input({name: 'password', type: 'password', autocomplete: 'current-password', required: true});
   const onSubmit = async () => enter(view, await api('POST', 'session', {body: {access_key: id.value.trim(), secret_key: secret.value}}));
   const keyForm = form({submit: 'Sign in', onSubmit}, field('Access key', id), field('Secret key', secret));
-  page(view.root, 'Sign in', [message, keyForm],
+  page(view.root, 'Sign in', [message, keyForm, keyHint()],
     !isSecureContext && notice('warn', 'This connection is not encrypted. Others on the network can read your secret key.'));
   id.focus();
+  acceptToken(view.onSignedIn, view.signal);
+  if (!message) askOtherTabs();
   api('GET', 'config', {signal: view.signal}).then(config => {
     const problem = el('div.problem'), onError = error => fill(problem, failure(error));
     if (config.providers.length) keyForm.after(el('div.stack', el('p.or.muted', 'or'), singleSignOn(config, onError), problem));

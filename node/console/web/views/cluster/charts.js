@@ -9,6 +9,8 @@ const byteRate = bytes => `${size(Math.round(bytes))}/s`;
 const requestRate = requests => requests > 0 && requests < 0.1 ? '< 0.1/s' : `${number(requests)}/s`;
 const latency = seconds => seconds >= 1 ? `${number(seconds)} s` : `${number(seconds >= 0.01 ? Math.round(1000 * seconds) : 1000 * seconds)} ms`;
 
+const clockTime = minutesAgo => new Date(Date.now() - minutesAgo * 60_000).toLocaleTimeString([], {timeStyle: 'short'});
+
 // chart stacks the given fields of each minute.
 function chart(name, hour, fields, format) {
   const first = hour.findIndex(minute => minute.requests > 0);
@@ -25,10 +27,10 @@ function chart(name, hour, fields, format) {
   const label = `${name} over the last ${minutes.length} minutes, peak ${format(peak)}`;
   return el('div',
     svg('svg.chart', {viewBox: `0 0 ${minutes.length} 1`, preserveAspectRatio: 'none', role: 'img', 'aria-label': label}, minutes.map(bar)),
-    el('p.pair.hint', {'aria-hidden': true}, el('span', `${minutes.length} min ago`), el('span', `Peak ${format(peak)}`), el('span', 'Now')));
+    el('p.pair.hint', {'aria-hidden': true}, el('span', clockTime(minutes.length)), el('span', `Peak ${format(peak)}`), el('span', 'Now')));
 }
 
-const header = (title, minutes) => el('header', el('h2', title), el('p.hint', `Last ${minutes} minutes`));
+const header = (title, minutes) => el('header', el('h2', title), el('p.hint', `Figures cover ${minutes} min`));
 const figure = (label, value, series) => el('p', el(`span.hint.${series ?? ''}`, label), ' ', el('strong', value));
 
 export const throughput = ({throughput: load, answers}) => [

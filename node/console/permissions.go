@@ -1,0 +1,68 @@
+package console
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/sts"
+)
+
+const (
+	maxFolderBytes   = 1024
+	maxNamedPrefixes = 100
+)
+
+// folderPermissions tells the page what to offer in a folder. It authorizes nothing.
+type folderPermissions struct {
+	Write  bool `json:"write"`
+	Delete bool `json:"delete"`
+
+	// Prefixes are those below the folder that the user's own policies name.
+	Prefixes []string `json:"prefixes"`
+}
+
+func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) error {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	bucket, folder := query.Get("bucket"), query.Get("prefix")
+	if err != nil || len(query) != 2 || len(query["bucket"]) != 1 || len(query["prefix"]) != 1 || len(folder) > maxFolderBytes {
+		return invalid("Give only the parameters bucket and prefix, once each. The prefix has at most %d bytes.", maxFolderBytes)
+	}
+	b, err := h.Objects.BucketRights(r.Context(), bucket)
+	if errors.Is(err, metadata.ErrBucketNotFound) {
+		return refuse(http.StatusNotFound, "NoSuchBucket", "The bucket does not exist.")
+	} else if err != nil {
+		return err
+	}
+	judge, who := h.Objects.NewJudge(r.Context()), h.subject(r, s)
+	offer := func(who object.Subject, need policy.Need) bool {
+		return !errors.Is(judge.ProbePrefix(who, need, b, folder), object.ErrDenied)
+	}
+	uploader := h.subjectWith(r, s, func(op *dialect.Operation) {
+		op.SetCreates(true)
+		op.SetCondition(metadata.Condition{Kind: metadata.IfAbsent})
+	})
+	may := folderPermissions{
+		Write:    offer(uploader, object.CreateObject.Need()),
+		Delete:   offer(who, object.DeleteObject.Need()) || offer(who, policy.Needs(object.DeleteObject, policy.S3DeleteObjectVersion)),
+		Prefixes: []string{},
+	}
+	for _, prefix := range who.NamedPrefixes(bucket) {
+		if prefix == folder || !strings.HasPrefix(prefix, folder) || len(may.Prefixes) == maxNamedPrefixes {
+			continue
+		}
+		lister := h.subjectWith(r, s, func(op *dialect.Operation) {
+			op.Set(policy.KeyPrefix, prefix)
+			op.Set(policy.KeyDelimiter, "/")
+		})
+		if judge.May(lister, object.ListObjects, b, prefix) == nil || judge.CheckPrefix(uploader, object.CreateObject.Need(), b, prefix) == nil {
+			may.Prefixes = append(may.Prefixes, prefix)
+		}
+	}
+	return writeJSON(w, http.StatusOK, may)
+}
