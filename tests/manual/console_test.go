@@ -91,4 +91,15 @@ func TestConsoleBehindNginx(t *testing.T) {
 	if got := all[0].run(signIns) + all[1].run(signIns); !strings.Contains(got, "client=10.0.0.1 ") {
 		t.Errorf("the nodes do not see the browser's address:\n%s", got)
 	}
+
+	const underPath = "guides/console.md#run-the-console-under-a-path"
+	for _, m := range all[:2] {
+		m.follow(underPath, 1)
+	}
+	proxy.follow(underPath, 2)
+	browser.until("curl -sS -w '%{http_code}' https://console.example.com/api/config | grep 404$")
+	browser.follow(underPath, 3)
+	browser.signIn("https://console.example.com/console", browser.follow("guides/console.md#sign-in"))
+	browser.run("api s3 | grep films")
+	browser.run("curl -fsSL -w '%{url_effective}' http://127.0.0.1:9001/console | grep 9001/console/$")
 }

@@ -4,8 +4,9 @@ import {s3} from '../../lib/api.js';
 import {formDialog} from '../../lib/dialog.js';
 import {el, userText} from '../../lib/dom.js';
 import {field, form, input} from '../../lib/form.js';
+import {folderPermissions} from '../../lib/permissions.js';
 import {href, navigate} from '../../lib/router.js';
-import {breadcrumbs, empty, toast} from '../../lib/ui.js';
+import {breadcrumbs, empty, linkButton, toast} from '../../lib/ui.js';
 import {listPage} from './listing.js';
 
 export function folderPath(bucket, folder, {deleted, sort}) {
@@ -34,7 +35,17 @@ export async function createFolder(bucket, parent) {
 }
 
 // listingDenied is the page for a user who may not list here, but may have access to a prefix or be allowed to upload.
-export function listingDenied(bucket, folder, signal) {
+export async function listingDenied(bucket, folder, signal) {
+  const address = location.hash, {prefixes} = await folderPermissions(bucket, folder, signal);
+  const link = prefix => href('objects', {bucket, prefix});
+  signal.throwIfAborted();
+  if (prefixes.length === 1 && location.hash === address) location.replace(link(prefixes[0]));
+  if (prefixes.length > 0) {
+    return empty({
+      icon: 'folder', title: 'Choose a folder', text: 'Your access is limited to these prefixes.',
+      actions: prefixes.map(prefix => linkButton(userText(prefix), link(prefix), {icon: 'folder'})),
+    });
+  }
   const name = input({required: true, value: folder});
   async function onSubmit() {
     const prefix = name.value, asTyped = prefix.endsWith('/') || await listPage({bucket, prefix}, signal).catch(() => false);
