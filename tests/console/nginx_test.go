@@ -27,10 +27,10 @@ func startProxiedSite(t testing.TB, nodes int, configure ...func(*node.Config)) 
 	return s
 }
 
-const nginxConfig = `daemon off; master_process off; pid nginx.pid; events {}
+const nginxConfig = `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
 http {
 	access_log off; client_max_body_size 0;
-	client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+	client_body_temp_path client_body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
 	server {
 		listen %s;
 		auth_basic private; auth_basic_user_file users;
@@ -57,7 +57,7 @@ func (s *site) startNginx(upstream string) string {
 	dir, address := s.T.TempDir(), listener.Addr().String()
 	s.Must(os.WriteFile(filepath.Join(dir, "users"), []byte(proxyUser+":{PLAIN}"+proxyPassword+"\n"), 0o600))
 	s.Must(os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, address, proxyPath, upstream), 0o600))
-	cmd := exec.Command(program, "-p", dir, "-c", "nginx.conf", "-e", "error.log")
+	cmd := exec.Command(program, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
 	// nginx inherits the socket, so no other test can take its port.
 	cmd.Env, cmd.ExtraFiles, cmd.Stderr = []string{"NGINX=3;"}, []*os.File{socket}, s.T.Output()
 	s.Must(cmd.Start())
