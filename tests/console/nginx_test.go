@@ -27,7 +27,8 @@ func startProxiedSite(t testing.TB, nodes int, configure ...func(*node.Config)) 
 	return s
 }
 
-const nginxConfig = `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
+// nginxConfig keeps the worker able to read the test's directory. nginx ignores "user" unless it runs as root.
+const nginxConfig = `daemon off; user root; pid nginx.pid; error_log stderr; events {}
 http {
 	access_log off; client_max_body_size 0;
 	client_body_temp_path client_body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
@@ -62,7 +63,7 @@ func (s *site) startNginx(upstream string) string {
 	cmd.Env, cmd.ExtraFiles, cmd.Stderr = []string{"NGINX=3;"}, []*os.File{socket}, s.T.Output()
 	s.Must(cmd.Start())
 	s.T.Cleanup(func() {
-		cmd.Process.Kill()
+		cmd.Process.Signal(os.Interrupt)
 		cmd.Wait()
 	})
 	return "http://" + strings.Replace(address, "127.0.0.1", consoleHost, 1) + proxyPath
