@@ -180,9 +180,7 @@ func objectsLimitedKeys(b *browser, s *site) {
 	b.press("Enter")
 	b.click("plan.txt")
 	b.awaitDetails("the plan")
-	b.click("Delete")
-	b.confirm("Delete 1 object (", "Delete")
-	b.awaitText("1 object could not be deleted")
+	b.awaitNoText("Delete")
 
 	writer := s.newUser("writer")
 	s.s3("PUT", "/shared?policy", `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::0:user/usr-writer"},

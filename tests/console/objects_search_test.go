@@ -76,6 +76,7 @@ func sortWholeFolder(b *browser, s *site) {
 	b.awaitFirstNames("a.log", "b.log")
 	b.click("Sort by modified")
 	b.awaitFirstNames("b.log", "a.log")
+	b.checkView("sort-date")
 }
 
 func searchInterrupted(b *browser, _ *site) {

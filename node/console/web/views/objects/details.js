@@ -3,6 +3,7 @@
 import {openDialog} from '../../lib/dialog.js';
 import {el, userText} from '../../lib/dom.js';
 import {count, size} from '../../lib/format.js';
+import {folderPermissions} from '../../lib/permissions.js';
 import {badge, button, copyButton, facts, notice, region, time} from '../../lib/ui.js';
 import {nameOf, versioningOf} from './listing.js';
 import {download, head} from './object.js';
@@ -43,7 +44,7 @@ function properties({key}, {size: bytes, header, stored}) {
 
 // showDetails opens the panel and returns its dialog. onChange follows anything that may have changed the listing.
 export function showDetails(bucket, key, onChange) {
-  let versionId;
+  let versionId, may;
   const content = region(render), dialog = openDialog({title: userText(nameOf(key)), kind: 'drawer'}, content), {signal} = dialog;
 
   async function show(id) {
@@ -67,8 +68,8 @@ export function showDetails(bucket, key, onChange) {
   const unreadable = (object, error, versioned) => [
     notice(error.status === 403 ? 'warn' : 'info', error.message),
     !versionId && el('div.actions', error.status === 404
-      ? versioned && button('Undelete', () => undelete(bucket, [{key}], signal).then(changed), {kind: 'primary', icon: 'undo'})
-      : button('Delete', () => remove(), {icon: 'trash'})),
+      ? versioned && may.write && button('Undelete', () => undelete(bucket, [{key}], signal).then(changed), {kind: 'primary', icon: 'undo'})
+      : may.delete && button('Delete', () => remove(), {icon: 'trash'})),
     error.code === 'CustomerKey' && tagSection(object, signal),
   ];
 
@@ -76,7 +77,7 @@ export function showDetails(bucket, key, onChange) {
     el('div.actions',
       button('Download', () => download(object), {kind: 'primary', icon: 'download'}),
       button('Share', () => share(object), {icon: 'link'}),
-      !versionId && button('Delete', () => remove(info.size), {icon: 'trash'})),
+      !versionId && may.delete && button('Delete', () => remove(info.size), {icon: 'trash'})),
     region(() => preview(object, info, signal)),
     properties(object, info),
     info.metadata.length > 0 && section('Metadata', () =>
@@ -85,15 +86,16 @@ export function showDetails(bucket, key, onChange) {
   ];
 
   async function render() {
-    const object = {bucket, key, versionId};
+    const object = {bucket, key, versionId}, permissions = folderPermissions(bucket, key, signal);
     const [info, versioning] = await Promise.all([head(object, signal).catch(error => error), versioningOf(bucket, signal)]);
+    may = await permissions;
     const failed = info instanceof Error;
     if (failed && ![400, 403, 404].includes(info.status)) throw info;
     const versioned = versioning === 'Unknown' ? failed || info.header('x-amz-version-id') !== null : versioning !== 'Off';
     return [
       versionId && notice('info', el('div.object-key', 'This is an older version.', button('Show current', () => show(), {kind: 'small'}))),
       failed ? unreadable(object, info, versioned) : readable(object, info),
-      versioned && versionSection(object, {show, changed, signal}),
+      versioned && versionSection(object, {show, changed, may, signal}),
     ];
   }
 

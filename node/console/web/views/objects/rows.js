@@ -47,6 +47,7 @@ export function entryTable(entries, {folder, sort}, selected, actions) {
     ];
   }
 
+  const byDate = orders.get(sort).column === 'Modified'; // a phone has room for the size or the date
   const columns = [
     {title: el('label', all), kind: 'narrow', cell: entry => el('label', boxes.get(entry))},
     {...sortable('Name', sort, actions.sort), kind: 'main', cell: entry => [
@@ -55,8 +56,9 @@ export function entryTable(entries, {folder, sort}, selected, actions) {
         : el('button.named', {type: 'button', onclick: () => actions.open(entry)}, icon(iconOf(entry.key)), userText(name(entry))),
       entry.deleted && badge('Deleted', 'warn'),
     ]},
-    {...sortable('Size', sort, actions.sort), kind: 'number.muted', cell: entry => !entry.folder && !entry.deleted && size(entry.size)},
-    {...sortable('Modified', sort, actions.sort), kind: 'wide.muted', cell: entry => !entry.folder && time(entry.modified)},
+    {...sortable('Size', sort, actions.sort), kind: byDate ? 'number.muted.wide' : 'number.muted',
+      cell: entry => !entry.folder && !entry.deleted && size(entry.size)},
+    {...sortable('Modified', sort, actions.sort), kind: byDate ? 'muted' : 'muted.wide', cell: entry => !entry.folder && time(entry.modified)},
     {kind: 'actions', cell: controls},
   ];
   select(entries.filter(({key}) => selected.has(key)), true);

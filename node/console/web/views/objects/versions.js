@@ -16,7 +16,7 @@ const withSeconds = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeS
 const exactTime = value => el('time', {datetime: value}, withSeconds.format(new Date(value)));
 
 // versionSection lists the versions. show(versionId) displays one, and changed() follows a restore or a delete.
-export function versionSection({bucket, key, versionId: shownID}, {show, changed, signal}) {
+export function versionSection({bucket, key, versionId: shownID}, {show, changed, may, signal}) {
   const versions = [], action = (label, icon, run) => button(label, run, {kind: 'quiet.small', icon, iconOnly: true});
   const current = () => versions.find(v => v.latest && !v.deleted);
   const columns = [
@@ -30,10 +30,10 @@ export function versionSection({bucket, key, versionId: shownID}, {show, changed
       el('p.hint', !v.deleted && `${size(v.size)} · `, el('code', {title: v.versionId}, v.versionId)),
     ]},
     {kind: 'actions', cell: v => [
-      !v.deleted && !v.latest && button('Restore', async () => await restoreVersion(v, current(), signal) && changed(),
+      !v.deleted && !v.latest && may.write && button('Restore', async () => await restoreVersion(v, current(), signal) && changed(),
         {kind: 'small', title: 'Restore this version'}),
       !v.deleted && action('Download this version', 'download', () => download(v)),
-      action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash',
+      may.delete && action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash',
         async () => await deleteVersion(v) && changed()),
     ]},
   ];
