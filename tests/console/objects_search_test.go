@@ -171,7 +171,7 @@ func searchReadOnly(b *browser, s *site) {
 	b.click("Select all")
 	b.click("Actions for 2026/plan.txt")
 	b.awaitText("1 selected", "Share")
-	for _, action := range []string{"Upload", "New folder", "Delete", "Rename", "Move"} {
+	for _, action := range []string{"Upload", "New folder", "Delete", "Rename", "Move", "Copy"} {
 		b.awaitNoText(action)
 	}
 	b.await("!document.querySelector('.drop-area')")

@@ -17,7 +17,7 @@ import {deleteEntries} from './remove.js';
 import {undelete} from './restore.js';
 import {share} from './share.js';
 
-export const isPermitted = ({writes, deletes}, may) => (writes !== true || may.write) && (!deletes || may.delete);
+export const isPermitted = ({writes, deletes}, may) => (!writes || (writes === true ? may.write : may.writeElsewhere)) && (!deletes || may.delete);
 
 const isObject = ([entry]) => !entry.folder && !entry.deleted;
 

@@ -50,7 +50,7 @@ const noBucket = () => empty({
 const versioningOff = bucket => notice('info', 'This bucket does not keep deleted objects. To keep them, enable versioning in its ',
   el('a', {href: href('settings', {bucket})}, 'settings'), '.');
 
-export default function objects({root, params, signal, setTitle}) {
+export default function objects({root, params, session, signal, setTitle}) {
   const state = Object.fromEntries(['bucket', 'prefix', 'after', 'search', 'sort', 'deleted', 'key'].map(name => [name, params.get(name) ?? '']));
   const {bucket} = state, folder = folderOf(state.prefix);
   if (!bucket) return fill(root, noBucket());
@@ -100,7 +100,7 @@ export default function objects({root, params, signal, setTitle}) {
   }
 
   function showFolderActions(permissions) {
-    may = permissions;
+    may = {...permissions, writeElsewhere: session.scope?.access !== 'read-only'};
     const here = offer(folderActions, [{key: folder, folder: true}]);
     fill(headerButtons, here.filter(a => a.writes).map(({label, run, icon, kind}) => button(label, run, {icon, kind})));
     fill(pathButtons, here.filter(a => !a.writes)
