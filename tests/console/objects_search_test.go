@@ -175,4 +175,6 @@ func searchReadOnly(b *browser, s *site) {
 		b.awaitNoText(action)
 	}
 	b.await("!document.querySelector('.drop-area')")
+	b.click("Clear selection")
+	b.awaitNoText("1 selected")
 }

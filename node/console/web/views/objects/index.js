@@ -58,7 +58,7 @@ export default function objects({root, params, session, signal, setTitle}) {
   const selected = new Set(), path = el('div'), selection = el('div.actions.selection'), listing = region(render);
   const headerButtons = el('div.folder-actions'), pathButtons = el('div.folder-actions');
   const permissionsKnown = folderPermissions(bucket, folder, signal).then(showFolderActions);
-  let address = location.hash, may, shown = [], reading, scanned, filterTimer, uploadTimer;
+  let address = location.hash, may, shown = [], rows, reading, scanned, filterTimer, uploadTimer;
 
   function update(changes) {
     if (signal.aborted || location.hash !== address) return; // the address changes before the view is left
@@ -113,7 +113,8 @@ export default function objects({root, params, session, signal, setTitle}) {
     if (entries.length === 0) return fill(selection);
     const outermost = entries.filter(entry => !entries.some(other => contains(other, entry)));
     const offered = offer(selectionActions, outermost), plain = offered.filter(action => !action.kind);
-    fill(selection, el('span', `${number(entries.length)} selected`),
+    fill(selection, button('Clear selection', () => rows.clearSelection(), {kind: 'quiet.small', icon: 'close', iconOnly: true}),
+      el('span', `${number(entries.length)} selected`),
       plain.length > 0 && menuButton('Actions', plain, {kind: 'collapsed'}),
       offered.map(({label, run, icon, kind = 'expanded'}) => button(label, run, {icon, kind})));
   }
@@ -126,7 +127,8 @@ export default function objects({root, params, session, signal, setTitle}) {
   function showEntries(entries) {
     shown = state.search ? entries : [...entries.filter(e => e.folder), ...entries.filter(e => !e.folder)];
     for (const key of selected) if (!shown.some(e => e.key === key)) selected.delete(key);
-    return entryTable(shown, {folder, sort: state.sort}, selected, actions);
+    rows = entryTable(shown, {folder, sort: state.sort}, selected, actions);
+    return rows;
   }
 
   function showPage({entries: all, next}) {

@@ -62,5 +62,8 @@ export function entryTable(entries, {folder, sort}, selected, actions) {
     {kind: 'actions', cell: controls},
   ];
   select(entries.filter(({key}) => selected.has(key)), true);
-  return table('Objects', columns, entries);
+  return Object.assign(table('Objects', columns, entries), {clearSelection() {
+    select(entries, false);
+    all.focus({preventScroll: true});
+  }});
 }
