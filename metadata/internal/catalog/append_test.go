@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // appendOf is a command that appends size bytes to what is there now, or begins
@@ -105,5 +106,37 @@ func TestAppendableObjectMoves(t *testing.T) {
 	b.must(&objects.DeleteObject{Request: testRequest(50), Bucket: "b", Key: "log.1"})
 	if !b.garbage()[testUpload(1)] {
 		t.Error("the deleted object is no garbage")
+	}
+}
+
+func TestAppendToAnyObject(t *testing.T) {
+	b := newQuotaBench(t, txn.Version8).bench
+	extend := func() *objects.AppendObjectCommand {
+		x := b.appendOf("plain", 0, 5)
+		x.AnyObject = true
+		return x
+	}
+	b.putSmall(1, "plain")
+	first, rival := extend(), extend()
+	b.must(first)
+	b.must(first)
+	b.want(rival, txn.ErrPosition)
+	overwrite := extend()
+	overwrite.Part.Number--
+	b.want(overwrite, txn.ErrInvalid)
+	b.want(b.appendOf("plain", 0, 5), txn.ErrNotAppendable)
+
+	b.must(b.copyOf("plain", "copy"))
+	b.want(extend(), txn.ErrNotAppendable)
+	b.must(&objects.DeleteObject{Request: testRequest(51), Bucket: "b", Key: "copy"})
+	b.must(extend())
+	if n := b.rows(txn.RowPart); n != 3 {
+		t.Errorf("%d part rows, want 3", n)
+	}
+	b.mustVerify()
+
+	var c codec.Coder
+	if extend().Code(&c); txn.Version(c.Needs) != txn.Version8 {
+		t.Errorf("the command needs version %d, want 8", c.Needs)
 	}
 }

@@ -307,6 +307,28 @@ func (m *model) expire(seen objects.SeenObject) error {
 	return m.deleteObject(seen.Bucket, seen.Key)
 }
 
+func (u *modelUpload) nextPart() (next layout.PartNumber) {
+	for n := range u.parts {
+		next = max(next, n+1)
+	}
+	return next
+}
+
+// mayGrow reports whether the payload of an ordinary object can take another part.
+func (m *model) mayGrow(u *modelUpload) bool {
+	references := 0
+	for _, b := range m.buckets {
+		for _, versions := range b.keys {
+			for _, v := range versions {
+				if v.payload == u {
+					references++
+				}
+			}
+		}
+	}
+	return references == 1 && len(u.rest) == 0 && u.parts[u.nextPart()-1].Size > 0
+}
+
 func (m *model) append(x *objects.AppendObjectCommand) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
@@ -330,11 +352,11 @@ func (m *model) append(x *objects.AppendObjectCommand) error {
 	}
 	u := v.payload
 	switch {
-	case !v.appendable:
+	case !v.appendable && (!x.AnyObject || !m.mayGrow(u)):
 		return txn.ErrNotAppendable
 	case exists == x.Create || u.ref.ID != x.ID || v.size != x.Position:
 		return txn.ErrPosition
-	case len(u.parts) != int(x.Part.Number):
+	case u.nextPart() != x.Part.Number:
 		return txn.ErrInvalid
 	}
 	if x.Part.Size == 0 && exists {
@@ -347,7 +369,9 @@ func (m *model) append(x *objects.AppendObjectCommand) error {
 	if x.Part.Size > 0 {
 		u.parts[x.Part.Number] = part
 	}
-	m.ended[x.ID], m.every[x.ID] = "appended", u
+	if !exists {
+		m.ended[x.ID], m.every[x.ID] = "appended", u
+	}
 	return nil
 }
 
@@ -504,6 +528,9 @@ func (g *generator) look(t *testing.T, b *bench, m *model) {
 		g.seen, g.etags = append(g.seen, v), append(g.etags, o.ETag)
 		if u := m.current(o.Bucket, o.Key); u != nil {
 			m.digests[v.Digest], m.etags[o.ETag] = u.modelRow, modelPayload{u.payload, u.size}
+			if next := u.payload.nextPart(); g.version >= txn.Version8 && next <= layout.MaxPartNumber {
+				g.ends = append(g.ends, objects.AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: objects.Part{Number: next}, AnyObject: true})
+			}
 		}
 		if o.Appendable {
 			g.ends = append(g.ends, objects.AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, Part: objects.Part{Number: layout.PartNumber(o.Parts)}})

@@ -155,7 +155,7 @@ func TestSecondByteOfFlags(t *testing.T) {
 // Each value has one form: a flag that says nothing here is refused.
 func TestNoFlagIsForNothing(t *testing.T) {
 	owner := objects.Optional{Owner: "o"} // coded as the flags, a length and a letter
-	for _, cmd := range []txn.Command{&objects.CreateUpload{Upload: objects.Upload{Optional: owner}}, &objects.AppendObjectCommand{AppendObject: objects.AppendObject{Optional: owner}}} {
+	for _, cmd := range []txn.Command{&objects.CreateUpload{Upload: objects.Upload{Optional: owner}}, &objects.CreateHiddenUpload{Upload: objects.Upload{Optional: owner}}} {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
 			t.Fatal(err)

@@ -24,6 +24,10 @@ type AppendObject struct {
 	Part     Part            // Number is the number of part records the object has
 	Headers  Headers         // of an object that is created
 	Optional                 // likewise; a checksum does not outlive an append
+
+	// AnyObject extends an existing object even if it is not Appendable. Part.Number comes from
+	// NextPart, and the object gets the Checksum and PublicRead of this command. It needs Version8.
+	AnyObject bool
 }
 
 type AppendObjectCommand struct {
@@ -41,7 +45,9 @@ func (x *AppendObjectCommand) Code(c *codec.Coder) {
 	c.Size(&x.Position)
 	x.Part.codeBare(c)
 	CodeHeaders(c, &x.Headers)
-	x.Optional.CodeAlone(c)
+	if x.Optional.codeEnd(c, &x.AnyObject); x.AnyObject {
+		txn.Needs(c, txn.Version8)
+	}
 }
 
 func (x *AppendObjectCommand) Apply(m *Machine) (txn.Result, error) {
@@ -106,12 +112,18 @@ func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) 
 			return o, txn.ErrInvalid, err
 		}
 	}
+	next, grows := o.Parts, o.Appendable
+	if x.AnyObject {
+		if next, grows, err = nextPart(m.Batch, &o); err != nil {
+			return o, nil, err
+		}
+	}
 	switch {
-	case !o.Appendable:
+	case !grows:
 		return o, txn.ErrNotAppendable, nil
 	case found && x.Create || o.ID != x.ID || o.Size != x.Position:
 		return o, txn.ErrPosition, nil
-	case o.Parts != int(x.Part.Number):
+	case next != int(x.Part.Number):
 		return o, txn.ErrInvalid, nil
 	case o.Size+x.Part.Size > txn.MaxObjectSize:
 		return o, txn.ErrObjectTooLarge, nil
@@ -142,6 +154,9 @@ func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	o.Size += x.Part.Size
 	o.Modified, o.Checksum = x.Part.Modified, Checksum{}
 	o.PublicRead = false // the ACL was given to the earlier content
+	if x.AnyObject {
+		o.Checksum, o.PublicRead = x.Checksum, x.PublicRead
+	}
 	o.ETag = fmt.Sprintf("%s-%d", hex.EncodeToString(sum[:]), o.Parts)
 	return nil
 }
