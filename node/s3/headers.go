@@ -115,7 +115,7 @@ func writeAttributes(h http.Header, o metadata.Object) {
 // without it the request would do something else.
 var unsupported = []string{
 	encryption + "-Aws-Kms-Key-Id", encryption + "-Context",
-	"X-Amz-Website-Redirect-Location", "X-Amz-Write-Offset-Bytes",
+	"X-Amz-Website-Redirect-Location",
 }
 
 // checkHeaders refuses headers that ask for what an operation cannot do.
@@ -133,6 +133,9 @@ func (c *call) checkHeaders() error {
 	}
 	if c.r.Header[renameSource] != nil && c.route.action != object.MoveObject {
 		return object.Refuse(signature.InvalidRequest, "The header x-amz-rename-source needs the query parameter renameObject")
+	}
+	if c.r.Header[writeOffset] != nil && c.route.op != "PutObject" {
+		return object.Refuse(signature.NotImplemented, "Only PutObject supports the header x-amz-write-offset-bytes")
 	}
 	reads := c.r.Method == http.MethodGet || c.r.Method == http.MethodHead
 	for _, name := range []string{ifMatch, ifNoneMatch, ifMatchModified, ifMatchSize} {

@@ -128,6 +128,7 @@ var permissionRows = []permissionRow{
 	{"BucketMetadata", call("POST", "?metadataTable", ""), 501, accepts, "ManageBucket", ""},
 	{"RenameObject", renameTo("new", "object"), 200, writes, "PutObject:new GetObject:object DeleteObject:object", ""},
 	{"RenameObject", renameTo("new", "tagged"), 200, writes, "PutObject:new GetObject:tagged DeleteObject:tagged", "PutObjectTagging:new GetObjectTagging:tagged"},
+	{"PutObject", appendAt("new", 0, "x"), 200, writes, "PutObject:new", ""},
 	{"ObjectSpecials", call("PUT", "/object?encryption", ""), 501, accepts, "ManageBucket", ""},
 
 	{"GetObject", call("GET", "/object", ""), 200, reads, "GetObject:object", ""},

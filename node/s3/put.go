@@ -35,6 +35,9 @@ func (c *call) storeObject(ctx context.Context) error {
 		return err
 	}
 	payload.DefaultChecksum(cmp.Or(algorithm, checksum.CRC64NVME))
+	if c.r.Header[writeOffset] != nil {
+		return c.appendObject(ctx, draft, payload)
+	}
 	o, err := c.Objects.Put(ctx, draft, payload)
 	if err != nil {
 		return err

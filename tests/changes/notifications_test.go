@@ -134,6 +134,8 @@ func TestEveryWriteIsReportedWithItsOrigin(t *testing.T) {
 	sum := md5.Sum([]byte(batch))
 	want(byS3("POST", "?delete", batch, "Content-MD5", base64.StdEncoding.EncodeToString(sum[:])), "ObjectRemoved:Delete big")
 
+	want(byS3("PUT", "/img/a%20b", "more", "X-Amz-Write-Offset-Bytes", "4"), "ObjectCreated:Put img/a+b")
+	want(byS3("PUT", "/renamed?renameObject", "", "X-Amz-Rename-Source", "img/a%20b"), "ObjectCreated:Copy renamed", "ObjectRemoved:Delete img/a+b")
 	want(s.byQingStor("POST", "log?append&position=0", "line"), "ObjectCreated:Put log")
 	want(s.byQingStor("PUT", "moved", "", "X-Qs-Move-Source", "/photos/copy"), "ObjectCreated:Copy moved", "ObjectRemoved:Delete copy")
 	want(s.byQingStor("POST", "", uploadForm, "Content-Type", uploadFormType), "ObjectCreated:Post form")

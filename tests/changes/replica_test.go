@@ -187,9 +187,11 @@ func replicaOfUnversionedBucket(t *testing.T, s, other site) {
 	for i := range 3 {
 		source.ok("PUT", "overwritten", "", fmt.Sprint(i))
 		source.ok("PUT", fmt.Sprint("deleted/", i), "", "x")
+		source.ok("PUT", "extended", "", "x", "X-Amz-Write-Offset-Bytes", fmt.Sprint(i))
 		appendTo(s, i)
 		source.awaitSameHistory("after an overwrite and an append", d)
 	}
+	source.ok("PUT", "renamed", "renameObject", "", "X-Amz-Rename-Source", "extended", "X-Amz-Client-Token", "t")
 	source.ok("DELETE", "deleted/0", "", "")
 	source.settle()
 	if !d.has("deleted/0") {
@@ -199,10 +201,11 @@ func replicaOfUnversionedBucket(t *testing.T, s, other site) {
 	source.awaitSameHistory("after deletes were enabled", d)
 
 	s.Must(other.admin(1).PromoteReplica(t.Context(), "unversioned"))
+	d.ok("PUT", "renamed", "", "y", "X-Amz-Write-Offset-Bytes", "3")
 	appendTo(other, 3)
 	contents, err := d.contents()
 	s.Must(err)
-	if keys := slices.Sorted(maps.Keys(contents)); len(keys) != 5 || d.ok("GET", "log", "", "").body != "xxxx" {
+	if keys := slices.Sorted(maps.Keys(contents)); len(keys) != 6 || d.ok("GET", "renamed", "", "").body != "xxxy" || d.ok("GET", "log", "", "").body != "xxxx" {
 		t.Errorf("the promoted bucket has %q", keys)
 	}
 }

@@ -60,6 +60,7 @@ func TestS3SDKs(t *testing.T) {
 				}),
 			})
 			awsSDK(t, client, fmt.Sprint("aws", i), payload)
+			awsAppendAndRename(t, client, fmt.Sprint("aws-append", i), payload[:100_000])
 		})
 		t.Run("minio-go "+server.name, func(t *testing.T) {
 			u, err := url.Parse(server.url)
@@ -73,6 +74,7 @@ func TestS3SDKs(t *testing.T) {
 				t.Fatal(err)
 			}
 			minioSDK(t, client, fmt.Sprint("minio", i), payload)
+			minioAppend(t, client, fmt.Sprint("minio-append", i), payload[:100_000])
 		})
 	}
 	for name, keys := range map[string]*credentials.Credentials{

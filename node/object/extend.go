@@ -1,0 +1,207 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"strings"
+
+	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/digest"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// Errors of Extend.
+var (
+	ErrOtherEncryption = errors.New("the object has another type of encryption")
+	ErrAppendMetadata  = errors.New("an append cannot change metadata")
+)
+
+var errChangedDuringAppend = Refuse(metadata.ErrObjectChanged, "The object was copied or changed during the append. Please try again.")
+
+// extendRegistry is what Extend needs of the registry.
+type extendRegistry interface {
+	NextPart(ctx context.Context, o metadata.Object) (layout.PartNumber, error)
+}
+
+var _ extendRegistry = (*metadata.Raft)(nil)
+
+// Extend appends a payload to any object whose size is offset. With offset 0, it creates a missing
+// object from the draft. Unlike Append, it does not make the object Appendable.
+func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload) (metadata.Object, error) {
+	registry, ok := s.cfg.Registry.(extendRegistry)
+	if !ok {
+		return metadata.Object{}, metadata.ErrNotAppendable
+	}
+	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
+		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)
+	}
+	if err := cmp.Or(s.cfg.Registry.Require(metadata.Version8), s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock)); err != nil {
+		return metadata.Object{}, err
+	}
+	o, err := s.lookup(ctx, Target{Bucket: d.Bucket, Key: d.Key})
+	if IsAbsent(err) && offset == 0 && d.If.Judge(nil) == nil {
+		return s.putGuarded(ctx, d, metadata.Condition{Kind: metadata.IfAbsent}, p)
+	}
+	if err != nil {
+		return o, err
+	}
+	if err := cmp.Or(checkExtension(o, d, offset, p.Key), s.admitPlain(ctx, d.Bucket, o.Headers, o.DataKey, plainAppend)); err != nil {
+		return o, err
+	}
+	switch number, err := registry.NextPart(ctx, o); {
+	case errors.Is(err, metadata.ErrNotAppendable):
+		return s.extendByRewrite(ctx, o, d, p)
+	case err != nil:
+		return o, err
+	default:
+		return s.extendInPlace(ctx, o, d, number, p)
+	}
+}
+
+// checkExtension checks that a request fits the object that it extends.
+func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) error {
+	kept := Attributes(o.Headers)
+	switch err := d.If.Judge(&o); {
+	case err != nil:
+		return err
+	case offset != o.Size:
+		return metadata.ErrPosition
+	case kept.Encrypted() != (key != nil), d.Encrypt && len(o.DataKey) == 0:
+		return ErrOtherEncryption
+	case len(d.Tags) > 0 && !maps.Equal(d.Tags, o.Tags):
+		return ErrAppendMetadata
+	}
+	for name, value := range d.Attributes {
+		switch {
+		case name == "content-type": // SDKs send a default
+		case name == classAttribute && value == kept.StorageClass():
+		case value != kept[name], strings.HasPrefix(name, userAttribute):
+			return ErrAppendMetadata
+		}
+	}
+	return kept.Admits(key)
+}
+
+// extendInPlace stores the payload as one more part of o. A CRC of the whole object is continued.
+func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft, number layout.PartNumber, p Payload) (extended metadata.Object, err error) {
+	if p.Key == nil {
+		if p.Key, err = s.openDataKey(o.ID, o.DataKey); err != nil {
+			return o, err
+		}
+	}
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: o.Bucket, Key: o.Key, Size: p.Size, Append: true}); err != nil {
+		return o, err
+	}
+	sum := o.Checksum
+	continues := len(sum.Sum) > 0 && !sum.Composite && sum.Algorithm.HasFullObject()
+	if continues && (p.Checksum == nil || p.Checksum.Algorithm != sum.Algorithm) {
+		p.Checksum = nil // the body still verifies the client's
+		p.DefaultChecksum(sum.Algorithm)
+	}
+	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, number: number})
+	if err != nil {
+		return o, err
+	}
+	a := metadata.AppendObject{Bucket: o.Bucket, Key: o.Key, ID: o.ID, Position: o.Size, AnyObject: true}
+	if a.PublicRead = d.PublicRead; continues {
+		a.Checksum = sum.OfParts([]checksum.Part{{Sum: sum.Sum, Size: o.Size}, {Sum: part.Checksum.Sum, Size: part.Size}})
+	}
+	err = s.record(ctx, part, func(is metadata.Part) (err error) {
+		a.Part, a.Part.Number = is, number
+		extended, err = s.cfg.Registry.AppendObject(ctx, a)
+		return err
+	}, sameOwner)
+	if errors.Is(err, metadata.ErrNotAppendable) {
+		err = errChangedDuringAppend
+	}
+	return extended, err
+}
+
+// extendByRewrite replaces o by one new part that holds its bytes and the payload.
+func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draft, p Payload) (metadata.Object, error) {
+	tooLarge := Refuse(metadata.ErrNotAppendable, "The object must be rewritten for this append, which is limited to 5 GiB. Copy it with a multipart upload, then append to the copy.")
+	if o.Parts >= int(layout.MaxPartNumber) {
+		tooLarge = ErrTooManyParts
+	}
+	if o.Size+max(p.Size, 1) > metadata.MaxPartSize {
+		return o, tooLarge
+	}
+	old, err := s.openUnchanged(ctx, o, p.Key)
+	if err != nil {
+		return o, err
+	}
+	defer old.Close()
+	tail := &verifyingReader{payload: p, hash: p.hash(), atEnd: func(size int64) error {
+		if o.Size+size > metadata.MaxPartSize {
+			return tooLarge
+		}
+		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // the commit compares only the ETag
+		return cmp.Or(err, checkUnchanged(o, now))
+	}}
+	whole := Payload{Body: io.MultiReader(old, tail), Size: -1, Key: p.Key}
+	if p.Size >= 0 {
+		whole.Size = o.Size + p.Size
+	}
+	whole.DefaultChecksum(cmp.Or(o.Checksum.Algorithm, checksum.CRC64NVME))
+	d.Attributes, d.Tags, d.Owner, d.Encrypt = Attributes{}, o.Tags, o.Owner, len(o.DataKey) > 0
+	maps.Copy(d.Attributes, o.Headers)
+	return s.putGuarded(ctx, d, metadata.Condition{Kind: metadata.IfETag, ETag: o.ETag}, whole)
+}
+
+// openUnchanged returns the bytes of o if it is still the current object.
+func (s *Service) openUnchanged(ctx context.Context, o metadata.Object, key *CustomerKey) (io.ReadCloser, error) {
+	opened, err := s.Read(ctx, Target{Bucket: o.Bucket, Key: o.Key, Judge: s.NewJudge(ctx)})
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(checkUnchanged(o, opened.Info()), opened.Unlock(key)); err != nil {
+		return nil, err
+	}
+	return opened.Range(ctx, 0, o.Size)
+}
+
+func checkUnchanged(before, now metadata.Object) error {
+	switch {
+	case now.ETag != before.ETag || now.Size != before.Size:
+		return metadata.ErrPosition
+	case !maps.Equal(now.Tags, before.Tags) || !maps.Equal(now.Headers, before.Headers) || len(now.DataKey) > 0 && len(before.DataKey) == 0:
+		return errChangedDuringAppend
+	}
+	return nil
+}
+
+// putGuarded is Put under a condition that stands for the offset of an append.
+func (s *Service) putGuarded(ctx context.Context, d Draft, guard metadata.Condition, p Payload) (metadata.Object, error) {
+	requested := d.If
+	d.If = guard
+	o, err := s.Put(ctx, d, p)
+	if errors.Is(err, metadata.ErrPrecondition) && requested != guard {
+		err = metadata.ErrPosition
+	}
+	return o, err
+}
+
+// verifyingReader yields a payload, and fails at its end if its size or digests are wrong, or if atEnd fails.
+type verifyingReader struct {
+	payload Payload
+	hash    digest.Hash
+	atEnd   func(size int64) error
+	size    int64
+	err     error
+}
+
+func (r *verifyingReader) Read(b []byte) (n int, _ error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	n, r.err = r.payload.Body.Read(b)
+	r.hash.Add(b[:n])
+	if r.size += int64(n); r.err == io.EOF {
+		r.err = cmp.Or(r.payload.judge(r.size, r.hash.Sums()), r.atEnd(r.size), io.EOF)
+	}
+	return n, r.err
+}
