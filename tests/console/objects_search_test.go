@@ -31,7 +31,7 @@ func (b *browser) holdSecondBatch() {
 
 func TestSearchAndSort(t *testing.T) {
 	t.Parallel()
-	b, s := startBrowser(t), startSite(t, 1)
+	b, s := startBrowser(t), startProxiedSite(t, 1)
 	s.s3("PUT", "/many", "")
 	s.s3("PUT", "/many/x-oldest", "12")
 	objectsFill(s, "many", 999, func(i int) string { return fmt.Sprintf("%03d.log", i) })

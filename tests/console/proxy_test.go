@@ -69,7 +69,7 @@ func TestBehindProxy(t *testing.T) {
 	})
 
 	b.run("an administrator learns of other buckets", func(b *browser) {
-		s.s3As(s.newUser("owner", "readwrite"), "PUT", "/theirs", "")
+		s.s3As(s.newUser("owner"), "PUT", "/theirs", "")
 		b.signIn(s.console(1), rootKey)
 		b.awaitText("Other users own 1 bucket not listed here: theirs.")
 		b.checkView("buckets-of-others")
