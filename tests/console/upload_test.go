@@ -258,7 +258,11 @@ func (u uploadTest) refusals() {
 	u.click("Retry failed")
 	u.awaitText("2 files uploaded")
 
-	u.signIn(u.site.console(1)+u.route(), u.site.newUser("reader", "readonly"))
+	// This user may write other names in the folder, so the console offers to upload.
+	reader := u.site.newUser("reader", "readonly")
+	u.site.s3("PUT", "/files?policy", `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::0:user/usr-reader"},
+		"Action": "s3:PutObject", "Resource": "arn:aws:s3:::files/refusals/allowed-*"}]}`)
+	u.signIn(u.site.console(1)+u.route(), reader)
 	u.pickFiles("Upload files", small, big)
 	u.awaitText("2 files failed", "You do not have permission to upload")
 	u.click("Discard failed")
