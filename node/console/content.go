@@ -17,6 +17,8 @@ import (
 var previewTypes = strings.Fields(`image/png image/jpeg image/gif image/webp image/avif
 	video/mp4 video/webm video/ogg audio/mp4 audio/webm audio/mpeg audio/ogg`)
 
+var errInvalidTicket = refuse(http.StatusForbidden, "InvalidTicket", "This download link is invalid or has expired. Start the download again in the console.")
+
 // objectName is an object version in the body of a request.
 type objectName struct {
 	Bucket    string `json:"bucket"`
@@ -38,9 +40,14 @@ type link struct {
 	Expires time.Time `json:"expires"`
 }
 
-// readRequest returns a GetObject request with only the headers that describe the client.
+// readRequest returns a GetObject or HeadObject request.
 func readRequest(r *http.Request, s *sts.ConsoleSession, o objectName) *http.Request {
-	inner := s3Request(r, s, o.target(), []string{"GetObject", "HeadObject"})
+	return bareRequest(r, s, o.target(), "GetObject", "HeadObject")
+}
+
+// bareRequest returns an S3 request with no body, and only the headers that describe the client.
+func bareRequest(r *http.Request, s *sts.ConsoleSession, target *url.URL, allowed ...string) *http.Request {
+	inner := s3Request(r, s, target, allowed)
 	inner.Body, inner.ContentLength, inner.Header = http.NoBody, 0, http.Header{}
 	copyHeaders(inner.Header, r.Header, "User-Agent", "Referer", "X-Forwarded-For", "X-Forwarded-Proto")
 	return inner
@@ -55,20 +62,26 @@ func copyHeaders(to, from http.Header, names ...string) {
 }
 
 // checkReadable returns the ETag of an object that the user may download, and otherwise S3's error.
-// It sends a conditional GET, which reads no data, because QingStor policies treat HEAD separately.
 func (h *handler) checkReadable(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession, o objectName) (string, error) {
 	if o.Bucket == "" || o.Key == "" {
 		return "", invalid("The fields bucket and key are required.")
 	}
-	inner := readRequest(r, s, o)
+	response := h.tryRead(w, readRequest(r, s, o))
+	if response.status != http.StatusNotModified {
+		return "", response.refusal()
+	}
+	return response.header.Get("ETag"), nil
+}
+
+// tryRead gets status 304 if a request may read its object. It sends a conditional GET, which reads
+// no data, because QingStor policies treat HEAD separately.
+func (h *handler) tryRead(w http.ResponseWriter, inner *http.Request) *relay {
 	inner.Method = http.MethodGet
 	inner.Header.Set("If-None-Match", "*")
 	inner.Header.Set("Range", "bytes=0-0") // looks up only the first part
 	response := newRelay(w, func(int, http.Header) bool { return false })
-	if h.S3.ServeHTTP(response, inner); response.status != http.StatusNotModified {
-		return "", response.refusal()
-	}
-	return response.header.Get("ETag"), nil
+	h.S3.ServeHTTP(response, inner)
+	return response
 }
 
 // issueTicket returns a URL for downloads and previews, which cannot send a bearer token.
@@ -91,8 +104,8 @@ func (h *handler) issueTicket(w http.ResponseWriter, r *http.Request, s *sts.Con
 // getContent serves the object of a ticket, and authorizes each request again.
 func (h *handler) getContent(w http.ResponseWriter, r *http.Request) error {
 	s, ticket, err := h.Sessions.OpenTicket(r.Context(), r.URL.Query().Get("ticket"))
-	if errors.Is(err, sts.ErrSessionEnded) {
-		return refuse(http.StatusForbidden, "InvalidTicket", "This download link is invalid or has expired. Start the download again in the console.")
+	if errors.Is(err, sts.ErrSessionEnded) || ticket.Selection != "" {
+		return errInvalidTicket
 	}
 	if err != nil {
 		return err
@@ -108,6 +121,9 @@ func (h *handler) getContent(w http.ResponseWriter, r *http.Request) error {
 		copyHeaders(w.Header(), from, "Content-Length", "Accept-Ranges", "Etag", "Last-Modified")
 		w.Header().Set("Content-Type", safeType(from.Get("Content-Type")))
 		w.Header().Set("Content-Disposition", attachment(ticket.Key))
+		if r.URL.Query().Has("pdf") {
+			showAsPDF(w.Header())
+		}
 		return true
 	})
 	switch h.S3.ServeHTTP(response, inner); {
@@ -117,6 +133,14 @@ func (h *handler) getContent(w http.ResponseWriter, r *http.Request) error {
 		return refuse(response.status, "ObjectChanged", "The object has been replaced. Start the download again in the console.")
 	}
 	return response.refusal()
+}
+
+// showAsPDF passes a download to the browser's PDF viewer, which has its own origin. With this type
+// and nosniff, no content can become a page or a script.
+func showAsPDF(header http.Header) {
+	header.Set("Content-Type", "application/pdf")
+	header.Set("Content-Disposition", strings.Replace(header.Get("Content-Disposition"), "attachment", "inline", 1))
+	allowFrame(header, "sandbox")
 }
 
 func safeType(stored string) string {

@@ -20,7 +20,7 @@ var web embed.FS
 
 // pagePolicy lets the page load its own files and previews, call its own node, and never treat text as markup.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
-	"media-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
+	"media-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'self'; frame-src 'self'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types 'none'"
 
 // fileTypes does not depend on the machine's mime.types.

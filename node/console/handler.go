@@ -86,6 +86,8 @@ func NewHandler(cfg Config) http.Handler {
 	h.private("GET /api/buckets", h.getBuckets)
 	h.private("POST /api/ticket", h.issueTicket)
 	h.private("POST /api/share", h.share)
+	h.private("POST /api/public-url", h.publicURL)
+	h.addZIPRoutes()
 	h.addAdminRoutes()
 	h.addOIDCRoutes()
 	return h
@@ -105,6 +107,12 @@ func protect(header http.Header) {
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")
 	header.Set("Referrer-Policy", "no-referrer")
 	header.Set("Cache-Control", "no-store")
+}
+
+// allowFrame lets only the console's page show a response in a frame.
+func allowFrame(header http.Header, sandbox string) {
+	header.Set("Content-Security-Policy", sandbox+"; default-src 'none'; frame-ancestors 'self'")
+	header.Set("X-Frame-Options", "SAMEORIGIN")
 }
 
 // handle adds a route. If serve returns an error, it must not have responded.
@@ -161,10 +169,7 @@ func (h *handler) withBody(r *http.Request, user string, serve func(*http.Reques
 	if r.ContentLength == 0 {
 		return serve(r)
 	}
-	limit := int64(maxJSON)
-	if strings.HasPrefix(r.URL.Path, adminPrefix) {
-		limit = maxAdminBody
-	}
+	limit := bodyLimit(r)
 	body := front.NewBody(r, math.MaxInt64)
 	body.Share(r.Context(), shares.Client{User: user, Address: h.client(r)}, h.Memory, h.Logger)
 	defer body.Release()
@@ -177,6 +182,19 @@ func (h *handler) withBody(r *http.Request, user string, serve func(*http.Reques
 	read := *r
 	read.Body = io.NopCloser(bytes.NewReader(text))
 	return serve(&read)
+}
+
+// bodyLimit returns the size of the largest body that a route accepts.
+func bodyLimit(r *http.Request) int64 {
+	switch {
+	case strings.HasPrefix(r.URL.Path, adminPrefix):
+		return maxAdminBody
+	case r.URL.Path == "/api/zip":
+		return maxZIPRequest
+	case r.URL.Path == "/zip":
+		return maxZIPForm
+	}
+	return maxJSON
 }
 
 // client is the address that a request comes from.

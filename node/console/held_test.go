@@ -18,7 +18,7 @@ import (
 )
 
 // withoutSession are the routes that need none. "/api/" only responds that there is no such route.
-var withoutSession = []string{"/api/", "GET /api/config", "POST /api/session", "GET /content"}
+var withoutSession = []string{"/api/", "GET /api/config", "POST /api/session", "GET /content", "POST /zip"}
 
 // routeRequest returns a request for a route that reads a JSON body.
 func (f *fixture) routeRequest(u user, pattern, body string) *http.Request {

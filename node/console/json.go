@@ -87,10 +87,10 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
 		return refuse(http.StatusUnsupportedMediaType, "InvalidRequest", "The Content-Type must be application/json.")
 	}
-	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxJSON))
+	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, bodyLimit(r)))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(v); err != nil {
-		return invalid("The body must be a JSON object of at most %d KiB: %v", maxJSON>>10, err)
+		return invalid("The body must be a JSON object of at most %d KiB: %v", bodyLimit(r)>>10, err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
 		return invalid("The body has data after the JSON object.")

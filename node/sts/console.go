@@ -50,6 +50,9 @@ type Ticket struct {
 	Key       string `json:"k"`
 	VersionID string `json:"v,omitempty"`
 	ETag      string `json:"e"`
+
+	// Selection replaces the other fields in a ticket for a ZIP. It is the digest of what was selected.
+	Selection string `json:"z,omitempty"`
 }
 
 // Temporary is a set of temporary credentials for the S3 API.
@@ -85,7 +88,7 @@ func (s *Service) OpenConsoleSession(ctx context.Context, token string) (*Consol
 	return s.openForConsole(ctx, sealing.ConsoleSession, token)
 }
 
-// IssueTicket returns a token that stands for a session, but only for reading one object.
+// IssueTicket returns a token that stands for a session, but only for one download.
 func (s *Service) IssueTicket(c *ConsoleSession, t Ticket) (token string, expires time.Time, err error) {
 	x, err := s.derive(c, ticketDuration)
 	if err != nil {

@@ -118,7 +118,7 @@ func (b *browser) checkConduct() {
 	b.t.Helper()
 	foreign := slices.DeleteFunc(b.requests, func(address string) bool {
 		u, err := url.Parse(address)
-		return err == nil && (u.Scheme == "data" || u.Hostname() == "127.0.0.1" || u.Hostname() == consoleHost)
+		return err == nil && (u.Scheme == "data" || strings.HasPrefix(address, pdfViewer) || u.Hostname() == "127.0.0.1" || u.Hostname() == consoleHost)
 	})
 	if len(foreign)+len(b.complaints) > 0 {
 		b.t.Errorf("requests elsewhere: %q; complaints: %q", foreign, b.complaints)

@@ -16,6 +16,7 @@ import {download} from './object.js';
 import {deleteEntries} from './remove.js';
 import {undelete} from './restore.js';
 import {share} from './share.js';
+import {downloadZIP} from './zip.js';
 
 export const isPermitted = ({writes, deletes}, may) => (!writes || (writes === true ? may.write : may.writeElsewhere)) && (!deletes || may.delete);
 
@@ -26,6 +27,7 @@ const deleting = {label: 'Delete', icon: 'trash', deletes: true, run: (entries, 
 
 // On a phone, those without a kind are in the menu "Actions".
 export const selectionActions = [
+  {label: 'Download ZIP', icon: 'download', when: entries => entries.some(e => !e.deleted), run: downloadZIP},
   {...undeleting, when: (entries, {deleted}) => deleted && entries.some(e => e.deleted || e.folder)},
   {...deleting, kind: 'danger'},
 ];
@@ -34,6 +36,7 @@ export const selectionActions = [
 export const rowActions = [
   {...undeleting, quick: 'label', when: ([entry]) => entry.deleted},
   {label: 'Download', icon: 'download', quick: 'icon', when: isObject, run: ([{key}], {bucket}) => download({bucket, key})},
+  {label: 'Download as ZIP', icon: 'download', when: ([entry]) => entry.folder && !entry.deleted, run: downloadZIP},
   {label: 'Share', icon: 'link', quick: 'icon', when: isObject, run: ([{key}], {bucket}) => share({bucket, key})},
   {...deleting, quick: 'icon'},
 ];
@@ -41,6 +44,7 @@ export const rowActions = [
 // These get the open folder as their entry, and do not reload the list. Those that write are in the page header,
 // and the others are next to the path.
 export const folderActions = [
+  {label: 'Download folder', icon: 'download', run: downloadZIP},
   {label: 'New folder', icon: 'newFolder', writes: true, run: (_, {bucket, folder}) => createFolder(bucket, folder)},
   {label: 'Upload folder', icon: 'folder', writes: true, run: (_, {bucket, folder}) => pickFolder({bucket, prefix: folder})},
   {label: 'Upload files', icon: 'upload', kind: 'primary', writes: true, run: (_, {bucket, folder}) => pickFiles({bucket, prefix: folder})},

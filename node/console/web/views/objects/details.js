@@ -6,7 +6,7 @@ import {count, size} from '../../lib/format.js';
 import {folderPermissions} from '../../lib/permissions.js';
 import {badge, button, copyButton, facts, notice, region, time} from '../../lib/ui.js';
 import {nameOf, versioningOf} from './listing.js';
-import {download, head} from './object.js';
+import {download, head, publicURL} from './object.js';
 import {preview} from './preview.js';
 import {deleteEntries} from './remove.js';
 import {undelete} from './restore.js';
@@ -23,11 +23,17 @@ function headerText(value) {
 
 const isoTime = date => time(new Date(date).toISOString());
 
-function properties({key}, {size: bytes, header, stored}) {
+// publicFact resolves to the row for an object that anyone can read. A failed check must not look like "private".
+const publicFact = (object, signal) => publicURL(object, signal).then(
+  url => url && ['Public URL', el('div.object-key', el('span', url), copyButton(url, 'Copy public URL'))],
+  () => ['Public URL', el('span.muted', 'Could not check whether this object is public.')]);
+
+function properties({key}, {size: bytes, header, stored}, publicRow) {
   const optional = (label, name, show = userText) => header(name) && [label, show(header(name))];
   const expiry = header('x-amz-expiration')?.match(/expiry-date="([^"]+)"/)?.[1];
   return facts([
     ['Key', el('div.object-key', userText(key), copyButton(key, 'Copy key'))],
+    publicRow,
     ['Size', bytes < 1024 ? count(bytes, 'byte') : `${size(bytes)} (${count(bytes, 'byte')})`],
     optional('Modified', 'Last-Modified', isoTime),
     ...stored.map(([name, value]) => [name === 'Content-Type' ? 'Type' : name, headerText(value)]),
@@ -73,13 +79,13 @@ export function showDetails(bucket, key, onChange) {
     error.code === 'CustomerKey' && tagSection(object, signal),
   ];
 
-  const readable = (object, info) => [
+  const readable = (object, info, publicRow) => [
     el('div.actions',
       button('Download', () => download(object), {kind: 'primary', icon: 'download'}),
       button('Share', () => share(object), {icon: 'link'}),
       !versionId && may.delete && button('Delete', () => remove(info.size), {icon: 'trash'})),
     region(() => preview(object, info, signal)),
-    properties(object, info),
+    properties(object, info, publicRow),
     info.metadata.length > 0 && section('Metadata', () =>
       facts(info.metadata.map(([name, value]) => [userText(name.slice('x-amz-meta-'.length)), headerText(value)]))),
     tagSection(object, signal),
@@ -94,7 +100,7 @@ export function showDetails(bucket, key, onChange) {
     const versioned = versioning === 'Unknown' ? failed || info.header('x-amz-version-id') !== null : versioning !== 'Off';
     return [
       versionId && notice('info', el('div.object-key', 'This is an older version.', button('Show current', () => show(), {kind: 'small'}))),
-      failed ? unreadable(object, info, versioned) : readable(object, info),
+      failed ? unreadable(object, info, versioned) : readable(object, info, await publicFact(object, signal)),
       versioned && versionSection(object, {show, changed, may, signal}),
     ];
   }

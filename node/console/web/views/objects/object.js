@@ -38,7 +38,7 @@ export async function explainCustomerKey(object, error) {
   if (error.status === 400) await head(object);
 }
 
-// linkTo resolves to the {url, expires} of a 'ticket' or a 'share'. Only the latter has seconds.
+// linkTo resolves to the {url, expires} of a 'ticket', 'public-url' or 'share'. Only the last has seconds.
 export function linkTo(route, object, {seconds, signal} = {}) {
   const body = {bucket: object.bucket, key: object.key, version_id: object.versionId, seconds};
   return api('POST', route, {body, signal}).catch(async error => {
@@ -48,5 +48,8 @@ export function linkTo(route, object, {seconds, signal} = {}) {
 }
 
 export const contentURL = async (object, signal) => (await linkTo('ticket', object, {signal})).url;
+
+// publicURL resolves to the URL at which anyone can read the object, or to ''.
+export const publicURL = async (object, signal) => (await linkTo('public-url', object, {signal})).url;
 
 export const download = async object => el('a', {href: await contentURL(object), download: ''}).click();

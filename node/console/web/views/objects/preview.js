@@ -1,4 +1,5 @@
 // Previews. Object bytes reach the page only as an image, as media or as plain text, so they never run.
+// A PDF goes to the browser's viewer, which has its own origin.
 
 import {APIError} from '../../lib/api.js';
 import {el} from '../../lib/dom.js';
@@ -34,16 +35,28 @@ function mediaPreview(kind, src) {
   return box;
 }
 
-// textPreview also tries objects of an unknown kind, and shows them if they are UTF-8 text.
-async function textPreview(url, length, kind, signal) {
+async function firstBytes(url, length, signal) {
   let bytes;
   try {
-    const response = await fetch(url, {headers: {Range: `bytes=0-${maxText - 1}`}, signal});
+    const response = await fetch(url, {headers: {Range: `bytes=0-${length - 1}`}, signal});
     if (response.ok) bytes = await response.arrayBuffer();
   } catch {
     signal.throwIfAborted();
   }
   if (!bytes) throw new APIError(503, '', 'The preview could not be loaded.');
+  return bytes;
+}
+
+async function pdfPreview(url, signal) {
+  if (!navigator.pdfViewerEnabled) return unavailable('This browser has no PDF viewer. Download the document to read it.');
+  const start = new TextDecoder().decode(await firstBytes(url, 1024, signal));
+  if (!start.includes('%PDF-')) return unavailable('This object is not a PDF document. Download it to open it.');
+  return el('iframe.preview', {src: `${url}&pdf#navpanes=0&view=FitH`, title: 'PDF preview', allow: 'fullscreen'});
+}
+
+// textPreview also tries objects of an unknown kind, and shows them if they are UTF-8 text.
+async function textPreview(url, length, kind, signal) {
+  const bytes = await firstBytes(url, maxText, signal);
   const cut = length > maxText, content = new TextDecoder().decode(bytes, {stream: cut});
   if (content.includes('\0') || (kind !== 'text' && content.includes('\ufffd'))) {
     return unavailable('There is no preview for this type of object. Download it to open it.');
@@ -58,8 +71,8 @@ async function textPreview(url, length, kind, signal) {
 export async function preview(object, info, signal) {
   const kind = kindOf(object.key, info.type);
   if (info.size === 0) return unavailable('This object is empty.');
-  if (kind === 'pdf') return unavailable('PDF documents can contain scripts, so they have no preview. Download this one to read it.');
   if (kind === 'image' && info.size > maxImage) return unavailable(`Images larger than ${size(maxImage)} have no preview.`);
   const url = await contentURL(object, signal);
+  if (kind === 'pdf') return pdfPreview(url, signal);
   return ['image', 'video', 'audio'].includes(kind) ? mediaPreview(kind, url) : textPreview(url, info.size, kind, signal);
 }
