@@ -70,6 +70,8 @@ func (n *Node) openAPIs() {
 	n.s3.unencrypted = sts.Route(http.HandlerFunc(sts.ServeUnencrypted), http.HandlerFunc(s3.ServeUnencrypted))
 	n.console.speak(http.HandlerFunc(console.ServeStarting))
 	n.console.unencrypted = console.ServeUnencrypted
+	n.website.speak(http.HandlerFunc(s3.ServeStarting))
+	n.website.unencrypted = s3.ServeUnencrypted
 	n.requests.ctx, n.requests.cancel = context.WithCancel(context.Background()) // until Close
 	minio := n.minioPaths()
 	n.client = &http.Server{

@@ -43,7 +43,7 @@ func (n *Node) serveClients() {
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
 	}))
 	sessions, stsAPI := n.newSTS()
-	s3API := s3.NewHandler(s3.Config{
+	s3Config := s3.Config{
 		Notifications:  n.notifications,
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
 		Replication: replication, ReplicationProgress: n.replicationProgress(),
@@ -51,7 +51,9 @@ func (n *Node) serveClients() {
 		Fetcher:     fetcher,
 		Region:      n.cfg.S3Region,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
-	})
+	}
+	s3API := s3.NewHandler(s3Config)
+	n.website.speak(s3.NewWebsiteHandler(s3Config, n.cfg.websiteHosts()))
 	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))
 	n.objects, n.manager.Objects, n.manager.Migrator = objects, objects, n.migrator
 	n.console.speak(n.newConsole(sessions, s3API))

@@ -66,6 +66,12 @@ type Config struct {
 	// port is taken.
 	ConsoleListen string
 
+	// WebsiteListen is the address at which buckets are served as websites. Default: "off".
+	WebsiteListen string
+
+	// WebsiteDomains are the domains below which a host name is the website of a bucket.
+	WebsiteDomains []string
+
 	// InContainer changes the address of "auto" in ConsoleListen to ":9001", because a container's
 	// loopback address cannot be published.
 	InContainer bool
@@ -319,6 +325,7 @@ func (c Config) WithDefaults() Config {
 	c.ClientListen = cmp.Or(c.ClientListen, ":7070")
 	c.S3Listen = cmp.Or(c.S3Listen, "auto")
 	c.ConsoleListen = cmp.Or(c.ConsoleListen, "auto")
+	c.WebsiteListen = cmp.Or(c.WebsiteListen, "off")
 	c.PeerListen = cmp.Or(c.PeerListen, ":7071")
 	c.GossipListen = cmp.Or(c.GossipListen, ":7072")
 	c.AdminListen = cmp.Or(c.AdminListen, "127.0.0.1:7073")
@@ -423,6 +430,9 @@ func (c Config) Validate() error {
 		errs = append(errs, err)
 	}
 	if _, _, err := c.publicURLs(); err != nil {
+		errs = append(errs, err)
+	}
+	if err := c.checkWebsite(); err != nil {
 		errs = append(errs, err)
 	}
 	if err := s3.CheckCORSOrigins(c.CORSOrigins); err != nil {

@@ -15,7 +15,7 @@ import (
 // Addrs are the addresses a node is bound to, host:port.
 type Addrs struct {
 	Client, Peer, Gossip, Admin string
-	S3, Console                 string // "" if it is off
+	S3, Console, Website        string // "" if it is off
 }
 
 // Addrs returns the addresses the node is bound to.
@@ -33,6 +33,7 @@ func (n *Node) Addrs() Addrs {
 	return Addrs{
 		S3:      optional(n.listeners.s3),
 		Console: optional(n.listeners.console),
+		Website: optional(n.listeners.website),
 		Client:  n.listeners.client.Addr().String(),
 		Peer:    n.listeners.peer.Addr().String(),
 		Gossip:  net.JoinHostPort(host, strconv.Itoa(n.gossip.Port())),
@@ -52,7 +53,7 @@ func (n *Node) logStart() {
 		return "http://" + n.shownAddr(ln)
 	}
 	l := n.listeners
-	n.log.Info("starting Partstore", "version", version.String(), "s3", url(l.s3), "qingstor", url(l.client), "console", url(l.console),
+	n.log.Info("starting Partstore", "version", version.String(), "s3", url(l.s3), "qingstor", url(l.client), "console", url(l.console), "website", url(l.website),
 		"admin", url(l.admin), "peer_addr", n.shownAddr(l.peer), "peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir)
 }
 
@@ -68,8 +69,8 @@ func (n *Node) shownAddr(ln net.Listener) string {
 
 // listeners are the node's TCP listeners; gossip has its own.
 type listeners struct {
-	client, peer, admin net.Listener
-	s3, console         net.Listener // nil if it is off
+	client, peer, admin  net.Listener
+	s3, console, website net.Listener // nil if it is off
 }
 
 func (l *listeners) bind(cfg Config) (err error) {
@@ -111,7 +112,7 @@ func bindOptional(to *net.Listener, what, setting, listen, byDefault string, log
 
 func (l *listeners) Close() error {
 	var errs []error
-	for _, ln := range []net.Listener{l.client, l.s3, l.console, l.peer, l.admin} {
+	for _, ln := range []net.Listener{l.client, l.s3, l.console, l.website, l.peer, l.admin} {
 		if ln != nil {
 			if err := ln.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 				errs = append(errs, err)

@@ -91,6 +91,7 @@ type Node struct {
 	qingstor  clientListener
 	s3        clientListener
 	console   clientListener
+	website   clientListener
 	requests  requests
 	admin     *http.Server
 	adminAPI  http.Handler // of admin, without its TLS check; the console calls it too
@@ -225,6 +226,9 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.onClose(closeNetwork, n.listeners.Close)
+	if err := bindOptional(&n.listeners.website, "websites", "website_listen", cfg.WebsiteListen, "", n.log); err != nil {
+		return nil, err
+	}
 	if err := bindOptional(&n.listeners.s3, "S3 API", "s3_listen", cfg.S3Listen, defaultS3Listen, n.log); err != nil {
 		return nil, err
 	}
@@ -361,6 +365,9 @@ func (n *Node) Run(ctx context.Context) error {
 	serve("client listener", func(context.Context) error { return n.serveDialect(&n.qingstor, n.listeners.client, places) })
 	if ln := n.listeners.s3; ln != nil {
 		serve("S3 listener", func(context.Context) error { return n.serveDialect(&n.s3, ln, places) })
+	}
+	if ln := n.listeners.website; ln != nil {
+		serve("website listener", func(context.Context) error { return n.serveDialect(&n.website, ln, places) })
 	}
 	if ln := n.listeners.console; ln != nil {
 		serve("console listener", func(context.Context) error { return n.serveDialect(&n.console, ln, places) })

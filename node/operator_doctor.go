@@ -178,6 +178,9 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // the node does not need the default port
 		listens = append(listens, c.ConsoleListen)
 	}
+	if c.WebsiteListen != "off" {
+		listens = append(listens, c.WebsiteListen)
+	}
 	var described *admin.Certificate
 	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports one that does not load
 		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))

@@ -120,6 +120,9 @@ func (g greeter) facts(about node.Greeting) (lines [][2]string) {
 	if about.Addrs.Console != "" {
 		lines = append(lines, [2]string{"console", cmp.Or(g.consoleURL, g.url(about.Addrs.Console, about))})
 	}
+	if about.Addrs.Website != "" {
+		lines = append(lines, [2]string{"websites", g.url(about.Addrs.Website, about)})
+	}
 	if g.container == "" { // a container's operator port is its own, unless a setting opens it
 		lines = append(lines, [2]string{"status page", g.url(about.Addrs.Admin, about)})
 	}

@@ -69,8 +69,9 @@ func checkListeners(c node.Config) error {
 	for _, l := range []struct{ key, address string }{
 		{"client_listen", c.ClientListen}, {"s3_listen", c.S3Listen}, {"peer_listen", c.PeerListen},
 		{"gossip_listen", c.GossipListen}, {"admin_listen", c.AdminListen}, {"console_listen", c.ConsoleListen},
+		{"website_listen", c.WebsiteListen},
 	} {
-		if (l.key == "s3_listen" || l.key == "console_listen") && (l.address == "auto" || l.address == "off") {
+		if (l.key == "s3_listen" || l.key == "console_listen") && (l.address == "auto" || l.address == "off") || l.key == "website_listen" && l.address == "off" {
 			continue
 		}
 		addr, err := net.ResolveTCPAddr("tcp", l.address)

@@ -99,11 +99,12 @@ func (o *Operation) SetLock(l metadata.Lock, now time.Time) {
 
 var holdNames = map[metadata.LegalHold]string{metadata.HoldOn: "ON", metadata.HoldOff: "OFF"}
 
-// Inherit sets the storage class, encryption and tags of a stored object or upload.
+// Inherit sets the storage class, redirect, encryption and tags of a stored object or upload.
 func (o *Operation) Inherit(headers metadata.Headers, optional metadata.Optional) {
 	attributes := object.Attributes(headers)
 	o.Tags = optional.Tags
 	o.Set(policy.KeyStorageClass, attributes.NamedStorageClass())
+	o.Set(policy.KeyWebsiteRedirect, attributes[object.WebsiteRedirect])
 	if len(optional.DataKey) > 0 {
 		o.Set(policy.KeySSE, object.KeyAlgorithm)
 	}

@@ -32,6 +32,8 @@ type Copy struct {
 	// StorageClass is that of the copy if Attributes is nil. "" is Standard, and no change
 	// if an object is copied to itself.
 	StorageClass string
+	// Redirect is the WebsiteRedirect of the copy, "" for none; nil leaves it to Attributes.
+	Redirect *string
 	// Tags of the copy; nil: those of the source.
 	Tags metadata.Tags
 	// Owner is the user who makes the copy, "" for the owner of its bucket.
@@ -105,6 +107,11 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 		}
 		if c.StorageClass != a.StorageClass() && (c.StorageClass != "" || !itself) {
 			a.SetStorageClass(c.StorageClass)
+		}
+	}
+	if c.Redirect != nil {
+		if a[WebsiteRedirect] = *c.Redirect; *c.Redirect == "" {
+			delete(a, WebsiteRedirect)
 		}
 	}
 	a.setKey(c.Encryption)

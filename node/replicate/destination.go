@@ -34,7 +34,7 @@ const (
 )
 
 // httpHeaders are the standard headers that S3 stores with an object.
-var httpHeaders = append(slices.Clone(object.HTTPAttributes), "content-language")
+var httpHeaders = append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect)
 
 var lockModes = map[metadata.LockMode]string{metadata.Governance: "GOVERNANCE", metadata.Compliance: "COMPLIANCE"}
 

@@ -38,6 +38,10 @@ func (c *call) readCopy() (wanted object.Copy, err error) {
 		wanted.Attributes, err = readAttributes(c.r.Header)
 	case "", "COPY":
 		wanted.StorageClass, err = readStorageClass(c.r.Header)
+		// As at Amazon, a copy does not inherit the redirect. The console moves and restores with copies, which keep it.
+		if location := c.r.Header.Get(object.WebsiteRedirect); location != "" || c.console == nil {
+			wanted.Redirect = &location
+		}
 	default:
 		err = object.Refuse(signature.InvalidArgument, "Unknown metadata directive.")
 	}
@@ -109,7 +113,7 @@ func (c *call) copyObject(ctx context.Context) error {
 
 // changesNothing reports whether a request copies an object to itself as it is.
 func changesNothing(wanted object.Copy, o metadata.Object) bool {
-	return o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" &&
+	return o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" && orZero(wanted.Redirect) == "" &&
 		object.Attributes(o.Headers).KeyMD5() == wanted.Encryption.MD5() && !wanted.Encrypt && wanted.Checksum == 0 && wanted.Lock == metadata.Lock{}
 }
 

@@ -34,6 +34,7 @@ const (
 	errInvalidObjectState    signature.Code = "InvalidObjectState"
 	errInvalidPartNumber     signature.Code = "InvalidPartNumber"
 	errInvalidPartOrder      signature.Code = "InvalidPartOrder"
+	errInvalidRedirect       signature.Code = "InvalidRedirectLocation"
 	errInvalidRetention      signature.Code = "InvalidRetentionPeriod"
 	errInvalidStorageClass   signature.Code = "InvalidStorageClass"
 	errInvalidURI            signature.Code = "InvalidURI"
@@ -81,6 +82,7 @@ var errorTable = []errorRow{
 	{metadata.ErrInvalidVersionID, 400, signature.InvalidArgument, "Invalid version id specified"},
 	{metadata.ErrRetentionPast, 400, signature.InvalidArgument, "The retain until date must be in the future"},
 	{errIllegalVersioning, 400, "", "The versioning configuration must have a Status"},
+	{errInvalidRedirect, 400, "", "The website redirect location must start with /, http:// or https://"},
 	{errInvalidRetention, 400, "", "The default retention period must be 1 to 36500 days or 1 to 100 years"},
 	{metadata.ErrLockNotEnabled, 400, signature.InvalidRequest, "Bucket is missing Object Lock Configuration"},
 	{replicate.ErrInvalid, 400, signature.InvalidRequest, "The replication request is not valid"},

@@ -86,7 +86,9 @@ type handler struct {
 
 // NewHandler returns the dialect as an http.Handler. It must not stand behind
 // an http.ServeMux, which cleans paths and redirects.
-func NewHandler(cfg Config) http.Handler {
+func NewHandler(cfg Config) http.Handler { return newHandler(cfg) }
+
+func newHandler(cfg Config) *handler {
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
 	}

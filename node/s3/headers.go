@@ -23,7 +23,7 @@ const metaPrefix = "X-Amz-Meta-"
 const defaultContentType = "binary/octet-stream"
 
 // keptHeaders are the headers of HTTP that are kept with an object.
-var keptHeaders = append(slices.Clone(object.HTTPAttributes), "content-language")
+var keptHeaders = append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect)
 
 // readAttributes collects what a request wants kept with its object.
 func readAttributes(h http.Header) (object.Attributes, error) {
@@ -115,7 +115,6 @@ func writeAttributes(h http.Header, o metadata.Object) {
 // without it the request would do something else.
 var unsupported = []string{
 	encryption + "-Aws-Kms-Key-Id", encryption + "-Context",
-	"X-Amz-Website-Redirect-Location",
 }
 
 // checkHeaders refuses headers that ask for what an operation cannot do.
@@ -142,6 +141,9 @@ func (c *call) checkHeaders() error {
 		if !reads && c.r.Header[name] != nil && !slices.Contains(heeded[c.route.op], name) {
 			return object.Refuse(signature.NotImplemented, "The header %s is not supported for this operation", name)
 		}
+	}
+	if err := c.checkWebsiteRedirect(c.r.Context()); err != nil {
+		return err
 	}
 	if err := c.checkVersion(); err != nil {
 		return err

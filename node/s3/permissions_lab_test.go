@@ -77,7 +77,7 @@ func newPermissionLabOf(t *testing.T, nodes int, configure func(*node.Config)) *
 		}
 	})
 	l.Must(one.WaitReady(ctx))
-	l.last = one.Addrs(nodes)
+	l.last = one.Node(nodes).Addrs()
 	l.endpoint = "http://" + one.Addrs(1).S3
 	l.qingstor = &qsclient.Client{Endpoint: "http://" + one.Addrs(1).Client, AccessKeyID: testKey, SecretAccessKey: testSecret, HTTP: http.DefaultClient}
 	l.must(request{method: "PUT", target: "/first"}, 200)
@@ -216,6 +216,7 @@ var (
 	s3Settings = map[string]string{
 		"tagging":           strings.Replace(oneTag, "new", "old", 1),
 		"encryption":        encryptAll,
+		"website":           siteOf(siteIndex + siteError),
 		"publicAccessBlock": "<PublicAccessBlockConfiguration><IgnorePublicAcls>true</IgnorePublicAcls></PublicAccessBlockConfiguration>",
 	}
 )

@@ -97,6 +97,7 @@ func (c *call) describeWrite(op *dialect.Operation) {
 	op.SetLock(lock, c.Now())
 	class, _ := readStorageClass(c.r.Header)
 	op.Set(policy.KeyStorageClass, class)
+	op.Set(policy.KeyWebsiteRedirect, c.r.Header.Get(object.WebsiteRedirect))
 	if c.encrypts() { // checkHeaders refuses any algorithm but ours
 		op.Set(policy.KeySSE, c.r.Header.Get(encryption))
 	}

@@ -55,6 +55,7 @@ var samples = map[string]struct {
 	"PutBucketPolicy":                 {request{method: "PUT", target: "/bucket?policy", body: `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::bucket/public/*"}}`}, 204},
 	"PutBucketCors":                   {request{method: "PUT", target: "/bucket?cors", body: "<CORSConfiguration><CORSRule><AllowedOrigin>http://a</AllowedOrigin><AllowedMethod>PUT</AllowedMethod></CORSRule></CORSConfiguration>"}, 200},
 	"PutBucketLifecycleConfiguration": {request{method: "PUT", target: "/bucket?lifecycle", body: "<LifecycleConfiguration><Rule><Prefix>logs/</Prefix><Status>Enabled</Status><Expiration><Days>3</Days></Expiration></Rule></LifecycleConfiguration>"}, 200},
+	"PutBucketWebsite":                {request{method: "PUT", target: "/bucket?website", body: siteOf(siteIndex)}, 200},
 	"PutBucketTagging":                {request{method: "PUT", target: "/bucket?tagging", body: "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>"}, 200},
 	"PutPublicAccessBlock":            {request{method: "PUT", target: "/bucket?publicAccessBlock", body: "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>"}, 200},
 

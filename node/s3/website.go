@@ -3,7 +3,10 @@ package s3
 import (
 	"context"
 	"net/http"
+	"strings"
 
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/internal/website"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -32,6 +35,22 @@ func (c *call) putWebsite(ctx context.Context) error {
 		return object.Refuse(signature.InvalidArgument, "Invalid website configuration: %v", err)
 	}
 	return c.keep(ctx, document, http.StatusOK)
+}
+
+const maxWebsiteRedirect = 2048
+
+// checkWebsiteRedirect validates x-amz-website-redirect-location.
+func (c *call) checkWebsiteRedirect(ctx context.Context) error {
+	values := c.r.Header.Values(object.WebsiteRedirect)
+	switch location := strings.Join(values, ","); {
+	case location == "":
+		return nil
+	case len(values) > 1 || len(location) > maxWebsiteRedirect || !dialect.IsHeaderValue(location):
+		return object.Refuse(errInvalidRedirect, "The website redirect location must be one line of at most %d bytes.", maxWebsiteRedirect)
+	case !strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "http://") && !strings.HasPrefix(location, "https://"):
+		return errInvalidRedirect
+	}
+	return c.Objects.AdmitSetting(ctx, c.bucket.Name, metadata.SettingWebsite, nil) // it needs the same cluster version
 }
 
 // StoredWebsite validates a configuration as PutBucketWebsite does, and returns its stored form.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
@@ -13,6 +14,9 @@ import (
 // the destination has the same change.
 func Changed(ctx context.Context, from source.Bucket, to Destination, digests []string) (names []string, err error) {
 	for _, s := range settings {
+		if s.setting == metadata.SettingWebsite && !slices.ContainsFunc(digests, func(d string) bool { return strings.HasPrefix(d, s.subresource+"=") }) {
+			continue // Read left it out
+		}
 		name, document, err := from.Document(ctx, s.subresource)
 		if err != nil {
 			return nil, err

@@ -28,6 +28,7 @@ type Destination struct {
 	Now        time.Time
 	Current    func(metadata.Setting) ([]byte, error) // nil if it is not set
 	CanEncrypt func() error
+	Websites   bool // the cluster version has website configurations
 }
 
 // Plan is what a migration does with the settings.
@@ -43,7 +44,7 @@ var settings = []struct {
 	setting     metadata.Setting
 }{
 	{"policy", metadata.SettingPolicy}, {"lifecycle", metadata.SettingLifecycle}, {"tagging", metadata.SettingTags},
-	{"encryption", metadata.SettingEncryption}, {"cors", metadata.SettingCORS},
+	{"encryption", metadata.SettingEncryption}, {"cors", metadata.SettingCORS}, {"website", metadata.SettingWebsite},
 }
 
 // Read plans the copy of a bucket's settings. It never plans to replace one that the destination has.
@@ -54,6 +55,9 @@ func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error)
 	p := Plan{Documents: map[metadata.Setting][]byte{}}
 	for _, s := range settings {
 		name, document, err := from.Document(ctx, s.subresource)
+		if s.setting == metadata.SettingWebsite && (err != nil || !to.Websites) {
+			continue // it protects nothing, and source.Bucket.Uncopied reports it
+		}
 		if err != nil {
 			return Plan{}, err
 		}
@@ -149,8 +153,10 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		stored, err = s3.MigratedTags(document)
 	case metadata.SettingCORS:
 		stored, err = s3.MigratedCORS(document)
+	case metadata.SettingWebsite:
+		stored, err = s3.MigratedWebsite(document)
 	}
-	if err != nil { // these three protect nothing
+	if err != nil { // these four protect nothing
 		return nil, []string{err.Error()}, nil
 	}
 	return stored, warnings, nil

@@ -67,7 +67,7 @@ func encrypted(h http.Header) bool { return h.Get("X-Amz-Server-Side-Encryption"
 
 func attributes(h http.Header) metadata.Headers {
 	kept := object.Attributes{}
-	for _, name := range append(slices.Clone(object.HTTPAttributes), "content-language") {
+	for _, name := range append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect) {
 		if value := strings.Join(h.Values(name), ","); value != "" {
 			kept[name] = value
 		}
