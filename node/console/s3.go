@@ -15,7 +15,7 @@ import (
 var operations = strings.Fields(`
 	ListBuckets CreateBucket HeadBucket DeleteBucket
 	ListObjectsV2 ListObjectVersions
-	PutObject HeadObject CopyObject DeleteObject DeleteObjects GetObjectAttributes GetObjectAcl
+	PutObject HeadObject CopyObject RenameObject DeleteObject DeleteObjects GetObjectAttributes GetObjectAcl
 	CreateMultipartUpload UploadPart UploadPartCopy CompleteMultipartUpload AbortMultipartUpload ListParts ListMultipartUploads
 	GetObjectTagging PutObjectTagging DeleteObjectTagging
 	GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold
@@ -31,7 +31,7 @@ var operations = strings.Fields(`
 // overrides and headers in the form of parameters.
 var parameters = strings.Fields(`
 	acl attributes cors delete encryption legal-hold lifecycle list-type object-lock ownershipControls partNumber policy
-	policyStatus publicAccessBlock retention tagging uploadId uploads versionId versioning versions
+	policyStatus publicAccessBlock renameObject retention tagging uploadId uploads versionId versioning versions
 	continuation-token delimiter encoding-type fetch-owner key-marker max-buckets max-keys max-parts max-uploads
 	part-number-marker prefix start-after upload-id-marker version-id-marker`)
 

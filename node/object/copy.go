@@ -50,7 +50,11 @@ type Copy struct {
 	PublicRead bool
 	// Lock is the retention and legal hold of the copy, which never inherits them either.
 	Lock metadata.Lock
+	// ShareAnySize lifts the limit of 5 GiB for a copy that shares the data of its source.
+	ShareAnySize bool
 }
+
+var errCopyTooLarge = Refuse(front.ErrBodyTooLarge, "The source is larger than 5 GiB: copy it in parts")
 
 // Copy makes an object of another one, or gives one other attributes.
 func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
@@ -58,8 +62,8 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 		return metadata.Object{}, err
 	}
 	return s.copyFrom(ctx, c.Source, func(source metadata.Object) (metadata.Object, error) {
-		if source.Size > metadata.MaxPartSize {
-			return source, Refuse(front.ErrBodyTooLarge, "The source is larger than 5 GiB: copy it in parts")
+		if source.Size > metadata.MaxPartSize && !c.ShareAnySize {
+			return source, errCopyTooLarge
 		}
 		if err := Attributes(source.Headers).Admits(c.SourceKey); err != nil {
 			return source, err
@@ -173,6 +177,9 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 // copyBytes copies an object whose parts cannot be shared, because they will be
 // more by the next append, because a copy has another key, or because it is a stub.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
+	if source.Size > metadata.MaxPartSize {
+		return source, errCopyTooLarge
+	}
 	from := Target{Bucket: source.Bucket, Key: source.Key, Judge: s.NewJudge(ctx)}
 	if c.SourceByID {
 		from.VersionID = source.Version()

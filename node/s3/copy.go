@@ -81,6 +81,7 @@ func (c *call) copyObject(ctx context.Context) error {
 	}
 	_, version := cutVersion(c.r.Header.Get(copySource))
 	wanted.SourceByID = version != ""
+	wanted.ShareAnySize = c.console != nil // S3 clients expect Amazon's limit
 	var sourceVersion metadata.VersionID
 	wanted.Source = func(ctx context.Context) (metadata.Object, error) {
 		o, bucket, err := findSource(ctx, c, c.Objects.Stat)

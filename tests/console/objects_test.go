@@ -113,8 +113,8 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 			if saved != name || string(content) != picture {
 				b.t.Errorf("downloaded %q with %d bytes, want %q with %d", saved, len(content), name, len(picture))
 			}
-			if versions := s.s3("GET", "/photos?versions", ""); strings.Count(versions, "<DeleteMarker>") != 1 {
-				b.t.Errorf("undelete must keep the delete marker: %s", versions)
+			if versions := s.s3("GET", "/photos?versions", ""); strings.Count(versions, "<VersionId>") != 1 {
+				b.t.Errorf("undelete must remove the delete marker and add no version: %s", versions)
 			}
 		})
 	}

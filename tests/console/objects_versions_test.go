@@ -91,12 +91,12 @@ func objectsUndelete(b *browser, s *site) {
 	b.click("Select all")
 	b.click("Delete")
 	b.click("Delete all versions permanently")
-	b.confirm("Permanently delete 21 versions", "Permanently delete")
+	b.confirm("Permanently delete 15 versions", "Permanently delete")
 	b.awaitText("This bucket is empty")
 	s.s3("DELETE", "/trash", "")
 }
 
-// objectsCopyInParts runs the copy that restores versions above 5 GiB on a small one.
+// objectsCopyInParts runs the copy for unshareable data above 5 GiB on a small version.
 func objectsCopyInParts(b *browser, s *site) {
 	objectsVersionedBucket(s, "large")
 	content := strings.Repeat("0123456789", 500_000)
@@ -107,8 +107,8 @@ func objectsCopyInParts(b *browser, s *site) {
 	}
 	id := s.s3As(rootKey, "PUT", "/large/data", content, append(kept, "X-Amz-Tagging", "a=b%20%2Bc")...).header.Get("X-Amz-Version-Id")
 	s.s3("DELETE", "/large/data", "")
-	restore := js(`import('./views/objects/restore.js').then(m => m.copyInParts({bucket: 'large', key: 'data', versionId: %s}, 4 << 20,
-		{condition: {'If-None-Match': '*'}})).then(() => 'restored', error => error.code ?? String(error))`, id)
+	restore := js(`import('./views/objects/copy.js').then(m => m.copyInParts({bucket: 'large', key: 'data', versionId: %s},
+		{bucket: 'large', key: 'data'}, 4 << 20, {condition: {'If-None-Match': '*'}})).then(() => 'restored', error => error.code ?? String(error))`, id)
 	for _, want := range []string{"restored", "PreconditionFailed"} {
 		if got := b.eval(restore); got != want {
 			b.t.Fatalf("got %q, want %q", got, want)

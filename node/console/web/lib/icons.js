@@ -10,6 +10,7 @@ const paths = {
   bucket: 'M4 6a8 3 0 1 0 16 0a8 3 0 1 0-16 0l2 12.5a6 2.5 0 0 0 12 0L20 6',
   folder: 'M3 5h6l2 3h10v11H3z',
   newFolder: 'M3 5h6l2 3h10v11H3zM12 11v5M9.5 13.5h5',
+  move: 'M3 5h6l2 3h10v11H3zM8.5 13.5h7M13 11l2.5 2.5L13 16',
   file: sheet,
   text: `${sheet}M9.5 13h6M9.5 17h4`,
   image: `M4 4h16v16H4zM4 17l5-5 4 4 3-2 4 4${circle(15.5, 8.5, 1)}`,

@@ -12,6 +12,7 @@
 
 import {pickFiles, pickFolder} from '../../upload/index.js';
 import {createFolder} from './folders.js';
+import {copyEntries, moveEntries, renameEntry} from './move.js';
 import {download} from './object.js';
 import {deleteEntries} from './remove.js';
 import {undelete} from './restore.js';
@@ -25,10 +26,18 @@ const isObject = ([entry]) => !entry.folder && !entry.deleted;
 const undeleting = {label: 'Undelete', icon: 'undo', writes: true, run: (entries, {bucket, signal}) => undelete(bucket, entries, signal)};
 const deleting = {label: 'Delete', icon: 'trash', deletes: true, run: (entries, {bucket, signal}) => deleteEntries(bucket, entries, signal)};
 
+const exist = entries => entries.every(e => !e.deleted);
+const relocating = [
+  {label: 'Rename', icon: 'edit', writes: true, deletes: true, when: entries => entries.length === 1 && exist(entries), run: renameEntry},
+  {label: 'Move', icon: 'move', writes: 'elsewhere', deletes: true, when: exist, run: moveEntries},
+  {label: 'Copy', icon: 'copy', writes: 'elsewhere', when: exist, run: copyEntries},
+];
+
 // On a phone, those without a kind are in the menu "Actions".
 export const selectionActions = [
   {label: 'Download ZIP', icon: 'download', when: entries => entries.some(e => !e.deleted), run: downloadZIP},
   {...undeleting, when: (entries, {deleted}) => deleted && entries.some(e => e.deleted || e.folder)},
+  ...relocating,
   {...deleting, kind: 'danger'},
 ];
 
@@ -38,6 +47,7 @@ export const rowActions = [
   {label: 'Download', icon: 'download', quick: 'icon', when: isObject, run: ([{key}], {bucket}) => download({bucket, key})},
   {label: 'Download as ZIP', icon: 'download', when: ([entry]) => entry.folder && !entry.deleted, run: downloadZIP},
   {label: 'Share', icon: 'link', quick: 'icon', when: isObject, run: ([{key}], {bucket}) => share({bucket, key})},
+  ...relocating,
   {...deleting, quick: 'icon'},
 ];
 

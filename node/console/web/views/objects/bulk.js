@@ -7,7 +7,8 @@ import {count, number, size} from '../../lib/format.js';
 import {icon} from '../../lib/icons.js';
 import {button, errorState, loading, notice, toast} from '../../lib/ui.js';
 
-const maxCounted = 50_000, maxNamed = 5, maxFailuresShown = 100;
+export const maxCounted = 50_000;
+const maxNamed = 5, maxFailuresShown = 100, parallelItems = 4;
 
 export const describe = entries => el('ul.object-names',
   entries.slice(0, maxNamed).map(e => el('li.named', icon(e.folder ? 'folder' : 'file'), userText(e.key))),
@@ -32,20 +33,25 @@ async function* batches({items, rest}, length) {
   for await (const page of rest ?? []) yield* split(page);
 }
 
-// run applies the plan until it ends or signal is aborted. It waits for the request in flight, so the counts are exact.
+// run applies the plan until it ends or signal is aborted. It waits for the requests in flight, so the counts are exact.
 async function run(plan, found, signal, onProgress) {
   const result = {succeeded: 0, failed: 0, failures: []};
+  async function record(items, work) {
+    const failures = await work.catch(error => {
+      if (![400, 403, 404, 409, 412].includes(error.status)) throw error; // the next batch would fail too
+      return items.map(({key}) => ({key, message: error.message}));
+    }) ?? [];
+    result.succeeded += items.length - failures.length;
+    result.failed += failures.length;
+    result.failures.push(...failures.slice(0, maxFailuresShown - result.failures.length));
+    onProgress(result.succeeded + result.failed);
+  }
   try {
-    for await (const batch of batches(found, plan.batchSize)) {
+    for await (const batch of batches(found, plan.batchSize ?? parallelItems)) {
       signal.throwIfAborted();
-      const failures = await plan.apply(batch, signal).catch(error => {
-        if (![400, 403, 404, 412].includes(error.status)) throw error; // the next batch would fail too
-        return batch.map(({key}) => ({key, message: error.message}));
-      }) ?? [];
-      result.succeeded += batch.length - failures.length;
-      result.failed += failures.length;
-      result.failures.push(...failures.slice(0, maxFailuresShown - result.failures.length));
-      onProgress(result.succeeded + result.failed);
+      const work = plan.each ? batch.map(item => record([item], plan.each(item, signal))) : [record(batch, plan.apply(batch, signal))];
+      await Promise.allSettled(work);
+      await Promise.all(work);
     }
   } catch (error) {
     result.error = error;
@@ -65,11 +71,12 @@ const failureList = ({failed, failures}) => failed > 0 && el('ul.object-failures
 
 // bulkDialog resolves to the number of successes, once it is closed and its work has ended. A change of option calls plan again.
 // A plan is {verb, done, unit, danger, note, nothing, batchSize, find(signal), apply(batch, signal)}. find yields arrays
-// of {key, size}, and apply may resolve to an array of {key, message} for those that failed.
+// of {key, size}, and apply may resolve to an array of {key, message} for those that failed. Instead of batchSize and
+// apply, a plan may have each(item, signal). After failures, its optional followUp() may return another plan to offer.
 export async function bulkDialog({title, intro, option, plan: makePlan}) {
   const body = el('div.stack'), dialog = openDialog({title, kind: 'bulk'}, intro, option, body);
   const actions = (...buttons) => el('div.actions.end', buttons), close = label => button(label, () => dialog.close());
-  let counting, work;
+  let counting, work, succeeded = 0;
 
   function show(...content) {
     const hadFocus = body.contains(document.activeElement);
@@ -77,10 +84,10 @@ export async function bulkDialog({title, intro, option, plan: makePlan}) {
     if (hadFocus) body.querySelector('.end button').focus();
   }
 
-  async function prepare() {
+  async function prepare(plan = makePlan()) {
     counting?.abort();
     counting = new AbortController();
-    const plan = makePlan(), signal = AbortSignal.any([counting.signal, dialog.signal]), counter = el('span', 'Counting…');
+    const signal = AbortSignal.any([counting.signal, dialog.signal]), counter = el('span', 'Counting…');
     show(loading(counter), actions(close('Cancel')));
     try {
       const found = await survey(plan.find(signal), n => fill(counter, `Counting… ${number(n)}`));
@@ -91,7 +98,7 @@ export async function bulkDialog({title, intro, option, plan: makePlan}) {
       show(el('p', `${plan.verb} `, el('strong', amount), bytes > 0 && ` (${size(bytes)})`, '?'), plan.note,
         actions(close('Cancel'), button(plan.verb, () => { work = start(plan, found); }, {kind: plan.danger ? 'danger' : 'primary'})));
     } catch (error) {
-      if (!isAbort(error)) show(errorState(error, prepare), actions(close('Cancel')));
+      if (!isAbort(error)) show(errorState(error, () => prepare(plan)), actions(close('Cancel')));
     }
   }
 
@@ -106,20 +113,22 @@ export async function bulkDialog({title, intro, option, plan: makePlan}) {
     onProgress(0);
     show(status, bar, actions(button('Stop', () => stop.abort())));
     const result = await run(plan, found, AbortSignal.any([stop.signal, dialog.signal]), onProgress);
+    succeeded += result.succeeded;
     if (!result.failed && !result.error) {
       dialog.close();
-      toast(`${plan.done} ${count(result.succeeded, plan.unit)}`);
+      toast(`${plan.done} ${count(succeeded, plan.unit)}`);
     } else if (dialog.open) {
-      const tone = result.failed || !isAbort(result.error) ? 'bad' : 'warn';
-      show(notice(tone, summary(plan, result)), failureList(result), actions(close('Done')));
+      const tone = result.failed || !isAbort(result.error) ? 'bad' : 'warn', next = !result.error && plan.followUp?.();
+      show(notice(tone, summary(plan, result)), failureList(result),
+        actions(close('Done'), next && button(`${next.verb}…`, () => prepare(next))));
     } else {
       toast(summary(plan, result), 'warn');
     }
-    return result;
   }
 
-  option?.addEventListener('change', prepare);
+  option?.addEventListener('change', () => prepare());
   prepare();
   await dialog.closed;
-  return (await work)?.succeeded ?? 0;
+  await work;
+  return succeeded;
 }

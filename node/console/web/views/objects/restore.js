@@ -1,65 +1,26 @@
-// Undeletes objects and restores old versions. Both copy a version onto its key, because removing a delete marker
-// would erase history that a restore of the whole bucket needs.
+// Undeletes objects and restores old versions.
 
-import {APIError, s3} from '../../lib/api.js';
+import {APIError} from '../../lib/api.js';
 import {formDialog} from '../../lib/dialog.js';
 import {el, fill, userText} from '../../lib/dom.js';
 import {meter, notice, time, toast} from '../../lib/ui.js';
-import {tag, text} from '../../lib/xml.js';
 import {bulkDialog, describe} from './bulk.js';
+import {copy} from './copy.js';
 import {versioningOf, versionsOf} from './listing.js';
-import {explainCustomerKey, head, tagsOf} from './object.js';
+import {request} from './object.js';
 
-const maxSingleCopy = 5 * 2 ** 30, minPartSize = 256 * 2 ** 20, maxParts = 10_000;
-const checksums = ['CRC32', 'CRC32C', 'CRC64NVME', 'MD5', 'SHA1', 'SHA256', 'SHA512'];
-
-const copySource = ({bucket, key, versionId}) => ({'x-amz-copy-source': `${bucket}/${encodeURIComponent(key)}?versionId=${versionId}`});
-
-// copyInParts copies a version of any size. Unlike CopyObject, it must carry over the attributes itself.
-export async function copyInParts(version, partSize, {condition, signal, onProgress}) {
-  const {bucket, key} = version, [info, tags] = await Promise.all([head(version, signal), tagsOf(version, signal)]);
-  const algorithm = checksums.find(name => info.header(`x-amz-checksum-${name}`)), checksum = `Checksum${algorithm}`;
-  const headers = Object.fromEntries([
-    ...info.stored, ...info.metadata, ...['x-amz-storage-class', 'x-amz-server-side-encryption'].map(name => [name, info.header(name)]),
-    ['x-amz-checksum-algorithm', algorithm], ['x-amz-checksum-type', algorithm && info.header('x-amz-checksum-type')],
-    ['x-amz-tagging', String(new URLSearchParams(tags)) || null],
-  ]);
-  const uploadId = text((await s3('POST', {bucket, key, query: {uploads: ''}, headers})).xml, 'UploadId'), parts = [];
-  try {
-    for (let start = 0; start < info.size; start += partSize) {
-      const end = Math.min(start + partSize, info.size), partNumber = parts.length + 1;
-      const {xml} = await s3('PUT', {
-        bucket, key, query: {uploadId, partNumber}, signal, timeout: 0,
-        headers: {...copySource(version), 'x-amz-copy-source-range': `bytes=${start}-${end - 1}`},
-      });
-      parts.push(tag('Part', tag('PartNumber', partNumber), tag('ETag', text(xml, 'ETag')),
-        algorithm && tag(checksum, text(xml, checksum))));
-      onProgress?.(end / info.size);
-    }
-    // As bytes, because a checksum header on this request would describe the object.
-    const body = new TextEncoder().encode(String(tag('CompleteMultipartUpload', parts)));
-    await s3('POST', {bucket, key, query: {uploadId}, headers: condition, body});
-  } catch (error) {
-    await s3('DELETE', {bucket, key, query: {uploadId}}).catch(() => {}); // the first error is the one to report
-    throw error;
-  }
-}
+const changed = () => new APIError(412, 'Changed', 'The object has changed in the meantime, so it was not replaced. Refresh to see it.');
 
 // makeCurrent copies a version onto its key, unless the key has changed. current is its entry, or missing if it is deleted.
 async function makeCurrent(version, current, options) {
-  const {bucket, key, size} = version, condition = current ? {'If-Match': current.etag} : {'If-None-Match': '*'};
-  try {
-    if (size > maxSingleCopy) await copyInParts(version, Math.max(minPartSize, Math.ceil(size / maxParts)), {condition, ...options});
-    else await s3('PUT', {bucket, key, headers: {...copySource(version), ...condition}, timeout: 0});
-  } catch (error) {
-    await explainCustomerKey(version, error);
-    if (error.status !== 412 && error.code !== 'NoSuchKey') throw error;
-    throw new APIError(412, error.code, 'The object has changed in the meantime, so it was not replaced. Refresh to see it.');
-  }
+  const condition = current ? {'If-Match': current.etag} : {'If-None-Match': '*'};
+  await copy(version, version, {condition, ...options}).catch(error => {
+    throw error.status === 412 || error.code === 'NoSuchKey' ? changed() : error;
+  });
 }
 
 const suspendedWarning = versioning => versioning === 'Suspended' && notice('warn',
-  'Versioning is suspended. The restored copy permanently replaces the version with the ID “null”, if there is one.');
+  'Versioning is suspended. A restored copy permanently replaces the version with the ID “null”, if there is one.');
 
 // restoreVersion asks for confirmation, and resolves to whether the version was restored.
 export async function restoreVersion(version, current, signal) {
@@ -92,13 +53,41 @@ async function* lastVersions(bucket, entries, signal) {
   }
 }
 
+// markersAbove resolves to the delete markers that hide a version now, newest first. It throws if anything else does.
+async function markersAbove({bucket, key, versionId}) {
+  const markers = [];
+  for await (const {versions} of versionsOf(bucket, {key}, undefined, 20)) {
+    for (const version of versions) {
+      if (version.deleted) markers.push({bucket, ...version});
+      else if (version.versionId === versionId) return markers;
+      else throw changed();
+    }
+  }
+  throw changed();
+}
+
+// bringBack removes the delete markers above a version, which adds no usage. A user who may not remove them gets a copy.
+async function bringBack(version, signal) {
+  const markers = await markersAbove(version);
+  try {
+    for (const marker of markers) {
+      // While versioning is suspended, a new upload takes over the ID "null", and must not be deleted in the marker's place.
+      const headers = marker.versionId === 'null' ? {'x-amz-if-match-size': 0, 'x-amz-if-match-last-modified-time': marker.modified} : {};
+      await request('DELETE', marker, {headers});
+    }
+  } catch (error) {
+    if (error.status !== 403) throw error.status === 412 ? changed() : error;
+    await makeCurrent(version, undefined, {signal});
+  }
+}
+
 // undelete brings back the deleted objects among the entries and in their folders, and resolves to their number.
 export async function undelete(bucket, entries, signal) {
   const versioning = await versioningOf(bucket, signal);
   if (entries.length === 1 && !entries[0].folder && versioning !== 'Suspended') {
     for await (const [version] of lastVersions(bucket, entries, signal)) {
-      if (!version || version.size > maxSingleCopy) continue;
-      await makeCurrent(version);
+      if (!version) continue;
+      await bringBack(version, signal);
       toast('Undeleted 1 object');
       return 1;
     }
@@ -106,11 +95,11 @@ export async function undelete(bucket, entries, signal) {
   return bulkDialog({
     title: 'Undelete objects', intro: describe(entries),
     plan: () => ({
-      verb: 'Undelete', done: 'Undeleted', unit: 'object', batchSize: 1,
+      verb: 'Undelete', done: 'Undeleted', unit: 'object',
       nothing: 'There is nothing to undelete: these objects exist, or have no version with data.',
       note: suspendedWarning(versioning) || el('p', 'The last version of each deleted object becomes current again.'),
       find: signal => lastVersions(bucket, entries, signal),
-      apply: ([version], signal) => makeCurrent(version, undefined, {signal}),
+      each: bringBack,
     }),
   });
 }
