@@ -87,7 +87,7 @@ at the source first. Partstore never writes there. An existing bucket of another
 user than usr-root is refused, unless --owner names that user.
 
 --all needs a target that was added without --bucket. Each bucket then keeps its
-name, policy, lifecycle rules, tags, default encryption and CORS rules. The exit
+name, policy, lifecycle rules, tags, encryption, website and CORS rules. The exit
 status is 3 if a bucket cannot be migrated. You can repeat the command.
 
 Clients get 503 until the source is indexed. From then on they can read and
@@ -105,7 +105,7 @@ versions that failed.`,
 	owner := cmd.Flags().String("owner", "", "`user` (name or ID) who owns the bucket, or is to own a new one (default: usr-root)")
 	refuseRepeats(cmd, "from", "owner")
 	dryRun := cmd.Flags().Bool("dry-run", false, "list what would and would not be copied, and change nothing")
-	skip := cmd.Flags().Bool("skip-settings", false, "do not copy policy, lifecycle rules, tags, default encryption and CORS rules")
+	skip := cmd.Flags().Bool("skip-settings", false, "do not copy policy, lifecycle rules, tags, default encryption, website and CORS rules")
 	wait.addFlags(cmd)
 	all := addAllFlag(cmd)
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) (err error) {

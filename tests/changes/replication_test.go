@@ -197,6 +197,7 @@ func copiesKeepTheirAttributes(t *testing.T, s, other site, name string) {
 	until := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
 	header := []string{
 		"Content-Type", "text/csv", "Cache-Control", "no-store", "Content-Encoding", "gzip", "Content-Language", "de", "Content-Disposition", "inline",
+		"X-Amz-Website-Redirect-Location", "/moved",
 		"X-Amz-Meta-Note", strings.Repeat("n", 2044), "X-Amz-Tagging", "a=b%20c&d=%2B", "X-Amz-Storage-Class", "STANDARD_IA", "X-Amz-Server-Side-Encryption", "AES256",
 		"X-Amz-Object-Lock-Mode", "GOVERNANCE", "X-Amz-Object-Lock-Retain-Until-Date", until.Format(time.RFC3339), "X-Amz-Object-Lock-Legal-Hold", "ON",
 	}

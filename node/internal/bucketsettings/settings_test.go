@@ -45,7 +45,7 @@ func (s store) open(t *testing.T, now time.Time, current map[metadata.Setting][]
 		t.Fatal(err)
 	}
 	return source.New(c, "cluster", "b"), Destination{
-		Bucket: "b", Locked: true, Now: now, CanEncrypt: func() error { return errors.New("no key") },
+		Bucket: "b", Locked: true, Websites: true, Now: now, CanEncrypt: func() error { return errors.New("no key") },
 		Current: func(name metadata.Setting) ([]byte, error) { return current[name], nil },
 	}
 }
@@ -93,6 +93,8 @@ func TestConversions(t *testing.T) {
 		"only a tier":    {from: withRule(`<Filter/>` + tier), warning: "no storage tiers"},
 		"all versions":   {from: withRule(`<Filter/><DelMarkerExpiration><Days>1</Days></DelMarkerExpiration>`), warning: "object lock"},
 		"invalid tag":    {from: store{"tagging": "<Tagging><TagSet><Tag><Key>aws:a</Key></Tag></TagSet></Tagging>"}, warning: "System tags"},
+		"website":        {from: store{"website": "<WebsiteConfiguration><IndexDocument><Suffix>i</Suffix></IndexDocument></WebsiteConfiguration>"}, stored: "<Suffix>i<"},
+		"hidden website": {from: store{"website": "denied"}},
 		"unreadable":     {from: store{"lifecycle": "denied"}, err: "AccessDenied"},
 		"cannot encrypt": {from: store{"encryption": "<SSEAlgorithm>AES256</SSEAlgorithm>"}, err: "no key"},
 	} {
