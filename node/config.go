@@ -147,7 +147,10 @@ type Config struct {
 
 	// BaseDomains are the domains clients address, such as "qs.example.com"; a host name
 	// below one names a bucket or zone. QingStorZone is the zone ID shown to clients.
-	BaseDomains  []string
+	BaseDomains []string
+
+	// WebsiteURL is one of the website domains as browsers reach it, such as https://sites.example.com.
+	WebsiteURL   string
 	QingStorZone string
 
 	// S3Region is the region of all buckets, as S3 clients see it.
@@ -427,6 +430,9 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("trusted %w", err))
 	}
 	if _, err := c.loadCertificate(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, err := c.websiteOrigin(); err != nil {
 		errs = append(errs, err)
 	}
 	if _, _, err := c.publicURLs(); err != nil {

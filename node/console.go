@@ -24,7 +24,7 @@ const defaultConsoleListen = "127.0.0.1:9001"
 func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
 	cfg := console.Config{
 		Sessions: sessions, IAM: n.iam, OIDC: oidc.NewVerifier(n.registry, n.iam.Now, n.log),
-		Admin: n.adminAPI, Memory: n.memory, Objects: n.objects, Usage: n.forClients(),
+		Admin: n.adminAPI, Memory: n.memory, Objects: n.objects, Usage: n.forClients(), WebsiteURL: n.websiteURL,
 		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.serveAsLoad(s3API, w, r) }),
 		TLS: n.certificate != nil, BaseDomains: n.cfg.BaseDomains, TrustedProxies: n.proxies,
 		Region: n.cfg.S3Region, Node: n.cfg.Name, Version: version.String(), Logger: n.log,

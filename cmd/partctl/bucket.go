@@ -17,7 +17,7 @@ import (
 
 func newBucket(e *env) *cobra.Command {
 	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketVerify(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e),
-		newBucketReplica(e), newBucketPromote(e), newBucketDelete(e))
+		newBucketWebsite(e), newBucketReplica(e), newBucketPromote(e), newBucketDelete(e))
 }
 
 // bucketOrders are by what buckets can be listed; what there is most of comes first.

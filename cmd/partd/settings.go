@@ -67,6 +67,8 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.S3URL })},
 	{key: "console_listen", kind: "host:port, auto or off", help: "listen address of the web console; auto means 127.0.0.1:9001 (:9001 in the container image), or off if that port is in use",
 		field: text(func(c *serveConfig) *string { return &c.node.ConsoleListen })},
+	{key: "website_url", kind: "URL", help: "one of website_domains as browsers reach it through a proxy, such as https://sites.example.com; used to show the addresses of sites; default: none",
+		field: text(func(c *serveConfig) *string { return &c.node.WebsiteURL })},
 	{key: "console_url", kind: "URL", help: "address at which browsers reach the console, such as https://console.example.com or https://example.com/console; required for OIDC sign-in, and under a path that the proxy does not remove; its host name or port must differ from that of s3_url; default: none",
 		field: text(func(c *serveConfig) *string { return &c.node.ConsoleURL })},
 	{key: "website_listen", kind: "host:port or off", help: "listen address for buckets that are published as websites",

@@ -31,6 +31,9 @@ type bucketSummary struct {
 	Public  *bool        `json:"public,omitempty"`
 	Usage   *bucketUsage `json:"usage,omitempty"`
 	Replica bool         `json:"replica,omitempty"` // shown with the usage
+
+	// WebsiteURL depends only on the name and on the settings of the node.
+	WebsiteURL string `json:"website_url,omitempty"`
 }
 
 // bucketUsage has the field names of a bucket in the admin API.
@@ -94,6 +97,9 @@ func (h *handler) summarize(ctx context.Context, who object.Subject, name string
 	b, err := h.Objects.BucketRights(ctx, name)
 	if err != nil {
 		return summary, err
+	}
+	if h.WebsiteURL != nil {
+		summary.WebsiteURL = h.WebsiteURL(name)
 	}
 	if err = judge.Check(who, object.ReadStats.Need(), b, ""); err == nil {
 		summary.Replica = b.Replica

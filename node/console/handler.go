@@ -47,6 +47,9 @@ type Config struct {
 	S3Port uint16 // 0 if the S3 API is off
 	TLS    bool   // the node has a certificate
 
+	// WebsiteURL returns the address that a bucket's site would have, or "" if the listener is off. It may be nil.
+	WebsiteURL func(bucket string) string
+
 	Region         string   // of the S3 API; default us-east-1
 	BaseDomains    []string // of the S3 API
 	TrustedProxies front.Proxies

@@ -22,6 +22,7 @@ var operations = strings.Fields(`
 	GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPolicyStatus GetBucketAcl GetBucketOwnershipControls
 	GetPublicAccessBlock PutPublicAccessBlock DeletePublicAccessBlock
 	GetBucketCors PutBucketCors DeleteBucketCors
+	GetBucketWebsite PutBucketWebsite DeleteBucketWebsite
 	GetBucketLifecycleConfiguration PutBucketLifecycleConfiguration DeleteBucketLifecycleConfiguration
 	GetBucketEncryption PutBucketEncryption DeleteBucketEncryption
 	GetBucketVersioning PutBucketVersioning GetObjectLockConfiguration PutObjectLockConfiguration
@@ -31,7 +32,7 @@ var operations = strings.Fields(`
 // overrides and headers in the form of parameters.
 var parameters = strings.Fields(`
 	acl attributes cors delete encryption legal-hold lifecycle list-type object-lock ownershipControls partNumber policy
-	policyStatus publicAccessBlock renameObject retention tagging uploadId uploads versionId versioning versions
+	policyStatus publicAccessBlock renameObject retention tagging uploadId uploads versionId versioning versions website
 	continuation-token delimiter encoding-type fetch-owner key-marker max-buckets max-keys max-parts max-uploads
 	part-number-marker prefix start-after upload-id-marker version-id-marker`)
 

@@ -94,12 +94,8 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 	if row.Owner != p.owner.Name {
 		return nil, fmt.Errorf("the bucket belongs to %q, not to %q, and its owner cannot change", row.Owner, p.owner.Name)
 	}
-	e.review.bucketPolicy(p.Item, p.policy)
-	if p.policyField != "" && e.differs(p.policyField, !samePolicy(row.Policy, p.policy)) {
-		if p.public && object.ReadPublicAccess(row.PublicAccess).BlockPolicies {
-			return nil, errors.New("the bucket has Block Public Access enabled, so a public policy is not allowed")
-		}
-		row.Policy = p.policy
+	if err := p.mergePolicy(e, &row); err != nil {
+		return nil, err
 	}
 	if p.CORSOrigins != nil && e.differs("cors_origins", !bytes.Equal(row.CORS, p.cors)) {
 		row.CORS = p.cors
@@ -114,6 +110,23 @@ func (p *bucketPlan) merge(e *edit) (metadata.ProvisionItem, error) {
 	}
 	setQuota(e, &row.Quota, p.Quota)
 	return &row, p.mergeVersioning(e, &row.Bucket)
+}
+
+func (p *bucketPlan) mergePolicy(e *edit, row *metadata.BucketSettings) error {
+	e.review.bucketPolicy(p.Item, p.policy)
+	want := row.Policy
+	if p.policyField != "" {
+		want = p.policy
+	}
+	want, err := p.websitePolicy(e, want, row.PublicAccess)
+	if err != nil || !e.differs(cmp.Or(p.policyField, "website"), !samePolicy(row.Policy, want)) {
+		return err
+	}
+	if p.public && object.ReadPublicAccess(row.PublicAccess).BlockPolicies {
+		return errors.New("the bucket has Block Public Access enabled, so a public policy is not allowed")
+	}
+	row.Policy = want
+	return nil
 }
 
 func (p *bucketPlan) mergeVersioning(e *edit, row *metadata.Bucket) error {

@@ -21,6 +21,7 @@ func (c *compiler) settings() []error {
 		addSetting(c, "lifecycle", metadata.SettingLifecycle, func(b manifest.Bucket) *[]byte { return b.Lifecycle }, lifecycle),
 		addSetting(c, "notifications", metadata.SettingNotification, func(b manifest.Bucket) *[]manifest.Notification { return b.Notifications }, notifications),
 		addSetting(c, "replication", metadata.SettingReplication, func(b manifest.Bucket) *[]manifest.Replication { return b.Replication }, replication),
+		addSetting(c, "website", metadata.SettingWebsite, func(b manifest.Bucket) *manifest.Website { return b.Website }, website),
 	)
 }
 

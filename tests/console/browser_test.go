@@ -75,7 +75,7 @@ func startBrowser(t testing.TB) *browser {
 	cmd := exec.Command(program, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars",
 		"--remote-debugging-pipe", "--user-data-dir="+profile, "--no-first-run", "--no-proxy-server",
 		"--disable-background-networking", "--disable-component-update",
-		"--host-resolver-rules=MAP "+consoleHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank")
+		"--host-resolver-rules=MAP "+consoleHost+" 127.0.0.1, MAP *."+websiteDomain+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank")
 	cmd.Env = append(os.Environ(), "HOME="+profile, "TMPDIR="+profile)
 	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{reads, writes}, &syscall.SysProcAttr{Setpgid: true}
 	b.must(cmd.Start())
@@ -118,7 +118,8 @@ func (b *browser) checkConduct() {
 	b.t.Helper()
 	foreign := slices.DeleteFunc(b.requests, func(address string) bool {
 		u, err := url.Parse(address)
-		return err == nil && (u.Scheme == "data" || strings.HasPrefix(address, pdfViewer) || u.Hostname() == "127.0.0.1" || u.Hostname() == consoleHost)
+		return err == nil && (u.Scheme == "data" || strings.HasPrefix(address, pdfViewer) || u.Hostname() == "127.0.0.1" || u.Hostname() == consoleHost ||
+			strings.HasSuffix(u.Hostname(), "."+websiteDomain))
 	})
 	if len(foreign)+len(b.complaints) > 0 {
 		b.t.Errorf("requests elsewhere: %q; complaints: %q", foreign, b.complaints)

@@ -31,6 +31,7 @@ func TestBucketSettings(t *testing.T) {
 	}{
 		{"usage", settingsPage.testUsage}, {"protection", settingsPage.testProtection}, {"deletion", settingsPage.testDeletion},
 		{"public", settingsPage.testPublic}, {"policy", settingsPage.testPolicy}, {"cors", settingsPage.testCORS},
+		{"website", settingsPage.testWebsiteRefusal},
 		{"lifecycle", settingsPage.testLifecycle}, {"qingstor", settingsPage.testQingStor}, {"limited", settingsPage.testLimitedKey},
 	} {
 		b.run(test.bucket, func(b *browser) {

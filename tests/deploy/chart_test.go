@@ -58,6 +58,8 @@ func TestTheChartRefusesBadValues(t *testing.T) {
 		{"ingress: {s3: {enabled: true}}", "set ingress.s3.host"},
 		{"ingress: {s3: {host: 'https://example.com'}}", "/ingress/s3/host"},
 		{"ingress: {s3: {enabled: true, host: a.test}, console: {enabled: true, host: a.test}}", "must differ"},
+		{"ingress: {website: {enabled: true, host: a.test}, console: {enabled: true, host: c.a.test}}", "a domain of their own"},
+		{"ingress: {website: {enabled: true, host: a.test, extraHosts: [c.test]}, console: {enabled: true, host: c.test}}", "a domain of their own"},
 		{"metrics: {prometheusRule: {enabled: true}}", "needs metrics.serviceMonitor"},
 		{"{tls: {existingSecret: a}, metrics: {serviceMonitor: {enabled: true}}}", "serverName"},
 		{"podLabels: {app.kubernetes.io/name: other}", "selects the pods"},
@@ -90,6 +92,8 @@ func TestChartValuesBecomeSettings(t *testing.T) {
 		{"bootstrap: false", 0, "BOOTSTRAP_EXPECT", ""},
 		{"ingress: {s3: {enabled: true, host: a.test, tlsSecret: a}}", 0, "S3_URL", "https://a.test"},
 		{"ingress: {s3: {enabled: true, host: a.test, virtualHosts: true}}", 0, "BASE_DOMAINS", "a.test"},
+		{"ingress: {website: {enabled: true, host: a.test}}", 0, "WEBSITE_DOMAINS", "a.test"},
+		{"website: {enabled: true}", 0, "WEBSITE_LISTEN", ":9002"},
 		{"ingress: {console: {enabled: true, host: a.test}}", 0, "CONSOLE_URL", "http://a.test"},
 		{"ingress: {console: {enabled: true, host: a.test, path: /ui/}}", 0, "CONSOLE_URL", "http://a.test/ui"},
 	} {
@@ -155,14 +159,14 @@ func TestChartPodsMeetTheRestrictedProfile(t *testing.T) {
 func TestChartIngressesLeadToTheirPorts(t *testing.T) {
 	m := rendered(t, fileText(t, allFeatures))
 	var routes []string
-	for _, ingress := range []networking.Ingress{m.s3, m.console} {
+	for _, ingress := range []networking.Ingress{m.s3, m.console, m.website} {
 		for _, rule := range ingress.Spec.Rules {
 			backend := rule.HTTP.Paths[0].Backend.Service
 			equalYAML(t, backend.Name, m.clients.Name)
 			routes = append(routes, backend.Port.Name+" "+rule.Host)
 		}
 	}
-	equalYAML(t, routes, "[s3 s3.example.com, s3 *.s3.example.com, console console.example.com]")
+	equalYAML(t, routes, "[s3 s3.example.com, s3 *.s3.example.com, console console.example.com, website *.sites.example.com, website www.example.org]")
 	equalYAML(t, m.s3.Spec.TLS, "[{secretName: public, hosts: [s3.example.com, '*.s3.example.com']}]")
 	equalYAML(t, m.s3.Spec.IngressClassName, "edge")
 	equalYAML(t, m.s3.Annotations, "size: '0'")

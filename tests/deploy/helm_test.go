@@ -78,6 +78,7 @@ type manifests struct {
 	budget         policy.PodDisruptionBudget
 	provisioning   core.ConfigMap
 	s3, console    networking.Ingress
+	website        networking.Ingress
 	monitor        customResource[monitorSpec]
 	alerts         customResource[ruleFile]
 }
@@ -134,6 +135,9 @@ func (m *manifests) field(header meta.PartialObjectMetadata) any {
 	}
 	if strings.HasSuffix(header.Name, "-console") {
 		ingress = &m.console
+	}
+	if strings.HasSuffix(header.Name, "-website") {
+		ingress = &m.website
 	}
 	return map[string]any{
 		"apps/v1 StatefulSet":                     &m.nodes,

@@ -51,6 +51,10 @@ service:
   type: ClusterIP
   annotations: {}
 
+# Serve published buckets on port 9002. ingress.website also turns this on.
+website:
+  enabled: false
+
 ingress:
   s3:
     enabled: false
@@ -65,6 +69,15 @@ ingress:
     host: ""
     # Such as /console.
     path: /
+    className: ""
+    annotations: {}
+    tlsSecret: ""
+  website:
+    enabled: false
+    # Sites are served at BUCKET.host.
+    host: ""
+    # Custom domains of sites.
+    extraHosts: []
     className: ""
     annotations: {}
     tlsSecret: ""

@@ -53,6 +53,8 @@ type Operator struct {
 	Hold          func() bool                           // keeps the node open until Release; false if it is closing
 	Release       func()
 
+	WebsiteURL func(bucket string) string // "" if the listener is off
+
 	// The three fields after ServesClients are used only once it returns true.
 	ServesClients func() bool
 	Objects       *object.Service

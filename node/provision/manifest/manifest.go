@@ -105,6 +105,7 @@ type Bucket struct {
 	Encryption      *bool
 	Notifications   *[]Notification
 	Replication     *[]Replication
+	Website         *Website
 }
 
 // Key is an access key. Its name is the access key ID.

@@ -215,10 +215,12 @@ func readBucket(item Item, v value) Bucket {
 		"encryption":    optional(&b.Encryption, value.encryption),
 		"notifications": optional(&b.Notifications, rules(readNotification)),
 		"replication":   optional(&b.Replication, rules(readReplication)),
+		"website":       optional(&b.Website, value.website),
 	})
 	v.exclude(given, "policy", "public_read")
 	v.exclude(given, "cors", "cors_origins")
 	v.checkLock(b)
+	v.checkWebsite(b)
 	return b
 }
 

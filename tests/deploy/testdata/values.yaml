@@ -6,6 +6,7 @@ settings: {access_log: off, allow_short_secrets: false, max_open_uploads: 200000
 ingress:
   s3: {enabled: true, host: s3.example.com, virtualHosts: true, tlsSecret: public, className: edge, annotations: {size: "0"}}
   console: {enabled: true, host: console.example.com}
+  website: {enabled: true, host: sites.example.com, extraHosts: [www.example.org]}
 metrics:
   serviceMonitor: {enabled: true, labels: {release: prometheus}, tlsConfig: {serverName: s3.example.com}}
   prometheusRule: {enabled: true, labels: {release: prometheus}}

@@ -16,6 +16,14 @@
   {{- if and .ingress.s3.enabled .ingress.console.enabled (eq .ingress.s3.host .ingress.console.host) }}
     {{- fail "ingress.console.host must differ from ingress.s3.host, or an uploaded page could steal console sessions" }}
   {{- end }}
+  {{- if (.ingress.website).enabled }}
+    {{- $sites := .ingress.website }}
+    {{- range $port, $other := omit .ingress "website" }}
+      {{- if and .enabled (or (hasSuffix (print "." $sites.host) (print "." .host)) (has .host $sites.extraHosts)) }}
+        {{- fail (printf "ingress.website includes ingress.%s.host; give websites a domain of their own" $port) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
   {{- if and .metrics.prometheusRule.enabled (not .metrics.serviceMonitor.enabled) }}
     {{- fail "metrics.prometheusRule needs metrics.serviceMonitor.enabled, because the alerts select its job" }}
   {{- end }}

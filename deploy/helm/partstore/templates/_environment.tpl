@@ -1,3 +1,8 @@
+{{/* Empty if websites are off. "helm upgrade --reuse-values" can leave both values out. */}}
+{{- define "partstore.servesWebsites" -}}
+{{- if or (.Values.website).enabled (.Values.ingress.website).enabled }}true{{ end }}
+{{- end }}
+
 {{/* The settings that the other resources depend on. */}}
 {{- define "partstore.fixedSettings" -}}
 data_dir: /data
@@ -7,6 +12,9 @@ store_dirs: [{{ range . }}/drive{{ . }}, {{ end }}]
 seeds: {{ include "partstore.name" . }}-peers:7072
 s3_listen: ":9000"
 console_listen: ":9001"
+{{- if include "partstore.servesWebsites" . }}
+website_listen: ":9002"
+{{- end }}
 admin_listen: ":7073"
 cluster_secret_file: /secrets/cluster_secret
 sealing_keys_file: /secrets/sealing_keys
@@ -33,6 +41,9 @@ log_format: json
 {{- range $port, $ingress := .Values.ingress }}
 {{- if .enabled }}
 {{ $port }}_url: http{{ if .tlsSecret }}s{{ end }}://{{ .host }}{{ .path | default "" | trimSuffix "/" }}
+{{- if eq $port "website" }}
+website_domains: {{ quote .host }}
+{{- end }}
 {{- if .virtualHosts }}
 base_domains: {{ quote .host }}
 {{- end }}

@@ -2,6 +2,7 @@
 {{- if .enabled }}
 {{- $hosts := list .host }}
 {{- if .virtualHosts }}{{ $hosts = append $hosts (print "*." .host) }}{{ end }}
+{{- if eq $port "website" }}{{ $hosts = prepend (.extraHosts | default list) (print "*." .host) }}{{ end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress

@@ -26,3 +26,6 @@ spec:
     - {name: s3, port: 9000, targetPort: s3{{ $protocol }}}
     - {name: qingstor, port: 7070, targetPort: qingstor{{ $protocol }}}
     - {name: console, port: 9001, targetPort: console{{ $protocol }}}
+    {{- if include "partstore.servesWebsites" . }}
+    - {name: website, port: 9002, targetPort: website{{ $protocol }}}
+    {{- end }}

@@ -57,6 +57,9 @@ spec:
             - {name: qingstor, containerPort: 7070}
             - {name: s3, containerPort: 9000}
             - {name: console, containerPort: 9001}
+            {{- if include "partstore.servesWebsites" . }}
+            - {name: website, containerPort: 9002}
+            {{- end }}
             - {name: peer, containerPort: 7071}
             - {name: gossip, containerPort: 7072}
             - {name: gossip-udp, containerPort: 7072, protocol: UDP}

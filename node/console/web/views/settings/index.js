@@ -11,10 +11,12 @@ import {policySection} from './policy.js';
 import {encryptionSection, versioningSections} from './protection.js';
 import {publicSections} from './public.js';
 import {usageSection} from './usage.js';
+import {websiteSection} from './website.js';
 
 const pages = [
   ['general', 'General', [usageSection, versioningSections, encryptionSection, deleteSection]],
   ['public', 'Public access', [publicSections]],
+  ['website', 'Website', [websiteSection]],
   ['policy', 'Policy', [policySection]],
   ['cors', 'CORS', [corsSection]],
   ['lifecycle', 'Lifecycle', [lifecycleSection]],

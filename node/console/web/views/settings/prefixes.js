@@ -1,10 +1,13 @@
-// Finds, adds and removes public prefixes in a bucket policy. Every other statement is kept as it is.
+// Finds, adds and removes public prefixes and the statement of a website in a bucket policy. Every other statement is kept as it is.
 
 const version = '2012-10-17'; // the first with the escapes ${*}, ${?} and ${$}
 
 const list = value => [value ?? []].flat();
 const hasOnly = (object, ...names) => Object.keys(object).every(name => names.includes(name));
 const is = (value, wanted) => list(value).length === 1 && list(value)[0] === wanted;
+
+const websiteSid = 'PartstoreWebsite'; // as in node/internal/publish
+const isWebsiteGrant = s => s.Sid === websiteSid && s.Effect === 'Allow';
 
 // parse returns null unless the policy can be written back without loss: JSON.parse drops repeated names and rounds numbers.
 function parse(text) {
@@ -58,7 +61,8 @@ export function addPrefix(text, bucket, prefix) {
   const pattern = policy.Version === version ? prefix.replace(/[*?$]/g, c => `\${${c}}`) : prefix;
   const resource = `arn:aws:s3:::${bucket}/${pattern}*`;
   policy.Statement = list(policy.Statement);
-  const statement = policy.Statement.find(s => allowsDownloads(s) && list(s.Resource).every(r => prefixOf(r, bucket, policy) !== null));
+  const statement = policy.Statement.find(s => !isWebsiteGrant(s) && allowsDownloads(s)
+    && list(s.Resource).every(r => prefixOf(r, bucket, policy) !== null));
   if (statement) statement.Resource = [...list(statement.Resource), resource];
   else policy.Statement.push({Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: [resource]});
   return write(policy);
@@ -76,6 +80,21 @@ export function removePrefix(text, bucket, prefix) {
   });
   return policy.Statement.length ? write(policy) : '';
 }
+
+export const hasWebsiteGrant = text => text.includes(`"${websiteSid}"`);
+
+function editStatements(text, edit) {
+  const policy = parse(text);
+  if (!policy) throw new Error('This form cannot edit the bucket policy without rewriting it. Use the Policy tab, or partctl bucket website.');
+  policy.Statement = edit(list(policy.Statement));
+  return policy.Statement.length ? write(policy) : '';
+}
+
+// addWebsiteGrant keeps an existing statement, which the owner may have narrowed.
+export const addWebsiteGrant = (text, bucket) => hasWebsiteGrant(text) ? text : editStatements(text, all =>
+  [...all, {Sid: websiteSid, Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${bucket}/*`}]);
+
+export const removeWebsiteGrant = text => editStatements(text, all => all.filter(s => !isWebsiteGrant(s)));
 
 const maxPolicy = 20 * 1024;
 
