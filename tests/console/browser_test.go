@@ -42,8 +42,6 @@ type browser struct {
 	calls   int
 	session string
 
-	unlocked []string // proxies whose password has been entered
-
 	requests   []string // URLs that the page asked for
 	complaints []string // exceptions, and breaches of the page's policy
 

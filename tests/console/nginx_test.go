@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -69,14 +68,13 @@ func (s *site) startNginx(upstream string) string {
 	return "http://" + strings.Replace(address, "127.0.0.1", consoleHost, 1) + proxyPath
 }
 
-// enterProxyPassword gives the browser the password once, if the address is that of a proxy.
+// enterProxyPassword gives the browser the password when a tab arrives at a proxy.
 func (b *browser) enterProxyPassword(address string) {
 	b.t.Helper()
 	origin, _, proxied := strings.Cut(address, proxyPath)
-	if !proxied || slices.Contains(b.unlocked, origin) {
+	if !proxied || b.eval("location.origin") == origin {
 		return
 	}
-	b.unlocked = append(b.unlocked, origin)
 	b.call("Page.navigate", object{"url": strings.Replace(origin, "//", "//"+proxyUser+":"+proxyPassword+"@", 1) + proxyPath + "robots.txt"}, nil)
 	b.awaitText("Disallow")
 }
