@@ -33,7 +33,9 @@ func (s *site) website(node int, bucket string) admin.Website {
 func (b *browser) awaitPage(address, status, text string) {
 	b.t.Helper()
 	b.until(func() bool {
-		b.open(address)
+		b.eval("window.left = true")
+		b.call("Page.navigate", object{"url": address}, nil)
+		b.await("!window.left && document.readyState === 'complete'")
 		return b.eval("performance.getEntriesByType('navigation')[0].responseStatus") == status && strings.Contains(b.text(), text)
 	}, func() string { return fmt.Sprintf("status %s and %q at %s", status, text, address) })
 }
