@@ -102,6 +102,7 @@ func TestZIPAndPDFAndPublicURL(t *testing.T) {
 		b.awaitDetails("notes", "ETag")
 		b.awaitNoText("Public URL")
 		b.goTo(objectsRoute("files", "key", "docs/report.pdf"))
+		b.click("Preview PDF")
 		b.until(b.showsGreen, func() string { return "the PDF is not drawn" })
 		b.checkView("pdf")
 		// The frame holds only Chromium's empty wrapper around the viewer.
@@ -117,6 +118,7 @@ func TestZIPAndPDFAndPublicURL(t *testing.T) {
 		s.s3("PUT", "/files/page.pdf", objectsActive["html"]+greenPDF, "Content-Type", "application/pdf; x=,text/html")
 		b.goTo(objectsRoute("files", "key", "page.pdf"))
 		b.awaitDetails("text/html")
+		b.click("Preview PDF")
 		b.until(b.showsGreen, func() string { return "the PDF is not drawn" })
 		if b.payloadRan() {
 			b.t.Error("its script ran")

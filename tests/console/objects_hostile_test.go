@@ -19,7 +19,7 @@ var objectsActive = map[string]string{
 	"html": "<!doctype html><script>" + objectsPayload + `</script><img src=x onerror="` + objectsPayload + `">`,
 	"svg":  `<svg xmlns="http://www.w3.org/2000/svg" onload="` + objectsPayload + `"><script>` + objectsPayload + "</script></svg>",
 	"js":   objectsPayload,
-	"pdf": "%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R/OpenAction<</S/JavaScript/JS(" + objectsPayload + ")>>>>endobj\n" +
+	"pdf": "%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R/OpenAction<</S/JavaScript/JS(app.alert(1))>>>>endobj\n" +
 		"2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 9 9]>>endobj\ntrailer<</Root 1 0 R>>",
 }
 
@@ -92,8 +92,8 @@ func TestUploadedContentNeverRuns(t *testing.T) {
 				key := keyOf(extension, contentType)
 				b.goTo(objectsRoute("active", "key", key))
 				b.await(js("document.querySelector('.drawer h2')?.innerText === %s", key))
-				b.await(js("!!document.querySelector('.preview.none, iframe.preview') || document.querySelector('pre.preview')?.textContent === %s", content))
-				b.await("!document.querySelector('iframe:not(.preview), object, embed, body script, pre.preview *')")
+				b.await(js("!!document.querySelector('.preview.none') || document.querySelector('pre.preview')?.textContent === %s", content))
+				b.await("!document.querySelector('iframe, object, embed, body script, pre.preview *')")
 				address := ticket(key) + "&response-content-type=text/html&response-content-disposition=inline"
 				_, saved := b.download(func() { b.call("Page.navigate", object{"url": address}, nil) })
 				if ran := b.payloadRan(); ran || string(saved) != content {

@@ -5,6 +5,7 @@ import {APIError} from '../../lib/api.js';
 import {el} from '../../lib/dom.js';
 import {size} from '../../lib/format.js';
 import {icon} from '../../lib/icons.js';
+import {button} from '../../lib/ui.js';
 import {contentURL} from './object.js';
 
 const maxText = 256 * 1024, maxImage = 50 * 1024 * 1024;
@@ -47,8 +48,15 @@ async function firstBytes(url, length, signal) {
   return bytes;
 }
 
-async function pdfPreview(url, signal) {
+// pdfPreview waits for a click, because a document's scripts can open dialogs that seem to come from the console.
+function pdfPreview(object, signal) {
   if (!navigator.pdfViewerEnabled) return unavailable('This browser has no PDF viewer. Download the document to read it.');
+  const box = el('div.preview.none', button('Preview PDF', async () => box.replaceWith(await pdfFrame(object, signal)), {icon: 'text'}));
+  return box;
+}
+
+async function pdfFrame(object, signal) {
+  const url = await contentURL(object, signal);
   const start = new TextDecoder().decode(await firstBytes(url, 1024, signal));
   if (!start.includes('%PDF-')) return unavailable('This object is not a PDF document. Download it to open it.');
   return el('iframe.preview', {src: `${url}&pdf#navpanes=0&view=FitH`, title: 'PDF preview', allow: 'fullscreen'});
@@ -72,7 +80,7 @@ export async function preview(object, info, signal) {
   const kind = kindOf(object.key, info.type);
   if (info.size === 0) return unavailable('This object is empty.');
   if (kind === 'image' && info.size > maxImage) return unavailable(`Images larger than ${size(maxImage)} have no preview.`);
+  if (kind === 'pdf') return pdfPreview(object, signal);
   const url = await contentURL(object, signal);
-  if (kind === 'pdf') return pdfPreview(url, signal);
   return ['image', 'video', 'audio'].includes(kind) ? mediaPreview(kind, url) : textPreview(url, info.size, kind, signal);
 }
