@@ -13,7 +13,7 @@ import (
 
 func TestMoveAndUndelete(t *testing.T) {
 	t.Parallel()
-	b, s := startBrowser(t), startSite(t, 3)
+	b, s := startBrowser(t), startProxiedSite(t, 3)
 	b.signIn(s.console(2), rootKey)
 	for _, part := range []struct {
 		name string
