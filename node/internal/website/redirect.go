@@ -57,7 +57,7 @@ func (q Request) withQuery(path string) string {
 	return path + "?" + escape(q.Query, inQuery)
 }
 
-// The punctuation that is not escaped. The replacement of a rule can have a query or a fragment.
+// The punctuation that is not escaped. The replacement of a rule can have a query or an anchor.
 const (
 	inKey         = "/-._~"
 	inQuery       = inKey + "!$&'()*+,;=:@?%[]"
