@@ -101,6 +101,7 @@ type (
 	RepairPolicy       = topology.RepairPolicy
 	RepairVerb         = topology.RepairVerb
 	ResealedKey        = objects.ResealedKey
+	PastEntry          = transfer.PastEntry
 	RestoreChange      = transfer.RestoreChange
 	RestorePlan        = transfer.RestorePlan
 	RestoreRequest     = transfer.RestoreRequest

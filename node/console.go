@@ -25,6 +25,7 @@ func (n *Node) newConsole(sessions *sts.Service, s3API http.Handler) http.Handle
 	cfg := console.Config{
 		Sessions: sessions, IAM: n.iam, OIDC: oidc.NewVerifier(n.registry, n.iam.Now, n.log),
 		Admin: n.adminAPI, Memory: n.memory, Objects: n.objects, Usage: n.forClients(), WebsiteURL: n.websiteURL,
+		History: n.registry, Targets: n.registry.Targets, Deliveries: n.manager.Deliveries,
 		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.serveAsLoad(s3API, w, r) }),
 		TLS: n.certificate != nil, BaseDomains: n.cfg.BaseDomains, TrustedProxies: n.proxies,
 		Region: n.cfg.S3Region, Node: n.cfg.Name, Version: version.String(), Logger: n.log,

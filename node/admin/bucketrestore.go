@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // BucketRestorer restores buckets to an earlier time.
@@ -101,10 +102,10 @@ type RestorePlan struct {
 }
 
 var (
-	showRestore  = shows[string, BucketRestore]("GET /v1/bucket/restore").parameter("bucket")
-	planRestore  = reveals[restorePlanQuery, RestorePlan]("GET /v1/bucket/restore/plan")
-	beginRestore = changes[RestoreRequest, BucketRestore]("POST /v1/bucket/restore", metadata.EventBucketRestore, "restore bucket")
-	abortRestore = changes[string, BucketRestore]("POST /v1/bucket/restore/abort", metadata.EventBucketRestore, "abort restore", "bucket").parameter("bucket")
+	showRestore  = shows[string, BucketRestore]("GET /v1/bucket/restore").parameter("bucket").inConsole(policy.ManageAccess)
+	planRestore  = reveals[restorePlanQuery, RestorePlan]("GET /v1/bucket/restore/plan").inConsole(policy.ManageAccess)
+	beginRestore = changes[RestoreRequest, BucketRestore]("POST /v1/bucket/restore", metadata.EventBucketRestore, "restore bucket").inConsole(policy.ManageAccess)
+	abortRestore = changes[string, BucketRestore]("POST /v1/bucket/restore/abort", metadata.EventBucketRestore, "abort restore", "bucket").parameter("bucket").inConsole(policy.ManageAccess)
 )
 
 type restorePlanQuery struct {

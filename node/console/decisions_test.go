@@ -82,6 +82,8 @@ func (b twin) steps(policy string) []step {
 		{"ObjectRetention", "in/a", "retention", "<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>" +
 			time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + "</RetainUntilDate></Retention>", ""},
 		{"ObjectLegalHold", "in/a", "legal-hold", "<LegalHold><Status>ON</Status></LegalHold>", ""},
+		{"BucketNotificationConfiguration", "", "notification", "<NotificationConfiguration/>", ""},
+		{"BucketReplication", "", "replication", replicationTo("standby", "Disabled"), "DELETE"},
 		{"BucketTagging", "", "tagging", tags, "DELETE"},
 		{"BucketCors", "", "cors", "<CORSConfiguration><CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>*</AllowedOrigin></CORSRule></CORSConfiguration>", "DELETE"},
 		{"BucketLifecycleConfiguration", "", "lifecycle",
@@ -130,6 +132,7 @@ func TestConsoleDecidesLikeSignedRequests(t *testing.T) {
 	scoped := f.newKey(admin.KeyRequest{User: "usr-owner", Scope: `{"Version":"2012-10-17","Statement":[
 		{"Effect":"Allow","Action":["s3:GetObject","s3:PutObject","s3:DeleteObject"],"Resource":"arn:aws:s3:::*/in/*"},
 		{"Effect":"Allow","Action":"s3:ListBucket","Resource":"arn:aws:s3:::*","Condition":{"StringLike":{"s3:prefix":"in/*"}}}]}`})
+	f.addTarget("standby", "s3", "usr-owner")
 	succeeded := map[string]bool{}
 	for _, tc := range []struct {
 		name, from, scheme string

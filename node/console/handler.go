@@ -6,6 +6,7 @@ package console
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -15,6 +16,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
@@ -35,6 +38,11 @@ type Config struct {
 	// Objects and Usage summarize buckets. Both are required.
 	Objects *object.Service
 	Usage   UsageRegistry
+
+	// History, Targets and Deliveries serve a bucket's history, notifications and replication. All are required.
+	History    historyRegistry
+	Targets    func(context.Context) ([]metadata.Target, error)
+	Deliveries func(ctx context.Context, bucket, kind string) ([]admin.FeedConsumer, error)
 
 	// Memory is the budget that request bodies count against. Default 128 MiB.
 	Memory *shares.Pool
@@ -87,6 +95,9 @@ func NewHandler(cfg Config) http.Handler {
 	h.private("GET /api/permissions", h.getPermissions)
 	h.handle("/api/s3", h.callS3)
 	h.private("GET /api/buckets", h.getBuckets)
+	h.private("GET /api/history", h.getHistory)
+	h.private("GET /api/targets", h.getTargets)
+	h.private("GET /api/deliveries", h.getDeliveries)
 	h.private("POST /api/ticket", h.issueTicket)
 	h.private("POST /api/share", h.share)
 	h.private("POST /api/public-url", h.publicURL)

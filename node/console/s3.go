@@ -21,6 +21,8 @@ var operations = strings.Fields(`
 	GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold
 	GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPolicyStatus GetBucketAcl GetBucketOwnershipControls
 	GetPublicAccessBlock PutPublicAccessBlock DeletePublicAccessBlock
+	GetBucketNotificationConfiguration PutBucketNotificationConfiguration
+	GetBucketReplication PutBucketReplication DeleteBucketReplication
 	GetBucketCors PutBucketCors DeleteBucketCors
 	GetBucketWebsite PutBucketWebsite DeleteBucketWebsite
 	GetBucketLifecycleConfiguration PutBucketLifecycleConfiguration DeleteBucketLifecycleConfiguration
@@ -34,6 +36,7 @@ var parameters = strings.Fields(`
 	acl attributes cors delete encryption legal-hold lifecycle list-type object-lock ownershipControls partNumber policy
 	policyStatus publicAccessBlock renameObject retention tagging uploadId uploads versionId versioning versions website
 	continuation-token delimiter encoding-type fetch-owner key-marker max-buckets max-keys max-parts max-uploads
+	notification replication
 	part-number-marker prefix start-after upload-id-marker version-id-marker`)
 
 // objectHeaders are stored with an object or describe its data. HeadObject returns them with the

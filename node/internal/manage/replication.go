@@ -50,6 +50,18 @@ func (o *Operator) awaitCurrent(ctx context.Context) error {
 // confirmedFeedStatus shows a replication as idle only if this node is up to date, and if the destination
 // has just confirmed that. People switch sites because of that word.
 func (o *Operator) confirmedFeedStatus(ctx context.Context) (admin.FeedStatus, error) {
+	return o.confirmFeeds(ctx, func(admin.FeedConsumer) bool { return true })
+}
+
+// Deliveries returns the confirmed state of a bucket's consumers of one kind.
+func (o *Operator) Deliveries(ctx context.Context, bucket, kind string) ([]admin.FeedConsumer, error) {
+	wanted := func(c admin.FeedConsumer) bool { return c.Bucket == bucket && c.Kind == kind && !c.BucketDeleted }
+	s, err := o.confirmFeeds(ctx, wanted)
+	return slices.DeleteFunc(s.Consumers, func(c admin.FeedConsumer) bool { return !wanted(c) }), err
+}
+
+// confirmFeeds returns all consumers, and contacts the destinations of the wanted ones.
+func (o *Operator) confirmFeeds(ctx context.Context, wanted func(admin.FeedConsumer) bool) (admin.FeedStatus, error) {
 	var behind error
 	if consumers, _ := o.Registry.Consumers(); slices.ContainsFunc(consumers, replicates) { // else nothing needs confirming
 		ctx, cancel := context.WithTimeout(ctx, confirmSyncTimeout)
@@ -63,7 +75,7 @@ func (o *Operator) confirmedFeedStatus(ctx context.Context) (admin.FeedStatus, e
 	g.SetLimit(confirmsAtOnce)
 	for i, c := range all {
 		switch d := &s.Consumers[i]; {
-		case d.State != admin.FeedIdle || !replicates(c.Consumer) || d.BucketDeleted:
+		case d.State != admin.FeedIdle || !replicates(c.Consumer) || d.BucketDeleted || !wanted(*d):
 		case behind != nil:
 			d.State, d.LastError = admin.FeedFailing, "cannot confirm that this node is up to date: "+behind.Error()
 		default:

@@ -56,21 +56,27 @@ func (r *Catalog) PlanRestore(ctx context.Context, req RestoreRequest, after str
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (RestorePlan, error) { return planRestore(rows, req, after) })
 }
 
-func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan RestorePlan, err error) {
+// openPast returns the state at req.To, and a cursor over the keys with req.Prefix.
+func openPast(rows pebble.Reader, req RestoreRequest) (PastState, *objects.VersionCursor, error) {
 	var u objects.UsageRow
 	if _, err := txn.GetRow(rows, objects.UsageKey(req.Bucket), u.Code); err != nil {
-		return plan, err
+		return PastState{}, nil, err
 	}
 	var b objects.Bucket
 	if _, err := txn.GetRow(rows, txn.BucketKey(req.Bucket), b.Code); err != nil {
-		return plan, err
+		return PastState{}, nil, err
 	}
 	cursor, err := objects.NewVersionCursor(rows, req.Bucket, req.Prefix)
+	return PastState{req.To, u.Base, req.To.Before(u.Horizon), b.Promoted()}, cursor, err
+}
+
+func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan RestorePlan, err error) {
+	past, cursor, err := openPast(rows, req)
 	if err != nil {
 		return plan, err
 	}
 	defer func() { err = errors.Join(err, cursor.Close()) }()
-	past, size, last := PastState{req.To, u.Base, req.To.Before(u.Horizon), b.Promoted()}, 0, ""
+	size, last := 0, ""
 	for ok := cursor.Seek(after + "\x00"); ok; ok = cursor.NextKey() {
 		if plan.Checked == maxRestoreChecks || len(plan.Changes)+len(plan.Skipped) == maxRestoreChanges || size >= maxRestoreBytes {
 			plan.Next = last
