@@ -119,6 +119,8 @@ func explainHistory(err error) error {
 		return refuse(http.StatusConflict, "NoHistory", "The history is available once the migration of this bucket is finished.")
 	case errors.Is(err, metadata.ErrReplicaBucket):
 		return refuse(http.StatusConflict, "NoHistory", "This bucket is a replica. Use the history of its source, or promote it first.")
+	case errors.Is(err, metadata.ErrFeedFull):
+		return refuse(http.StatusConflict, "NoHistory", "The history is available once the notification backlog of this bucket is no longer full.")
 	case errors.Is(err, metadata.ErrBucketState):
 		return refuse(http.StatusConflict, "VersioningRequired", "Enable versioning to browse and restore this bucket as it was at any time from then on.")
 	}

@@ -12,6 +12,7 @@ import * as uploads from './upload/index.js';
 import access from './views/access/index.js';
 import buckets from './views/buckets.js';
 import cluster from './views/cluster/index.js';
+import bucketHistory from './views/history/index.js';
 import objects from './views/objects/index.js';
 import settings from './views/settings/index.js';
 import signIn from './views/signin.js';
@@ -20,6 +21,7 @@ import signIn from './views/signin.js';
 const routes = new Map([
   ['buckets', [buckets, 'buckets']],
   ['objects', [objects, 'buckets']],
+  ['history', [bucketHistory, 'buckets']],
   ['settings', [settings, 'buckets']],
   ['access', [access, 'access']],
   ['cluster', [cluster, 'cluster']],

@@ -21,5 +21,10 @@ const dates = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 
 // dateTime shows a time in the browser's time zone.
 export const dateTime = time => Number.isNaN(+new Date(time)) ? '' : dates.format(new Date(time));
 
+const preciseDates = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 'long'});
+
+// preciseTime also shows the seconds and the time zone.
+export const preciseTime = time => preciseDates.format(new Date(time));
+
 // shellWord quotes text for a command that the user copies.
 export const shellWord = word => /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

@@ -47,10 +47,11 @@ export const breadcrumbs = (crumbs, label = 'Breadcrumbs') => el('nav.crumbs', {
 export const tabs = (label, items, current) => el('nav.tabs', {'aria-label': label},
   items.map(([id, name, target]) => el('a', {href: target, 'aria-current': id === current ? 'page' : null}, name)));
 
-// bucketHeader starts the views of one bucket. current is 'objects' or 'settings'.
+// bucketHeader starts the views of one bucket. current is 'objects', 'history' or 'settings'.
 export const bucketHeader = (bucket, current, actions) => [
   pageHeader({title: userText(bucket), crumbs: [['Buckets', href('buckets')]], actions}),
-  tabs('Bucket', [['objects', 'Objects', href('objects', {bucket})], ['settings', 'Settings', href('settings', {bucket})]], current),
+  tabs('Bucket', [['objects', 'Objects'], ['history', 'History and restore'], ['settings', 'Settings']]
+    .map(([view, label]) => [view, label, href(view, {bucket})]), current),
 ];
 
 export const card = ({title, subtitle, actions}, ...content) => el('section.card',

@@ -10,6 +10,7 @@
 // view is {bucket, folder, deleted, signal}. Search results are at any depth below view.folder, but entries never
 // contains both a folder and something in it.
 
+import {navigate} from '../../lib/router.js';
 import {pickFiles, pickFolder} from '../../upload/index.js';
 import {createFolder} from './folders.js';
 import {copyEntries, moveEntries, renameEntry} from './move.js';
@@ -55,6 +56,7 @@ export const rowActions = [
 // and the others are next to the path.
 export const folderActions = [
   {label: 'Download folder', icon: 'download', run: downloadZIP},
+  {label: 'Go back in time', icon: 'clock', run: (_, {bucket, folder}) => navigate('history', {bucket, prefix: folder})},
   {label: 'New folder', icon: 'newFolder', writes: true, run: (_, {bucket, folder}) => createFolder(bucket, folder)},
   {label: 'Upload folder', icon: 'folder', writes: true, run: (_, {bucket, folder}) => pickFolder({bucket, prefix: folder})},
   {label: 'Upload files', icon: 'upload', kind: 'primary', writes: true, run: (_, {bucket, folder}) => pickFiles({bucket, prefix: folder})},

@@ -20,7 +20,7 @@ async function read({bucket, signal}, name) {
     const {text, xml, header} = await s3('GET', {bucket, query: {[name]: ''}, signal});
     return {text: xml ? indented(xml) : text, xml, format: header('X-Partstore-Setting-Format'), minimumSize: header(minimumSize)};
   } catch (error) {
-    if (name === 'policy' && error.status === 501) return {text: '', format: 'qingstor'};
+    if (['policy', 'notification'].includes(name) && error.status === 501) return {text: '', format: 'qingstor'};
     if (error.status === 404 && error.code && error.code !== 'NoSuchBucket') return {text: ''};
     throw error;
   }

@@ -7,9 +7,11 @@ import {bucketHeader, empty, linkButton, tabs} from '../../lib/ui.js';
 import {corsSection} from './cors.js';
 import {deleteSection} from './delete.js';
 import {lifecycleSection} from './lifecycle.js';
+import {notificationSections} from './notifications.js';
 import {policySection} from './policy.js';
 import {encryptionSection, versioningSections} from './protection.js';
 import {publicSections} from './public.js';
+import {replicationSections} from './replication.js';
 import {usageSection} from './usage.js';
 import {websiteSection} from './website.js';
 
@@ -20,6 +22,8 @@ const pages = [
   ['policy', 'Policy', [policySection]],
   ['cors', 'CORS', [corsSection]],
   ['lifecycle', 'Lifecycle', [lifecycleSection]],
+  ['notifications', 'Notifications', [notificationSections]],
+  ['replication', 'Replication', [replicationSections]],
 ];
 
 const notFound = () => el('section.card', empty({

@@ -1,0 +1,90 @@
+package console
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// moment returns a time that is after all earlier writes, and before all later ones.
+func moment() string {
+	const stampResolution = 20 * time.Millisecond
+	time.Sleep(stampResolution)
+	defer time.Sleep(stampResolution)
+	return time.Now().UTC().Format(time.RFC3339Nano)
+}
+
+func TestHistoryAndRestore(t *testing.T) {
+	t.Parallel()
+	b, s := startBrowser(t), startSite(t, 1)
+	expect := func(contents map[string]string) {
+		t.Helper()
+		for key, want := range contents {
+			if r := s.s3As(rootKey, "GET", "/work/"+key, ""); r.body != want && (want != "" || r.status != http.StatusNotFound) {
+				t.Fatalf("%s: %d %q, want %q", key, r.status, r.body, want)
+			}
+		}
+	}
+	s.s3("PUT", "/work", "")
+	b.signIn(s.console(1)+objectsRoute("work"), rootKey)
+	b.click("History and restore")
+	b.awaitText("History needs versioning")
+
+	s.s3("PUT", "/work?versioning", objectsVersioned)
+	for _, key := range []string{"plan.txt", "same.txt", "docs/report.txt", settingsMarkup} {
+		s.s3("PUT", objectPath("work", key), "good")
+	}
+	route := "#/history?bucket=work&at=" + moment()
+	for _, key := range []string{"plan.txt", "docs/report.txt", "docs/ransom.txt", "later/x"} {
+		s.s3("PUT", "/work/"+key, "bad")
+	}
+	s.s3("DELETE", objectPath("work", settingsMarkup), "")
+
+	b.goTo(route)
+	b.awaitText("plan.txt Changed since", settingsMarkup+" Deleted since", "same.txt 4 B")
+	b.awaitNoText("later/")
+	b.checkView("history")
+	b.click("docs/")
+	if _, content := b.download(func() { b.click("Download report.txt") }); string(content) != "good" {
+		t.Errorf("downloaded %q", content)
+	}
+	b.click("Restore this folder…")
+	b.awaitText("Delete docs/ransom.txt Restore docs/report.txt")
+	b.checkView("history-preview")
+	expect(map[string]string{"docs/report.txt": "bad"})
+	b.click("Start restore")
+	b.awaitText("Finished", "1 restored, 1 deleted", "report.txt 4 B")
+	expect(map[string]string{"docs/report.txt": "good", "docs/ransom.txt": "", "plan.txt": "bad"})
+	b.checkView("history-restored")
+
+	b.click("Undo the restore…")
+	b.click("Start restore")
+	b.awaitText("Finished", "2 restored, 0 deleted")
+	expect(map[string]string{"docs/report.txt": "bad", "docs/ransom.txt": "bad"})
+
+	b.goTo(route)
+	b.click("Restore this bucket…")
+	b.click("Start restore")
+	b.awaitText("Finished", "3 restored, 2 deleted", "plan.txt 4 B")
+	expect(map[string]string{"docs/report.txt": "good", "plan.txt": "good", "later/x": ""})
+	b.click("Restore this bucket…")
+	b.awaitText("would change nothing")
+	b.press("Escape")
+
+	b.choose("Date and time", "2020-01-02T03:04:05")
+	b.click("Restore this bucket…")
+	b.awaitText("Choose Show first")
+	b.click("Show")
+	b.awaitText("2 Jan 2020, 03:04:05", "is incomplete", "Nothing was here")
+	b.click("Restore this bucket…")
+	b.await("!!document.querySelector('dialog form:invalid')")
+	b.click("Restore from the incomplete history")
+	b.click("Start restore")
+	b.awaitText("Finished", "0 restored, 4 deleted")
+
+	b.signIn(s.console(1)+route, s.newKey(admin.KeyRequest{User: "usr-root", Expires: time.Now().Add(time.Hour)}))
+	b.awaitText("plan.txt Deleted since", "An administrator can restore")
+	b.awaitNoText("Restore this bucket")
+}
