@@ -1,7 +1,13 @@
 package console
 
 import (
+	"encoding/json"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -87,4 +93,42 @@ func TestHistoryAndRestore(t *testing.T) {
 	b.signIn(s.console(1)+route, s.newKey(admin.KeyRequest{User: "usr-root", Expires: time.Now().Add(time.Hour)}))
 	b.awaitText("plan.txt Deleted since", "An administrator can restore")
 	b.awaitNoText("Restore this bucket")
+	b.run("unfinished", func(b *browser) { testUnfinishedRestore(b, s, route) })
+}
+
+// A real restore ends too quickly to be watched, so a proxy reports the progress of a slow one.
+func testUnfinishedRestore(b *browser, s *site, route string) {
+	var current atomic.Pointer[admin.BucketRestore]
+	last, err := s.admin.BucketRestore(b.t.Context(), "work")
+	s.Must(err)
+	current.Store(&last)
+	report := func(state, problem string) *admin.BucketRestore {
+		r := last
+		r.ID, r.State, r.Problem, r.RestoreCounts = "slow", state, problem, admin.RestoreCounts{Checked: 3, Restored: 2}
+		current.Store(&r)
+		return &r
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addrs(1).Console}))
+	for pattern, respond := range map[string]func() *admin.BucketRestore{
+		"GET /api/admin/v1/bucket/restore":        current.Load,
+		"POST /api/admin/v1/bucket/restore":       func() *admin.BucketRestore { return report(admin.RestoreRunning, "") },
+		"POST /api/admin/v1/bucket/restore/abort": func() *admin.BucketRestore { return report(admin.RestoreAborted, "") },
+	} {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(respond()) })
+	}
+	proxy := httptest.NewServer(mux)
+	defer proxy.Close()
+
+	b.signIn(strings.Replace(proxy.URL, "127.0.0.1", consoleHost, 1)+"/"+route, rootKey)
+	b.click("Restore this bucket…")
+	b.click("Start restore")
+	b.await("document.querySelector('main progress')?.value === 0.5") // 3 of the 6 keys
+	b.awaitNoText("plan.txt")
+	report(admin.RestoreStalled, "the registry is full")
+	b.awaitText("Stalled", "the registry is full")
+	b.checkView("history-stalled")
+	b.click("Stop…")
+	b.click("Stop restore")
+	b.awaitText("Stopped", "Complete the restore", "plan.txt")
 }
