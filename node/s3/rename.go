@@ -67,12 +67,13 @@ func (c *call) renamedKey() (string, error) {
 	return key, checkKey(key)
 }
 
-// checkAmbiguousSource refuses the source "bucket/key" if that whole text is also the key of an
-// object: the client may mean either.
+// checkAmbiguousSource refuses the source "bucket/key" or "/key" if that whole text is also the key
+// of an object: the client may mean either.
 func (c *call) checkAmbiguousSource(ctx context.Context, key string) error {
 	sent := c.r.Header.Get(renameSource)
-	other := object.Target{Bucket: c.bucket.Name, Key: c.bucket.Name + "/" + key, Judge: c.Objects.NewJudge(ctx)}
-	if decoded, _ := url.PathUnescape(sent); cmp.Or(decoded, sent) != other.Key || checkKey(other.Key) != nil {
+	decoded, _ := url.PathUnescape(sent)
+	other := object.Target{Bucket: c.bucket.Name, Key: cmp.Or(decoded, sent), Judge: c.Objects.NewJudge(ctx)}
+	if other.Key == key || other.Key == "/"+c.bucket.Name+"/"+key || checkKey(other.Key) != nil {
 		return nil
 	}
 	who := c.subject()
@@ -84,7 +85,7 @@ func (c *call) checkAmbiguousSource(ctx context.Context, key string) error {
 	if object.IsAbsent(err) || errors.Is(err, object.ErrDenied) {
 		return nil
 	}
-	return cmp.Or(err, object.Refuse(signature.InvalidArgument, "The source is ambiguous because a key starts with the bucket name. Send it as /bucket/key."))
+	return cmp.Or(err, object.Refuse(signature.InvalidArgument, "The source is ambiguous because a key starts with a slash or the bucket name. Send it as /bucket/key."))
 }
 
 // notForRename are the prefixes of headers that ask for a change that a rename does not make.
