@@ -30,8 +30,9 @@ type extendRegistry interface {
 var _ extendRegistry = (*metadata.Raft)(nil)
 
 // Extend appends a payload to any object whose size is offset. With offset 0, it creates a missing
-// object from the draft. Unlike Append, it does not make the object Appendable.
-func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload) (metadata.Object, error) {
+// object from the draft. Unlike Append, it does not make the object Appendable. authorize checks
+// that the caller may append to an existing object.
+func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
 	registry, ok := s.cfg.Registry.(extendRegistry)
 	if !ok {
 		return metadata.Object{}, metadata.ErrNotAppendable
@@ -49,7 +50,7 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload) 
 	if err != nil {
 		return o, err
 	}
-	if err := cmp.Or(checkExtension(o, d, offset, p.Key), s.admitPlain(ctx, d.Bucket, o.Headers, o.DataKey, plainAppend)); err != nil {
+	if err := cmp.Or(authorize(o), checkExtension(o, d, offset, p.Key), s.admitPlain(ctx, d.Bucket, o.Headers, o.DataKey, plainAppend)); err != nil {
 		return o, err
 	}
 	switch number, err := registry.NextPart(ctx, o); {

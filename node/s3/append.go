@@ -19,7 +19,7 @@ func (c *call) appendObject(ctx context.Context, draft object.Draft, payload obj
 	if payload.Size == 0 {
 		return object.Refuse(signature.InvalidRequest, "Request body cannot be empty when a write offset is specified")
 	}
-	o, err := c.Objects.Extend(ctx, draft, int64(offset), payload)
+	o, err := c.Objects.Extend(ctx, draft, int64(offset), payload, c.authoriseTagsOf)
 	if err != nil {
 		return err
 	}

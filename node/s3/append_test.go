@@ -84,3 +84,23 @@ func TestAppendRefusals(t *testing.T) {
 	s.refuses(appendAt("log", 4, "x"), 400, "InvalidRequest")
 	s.hasContent("log", "oldx")
 }
+
+func TestAppendMustBeAllowedWithTheTagsThatItKeeps(t *testing.T) {
+	l := newPermissionLab(t)
+	l.newBucket()
+	allow := rule("Allow", l.user.id, "PutObject:*", "")
+	expect := func(key string, offset, status int) {
+		t.Helper()
+		if a := l.send(l.user, viaS3, appendAt(key, offset, "x")); a.status != status {
+			t.Errorf("append to %s = %d %s, want %d", key, a.status, a.body, status)
+		}
+	}
+	l.setPolicy(l.bucket, allow, rule("Deny", "*", "PutObjectTagging:*", ""))
+	expect("tagged", 7, 403)
+	expect("object", 7, 200)
+	l.setPolicy(l.bucket, allow, rule("Deny", "*", "PutObject:*", `"StringEquals":{"s3:RequestObjectTag/k":"old"}`))
+	expect("tagged", 7, 403)
+	expect("object", 8, 200)
+	l.setPolicy(l.bucket, allow)
+	expect("tagged", 7, 200)
+}

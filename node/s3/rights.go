@@ -144,11 +144,19 @@ func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) er
 	if _, err := c.authoriseSource(ctx, object.Target{Bucket: source.Bucket, Key: source.Key, VersionID: version}, readTags); err != nil {
 		return err
 	}
+	return c.authoriseTagsOf(source)
+}
+
+// authoriseTagsOf checks the write as if it had sent the tags of o, which its content gets.
+func (c *call) authoriseTagsOf(o metadata.Object) error {
+	if len(o.Tags) == 0 {
+		return nil
+	}
 	write, err := c.parseOperation()
 	if err != nil {
 		return err
 	}
-	write.Tags = source.Tags
+	write.Tags = o.Tags
 	return c.check(write, c.need().UnlessDenied(policy.S3PutObjectTagging), c.bucket, c.addr.key)
 }
 
