@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/node"
 )
@@ -55,12 +58,15 @@ func (l *permissionLab) setSite(inner string) {
 }
 
 func TestWebsite(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "access.log")
 	l := newPermissionLabOf(t, 1, func(c *node.Config) {
 		c.WebsiteListen, c.WebsiteDomains, c.ConsoleURL = "127.0.0.1:0", []string{"web.test"}, "https://console.web.test"
+		c.AccessLog, c.AccessLogPath = "errors", log
 	})
 	for name, test := range map[string]func(*permissionLab){
 		"configuration": siteConfiguration, "pages": sitePages, "permissions": sitePermissions,
 		"rules": siteRules, "hosts": siteHosts, "object redirects": siteObjectRedirects,
+		"access log": func(l *permissionLab) { siteAccessLog(l, log) },
 	} {
 		l.run(t, name, func(*testing.T) {
 			l.newBucket()
@@ -68,6 +74,22 @@ func TestWebsite(t *testing.T) {
 			test(l)
 		})
 	}
+}
+
+func siteAccessLog(l *permissionLab, path string) {
+	id := l.visit(page("/missing"), 404, "[404.html]").Get("X-Amz-Request-Id")
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		text, err := os.ReadFile(path)
+		l.Must(err)
+		_, rest, _ := strings.Cut(string(text), id)
+		if line, _, complete := strings.Cut(rest, "\n"); complete {
+			if !strings.Contains(line, `"code":"NoSuchKey"`) || !strings.Contains(line, `"key":"missing"`) {
+				l.T.Errorf("logged %s", line)
+			}
+			return
+		}
+	}
+	l.T.Error("the request was not logged")
 }
 
 func siteConfiguration(l *permissionLab) {

@@ -126,6 +126,7 @@ func (v *visit) findSite(ctx context.Context) (err error) {
 func (v *visit) Describe(a *dialect.Access) {
 	v.call.Describe(a)
 	a.Key = v.request.Key
+	a.Code = cmp.Or(a.Code, v.w.Header().Get("X-Amz-Error-Code")) // of a response with the error document
 }
 
 // Refuse implements dialect.Call.
