@@ -20,8 +20,13 @@ const (
 
 // folderPermissions tells the page what to offer in a folder. It authorizes nothing.
 type folderPermissions struct {
-	Write  bool `json:"write"`
-	Delete bool `json:"delete"`
+	Write          bool `json:"write"`
+	Delete         bool `json:"delete"` // objects or versions
+	DeleteVersions bool `json:"delete_versions,omitempty"`
+	Tag            bool `json:"tag,omitempty"`
+
+	// Replica is set if the user could make changes here, but the bucket accepts none.
+	Replica bool `json:"replica,omitempty"`
 
 	// Prefixes are those below the folder that the user's own policies name.
 	Prefixes []string `json:"prefixes"`
@@ -48,10 +53,15 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 		op.SetCondition(metadata.Condition{Kind: metadata.IfAbsent})
 	})
 	may := folderPermissions{
-		Write:    offer(uploader, object.CreateObject.Need()),
-		Delete:   offer(who, object.DeleteObject.Need()) || offer(who, policy.Needs(object.DeleteObject, policy.S3DeleteObjectVersion)),
-		Prefixes: []string{},
+		Write:          offer(uploader, object.CreateObject.Need()),
+		DeleteVersions: offer(who, policy.Needs(object.DeleteObject, policy.S3DeleteObjectVersion)),
+		Tag:            offer(who, object.WriteTags.Need()) || offer(who, policy.Needs(object.WriteTags, policy.S3PutObjectVersionTagging)),
 	}
+	may.Delete = may.DeleteVersions || offer(who, object.DeleteObject.Need())
+	if b.Replica {
+		may = folderPermissions{Replica: may.Write || may.Delete || may.Tag}
+	}
+	may.Prefixes = []string{}
 	for _, prefix := range who.NamedPrefixes(bucket) {
 		if prefix == folder || !strings.HasPrefix(prefix, folder) || len(may.Prefixes) == maxNamedPrefixes {
 			continue

@@ -21,7 +21,7 @@ func TestFolderPermissions(t *testing.T) {
 		user         user
 		prefix, want string
 	}{
-		{root, "", `{"write":true,"delete":true,"prefixes":[]}`},
+		{root, "", `{"write":true,"delete":true,"delete_versions":true,"tag":true,"prefixes":[]}`},
 		{f.newUser("stranger"), "", nothing},
 		{reader, "", `{"write":false,"delete":false,"prefixes":["a*b/"]}`},
 		{writer, "in/", writes},

@@ -3,6 +3,7 @@
 //   label, icon, kind  describe its button.
 //   writes, deletes    say that it needs this permission where the entries are. It is hidden from a key without it.
 //                      writes is 'elsewhere' if the user chooses the destination.
+//   permitted(may), if present, replaces that check.
 //   when(entries, view), if present, says whether it applies.
 //   run(entries, view) performs it. After one that writes or deletes, the list is read again, and a truthy result
 //                      clears the selection.
@@ -11,6 +12,7 @@
 // contains both a folder and something in it.
 
 import {navigate} from '../../lib/router.js';
+import {mayUndelete} from '../../lib/permissions.js';
 import {pickFiles, pickFolder} from '../../upload/index.js';
 import {createFolder} from './folders.js';
 import {copyEntries, moveEntries, renameEntry} from './move.js';
@@ -20,23 +22,30 @@ import {undelete} from './restore.js';
 import {share} from './share.js';
 import {downloadZIP} from './zip.js';
 
-export const isPermitted = ({writes, deletes}, may) => (!writes || (writes === true ? may.write : may.writeElsewhere)) && (!deletes || may.delete);
+export const isPermitted = ({writes, deletes, permitted}, may) => permitted ? permitted(may)
+  : (!writes || (writes === true ? may.write : may.writeElsewhere)) && (!deletes || may.delete);
 
 const isObject = ([entry]) => !entry.folder && !entry.deleted;
 
-const undeleting = {label: 'Undelete', icon: 'undo', writes: true, run: (entries, {bucket, signal}) => undelete(bucket, entries, signal)};
+const undeleting = {
+  label: 'Undelete', icon: 'undo', writes: true, permitted: mayUndelete, run: (entries, {bucket, signal}) => undelete(bucket, entries, signal),
+};
 const deleting = {label: 'Delete', icon: 'trash', deletes: true, run: (entries, {bucket, signal}) => deleteEntries(bucket, entries, signal)};
 
-const exist = entries => entries.every(e => !e.deleted);
+// onExisting makes an action skip the deleted entries of a selection, as it skips the deleted objects in a folder.
+const onExisting = run => ({
+  when: entries => entries.some(e => !e.deleted), run: (entries, view) => run(entries.filter(e => !e.deleted), view),
+});
+
 const relocating = [
-  {label: 'Rename', icon: 'edit', writes: true, deletes: true, when: entries => entries.length === 1 && exist(entries), run: renameEntry},
-  {label: 'Move', icon: 'move', writes: 'elsewhere', deletes: true, when: exist, run: moveEntries},
-  {label: 'Copy', icon: 'copy', writes: 'elsewhere', when: exist, run: copyEntries},
+  {label: 'Rename', icon: 'edit', writes: true, deletes: true, when: entries => entries.length === 1 && !entries[0].deleted, run: renameEntry},
+  {label: 'Move', icon: 'move', writes: 'elsewhere', deletes: true, ...onExisting(moveEntries)},
+  {label: 'Copy', icon: 'copy', writes: 'elsewhere', ...onExisting(copyEntries)},
 ];
 
 // On a phone, those without a kind are in the menu "Actions".
 export const selectionActions = [
-  {label: 'Download ZIP', icon: 'download', when: entries => entries.some(e => !e.deleted), run: downloadZIP},
+  {label: 'Download ZIP', icon: 'download', ...onExisting(downloadZIP)},
   {...undeleting, when: (entries, {deleted}) => deleted && entries.some(e => e.deleted || e.folder)},
   ...relocating,
   {...deleting, kind: 'danger'},

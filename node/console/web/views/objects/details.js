@@ -3,7 +3,7 @@
 import {openDialog} from '../../lib/dialog.js';
 import {el, userText} from '../../lib/dom.js';
 import {count, size} from '../../lib/format.js';
-import {folderPermissions} from '../../lib/permissions.js';
+import {folderPermissions, mayUndelete} from '../../lib/permissions.js';
 import {badge, button, copyButton, facts, notice, region, time} from '../../lib/ui.js';
 import {nameOf, versioningOf} from './listing.js';
 import {download, head, publicURL} from './object.js';
@@ -74,9 +74,9 @@ export function showDetails(bucket, key, onChange) {
   const unreadable = (object, error, versioned) => [
     notice(error.status === 403 ? 'warn' : 'info', error.message),
     !versionId && el('div.actions', error.status === 404
-      ? versioned && may.write && button('Undelete', () => undelete(bucket, [{key}], signal).then(changed), {kind: 'primary', icon: 'undo'})
+      ? versioned && mayUndelete(may) && button('Undelete', () => undelete(bucket, [{key}], signal).then(changed), {kind: 'primary', icon: 'undo'})
       : may.delete && button('Delete', () => remove(), {icon: 'trash'})),
-    error.code === 'CustomerKey' && tagSection(object, signal),
+    error.code === 'CustomerKey' && tagSection(object, may, signal),
   ];
 
   const readable = (object, info, publicRow) => [
@@ -88,7 +88,7 @@ export function showDetails(bucket, key, onChange) {
     properties(object, info, publicRow),
     info.metadata.length > 0 && section('Metadata', () =>
       facts(info.metadata.map(([name, value]) => [userText(name.slice('x-amz-meta-'.length)), headerText(value)]))),
-    tagSection(object, signal),
+    tagSection(object, may, signal),
   ];
 
   async function render() {

@@ -34,18 +34,22 @@ export async function createFolder(bucket, parent) {
   toast('Folder created');
 }
 
-// listingDenied is the page for a user who may not list here, but may have access to a prefix or be allowed to upload.
-export async function listingDenied(bucket, folder, signal) {
-  const address = location.hash, {prefixes} = await folderPermissions(bucket, folder, signal);
-  const link = prefix => href('objects', {bucket, prefix});
+// choosePrefix offers the prefixes below a folder that the user has been given, and opens the only one. It resolves to
+// false if there are none. link(prefix) returns an address, or false for a prefix that the view cannot show.
+export async function choosePrefix(bucket, folder, link, signal) {
+  const address = location.hash, prefixes = (await folderPermissions(bucket, folder, signal)).prefixes.filter(link);
   signal.throwIfAborted();
   if (prefixes.length === 1 && location.hash === address) location.replace(link(prefixes[0]));
-  if (prefixes.length > 0) {
-    return empty({
-      icon: 'folder', title: 'Choose a folder', text: 'Your access is limited to these prefixes.',
-      actions: prefixes.map(prefix => linkButton(userText(prefix), link(prefix), {icon: 'folder'})),
-    });
-  }
+  return prefixes.length > 0 && empty({
+    icon: 'folder', title: 'Choose a folder', text: 'Your access is limited to these prefixes.',
+    actions: prefixes.map(prefix => linkButton(userText(prefix), link(prefix), {icon: 'folder'})),
+  });
+}
+
+// listingDenied is the page for a user who may not list here, but may have access to a prefix or be allowed to upload.
+export async function listingDenied({bucket, deleted, sort}, folder, signal) {
+  const choices = await choosePrefix(bucket, folder, prefix => href('objects', {bucket, prefix, deleted, sort}), signal);
+  if (choices) return choices;
   const name = input({required: true, value: folder});
   async function onSubmit() {
     const prefix = name.value, asTyped = prefix.endsWith('/') || await listPage({bucket, prefix}, signal).catch(() => false);

@@ -50,6 +50,11 @@ const noBucket = () => empty({
 const versioningOff = bucket => notice('info', 'This bucket does not keep deleted objects. To keep them, enable versioning in its ',
   el('a', {href: href('settings', {bucket})}, 'settings'), '.');
 
+const replicaNotice = () => notice('info', 'This bucket is a replica, so it is read-only. Make changes in its source.');
+
+// cannotBrowse tells a user who may not list here from one who only may not list versions.
+const cannotBrowse = ({bucket, prefix}, signal) => listPage({bucket, prefix}, signal).then(() => false, error => error.status === 403);
+
 export default function objects({root, params, session, signal, setTitle}) {
   const state = Object.fromEntries(['bucket', 'prefix', 'after', 'search', 'sort', 'deleted', 'key'].map(name => [name, params.get(name) ?? '']));
   const {bucket} = state, folder = folderOf(state.prefix);
@@ -160,10 +165,10 @@ export default function objects({root, params, session, signal, setTitle}) {
     showSelection();
     if (page instanceof Error) {
       if (page.code === 'NoSuchBucket') return noBucket();
-      if (page.status === 403 && !state.deleted && !state.search) return listingDenied(bucket, folder, signal);
+      if (page.status === 403 && !state.search && (!state.deleted || await cannotBrowse(state, current))) return listingDenied(state, folder, current);
       throw page;
     }
-    return [versioning === 'Off' && versioningOff(bucket), scan ? showScan(scan, current) : showPage(page)];
+    return [may.replica && replicaNotice(), versioning === 'Off' && versioningOff(bucket), scan ? showScan(scan, current) : showPage(page)];
   }
 
   function oninput() {

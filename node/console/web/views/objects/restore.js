@@ -97,7 +97,8 @@ export async function undelete(bucket, entries, signal) {
     plan: () => ({
       verb: 'Undelete', done: 'Undeleted', unit: 'object',
       nothing: 'There is nothing to undelete: these objects exist, or have no version with data.',
-      note: suspendedWarning(versioning) || el('p', 'The last version of each deleted object becomes current again.'),
+      note: suspendedWarning(versioning) || el('p', 'The last version of each deleted object becomes current again. ',
+        'Removing delete markers makes the bucket’s history until now incomplete. If you plan to restore the bucket, do that first.'),
       find: signal => lastVersions(bucket, entries, signal),
       each: bringBack,
     }),

@@ -36,7 +36,7 @@ function editTags(object, tags) {
     el('p.hint', `Use letters, digits, spaces and +-=._:/@. Limits: ${maxTags} tags, 128 characters per key, 256 per value.`));
 }
 
-export function tagSection(object, signal) {
+export function tagSection(object, may, signal) {
   async function edit() {
     if (!await editTags(object, await tagsOf(object, signal))) return;
     toast('Tags saved');
@@ -45,6 +45,6 @@ export function tagSection(object, signal) {
   const element = section('Tags', async () => {
     const tags = await tagsOf(object, signal);
     return tags.length ? facts(tags.map(pair => pair.map(userText))) : el('p.muted', 'No tags.');
-  }, button('Edit tags', edit, {kind: 'quiet.small', icon: 'edit'}));
+  }, may.tag ? button('Edit tags', edit, {kind: 'quiet.small', icon: 'edit'}) : undefined);
   return element;
 }

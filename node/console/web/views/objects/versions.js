@@ -33,7 +33,7 @@ export function versionSection({bucket, key, versionId: shownID}, {show, changed
       !v.deleted && !v.latest && may.write && button('Restore', async () => await restoreVersion(v, current(), signal) && changed(),
         {kind: 'small', title: 'Restore this version'}),
       !v.deleted && action('Download this version', 'download', () => download(v)),
-      may.delete && action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash',
+      may.delete_versions && action(`Permanently delete this ${v.deleted ? 'delete marker' : 'version'}`, 'trash',
         async () => await deleteVersion(v) && changed()),
     ]},
   ];
