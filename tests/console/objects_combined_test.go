@@ -111,4 +111,8 @@ func combinedPrefix(b *browser, s *site) {
 	b.click("plan.txt")
 	b.awaitDetails("No tags")
 	b.awaitNoText("Edit tags")
+	b.press("Escape")
+	b.awaitDialogs(0)
+	b.click("History and restore")
+	b.awaitText("The history is complete since", "plan.txt")
 }

@@ -6,6 +6,7 @@ import {field, form, input} from '../../lib/form.js';
 import {preciseTime} from '../../lib/format.js';
 import {href, navigate, refresh, remember} from '../../lib/router.js';
 import {bucketHeader, button, card, empty, linkButton, notice, region} from '../../lib/ui.js';
+import {choosePrefix} from '../objects/folders.js';
 import {folderOf} from '../objects/listing.js';
 import {pastFolder, pastPath} from './folder.js';
 import {previewRestore} from './preview.js';
@@ -57,7 +58,8 @@ export default function bucketHistory({root, params, session, signal, setTitle})
       }
     }
     fill(earliest, 'The history is complete since ',
-      el('a', {href: href('history', {...place, at: page.earliest_exact})}, preciseTime(page.earliest_exact)), '.');
+      el('a', {href: href('history', {...place, at: page.earliest_exact})}, preciseTime(page.earliest_exact)),
+      '. Undeleting an object or permanently deleting a version can move this time forward.');
   }
   const toolbar = el('div.toolbar');
   const listing = region(async () => {
@@ -69,7 +71,8 @@ export default function bucketHistory({root, params, session, signal, setTitle})
         pastFolder(place, page, after),
       ];
     } catch (error) {
-      const explanation = unavailable(error, bucket);
+      const link = prefix => prefix.endsWith('/') && href('history', {...place, prefix});
+      const explanation = error.status === 403 ? await choosePrefix(bucket, prefix, link, signal) : unavailable(error, bucket);
       if (!explanation) throw error;
       picker.hidden = toolbar.hidden = true;
       return explanation;
