@@ -60,6 +60,7 @@ func combinedDeletedResults(b *browser, s *site) {
 	b.click("Move")
 	b.fill("Folder", "to")
 	b.click("Continue")
+	b.awaitText("still count toward quotas")
 	b.confirm("Move 2 objects", "Move")
 	b.awaitText("Moved 2 objects")
 	s.expectBucket("mixed", "b/other=b/other", "to/1.txt=a/1.txt", "to/2.txt=b/2.txt")
@@ -114,5 +115,15 @@ func combinedPrefix(b *browser, s *site) {
 	b.press("Escape")
 	b.awaitDialogs(0)
 	b.click("History and restore")
+	b.awaitText("The history is complete since", "plan.txt")
+	b.click("Settings")
+	b.awaitText("cannot change these settings")
+
+	const twoPrefixes = `{"Version": "2012-10-17", "Statement": [
+		{"Effect": "Allow", "Action": "s3:Get*", "Resource": ["arn:aws:s3:::scoped/a/*", "arn:aws:s3:::scoped/b/*"]},
+		{"Effect": "Allow", "Action": ["s3:ListBucket", "s3:ListBucketVersions"], "Resource": "arn:aws:s3:::scoped",
+			"Condition": {"StringLike": {"s3:prefix": ["a/*", "b/*"]}}}]}`
+	b.signIn(s.console(1)+"#/history?bucket=scoped", s.newKey(admin.KeyRequest{User: "usr-root", Scope: admin.Document(twoPrefixes)}))
+	b.confirm("Choose a folder", "a/")
 	b.awaitText("The history is complete since", "plan.txt")
 }

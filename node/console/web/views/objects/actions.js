@@ -11,8 +11,8 @@
 // view is {bucket, folder, deleted, signal}. Search results are at any depth below view.folder, but entries never
 // contains both a folder and something in it.
 
-import {navigate} from '../../lib/router.js';
 import {mayUndelete} from '../../lib/permissions.js';
+import {navigate} from '../../lib/router.js';
 import {pickFiles, pickFolder} from '../../upload/index.js';
 import {createFolder} from './folders.js';
 import {copyEntries, moveEntries, renameEntry} from './move.js';

@@ -51,10 +51,13 @@ const replacePlan = ({done, keepSource}, items, versioning) => ({
 
 // firstPlan replaces nothing, and then offers to replace the objects that were in the way.
 function firstPlan(operation, sources, versioning) {
-  const {verb, done, keepSource} = operation, conflicts = [];
+  const {verb, done, keepSource, leavesVersions} = operation, conflicts = [];
   return {
     verb, done, unit: 'object', nothing: 'These objects no longer exist.',
-    note: el('p.muted', 'Folders with the same name are merged. You are asked before an object is replaced. Keep this page open until the end.'),
+    note: [
+      el('p.muted', 'Folders with the same name are merged. You are asked before an object is replaced. Keep this page open until the end.'),
+      leavesVersions && notice('info', 'Versioning keeps all versions under the old names, where they still count toward quotas.'),
+    ],
     find: signal => itemsOf(sources, signal),
     async each(item, signal) {
       // Moving a/a/ up one level would put a/a/a/x onto a/a/x, which is a source too.
@@ -100,9 +103,10 @@ const dialogFor = operation => async (entries, {bucket, folder, signal}) => {
   if (await work?.catch(() => 0)) return 1; // also if the form was closed too late to prevent it
   if (!chosen) return 0;
   const {place, sources} = chosen, versioning = await versioningOf(place.bucket, signal);
+  const leavesVersions = !keepSource && (place.bucket === bucket ? versioning : await versioningOf(bucket, signal)) === 'Enabled';
   return bulkDialog({
     title, intro: [describe(entries), el('p', 'To ', el('strong', userText(`${place.bucket}/${name ? sources[0].target.key : place.prefix}`)))],
-    plan: () => (oneObject ? replacePlan : firstPlan)(operation, sources, versioning),
+    plan: () => (oneObject ? replacePlan : firstPlan)({...operation, leavesVersions}, sources, versioning),
   });
 };
 

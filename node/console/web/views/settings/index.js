@@ -3,7 +3,7 @@
 import {s3} from '../../lib/api.js';
 import {el, fill} from '../../lib/dom.js';
 import {href} from '../../lib/router.js';
-import {bucketHeader, empty, linkButton, tabs} from '../../lib/ui.js';
+import {bucketHeader, empty, linkButton, notice, tabs} from '../../lib/ui.js';
 import {corsSection} from './cors.js';
 import {deleteSection} from './delete.js';
 import {lifecycleSection} from './lifecycle.js';
@@ -38,7 +38,8 @@ export default async function settings({root, params, session, signal, setTitle}
   setTitle(`${title} · ${bucket}`);
   const content = el('div.settings',
     tabs('Settings', pages.map(([tab, label]) => [tab, label, href('settings', {bucket, tab})]), current),
-    el('div.stack', sections.map(section => section({bucket, session, signal}))));
+    el('div.stack', session.scope?.bucket && notice('info', 'Your access key is limited to objects, and cannot change these settings.'),
+      sections.map(section => section({bucket, session, signal}))));
   fill(root, bucketHeader(bucket, 'settings'), content);
   // The sections report every other error.
   await s3('HEAD', {bucket, signal}).catch(error => error.status === 404 && content.replaceWith(notFound()));
