@@ -15,7 +15,7 @@ import (
 
 func TestNotificationAndReplicationSettings(t *testing.T) {
 	t.Parallel()
-	b, s := startBrowser(t), startSite(t, 1, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })
+	b, s := startBrowser(t), startProxiedSite(t, 1, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })
 	var down atomic.Bool
 	store := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addrs(1).S3})
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

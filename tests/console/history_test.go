@@ -24,7 +24,7 @@ func moment() string {
 
 func TestHistoryAndRestore(t *testing.T) {
 	t.Parallel()
-	b, s := startBrowser(t), startSite(t, 1)
+	b, s := startBrowser(t), startProxiedSite(t, 1)
 	expect := func(contents map[string]string) {
 		t.Helper()
 		for key, want := range contents {

@@ -42,7 +42,7 @@ func (b *browser) awaitPage(address, status, text string) {
 
 func TestWebsites(t *testing.T) {
 	t.Parallel()
-	b, s := startBrowser(t), startSite(t, 1, serveWebsites)
+	b, s := startBrowser(t), startProxiedSite(t, 1, serveWebsites)
 	b.run("settings", func(b *browser) { settingsPage{b, s, "app"}.testWebsite() })
 	b.run("Hugo on one node", func(b *browser) { testHugo(b, s, 1) })
 	b.run("Hugo on three nodes", func(b *browser) { testHugo(b, startSite(b.t, 3, serveWebsites), 3) })
