@@ -111,6 +111,8 @@ export function region(render) {
       if (error.status === undefined) reportError(error);
       content = errorState(error, element.reload);
     }
+    // New content would close a menu under the user's pointer.
+    while (call === latest && element.querySelector('.menu:popover-open')) await new Promise(resolve => setTimeout(resolve, 100));
     if (call !== latest) return;
     const hadFocus = element.contains(document.activeElement);
     fill(element, content);
