@@ -174,7 +174,7 @@ var owner = map[string][]string{
 	"github.com/aws/smithy-go":                {"internal/load/store"},
 	"go.yaml.in/yaml/v3":                      {"cmd/partd", "internal/load/mix", "internal/load/faults", "node/provision/manifest", "tests/alerts", "tests/monitoring"},
 	"golang.org/x/time":                       {"node/remote"},
-	"golang.org/x/text":                       {"node/qingstor", "internal/textfile", "node/console/internal/zipstream"},
+	"golang.org/x/text":                       {"node/qingstor", "internal/textfile", "node/console"},
 	"github.com/pires/go-proxyproto":          {"node/front"},
 	"golang.org/x/crypto/x509roots/fallback":  {"internal/authorities"},
 	"github.com/nats-io/nats.go":              {"node/target"},
