@@ -85,6 +85,7 @@ func (b twin) steps(policy string) []step {
 		{"BucketNotificationConfiguration", "", "notification", "<NotificationConfiguration/>", ""},
 		{"BucketReplication", "", "replication", replicationTo("standby", "Disabled"), "DELETE"},
 		{"BucketTagging", "", "tagging", tags, "DELETE"},
+		{"BucketWebsite", "", "website", "<WebsiteConfiguration><IndexDocument><Suffix>index.html</Suffix></IndexDocument></WebsiteConfiguration>", "DELETE"},
 		{"BucketCors", "", "cors", "<CORSConfiguration><CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>*</AllowedOrigin></CORSRule></CORSConfiguration>", "DELETE"},
 		{"BucketLifecycleConfiguration", "", "lifecycle",
 			"<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>", "DELETE"},
