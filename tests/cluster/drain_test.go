@@ -2,22 +2,37 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
+
+// startDrain waits until the cluster allows a drain. It refuses one while a busy node responds too late.
+func startDrain(c *testcluster.Cluster, through int, drive layout.StoreID) (plan admin.StorePlan) {
+	c.T.Helper()
+	c.Await("the drain is allowed", func() (err error) {
+		plan, err = adminOf(c, through).DecideStore(c.T.Context(), admin.StoreDecision{Store: drive, Duty: "draining", Reason: "test"})
+		if !errors.Is(err, admin.ErrMargin) {
+			c.Must(err)
+		}
+		return err
+	})
+	return plan
+}
 
 // A drive that was drained may be destroyed at the moment when the cluster says
 // that nothing is on it that is needed, and two more nodes lost once it says so.
@@ -30,21 +45,27 @@ func TestDrainedDriveMayBeDestroyed(t *testing.T) {
 	look := func() admin.Store { return nodeNamed(c, other, drained).Stores[0] }
 	store := look()
 	d := admin.StoreDecision{Store: store.ID, Duty: "draining", Reason: "test", DryRun: true}
-	plan, err := adminOf(c, more[0]).DecideStore(t.Context(), d)
-	if err != nil || plan.Done || plan.Problem != "" || plan.Slots != store.Slots || plan.Bytes == 0 || plan.Targets != 6 {
-		t.Fatalf("plan %+v, %v", plan, err)
-	}
-	d.DryRun = false
-	plan, err = adminOf(c, more[0]).DecideStore(t.Context(), d)
-	c.Must(err)
+	c.Await("a plan with all other nodes", func() error {
+		plan, err := adminOf(c, more[0]).DecideStore(t.Context(), d)
+		if err != nil || plan.Done || plan.Slots != store.Slots || plan.Bytes == 0 {
+			t.Fatalf("plan %+v, %v", plan, err)
+		}
+		if plan.Problem != "" || plan.Targets != 6 {
+			return fmt.Errorf("plan %+v", plan)
+		}
+		return nil
+	})
+	plan := startDrain(c, more[0], store.ID)
 	if !plan.Done {
 		t.Fatalf("plan %+v", plan)
 	}
 	c.Eventually("the store is drained", func() bool { store = look(); return store.Slots+store.Leaving == 0 })
 	l, err := adminOf(c, other).Events(t.Context(), 100)
-	says := fmt.Sprintf("draining: %d slots to ", plan.Slots)
+	const says = "draining: %d slots to " // without those whose new node was slow to respond at that moment
 	if err != nil || !slices.ContainsFunc(l.Events, func(e admin.Event) bool {
-		return e.Kind == metadata.EventSlotsMove && e.Store != nil && *e.Store == store.ID && strings.HasPrefix(e.Reason, says)
+		var slots int
+		_, err := fmt.Sscanf(e.Reason, says, &slots)
+		return e.Kind == metadata.EventSlotsMove && e.Store != nil && *e.Store == store.ID && err == nil && 0 < slots && slots <= plan.Slots
 	}) {
 		t.Errorf("no event says %q: %+v, %v", says, l.Events, err)
 	}
@@ -86,8 +107,7 @@ func TestAPartThatWasUnderWayDuringADrainIsHealedAtOnce(t *testing.T) {
 	}
 	placed.Wait()
 	look := func() admin.Store { return nodeNamed(c, 1, 7).Stores[0] }
-	_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: look().ID, Duty: "draining", Reason: "test"})
-	c.Must(err)
+	startDrain(c, 1, look().ID)
 	c.Eventually("the store is drained", func() bool { s := look(); return s.Slots+s.Leaving == 0 })
 	close(drained)
 	c.Must(puts.Wait())

@@ -75,9 +75,7 @@ func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
 		awaitWork(c, kind, "is over", func(w admin.Work) bool { return w == admin.Work{} })
 	}
 	follow("move", func() int64 {
-		plan, err := operator.DecideStore(ctx, admin.StoreDecision{Store: nodeNamed(c, 1, 4).Stores[0].ID, Duty: "draining"})
-		c.Must(err)
-		return plan.Bytes
+		return startDrain(c, 1, nodeNamed(c, 1, 4).Stores[0].ID).Bytes
 	})
 	follow("scheme", func() int64 {
 		_, err := operator.ChangeScheme(ctx, admin.SchemeChange{To: layout.Scheme{Data: 1, Parity: 2}})
