@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
@@ -14,7 +13,7 @@ import (
 // A leader that was cut off in the middle of adding a member does not take it
 // for one: the next leader need not know of it.
 func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })
@@ -44,7 +43,7 @@ func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
 
 // A change of the members that is being decided on is made before another begins.
 func TestServersAreChangedOneAfterTheOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -13,7 +12,7 @@ import (
 
 // Once a second voter is in the log, committed or not, the leader must ask it.
 func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		defer w.close()
 		w.form(2)
@@ -53,7 +52,7 @@ func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
 // Every node sees each acknowledged write while one voter becomes three, and after the first is cut off.
 func TestReadsAreCurrentWhileVotersAreAdded(t *testing.T) {
 	for seed := range uint64(5) {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			w := newWorld(t, seed+1, 1)
 			defer w.close()
 			w.form(2)

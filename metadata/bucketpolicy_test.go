@@ -3,13 +3,12 @@ package metadata
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 )
 
 // Below Version7 the bucket and its policy take two commands. The result must be the same.
 func TestCreateBucketWithPolicyInEachVersion(t *testing.T) {
 	for _, version := range []Version{Version6, Version7} {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			w := newWorld(t, 1, 1)
 			promisesOf(w)
 			w.form(1)

@@ -2,12 +2,11 @@ package metadata
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
 func TestCommandsAreChangesAndTimeIsNone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		p := w.theLeader()
 		time.Sleep(time.Second)

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -15,7 +14,7 @@ import (
 )
 
 func TestIdleSingleNodeWritesOnlyItsDailyAudit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.DigestInterval, c.SpaceInterval = 10*time.Minute, time.Hour }
 		w.form(1)

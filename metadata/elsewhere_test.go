@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -67,7 +66,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 	rng := testrand.New(t)
 	for range 8 {
 		seed := rng.Uint64()
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			w, voter, other := pair(t, seed)
 			w.net.setWeather(weather{delay: time.Duration(1+rng.IntN(5)) * time.Millisecond})
@@ -131,7 +130,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 	for _, way := range []string{"back", "removed", "given up"} {
 		t.Run(way, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				w, voter, other := pair(t, 1)
 				ref := newUpload(t, voter, "b", "k")
 				w.crash(other, 0, 0, 0)
@@ -206,7 +205,7 @@ func TestWithAMirrorTheOtherCopyMayBeAway(t *testing.T) {
 
 // A node that joins has no drives yet, and nobody waits for it.
 func TestNobodyWaitsForANewcomer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(1)
 		lone := w.theLeader()

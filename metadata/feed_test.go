@@ -3,7 +3,6 @@ package metadata
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -33,7 +32,7 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 // An entry that only the voter of two nodes has would be lost with its drive, and its change number
 // used again. After such a loss, the recovered registry has paused its consumers.
 func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w, voter, other := pair(t, 1)
 		raiseUnasked(t, voter.Raft, Version7)
 		w.within(time.Minute, "version", func() bool { return other.Knows(Version7) })

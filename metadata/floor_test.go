@@ -3,7 +3,6 @@ package metadata
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -50,7 +49,7 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 		"three of five, and one is gone": {nodes: 5, copied: []int{1, 2, 3}, gone: []int{0}, serves: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				w, all := newForgetfulWorld(t, tc.nodes)
 				old := map[int]*virtualDisk{}
 				for _, i := range tc.copied {
@@ -100,7 +99,7 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 // and comes back as a copy of before. The one log that has the entry is enough.
 func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
 	for _, nodes := range []int{2, 3, 3, 3, 3} { // who stands for election first is chance
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			w, all := newForgetfulWorld(t, nodes)
 			lead, heal := all[0], func() {}
 			if nodes == 3 {
@@ -135,7 +134,7 @@ func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
 // An only voter is elected without sending a message. It must still wait for the other node, which
 // may know that it is a stale copy, and it must be possible to close it meanwhile.
 func TestAnOnlyVoterStoresNoTermBeforeAdmission(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 2)
 		voter := w.theLeader()
 		term := voter.raft.CurrentTerm()

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,7 +17,7 @@ import (
 )
 
 func TestPaceIgnoresASlowAppendNowAndThen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		var p pace
 		appends := func(n int, took time.Duration, err error) {
 			for range n {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -58,7 +57,7 @@ func TestMarksAreKept(t *testing.T) {
 // A voter that comes back as an earlier copy of itself is told before it has a say,
 // comes back as a generation that nobody has heard of, and is filled.
 func TestAnEarlierCopyHasNoSay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.solid, w.forked = true, true
 		w.calm = weather{delay: time.Millisecond}

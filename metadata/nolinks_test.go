@@ -4,7 +4,6 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -23,7 +22,7 @@ func (f fatFS) Unwrap() vfs.FS { return f.FS }
 // Where files cannot be linked, snapshots are made, sent and started from all the
 // same.
 func TestSnapshotsWithoutLinks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.fs = disk.LinkFS{FS: fatFS{c.fs}} }
 		w.form(3)

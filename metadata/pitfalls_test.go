@@ -13,7 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -103,7 +102,7 @@ func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 // A follower hears of a commit with the next entries from its leader. On an idle
 // cluster there are none: a read after a write costs one more message, and no time-out.
 func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		const delay = time.Millisecond
 		w.net.setWeather(weather{delay: delay})
@@ -129,7 +128,7 @@ func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 
 // The first write after a quiet time may find that the leader's connections are gone.
 func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 10 {
 			time.Sleep(7 * time.Second)
@@ -149,7 +148,7 @@ func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
 // A leader that has only non-voters on its side is none, however many they are
 // and whatever they answer.
 func TestPitfallNonVotersConfirmNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		opened := 0
 		w.tune = func(c *Config) {
@@ -216,7 +215,7 @@ func (p *Raft) voterIDs() (ids []layout.NodeID) {
 // bubble shows that no goroutine waits for such a future.
 func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
 	for seed := range uint64(3) {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			w := newWorld(t, seed, 1)
 			w.net.setWeather(weather{delay: time.Millisecond})
 			w.form(3)
@@ -250,7 +249,7 @@ func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
 // A forwarded command that was held up since an earlier term must not act: its
 // sender has long asked somebody else.
 func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]
@@ -280,7 +279,7 @@ func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
 // Who comes while a round is under way gets the answer of the next one: the one
 // under way may have been asked before something that was acknowledged since.
 func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		var asked atomic.Int64
@@ -309,7 +308,7 @@ func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 // The monotonic clock of a leader goes back: registry time stands still until it
 // has caught up, and above all does not wrap around.
 func TestAClockThatGoesBackStopsRegistryTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]

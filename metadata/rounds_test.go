@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -22,7 +21,7 @@ func TestOnlySlowRoundsOverlap(t *testing.T) {
 		"frozen peer": {[]time.Duration{time.Minute}, maxRounds},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var workers, callers sync.WaitGroup
 				var mu sync.Mutex

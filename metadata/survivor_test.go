@@ -47,6 +47,10 @@ func TestRecoveredCopyIsACluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	// The other two nodes are a majority, so only a read makes sure that this copy has every part.
+	if _, err := n.Parts(t.Context(), ref, -1, 100); err != nil {
+		t.Fatal(err)
+	}
 	late := testPart(50, MinPartSize, layout.NewAttemptID(inc, n.Now(), 50))
 	for _, n := range old.nodes {
 		old.stop(n)

@@ -2,14 +2,13 @@ package metadata
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
 // A node that was away gets all that it missed, though that is more than fits into
 // a message.
 func TestTrimmedEntriesFollow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/testrand"
@@ -84,7 +83,7 @@ type ledger struct {
 
 func goBack(t *testing.T, seed uint64) *ledger {
 	l := &ledger{}
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w := newWorld(t, seed, 1)
 		w.solid = true

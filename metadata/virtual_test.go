@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/history"
@@ -87,7 +86,7 @@ func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[stri
 	hits = map[string]int{}
 	var operations []history.Operation
 	asked := 0
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(t, seed, []time.Duration{1, 10, 60, 60}[rng.IntN(4)])
 		w.calm = weather{delay: w.pace * time.Millisecond}

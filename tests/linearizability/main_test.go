@@ -4,6 +4,17 @@
 // A run is a sequence of rounds. Each round injects faults while the clients of several histories
 // work, removes the faults, reads the final state, and checks each history. The run's seed and the
 // round's number determine a round, so it can be repeated alone.
+//
+// Sixteen clients, in four histories, use both APIs on the same keys through random nodes. One
+// history has a bucket with versioning, object lock and a changing quota. Each round has two
+// faults (nemesis_test.go), mostly of the leader. A frozen node resumes with requests that were
+// sent while it was frozen, so a leader that did not confirm its leadership would return stale
+// data. The registries take a snapshot every 200 entries.
+//
+// A run fails if a fault was tried twice and never confirmed, or if a history cannot be checked
+// within two minutes. Histories with fewer than 60 definite responses do not count. A history ends
+// after 32 indefinite operations, because each one doubles the search space. A versioned bucket is
+// checked as a whole instead of key by key, so its history ends after 10 indefinite writes.
 package linearizability
 
 import (

@@ -1,0 +1,40 @@
+package metadata
+
+import (
+	"runtime"
+	"sync"
+	"testing"
+	"testing/synctest"
+)
+
+// bubbles counts the running bubbles that limit the process to one processor.
+var bubbles struct {
+	sync.Mutex
+	running    int
+	processors int // GOMAXPROCS before the first of them
+}
+
+// inBubble is synctest.Test, on one processor if the race detector is on.
+//
+// Go 1.26 runs all timers of a bubble in one race detector context (timer.unlockAndRun in the
+// runtime). Goroutines that receive from expired timers on two processors use that context at the
+// same time, which crashes the detector. See also https://go.dev/issue/78156. The detector still
+// finds races on one processor, because it checks synchronization, not timing.
+func inBubble(t *testing.T, f func(*testing.T)) {
+	t.Helper()
+	if raceDetector {
+		bubbles.Lock()
+		if bubbles.running++; bubbles.running == 1 {
+			bubbles.processors = runtime.GOMAXPROCS(1)
+		}
+		bubbles.Unlock()
+		defer func() {
+			bubbles.Lock()
+			defer bubbles.Unlock()
+			if bubbles.running--; bubbles.running == 0 {
+				runtime.GOMAXPROCS(bubbles.processors)
+			}
+		}()
+	}
+	synctest.Test(t, f)
+}
