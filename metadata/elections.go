@@ -101,6 +101,9 @@ func (r *Raft) standWhenDeposed() {
 // A node that steps down for a candidate of a later term is a follower in the old one
 // until it has stored the new one. Raft's library answers no question meanwhile.
 func (r *Raft) standAgain(term uint64) bool {
+	if r.lead.transferredTerm.Load() == term {
+		return false // the successor may not have reached the other voters yet
+	}
 	vacant := func() bool {
 		if err := r.await(r.ctx, r.raft.VerifyLeader); !errors.Is(err, raft.ErrNotLeader) {
 			return false

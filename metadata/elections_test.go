@@ -2,12 +2,15 @@ package metadata
 
 import (
 	"math/rand/v2"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/layout"
 )
 
 // newQuietWorld is a cluster with the time-outs of production on a fast network.
@@ -23,7 +26,7 @@ func newQuietWorld(t *testing.T, nodes int) *world {
 // Machines that stand still for up to two seconds, again and again, elect a few
 // times an hour. With fixed time-outs it was each time that it hit the leader.
 func TestElectionsFollowBusyMachines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		w := newQuietWorld(t, 3)
 		before := w.leaders()[0].raft.CurrentTerm()
@@ -44,7 +47,7 @@ func TestElectionsFollowBusyMachines(t *testing.T) {
 // On quiet machines a leader that dies costs what the configured time-out has it
 // cost.
 func TestADeadLeaderCostsLittleOnQuietMachines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 5)
 		var pauses []time.Duration
 		for range 30 {
@@ -81,7 +84,7 @@ func TestTheLibraryGetsAShorterTimeout(t *testing.T) {
 
 // Heartbeats come no more often than an idle leader can afford, and never count as late.
 func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(3 * time.Minute) // delays during the formation are forgotten
 		lead := w.theLeader()
@@ -108,7 +111,7 @@ func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 
 // The only voter waits for nobody, when it is new and when it starts again.
 func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		begun := time.Now()
 		w := newQuietWorld(t, 1)
 		for range 3 {
@@ -128,7 +131,7 @@ func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
 // A leader that has stepped down for want of answers, and that the others still
 // follow, does not wait for anybody's time to be up.
 func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(10 * time.Second)
 		lead := w.leaders()[0]
@@ -165,7 +168,7 @@ func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 
 func TestPatience(t *testing.T) {
 	const least = 400 * time.Millisecond
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		p := newPatience(least)
 		sleep := func(d time.Duration) { // awake
 			for end := time.Now().Add(d); time.Now().Before(end); p.beat() {
@@ -208,7 +211,7 @@ func TestPatience(t *testing.T) {
 }
 
 func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		p := newPatience(400 * time.Millisecond)
 		for i, took := range []time.Duration{1000, 700, 900, 1200, 2000} {
 			time.Sleep(took * time.Millisecond)
@@ -227,7 +230,7 @@ func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
 
 // A node that is slow leaves leadership to another.
 func TestASlowNodeDoesNotLead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 2 * paceAppends {
 			newUpload(t, w.running()[0], "b", "k") // so that the paces are known
@@ -246,6 +249,63 @@ func TestASlowNodeDoesNotLead(t *testing.T) {
 		})
 		if slow.Status().Slow != time.Second {
 			t.Errorf("it says that it stands still for %s", slow.Status().Slow)
+		}
+		w.close()
+	})
+}
+
+// delayedStreams calls delay before each write to a Raft connection that the node has opened.
+type delayedStreams struct {
+	StreamLayer
+	delay func()
+}
+
+func (s delayedStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, error) {
+	conn, err := s.StreamLayer.Dial(to, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return delayedConn{conn, s.delay}, nil
+}
+
+type delayedConn struct {
+	net.Conn
+	delay func()
+}
+
+func (c delayedConn) Write(b []byte) (int, error) {
+	c.delay()
+	return c.Conn.Write(b)
+}
+
+// A leader can learn of its successor's term from the response to a heartbeat, before any voter has
+// been asked. It then looks like a leader that nobody has replaced.
+func TestATransferIsNotUndoneByTheOldLeader(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var slow atomic.Pointer[process]
+		w := newWorld(t, 1, 1)
+		w.tune = func(c *Config) {
+			self := c.Node
+			c.HeartbeatTimeout = DefaultHeartbeatTimeout
+			c.Raft = delayedStreams{c.Raft, func() {
+				if p := slow.Load(); p != nil && p.node.id == self && p.raft.State() == raft.Candidate {
+					time.Sleep(DefaultHeartbeatTimeout / 3)
+				}
+			}}
+		}
+		w.calm = weather{delay: time.Millisecond}
+		w.net.setWeather(w.calm)
+		w.form(3)
+		for round := range 5 {
+			time.Sleep(2 * standPause)
+			old := w.theLeader()
+			next := slices.DeleteFunc(w.running(), func(p *process) bool { return p == old })[0]
+			slow.Store(next)
+			err := old.HandOverTo(t.Context(), next.node.id)
+			time.Sleep(2 * time.Second)
+			if err != nil || w.theLeader() != next {
+				t.Errorf("transfer %d: %v; the old leader leads: %t", round, err, w.theLeader() == old)
+			}
 		}
 		w.close()
 	})

@@ -171,10 +171,12 @@ func (r *Raft) transfer(ctx context.Context, s seat) error {
 	r.lead.transfers.Store(true)
 	defer r.lead.transfers.Store(false)
 	r.followUp()
+	r.lead.transferredTerm.Store(r.raft.CurrentTerm())
 	err := r.await(ctx, func() raft.Future { return r.raft.LeadershipTransferToServer(s.server.ID, s.server.Address) })
 	if err == nil {
 		return nil
 	}
+	r.lead.transferredTerm.Store(0)
 	r.lead.mu.Lock()
 	defer r.lead.mu.Unlock()
 	if r.lead.hung == nil {

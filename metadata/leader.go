@@ -32,6 +32,9 @@ type leadership struct {
 	// behind.
 	recent atomic.Uint64
 
+	// transferredTerm is the last term that this node ended, or is ending, with a transfer.
+	transferredTerm atomic.Uint64
+
 	transfers  atomic.Bool // it is handing over
 	reloading  sync.Mutex  // held by followUp
 	full       atomic.Bool // nothing that grows the registry is taken; see noteRoom
