@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -54,5 +55,36 @@ func endEmptyGroups(t *testing.T, atOnce bool) {
 	}
 	if ended, err := r.EndGroups(t.Context()); err != nil || ended != 0 {
 		t.Errorf("%d groups ended again: %v", ended, err)
+	}
+}
+
+// A scheme change adds groups and then sets the class. The leader may end the groups in between.
+func TestSetClassReportsEndedGroupsAsAConflict(t *testing.T) {
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = willing{} })
+	r, ctx := c.leader(), t.Context()
+	stock(t, r)
+	c.eventually("version 4", func() bool { return r.RaiseVersion(ctx, Version4) == nil })
+	first, _ := r.LocalTopology()
+	pair := layout.Scheme{Data: 1, Parity: 1}
+	added := []layout.Group{{Epoch: 1, Slots: first.Groups[0].Slots[:2], Purpose: layout.Purpose{Class: layout.StandardClass, Scheme: pair}}}
+	class := layout.Class{Name: layout.StandardClass, Scheme: pair, Version: 1}
+	if err := r.SetClass(ctx, first.Class(layout.StandardClass)); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.SetClass(ctx, class); !errors.Is(err, ErrInvalid) {
+		t.Errorf("a scheme that never had groups: %v, want ErrInvalid", err)
+	}
+
+	if err := r.AddGroups(ctx, added); err != nil {
+		t.Fatal(err)
+	}
+	if ended, err := r.EndGroups(ctx); err != nil || ended != 1 {
+		t.Fatalf("%d groups ended, want 1: %v", ended, err)
+	}
+	if err := r.SetClass(ctx, class); !errors.Is(err, ErrClassChanged) {
+		t.Errorf("a scheme whose groups have ended: %v, want ErrClassChanged", err)
+	}
+	if err := errors.Join(r.AddGroups(ctx, added), r.SetClass(ctx, class)); err != nil {
+		t.Errorf("the second attempt: %v", err)
 	}
 }

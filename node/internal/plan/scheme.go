@@ -73,15 +73,23 @@ func survived(groups []layout.Group, scheme layout.Scheme, places map[layout.Sto
 // ChangeScheme implements admin.Service. Whatever it does is in the registry, so that one
 // that ended half-way is finished by the same wish again.
 func (p *Planner) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
-	// New groups count as old until the scheme is set, so the leader's clean-up of empty old
-	// groups can get in between.
+	err = retryOnConflict(func() error {
+		plan, err = p.TryScheme(ctx, c, false)
+		return err
+	})
+	return plan, err
+}
+
+// retryOnConflict repeats a change whose view of the topology was outdated by the leader's
+// background work: closing the class, ending empty groups or splitting groups.
+func retryOnConflict(change func() error) (err error) {
 	const tries = 5
 	for range tries {
-		if plan, err = p.TryScheme(ctx, c, false); !errors.Is(err, metadata.ErrClassChanged) {
+		if err = change(); !errors.Is(err, metadata.ErrClassChanged) && !errors.Is(err, metadata.ErrGroupsExist) {
 			break
 		}
 	}
-	return plan, err
+	return err
 }
 
 // TryScheme makes one attempt to change the scheme. With auto, the scheme keeps following the number of drives.
@@ -217,6 +225,10 @@ func CountReencoding(ctx context.Context, count PartCounter, groups []layout.Gro
 
 // PauseScheme implements admin.Service.
 func (p *Planner) PauseScheme(ctx context.Context, pause bool) error {
+	return retryOnConflict(func() error { return p.tryPause(ctx, pause) })
+}
+
+func (p *Planner) tryPause(ctx context.Context, pause bool) error {
 	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return err

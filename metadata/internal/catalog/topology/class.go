@@ -18,8 +18,23 @@ import (
 
 // SetClass decides where new parts go, if c.Version is still that of the class, else it
 // returns ErrClassChanged. There must be groups of its scheme. Since is given by the registry.
+//
+// It also returns ErrClassChanged if the groups of the scheme have ended: they count as old until
+// this call, so the leader may end them at any time. Apply cannot report that, because its result
+// is stored and must be the same in every release.
 func (r *Catalog) SetClass(ctx context.Context, c layout.Class) error {
-	return r.db.Do(ctx, &SetClass{Request: layout.NewRequestID(), Class: c})
+	refusal := r.db.Do(ctx, &SetClass{Request: layout.NewRequestID(), Class: c})
+	if !errors.Is(refusal, txn.ErrInvalid) {
+		return refusal
+	}
+	t, err := r.source.Topology(ctx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(t.Groups, func(g layout.Group) bool { return g.Class == c.Name && g.Scheme == c.Scheme && g.Ended }) {
+		return txn.ErrClassChanged
+	}
+	return refusal
 }
 
 type SetClass struct {
