@@ -17,6 +17,14 @@ import (
 // What is deleted for its age goes by it, so that no single clock can delete
 // anything, wherever it stands and however it jumps. A node whose own clock is far
 // off refuses the signatures of all clients, so it must know that it is.
+//
+// Such a node reports that it is not ready, and returns 503 for requests that it would reject as
+// expired. Without a majority that agrees, no clock counts as wrong. If most clocks are wrong by
+// the same amount, the correct ones are taken for wrong, which the cluster cannot detect.
+//
+// Verifying signatures with the cluster's time would hide the fault while the wrong clock still
+// dates objects. Using the clients' timestamps would let any key take nodes out of service.
+// Refusing to start does not work for a node that starts alone, and its chunks are valid anyway.
 type clock struct {
 	nodes func() []layout.NodeID                                  // whose clocks count
 	ask   func(context.Context, layout.NodeID) (time.Time, error) // the zero time from a node that does not tell
@@ -48,17 +56,25 @@ var errClocksDiffer = errors.New("the clocks of the nodes differ, and no majorit
 // agree asks the nodes what time it is. An error means that no more than half of them
 // say the same.
 func (c *clock) agree(ctx context.Context) (time.Time, error) {
+	began := time.Now()
+	agreed, err := c.agreeAt(ctx, began)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return agreed.Add(time.Since(began)), nil
+}
+
+// agreeAt is like agree, but returns the cluster's time at the instant began.
+func (c *clock) agreeAt(ctx context.Context, began time.Time) (time.Time, error) {
 	nodes := c.nodes()
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	began := time.Now()
 	clocks := fanout.Map(nodes, func(node layout.NodeID) time.Time {
 		if at, err := c.ask(ctx, node); err == nil && !at.IsZero() {
-			return at.Round(0).Add(-time.Since(began)) // what it was when all were asked
+			return clockAtRequest(at.Round(0), began.Round(0), time.Since(began))
 		}
 		return time.Time{}
 	})
-	took := time.Since(began)
 	slices.SortFunc(clocks, time.Time.Compare)
 	known := slices.DeleteFunc(clocks, time.Time.IsZero)
 	agree := 0
@@ -69,21 +85,31 @@ func (c *clock) agree(ctx context.Context) (time.Time, error) {
 	}
 	switch {
 	case agree > len(nodes)/2:
-		return known[len(known)/2].Add(took), nil
+		return known[len(known)/2], nil
 	case len(known) > len(nodes)/2:
 		return time.Time{}, fmt.Errorf("%w: only %d of %d agree; check NTP", errClocksDiffer, agree, len(nodes))
 	}
 	return time.Time{}, fmt.Errorf("cannot determine the cluster time: of %d nodes, %d responded and %d agree", len(nodes), len(known), agree)
 }
 
+// clockAtRequest estimates what a clock showed when a request began, from a reading taken at some
+// point during the request. A difference that the request's duration explains is not skew.
+func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
+	if d := reading.Sub(began); d >= 0 && d <= took {
+		return began
+	}
+	return reading.Add(-took)
+}
+
 // compare asks the nodes, and keeps what they agree on.
 func (c *clock) compare(ctx context.Context) {
-	agreed, err := c.agree(ctx)
+	began := time.Now()
+	agreed, err := c.agreeAt(ctx, began)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.differ = errors.Is(err, errClocksDiffer)
 	if err == nil {
-		c.last, c.at = agreed, time.Now()
+		c.last, c.at = agreed, began
 	}
 }
 

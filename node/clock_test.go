@@ -93,3 +93,24 @@ func TestAClockThatJumps(t *testing.T) {
 		}
 	})
 }
+
+// Versions are dated by the cluster's time, so a slow response must not move it.
+func TestASlowResponseIsNotClockSkew(t *testing.T) {
+	const delay = 100 * time.Millisecond
+	for _, tc := range []struct{ skew, tolerance time.Duration }{{0, 0}, {time.Second, delay}, {-time.Second, delay}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clock{
+				nodes: func() []layout.NodeID { return []layout.NodeID{{1}} },
+				ask: func(context.Context, layout.NodeID) (time.Time, error) {
+					time.Sleep(delay)
+					defer time.Sleep(delay)
+					return time.Now().Add(-tc.skew), nil
+				},
+			}
+			c.compare(t.Context())
+			if got := c.ahead(time.Now()); (got - tc.skew).Abs() > tc.tolerance {
+				t.Errorf("a clock that is %s ahead was measured as %s ahead", tc.skew, got)
+			}
+		})
+	}
+}

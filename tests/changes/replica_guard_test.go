@@ -149,6 +149,7 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 	source.awaitState(admin.FeedFailing, "promoted")
 	source.ok("PUT", "never sent", "", "x")
 	source.ok("PUT", "drill", "", "older")
+	time.Sleep(2 * time.Millisecond) // two sites order their writes only by the clock, in milliseconds
 	d.ok("PUT", "drill", "", "x")
 
 	if err := first.admin(1).ReuseAsReplica(ctx, "photos"); err == nil || !strings.Contains(err.Error(), "replication rule") {
