@@ -237,10 +237,12 @@ func (t *tracker) reconcile(ctx context.Context, l link, known metadata.Receipt,
 	if err != nil || loss == "" {
 		return err
 	}
+	var epoch uint64 // read first, because another call may adopt the new scan's epoch before Rescan returns
+	t.locked(func() { epoch = t.epoch })
 	if err := t.Consumers.Rescan(ctx, l.consumer.ConsumerID, fresh); err != nil {
 		return err
 	}
-	t.locked(func() { t.known, t.unstored, t.rescanned = fresh, false, t.epoch })
+	t.locked(func() { t.known, t.unstored, t.rescanned = fresh, false, epoch })
 	if known.Address != 0 {
 		t.Event(EventRescan, fmt.Sprintf("bucket %q: the destination of target %q %s; replication compares both buckets", l.consumer.Bucket, l.consumer.Target, loss))
 	}
