@@ -71,8 +71,7 @@ func TestUploadHealAndDrainOnFullLinks(t *testing.T) {
 	c.Must(puts.Wait())
 
 	drive := func() admin.Store { return nodeNamed(c, 1, 4).Stores[0] }
-	_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: drive().ID, Duty: "draining", Reason: "test"})
-	c.Must(err)
+	startDrain(c, 1, drive().ID)
 	c.Eventually("the drive is drained", func() bool { s := drive(); return s.Slots+s.Leaving == 0 })
 	for _, i := range others(4) {
 		link(i).Rate.Store(0)

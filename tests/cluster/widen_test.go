@@ -153,6 +153,8 @@ func (s *narrowParts) heals() (narrow, widened int) {
 func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t, eagerly, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond })
+	// Without a grace period, a healer may rebuild a chunk that was just freed, which leaves an orphan.
+	c.Await("garbage collection is paused", func() error { return adminOf(c, 1).PauseGarbage(t.Context(), time.Hour) })
 	away := rnd.Perm(6)[:2]
 	s := &narrowParts{Cluster: c, here: others(6, away[0]+1, away[1]+1), objects: map[string][]byte{}, headers: map[string]http.Header{}, etags: map[string]string{}}
 	for _, i := range away {
@@ -164,7 +166,7 @@ func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 	for key := range s.objects {
 		for _, p := range s.parts(key) {
 			for _, chunk := range p.Chunks { // others may still arrive, as orphans
-				if chunk.State != admin.ChunkNotWritten {
+				if chunk.State == admin.ChunkOK {
 					written[layout.ChunkID{Attempt: p.Attempt, Index: uint8(chunk.Index)}] = true
 				}
 			}
@@ -200,8 +202,9 @@ func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 	if parts := s.parts("open"); isNarrow(parts[0]) || isNarrow(parts[1]) {
 		t.Errorf("parts of the upload that was open: %+v", parts)
 	}
-	waitUntilFreed(c, s.here[0])
 	changeRepair(c, 1, metadata.RepairPause) // removal is undone below
+	c.Await("garbage collection is resumed", func() error { return adminOf(c, 1).PauseGarbage(t.Context(), 0) })
+	waitUntilFreed(c, s.here[0])
 	pairs(func(i, j, other int) {
 		undoI, undoJ := remove(t, c, i), remove(t, c, j)
 		s.check(other)

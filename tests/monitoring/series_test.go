@@ -35,6 +35,7 @@ const subresources = `acl append&position=0 attributes cname cors delete encrypt
 	legal-hold object-lock retention uploadId=1 uploadId=1&partNumber=1 upload_id=1 upload_id=1&part_number=1`
 
 // Whatever clients ask for, no word of theirs becomes a label, and the series stay few.
+// The exception is the usage of the largest buckets, which the leader reads periodically.
 func TestSeriesAreBounded(t *testing.T) {
 	t.Parallel()
 	const word = "chosen"
@@ -50,15 +51,20 @@ func TestSeriesAreBounded(t *testing.T) {
 			}
 		}
 	}
-	scrape := fetch(c, "GET", "http://"+c.Addrs(1).Admin+"/metrics")
+	var scrape []byte
 	count := func(pattern string) int { return len(regexp.MustCompile("(?m)^"+pattern).FindAll(scrape, -1)) }
+	const usage = `partstore_bucket_usage_(bytes|objects)\{bucket="` + word + `",`
+	c.Eventually("the usage of the bucket is exported", func() bool {
+		scrape = fetch(c, "GET", "http://"+c.Addrs(1).Admin+"/metrics")
+		return count(usage) > 0
+	})
 	// These requests were refused. Each operation that succeeds has a second histogram of that size.
 	series, operations := count("[a-z]")+count("partstore_http_request_duration_seconds"), count("partstore_http_request_duration_seconds_count")
 	t.Logf("%d series with %d operations", series, operations)
 	if series > maxSeries || operations < 50 {
 		t.Errorf("want at most %d series, with 50 operations or more", maxSeries)
 	}
-	if n := count("[a-z].*" + word); n > 0 {
+	if n := count("[a-z].*"+word) - count(usage); n > 0 {
 		t.Errorf("%d series hold a word that a client chose", n)
 	}
 	if _, err := exec.LookPath("promtool"); err == nil {
