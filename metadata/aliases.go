@@ -27,6 +27,8 @@ type (
 	AuditResult        = maintenance.AuditResult
 	BackupInfo         = verify.BackupInfo
 	BackupReport       = verify.BackupReport
+	BackupPending      = verify.Pending
+	BackupVisitor      = verify.BackupVisitor
 	Bucket             = objects.Bucket
 	BucketChange       = objects.BucketChange
 	BucketQuery        = objects.BucketQuery

@@ -53,12 +53,27 @@ type BackupInfo struct {
 
 // WriteBackup writes the rows of r, or none if r is nil.
 func WriteBackup(w io.Writer, r pebble.Reader, info BackupInfo) error {
-	out := bufio.NewWriterSize(w, 64<<10)
+	return writeBackupRows(w, info, func(add rowVisitor) error {
+		if r == nil {
+			return nil
+		}
+		return txn.Scan(r, nil, add)
+	})
+}
+
+type rowVisitor = func(key, value []byte) error
+
+func (info BackupInfo) header() []byte {
 	header := append(append([]byte(backupMagic), backupVersion), info.Cluster[:]...)
 	header = binary.LittleEndian.AppendUint64(header, info.Index)
 	header = binary.LittleEndian.AppendUint64(header, uint64(info.Created.UnixMicro()))
-	header = binary.LittleEndian.AppendUint32(header, crc32.Checksum(header, codec.Castagnoli))
-	if _, err := out.Write(header); err != nil {
+	return binary.LittleEndian.AppendUint32(header, crc32.Checksum(header, codec.Castagnoli))
+}
+
+// writeBackupRows writes a backup of the rows that scan adds, in key order.
+func writeBackupRows(w io.Writer, info BackupInfo, scan func(add rowVisitor) error) error {
+	out := bufio.NewWriterSize(w, 64<<10)
+	if _, err := out.Write(info.header()); err != nil {
 		return err
 	}
 	frame := make([]byte, frameHeader, FrameTarget+frameHeader)
@@ -79,10 +94,7 @@ func WriteBackup(w io.Writer, r pebble.Reader, info BackupInfo) error {
 		}
 		return flush()
 	}
-	var err error
-	if r != nil {
-		err = txn.Scan(r, nil, add)
-	}
+	err := scan(add)
 	if err == nil && len(frame) > frameHeader {
 		err = flush()
 	}

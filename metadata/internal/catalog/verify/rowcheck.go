@@ -115,6 +115,9 @@ type rowCheck struct {
 	histories []objects.FeedRef
 	restores  []transfer.BucketRestore // whose bucket has not come yet
 	compared  []string                 // buckets with a row Z
+
+	repair       topology.RepairPolicy
+	schemePaused bool
 }
 
 func NewRowCheck(source rowSource) *rowCheck {
@@ -198,7 +201,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowDone:    func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(objects.DoneRow).Code) },
 	txn.RowEvent:   (*rowCheck).event,
 	txn.RowGarbage: (*rowCheck).garbage,
-	txn.RowRepair:  func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.RepairPolicy).Code) },
+	txn.RowRepair:  func(k *rowCheck, _, value []byte) error { return codec.Decode(value, k.repair.Code) },
 	txn.RowListing: (*rowCheck).listing,
 	txn.RowMeta:    func(k *rowCheck, _, value []byte) error { return codec.Decode(value, k.meta.Code) },
 	txn.RowMember: func(k *rowCheck, _, value []byte) error {
@@ -232,6 +235,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		if x.Name != string(key) {
 			k.problem("class %s is stored under a different name", x.Name)
 		}
+		k.schemePaused = k.schemePaused || x.Paused
 		return err
 	},
 	txn.RowDuty:    func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.Duty).Code) },

@@ -29,6 +29,8 @@ type BackupReport struct {
 	DerivedProblems []string
 
 	LockBuckets []string // the buckets with object lock, sorted
+
+	Pending Pending
 }
 
 // VerifyBackup reads a backup to its end, every row of it, and compares rows that must agree. It
@@ -72,6 +74,7 @@ func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into
 	}
 	report.Time, report.Rows, report.LockBuckets = k.meta.Time, k.Counts, k.versions.lockBuckets()
 	report.Problems, report.IndexProblems, report.DerivedProblems = k.Problems, k.IndexProblems, k.DerivedProblems
+	report.Pending = k.pending()
 	return k.meta.Position(), k.servers, nil
 }
 

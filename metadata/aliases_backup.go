@@ -1,0 +1,20 @@
+package metadata
+
+import (
+	"io"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+)
+
+// ScanBackup passes the parts and versions of a backup to v. It verifies only the checksums.
+func ScanBackup(r io.Reader, v BackupVisitor) error { return verify.ScanBackup(r, v) }
+
+// WriteBackupDelta writes the rows in which a backup differs from an earlier one, its base.
+func WriteBackupDelta(w io.Writer, base, backup io.Reader) error {
+	return verify.WriteBackupDelta(w, base, backup)
+}
+
+// ApplyBackupDelta writes the backup from which WriteBackupDelta made a delta.
+func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
+	return verify.ApplyBackupDelta(w, base, delta)
+}

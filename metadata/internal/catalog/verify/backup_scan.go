@@ -1,0 +1,139 @@
+package verify
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// BackupVisitor receives the contents of a backup. All functions are optional.
+type BackupVisitor struct {
+	// Part gets each part with chunks that belongs to a version or an open upload, and the group that has it now.
+	Part func(upload layout.UploadID, l layout.Layout, g layout.Group) error
+	// Version gets each current and noncurrent version that is not a delete marker.
+	Version func(o objects.Object) error
+	// Secret gets everything that a key-encryption key protects: data keys, access keys and the credentials of targets.
+	Secret func(encrypted []byte)
+}
+
+// ScanBackup reads a backup to its end. It checks the checksums, but unlike VerifyBackup does not
+// compare rows with each other.
+func ScanBackup(r io.Reader, v BackupVisitor) error {
+	if _, err := ReadBackupHeader(r); err != nil {
+		return err
+	}
+	s := backupScan{visitor: v, discarded: map[layout.UploadID]bool{}, partlyKept: map[layout.UploadID]*objects.Garbage{}}
+	return ReadBackupRows(r, s.row)
+}
+
+// backupScan relies on the order of the rows: groups and garbage come before parts.
+type backupScan struct {
+	visitor    BackupVisitor
+	groups     []layout.Group
+	discarded  map[layout.UploadID]bool
+	partlyKept map[layout.UploadID]*objects.Garbage
+}
+
+func (s *backupScan) row(key, value []byte) error {
+	if len(key) == 0 {
+		return fmt.Errorf("%w: row without a key", codec.ErrMalformed)
+	}
+	switch kind, key := key[0], key[1:]; {
+	case kind == txn.RowGroup:
+		s.groups = append(s.groups, layout.Group{})
+		return codec.Decode(value, func(c *codec.Coder) { topology.CodeGroup(&s.groups[len(s.groups)-1], c) })
+	case kind == txn.RowMoves || kind == txn.RowPurpose:
+		if len(key) != 4 || int64(binary.BigEndian.Uint32(key)) >= int64(len(s.groups)) {
+			return fmt.Errorf("%w: row of an unknown group", codec.ErrMalformed)
+		}
+		g := &s.groups[binary.BigEndian.Uint32(key)]
+		if kind == txn.RowMoves {
+			return codec.Decode(value, topology.CodeMoves(g))
+		}
+		return codec.Decode(value, topology.CodePurposeRow(g, len(s.groups)))
+	case kind == txn.RowGarbage:
+		return s.garbage(value)
+	case kind == txn.RowPart && s.visitor.Part != nil:
+		return s.part(key, value)
+	case (kind == txn.RowObject || kind == txn.RowVersion) && (s.visitor.Version != nil || s.visitor.Secret != nil):
+		var v objects.VersionRow
+		code := v.Code
+		if kind == txn.RowObject {
+			code = v.Object.Code
+		}
+		if err := codec.Decode(value, code); err != nil || v.DeleteMarker {
+			return err
+		}
+		if s.secret(v.DataKey); s.visitor.Version != nil {
+			return s.visitor.Version(v.Object)
+		}
+	case s.visitor.Secret != nil:
+		return s.otherSecret(kind, key, value)
+	}
+	return nil
+}
+
+// otherSecret reports the secret of a row that is not a version, if it has one.
+func (s *backupScan) otherSecret(kind byte, key, value []byte) (err error) {
+	switch {
+	case kind == txn.RowUpload:
+		var u objects.UploadRow
+		err = codec.Decode(value, u.Code)
+		s.secret(u.DataKey)
+	case kind == txn.RowAccess:
+		var k access.AccessKey
+		err = codec.Decode(value, k.Code)
+		s.secret(k.Sealed)
+	case kind == txn.RowItem && len(key) > 0 && access.ItemKind(key[0]) == access.ItemTarget:
+		var t access.Target
+		err = codec.Decode(value, t.Code)
+		s.secret(t.Sealed)
+	}
+	return err
+}
+
+func (s *backupScan) secret(encrypted []byte) {
+	if len(encrypted) > 0 && s.visitor.Secret != nil {
+		s.visitor.Secret(encrypted)
+	}
+}
+
+func (s *backupScan) garbage(value []byte) error {
+	var g objects.Garbage
+	if err := codec.Decode(value, g.Code); err != nil {
+		return err
+	}
+	switch g.Extent() {
+	case objects.GarbagePart: // it has no part row
+	case objects.GarbageRest:
+		s.partlyKept[g.Upload] = &g
+	default:
+		s.discarded[g.Upload] = true
+	}
+	return nil
+}
+
+func (s *backupScan) part(key, value []byte) error {
+	var upload layout.UploadID
+	var p objects.Part
+	if copy(upload[:], key) != len(key)-2 {
+		return codec.ErrMalformed
+	}
+	if err := codec.Decode(value, p.Code); err != nil {
+		return err
+	}
+	if rest := s.partlyKept[upload]; len(p.Layout.Slots) == 0 || s.discarded[upload] || rest != nil && !rest.Kept.Has(p.Number) {
+		return nil
+	}
+	if int64(p.Layout.Group) >= int64(len(s.groups)) {
+		return fmt.Errorf("%w: attempt %s is in an unknown group", codec.ErrMalformed, p.Layout.Attempt)
+	}
+	return s.visitor.Part(upload, p.Layout, s.groups[layout.Resolve(s.groups, p.Layout)])
+}
