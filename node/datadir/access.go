@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/partstore/partstore/internal/terminal"
@@ -27,8 +29,24 @@ func explain(dir string, err error) error {
 	if int(owner.Uid) == os.Geteuid() {
 		return fmt.Errorf("%w: if partd or partctl ran as root in this directory, restore the ownership of its files with \"chown -R %d %s\"", err, owner.Uid, dir)
 	}
+	if mayBeShared(dir) {
+		return fmt.Errorf("%w: directory %s belongs to user %d, and has files that are not a node's. Use a dedicated directory, such as %s",
+			err, dir, owner.Uid, terminal.Word(filepath.Join(dir, "partstore")))
+	}
 	return fmt.Errorf("%w: directory %s belongs to user %d, but this process runs as user %d. Run as its owner, or change the owner with \"chown -R %[4]d:%d %s\". "+
 		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner.Uid, os.Geteuid(), os.Getegid(), terminal.Word(dir))
+}
+
+// mayBeShared reports whether dir has files but no node, so that its owner must not change.
+func mayBeShared(dir string) (shared bool) {
+	entries, _ := os.ReadDir(dir) // a node's directory is unreadable for others
+	for _, e := range entries {
+		if slices.Contains([]string{IdentityFile, SecretsFile, lockFile}, e.Name()) {
+			return false
+		}
+		shared = shared || e.Name() != "lost+found"
+	}
+	return shared
 }
 
 // Make creates a data directory if it is missing.

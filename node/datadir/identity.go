@@ -86,7 +86,7 @@ type Identity struct {
 // CheckVersion returns nil if this program may run the node.
 func (id Identity) CheckVersion() error {
 	if id.Version > metadata.Known {
-		return fmt.Errorf("%w: node %s requires cluster version %d, but this release supports only up to %d; install the release that the other nodes run", metadata.ErrNewer, id.Name, id.Version, metadata.Known)
+		return fmt.Errorf("%w: node %s was upgraded beyond what this release supports; install the release that the other nodes run", metadata.ErrNewer, id.Name)
 	}
 	return nil
 }

@@ -10,10 +10,10 @@ import (
 // IsOwnFolder reports whether a node may create a folder of this name in its data directory.
 func IsOwnFolder(name string) bool {
 	switch name {
-	case StoreDir, RegistryDir, BackupsDir, DamagedDir, rebuildingDir, rebuiltDir, recoveringDir, successorDir:
+	case StoreDir, RegistryDir, BackupsDir, DamagedDir, rebuildingDir, rebuiltDir, recoveringDir, successorDir, RestoringDir, RestoredSettingsDir:
 		return true
 	}
-	return strings.HasPrefix(name, QuarantinedPrefix)
+	return strings.HasPrefix(name, ReplacedPrefix) || strings.HasPrefix(name, QuarantinedPrefix)
 }
 
 // CheckMinIO refuses to create a node on directories that hold MinIO's data. The node would

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Unmounted returns the mount point above a directory, which may not be there yet, or the
@@ -19,19 +21,7 @@ func Unmounted(dir string) string {
 	if err != nil || errWanted != nil || errMounted != nil {
 		return ""
 	}
-	return unmounted(resolvedAsFarAsItExists(dir), string(wanted), string(mounted))
-}
-
-// resolvedAsFarAsItExists follows the symbolic links in an absolute, clean path whose last
-// elements may be missing.
-func resolvedAsFarAsItExists(path string) string {
-	if there, err := filepath.EvalSymlinks(path); err == nil {
-		return there
-	}
-	if up := filepath.Dir(path); up != path {
-		return filepath.Join(resolvedAsFarAsItExists(up), filepath.Base(path))
-	}
-	return path
+	return unmounted(vfs.Resolve(dir), string(wanted), string(mounted))
 }
 
 // isMountPoint reports whether something is mounted on dir, a bind mount included. It is
@@ -57,7 +47,7 @@ func unmounted(dir, fstab, mountinfo string) string {
 		if at == "" || slices.Contains(mounted, at) {
 			continue
 		}
-		at = resolvedAsFarAsItExists(at) // as the kernel lists it
+		at = vfs.Resolve(at) // as the kernel lists it
 		if below, err := filepath.Rel(at, dir); err == nil && filepath.IsLocal(below) && !slices.Contains(mounted, at) {
 			return at
 		}

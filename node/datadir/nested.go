@@ -21,14 +21,14 @@ func CheckNesting(dir string) error {
 	if err != nil {
 		return err
 	}
-	for at := resolvedAsFarAsItExists(abs); at != filepath.Dir(at); {
+	for at := vfs.Resolve(abs); at != filepath.Dir(at); {
 		if at = filepath.Dir(at); holdsNode(at) {
 			return fmt.Errorf("data directory %s is inside %s, the data directory of another node. "+advice, dir, at, at)
 		}
 	}
 	entries, _ := os.ReadDir(abs) // opening the directory reports what is wrong with it
 	for _, e := range entries {
-		if below := filepath.Join(abs, e.Name()); e.Name() != recoveringDir && !vfs.IsSystemEntry(e.Name()) && holdsNode(below) {
+		if below := filepath.Join(abs, e.Name()); e.Name() != recoveringDir && e.Name() != RestoringDir && !vfs.IsSystemEntry(e.Name()) && holdsNode(below) {
 			return fmt.Errorf("data directory %s contains %s, the data directory of another node. "+advice, dir, below, below)
 		}
 	}

@@ -49,7 +49,7 @@ func CheckNoOwnStore(dir string, storeDirs []string) error {
 
 func (id Identity) checkNoOwnStore(own string, storeDirs []string) error {
 	const advice = `Move that directory to a drive in store_dirs. Or start with chunks_in_data_dir set to true, run "partctl drive drain %[1]s", ` +
-		`and when the drive is empty, "partctl drive replace %[1]s". See docs/reference/hardware.md`
+		`and when the drive is empty, "partctl drive replace %[1]s". If you have just done that, let the node run for a minute and try again. See docs/reference/hardware.md`
 	if store, _, err := chunkstore.Identify(vfs.OS{}, own); err == nil && !id.gaveUp(store) {
 		if other := findStore(store, storeDirs); other != "" {
 			return fmt.Errorf("chunks_in_data_dir is false, but drive %s is in both %s and %s; if the second is complete, rename or unmount the first", store, own, other)

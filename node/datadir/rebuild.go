@@ -27,7 +27,7 @@ const (
 
 	// DamagedDir holds the registry that was replaced last. The node never reads it.
 	DamagedDir = "registry-damaged"
-	// BackupsDir holds the scheduled backups of a single node that has no backup_dir.
+	// BackupsDir holds the scheduled backups of a node that has no backup_dir.
 	BackupsDir = "backups"
 )
 

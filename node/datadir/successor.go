@@ -81,6 +81,7 @@ type Directory struct {
 	path   string
 	id     Identity // as on disk, but for a fresh directory
 	peers  []Peer
+	owner  Owner
 	lock   *os.File
 	client *peer.Client // nil until others are asked
 
@@ -98,6 +99,7 @@ func Open(path, name string) (_ *Directory, err error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
+	d.owner = OwnerOf(path)
 	if d.lock, err = Lock(path); err != nil {
 		return nil, err
 	}
@@ -144,9 +146,10 @@ func fresh(path, name string) (Identity, error) {
 	return newIdentity(name), nil
 }
 
-// Close lets others in.
+// Close lets others in. If this process is root, it first gives the files that it created to
+// the owner of the directory.
 func (d *Directory) Close() error {
-	err := d.lock.Close()
+	err := errors.Join(d.owner.Take(d.path), d.lock.Close())
 	if d.client != nil {
 		err = errors.Join(err, d.client.Close())
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Trace says that a data directory was of a node of a cluster. It is kept outside
@@ -83,12 +84,23 @@ func traceOf(at, dir string) string {
 	return at + strings.ReplaceAll(below, string(filepath.Separator), "-") + traceSuffix
 }
 
+// IsTracePath reports whether path is one of the files in which LeaveTrace may keep the trace of dir.
+func IsTracePath(path, dir string) bool {
+	dir = vfs.Resolve(dir)
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if traceOf(at, dir) == vfs.Resolve(path) {
+			return true
+		}
+	}
+	return false
+}
+
 func resolved(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err
 	}
-	return resolvedAsFarAsItExists(dir), nil
+	return vfs.Resolve(dir), nil
 }
 
 // writeTrace writes in place: the directory may not be the node's.

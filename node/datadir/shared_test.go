@@ -1,0 +1,26 @@
+package datadir
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestNoAdviceChangesTheOwnerOfASharedDirectory(t *testing.T) {
+	for names, shared := range map[string]bool{"": false, "lost+found": false, "a " + IdentityFile: false, "a lost+found": true} {
+		dir := t.TempDir()
+		for name := range strings.FieldsSeq(names) {
+			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.Chown(dir, 65534, 65534); err != nil {
+			t.Skip("needs root:", err)
+		}
+		if got := explain(dir, fs.ErrPermission).Error(); strings.Contains(got, "chown") == shared {
+			t.Errorf("with %q: %s", names, got)
+		}
+	}
+}
