@@ -155,3 +155,6 @@ func (d *Disk) addSegment() (*segment, error) {
 	d.mu.Unlock()
 	return s, nil
 }
+
+// Settle waits for the work in the background, such as freeing the space of deleted chunks.
+func (d *Disk) Settle() { d.keeper.wait() }

@@ -41,7 +41,7 @@ var (
 
 // ParseRing reads the base64 forms of sealing keys, separated by commas or white space.
 func ParseRing(text string) (ring Ring, err error) {
-	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(", \t\r\n", r) }) {
+	for _, word := range SplitKeys(text) {
 		raw, err := base64.StdEncoding.DecodeString(word)
 		if err != nil || len(raw) != keySize {
 			return nil, fmt.Errorf("sealing key %d must be %d bytes, encoded in base64", len(ring)+1, keySize)
@@ -54,6 +54,11 @@ func ParseRing(text string) (ring Ring, err error) {
 		ring = append(ring, sealingKey{[8]byte(sum[:]), raw, aead})
 	}
 	return ring, nil
+}
+
+// SplitKeys returns the entries of a list of keys, valid or not.
+func SplitKeys(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(", \t\r\n", r) })
 }
 
 func newAEAD(key []byte) (cipher.AEAD, error) {

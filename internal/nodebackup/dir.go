@@ -1,0 +1,220 @@
+package nodebackup
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// Names in a backup directory.
+const (
+	markerName     = "partstore-backup"
+	chunksName     = "chunks"
+	manifestSuffix = ".json"
+	registrySuffix = ".registry"
+	deltaSuffix    = ".delta"
+	partialSuffix  = ".partial"
+
+	formatVersion = 1
+)
+
+// Limits of the number of backups that a directory keeps.
+const (
+	DefaultKeep = 7
+	MaxKeep     = 1000
+)
+
+type marker struct {
+	Format int `json:"format"`
+	Keep   int `json:"keep"`
+}
+
+// Dir is a directory with the backups of one node.
+type Dir struct {
+	path   string
+	marker marker
+	chunks *chunkstore.Disk // nil until Lock
+}
+
+// Open returns an existing backup directory.
+func Open(path string) (*Dir, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return nil, err
+	}
+	d := &Dir{path: path}
+	b, err := os.ReadFile(d.file(markerName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf(`%s is not a directory that "partctl backup create" wrote; check the path, and that its drive is mounted: %w`, path, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if json.Unmarshal(b, &d.marker) != nil || d.marker.Keep < 1 { // a damaged marker must not block a restore, or delete backups
+		d.marker.Keep = MaxKeep
+	}
+	if d.marker.Format > formatVersion {
+		return nil, fmt.Errorf("%s has backup format %d, but this release reads format %d; use a newer partctl", path, d.marker.Format, formatVersion)
+	}
+	return d, nil
+}
+
+// Make is Open, but also accepts an empty directory, or a new one whose parent exists.
+func Make(path string) (*Dir, error) {
+	if d, err := Open(path); !errors.Is(err, fs.ErrNotExist) {
+		return d, err
+	}
+	switch err := os.Mkdir(path, 0o700); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("%w; create its parent directory, or check that the backup drive is mounted", err)
+	case err != nil && !errors.Is(err, fs.ErrExist):
+		return nil, err
+	}
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if e.Name() != markerName+partialSuffix && !vfs.IsSystemEntry(e.Name()) {
+			return nil, fmt.Errorf("%s contains %q but no backup; use an empty or new directory", path, e.Name())
+		}
+	}
+	if err := errors.Join((&Dir{path: path}).setKeep(DefaultKeep), syncDir(filepath.Dir(filepath.Clean(path)))); err != nil {
+		return nil, err
+	}
+	return Open(path)
+}
+
+func (d *Dir) setKeep(keep int) error {
+	d.marker = marker{formatVersion, keep}
+	return writeFile(d.file(markerName), func(w io.Writer) error { return json.NewEncoder(w).Encode(d.marker) })
+}
+
+// Lock opens the chunks, and keeps other processes out until Close.
+func (d *Dir) Lock() error {
+	dir := d.file(chunksName)
+	if store, _ := chunkstore.LostIdentity(vfs.OS{}, dir); !store.IsZero() {
+		if _, err := chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID()); err != nil {
+			return fmt.Errorf("repair the identity file of %s: %w", dir, err)
+		}
+	}
+	_, cluster, err := chunkstore.Identify(vfs.OS{}, dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		cluster, err = layout.NewClusterID(), nil // the chunks may come from several restored clusters
+	}
+	if err == nil {
+		d.chunks, err = chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: reserveBytes, OpenSegments: 256})
+	}
+	if err == nil {
+		return nil
+	}
+	d.chunks = nil
+	if errors.Is(err, vfs.ErrLocked) {
+		return fmt.Errorf("another backup, verification or restore is using %s; wait until it ends", d.path)
+	}
+	return err
+}
+
+// reserveBytes of the backup drive stay free for a manifest, and for deleting chunks.
+const reserveBytes = 4 << 20
+
+// Close releases the directory.
+func (d *Dir) Close() error {
+	if d.chunks == nil {
+		return nil
+	}
+	return d.chunks.Close()
+}
+
+func (d *Dir) file(name string) string { return filepath.Join(d.path, name) }
+
+func (d *Dir) numbered(number int, suffix string) string {
+	return d.file(strconv.Itoa(number) + suffix)
+}
+
+// Numbers returns the backups in the directory, oldest first.
+func (d *Dir) Numbers() ([]int, error) { return d.numbersWith(manifestSuffix) }
+
+func (d *Dir) numbersWith(suffix string) (numbers []int, _ error) {
+	entries, err := os.ReadDir(d.path)
+	for _, e := range entries {
+		text, found := strings.CutSuffix(e.Name(), suffix)
+		if n, _ := strconv.Atoi(text); found && n > 0 && strconv.Itoa(n) == text {
+			numbers = append(numbers, n)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers, err
+}
+
+// Manifest reads the description of a backup, or of the newest one for 0.
+func (d *Dir) Manifest(number int) (*Manifest, error) {
+	numbers, err := d.Numbers()
+	switch {
+	case err != nil:
+		return nil, err
+	case len(numbers) == 0:
+		return nil, fmt.Errorf("%s has no complete backup", d.path)
+	case number == 0:
+		number = numbers[len(numbers)-1]
+	case !slices.Contains(numbers, number):
+		return nil, fmt.Errorf(`%s has no backup %d; "partctl backup list" shows its backups`, d.path, number)
+	}
+	path := d.numbered(number, manifestSuffix)
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	m, err := decodeManifest(b)
+	if err == nil && m.Number != number {
+		err = fmt.Errorf("%w: it describes backup %d", ErrDamaged, m.Number)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return m, nil
+}
+
+// writeFile replaces a file atomically and durably. Only its owner can read it.
+func writeFile(path string, write func(io.Writer) error) error {
+	partial := path + partialSuffix
+	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	f, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(f, 1<<20)
+	if err = write(out); err == nil {
+		err = errors.Join(out.Flush(), f.Sync())
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(partial, path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(partial))
+	}
+	return syncDir(filepath.Dir(path))
+}
+
+func writeBytes(path string, b []byte) error {
+	return writeFile(path, func(w io.Writer) error {
+		_, err := w.Write(b)
+		return err
+	})
+}
+
+func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }

@@ -1,0 +1,118 @@
+package nodebackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// pipe runs write and read together, so that read gets what write produces.
+func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
+	r, w := io.Pipe()
+	written := make(chan error, 1)
+	go func() {
+		err := write(w)
+		w.CloseWithError(err)
+		written <- err
+	}()
+	err := read(r)
+	r.CloseWithError(nil)
+	if cause := <-written; cause != nil && !errors.Is(cause, io.ErrClosedPipe) {
+		return cause // the reader only saw a stream that ends early
+	}
+	return err
+}
+
+// withFile passes an open file to use. Reads fail once ctx has ended.
+func withFile(ctx context.Context, path string, use func(io.Reader) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	defer context.AfterFunc(ctx, func() { _ = f.Close() })()
+	if err := use(f); err != nil && ctx.Err() == nil {
+		return err
+	}
+	return context.Cause(ctx)
+}
+
+// readRegistry passes the registry of a backup to read, as "partctl registry backup" wrote it.
+func (d *Dir) readRegistry(ctx context.Context, m *Manifest, read func(io.Reader) error) error {
+	err := withFile(ctx, d.numbered(m.Base, registrySuffix), func(base io.Reader) error {
+		if m.Base == m.Number {
+			return read(base)
+		}
+		return withFile(ctx, d.numbered(m.Number, deltaSuffix), func(delta io.Reader) error {
+			return pipe(func(w io.Writer) error { return metadata.ApplyBackupDelta(w, base, delta) }, read)
+		})
+	})
+	if errors.Is(err, metadata.ErrDamaged) {
+		err = fmt.Errorf("the registry of backup %d: %w", m.Number, err)
+	}
+	return err
+}
+
+func (d *Dir) scan(ctx context.Context, m *Manifest, v metadata.BackupVisitor) error {
+	return d.readRegistry(ctx, m, func(r io.Reader) error { return metadata.ScanBackup(r, v) })
+}
+
+// VerifyRegistry checks every row of a backup's registry.
+func (d *Dir) VerifyRegistry(ctx context.Context, m *Manifest, progress Progress) (report metadata.BackupReport, _ error) {
+	progress(Status{Stage: "Verifying metadata"})
+	err := d.readRegistry(ctx, m, func(r io.Reader) (err error) {
+		report, err = metadata.VerifyBackup(r, func(int) {})
+		return err
+	})
+	switch {
+	case err != nil:
+	case len(report.Problems) > 0:
+		err = fmt.Errorf("%w: the registry of backup %d is inconsistent: %s", metadata.ErrDamaged, m.Number, report.Problems[0])
+	case report.Cluster != m.identity.Cluster || m.Index != 0 && report.Index != m.Index:
+		err = fmt.Errorf("%w: the registry file of backup %d belongs to another backup", metadata.ErrDamaged, m.Number)
+	}
+	return report, err
+}
+
+// chooseBase returns the registry file against which the backup after last saves only the changes,
+// or 0. A delta has all changes since its base, so a new base is written once they have added up.
+func (d *Dir) chooseBase(ctx context.Context, last *Manifest) (int, error) {
+	if last == nil {
+		return 0, nil
+	}
+	path := d.numbered(last.Base, registrySuffix)
+	if err := withFile(ctx, path, metadata.CheckBackup); err != nil {
+		return 0, fmt.Errorf("%s: %w", path, err)
+	}
+	if fileSize(d.numbered(last.Number, deltaSuffix)) > fileSize(path)/4 {
+		return 0, nil
+	}
+	return last.Base, nil
+}
+
+// saveRegistry writes the registry file of a new backup, and returns its size.
+func (d *Dir) saveRegistry(ctx context.Context, m *Manifest, download func(io.Writer) error) (int64, error) {
+	path, write := d.numbered(m.Number, registrySuffix), download
+	if m.Base != m.Number {
+		path, write = d.numbered(m.Number, deltaSuffix), func(w io.Writer) error {
+			return withFile(ctx, d.numbered(m.Base, registrySuffix), func(base io.Reader) error {
+				return pipe(download, func(r io.Reader) error { return metadata.WriteBackupDelta(w, base, r) })
+			})
+		}
+	}
+	err := writeFile(path, write)
+	return fileSize(path), err
+}
+
+// fileSize is 0 for a file that does not exist.
+func fileSize(path string) int64 {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}

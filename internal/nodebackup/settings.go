@@ -1,0 +1,162 @@
+package nodebackup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+const maxSettingsBytes = 32 << 20
+
+// ReadSettings adds the node's settings file and the other files to b.
+func ReadSettings(b *admin.BackupNode, others []string) {
+	paths := append([]string{b.SettingsFile}, others...)
+	if b.SettingsFile == systemd.SettingsFile {
+		overrides, _ := filepath.Glob(unitOverrides) // the pattern is valid
+		paths = append(paths, overrides...)
+	}
+	slices.Sort(paths)
+	left := int64(maxSettingsBytes)
+	for _, path := range slices.Compact(paths) {
+		if path == "" {
+			continue
+		}
+		f, err := readSettingsFile(path, left, b.UID)
+		if err != nil {
+			b.Unreadable = append(b.Unreadable, err.Error())
+			continue
+		}
+		b.Files, left = append(b.Files, f), left-int64(len(f.Data))
+	}
+}
+
+func readSettingsFile(path string, limit int64, nodeUID int) (admin.BackupFile, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return admin.BackupFile{}, err
+	case !info.Mode().IsRegular():
+		return admin.BackupFile{}, fmt.Errorf("%s is not a regular file", path)
+	case info.Size() > limit:
+		return admin.BackupFile{}, fmt.Errorf("%s exceeds the limit of %d MiB for all such files", path, maxSettingsBytes>>20)
+	}
+	data, err := os.ReadFile(path)
+	owned := int(info.Sys().(*syscall.Stat_t).Uid) == nodeUID
+	return admin.BackupFile{Path: filepath.Clean(path), Mode: info.Mode().Perm(), Owned: owned, Data: data}, err
+}
+
+// RestoredSettings says what became of the settings in a backup.
+type RestoredSettings struct {
+	Installed []string `json:"installed,omitempty"` // files that are in their places, as in the backup
+	Replaced  []string `json:"replaced,omitempty"`  // where the earlier versions of some of those are now
+	// Saved are copies of the other files, which the operator must put in place.
+	Saved []string `json:"saved,omitempty"`
+	// Environment is a file with the settings that came from flags and variables.
+	Environment string `json:"environment,omitempty"`
+}
+
+// restoreSettings installs the files of a node that is restored to where it was. A file that
+// exists is replaced only if it overrides the unit or is in the directory of the settings file.
+// Others, such as a certificate, may belong to another program and be newer.
+func (r *Restore) restoreSettings() (s RestoredSettings, _ error) {
+	node := r.manifest.Node
+	for _, f := range node.Files {
+		if r.InPlace() && r.install(f, &s) == nil {
+			s.Installed = append(s.Installed, f.Path)
+			continue
+		}
+		saved, err := r.save(f.Path, f.Data)
+		if err != nil {
+			return s, err
+		}
+		s.Saved = append(s.Saved, saved)
+	}
+	if len(node.Environment) == 0 {
+		return s, nil
+	}
+	var text bytes.Buffer
+	for _, name := range slices.Sorted(maps.Keys(node.Environment)) {
+		fmt.Fprintf(&text, "%s=%s\n", name, terminal.Word(node.Environment[name]))
+	}
+	var err error
+	s.Environment, err = r.save("environment", text.Bytes())
+	return s, err
+}
+
+func (r *Restore) save(name string, data []byte) (string, error) {
+	path := filepath.Join(r.DataDir, datadir.RestoredSettingsDir, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return "", err
+	}
+	return path, writeBytes(path, data)
+}
+
+func (r *Restore) install(f admin.BackupFile, s *RestoredSettings) error {
+	old, err := os.ReadFile(f.Path)
+	switch settings := r.manifest.Node.SettingsFile; {
+	case err == nil && bytes.Equal(old, f.Data):
+		return nil
+	case vfs.Within(f.Path, "/run"): // systemd or a container engine provides it
+		return fs.ErrInvalid
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case !isOverride(f) && (settings == "" || !vfs.Within(f.Path, filepath.Dir(settings))):
+		return fs.ErrExist
+	default:
+		aside := f.Path + "." + r.aside
+		if err := writeBytes(aside, old); err != nil {
+			return err
+		}
+		s.Replaced = append(s.Replaced, aside)
+	}
+	if err := makeParents(f.Path); err != nil {
+		return err
+	}
+	if err := writeBytes(f.Path, f.Data); err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	uid := 0 // the node then reads it through its group, if at all
+	if f.Owned {
+		uid = r.owner.UID
+	}
+	return errors.Join(os.Chown(f.Path, uid, r.owner.GID), os.Chmod(f.Path, f.Mode&0o644))
+}
+
+// makeDir durably creates a private directory, unless it exists.
+func makeDir(dir string) error {
+	if err := makeParents(dir); err != nil {
+		return err
+	}
+	return vfs.MkdirAll(vfs.OS{}, dir)
+}
+
+// makeParents creates the directories above path so that the node can enter them, whatever the umask is.
+func makeParents(path string) error {
+	dir := filepath.Dir(path)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeParents(dir); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	return errors.Join(os.Chmod(dir, 0o755), syncDir(filepath.Dir(dir)))
+}
