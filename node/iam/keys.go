@@ -22,6 +22,13 @@ func (s *Service) AddKey(ctx context.Context, spec KeySpec) (k metadata.AccessKe
 		if spec.User, err = s.KeyOwner(ctx, spec.Bucket); err != nil {
 			return k, "", err
 		}
+		for _, bucket := range spec.MoreBuckets {
+			if owner, err := s.KeyOwner(ctx, bucket); err != nil {
+				return k, "", err
+			} else if owner != spec.User {
+				return k, "", invalid("the buckets %.100q and %.100q have different owners, or one does not exist yet; name the user who gets the key", spec.Bucket, bucket)
+			}
+		}
 	}
 	if k, secret, err = s.BuildKey(spec); err != nil {
 		return k, "", err

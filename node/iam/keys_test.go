@@ -23,7 +23,7 @@ func TestInvalidKeysAreRefused(t *testing.T) {
 		{iam.KeySpec{Bucket: "media/app"}, "invalid bucket name"},
 		{iam.KeySpec{Prefix: "app/"}, "require a bucket"},
 		{iam.KeySpec{Access: iam.ReadOnly}, "require a bucket"},
-		{iam.KeySpec{Bucket: "media", Access: 3}, "unknown kind"},
+		{iam.KeySpec{Bucket: "media", Access: 9}, "unknown kind"},
 		{iam.KeySpec{Bucket: "media", Prefix: "\xff"}, "UTF-8"},
 		{iam.KeySpec{Bucket: "media", Prefix: strings.Repeat("x", 1025)}, "1024"},
 		{iam.KeySpec{Bucket: "media", Scope: document("Allow", "*")}, "cannot be combined"},

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -22,6 +23,7 @@ type KeySpec struct {
 	// Either Bucket, Prefix and Access generate the scope, or Scope is its document.
 	// Bucket and Prefix are literal text.
 	Bucket, Prefix string
+	MoreBuckets    []string // get the same Prefix and Access as Bucket
 	Access         Access
 	Scope          []byte
 
@@ -53,8 +55,10 @@ func (k KeySpec) Validate(allowShortSecrets bool) error {
 
 // ScopeDocument returns the validated scope of the key, or nil if it has none.
 func (k KeySpec) ScopeDocument() ([]byte, error) {
-	generated := k.Bucket != "" || k.Prefix != "" || k.Access != ReadWrite
+	generated := k.Bucket != "" || k.Prefix != "" || k.Access != ReadWrite || len(k.MoreBuckets) > 0
 	g, known := grants[k.Access]
+	buckets := append([]string{k.Bucket}, k.MoreBuckets...)
+	misnamed := slices.IndexFunc(buckets, func(name string) bool { return !object.IsBucketName(name) })
 	switch {
 	case k.Scope != nil && generated:
 		return nil, invalid("a scope document cannot be combined with a bucket, a prefix, read-only or write-only")
@@ -67,12 +71,18 @@ func (k KeySpec) ScopeDocument() ([]byte, error) {
 		return nil, invalid("unknown kind of access %d", k.Access)
 	case k.Bucket == "":
 		return nil, invalid("a prefix, read-only and write-only require a bucket")
-	case !object.IsBucketName(k.Bucket):
-		return nil, invalid("invalid bucket name %.100q: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", k.Bucket)
+	case misnamed >= 0:
+		return nil, invalid("invalid bucket name %.100q: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", buckets[misnamed])
+	case k.Access == Replication && k.Prefix != "":
+		return nil, invalid("a key for replication cannot have a prefix")
 	case len(k.Prefix) > maxPrefixSize || !utf8.ValidString(k.Prefix):
 		return nil, invalid("the prefix must be UTF-8 text, with at most %d bytes", maxPrefixSize)
 	}
-	return g.scope(k.Bucket, k.Prefix), nil
+	scope := g.scope(buckets, k.Prefix)
+	if len(scope) > metadata.MaxPolicySize {
+		return nil, invalid("the scope would have %d bytes, and at most %d are allowed; use fewer buckets or a shorter prefix", len(scope), metadata.MaxPolicySize)
+	}
+	return scope, nil
 }
 
 // Warnings describes likely mistakes in the prefix or the scope of a valid key.
