@@ -108,7 +108,7 @@ func (r *Raft) askPledges(ctx context.Context, members []RaftMember, v Version) 
 	defer cancel()
 	return errors.Join(fanout.Map(members, func(m RaftMember) error {
 		if err := r.cfg.Pledges.Ask(ctx, m.Node, v); err != nil {
-			return fmt.Errorf("node %s has not accepted cluster version %d: %w", m.Node, v, err)
+			return fmt.Errorf("node %s is not ready to finish the upgrade: %w", m.Node, err)
 		}
 		return nil
 	})...)
@@ -122,7 +122,7 @@ func (r *Raft) askNewcomer(ctx context.Context, node layout.NodeID, v Version) e
 	}
 	if err := r.cfg.Pledges.Ask(ctx, node, v); err != nil {
 		r.log.Warn("a joining node has not confirmed that it supports the cluster version; upgrade it if it runs an older release", "peer", node, "version", v, "err", err)
-		return fmt.Errorf("%w: node %s must support cluster version %d to be a member: %w", ErrInvalid, node, v, err)
+		return fmt.Errorf("%w: node %s must run the release of the other nodes to be a member: %w", ErrInvalid, node, err)
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -104,7 +103,7 @@ func (w *world) allHave(v Version) {
 }
 
 func TestTheVersionWaitsForTheLastMember(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(4)
@@ -146,7 +145,7 @@ func TestTheVersionWaitsForTheLastMember(t *testing.T) {
 // The leader is lost when all have pledged and before the entry. From then on no old
 // node may become a member, whoever leads, or the next entry would end it.
 func TestALeaderLostBetweenPledgesAndEntry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(3)
@@ -178,7 +177,7 @@ func TestALeaderLostBetweenPledgesAndEntry(t *testing.T) {
 
 // An old node gets in while the others are asked.
 func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(3)
@@ -202,7 +201,7 @@ func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
 // A leader that is adding a member has asked of it what it had pledged itself, so it
 // pledges no more until the member is in.
 func TestNobodyPledgesWhileAddingAMember(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(1)
@@ -228,7 +227,7 @@ func TestNobodyPledgesWhileAddingAMember(t *testing.T) {
 // However a command that needs a later version gets to the leader, it does not get
 // into the log.
 func TestNothingNewerThanTheClusterReachesTheLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.theLeader()
@@ -268,7 +267,7 @@ func TestTheVersionInVirtualTime(t *testing.T) {
 	rng, more := testrand.New(t), testrand.More(t)
 	for again := true; again; again = more() {
 		seed := rng.Uint64()
-		synctest.Test(t, func(t *testing.T) { upgradeThrough(t, seed) })
+		inBubble(t, func(t *testing.T) { upgradeThrough(t, seed) })
 	}
 }
 

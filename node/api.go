@@ -107,7 +107,7 @@ func (n *Node) openAPIs() {
 			StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications,
 			Access:     admin.Access{Token: n.cfg.AdminToken, TokensFile: n.cfg.AdminTokensFile, Own: n.makeToken, Restricted: n.restrictsAdmin},
 			Versioning: o, Feeds: o, Replicas: o, Restores: o, Migrations: o, Index: o,
-			Replication: o.Replication(), Endpoints: o.endpoints(),
+			Replication: o.Replication(), Endpoints: o.endpoints(), BackupChunks: o.backupChunks,
 			Record: n.recordChange, Starting: n.starting, Unusable: n.unusableStatus, Holds: o, Buckets: o, Provisioner: o, Identities: o, Logger: n.log,
 		}),
 		ReadHeaderTimeout: readHeaderTimeout,

@@ -38,7 +38,7 @@ func (c Config) backupDir() string {
 }
 
 // scheduleBackups returns nil for a node that makes none. By default a node makes them in its
-// data directory while it has the only copy of the registry.
+// data directory.
 func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	if n.cfg.BackupDir == backupsOff {
 		return nil
@@ -49,7 +49,7 @@ func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 		Write: n.writeBackup, Verify: verifyBackup, Now: n.cfg.Now, Logger: n.log,
 	}
 	if cfg.Dir == "" {
-		cfg.Dir, cfg.Shared, cfg.Needed = filepath.Join(n.cfg.DataDir, datadir.BackupsDir), true, n.isAlone
+		cfg.Dir, cfg.Shared = filepath.Join(n.cfg.DataDir, datadir.BackupsDir), true
 		cfg.Verify = metadata.CheckBackup // the audit compares the rows, and the only copy needs a backup even if they disagree
 	}
 	return backups.New(cfg)
@@ -74,7 +74,7 @@ func verifyBackup(r io.Reader) error {
 
 // backupStatus is nil for a node that makes no backups, or has not opened its registry.
 func (n *Node) backupStatus() *admin.Backup {
-	if !n.isOpen() || n.backups == nil || n.cfg.BackupDir == "" && !n.isAlone() {
+	if !n.isOpen() || n.backups == nil {
 		return nil
 	}
 	s := n.backups.State()

@@ -228,7 +228,7 @@ type Config struct {
 
 	// BackupDir gets a backup of the registry every BackupInterval, and keeps the last
 	// BackupKeep of this node. It is made if absent. "off": no backups. Default: backups/ in
-	// DataDir, while the node is alone.
+	// DataDir.
 	BackupDir      string
 	BackupInterval time.Duration
 	BackupKeep     int
@@ -320,6 +320,14 @@ type Config struct {
 	// and the settings by the names that operators know, secrets hidden. Default: nothing.
 	RecentLog     *support.Log
 	ShownSettings map[string]string
+
+	// SettingsFile, SettingFiles and OtherSettings go into backups of the node. SettingsFile is the
+	// absolute path of the settings file, if any. SettingFiles are the absolute paths of the files that
+	// the settings and the provisioning document refer to. OtherSettings are the values that do not come
+	// from that file, secrets included, by PARTSTORE_* variable; DataDir and StoreDirs are left out.
+	SettingsFile  string
+	SettingFiles  []string
+	OtherSettings map[string]string
 }
 
 // WithDefaults returns c with every optional field set: the only list of defaults.

@@ -52,7 +52,7 @@ func (c Config) namesNoOthers() bool {
 
 // checkDirectories reports why the node should not start in the configured directories.
 func (c Config) checkDirectories() error {
-	err := errors.Join(datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
+	err := errors.Join(datadir.CheckRestoring(c.DataDir), datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
 	if c.NoChunksInDataDir {
 		err = errors.Join(err, datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs))
 	}

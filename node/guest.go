@@ -56,6 +56,41 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 }
 
+// IssuedToken reports whether a join token, expired or not, is from the cluster of the node that c
+// configures. It contacts no node.
+func (c Config) IssuedToken(token string) (bool, error) {
+	given, err := peer.ParseInvitation(token)
+	if err != nil {
+		return false, err
+	}
+	if c, _, err = c.withSecrets(); err != nil {
+		return false, err
+	}
+	if c.ClusterSecret == "" {
+		return false, cmp.Or(missingSecrets(c.DataDir), errors.New("cluster_secret is not set"))
+	}
+	own, err := peer.NewInvitation(c.ClusterSecret, given.Until())
+	return own == given, err
+}
+
+// InvitingCluster asks the node at an address which cluster a join token is for. A restored cluster
+// has the secret of the original, so IssuedToken cannot tell the two apart. The ID is zero if that
+// node runs an older release.
+func InvitingCluster(ctx context.Context, address, token string) (layout.ClusterID, error) {
+	addr, errAddr := parsePeer(address)
+	i, errToken := peer.ParseInvitation(token)
+	if err := cmp.Or(errAddr, errToken); err != nil {
+		return layout.ClusterID{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
+	defer cancel()
+	h, err := callJSON[guest, handout](ctx, guest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+	if err != nil {
+		return layout.ClusterID{}, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
+	}
+	return h.Cluster, nil
+}
+
 // acceptTimeout bounds the whole of it.
 const acceptTimeout = 20 * time.Second
 

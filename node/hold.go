@@ -23,6 +23,7 @@ import (
 var (
 	errRestoreHold = errors.New(`no chunk is freed after a restore until you run "partctl registry release"`)
 	errGCPaused    = errors.New(`garbage collection is paused; "partctl gc resume" ends the pause`)
+	errBackingUp   = errors.New(`no chunk is freed while "partctl backup create" is running`)
 )
 
 // chunksHeld returns why this node frees no chunk, or nil.
@@ -32,6 +33,8 @@ func (n *Node) chunksHeld() error {
 		return errRestoreHold
 	case n.cfg.Now().Before(id.GCPausedUntil):
 		return errGCPaused
+	case n.backupHolds.Active():
+		return errBackingUp
 	}
 	return nil
 }

@@ -39,12 +39,24 @@ func (s *localStore) absence() error {
 	call := s.probes.missing.Start(func() (bool, error) { return s.Missing() != nil, nil })
 	missing, err := call.Result()
 	if missing {
-		return chunkstore.ErrMissing
+		err = chunkstore.ErrMissing
+	} else if call.Age() <= offlineTimeout {
+		err = nil
 	}
-	if call.Age() > offlineTimeout {
-		return err
+	if err == nil {
+		s.absentSince.Store(nil)
+	} else {
+		s.absentSince.CompareAndSwap(nil, new(time.Now()))
 	}
-	return nil
+	return err
+}
+
+// absentFor is how long absence has been reporting an error.
+func (s *localStore) absentFor() time.Duration {
+	if since := s.absentSince.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
 }
 
 // canSpare reports whether this node's other drives are enough for uploads.

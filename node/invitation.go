@@ -29,7 +29,13 @@ func (o operator) Invite(_ context.Context, lifetime time.Duration) (admin.Invit
 	if err := o.registry.Require(metadata.Version3); err != nil {
 		return admin.Invitation{}, err
 	}
-	return o.invite(lifetime)
+	i, err := o.invite(lifetime)
+	if err != nil {
+		return i, err
+	}
+	kept, _ := datadir.LoadSecrets(o.cfg.DataDir) // a damaged file must not prevent a join
+	i.SealingKeysInSettings = o.cfg.SealingKeys != kept.SealingKeys
+	return i, nil
 }
 
 func (n *Node) invite(lifetime time.Duration) (admin.Invitation, error) {
@@ -56,9 +62,10 @@ type guest struct {
 type handout struct {
 	datadir.Secrets // with the gossip addresses of the other nodes
 
-	Node   layout.NodeID `json:"node"`
-	Peer   string        `json:"peer"`        // where others reach the node that answers
-	Gossip int           `json:"gossip_port"` // at the host at which the guest has reached it
+	Cluster layout.ClusterID `json:"cluster,omitzero"` // older releases leave it out
+	Node    layout.NodeID    `json:"node"`
+	Peer    string           `json:"peer"`        // where others reach the node that answers
+	Gossip  int              `json:"gossip_port"` // at the host at which the guest has reached it
 }
 
 // Codes of refusals.
@@ -90,7 +97,7 @@ func (n *Node) handleInvited(ctx context.Context, until time.Time, b []byte) ([]
 		return nil, &peer.RemoteError{Code: refusalWait, Text: err.Error()}
 	}
 	self, _ := n.gossip.Member(n.id)
-	h := handout{Secrets: n.cfg.secrets(), Node: n.id, Peer: self.PeerAddr(), Gossip: n.gossip.Port()}
+	h := handout{Secrets: n.cfg.secrets(), Cluster: n.formation.cluster(), Node: n.id, Peer: self.PeerAddr(), Gossip: n.gossip.Port()}
 	for _, m := range n.gossip.Members() {
 		if m.ID != n.id && m.Formed && m.Cluster == n.formation.cluster() {
 			h.Seeds = append(h.Seeds, n.gossip.Addr(m.ID))

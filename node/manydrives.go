@@ -17,8 +17,8 @@ import (
 // version 7 knows. Below that version it announces and registers cluster.MaxStores of them. The
 // others stay unregistered, so they get no data, until the node starts in an upgraded cluster.
 
-var errDriveHeldBack = fmt.Errorf("the drive is not used: more than %d drives per node need cluster version %d; finish the upgrade, then restart this node",
-	cluster.MaxStores, metadata.Version7)
+var errDriveHeldBack = fmt.Errorf("the drive is not used: more than %d drives per node need a finished upgrade (see partctl upgrade status); finish it, then restart this node",
+	cluster.MaxStores)
 
 // firstRaiseTimeout bounds how long a node of a new cluster waits for version 7. The wait only
 // runs out if another node stays offline. Initializing 64 drives can take that node minutes.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/accesslog"
@@ -54,6 +55,8 @@ type Node struct {
 	secrets   *datadir.Secrets // to be kept with the identity; nil: none. Of formation.mu
 	hostNamed bool             // the node is named after its host by default
 	secluded  bool             // nobody else has the cluster secret, if there is no cluster yet
+
+	backupHolds nodebackup.Holds
 
 	run        layout.RequestID // of this process
 	registered atomic.Uint32    // its first incarnation

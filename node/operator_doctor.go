@@ -49,7 +49,7 @@ func (o operator) Doctor(ctx context.Context) (checks []admin.Check) {
 	}
 	return slices.Concat(checks,
 		doctor.Alike("version", programs, "run the same release on all nodes; partctl upgrade status shows which nodes differ"),
-		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key reseal reports that it is unused"))
+		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key re-encrypt reports that it is unused"))
 }
 
 // examineSilent reports the nodes that did not respond, and locates those that are down.
@@ -168,6 +168,12 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 		if mount := datadir.Unmounted(dir); mount != "" {
 			checks = append(checks, doctor.Store(dir, "nothing is mounted at "+mount))
 		}
+	}
+	if _, found, _ := datadir.FindTrace(c.DataDir); found && datadir.LacksIdentity(c.DataDir) {
+		checks = append(checks, admin.Check{
+			Check: "drives", OK: true, Warning: true, Found: c.DataDir + " held a node before, but holds none now",
+			Cure: "mount its drive or restore it, unless you erased the node on purpose",
+		})
 	}
 	listens := []string{c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}
 	if c.S3Listen == "auto" {

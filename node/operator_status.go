@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
@@ -126,6 +127,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)
 	}
+	s.MeasureOutage(nodes, time.Now(), o.uptime(), o.cfg.OutGrace)
 	s.EstimateUsable(nodes)
 	s.CountTolerance(view)
 	o.AddToStatus(&s)

@@ -49,6 +49,15 @@ func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 	return c, fresh, nil
 }
 
+// SamePeerSecurity reports whether the node keeps its cluster secret and its use of TLS between
+// peers if its settings change to next.
+func (c Config) SamePeerSecurity(next Config) bool {
+	next.DataDir = c.DataDir
+	was, _, _ := c.withSecrets() // if the saved secrets are unreadable, only the settings are compared
+	now, _, _ := next.withSecrets()
+	return was.WithDefaults().peerTLS() == now.WithDefaults().peerTLS() && was.ClusterSecret == now.ClusterSecret
+}
+
 // missingSecrets returns an error if a directory belongs to a cluster and has no secrets.json.
 func missingSecrets(dir string) error {
 	path := filepath.Join(dir, datadir.SecretsFile)

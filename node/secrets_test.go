@@ -61,6 +61,31 @@ func TestWhoWasLetInTalksByTLS(t *testing.T) {
 	}
 }
 
+func TestSamePeerSecurity(t *testing.T) {
+	const loopback, secret = "127.0.0.1:7071", "0123456789abcdef"
+	joined := t.TempDir()
+	if err := datadir.SaveSecrets(joined, datadir.Secrets{ClusterSecret: secret, Seeds: []string{"a:1"}}); err != nil {
+		t.Fatal(err)
+	}
+	for name, tc := range map[string]struct {
+		was, now Config
+		same     bool
+	}{
+		"auto to on":               {Config{}, Config{PeerTLS: "on"}, true},
+		"auto to off":              {Config{}, Config{PeerTLS: "off"}, false},
+		"loopback, auto to on":     {Config{PeerListen: loopback}, Config{PeerListen: loopback, PeerTLS: "on"}, false},
+		"loopback, auto to off":    {Config{PeerListen: loopback}, Config{PeerListen: loopback, PeerTLS: "off"}, true},
+		"leaving loopback":         {Config{PeerListen: loopback}, Config{}, false},
+		"joined, leaving loopback": {Config{DataDir: joined, PeerListen: loopback}, Config{}, true},
+		"the saved secret":         {Config{DataDir: joined}, Config{ClusterSecret: secret}, true},
+		"another secret":           {Config{DataDir: joined}, Config{ClusterSecret: secret + "2"}, false},
+	} {
+		if got := tc.was.SamePeerSecurity(tc.now); got != tc.same {
+			t.Errorf("%s: got %v, want %v", name, got, tc.same)
+		}
+	}
+}
+
 func TestAddressesOfPeers(t *testing.T) {
 	for text, want := range map[string]string{
 		"10.0.0.1": "10.0.0.1:7071", "node1.example.com:8071": "node1.example.com:8071", "http://node1/": "node1:7071", "https://10.0.0.1:7071": "10.0.0.1:7071",

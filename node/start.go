@@ -59,7 +59,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		}
 	}
 	if cfg.TrustClock && id.Version > metadata.Version1 && id.Version < metadata.Version8 {
-		n.log.Warn("trust_clock takes effect only at cluster version 8; finish the upgrade of all nodes")
+		n.log.Warn("trust_clock takes effect only after a finished upgrade; see partctl upgrade status")
 	}
 	n.attempts.Now = n.registry.AttemptTime
 	n.openRepair()

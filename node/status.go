@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -19,6 +20,7 @@ type nodeStatus struct {
 	Version      string           `json:"version"`
 	FreeBytes    int64            `json:"free_bytes"` // of its first store; older programs have no Stores
 	GossipPort   int              `json:"gossip_port"`
+	S3Listen     string           `json:"s3_listen,omitempty"`
 	Clock        time.Time        `json:"clock"`            // the node's wall clock; older programs do not tell
 	Damage       string           `json:"damage,omitempty"` // why it has no whole registry yet
 	Fault        string           `json:"fault,omitempty"`  // of the registry's disk
@@ -71,6 +73,8 @@ type storeStatus struct {
 	Freed     admin.Amount   `json:"freed"`
 	Scrub     admin.Scrub    `json:"scrub"`
 	Chunks    int            `json:"chunks,omitempty"`
+
+	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 }
 
 // statusTimeout bounds the question to one node behind a status page.
@@ -102,6 +106,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	node.StallSeconds, node.Alone, node.CutOff = s.StallSeconds, s.Alone, s.CutOff
 	node.Freed = &admin.Amount{Chunks: int(s.FreedChunks), Bytes: s.FreedBytes}
 	node.Addresses.Gossip = withPort(node.Addresses.Peer, s.GossipPort)
+	node.Addresses.S3 = reachableAt(s.S3Listen, node.Addresses.Peer)
 	if len(s.Stores) == 0 && s.FreeBytes == 0 {
 		s.FreeBytes = -1 // it starts, or waits for a newer program, and has not looked
 	}
@@ -118,8 +123,16 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		}
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
-		x.Chunks = told.Chunks
+		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
 	}
+}
+
+// reachableAt returns the address of a listener. If it listens on all interfaces, the host is that of peerAddr.
+func reachableAt(listener, peerAddr string) string {
+	if at, err := netip.ParseAddrPort(listener); err == nil && at.Addr().IsUnspecified() {
+		return withPort(peerAddr, int(at.Port()))
+	}
+	return listener
 }
 
 // statusOf asks a node for what only it knows.
@@ -142,10 +155,13 @@ func (n *Node) tryStatus(ctx context.Context, id layout.NodeID) *nodeStatus {
 	return &s
 }
 
+func (n *Node) uptime() time.Duration { return n.cfg.Now().Sub(n.started) }
+
 func (n *Node) ownStatus() nodeStatus {
 	reg, freed := n.registryStatus(), n.freed()
 	s := nodeStatus{AppliedIndex: reg.AppliedIndex, Version: version.String(), GossipPort: n.gossip.Port(), Clock: n.cfg.Now(), Damage: n.formation.identity().Damage}
 	s.Knows, s.Pledged, s.Holds = metadata.Known, pledges{n}.Own(), n.formation.identity().Held
+	s.S3Listen = n.Addrs().S3
 	s.SlowPeers = n.peers.Links().SlowPeers()
 	s.Seals, s.MissingKeys = n.ring.First(), n.missingKeys()
 	id := n.formation.identity()
@@ -176,7 +192,7 @@ func (n *Node) ownStatus() nodeStatus {
 			s.Fenced, told.Fault = append(s.Fenced, x.ID()), err.Error()
 		}
 		if err := x.absence(); err != nil {
-			told.Fault = err.Error()
+			told.Fault, told.MissingSeconds = err.Error(), x.absentFor().Seconds()
 		}
 		s.Stores = append(s.Stores, told)
 	}
@@ -184,7 +200,7 @@ func (n *Node) ownStatus() nodeStatus {
 		s.FreeBytes, s.Missing = s.Stores[0].FreeBytes, n.missingStores()
 		s.OverdueTasks = n.overdueTasks()
 		for _, x := range n.lost {
-			s.Stores = append(s.Stores, storeStatus{ID: x.ID, Dir: x.Dir, FreeBytes: -1, Fault: x.Err.Error()})
+			s.Stores = append(s.Stores, storeStatus{ID: x.ID, Dir: x.Dir, FreeBytes: -1, Fault: x.Err.Error(), MissingSeconds: n.uptime().Seconds()})
 		}
 	}
 	if errors.Is(reg.Failed, metadata.ErrDiskFault) {

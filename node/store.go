@@ -36,6 +36,8 @@ type localStore struct {
 	freed     freedCounts
 	room      roomLevel   // of the last look
 	heldBack  atomic.Bool // not registered, because the cluster version allows too few drives
+
+	absentSince atomic.Pointer[time.Time] // nil while the drive is there
 }
 
 // openStores opens the stores of this node. One that cannot be opened is lost to

@@ -84,7 +84,7 @@ func (n *Node) tellPledge(ctx context.Context, node layout.NodeID, req formReque
 	case !known:
 		return fmt.Errorf("%w: the address of node %s is unknown", admin.ErrUnavailable, node)
 	case !m.Formed: // see formRequest.New
-		return fmt.Errorf("node %s runs a release that supports only cluster version 1", m.Name)
+		return fmt.Errorf("node %s runs a release that is too old; upgrade it", m.Name)
 	}
 	_, err := n.callFormation(ctx, m.PeerAddr(), req)
 	return err

@@ -115,6 +115,9 @@ type Key struct {
 	// Scope limits the key. If it was generated for one bucket, BucketScope summarizes it.
 	Scope Document `json:"scope,omitempty"`
 	BucketScope
+	// BucketScopes takes its place in a key for several buckets, or for replication.
+	BucketScopes *[]BucketScope `json:"bucket_scopes,omitempty"`
+
 	Expires     time.Time `json:"expires,omitzero"`
 	Expired     bool      `json:"expired,omitempty"`
 	Description string    `json:"description,omitempty"`

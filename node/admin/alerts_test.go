@@ -119,7 +119,7 @@ func TestNoCureIsACommandThatWouldBeRefused(t *testing.T) {
 		s := tc.s
 		s.Leader, s.Groups.Total, s.Scheme.Data, s.Scheme.Parity = &NodeRef{}, 1, 4, 2
 		s.Assess()
-		if got := fmt.Sprint(s.Reasons[0].Commands); !strings.Contains(got, tc.want) {
+		if got := fmt.Sprint(s.Reasons[0].Commands, s.Reasons[0].LastResort); !strings.Contains(got, tc.want) {
 			t.Errorf("%d voters, %d stores: %s, want %s", len(s.Voters), s.Stores.Up, got, tc.want)
 		}
 	}

@@ -113,8 +113,8 @@ func AuditDetail(ctx context.Context, name, value string) {
 	}
 }
 
-// auditDryRun marks a request as one that changes nothing, so it leaves no audit record.
-func auditDryRun(ctx context.Context) {
+// AuditDryRun marks a request as one that changes nothing, so it leaves no audit record.
+func AuditDryRun(ctx context.Context) {
 	if notes, ok := ctx.Value(auditKey{}).(*auditNotes); ok {
 		notes.dryRun = true
 	}

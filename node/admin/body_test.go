@@ -56,7 +56,7 @@ func TestJSONBodies(t *testing.T) {
 		h.answer(h.audited(sampleEndpoint("POST /").run(func(ctx context.Context, b sampleBody) error {
 			AuditDetail(ctx, "name", b.Name)
 			if b.DryRun {
-				auditDryRun(ctx)
+				AuditDryRun(ctx)
 			}
 			return nil
 		}))).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/"+tc.query, strings.NewReader(tc.body)))

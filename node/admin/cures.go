@@ -7,7 +7,7 @@ import (
 )
 
 // The commands that health suggests after the loss of a drive or a node. Each is suggested
-// only where the cluster would accept it.
+// only where the cluster would accept it. advice.go decides when the destructive ones are shown.
 
 // LostStore is a drive that is offline and has not been marked dead.
 type LostStore struct {
@@ -16,7 +16,7 @@ type LostStore struct {
 }
 
 func setSingleCopy() [][]string {
-	return commands("partctl", "scheme", "set", layout.SingleCopy.String(), "--override", "no-margin")
+	return commands("partctl", "scheme", "set", layout.SingleCopy.String(), "--override", "allow-data-loss")
 }
 
 // oneDriveLeft reports whether a small cluster has a single drive that takes chunks, so that
@@ -47,7 +47,7 @@ func endAlone(s *Status) [][]string {
 // replaceLost marks the lost drives dead, so that others take over their slots at once.
 func replaceLost(s *Status) (all [][]string) {
 	for _, l := range s.Lost {
-		all = append(all, []string{"partctl", "drive", "replace", l.ID.String(), "--override", "no-margin"})
+		all = append(all, []string{"partctl", "drive", "replace", l.ID.String(), "--override", "allow-data-loss"})
 	}
 	return all
 }
@@ -61,6 +61,11 @@ func restoreRedundancy(s *Status) [][]string {
 		return append(askDoctor(s), inviteNode(s)...)
 	}
 	return append(askDoctor(s), replaceLost(s)...)
+}
+
+// replaceDown gives the votes of the offline nodes to other members.
+func replaceDown(s *Status) [][]string {
+	return append(askDoctor(s), forEach(s.Down, "partctl", "member", "replace")...)
 }
 
 // goOnWithoutData is for groups that cannot be read: it lets a small cluster continue with
@@ -91,9 +96,9 @@ func removeIdle(s *Status) (all [][]string) {
 		switch {
 		case needed:
 		case slices.Contains(s.Voters, n) && s.Nodes.Up < 3:
-			all = append(all, []string{"partctl", "node", "decommission", n.Name, "--yes", "--force"})
+			all = append(all, []string{"partctl", "node", "decommission", n.Name, "--force"})
 		default:
-			all = append(all, []string{"partctl", "node", "decommission", n.Name, "--yes"})
+			all = append(all, []string{"partctl", "node", "decommission", n.Name})
 		}
 	}
 	return all
@@ -120,7 +125,7 @@ func replaceFenced(s *Status) (all [][]string) {
 			command[2] = "drain" // it has the only copy, and can still be read
 		}
 		if s.Scheme.Parity < 2 {
-			command = append(command, "--override", "no-margin")
+			command = append(command, "--override", "allow-data-loss")
 		}
 		all = append(all, command)
 	}

@@ -10,7 +10,7 @@ import (
 
 // Whatever the cause of refused uploads, health says that they are refused, and names a command.
 func TestRefusedUploadsAreReportedWithACommand(t *testing.T) {
-	const single, invite = "scheme set 1+0 --override no-margin", "node invite"
+	const single, invite = "scheme set 1+0 --override allow-data-loss", "node invite"
 	other := NodeRef{Name: "other"}
 	for name, tc := range map[string]struct {
 		change func(*Status)
@@ -34,8 +34,9 @@ func TestRefusedUploadsAreReportedWithACommand(t *testing.T) {
 		s := Status{Leader: &NodeRef{}, Scheme: layout.Scheme{Data: 1, Parity: 1}, Groups: GroupCounts{Total: 32, Refusing: true}, Stores: StoreCounts{Up: 1}}
 		tc.change(&s)
 		s.Assess()
+		s.AssumeLost()
 		r := s.Reasons[0]
-		commands := fmt.Sprint(r.Commands)
+		commands := fmt.Sprint(r.Commands, r.LastResort)
 		if s.Health != HealthUnavailable || !strings.Contains(r.Message+r.Risk, "are refused") || !strings.Contains(commands, tc.want) {
 			t.Errorf("%s: %s, %+v; want %q", name, s.Health, r, tc.want)
 		}

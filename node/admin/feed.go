@@ -41,7 +41,7 @@ const (
 // The values of FeedConsumer.State. If several apply, the first one is shown.
 const (
 	FeedPaused     = "paused"   // after a registry restore
-	FeedDiverged   = "diverged" // the replica has changes that its source lacks
+	FeedDiverged   = "diverged" // the replica may have changes that its source lacks
 	FeedBlocking   = "blocking" // the bucket refuses writes because of this consumer
 	FeedWaiting    = "waiting"  // for the end of a migration or a bucket restore
 	FeedFailing    = "failing"

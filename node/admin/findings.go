@@ -29,8 +29,11 @@ type Reason struct {
 	Do       string   `json:"do,omitempty"`
 	// Commands help, or do it, word by word.
 	Commands [][]string `json:"commands,omitempty"`
-	Nodes    []NodeRef  `json:"nodes,omitempty"` // it is about
-	Since    *time.Time `json:"since,omitempty"` // absent: for less than half a minute, or for longer than the events reach
+	// LastResort has the destructive commands. It is absent while a node or drive has only recently gone offline.
+	LastResort *LastResort `json:"last_resort,omitempty"`
+
+	Nodes []NodeRef  `json:"nodes,omitempty"` // it is about
+	Since *time.Time `json:"since,omitempty"` // absent: for less than half a minute, or for longer than the events reach
 }
 
 // Codes of Reason.
@@ -107,11 +110,14 @@ type finding struct {
 	means    string
 	risk     string
 	do       string
+	outage   bool // it ends when the offline nodes and drives come back, so new ones are not the first advice
 
 	found func(*Status) string // says it of this cluster; "" if it is not so
 	nodes func(*Status) []NodeRef
 	cure  func(*Status) [][]string
 }
+
+const startOrWait = "start the offline node (`systemctl start partstore`) or mount the missing drive, or wait if the node is restarting"
 
 // findings are in the order of how bad they are.
 var findings = []finding{
@@ -128,7 +134,7 @@ var findings = []finding{
 		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
 		means: "the registry has no leader, usually because a majority of its voters is offline. Clients get 503",
 		risk:  "all reads and writes are refused",
-		do:    "start the voters that are offline. If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum). `partctl registry recover` previews the recovery",
+		do:    "start the voters that are offline (`systemctl start partstore`), or wait if they are restarting. If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
 		found: func(s *Status) string {
 			return when(s.Leader == nil && s.Recovery == nil, "the registry has no leader")
 		},
@@ -145,10 +151,10 @@ var findings = []finding{
 		},
 	},
 	{
-		code: ReasonUnreadable, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonUnreadable, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute, outage: true,
 		means: "too many drives of a placement group are offline: fewer than k of its k+m chunks can be read",
 		risk:  "objects in these groups cannot be read",
-		do:    "start the nodes that are down, and mount the missing drives. Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable",
+		do:    startOrWait + ". Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable",
 		found: func(s *Status) string {
 			return when(s.Groups.Unreadable > 0, count(s.Groups.Unreadable, "group")+" with too few drives online to be read"+
 				when(s.Groups.Refusing, ", and uploads are refused")+s.whoIsDown())
@@ -187,10 +193,10 @@ var findings = []finding{
 		nodes: fencedNodes, cure: replaceFenced,
 	},
 	{
-		code: ReasonAlone, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonAlone, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute, outage: true,
 		means: "one of two nodes is offline, or its registry is resyncing. A write must reach the registry of both nodes, so writes get 503. Reads continue",
 		risk:  "all writes are refused, and another failure will lose data",
-		do:    "start the other node. If it is lost permanently, [replace it](../guides/nodes.md#replace-one-of-two-nodes), or [go back to one node](../guides/nodes.md#go-back-to-one-node) with one copy of each object",
+		do:    "start the other node (`systemctl start partstore`), or wait if it is restarting. If it is lost permanently, [replace it](../guides/nodes.md#replace-one-of-two-nodes), or [go back to one node](../guides/nodes.md#go-back-to-one-node) with one copy of each object",
 		found: func(s *Status) string {
 			return when(s.Alone, "the second copy of the registry is offline or resyncing, so writes are refused; reads continue"+s.whoIsDown())
 		},
@@ -198,10 +204,10 @@ var findings = []finding{
 		cure:  endAlone,
 	},
 	{
-		code: ReasonUploadsRefused, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonUploadsRefused, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute, outage: true,
 		means: "too few drives are online to store uploads with redundancy, so they get 503. Reads and deletes continue",
 		risk:  "all uploads are refused, and the next drive failure loses data",
-		do:    "start the node or mount the drive that is offline. If it is lost permanently, add a node or a drive: uploads resume within seconds. To continue with one drive and no redundancy, run `partctl scheme set 1+0 --override no-margin`",
+		do:    startOrWait + ". If it is lost permanently, add a node or a drive: uploads resume within seconds. Without one, you can [continue with one drive](../guides/drives.md#continue-with-one-drive) and no redundancy",
 		found: func(s *Status) string {
 			explained := s.Leader == nil || s.Alone || s.Groups.Unreadable+s.Stores.Full+s.Stores.Fenced > 0 // by a finding above
 			return when(s.Groups.Refusing && !explained, fmt.Sprintf("uploads are refused: no group has the %d writable drives that scheme %s needs%s",
@@ -289,13 +295,13 @@ var findings = []finding{
 		risk:  "the replica may have the only copy of some objects, and gets no new changes",
 		do:    "copy back what you need with `partctl feed copy-back BUCKET`, then [accept the source](../guides/second-site.md#continue-after-the-source-was-restored) with `partctl feed resume BUCKET`",
 		found: func(s *Status) string {
-			return s.Feeds.Diverged.message("the replica has changes that its source lacks")
+			return s.Feeds.Diverged.message("the replica may have changes that its source lacks")
 		},
 		cure: showFeeds,
 	},
 	{
 		code: ReasonFeedLost, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
-		means: "notifications were dropped, because a [change feed](change-feed.md#limits) was full or the receiver kept rejecting them",
+		means: "notifications were dropped, because a [change feed](notifications.md#backlog-limits) was full or the receiver kept rejecting them",
 		risk:  "applications never learn of these changes. The objects are not affected",
 		do:    "repair the receiver, and have its owner catch up from a listing of the bucket. Then clear this finding with `partctl feed acknowledge`",
 		found: func(s *Status) string {
@@ -368,7 +374,7 @@ var findings = []finding{
 		code: ReasonVote, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
 		means: "a node that is permanently lost is still a registry voter, and no other node can take its vote yet",
 		risk:  "the registry tolerates fewer node failures before it loses its quorum",
-		do:    "add a node. If at least three other voters remain, you can remove the lost node instead",
+		do:    "start the node if it still exists, or add a node. If at least three other voters remain, you can remove the lost node instead",
 		found: func(s *Status) string {
 			return when(len(s.Absentees) > 0, "permanently lost, but still a registry voter: "+names(s.Absentees))
 		},
@@ -381,10 +387,10 @@ var findings = []finding{
 		},
 	},
 	{
-		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
+		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute, outage: true,
 		means: "some placement groups have no redundancy left. Their data can still be read. A fenced drive counts as failed",
 		risk:  "one more drive failure will lose data",
-		do:    "start the node or mount the drive now. If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
+		do:    startOrWait + ". If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
 		found: func(s *Status) string {
 			return when(s.Groups.WithoutMargin > 0, count(s.Groups.WithoutMargin, "group")+" with no redundancy left"+s.whoIsDown())
 		},
@@ -395,12 +401,12 @@ var findings = []finding{
 		code: ReasonGroupDegraded, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "some placement groups have a drive offline. They can tolerate at least one more drive failure",
 		risk:  "fault tolerance is reduced",
-		do:    "start partd on the node that is down, or mount the missing drive. If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
+		do:    startOrWait + ". If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
 		found: func(s *Status) string {
 			return when(s.Groups.Degraded > 0, count(s.Groups.Degraded, "group")+" with reduced redundancy"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
-		cure:  func(s *Status) [][]string { return forEach(s.Down, "partctl", "member", "replace") },
+		cure:  replaceDown,
 	},
 	{
 		code: ReasonWaiting, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
@@ -436,7 +442,7 @@ var findings = []finding{
 		code: ReasonNodeDown, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
 		means: "a node that holds no slots is down",
 		risk:  "its capacity and its copy of the registry are unavailable",
-		do:    "start partd on the node. If you no longer need it, [remove it](../guides/nodes.md#remove-a-node) with `partctl node decommission`",
+		do:    "start the node (`systemctl start partstore`), or wait if it is restarting. If you no longer need it, [remove it](../guides/nodes.md#remove-a-node)",
 		found: func(s *Status) string {
 			return when(s.Nodes.Idle > 0, count(s.Nodes.Idle, "node")+" without slots offline"+s.whoIsDown())
 		},
@@ -507,7 +513,7 @@ var findings = []finding{
 		code: ReasonFeedPaused, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "notifications and replication are paused, because the registry was restored or recovered",
 		risk:  "new changes are not delivered, and the change feeds fill up",
-		do:    "copy back what the backup lacks with `partctl feed copy-back BUCKET`, then [resume delivery](change-feed.md#after-a-registry-restore) with `partctl feed resume`",
+		do:    "[resume delivery](replication.md#after-a-registry-restore) with `partctl feed resume`. If a bucket is replicated, first copy back what the backup lacks with `partctl feed copy-back BUCKET`; notifications do not need that",
 		found: func(s *Status) string { return s.Feeds.Paused.message("delivery is paused after a registry restore") },
 		cure:  showFeeds,
 	},
@@ -515,7 +521,7 @@ var findings = []finding{
 		code: ReasonFeedFilling, health: HealthOK, severity: SeverityWarning, patience: 5 * time.Minute,
 		means: "undelivered changes take more than half of `feed_bucket_limit` or `feed_total_limit`",
 		risk:  "at the limit, notifications are dropped or writes are refused, and replication needs a full scan",
-		do:    "repair the target that `partctl feed status` shows as behind, or [raise the limit](change-feed.md#limits)",
+		do:    "repair the target that `partctl feed status` shows as behind, or [raise the limit](notifications.md#backlog-limits)",
 		found: func(s *Status) string { return s.Feeds.filling() },
 		cure:  showFeeds,
 	},
@@ -539,7 +545,7 @@ var findings = []finding{
 		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, patience: 12 * time.Hour,
 		means: "the registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup",
 		risk:  "deleted and overwritten objects keep using space, and drives fill up. No version in a bucket with object lock can be deleted",
-		do:    "check that the objects you expect are there, then [release the hold](../guides/back-up-and-restore.md#release-the-hold)",
+		do:    "check that the objects you expect are there, then [release the hold](../guides/back-up-and-restore.md#release-the-hold), which permanently deletes the data that the restored registry does not reference",
 		found: func(s *Status) string {
 			held := s.Upkeep.RestoreHolds.nodes()
 			return when(len(held) > 0, "the registry was restored, so no chunks are freed on: "+names(held))
@@ -563,7 +569,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonGCPaused, health: HealthOK, severity: SeverityInfo,
-		means: "an operator paused garbage collection, usually for a [backup](../guides/back-up-and-restore.md#back-up-a-single-node)",
+		means: "an operator paused garbage collection, usually for a [file copy](../guides/back-up-and-restore.md#restore-a-plain-file-copy)",
 		risk:  "deleted and overwritten objects keep using space until the pause ends",
 		do:    "wait for the backup to finish, then resume garbage collection",
 		found: func(s *Status) string { return s.Upkeep.GCPauses.message("garbage collection is paused") },
@@ -603,7 +609,7 @@ var findings = []finding{
 		code: ReasonCapacityLimited, health: HealthOK, severity: SeverityInfo,
 		means: "a small drive limits the usable capacity: more than 20% of the total space cannot be used with the current scheme",
 		risk:  "when that drive is full, uploads are refused or take more space, although other drives have free space",
-		do:    "to keep the mirror or erasure coding, add a drive or replace the small one. On a single node you can instead [use all drives without redundancy](../guides/drives.md#use-all-drives-without-redundancy): `partctl scheme set 1+0 --override no-margin`",
+		do:    "to keep the mirror or erasure coding, add a drive or replace the small one. On a single node you can instead [use all drives without redundancy](../guides/drives.md#use-all-drives-without-redundancy); a drive failure then loses data",
 		found: (*Status).capacityLimit,
 		cure:  useAllDrives,
 	},
@@ -611,7 +617,7 @@ var findings = []finding{
 		code: ReasonOneDrive, health: HealthOK, severity: SeverityInfo,
 		means: "a single-node cluster keeps its registry only on the drive that holds the data directory",
 		risk:  "if this drive fails, all objects are lost, unless you have a backup of the registry and their chunks are on other drives",
-		do:    "[add a drive](../guides/drives.md#add-a-drive), which mirrors the registry automatically, or add a node. Until then, [back up the registry](../guides/back-up-and-restore.md#back-up-the-registry)",
+		do:    "[add a drive](../guides/drives.md#add-a-drive), which mirrors the registry automatically, or add a node. Until then, [back up the node](../guides/back-up-and-restore.md#back-up-a-single-node) with `partctl backup create DIR`, or at least the registry",
 		found: func(s *Status) string {
 			return when(s.registryOnOneDrive() && s.Groups.Total > 0,
 				"the registry is on only one drive, in the data directory of "+names(s.Voters)+

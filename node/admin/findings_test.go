@@ -51,8 +51,11 @@ check the chunks of an object, run 'partctl object inspect'.
 
 A node that is down and holds slots has no code of its own. It is named in 'group_degraded' or a worse finding, so that
 it raises only one alert. 'health', 'status', 'node list', 'doctor' and the console show its last address, its drives
-and when it was last seen. If all nodes stopped together, that time can be up to 5 minutes early. Before cluster
-version 7, a node that restarts remembers only the addresses.
+and when it was last seen. If all nodes stopped together, that time can be up to 5 minutes early.
+
+Health first advises you to start the node or to wait. It lists destructive commands under *last resort* ('last_resort'
+in JSON), and only when every offline node and drive has been offline, and the node you ask has been running, for
+'out_grace' (10 minutes). 'partctl health --if-lost' lists them immediately.
 
 ## Codes
 `

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/pprof"
@@ -114,6 +115,9 @@ type Config struct {
 	// Quotas serves the routes for quotas. Default: there are no such routes.
 	Quotas QuotaService
 
+	// BackupChunks writes the chunks that a backup of the node requests. Default: there is no such route.
+	BackupChunks func(ctx context.Context, q BackupChunksRequest, w io.Writer) error
+
 	// Record makes an event of what an operator changed. Default: it is only logged.
 	Record func(ctx context.Context, kind, reason string)
 
@@ -141,6 +145,9 @@ func NewHandler(cfg Config) http.Handler {
 	}
 	if cfg.Verify != nil {
 		served[verifyBucket.route] = h.started(http.HandlerFunc(h.verifyBucket))
+	}
+	if cfg.BackupChunks != nil {
+		served[readBackupChunks.route] = h.started(http.HandlerFunc(h.backupChunks))
 	}
 	for _, b := range slices.Concat(h.bindService(), h.bindAccess(), h.bindBuckets(), h.bindTransfers(), cfg.Endpoints) {
 		if served[b.route] = h.answer(h.audited(b)); !b.route.early {

@@ -20,13 +20,11 @@ func (s *Status) Assess() {
 		if s.Health == HealthOK {
 			s.Health = f.health
 		}
-		r := Reason{Code: f.code, Message: message, Severity: f.severity, Risk: f.risk, Do: plain(f.do)}
+		r := Reason{Code: f.code, Message: message, Severity: f.severity, Risk: f.risk}
 		if f.nodes != nil {
 			r.Nodes = f.nodes(s)
 		}
-		if f.cure != nil {
-			r.Commands = f.cure(s)
-		}
+		s.advise(&r, f, s.LongOffline)
 		s.Reasons = append(s.Reasons, r)
 	}
 }

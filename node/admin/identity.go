@@ -41,6 +41,8 @@ const (
 	ReadWrite KeyAccess = "read-write"
 	ReadOnly  KeyAccess = "read-only"
 	WriteOnly KeyAccess = "write-only"
+
+	ReplicationAccess KeyAccess = "replication" // what a source needs in its replica
 )
 
 // BucketScope limits a key to one bucket.
@@ -54,7 +56,8 @@ type BucketScope struct {
 type KeyRequest struct {
 	User string `json:"user,omitempty"` // default: the owner of the bucket
 	BucketScope
-	Scope       Document  `json:"scope,omitempty"` // instead of BucketScope
+	MoreBuckets *[]string `json:"more_buckets,omitempty"` // get the same prefix and access; a pointer keeps the type comparable
+	Scope       Document  `json:"scope,omitempty"`        // instead of BucketScope
 	Expires     time.Time `json:"expires,omitzero"`
 	Description string    `json:"description,omitempty"`
 
@@ -85,6 +88,11 @@ func (h *handler) addKey(ctx context.Context, k KeyRequest) (NewKey, error) {
 	AuditDetail(ctx, "bucket", made.Bucket)
 	AuditDetail(ctx, "prefix", made.Prefix)
 	AuditDetail(ctx, "access", string(made.Access))
+	if made.BucketScopes != nil {
+		for _, s := range *made.BucketScopes {
+			AuditDetail(ctx, string(s.Access), s.Bucket+"/"+s.Prefix)
+		}
+	}
 	if made.Bucket == "" {
 		AuditDetail(ctx, "scope", made.Scope.digest())
 	}

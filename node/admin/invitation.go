@@ -20,6 +20,10 @@ type Invitation struct {
 	Address string    `json:"address"` // of the node that was asked
 	Token   string    `json:"token"`
 	Until   time.Time `json:"until"`
+
+	// SealingKeysInSettings says that the node keeps its key-encryption keys outside its data
+	// directory. A node that joins without that setting saves them inside its own.
+	SealingKeysInSettings bool `json:"sealing_keys_in_settings,omitempty"`
 }
 
 var invite = changes[time.Duration, Invitation]("POST /v1/invitations", metadata.EventMember, "invite nodes", "lifetime").parameter("lifetime")

@@ -153,7 +153,8 @@ type Lifecycle struct {
 
 // Addresses are a node's listeners as others reach them, host:port; "" if unknown.
 type Addresses struct {
-	Client string `json:"client"`
+	S3     string `json:"s3"`
+	Client string `json:"client"` // of the QingStor API
 	Peer   string `json:"peer"`
 	Gossip string `json:"gossip"`
 	Admin  string `json:"admin"`

@@ -68,7 +68,7 @@ func (c *Client) Provision(ctx context.Context, p Provisioning) (Provisioned, er
 func (h *handler) provision(ctx context.Context, p Provisioning) (Provisioned, error) {
 	result, err := h.cfg.Provisioner.Provision(ctx, p)
 	if p.DryRun || err == nil && !result.Applied {
-		auditDryRun(ctx)
+		AuditDryRun(ctx)
 	}
 	AuditDetail(ctx, "revision", strconv.FormatUint(result.Revision, 10))
 	for _, outcome := range []string{ProvisionCreated, ProvisionChanged, ProvisionConflict} {

@@ -78,18 +78,23 @@ func (f *failing) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// registryBackup streams a backup. Once its first bytes are gone no error can
-// be answered: the connection is cut, and the backup lacks its end.
 func (h *handler) registryBackup(w http.ResponseWriter, r *http.Request) {
+	h.stream(w, r, func(out io.Writer) Binding {
+		return backUpRegistry.run(func(ctx context.Context, _ None) error { return h.cfg.Service.RegistryBackup(ctx, out) })
+	})
+}
+
+// stream serves an endpoint with a binary response. An error after the first byte cuts the
+// connection, so that the response lacks its end.
+func (h *handler) stream(w http.ResponseWriter, r *http.Request, bind func(out io.Writer) Binding) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	out := &started{w: w}
-	backUp := backUpRegistry.run(func(ctx context.Context, _ None) error { return h.cfg.Service.RegistryBackup(ctx, out) })
-	switch _, err := backUp.answer(r); {
+	switch _, err := bind(out).answer(r); {
 	case err == nil:
 	case !out.yes:
 		h.writeError(w, r, err)
 	default:
-		h.log.WarnContext(r.Context(), "registry backup download was interrupted", "err", err)
+		h.log.WarnContext(r.Context(), "backup download was interrupted", "path", r.URL.Path, "err", err)
 		panic(http.ErrAbortHandler)
 	}
 }

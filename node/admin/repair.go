@@ -56,7 +56,7 @@ func (h *handler) changeRepair(ctx context.Context, q repairQuery) error {
 		return fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
 	}
 	limit := cmp.Or(q.BytesPerSecond, q.Chunks, new(uint64))
-	if q != newRepairQuery(verb, limit) {
+	if q.Verb = verb.String(); q != newRepairQuery(verb, limit) {
 		return fmt.Errorf("%w: throttle and throttle-total take bytes_per_second, at-once takes chunks, and other verbs take neither", ErrInvalid)
 	}
 	return h.cfg.Service.ChangeRepair(ctx, verb, *limit)
@@ -82,4 +82,8 @@ var repairVerbs = map[string]metadata.RepairVerb{
 	metadata.RepairAtOnce.String():        metadata.RepairAtOnce,
 	metadata.RepairHurry.String():         metadata.RepairHurry,
 	metadata.RepairYield.String():         metadata.RepairYield,
+
+	// The client sends the names above, which older nodes know too.
+	"full-speed":   metadata.RepairHurry,
+	"low-priority": metadata.RepairYield,
 }

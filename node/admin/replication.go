@@ -100,7 +100,7 @@ func reviews(command func(context.Context, ReviewRequest) (ReviewPage, error)) f
 		AuditDetail(ctx, "target", req.Target)
 		AuditDetail(ctx, "versions", fmt.Sprint(page.Copy+page.Delete+page.Overwrite))
 		if req.DryRun || err == nil && page.ReviewCounts == (ReviewCounts{}) {
-			auditDryRun(ctx)
+			AuditDryRun(ctx)
 		}
 		return page, err
 	}

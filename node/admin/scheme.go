@@ -46,6 +46,12 @@ type SchemeChange struct {
 	NoMargin bool `query:"no_margin"`
 }
 
+type schemeQuery struct {
+	SchemeChange
+	// AllowDataLoss is another name for NoMargin. The client sends NoMargin, which older nodes know too.
+	AllowDataLoss bool `query:"allow_data_loss,omitzero"`
+}
+
 // SchemePlan is what follows from a change of scheme.
 type SchemePlan struct {
 	From     layout.Scheme `json:"from"`
@@ -64,7 +70,7 @@ type SchemePlan struct {
 
 var (
 	showScheme   = shows[None, Scheme]("GET /v1/scheme")
-	changeScheme = changes[SchemeChange, SchemePlan]("POST /v1/scheme", metadata.EventLayout, "set scheme", "to", "force", "no_margin", dryRunParam)
+	changeScheme = changes[schemeQuery, SchemePlan]("POST /v1/scheme", metadata.EventLayout, "set scheme", "to", "force", "no_margin", "allow_data_loss", dryRunParam)
 	pauseScheme  = changes[bool, None]("POST /v1/scheme/pause", metadata.EventLayout, "pause or resume re-encoding", "pause").parameter("pause,required")
 )
 
@@ -76,10 +82,12 @@ func (c *Client) Scheme(ctx context.Context) (Scheme, error) {
 // ChangeScheme changes the scheme, or says what would follow.
 func (c *Client) ChangeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
 	x.Force = x.Force || x.NoMargin
-	return changeScheme.Call(ctx, c, x)
+	return changeScheme.Call(ctx, c, schemeQuery{SchemeChange: x})
 }
 
-func (h *handler) changeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
+func (h *handler) changeScheme(ctx context.Context, q schemeQuery) (SchemePlan, error) {
+	x := q.SchemeChange
+	x.NoMargin = x.NoMargin || q.AllowDataLoss
 	if err := x.To.ValidateStored(); err != nil {
 		return SchemePlan{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}

@@ -111,6 +111,9 @@ type Status struct {
 	// Lost are the drives that are offline and have not been marked dead or replaced.
 	Lost []LostStore `json:"lost,omitempty"`
 
+	// LongOffline says that everything in Down and Lost has been offline for out_grace or longer.
+	LongOffline bool `json:"long_offline,omitempty"`
+
 	// DataDir is the data directory of the answering node.
 	DataDir string `json:"data_dir,omitempty"`
 

@@ -34,6 +34,9 @@ type Store struct {
 
 	Chunks int `json:"chunks,omitempty"` // in the drive's index; only the node knows
 
+	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
+	MissingSeconds float64 `json:"missing_seconds,omitempty"`
+
 	Duty     string `json:"duty"`             // in, draining, out or dead
 	Reason   string `json:"reason,omitempty"` // for that, if it was decided
 	Version  uint64 `json:"version"`          // of the decision

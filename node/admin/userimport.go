@@ -54,7 +54,7 @@ func (u ImportedUsers) Count(result ImportResult) (n int) {
 // Audit adds the counts to the audit record of the request.
 func (u ImportedUsers) Audit(ctx context.Context) {
 	if !u.Applied {
-		auditDryRun(ctx)
+		AuditDryRun(ctx)
 	}
 	for _, result := range []ImportResult{ImportCreated, ImportSkipped} {
 		AuditDetail(ctx, string(result), strconv.Itoa(u.Count(result)))

@@ -21,7 +21,7 @@ func TestStartingNodePointsToTheStatusPage(t *testing.T) {
 }
 
 func TestOlderClusterIsToldToUpgrade(t *testing.T) {
-	if got := refusalOf(fmt.Errorf("sign in: %w", metadata.ErrNotYet)); got.status != http.StatusServiceUnavailable || !strings.Contains(got.Message, "version 7") {
+	if got := refusalOf(fmt.Errorf("sign in: %w", metadata.ErrNotYet)); got.status != http.StatusServiceUnavailable || !strings.Contains(got.Message, "partctl upgrade status") {
 		t.Errorf("%d %v", got.status, got)
 	}
 }

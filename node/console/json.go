@@ -56,7 +56,7 @@ func refusalOf(err error) *refusal {
 		return refuse(http.StatusServiceUnavailable, "SlowDown", "The node is busy. Try again in a moment.")
 	case errors.Is(err, metadata.ErrNotYet):
 		return refuse(http.StatusServiceUnavailable, "UpgradeRequired",
-			"The console needs cluster version 7. Upgrade every node, and check the version with partctl status.")
+			"The console needs a finished upgrade. Upgrade every node; see partctl upgrade status.")
 	case errors.Is(err, metadata.ErrUnavailable), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return refuse(http.StatusServiceUnavailable, "ServiceUnavailable",
 			"The cluster is unavailable and may have lost quorum. %s", statusPageHint)

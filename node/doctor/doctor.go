@@ -66,7 +66,7 @@ func Certificate(c *admin.Certificate) admin.Check {
 // Backup judges the scheduled backups of a node; nil is none.
 func Backup(b *admin.Backup) admin.Check {
 	if b == nil {
-		return judge("backups", true, "none are scheduled on this node; set backup_dir to enable them", "")
+		return judge("backups", true, "none are scheduled on this node; unless it is still starting, backup_dir is off", "")
 	}
 	return judge("backups", !b.Old, b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
 }

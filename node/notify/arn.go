@@ -29,3 +29,9 @@ func parseARN(arn string) (name string, targetType metadata.TargetType, _ error)
 	}
 	return name, targetType, nil
 }
+
+// Target returns the name of the target in the rule's ARN, or "" if it has no valid ARN.
+func (r Rule) Target() string {
+	name, _, _ := parseARN(r.Destination)
+	return name
+}

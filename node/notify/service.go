@@ -97,14 +97,40 @@ func (s *Service) ConfigureAs(ctx context.Context, by object.Subject, b metadata
 		}
 		byTarget[name] = append(byTarget[name], *r)
 	}
+	document, subs, err := store(rules, byTarget)
+	if err != nil {
+		return err
+	}
+	return s.cfg.Registry.Subscribe(ctx, b.Name, metadata.ConsumerNotification, document, subs)
+}
+
+// Stored validates rules as Configure does, except for their targets, and returns their document and
+// subscriptions. It is for editing the result of Decode: each rule keeps its SetBy.
+func Stored(given []Rule) (document []byte, subs []metadata.Subscription, err error) {
+	rules, err := normalize(given)
+	if err != nil || len(rules) == 0 {
+		return nil, nil, err
+	}
+	byTarget := map[string][]Rule{}
+	for _, r := range rules {
+		name := r.Target()
+		if name == "" {
+			return nil, nil, object.Refuse(ErrInvalid, "The notification rule %.100q does not name a target", r.ID)
+		}
+		byTarget[name] = append(byTarget[name], r)
+	}
+	return store(rules, byTarget)
+}
+
+func store(rules []Rule, byTarget map[string][]Rule) ([]byte, []metadata.Subscription, error) {
 	document := encode(rules)
 	switch {
 	case len(document) > metadata.MaxSettingSize:
-		return object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxSettingSize)
+		return nil, nil, object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxSettingSize)
 	case len(byTarget) > metadata.MaxSubscriptions:
-		return object.Refuse(ErrInvalid, "A bucket can use at most %d targets", metadata.MaxSubscriptions)
+		return nil, nil, object.Refuse(ErrInvalid, "A bucket can use at most %d targets", metadata.MaxSubscriptions)
 	}
-	return s.cfg.Registry.Subscribe(ctx, b.Name, metadata.ConsumerNotification, document, subscriptions(byTarget))
+	return document, subscriptions(byTarget), nil
 }
 
 func subscriptions(byTarget map[string][]Rule) (subs []metadata.Subscription) {

@@ -179,3 +179,15 @@ func (f TagFilter) matches(tags metadata.Tags) bool {
 	}
 	return true
 }
+
+// Tags returns the tags that the filter requires, or nil if it matches every object.
+func (f TagFilter) Tags() metadata.Tags {
+	if f.pairs == "" {
+		return nil
+	}
+	tags, fields := metadata.Tags{}, strings.Split(f.pairs, "\x00")
+	for i := 0; i+1 < len(fields); i += 2 {
+		tags[fields[i]] = fields[i+1]
+	}
+	return tags
+}

@@ -59,7 +59,7 @@ func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metad
 		}
 		for _, r := range rules {
 			if err := s.cfg.Registry.Require(r.Since); err != nil {
-				return Refuse(metadata.ErrNotYet, "Lifecycle rule %q needs cluster version %d. Upgrade every node, then try again.", r.ID, r.Since)
+				return Refuse(metadata.ErrNotYet, "Lifecycle rule %q needs a finished upgrade. Upgrade every node; see partctl upgrade status.", r.ID)
 			}
 		}
 	case metadata.SettingOwnership:

@@ -63,7 +63,7 @@ func (m Manager) PutProvider(ctx context.Context, settings metadata.Provider) (O
 		}
 	})
 	if errors.Is(err, metadata.ErrIssuerTaken) {
-		err = fmt.Errorf("%w; to share an issuer, each provider needs its own jwks, jwks_url or internal_url, and the cluster needs version 8", err)
+		err = fmt.Errorf("%w; to share an issuer, each provider needs its own jwks, jwks_url or internal_url, and the upgrade must be finished (see partctl upgrade status)", err)
 	}
 	return outcome, err
 }

@@ -158,7 +158,7 @@ func (p *parser) key(name string) (key Key, tag string, err error) {
 	case !known || tag == "" && strings.Contains(name, "/"):
 		return 0, "", malformed("Policy has an invalid condition key: %.100q is not known", name)
 	case !old && p.format == oldFormat:
-		return 0, "", malformed("The condition key %.100q requires cluster version 7", name)
+		return 0, "", malformed("The condition key %.100q needs a finished upgrade; see partctl upgrade status", name)
 	}
 	return key, tag, nil
 }

@@ -62,7 +62,7 @@ func (s *Statement) setOldActions(patterns []text, not bool) error {
 			s.Actions, s.names, known = s.Actions|actions, s.names.union(actionsByName[name]), known || old
 		}
 		if !known {
-			return malformed("The action %.100q requires cluster version 7", string(pattern))
+			return malformed("The action %.100q needs a finished upgrade; see partctl upgrade status", string(pattern))
 		}
 	}
 	if not {
@@ -122,7 +122,7 @@ func EncodeOld(text []byte, bucket string) ([]byte, error) {
 	e := NewEffort()
 	for _, s := range p {
 		if !s.Allow && s.names.overlaps(unenforced) && s.covers(e, caller{}, bucket, false) {
-			return nil, inStatement(s.Index, malformed("A Deny that includes bucket settings or DeleteBucket requires cluster version 7"))
+			return nil, inStatement(s.Index, malformed("A Deny that includes bucket settings or DeleteBucket needs a finished upgrade; see partctl upgrade status"))
 		}
 	}
 	return append([]byte{metadata.LaterForm}, text...), e.Err()

@@ -39,7 +39,7 @@ func (p *parser) template(s string) (t template, err error) {
 		return nil, nil
 	}
 	if p.format == oldFormat || !p.variables {
-		return nil, malformed("The variable in %.100q requires the policy Version 2012-10-17 and cluster version 7", s)
+		return nil, malformed("The variable in %.100q requires the policy Version 2012-10-17 and a finished upgrade; see partctl upgrade status", s)
 	}
 	for rest := s; ; {
 		text, after, found := strings.Cut(rest, "${")

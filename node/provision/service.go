@@ -161,10 +161,10 @@ func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 		return nil, outcome
 	}
 	if v := it.id.Kind.Since(); r.Registry.Require(v) != nil {
-		return nil, conflict(it, fmt.Errorf("it needs cluster version %d; upgrade every node", v))
+		return nil, conflict(it, errors.New("it needs a finished upgrade; see partctl upgrade status"))
 	}
 	if it.encrypted && was.Item == nil && r.Registry.Require(metadata.Version8) != nil {
-		return nil, conflict(it, fmt.Errorf("its encryption needs cluster version %d; upgrade every node", metadata.Version8))
+		return nil, conflict(it, errors.New("its encryption needs a finished upgrade; see partctl upgrade status"))
 	}
 	row, err := it.merge(&e)
 	if err == nil {

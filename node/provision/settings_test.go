@@ -173,7 +173,7 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 func TestSettingsWaitForVersion8(t *testing.T) {
 	f := newFixture(t, metadata.Version7)
 	const text = "{buckets: {media: {lifecycle: {expire: 1}}}, keys: {web: {bucket: media, secret_env: OLD}}}"
-	if written := f.start(text, `lifecycle "media": it needs cluster version 8; upgrade every node`); written != "bucket media created; key web created" {
+	if written := f.start(text, `lifecycle "media": it needs a finished upgrade; see partctl upgrade status`); written != "bucket media created; key web created" {
 		t.Errorf("wrote %s", written)
 	}
 }
@@ -191,7 +191,7 @@ func TestBucketIsNotCreatedWithoutItsEncryption(t *testing.T) {
 	f.start("buckets: [old]")
 	const text = `{revision: 2, keys: {web: {bucket: new, secret_env: OLD}},
   buckets: {new: {encryption: true}, old: {encryption: true, versioning: true}, plain: {encryption: false}}}`
-	const needs = " needs cluster version 8; upgrade every node"
+	const needs = " needs a finished upgrade; see partctl upgrade status"
 	written := f.start(text, `bucket "new": its encryption`+needs, `encryption "new": it`+needs, `encryption "old": it`+needs,
 		`encryption "plain": it`+needs, `key "web": it depends on bucket "new", which has a conflict`)
 	if written != "bucket old changed versioning; bucket plain created" {

@@ -33,7 +33,7 @@ func TestWebsiteIsProvisioned(t *testing.T) {
 
 func TestBucketStaysPrivateUntilItsWebsiteCanBeStored(t *testing.T) {
 	f := newFixture(t, metadata.Version7)
-	f.start("buckets: {media: {website: true}}", `website "media": it needs cluster version 8; upgrade every node`)
+	f.start("buckets: {media: {website: true}}", `website "media": it needs a finished upgrade; see partctl upgrade status`)
 	if policy := f.setting(metadata.SettingPolicy); len(policy) > 0 {
 		t.Errorf("policy: %q", policy)
 	}

@@ -6,7 +6,7 @@
 //
 // Before it sends a change, the sender announces a checkpoint that covers it. The replica refuses a
 // source that lacks its last checkpoint, and counts its writes so that the source notices a loss.
-// docs/design/formats.md describes the requests.
+// DESIGN.md describes the requests.
 package replica
 
 import (

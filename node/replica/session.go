@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	// ErrDiverged means that the replica has changes that this source does not know.
-	ErrDiverged = errors.New("the replica has changes that this bucket lacks, so replication has stopped; see \"partctl feed resume --help\"")
+	// ErrDiverged means that the replica may have changes that this source does not know.
+	ErrDiverged = errors.New("the replica may have changes that this bucket lacks, so replication has stopped; see \"partctl feed resume --help\"")
 	// ErrChanged means that a replica is not in the state in which the session left it. Inspect it again.
 	ErrChanged = errors.New("the state of the replica must be checked again")
 

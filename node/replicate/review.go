@@ -25,7 +25,7 @@ const (
 )
 
 // ErrNotReplica refuses an operation that needs a replica of this release.
-var ErrNotReplica = errors.New("the destination is not a Partstore replica at cluster version 8; copy from it with any S3 client")
+var ErrNotReplica = errors.New("the destination is not a Partstore replica, or its upgrade is not finished (see partctl upgrade status there); copy from it with any S3 client")
 
 // A Review asks for one page of an operator's command.
 type Review struct {

@@ -47,7 +47,7 @@ func (s *Settings) Put(ctx context.Context, by Caller, c Config) error {
 		return unknownTarget(c.Rules[0].Target)
 	}
 	if err := s.Registry.Require(metadata.Version7); err != nil {
-		return object.Refuse(metadata.ErrNotYet, "Replication needs cluster version %d. Upgrade every node, then try again.", metadata.Version7)
+		return object.Refuse(metadata.ErrNotYet, "Replication needs a finished upgrade. Upgrade every node; see partctl upgrade status.")
 	}
 	b, err := s.Registry.Bucket(ctx, by.Bucket.Name)
 	if err != nil {

@@ -59,7 +59,7 @@ func (m *MinIOPaths) Serve(w http.ResponseWriter, r *http.Request) bool {
 		return true
 	}
 	if (strings.HasPrefix(rest, "admin/v3/") || strings.HasPrefix(rest, "admin/v4/")) && m.LacksBucket(r.Context(), "minio") {
-		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The MinIO admin API is not supported. Use partctl user, partctl key, partctl policy and partctl group instead; see partctl --help.")
+		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The MinIO admin API is not supported. Use partctl instead, such as partctl status or partctl user; docs/guides/clients.md lists the replacement for each mc command.")
 		return true
 	}
 	return false

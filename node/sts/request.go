@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Limits of a request. docs/reference/sts.md lists them.
+// Limits of a request. docs/reference/limits.md lists them.
 const (
 	maxBody          = 64 << 10
 	maxParameters    = 256 // AWS allows 50 tags, of three parameters each

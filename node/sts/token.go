@@ -18,7 +18,7 @@ import (
 )
 
 // A token is the base64url form of a header (version and expiry), the sealed session and a
-// checksum. docs/design/formats.md has the layout.
+// checksum. DESIGN.md has the layout.
 const (
 	tokenVersion = 1
 	headerSize   = 1 + 8

@@ -33,7 +33,7 @@ func TestATargetWithoutABucketWaitsForVersion8(t *testing.T) {
 	failsWith(t, err, "cannot change")
 	s.Bucket = nil
 	_, err = d.Add(t.Context(), "store", metadata.TargetS3, s)
-	failsWith(t, err, "version 8")
+	failsWith(t, err, "upgrade is finished")
 	add(t, &Directory{Registry: metadatatest.New(t, metadata.Version8), Ring: d.Ring}, "store", metadata.TargetS3, s)
 }
 

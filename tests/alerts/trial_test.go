@@ -102,6 +102,12 @@ func (x *trial) storeOf(node int) string { return x.listNodes()[node-1].Stores[0
 func (x *trial) follow(code string) {
 	x.Helper()
 	s, err := x.admin().Status(x.Context())
+	s.AssumeLost()
+	for i, r := range s.Reasons {
+		if r.LastResort != nil {
+			s.Reasons[i].Commands = slices.Concat(r.LastResort.Commands, r.Commands)
+		}
+	}
 	at := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == code && len(r.Commands) > 0 })
 	if at < 0 {
 		x.Fatalf("no command for %s in %+v: %v", code, s.Reasons, err)

@@ -38,7 +38,7 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 		c.Must(err)
 		return s, slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool {
 			return r.Code == admin.ReasonCapacityLimited && strings.Contains(r.Message, driveOf(c.Dir(1))) &&
-				strings.Contains(r.Do, "mirror") && strings.Contains(r.Do, "1+0")
+				strings.Contains(r.Do, "mirror") && strings.Contains(fmt.Sprint(r.Commands), "scheme set 1+0")
 		})
 	}
 	if s, limited := status(); !limited || s.Usable.CapacityBytes != 100<<30 || s.Usable.FreeBytes>>30 != 99 {

@@ -285,7 +285,10 @@ func (b *browser) open(address string) {
 	if b.eval(js("window.left = true; new URL(%s).href.split('#')[0] === location.href.split('#')[0]", address)) == "true" {
 		b.eval(js("history.pushState(null, '', %s); location.reload()", address))
 	} else {
-		b.call("Page.navigate", object{"url": address}, nil)
+		var result struct{ ErrorText string }
+		if b.call("Page.navigate", object{"url": address}, &result); result.ErrorText != "" {
+			b.t.Fatalf("cannot load %s: %s", address, result.ErrorText)
+		}
 	}
 	b.await("!window.left && document.title.includes('·')")
 }

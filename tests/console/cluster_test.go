@@ -94,7 +94,7 @@ func TestClusterView(t *testing.T) {
 				b.t.Errorf("copied %q, want %q", got, want)
 			}
 		}
-		b.awaitText("Full in 175 days", "Healing 41%")
+		b.awaitText("Last resort. Use this only if", "Full in 175 days", "Healing 41%")
 		b.checkView("cluster-busy")
 	})
 	b.run("names stay text", func(b *browser) {

@@ -68,6 +68,15 @@ func TestBehindProxy(t *testing.T) {
 		b.awaitNoText("min ago")
 	})
 
+	b.run("the password outlasts a request without a token", func(b *browser) {
+		b.signIn(s.console(1), rootKey)
+		if status := b.eval("sessionStorage.clear(); import('./lib/api.js').then(m => m.s3('GET')).catch(error => error.status)"); status != "401" {
+			b.t.Fatalf("the request ended with %s", status)
+		}
+		b.reload()
+		b.await(signInPage)
+	})
+
 	b.run("an administrator learns of other buckets", func(b *browser) {
 		s.s3As(s.newUser("owner"), "PUT", "/theirs", "")
 		b.signIn(s.console(1), rootKey)

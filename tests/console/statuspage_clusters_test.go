@@ -104,7 +104,7 @@ func (c *cluster) without(down ...int) *cluster {
 		s.Offline = append(s.Offline, n.Offline())
 	}
 	s.Tolerance = &admin.Tolerance{Drives: 1, Nodes: 1, DataDrives: 1}
-	s.Survives, s.Groups.Degraded = "node", 19
+	s.Survives, s.Groups.Degraded, s.LongOffline = "node", 19, true
 	s.Margins.BySpare[2].Parts, s.Margins.BySpare[3].Parts = 710_685, parts-710_685
 	c.look.Work = []admin.Work{{Kind: "heal", What: "healing", Unit: "bytes", Done: 41 << 33, Left: 59 << 33, SecondsLeft: new(3180.0)}}
 	c.happened(12*time.Minute, "finding-begins", "group_degraded: 32 groups with reduced redundancy; down: "+s.Down[0].Name)

@@ -64,7 +64,7 @@ func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, e
 }
 
 // provision writes an item and its record, if both are still as the caller saw them. The
-// revision of a record never falls.
+// revision of a record never falls. Revision 0, since Version8, leaves the record alone.
 type provision struct {
 	Request  layout.RequestID
 	Was      [16]byte // digest of the item and its record
@@ -76,7 +76,9 @@ func (*provision) CommandKind() txn.Kind { return txn.KindProvision }
 func (x *provision) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Fixed(x.Was[:])
-	access.CodeRevision(&x.Revision)(c)
+	if c.Uint(&x.Revision); x.Revision == 0 {
+		txn.Needs(c, txn.Version8)
+	}
 	var id access.ProvisionID
 	if x.Item != nil {
 		id = x.Item.ProvisionID()
@@ -102,7 +104,7 @@ func (x *provision) Apply(m *Machine) (txn.Result, error) {
 		if is, err := old.digest(); err != nil || is != x.Was {
 			return txn.Refuse(txn.ErrAccessChanged), err
 		}
-		if r, err := x.put(m, old.Item); access.Refused(r, err) {
+		if r, err := x.put(m, old.Item); access.Refused(r, err) || x.Revision == 0 {
 			return r, err
 		}
 		return txn.Result{}, m.Put(id.RecordKey(), access.CodeRevision(new(max(old.Revision, x.Revision))))
@@ -184,7 +186,8 @@ func (r *Catalog) Provisioned(ctx context.Context, ids ...access.ProvisionID) (m
 }
 
 // Provision creates or replaces an item, and raises its record to the revision, in one step. It
-// returns ErrAccessChanged if the item or its record no longer equals was.
+// returns ErrAccessChanged if the item or its record no longer equals was. With revision 0, which
+// needs Version8, it is only a conditional write: provisioning treats it like any manual change.
 func (r *Catalog) Provision(ctx context.Context, was Provisioned, revision uint64, it objects.ProvisionItem) error {
 	digest, err := was.digest()
 	if err != nil {

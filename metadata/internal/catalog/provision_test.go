@@ -123,3 +123,16 @@ func TestProvisioningTargetsAndDocuments(t *testing.T) {
 	noErrors(t, err)
 	want(state[rules.ProvisionID()], &objects.BucketDocument{Bucket: rules.Bucket, Owner: rules.Owner, Setting: rules.Setting}, nil, 2, 0)
 }
+
+// A record would make nodes skip the item in a provisioning document with revision 1.
+func TestRevisionZeroIsOnlyAConditionalWrite(t *testing.T) {
+	c, r := newCatalog(t, txn.Version8)
+	it := &access.NamedPolicy{Name: "p", Document: []byte{1}, Created: time.Unix(1700000000, 0).UTC()}
+	noErrors(t, c.Provision(t.Context(), Provisioned{}, 0, it))
+	if err := c.Provision(t.Context(), Provisioned{}, 0, it); !errors.Is(err, txn.ErrAccessChanged) {
+		t.Errorf("a write after a stale read = %v", err)
+	}
+	if n := r.b.rows(txn.RowProvision); n != 0 {
+		t.Errorf("there are %d provisioning records", n)
+	}
+}

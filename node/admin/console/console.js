@@ -95,11 +95,14 @@ function verdict({health, reasons}) {
 // The worst finding is open, and the others are a line each.
 function finding(reason, now, worst) {
   const since = reason.since ? `, for ${span((new Date(now) - new Date(reason.since)) / 1000)}` : '';
-  const commands = (reason.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '));
+  const commands = from => (from?.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '))
+    .map(line => el('p.command', el('code', line), set(el('button', 'Copy'), {'aria-label': `Copy ${line}`})));
+  const last = reason.last_resort;
   const title = [el('strong', capital(brief(reason.message))), ' ', el('span.aside', `${reason.code}, ${reason.severity}${since}`)];
   const advice = [
     el('p', `${capital(reason.do)}. `, el('span.aside', `Impact: ${reason.risk}.`)),
-    ...commands.map(line => el('p.command', el('code', line), set(el('button', 'Copy'), {'aria-label': `Copy ${line}`}))),
+    ...commands(reason),
+    ...(last ? [el('p', el('strong.bad', 'Last resort.'), ` ${last.warning}`), ...commands(last)] : []),
   ];
   return worst ? el('li', el('p', title), advice) : el('li', el('details', el('summary', title), advice));
 }

@@ -44,9 +44,10 @@ func (o *Operator) describeKey(k metadata.AccessKey) admin.Key {
 		return admin.Key{ID: k.ID, User: k.User, Disabled: k.Disabled, Configured: true}
 	}
 	now, err := o.IAM.Now()
+	one, several := summarizeScope(k.Scope)
 	return admin.Key{
 		ID: k.ID, User: k.User, Disabled: k.Disabled, Created: k.Created, Stale: !o.Ring.SealedByFirst(k.Sealed),
-		Scope: admin.Document(k.Scope), BucketScope: summarizeScope(k.Scope), Description: k.Description,
+		Scope: admin.Document(k.Scope), BucketScope: one, BucketScopes: several, Description: k.Description,
 		Expires: k.Expires, Expired: err == nil && !k.Expires.IsZero() && !now.Before(k.Expires),
 	}
 }
@@ -87,13 +88,15 @@ func fromIAM(err error) error {
 	return err
 }
 
-var keyAccess = map[admin.KeyAccess]iam.Access{admin.ReadWrite: iam.ReadWrite, admin.ReadOnly: iam.ReadOnly, admin.WriteOnly: iam.WriteOnly}
+var keyAccess = map[admin.KeyAccess]iam.Access{
+	admin.ReadWrite: iam.ReadWrite, admin.ReadOnly: iam.ReadOnly, admin.WriteOnly: iam.WriteOnly, admin.ReplicationAccess: iam.Replication,
+}
 
 // AddKey implements admin.IdentityService.
 func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey, error) {
 	access, known := keyAccess[cmp.Or(r.Access, admin.ReadWrite)]
 	if !known {
-		return admin.NewKey{}, fmt.Errorf("%w: access must be %s, %s or %s", admin.ErrInvalid, admin.ReadWrite, admin.ReadOnly, admin.WriteOnly)
+		return admin.NewKey{}, fmt.Errorf("%w: access must be %s, %s, %s or %s", admin.ErrInvalid, admin.ReadWrite, admin.ReadOnly, admin.WriteOnly, admin.ReplicationAccess)
 	}
 	if r.Access != "" && r.Bucket == "" {
 		return admin.NewKey{}, fmt.Errorf("%w: access requires a bucket", admin.ErrInvalid)
@@ -101,6 +104,9 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 	spec := iam.KeySpec{
 		User: r.User, ID: r.ID, Secret: r.Secret, Bucket: r.Bucket, Prefix: r.Prefix, Access: access,
 		Expires: r.Expires, Description: r.Description,
+	}
+	if r.MoreBuckets != nil {
+		spec.MoreBuckets = *r.MoreBuckets
 	}
 	if r.Scope != "" {
 		spec.Scope = []byte(r.Scope)
@@ -113,7 +119,13 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 		secret = ""
 	}
 	made := admin.NewKey{Key: o.describeKey(k), Secret: secret}
-	if warnings := append(spec.Warnings(), o.tryKey(ctx, made.Key)...); len(warnings) > 0 {
+	warnings := spec.Warnings()
+	for _, scope := range *cmp.Or(made.BucketScopes, &[]admin.BucketScope{made.BucketScope}) {
+		in := made.Key
+		in.BucketScope = scope
+		warnings = append(warnings, o.tryKey(ctx, in)...)
+	}
+	if len(warnings) > 0 {
 		made.Warnings = &warnings
 	}
 	return made, nil
@@ -126,7 +138,7 @@ func (o *Operator) tryKey(ctx context.Context, k admin.Key) (warnings []string) 
 		return nil
 	}
 	q := admin.Question{Key: k.ID, Action: "s3:PutObject", Bucket: k.Bucket, Object: k.Prefix + "a"}
-	if k.Access == admin.ReadOnly {
+	if k.Access == admin.ReadOnly || k.Access == admin.ReplicationAccess {
 		q.Action = "s3:GetObject"
 	}
 	switch x, err := o.Explain(ctx, q); {
@@ -139,16 +151,20 @@ func (o *Operator) tryKey(ctx context.Context, k admin.Key) (warnings []string) 
 	return nil
 }
 
-// summarizeScope returns the bucket, prefix and access that generate a scope, if any do.
-func summarizeScope(scope []byte) admin.BucketScope {
-	if spec, ok := iam.SummarizeScope(scope); ok {
-		for name, access := range keyAccess {
-			if access == spec.Access {
-				return admin.BucketScope{Bucket: spec.Bucket, Prefix: spec.Prefix, Access: name}
-			}
-		}
+// summarizeScope returns the buckets, prefix and access that generate a scope, if any do. Clients
+// that know only the first result show the others as a custom scope.
+func summarizeScope(scope []byte) (one admin.BucketScope, several *[]admin.BucketScope) {
+	spec, ok := iam.SummarizeAnyScope(scope)
+	if !ok {
+		return one, nil
 	}
-	return admin.BucketScope{}
+	all := describeAll(append([]string{spec.Bucket}, spec.MoreBuckets...), func(bucket string) admin.BucketScope {
+		return admin.BucketScope{Bucket: bucket, Prefix: spec.Prefix, Access: nameOf(keyAccess, spec.Access)}
+	})
+	if len(all) == 1 && spec.Access != iam.Replication {
+		return all[0], nil
+	}
+	return one, &all
 }
 
 // AddUser implements admin.IdentityService.

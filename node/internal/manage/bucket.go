@@ -139,13 +139,13 @@ var (
 )
 
 // nameOf returns the name under which names has a value.
-func nameOf[T comparable](names map[string]T, value T) string {
+func nameOf[Name ~string, T comparable](names map[Name]T, value T) Name {
 	for name, v := range names {
 		if v == value {
 			return name
 		}
 	}
-	return fmt.Sprint(value)
+	return Name(fmt.Sprint(value))
 }
 
 // BucketVersioning implements admin.VersioningService.

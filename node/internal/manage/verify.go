@@ -43,7 +43,7 @@ func (o *Operator) Verify(ctx context.Context, q admin.VerifyRequest, observer a
 	if q.Prefix != "" {
 		report.NotStored = "only a prefix was compared"
 	} else if err := o.Registry.RecordComparison(ctx, cfg.Bucket, row); errors.Is(err, metadata.ErrNotYet) {
-		report.NotStored = "that needs cluster version 8; finish the upgrade"
+		report.NotStored = "finish the upgrade first"
 	} else if err != nil {
 		report.NotStored = err.Error()
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// The limits are listed in docs/reference/minio-identities.md.
+// The limits are listed in docs/guides/migrate-from-minio.md.
 const (
 	maxUnpacked = 8 << 20 // bytes of all files
 	maxEntries  = 20_000  // of one file

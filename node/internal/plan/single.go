@@ -29,7 +29,7 @@ func (p *Planner) allowSingleCopy(c admin.SchemeChange) error {
 	return nil
 }
 
-const singleCopyProblem = "1+0 keeps one copy of each object, so a drive failure loses data; to accept that, add --override no-margin"
+const singleCopyProblem = "1+0 keeps one copy of each object, so a drive failure loses data; to accept that, add --override allow-data-loss"
 
 // homeDrives returns the takers of the one node that holds all data under scheme 1+0. That is the
 // registry's only voter, which the cluster needs anyway, or else this node, or else any.

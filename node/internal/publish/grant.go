@@ -1,5 +1,5 @@
-// Package publish builds the two settings that publish a bucket as a website: the website
-// configuration, and the policy statement that allows anonymous downloads.
+// Package publish builds the settings that publish a bucket: the website configuration, and the
+// policy statements that allow anonymous downloads.
 //
 // It never changes the meaning of any other statement.
 package publish
@@ -31,9 +31,6 @@ func CheckPublicAccess(stored []byte) error {
 // Grant returns a stored policy, which may be empty, with the statement. If the policy has it
 // already, it stays as it is: the owner may have narrowed it.
 func Grant(stored []byte, bucket string) ([]byte, error) {
-	if len(stored) == 0 {
-		stored = policy.Encode([]byte(`{"Version":"2012-10-17","Statement":[]}`))
-	}
 	d, err := readPolicy(stored)
 	if err != nil || slices.ContainsFunc(d.Statement, isGrant) {
 		return stored, err
@@ -45,6 +42,12 @@ func Grant(stored []byte, bucket string) ([]byte, error) {
 	}
 	_, err = s3.StoredPolicy(bucket, stored[1:])
 	return stored, err
+}
+
+// Granted reports whether a stored policy has the statement.
+func Granted(stored []byte) bool {
+	d, err := readPolicy(stored)
+	return err == nil && slices.ContainsFunc(d.Statement, isGrant)
 }
 
 // Revoke returns a stored policy without the statement, or nil if it has no other.
@@ -87,6 +90,9 @@ func (s *statements) UnmarshalJSON(b []byte) error {
 }
 
 func readPolicy(stored []byte) (d policyDocument, err error) {
+	if len(stored) == 0 {
+		stored = policy.Encode([]byte(`{"Version":"2012-10-17","Statement":[]}`))
+	}
 	if !s3.Wrote(stored) {
 		return d, errors.New("the bucket policy was set with the QingStor API; replace it with an S3 policy, or delete it")
 	}

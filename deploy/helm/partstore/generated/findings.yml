@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "The registry has no leader, usually because a majority of its voters is offline. Clients get 503."
-          description: "Impact: all reads and writes are refused. Fix: start the voters that are offline. If a majority is lost permanently, stop this node and recover without a quorum. partctl registry recover previews the recovery."
+          description: "Impact: all reads and writes are refused. Fix: start the voters that are offline (systemctl start partstore), or wait if they are restarting. If a majority is lost permanently, stop this node and recover without a quorum."
           runbook: docs/reference/health-codes.md#no_leader
       - alert: PartstoreNoGroups
         expr: max by (job) (max_over_time(partstore_finding{code="no_groups",severity="warning"}[2m])) > 0
@@ -37,7 +37,7 @@ groups:
           severity: critical
         annotations:
           summary: "Too many drives of a placement group are offline: fewer than k of its k+m chunks can be read."
-          description: "Impact: objects in these groups cannot be read. Fix: start the nodes that are down, and mount the missing drives. Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable."
+          description: "Impact: objects in these groups cannot be read. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable."
           runbook: docs/reference/health-codes.md#group_unreadable
       - alert: PartstoreRegistrySplit
         expr: max by (job) (max_over_time(partstore_finding{code="registry_split",severity="critical"}[2m])) > 0
@@ -73,7 +73,7 @@ groups:
           severity: critical
         annotations:
           summary: "One of two nodes is offline, or its registry is resyncing. A write must reach the registry of both nodes, so writes get 503. Reads continue."
-          description: "Impact: all writes are refused, and another failure will lose data. Fix: start the other node. If it is lost permanently, replace it, or go back to one node with one copy of each object."
+          description: "Impact: all writes are refused, and another failure will lose data. Fix: start the other node (systemctl start partstore), or wait if it is restarting. If it is lost permanently, replace it, or go back to one node with one copy of each object."
           runbook: docs/reference/health-codes.md#registry_alone
       - alert: PartstoreUploadsRefused
         expr: max by (job) (max_over_time(partstore_finding{code="uploads_refused",severity="critical"}[2m])) > 0
@@ -82,7 +82,7 @@ groups:
           severity: critical
         annotations:
           summary: "Too few drives are online to store uploads with redundancy, so they get 503. Reads and deletes continue."
-          description: "Impact: all uploads are refused, and the next drive failure loses data. Fix: start the node or mount the drive that is offline. If it is lost permanently, add a node or a drive: uploads resume within seconds. To continue with one drive and no redundancy, run partctl scheme set 1+0 --override no-margin."
+          description: "Impact: all uploads are refused, and the next drive failure loses data. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. If it is lost permanently, add a node or a drive: uploads resume within seconds. Without one, you can continue with one drive and no redundancy."
           runbook: docs/reference/health-codes.md#uploads_refused
       - alert: PartstoreRegistryRoom
         expr: max by (job) (max_over_time(partstore_finding{code="registry_room",severity="critical"}[2m])) > 0
@@ -235,7 +235,7 @@ groups:
           severity: warning
         annotations:
           summary: "A node that is permanently lost is still a registry voter, and no other node can take its vote yet."
-          description: "Impact: the registry tolerates fewer node failures before it loses its quorum. Fix: add a node. If at least three other voters remain, you can remove the lost node instead."
+          description: "Impact: the registry tolerates fewer node failures before it loses its quorum. Fix: start the node if it still exists, or add a node. If at least three other voters remain, you can remove the lost node instead."
           runbook: docs/reference/health-codes.md#registry_vote
       - alert: PartstoreGroupWithoutMargin
         expr: max by (job) (max_over_time(partstore_finding{code="group_without_margin",severity="critical"}[2m])) > 0
@@ -244,7 +244,7 @@ groups:
           severity: critical
         annotations:
           summary: "Some placement groups have no redundancy left. Their data can still be read. A fenced drive counts as failed."
-          description: "Impact: one more drive failure will lose data. Fix: start the node or mount the drive now. If it is lost permanently, replace the node or the drive."
+          description: "Impact: one more drive failure will lose data. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. If it is lost permanently, replace the node or the drive."
           runbook: docs/reference/health-codes.md#group_without_margin
       - alert: PartstoreGroupDegraded
         expr: max by (job) (max_over_time(partstore_finding{code="group_degraded",severity="warning"}[2m])) > 0
@@ -253,7 +253,7 @@ groups:
           severity: warning
         annotations:
           summary: "Some placement groups have a drive offline. They can tolerate at least one more drive failure."
-          description: "Impact: fault tolerance is reduced. Fix: start partd on the node that is down, or mount the missing drive. If it is lost permanently, replace the node or the drive."
+          description: "Impact: fault tolerance is reduced. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. If it is lost permanently, replace the node or the drive."
           runbook: docs/reference/health-codes.md#group_degraded
       - alert: PartstoreSlotsWaiting
         expr: max by (job) (max_over_time(partstore_finding{code="slots_waiting",severity="warning"}[2m])) > 0
@@ -289,7 +289,7 @@ groups:
           severity: warning
         annotations:
           summary: "A node that holds no slots is down."
-          description: "Impact: its capacity and its copy of the registry are unavailable. Fix: start partd on the node. If you no longer need it, remove it with partctl node decommission."
+          description: "Impact: its capacity and its copy of the registry are unavailable. Fix: start the node (systemctl start partstore), or wait if it is restarting. If you no longer need it, remove it."
           runbook: docs/reference/health-codes.md#node_down
       - alert: PartstoreStoreDown
         expr: max by (job) (max_over_time(partstore_finding{code="store_down",severity="warning"}[2m])) > 0
@@ -334,7 +334,7 @@ groups:
           severity: warning
         annotations:
           summary: "Notifications and replication are paused, because the registry was restored or recovered."
-          description: "Impact: new changes are not delivered, and the change feeds fill up. Fix: copy back what the backup lacks with partctl feed copy-back BUCKET, then resume delivery with partctl feed resume."
+          description: "Impact: new changes are not delivered, and the change feeds fill up. Fix: resume delivery with partctl feed resume. If a bucket is replicated, first copy back what the backup lacks with partctl feed copy-back BUCKET; notifications do not need that."
           runbook: docs/reference/health-codes.md#feed_paused
       - alert: PartstoreFeedFilling
         expr: max by (job) (max_over_time(partstore_finding{code="feed_filling",severity="warning"}[2m])) > 0
@@ -370,7 +370,7 @@ groups:
           severity: warning
         annotations:
           summary: "The registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup."
-          description: "Impact: deleted and overwritten objects keep using space, and drives fill up. No version in a bucket with object lock can be deleted. Fix: check that the objects you expect are there, then release the hold."
+          description: "Impact: deleted and overwritten objects keep using space, and drives fill up. No version in a bucket with object lock can be deleted. Fix: check that the objects you expect are there, then release the hold, which permanently deletes the data that the restored registry does not reference."
           runbook: docs/reference/health-codes.md#restore_hold
       - alert: PartstoreNodeSlow
         expr: max by (job) (max_over_time(partstore_finding{code="node_slow",severity="warning"}[2m])) > 0

@@ -64,7 +64,7 @@ func (m *Meta) Version() Version { return Version(max(m.Format, RestFormat) - Re
 // Require returns ErrNotYet if a cluster at version now lacks v.
 func Require(now, v Version) error {
 	if now < v {
-		return fmt.Errorf("%w: this needs cluster version %d, but the cluster is at version %d", ErrNotYet, v, now)
+		return fmt.Errorf("%w: this needs a finished upgrade; see partctl upgrade status", ErrNotYet)
 	}
 	return nil
 }

@@ -52,7 +52,8 @@ function send(method, url, {headers = {}, body, signal, onProgress, timeout = de
     const request = new XMLHttpRequest(), token = getToken(), abort = () => request.abort();
     request.open(method, url);
     request.timeout = timeout;
-    if (token) request.setRequestHeader(sessionHeader, token);
+    // Without this header the response could be 401, after which the browser forgets the password of a proxy.
+    request.setRequestHeader(sessionHeader, token || 'none');
     for (const [name, value] of Object.entries(headers)) if (value != null) request.setRequestHeader(name, value);
     if (onProgress) request.upload.onprogress = event => onProgress(event.loaded);
     signal?.addEventListener('abort', abort);
@@ -62,7 +63,7 @@ function send(method, url, {headers = {}, body, signal, onProgress, timeout = de
     request.ontimeout = () => reject(new APIError(0, 'Timeout', 'The server did not respond in time.'));
     request.onload = () => {
       const {status} = request, xml = xmlOf(request);
-      if (sessionEnded(request) && token === getToken()) dispatchEvent(new Event('signedout'));
+      if (sessionEnded(request) && token && token === getToken()) dispatchEvent(new Event('signedout'));
       // A slow copy or completion reports its error after status 200.
       if (status >= 300 || xml?.localName === 'Error') return reject(failure(request));
       const headers = () => request.getAllResponseHeaders().split('\r\n').filter(Boolean).map(line => line.split(/: (.*)/s, 2));

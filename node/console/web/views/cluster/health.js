@@ -3,7 +3,7 @@
 import {el, fill, patch, visible} from '../../lib/dom.js';
 import {duration, shellWord} from '../../lib/format.js';
 import {icon} from '../../lib/icons.js';
-import {badge, snippet} from '../../lib/ui.js';
+import {badge, notice, snippet} from '../../lib/ui.js';
 import {capital, shorten} from './cards.js';
 
 const severityTones = {critical: 'bad', warning: 'warn', info: 'info'};
@@ -16,14 +16,16 @@ function verdict({health, reasons}) {
   return has('warning') || has('critical') ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
 }
 
-const commands = reason => (reason.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '));
+const commands = advice => (advice?.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '));
+const snippets = advice => commands(advice).map(line => snippet(line, `Copy ${line}`));
 
 function finding(reason, now) {
   const since = reason.since ? `, for ${duration((new Date(now) - new Date(reason.since)) / 1000)}` : '';
   return el('details.finding',
     el('summary', badge(capital(reason.severity), severityTones[reason.severity]), ' ', el('strong', capital(shorten(reason.message)))),
     el('p', `${capital(visible(reason.do))}.`),
-    commands(reason).map(line => snippet(line, `Copy ${line}`)),
+    snippets(reason),
+    reason.last_resort ? [notice('warn', el('strong', 'Last resort.'), ` ${reason.last_resort.warning}`), ...snippets(reason.last_resort)] : [],
     el('p.hint', `Impact: ${reason.risk}. Code `, el('code', reason.code), `${since}.`));
 }
 
@@ -38,7 +40,7 @@ export function healthCard() {
       el('div.tolerance', el('p.muted', 'Fault tolerance'), el('p', capital(visible(tolerance)))));
 
     // patch keeps the old copy buttons, so it is safe only while the commands are the same.
-    const advice = JSON.stringify(status.reasons.map(reason => [reason.code, commands(reason)]));
+    const advice = JSON.stringify(status.reasons.map(reason => [reason.code, commands(reason), commands(reason.last_resort)]));
     const list = status.reasons.map(reason => finding(reason, time));
     if (advice === shownAdvice) return patch(findings, list);
     shownAdvice = advice;

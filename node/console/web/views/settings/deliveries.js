@@ -11,7 +11,7 @@ import {entry, section} from './section.js';
 
 const states = {
   paused: ['Paused', 'warn', 'The cluster’s metadata was restored. An operator can continue with partctl feed resume.'],
-  diverged: ['Diverged', 'bad', 'The replica has changes that this bucket lacks, and refuses new ones. Ask an operator.'],
+  diverged: ['Diverged', 'bad', 'The replica may have changes that this bucket lacks, and refuses new ones. Ask an operator.'],
   blocking: ['Blocking writes', 'bad', 'The backlog is full. The bucket refuses writes until the target catches up.'],
   waiting: ['Waiting', 'info', 'It continues when the migration or restore of this bucket ends.'],
   failing: ['Failing', 'bad', 'Deliveries are retried automatically.'],

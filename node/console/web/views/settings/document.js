@@ -44,7 +44,7 @@ async function confirmReplacing(loaded, current, text) {
   }
   if (current.format === 'legacy' && text && /"NotAction"|"Action"\s*:\s*(\[[^\]]*)?"[^"]*[*?]/i.test(text)) {
     await ask('This policy may grant more', 'Save anyway',
-      el('p', 'It was stored before cluster version 7. Once you save it, NotAction and wildcards such as s3:* cover more actions, '
+      el('p', 'It was stored by an earlier release. Once you save it, NotAction and wildcards such as s3:* cover more actions, '
         + 'such as deleting objects anonymously and changing bucket settings.'));
   }
 }

@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Most nodes and drives that go offline come back. So health withholds destructive commands until
+// the outage has lasted, and then lists them apart from the others, with a warning.
+
+// LastResort is the destructive way to end a finding.
+type LastResort struct {
+	Warning  string     `json:"warning"`
+	Commands [][]string `json:"commands"`
+}
+
+// destructive are the commands that a finding may suggest only as a last resort, with their effects.
+var destructive = []struct{ command, effect string }{
+	{"partctl drive replace", "Marking a drive dead cannot be undone, and loses any data that has no other copy."},
+	{"partctl drive drain", "The drain skips the checks of redundancy and free space."},
+	{"partctl scheme set 1+0", "Scheme 1+0 keeps one copy of each object, so a drive failure then loses data."},
+	{"partctl node decommission", "Decommissioning a node cannot be undone."},
+	{"partctl member replace", "A replaced node cannot rejoin unless you reset its membership."},
+	{"partctl member remove", "A removed node cannot rejoin unless you reset its membership."},
+	{"partctl registry recover", "Recovering the registry can lose acknowledged writes; the command shows a preview first."},
+}
+
+// effectOf returns the warning for a destructive command, and "" for any other.
+func effectOf(command []string) string {
+	for _, d := range destructive {
+		if strings.HasPrefix(strings.Join(command, " "), d.command) && !slices.Contains(command, "--dry-run") {
+			return d.effect
+		}
+	}
+	return ""
+}
+
+const ifLostHint = ". For the commands to use after a permanent loss, run partctl health --if-lost"
+
+// advise sets what r tells the operator to do. lost says that what is offline is not expected back.
+func (s *Status) advise(r *Reason, f finding, lost bool) {
+	r.Do, r.Commands, r.LastResort = plain(f.do), nil, nil
+	if f.cure == nil {
+		return
+	}
+	if f.code == ReasonDamaged { // nothing else ends it, and the command only shows a preview
+		r.Commands = f.cure(s)
+		return
+	}
+	offline := len(s.Down)+len(s.Lost) > 0
+	waiting, withheld := offline && !lost, false
+	warning := []string{"Use this only if nothing else helps."}
+	if offline {
+		warning = []string{"Use this only if the offline node or drive will never come back."}
+	}
+	var last [][]string
+	for _, command := range f.cure(s) {
+		switch effect := effectOf(command); {
+		case waiting && (effect != "" || f.outage && slices.Equal(command, inviteNode(s)[0])):
+			withheld = true
+		case effect == "":
+			r.Commands = append(r.Commands, command)
+		default:
+			last = append(last, command)
+			if !slices.Contains(warning, effect) {
+				warning = append(warning, effect)
+			}
+		}
+	}
+	if withheld {
+		r.Do += ifLostHint
+	}
+	if len(last) > 0 {
+		r.LastResort = &LastResort{Warning: strings.Join(warning, " "), Commands: last}
+	}
+}
+
+// AssumeLost changes the advice of an assessed status to that for a permanent loss of all offline
+// nodes and drives, however recently they went offline.
+func (s *Status) AssumeLost() {
+	for i, r := range s.Reasons {
+		if at := slices.IndexFunc(findings, func(f finding) bool { return f.code == r.Code && f.severity == r.Severity }); at >= 0 {
+			s.advise(&s.Reasons[i], findings[at], true)
+		}
+	}
+}
+
+// MeasureOutage sets LongOffline from Offline, Lost and the drives of nodes. The answering node's
+// uptime counts too, because after a power failure the other nodes are probably still starting.
+func (s *Status) MeasureOutage(nodes []Node, now time.Time, uptime, grace time.Duration) {
+	shortest := uptime
+	for _, n := range s.Offline {
+		if !n.LastSeen.IsZero() {
+			shortest = min(shortest, now.Sub(n.LastSeen))
+		}
+	}
+	for _, n := range nodes {
+		for _, drive := range n.Stores {
+			if n.Alive && slices.ContainsFunc(s.Lost, func(l LostStore) bool { return l.ID == drive.ID }) {
+				shortest = min(shortest, time.Duration(drive.MissingSeconds*float64(time.Second)))
+			}
+		}
+	}
+	s.LongOffline = len(s.Down)+len(s.Lost) > 0 && shortest >= grace
+}
