@@ -34,3 +34,31 @@ func TestDriveDirsIsAnAliasOfStoreDirs(t *testing.T) {
 		t.Errorf("both names with different values: %v", err)
 	}
 }
+
+func TestClientListenIsAnAliasOfQingStorListen(t *testing.T) {
+	for _, tc := range []struct{ args, environ, file, want string }{
+		{args: "--qingstor-listen :1", environ: "PARTSTORE_CLIENT_LISTEN=:2", want: ":1"},
+		{args: "--client-listen :1", file: "qingstor_listen: :2", want: ":1"},
+		{args: "--client-listen :1 --qingstor-listen :1", want: ":1"},
+		{environ: "PARTSTORE_QINGSTOR_LISTEN=:1", file: "client_listen: :2", want: ":1"},
+		{environ: "PARTSTORE_CLIENT_LISTEN=:1", want: ":1"},
+		{file: "client_listen: :1", want: ":1"},
+		{file: "qingstor_listen: :1", want: ":1"},
+		{args: "--client-listen :1 --qingstor-listen :2"},
+		{environ: "PARTSTORE_CLIENT_LISTEN=:1 PARTSTORE_QINGSTOR_LISTEN=:2"},
+		{file: "client_listen: :1\nqingstor_listen: :2"},
+	} {
+		file := filepath.Join(t.TempDir(), "partstore.yaml")
+		if err := os.WriteFile(file, []byte(tc.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		flags := newServe(nil).Flags()
+		if err := flags.Parse(append(strings.Fields(tc.args), "--config", file)); err != nil {
+			t.Fatal(err)
+		}
+		c, err := readSettings(flags, strings.Fields(tc.environ))
+		if refused := err != nil && strings.Contains(err.Error(), "set only one"); c.node.ClientListen != tc.want || refused != (tc.want == "") {
+			t.Errorf("%+v: %q, %v", tc, c.node.ClientListen, err)
+		}
+	}
+}

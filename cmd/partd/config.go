@@ -17,28 +17,30 @@ import (
 func newConfig(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Check the settings or print the root access key",
-		Example: `  partd config check --config /etc/partstore/partstore.yaml
-  partd config keys --data-dir /var/lib/partstore/data`,
+		Short: "Check or change the settings, or print the root access key",
+		Example: `  partd config set zone eu1
+  partd config check
+  partd config keys --data-dir data`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newConfigCheck(environ), newConfigKeys(environ))
+	cmd.AddCommand(newConfigCheck(environ), newConfigKeys(environ), newConfigSet(environ), newConfigUnset(environ))
 	return cmd
 }
 
 func newConfigCheck(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "check",
-		Short: "Check the settings and show where each value came from",
+		Use:     "check",
+		Aliases: []string{"show"},
+		Short:   "Check the settings and show where each value came from",
 		Long: `Print the settings that "partd serve" would use with the same flags, environment
 variables and file. Secrets are hidden. Every error is reported, and the exit
 status is 1 if there is any. Valid values that look like mistakes get a warning.`,
-		Example: "  partd config check --config /etc/partstore/partstore.yaml",
+		Example: "  partd config check\n  partd config check --config partstore.yaml",
 		Args:    noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	return withServiceSettings(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		values, err := resolve(cmd.Flags(), environ)
 		if errors.As(err, new(unreadableFile)) {
 			return err
@@ -54,8 +56,7 @@ status is 1 if there is any. Valid values that look like mistakes get a warning.
 			return fmt.Errorf("the configuration is invalid:\n%w", err)
 		}
 		return nil
-	}
-	return cmd
+	})
 }
 
 // withKept returns values with what the data directory keeps, in place of what is not set.

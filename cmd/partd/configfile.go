@@ -30,8 +30,13 @@ func fromFile(path string) (source, error) {
 	if err != nil {
 		return src, unreadableFile{err}
 	}
+	return fileSource(b, path)
+}
+
+// fileSource reads the content of the settings file at path.
+func fileSource(b []byte, path string) (src source, err error) {
+	src = source{name: "file", path: path, suspicions: suspectYAML(b, path)}
 	src.values, err = parseFile(b)
-	src.suspicions = suspectYAML(b, path)
 	if err != nil {
 		return src, fmt.Errorf("%s: %w", path, err)
 	}
@@ -52,7 +57,7 @@ func parseFile(b []byte) (map[string]string, error) {
 	var errs []error
 	for key, n := range doc {
 		text, err := scalars(&n)
-		meant := strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(key, "-", "_")), strings.ToLower(envPrefix))
+		meant := meantKey(key)
 		switch {
 		case key != meant && slices.Contains(known, meant):
 			err = fmt.Errorf("line %d: unknown setting %q; write %s", n.Line, key, meant)
@@ -73,19 +78,31 @@ func parseFile(b []byte) (map[string]string, error) {
 func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
 	var file yaml.Node
 	if err := yaml.Unmarshal(b, &file); err != nil {
-		return nil, syntaxError(err)
+		return nil, blameSpace(string(b), syntaxError(err))
 	}
 	if len(file.Content) == 0 {
 		return nil, nil
 	}
 	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
-		return nil, fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line)
+		return nil, blameSpace(string(b), fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line))
 	}
 	err = file.Decode(&doc)
 	if list := new(yaml.TypeError); errors.As(err, &list) {
 		err = errors.New(list.Errors[0])
+		if strings.Contains(list.Errors[0], "already defined") {
+			err = fmt.Errorf(`%w; to keep one value, run "partd config set KEY VALUE" for that key`, err)
+		}
 	}
 	return doc, err
+}
+
+// blameSpace adds the likely cause to the error about a file that was pasted from a web page.
+func blameSpace(text string, err error) error {
+	before, _, found := strings.Cut(text, "\u00a0")
+	if !found {
+		return err
+	}
+	return fmt.Errorf("%w; line %d has a non-breaking space, which you must replace with a normal one", err, strings.Count(before, "\n")+1)
 }
 
 func syntaxError(err error) error {

@@ -16,11 +16,12 @@ it as the user that runs partd. It leaves no files behind. The exit status is 1
 if a check fails.
 
 To check nodes that are running, use "partctl doctor".`,
-		Example: `  partd doctor --config /etc/partstore/partstore.yaml`,
-		Args:    noArgs,
+		Example: `  partd doctor
+  partd doctor --data-dir data`,
+		Args: noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := configure(cmd.Flags(), environ)
 		if err != nil {
 			return err
@@ -39,6 +40,5 @@ To check nodes that are running, use "partctl doctor".`,
 			return fmt.Errorf("%d of %d checks failed", failed, len(checks))
 		}
 		return nil
-	}
-	return cmd
+	})
 }

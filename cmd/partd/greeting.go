@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/spf13/pflag"
+
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
@@ -23,7 +25,9 @@ type greeter struct {
 	terminal  bool   // out is a terminal
 	container string // that the node is in, by its host name; "" for a machine
 
-	consoleURL string // the setting console_url
+	consoleURL string   // the setting console_url
+	flags      []string // with which "partd serve" starts the node again
+	user       string   // who must run that command, if not whoever started the node
 }
 
 func newGreeter(out io.Writer, environ []string) greeter {
@@ -68,8 +72,35 @@ func (g greeter) greet(about node.Greeting) error {
 }
 
 func (g greeter) joined(about node.Greeting) string {
-	return fmt.Sprintf("\nNode %s has joined cluster %s. From now on, start it with:\n\n  partd serve --data-dir %s\n\n",
-		about.Node, about.Cluster, terminal.Word(about.DataDir))
+	text := fmt.Sprintf("\nNode %s has joined cluster %s.", about.Node, about.Cluster)
+	if g.journal {
+		return text + "\n"
+	}
+	as := ""
+	if g.user != "" {
+		as = " as user " + g.user
+	}
+	return fmt.Sprintf("%s From now on, start it%s with:\n\n  partd serve %s\n\n", text, as, terminal.Command(g.flags))
+}
+
+// startFlags returns the settings among the flags. It adds the settings file, or else the data
+// directory, if that came from the environment.
+func startFlags(flags *pflag.FlagSet, c node.Config) (words []string) {
+	if c.SettingsFile != "" {
+		words = []string{"--" + configFlag, c.SettingsFile}
+	} else if !flags.Changed("data-dir") {
+		words = []string{"--data-dir", c.DataDir}
+	}
+	flags.Visit(func(f *pflag.Flag) {
+		switch {
+		case f.Name == configFlag || f.Name == tokenFlag:
+		case f.NoOptDefVal != "":
+			words = append(words, "--"+f.Name+"="+f.Value.String())
+		default:
+			words = append(words, "--"+f.Name, f.Value.String())
+		}
+	})
+	return words
 }
 
 // founded has lines to copy that work as they are.

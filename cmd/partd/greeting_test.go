@@ -41,10 +41,12 @@ func TestWhatANewNodePrints(t *testing.T) {
 		{"another operator API", func(_ *greeter, a *node.Greeting) { a.Addrs.Admin = "127.0.0.1:8073" }, []string{"partctl --admin http://127.0.0.1:8073 status"}, nil},
 		{"nodes that talk in the clear", func(_ *greeter, a *node.Greeting) { a.Invite = nil }, nil, []string{"partd join", "invite"}},
 		{"too few nodes", func(_ *greeter, a *node.Greeting) { a.Waits = errors.New("five are missing") }, []string{"not serving requests yet: five are missing"}, nil},
+		{"root joined as another user", func(g *greeter, a *node.Greeting) { a.Founded, g.user = false, "partstore" }, []string{"start it as user partstore"}, nil},
+		{"a service that joined", func(g *greeter, a *node.Greeting) { a.Founded, g.journal = false, true }, []string{"node1 has joined"}, []string{"partd serve"}},
 		{"one that joined", func(_ *greeter, a *node.Greeting) { a.Founded = false }, []string{"node1 has joined", "partd serve --data-dir '/my data'"}, []string{"SECRET", "jointoken"}},
 	} {
 		var out strings.Builder
-		g, about := greeter{out: &out, terminal: true}, newGreeting()
+		g, about := greeter{out: &out, terminal: true, flags: []string{"--data-dir", "/my data"}}, newGreeting()
 		tc.change(&g, &about)
 		if err := g.greet(about); err != nil {
 			t.Fatal(err)
@@ -69,6 +71,25 @@ func TestPrintedURLsFitTheCertificate(t *testing.T) {
 	} {
 		if got := (greeter{}).url("[::]:9000", node.Greeting{Certificate: &admin.Certificate{Names: names}}); got != want {
 			t.Errorf("%v: got %s, want %s", names, got, want)
+		}
+	}
+}
+
+func TestThePrintedStartCommandKeepsTheSettings(t *testing.T) {
+	file := writeFile(t, "data_dir: /d")
+	for _, tc := range []struct{ args, environ, want string }{
+		{"--config " + file + " --token secret --zone a --trust-clock", "", "--config " + file + " --trust-clock=true --zone a"},
+		{"", "PARTSTORE_CONFIG=" + file, "--config " + file},
+		{"", "PARTSTORE_DATA_DIR=/e", "--data-dir /e"},
+		{"--data-dir data", "", "--data-dir data"},
+	} {
+		flags := newJoin(nil).Flags()
+		if err := flags.Parse(strings.Fields(tc.args)); err != nil {
+			t.Fatal(err)
+		}
+		c, err := readSettings(flags, strings.Fields(tc.environ))
+		if got := strings.Join(startFlags(flags, c.node), " "); err != nil || got != tc.want {
+			t.Errorf("%+v: %q, %v", tc, got, err)
 		}
 	}
 }

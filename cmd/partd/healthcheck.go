@@ -41,21 +41,30 @@ prints the reason and exits with status 1, within 2 seconds.`,
 }
 
 func checkHealth(cmd *cobra.Command, listen string) error {
-	base, err := localURL(listen)
-	if err != nil {
-		return fmt.Errorf("admin_listen: %w", err)
-	}
-	client, err := admin.NewClient(base, "")
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), healthcheckTimeout)
-	defer cancel()
-	if err := client.Ready(ctx); err != nil {
+	if err := checkReady(cmd.Context(), listen); err != nil {
 		return err
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), "ready")
 	return nil
+}
+
+// checkReady asks the node on this machine that has listen as its admin_listen.
+func checkReady(ctx context.Context, listen string) error {
+	client, err := localClient(listen)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, healthcheckTimeout)
+	defer cancel()
+	return client.Ready(ctx)
+}
+
+func localClient(listen string) (*admin.Client, error) {
+	base, err := localURL(listen)
+	if err != nil {
+		return nil, fmt.Errorf("admin_listen: %w", err)
+	}
+	return admin.NewClient(base, "")
 }
 
 // localURL is the URL at which this machine reaches a listener of its own.

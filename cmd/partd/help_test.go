@@ -58,7 +58,7 @@ func hideSettings(cmd *cobra.Command) {
 
 // topics are the headings of the configuration reference, by the first setting of each.
 var topics = map[string]string{
-	"data_dir": "Node and drives", "client_listen": "Ports and TLS", "advertise": "Cluster", "access_key_id": "Keys and tokens",
+	"data_dir": "Node and drives", "qingstor_listen": "Ports and TLS", "advertise": "Cluster", "access_key_id": "Keys and tokens",
 	"base_domains": "Domains, CORS and proxies", "buckets": "Buckets and uploads", "registry_timeout": "Registry",
 	"backup_dir": "Registry backups", "gc_grace": "Background work", "payload_memory": "Requests", "access_log": "Logging",
 }

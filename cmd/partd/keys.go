@@ -1,9 +1,12 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,16 +19,22 @@ func newConfigKeys(environ []string) *cobra.Command {
 		Use:   "keys",
 		Short: "Print the root access key and its secret",
 		Long: `Print the root access key and its secret as environment variables for S3 clients.
-Use the same settings as for "partd serve". The node can be running or stopped.`,
-		Example: `  export $(partd config keys --data-dir data)
+Use the same settings as for "partd serve". The node can be running or stopped.
+Without a data directory or a key in the settings, the command uses the data
+directory of the node that is running on this machine.`,
+		Example: `  export $(partd config keys)
+  export $(partd config keys --data-dir data)
   docker exec partstore partd config keys`,
 		Args: noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	return withServiceSettings(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		c, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
+		}
+		if c.node.DataDir+c.node.AccessKeyID+c.node.SecretAccessKey == "" {
+			c.node.DataDir = runningDataDir(cmd.Context(), c.node.AdminListen)
 		}
 		keys, err := c.rootKey()
 		if err != nil {
@@ -33,8 +42,22 @@ Use the same settings as for "partd serve". The node can be running or stopped.`
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", shellValue(keys.AccessKeyID), shellValue(keys.SecretAccessKey))
 		return nil
+	})
+}
+
+// runningDataDir returns the data directory of the node on this machine that has listen as its
+// admin_listen, or "". The node keeps its admin token there.
+func runningDataDir(ctx context.Context, listen string) string {
+	client, err := localClient(listen)
+	if err != nil {
+		return ""
 	}
-	return cmd
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if at, err := client.TokenFile(ctx); err == nil && filepath.Base(at.File) == datadir.TokenName {
+		return filepath.Dir(at.File)
+	}
+	return ""
 }
 
 // shellValue quotes the value of a shell variable, but not just for base64 padding:

@@ -30,17 +30,18 @@ func (s setting) provisionFile(src source, home string) (v value, err error) {
 		return v, fmt.Errorf("%s%s: expected a path; to give the document itself, set %[1]s", s.key, fileSuffix)
 	default:
 		v.text, err = v.expandHome(path, home)
-		v.origin = src.name + ", from " + v.text
+		v.file, v.origin = v.text, src.name+", from "+v.text
 		return v, err
 	}
 }
 
-// load reads the document and what it refers to. It returns nil if there is none.
-func (p provisionSource) load() (document *manifest.Document, err error) {
-	name, text, src := provisionKey, p.text, manifest.Local{Getenv: p.getenv}
+// loadProvision reads the document, if there is one, and what it refers to.
+func (c *serveConfig) loadProvision() (err error) {
+	p := c.provision
+	name, text, src := provisionKey, p.text, recordedSource{manifest.Local{Getenv: p.getenv}, c}
 	switch {
 	case p.text == "":
-		return nil, nil
+		return nil
 	case p.isPath:
 		name, src.Dir = provisionKey+fileSuffix+" "+p.text, filepath.Dir(p.text)
 		text, err = manifest.ReadFile(p.text, manifest.MaxSize)
@@ -48,12 +49,27 @@ func (p provisionSource) load() (document *manifest.Document, err error) {
 		err = fmt.Errorf("expected a YAML document; to give a path, set %s%s", provisionKey, fileSuffix)
 	}
 	if err == nil {
-		document, err = manifest.Parse(text, src)
+		c.node.Provision, err = manifest.Parse(text, src)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	return document, nil
+	return nil
+}
+
+// recordedSource adds the files that a document reads to the configuration.
+type recordedSource struct {
+	manifest.Local
+	config *serveConfig
+}
+
+func (s recordedSource) File(path string) (string, error) {
+	if filepath.IsAbs(path) {
+		s.config.recordFile(path)
+	} else {
+		s.config.recordFile(filepath.Join(s.Dir, path))
+	}
+	return s.Local.File(path)
 }
 
 func (p provisionSource) getenv(name string) (text string) {

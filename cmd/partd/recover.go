@@ -26,20 +26,19 @@ data directory exists but its registry is damaged, only the registry is rebuilt.
 
 Without --confirm, the command only shows what it would do. If it is interrupted,
 run it again.`,
-		Example: `  partd recover --config /etc/partstore/partstore.yaml
-  partd recover --config /etc/partstore/partstore.yaml --confirm CLUSTER_ID`,
+		Example: `  partd recover
+  partd recover --confirm CLUSTER_ID`,
 		Args: noArgs,
 	}
 	addSettingFlags(cmd.Flags())
 	confirmed := cmd.Flags().String("confirm", "", "proceed; the value is the cluster `ID` that the command prints without this flag")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}
 		return recoverDir(cmd, cfg.node.DataDir, cfg.node.StoreDirs, *confirmed)
-	}
-	return cmd
+	})
 }
 
 func recoverDir(cmd *cobra.Command, dir string, stores []string, confirmed string) error {
@@ -77,7 +76,7 @@ Nothing was done. To proceed, add --confirm %s
 		return nil
 	}
 	fmt.Fprintf(w, ` The chunks of the lost drive are rebuilt after out_grace. To start immediately, run:
-  partctl drive replace %s --override no-margin
+  partctl drive replace %s --override allow-data-loss
 `, done.Lost)
 	return nil
 }

@@ -24,21 +24,24 @@ If the "store" directory inside the data directory is lost permanently,
 other drives. If chunks_in_data_dir is false and all drives are lost, it creates
 the drive in the first directory of store_dirs.
 
-Stop the node first. Run the command as the account that runs partd, with the
-same settings as "partd serve".`,
-		Example: "  partd repair --data-dir /var/lib/partstore/data",
+Stop the node first. Run the command as root or as the account that runs partd,
+with the same settings as "partd serve".`,
+		Example: "  partd repair\n  partd repair --data-dir /var/lib/partstore/data",
 		Args:    noArgs,
 	}
 	addSettingFlags(cmd.Flags())
 	newStore := cmd.Flags().Bool("new-store", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
 	cliflag.Alias(cmd.Flags(), "new-drive", "new-store")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
 			return err
 		}
 		if cfg.node.DataDir == "" {
 			return fmt.Errorf("%w: repair needs --data-dir", errUsage)
+		}
+		if err := becomeOwner(cfg.node.DataDir); err != nil {
+			return err
 		}
 		if *newStore {
 			return replaceStore(cmd.OutOrStdout(), cfg.node)
@@ -56,8 +59,7 @@ same settings as "partd serve".`,
 			fmt.Fprintln(cmd.OutOrStdout(), "Start the node as before.")
 		}
 		return nil
-	}
-	return cmd
+	})
 }
 
 func replaceStore(w io.Writer, cfg node.Config) error {
@@ -66,7 +68,7 @@ func replaceStore(w io.Writer, cfg node.Config) error {
 		return err
 	}
 	_, err = fmt.Fprintf(w, `Created an empty drive. Start the node, then mark the lost drive dead:
-  partctl drive replace %s --override no-margin
+  partctl drive replace %s --override allow-data-loss
 `, lost)
 	return err
 }

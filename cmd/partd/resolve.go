@@ -27,6 +27,7 @@ var foreignEnv = []string{envPrefix + "ADMIN", envPrefix + "ADMIN_CA_FILE", toke
 // values it gives by key.
 type source struct {
 	name   string
+	path   string // of a settings file
 	values map[string]string
 
 	suspicions map[string][]suspicion // by setting
@@ -38,23 +39,18 @@ type value struct {
 	text   string // "" for none
 	origin string
 
-	fromFile   bool     // read from the file that key_file names
-	environ    []string // that it was resolved in
-	suspicions []suspicion
+	fromFile     bool     // read from the file that key_file names
+	file         string   // its path
+	environ      []string // that it was resolved in
+	settingsFile string   // that it was resolved with
+	suspicions   []suspicion
 }
 
 // resolve finds the value of every setting: flags beat the environment, which
 // beats the file, which beats the defaults. It returns all values it found
 // together with everything wrong.
 func resolve(flags *pflag.FlagSet, environ []string) ([]value, error) {
-	env, errEnv := fromEnviron(environ)
-	path := env.values[configEnv]
-	delete(env.values, configEnv)
-	if f := flags.Lookup(configFlag); f.Changed {
-		path = f.Value.String()
-	}
-	home := homeOf(environ)
-	path, _, err := cliflag.ExpandHome(path, home)
+	path, _, err := cliflag.ExpandHome(settingsPath(flags, environ), homeOf(environ))
 	if err != nil {
 		return nil, unreadableFile{err}
 	}
@@ -62,13 +58,20 @@ func resolve(flags *pflag.FlagSet, environ []string) ([]value, error) {
 	if errors.As(errFile, new(unreadableFile)) {
 		return nil, errFile
 	}
-	sources := []source{fromFlags(flags), env, file}
+	values, err := resolveWith(flags, environ, file)
+	return values, errors.Join(errFile, err)
+}
 
-	errs := []error{errEnv, errFile}
+// resolveWith is resolve for a settings file that has been read.
+func resolveWith(flags *pflag.FlagSet, environ []string, file source) ([]value, error) {
+	env, errEnv := fromEnviron(environ)
+	sources, home := []source{fromFlags(flags), env, file}, homeOf(environ)
+
+	errs := []error{errEnv}
 	var values []value
 	for _, s := range settings {
 		v, err := s.resolve(sources, home)
-		if v.environ = environ; s.key != provisionKey { // a document has its own syntax
+		if v.environ, v.settingsFile = environ, file.path; s.key != provisionKey { // a document has its own syntax
 			err = errors.Join(err, v.interpret(home))
 		}
 		errs = append(errs, err)
@@ -115,7 +118,7 @@ func (s setting) resolve(sources []source, home string) (value, error) {
 			if given && text != secret {
 				return value{setting: s}, fmt.Errorf("%s: both %s and %s%s are set to different values; set only one", src.name, s.key, s.key, fileSuffix)
 			}
-			if v.text, v.origin = secret, src.name+", from "+path; secret == "" {
+			if v.text, v.file, v.origin = secret, path, src.name+", from "+path; secret == "" {
 				v.suspect(refuseNever, "%s is empty, so the setting is treated as unset", path)
 			}
 			return v, nil
@@ -140,8 +143,8 @@ func addSettingFlags(flags *pflag.FlagSet) {
 			help += fmt.Sprintf(" (default %s)", def)
 		}
 		flags.String(flagName(s.key), "", help)
-		if s.alias != "" {
-			cliflag.Alias(flags, flagName(s.alias), flagName(s.key))
+		if s.alias != "" { // a flag of its own, so that resolve can refuse two different values
+			flags.String(flagName(s.alias), "", "same as --"+flagName(s.key))
 		}
 		if s.kind == booleanKind {
 			flags.Lookup(flagName(s.key)).NoOptDefVal = "true"
@@ -206,8 +209,7 @@ func readSettings(flags *pflag.FlagSet, environ []string) (serveConfig, error) {
 // build turns values into a configuration and reports everything wrong at once.
 func build(values []value) (serveConfig, error) {
 	c, err := assemble(values)
-	var unreadable error
-	c.node.Provision, unreadable = c.provision.load()
+	unreadable := c.loadProvision()
 	return c, errors.Join(err, unreadable, c.validate())
 }
 
@@ -215,8 +217,9 @@ func build(values []value) (serveConfig, error) {
 func assemble(values []value) (serveConfig, error) {
 	var c serveConfig
 	var errs []error
-	c.node.ShownSettings = map[string]string{}
+	c.node.ShownSettings, c.node.OtherSettings = map[string]string{}, map[string]string{}
 	for _, v := range values {
+		c.recordOrigin(v)
 		c.suspicions = append(c.suspicions, v.suspicions...)
 		if v.text == "" {
 			continue

@@ -84,7 +84,7 @@ Exit status: 0 success, 1 error, 2 invalid command line.`,
 		newConfig(environ),
 		newDoctor(environ),
 		newDev(),
-		newHealthcheck(environ),
+		withPackagedFile(newHealthcheck(environ), environ),
 		newInspect(),
 		newVersion(),
 	)

@@ -51,9 +51,11 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	c.warnOfMinIOKeys(cfg.Logger, environ)
 	c.warnOfMinIOConsole(cfg.Logger, environ)
 	greeter := newGreeter(cmd.OutOrStdout(), environ)
-	greeter.consoleURL = cfg.ConsoleURL
+	greeter.consoleURL, greeter.flags, greeter.user = cfg.ConsoleURL, startFlags(cmd.Flags(), cfg), c.switchedTo
 	cfg.Greet = greeter.greet
-	return runNode(cmd.Context(), environ, func(ctx context.Context) (*node.Node, error) { return node.Open(ctx, cfg) })
+	warnOfRoot(cfg)
+	err := runNode(cmd.Context(), environ, func(ctx context.Context) (*node.Node, error) { return node.Open(ctx, cfg) })
+	return explainOwnership(err, cfg)
 }
 
 // withLogger returns the node's configuration for this process, and logs suspicious settings.

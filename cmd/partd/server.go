@@ -29,7 +29,7 @@ func newServer(environ []string) *cobra.Command {
 
 MinIO's defaults apply: short secrets, any CORS origin, and the root key
 minioadmin unless you set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Empty folders
-in DIR become buckets. See docs/reference/minio-server.md.`,
+in DIR become buckets. See docs/guides/replace-minio.md.`,
 		Example: `  partd server data --console-address :9001
   partd minio server data`,
 		DisableFlagParsing: true,
@@ -37,7 +37,7 @@ in DIR become buckets. See docs/reference/minio-server.md.`,
 			args, err := miniocompat.ParseArguments(append([]string{cmd.CalledAs()}, words...))
 			switch {
 			case err != nil:
-				return fmt.Errorf("%w: %w; see docs/reference/minio-server.md", errUsage, err)
+				return fmt.Errorf("%w: %w; see docs/guides/replace-minio.md", errUsage, err)
 			case args.Help:
 				return cmd.Help()
 			case args.Version:
@@ -100,7 +100,9 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		return err
 	}
 	for i, v := range values {
-		values[i].text = cmp.Or(server.Settings[v.key], v.text)
+		if text := server.Settings[v.key]; text != "" && text != v.text {
+			values[i].text, values[i].origin, values[i].file = text, "MinIO mode", ""
+		}
 	}
 	c, err := build(values)
 	if err == nil {

@@ -21,6 +21,8 @@ type serveConfig struct {
 	provision provisionSource
 
 	suspicions []suspicion
+
+	switchedTo string // the user that root continued as, if any
 }
 
 // setting is one thing an operator can set. The same name serves everywhere:
@@ -51,7 +53,7 @@ var defaults = serveConfig{node: node.Config{}.WithDefaults(), logFormat: "text"
 var settings = []setting{
 	{key: "data_dir", kind: "path", help: "directory for the node's identity, its copy of the registry and, unless chunks_in_data_dir is false, its first drive; required",
 		field: text(func(c *serveConfig) *string { return &c.node.DataDir })},
-	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives (11 before cluster version 7), one directory per drive; each directory must exist, and an empty one is initialized automatically",
+	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives, one directory per drive; each directory must exist, and an empty one is initialized automatically",
 		field: list(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
 	{key: "chunks_in_data_dir", kind: booleanKind, help: "store chunks in data_dir as well as in store_dirs; set it to false to keep only the registry there, for example on a small SSD; on an existing node, first move or drain the drive in data_dir",
 		field: negated(func(c *serveConfig) *bool { return &c.node.NoChunksInDataDir })},
@@ -59,7 +61,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.Name })},
 	{key: "zone", kind: "text", help: "failure domain of the node; chunks are spread across zones; write zone/rack to name a rack in a zone",
 		field: text(func(c *serveConfig) *string { return &c.node.Zone })},
-	{key: "client_listen", kind: "host:port", help: "listen address of the QingStor API",
+	{key: "qingstor_listen", alias: "client_listen", kind: "host:port", help: "listen address of the QingStor API",
 		field: text(func(c *serveConfig) *string { return &c.node.ClientListen })},
 	{key: "s3_listen", kind: "host:port, auto or off", help: "listen address of the S3 API; auto means :9000, or off if that port is in use",
 		field: text(func(c *serveConfig) *string { return &c.node.S3Listen })},
@@ -162,7 +164,7 @@ var settings = []setting{
 		field: count(func(c *serveConfig) *int { return &c.node.SnapshotEntries })},
 	{key: "registry_cache", kind: "size", help: "memory for caching the registry's database, such as 2GiB; at least 16MiB; default: 1/32 of the memory of the machine or container, from 64MiB to 4GiB, or 1/16 with less than 1GiB of memory",
 		field: size(func(c *serveConfig) *int { return &c.node.RegistryCache })},
-	{key: "backup_dir", kind: "path", help: "directory for automatic registry backups, ideally on another machine; created if missing; off disables backups; default: the backups directory in data_dir, as long as the cluster has one node",
+	{key: "backup_dir", kind: "path", help: "directory for automatic registry backups, ideally on another machine; created if missing; off disables backups; default: the backups directory in data_dir, where they take at most 5% of the drive",
 		field: text(func(c *serveConfig) *string { return &c.node.BackupDir })},
 	{key: "backup_interval", kind: "duration", help: "time between automatic registry backups",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.BackupInterval })},
@@ -192,7 +194,7 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ReplicationScanInterval })},
 	{key: "payload_memory", kind: "MiB", help: "memory for request and response bodies, such as 1GiB; a number without a unit is MiB; no single client can use all of it; a request that gets no memory fails with status 503; if the machine or container has less than 512MiB, the default is a quarter of its memory",
 		field: mebibytes(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
-	{key: "small_part_limit", kind: "size", help: "largest object or part that this node stores as full copies instead of erasure coding it, from 1KiB to 64KiB; copies are faster and take more space; existing data is not rewritten; before cluster version 7, the limit is always 64KiB",
+	{key: "small_part_limit", kind: "size", help: "largest object or part that this node stores as full copies instead of erasure coding it, from 1KiB to 64KiB; copies are faster and take more space; existing data is not rewritten",
 		field: size(func(c *serveConfig) *int { return &c.node.SmallPartLimit })},
 	{key: "stall_timeout", kind: "duration", help: "how long a client can stop sending a request body or reading a response before it is disconnected; a client that is only slow is disconnected only while others wait for the memory that it holds",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.StallTimeout })},

@@ -92,8 +92,8 @@ func TestYAMLSyntaxErrorGivesOneMessage(t *testing.T) {
 
 func TestConfigCheckRejectsWhatStartupRejects(t *testing.T) {
 	for _, args := range [][]string{
-		{"--client-listen", "7070"}, {"--s3-listen", ":99999"}, {"--peer-listen", "http://127.0.0.1:7071"}, {"--gossip-listen", "127.0.0.1"},
-		{"--client-listen", ":7071"}, {"--name", strings.Repeat("n", 300)}, {"--zone", strings.Repeat("z", 300)}, {"--election-timeout", "1ms"},
+		{"--qingstor-listen", "7070"}, {"--s3-listen", ":99999"}, {"--peer-listen", "http://127.0.0.1:7071"}, {"--gossip-listen", "127.0.0.1"},
+		{"--qingstor-listen", ":7071"}, {"--name", strings.Repeat("n", 300)}, {"--zone", strings.Repeat("z", 300)}, {"--election-timeout", "1ms"},
 		{"--gossip-probe-timeout", "1ms"}, {"--gossip-probe-timeout", "2s"},
 		{"--data-dir", filepath.Join(writeFile(t, ""), "below")},
 	} {

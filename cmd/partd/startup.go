@@ -67,7 +67,7 @@ func checkListeners(c node.Config) error {
 	var errs []error
 	taken := map[int]map[string]net.IP{} // by port and setting
 	for _, l := range []struct{ key, address string }{
-		{"client_listen", c.ClientListen}, {"s3_listen", c.S3Listen}, {"peer_listen", c.PeerListen},
+		{"qingstor_listen", c.ClientListen}, {"s3_listen", c.S3Listen}, {"peer_listen", c.PeerListen},
 		{"gossip_listen", c.GossipListen}, {"admin_listen", c.AdminListen}, {"console_listen", c.ConsoleListen},
 		{"website_listen", c.WebsiteListen},
 	} {

@@ -1,9 +1,11 @@
-# Settings of a Partstore node. "partd serve --help" lists all of them, and this checks them:
+# Settings of a Partstore node. "partd serve --help" lists all of them. To change one, or to
+# check this file after you edit it, run as root:
 #
-#   partd config check --config /etc/partstore/partstore.yaml
+#   partd config set KEY VALUE
+#   partd config check
 #
 # With these defaults, the first start bootstraps a new cluster and writes its keys to
-# secrets.json in data_dir. To join an existing cluster, run "partd join" before that start:
+# secrets.json in data_dir. To join an existing cluster, run "partd join" instead of that start:
 # see docs/guides/deploy-a-cluster.md in /usr/share/doc/partstore or in the tarball.
 
 # Mount the node's drive here, and make the user partstore its owner.
@@ -14,6 +16,10 @@ data_dir: /var/lib/partstore/data
 
 # Chunks are spread over zones, and over the racks of a zone.
 #zone: eu1/r12
+
+# Listen addresses of the S3 API and the QingStor API.
+#s3_listen: 0.0.0.0:9000
+#qingstor_listen: 0.0.0.0:7070
 
 # The domain that clients use, and its TLS certificate.
 #base_domains: [store.example.com]
@@ -28,7 +34,8 @@ data_dir: /var/lib/partstore/data
 #console_url: https://console.example.com
 #s3_url: https://store.example.com
 
-# Back up the registry (the metadata) here every day. Prefer a drive of another machine.
+# The registry (the metadata) is backed up every day, by default to backups in data_dir.
+# Prefer a drive of another machine. "off" disables these backups.
 #backup_dir: /var/lib/partstore/backups
 
 # Without a token, every account of this machine can read the status, and only root and the

@@ -26,7 +26,7 @@ const (
 // MC_HOST_ALIAS, or else for the node whose admin API is at adminURL().
 func RunMC(ctx context.Context, args, environ []string, adminURL func() string, out io.Writer) error {
 	if command := mcCommand(args); !strings.HasPrefix(command, "ready ") {
-		return fmt.Errorf(`this mc supports only "mc ready ALIAS". Use %s instead; see docs/reference/mc.md`, equivalent(command))
+		return fmt.Errorf(`this mc supports only "mc ready ALIAS". Use %s instead; see docs/guides/clients.md#replace-mc-admin`, equivalent(command))
 	}
 	flags := flag.NewFlagSet("mc", flag.ContinueOnError)
 	insecure, asJSON, maintenance := flags.Bool("insecure", false, ""), flags.Bool("json", false, ""), flags.Bool("maintenance", false, "")

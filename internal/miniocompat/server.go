@@ -58,7 +58,7 @@ func NewServer(args Arguments, environ []string, native Settings, secretsDir str
 	if err := errors.Join(err, s.reviewUnread()); err != nil {
 		return nil, err
 	}
-	defaults := Settings{"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true", "client_listen": FreePort}
+	defaults := Settings{"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true", "qingstor_listen": FreePort}
 	if s.Alone = s.isAlone(); s.Alone { // other nodes could not reach these ports
 		defaults["peer_listen"], defaults["gossip_listen"] = FreePort, FreePort
 	}

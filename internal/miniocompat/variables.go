@@ -133,7 +133,7 @@ var unsupported = []struct {
 	{"MINIO_NOTIFY_", always, `use "partctl target add"`},
 	{"MINIO_IDENTITY_", always, "see docs/reference/sts.md"},
 	{"MINIO_PROMETHEUS_", always, "scrape /metrics on the admin port"},
-	{"MINIO_", always, "see docs/reference/minio-server.md"},
+	{"MINIO_", always, "see docs/guides/replace-minio.md"},
 }
 
 // reviewUnread warns about or refuses the remaining variables. It shows no value, which may be secret.

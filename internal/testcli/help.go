@@ -15,7 +15,7 @@ import (
 // verbs are the words that a summary can start with. Add any imperative verb that you need.
 var verbs = strings.Fields(`Abort Add Allow Attach Back Bootstrap Change Check Collect Compare Convert Create Delete
 	Detach Diagnose Disable Discard Enable Estimate Examine Explain Follow Import Inspect Let Limit List Load-test Make Manage Mark Move Operate
-	Pause Print Publish Re-encrypt Rebuild Recover Remove Restore Resume Return Revoke Run Set Show Simulate Start Summarize Transfer Unbind Verify Wait`)
+	Pause Print Publish Re-encrypt Rebuild Recover Remove Restore Replicate Resume Return Revoke Run Send Set Show Simulate Start Summarize Transfer Unbind Undelete Verify Wait`)
 
 const maxSummary = 72
 

@@ -46,7 +46,7 @@ func TestTheGuideReplacesMinIO(t *testing.T) {
 	if !*smoke {
 		t.Skip("needs the image: scripts/smoke")
 	}
-	block := manual.Read(t, "guides/replace-minio.md#after").Blocks[0].Text
+	block := manual.Read(t, "guides/replace-minio.md#use-the-standard-image").Blocks[0].Text
 	compose := composeProject(t, strings.NewReplacer(":9000:9000", "::9000", ":9001:9001", "::9001").Replace(block))
 	var endpoint string
 	up := func(args ...string) {

@@ -32,8 +32,8 @@ func TestTheChartAndItsExamplesPassLint(t *testing.T) {
 	kubernetes, err := common.ParseKubeVersion("1.30.0")
 	must(t, err)
 	examples := []string{"", fileText(t, allFeatures)}
-	pages := fileText(t, root+"/docs/guides/kubernetes.md") + fileText(t, root+"/docs/reference/helm.md")
-	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(pages, -1) {
+	page := fileText(t, root+"/docs/guides/kubernetes.md")
+	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		examples = append(examples, block[1])
 	}
 	for _, values := range examples {

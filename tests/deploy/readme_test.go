@@ -180,4 +180,11 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 	if got := run(t, "curl", "-sS", qingstor+"/photos"); !strings.Contains(got, "permission_denied") {
 		t.Errorf("the QingStor port answers %q to an anonymous listing of the new bucket", got)
 	}
+
+	local := strings.NewReplacer("/partctl partstore", "/partctl partstore", "partstore", name, "/mnt/backup", t.TempDir())
+	run(t, "bash", "-ec", local.Replace(commands(t, "guides/back-up-and-restore.md#in-a-container")))
+	await(t, "docker", "exec", name, "partctl", "wait", "--for", "healthy")
+	if got := run(t, "docker", "exec", name, "partctl", "health") + run(t, "docker", "exec", name, "partctl", "bucket", "list"); !strings.Contains(got, "restore_hold") || !strings.Contains(got, "photos") {
+		t.Errorf("after the restore, the health and buckets are:\n%s", got)
+	}
 }

@@ -1,4 +1,4 @@
-# See docs/guides/kubernetes.md for the procedures, and docs/reference/helm.md for examples.
+# See docs/guides/kubernetes.md for procedures and examples. An unknown value is an error.
 
 # Number of nodes. Drain and decommission the last node before you lower it.
 replicas: 1
@@ -6,6 +6,7 @@ replicas: 1
 bootstrap: true
 # Name of the StatefulSet and the Service. Default: the release's name, followed by "-partstore"
 # unless it contains that word. Do not change it later: the claims are named after it.
+# The headless Service has the suffix "-peers".
 fullnameOverride: ""
 
 image:
@@ -18,48 +19,57 @@ image:
 imagePullSecrets: []
 
 # The Secret with secret_access_key, cluster_secret, sealing_keys and admin_token.
-# You must create it. Default: the name of the StatefulSet.
+# You create it, so that no run of Helm can replace a key. Pods stay in ContainerCreating until
+# it exists. Default: the name of the StatefulSet.
 existingSecret: ""
 root:
   accessKeyId: root
   # Another Secret with the root access key. It replaces accessKeyId and secret_access_key.
+  # A secret under 16 bytes also needs settings.allow_short_secrets.
   existingSecret: ""
   accessKeyIdKey: rootUser
   secretAccessKeyKey: rootPassword
 
-# Kubernetes does not let you change these on an existing StatefulSet.
+# Kubernetes does not let you change these on an existing StatefulSet. To grow a volume, edit its claim.
 persistence:
   size: 100Gi
   # Default: the cluster's default class. "-" selects volumes without a class.
   storageClass: ""
   # Volumes per node, each of that size. Each must be a separate physical drive.
+  # They are mounted at /data, /drive1, /drive2 and so on.
   drives: 1
   # A claim to use instead, for one node with one drive.
   existingClaim: ""
 
-# Settings of partd, such as {scheme: 4+2}: docs/reference/configuration.md.
+# Settings of partd, such as {scheme: 4+2}: docs/reference/configuration.md. Secrets, and the
+# paths, ports and cluster addresses that the chart manages, are refused.
 settings: {}
 # The provisioning document, as a map or as text: docs/reference/provisioning.md.
-# Raise its revision when you change an item.
+# Raise its revision when you change an item or its secret. Helm converts unquoted names such as
+# 007 and off: quote them, or use --set-file provisioning=provision.yaml.
 provisioning:
 
 tls:
-  # A Secret of type kubernetes.io/tls. When set, the nodes serve HTTPS.
+  # A Secret of type kubernetes.io/tls. When set, the nodes serve HTTPS, and load renewed
+  # certificates without a restart. Some Ingress controllers need an annotation to connect with HTTPS.
   existingSecret: ""
 
 service:
   type: ClusterIP
   annotations: {}
 
-# Serve published buckets on port 9002. ingress.website also turns this on.
+# Serve published buckets on port 9002. ingress.website also turns this on. Without an Ingress,
+# set settings.website_domains too.
 website:
   enabled: false
 
+# The chart derives s3_url and console_url from the hosts, with https if there is a tlsSecret. If TLS
+# ends elsewhere, set both in settings. A NetworkPolicy must allow ports 9000 and 9001 from the controller.
 ingress:
   s3:
     enabled: false
     host: ""
-    # Also route BUCKET.host.
+    # Also route BUCKET.host, and set base_domains.
     virtualHosts: false
     className: ""
     annotations: {}
@@ -67,7 +77,7 @@ ingress:
   console:
     enabled: false
     host: ""
-    # Such as /console.
+    # Such as /console. It needs no rewrite rule.
     path: /
     className: ""
     annotations: {}
@@ -82,9 +92,11 @@ ingress:
     annotations: {}
     tlsSecret: ""
 
-# Both need the Prometheus Operator.
+# Both need the Prometheus Operator. The job is named NAMESPACE/NAME, and the alerts cover only that
+# job. Without the operator, scrape the admin port of every endpoint of the headless Service.
 metrics:
-  # Needs the keys metrics_token and admin_tokens in existingSecret.
+  # Needs two more keys in existingSecret: metrics_token, and admin_tokens, a tokens file that gives
+  # that token the role metrics.
   serviceMonitor:
     enabled: false
     labels: {}
@@ -119,7 +131,8 @@ terminationGracePeriodSeconds: 40
 resources:
   requests: {cpu: "1", memory: 1Gi}
 
-# These meet the restricted Pod Security Standard.
+# These meet the restricted Pod Security Standard. If your platform assigns user IDs, set runAsUser,
+# runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

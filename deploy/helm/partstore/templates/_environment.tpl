@@ -53,7 +53,7 @@ base_domains: {{ quote .host }}
 
 {{- define "partstore.environment" -}}
 {{- $fixed := include "partstore.fixedSettings" . | fromYaml }}
-{{- $reserved := concat (keys $fixed) (list "name" "advertise" "bootstrap_expect" "access_key_id" "client_listen" "peer_listen" "gossip_listen") }}
+{{- $reserved := concat (keys $fixed) (list "name" "advertise" "bootstrap_expect" "access_key_id" "qingstor_listen" "client_listen" "peer_listen" "gossip_listen") }}
 {{- $settings := merge (include "partstore.defaultSettings" . | fromYaml) $fixed }}
 {{- range $key, $value := .Values.settings }}
   {{- if has $key $reserved }}
