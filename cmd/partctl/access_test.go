@@ -153,7 +153,7 @@ func testScopedKeys(n realNode) {
 		"key create usr-root --scope=":                        "--scope is empty",
 		"key create --bucket photos --prefix=":                "--prefix is empty",
 		"key create --bucket photos --expires=":               "--expires is empty",
-		"key create --bucket photos --bucket other":           "only once",
+		"key create --bucket photos --prefix a --prefix b":    "only once",
 		"key create --bucket photos/a":                        "--prefix",
 		"key create --bucket photos --prefix \xff":            "not valid UTF-8",
 		"key create usr-root --read-only":                     "need --bucket",

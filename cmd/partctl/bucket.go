@@ -16,8 +16,8 @@ import (
 )
 
 func newBucket(e *env) *cobra.Command {
-	return group("bucket", "Manage buckets, and restore them to an earlier time", newBucketList(e), newBucketShow(e), newBucketVerify(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e),
-		newBucketWebsite(e), newBucketReplica(e), newBucketPromote(e), newBucketDelete(e))
+	return group("bucket", "Create buckets; set up public access, notifications and replication", newBucketList(e), newBucketShow(e), newBucketVerify(e), newBucketCreate(e), newBucketSet(e), newBucketRestore(e),
+		newBucketPublic(e), newBucketWebsite(e), newBucketNotification(e), newBucketReplication(e), newBucketReplica(e), newBucketPromote(e), newBucketDelete(e))
 }
 
 // bucketOrders are by what buckets can be listed; what there is most of comes first.
@@ -229,5 +229,5 @@ func checkExisting(ctx context.Context, c *admin.Client, want admin.NewBucket) e
 func newBucketDelete(e *env) *cobra.Command {
 	return e.newDelete("NAME", "partctl bucket delete avatars --yes", "Delete an empty bucket",
 		`Delete a bucket and its settings. This is refused while the bucket has objects or
-incomplete multipart uploads. Without --yes, nothing is deleted.`, asGiven, (*admin.Client).DeleteBucket)
+incomplete multipart uploads.`, asGiven, (*admin.Client).DeleteBucket)
 }

@@ -13,12 +13,12 @@ import (
 )
 
 func newBucketReplica(e *env) *cobra.Command {
-	var reuse bool
+	var reuse, yes bool
 	cmd := &cobra.Command{
 		Use:   "replica NAME",
 		Short: "Make a bucket the replica of a bucket in another cluster",
-		Long: `Make an empty bucket a replica. Run this on the second site, before you put the
-replication rule on the source bucket.
+		Long: `Make an empty bucket a replica. Run this on the second site, before you run
+"partctl bucket replication set" on the source.
 
 A replica gets every version with its ID, ETag, time, metadata, tags and lock.
 Clients can read it, but only replication can write to it, and only from the
@@ -34,6 +34,9 @@ run "partctl feed resume" there.`,
 			change := c.MakeReplica
 			if reuse {
 				change = c.ReuseAsReplica
+				if err := e.askFirst(ctx, yes, fmt.Sprintf("Bucket %s will become read-only for clients. Its objects stay until you run \"partctl feed resume\" on its new source.", terminal.Word(args[0]))); err != nil {
+					return err
+				}
 			}
 			if err := change(ctx, args[0]); err != nil {
 				return err
@@ -42,6 +45,7 @@ run "partctl feed resume" there.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&reuse, "reuse", false, "keep the contents of a bucket that is not empty")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	return cmd
 }
 
@@ -71,7 +75,10 @@ first copy is complete. On a terminal, it then asks for confirmation.`,
 		case err != nil:
 			return err
 		case dryRun:
-			return e.print(s, func(w io.Writer) { printReplicaStatus(w, s) })
+			return e.print(s, func(w io.Writer) {
+				printReplicaStatus(w, s)
+				fmt.Fprintln(w, "Nothing was done.")
+			})
 		}
 		if s.Replica {
 			out := e.out
@@ -88,6 +95,9 @@ first copy is complete. On a terminal, it then asks for confirmation.`,
 		if err := c.PromoteReplica(ctx, args[0]); err != nil {
 			return err
 		}
+		if s.Replica && e.output != formJSON {
+			fmt.Fprintf(e.out, "Promoted %s. Clients can write to it, and it refuses its old source.\n", terminal.Word(args[0]))
+		}
 		return e.showBucket(ctx, c, args[0])
 	})
 	return cmd
@@ -98,7 +108,7 @@ func printReplicaStatus(w io.Writer, s admin.ReplicaStatus) {
 		fmt.Fprintf(w, "%s is not a replica.\n", terminal.Word(s.Bucket))
 		return
 	}
-	heard, complete := "never, or before cluster version 8", "unknown, because no source has reported it"
+	heard, complete := "never, or before the last upgrade", "unknown, because no source has reported it"
 	if !s.LastHeard.IsZero() {
 		heard = fmt.Sprintf("%s (%s ago)", timestamp(s.LastHeard), max(time.Since(s.LastHeard), 0).Round(time.Second))
 	}

@@ -20,10 +20,10 @@ Each key that differs gets its earlier version back as a new version, or a
 delete marker if it did not exist then. No data is copied and no version is
 deleted, so you can undo a restore. The command prints how.
 
-Without --yes, the command only shows what it would do. While a restore runs,
-clients get 503 for all objects in the bucket, even with --prefix. The restore
-continues if you press Ctrl-C. The exit status is 3 if it stalls or if somebody
-else aborts it.
+The command shows what it would do and asks first; scripts need --yes. While a
+restore runs, clients get 503 for all objects in the bucket, even with --prefix.
+The restore continues if you press Ctrl-C. The exit status is 3 if it stalls or
+if somebody else aborts it.
 
 Deleting a version permanently erases history. A time before such a deletion
 needs --inexact, which skips the keys that it finds affected.`
@@ -47,7 +47,7 @@ func newBucketRestore(e *env) *cobra.Command {
 	flags.StringVar(&req.Prefix, "prefix", "", "restore only the keys that start with this `prefix`")
 	flags.BoolVar(&req.Inexact, "inexact", false, "allow a time before the earliest exact one")
 	flags.BoolVar(&dryRun, "dry-run", false, "list every key that would change, and change nothing")
-	flags.BoolVar(&yes, "yes", false, "confirm the restore or the abort")
+	flags.BoolVar(&yes, "yes", false, yesApproves)
 	flags.BoolVar(&abort, "abort", false, "stop the running restore and reopen the bucket; restored keys stay restored")
 	flags.BoolVar(&status, "status", false, "show the running or most recent restore")
 	refuseRepeats(cmd, "to", "prefix")
@@ -70,19 +70,21 @@ func newBucketRestore(e *env) *cobra.Command {
 		case to == "":
 			return fmt.Errorf("%w: give --to, --status or --abort", errUsage)
 		}
-		if req.To, err = parseRestoreTime(to, time.Now()); err != nil {
+		if req.To, err = parsePastTime("to", to, time.Now()); err != nil {
 			return err
 		}
 		if dryRun || !yes {
-			return e.previewRestore(ctx, c, req, dryRun)
+			if approved, err := e.previewRestore(ctx, c, req, dryRun); !approved {
+				return err
+			}
 		}
 		return e.restore(ctx, c, req)
 	})
 	return cmd
 }
 
-// parseRestoreTime refuses a time without a zone, because a wrong guess would be off by hours.
-func parseRestoreTime(text string, now time.Time) (time.Time, error) {
+// parsePastTime refuses a time without a zone, because a wrong guess would be off by hours.
+func parsePastTime(flag, text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00"} {
 		if t, err := time.Parse(layout, strings.ToUpper(text)); err == nil {
@@ -92,8 +94,8 @@ func parseRestoreTime(text string, now time.Time) (time.Time, error) {
 	if d, err := units.ParseDuration(strings.TrimSuffix(text, "ago")); err == nil && d > 0 {
 		return now.Add(-d).UTC().Truncate(time.Millisecond), nil
 	}
-	return time.Time{}, fmt.Errorf("%w: invalid --to %.64q; use a time with its zone, such as 2026-01-31T12:00:00Z or 2026-01-31T13:00:00+01:00, "+
-		"or how long ago, such as 90m or 2d", errUsage, text)
+	return time.Time{}, fmt.Errorf("%w: invalid --%s %.64q; use a time with its zone, such as 2026-01-31T12:00:00Z or 2026-01-31T13:00:00+01:00, "+
+		"or how long ago, such as 90m or 2d", errUsage, flag, text)
 }
 
 // exactTime keeps the fraction of a second, which matters for --to.
@@ -145,20 +147,29 @@ func (e *env) planRestore(ctx context.Context, c *admin.Client, req admin.Restor
 
 func isSkipped(k admin.RestoreKey) bool { return k.Action == admin.ActionSkip }
 
-func (e *env) previewRestore(ctx context.Context, c *admin.Client, req admin.RestoreRequest, everyKey bool) error {
-	plan, err := e.planRestore(ctx, c, req, func(k admin.RestoreKey) bool { return everyKey || isSkipped(k) })
+// previewRestore shows what a restore would do. Unless it is a dry run, it then asks on a terminal.
+func (e *env) previewRestore(ctx context.Context, c *admin.Client, req admin.RestoreRequest, dryRun bool) (approved bool, _ error) {
+	plan, err := e.planRestore(ctx, c, req, func(k admin.RestoreKey) bool { return dryRun || isSkipped(k) })
 	if err != nil {
-		return err
+		return false, err
 	}
-	return e.print(restorePreview{RestoreRequest: req, RestorePlan: plan}, func(w io.Writer) {
+	const outage = "Clients get 503 for this bucket while a restore runs."
+	asks := !dryRun && e.attended()
+	err = e.print(restorePreview{RestoreRequest: req, RestorePlan: plan}, func(w io.Writer) {
 		printRestoreKeys(w, plan.Keys)
 		fmt.Fprintf(w, "Restore of %s to %s: %s.\n", terminal.Word(req.Bucket), exactTime(req.To), restoreCounts(plan.RestoreCounts, "to restore", "to delete", "to skip"))
 		fmt.Fprintf(w, "The earliest exact time is %s.\n", exactTime(plan.EarliestExact))
 		if req.To.Before(plan.EarliestExact) {
 			fmt.Fprintln(w, inexactWarning)
 		}
-		fmt.Fprintf(w, "Nothing was done. Clients get 503 for this bucket while a restore runs. To proceed, run:\n  %s\n", restoreCommand(req))
+		if !asks {
+			fmt.Fprintf(w, "Nothing was done. %s To proceed, run:\n  %s\n", outage, restoreCommand(req))
+		}
 	})
+	if err != nil || !asks {
+		return false, err
+	}
+	return e.approved(ctx, false, outage)
 }
 
 const inexactWarning = "This restore is inexact. Skipped keys stay as they are. Other gaps cannot be detected: " +
@@ -244,8 +255,12 @@ func (e *env) abortRestore(ctx context.Context, c *admin.Client, bucket string, 
 		if r.Ended() {
 			return fmt.Errorf("%w: no restore of %q is running", admin.ErrNotFound, bucket)
 		}
-		return e.printNotDone(bucket, fmt.Sprintf("Would abort the restore (%s), and reopen the bucket partly restored. Nothing was done. To proceed, add --yes.",
-			restoreCounts(r.RestoreCounts, "restored", "deleted", "skipped")))
+		what := fmt.Sprintf("abort the restore (%s), and reopen the bucket partly restored.", restoreCounts(r.RestoreCounts, "restored", "deleted", "skipped"))
+		if approved, err := e.approved(ctx, false, "This will "+what); err != nil {
+			return err
+		} else if !approved {
+			return e.printNotDone(bucket, "Would "+what+" Nothing was done. To proceed, add --yes.")
+		}
 	}
 	r, err := c.AbortRestore(ctx, bucket)
 	if err != nil {

@@ -19,12 +19,12 @@ func TestParseRestoreTime(t *testing.T) {
 	noon := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	now := noon.Add(48 * time.Hour)
 	for _, text := range []string{"2030-01-31T12:00:00Z", "2030-01-31t13:00:00.000+01:00", " 2030-01-31 07:00:00-05:00", "2030-01-31T13:00:00+0100", "2030-01-31T12:00Z", "2d", "47h 60m ago"} {
-		if got, err := parseRestoreTime(text, now); err != nil || !got.Equal(noon) {
+		if got, err := parsePastTime("to", text, now); err != nil || !got.Equal(noon) {
 			t.Errorf("%q = %v, %v", text, got, err)
 		}
 	}
 	for _, text := range []string{"2030-01-31T12:00:00", "2030-01-31", "12:00", "1896091200", "0", "-2h", "ago", "yesterday", "2030-02-30T12:00:00Z", "1M"} {
-		if got, err := parseRestoreTime(text, now); !errors.Is(err, errUsage) {
+		if got, err := parsePastTime("to", text, now); !errors.Is(err, errUsage) {
 			t.Errorf("%q = %v, %v", text, got, err)
 		}
 	}

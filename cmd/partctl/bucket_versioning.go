@@ -39,13 +39,15 @@ func newBucketSet(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set NAME",
 		Short: "Change a bucket's versioning, object lock or default retention",
-		Long: `Change the settings that you name, and keep the others.
+		Long: `Change the settings that you name, and keep the others. For other settings, see
+"partctl bucket --help" and "partctl lifecycle --help".
 
 Object lock needs versioning, and default retention needs object lock. You can
 set all three at once. Default retention applies to new versions only.
 
 Object lock cannot be disabled, and nobody can delete a version in compliance
-mode before its retention ends. These two changes therefore need --yes.`,
+mode before its retention ends. The command therefore asks before these two
+changes; scripts need --yes.`,
 		Example: `  partctl bucket set photos --versioning enabled
   partctl bucket set backups --object-lock --default-retention compliance:30d --yes
   partctl bucket set backups --default-retention none`,
@@ -77,8 +79,12 @@ mode before its retention ends. These two changes therefore need --yes.`,
 			return fmt.Errorf("%w: give --versioning, --object-lock or --default-retention", errUsage)
 		}
 		change.Bucket = args[0]
-		if warning := irreversible(change); warning != "" && !yes {
-			return e.printNotDone(change.Bucket, warning+"Nothing was done. To proceed, add --yes.")
+		if warning := irreversible(change); warning != "" {
+			if approved, err := e.approved(ctx, yes, strings.TrimSpace(warning)); err != nil {
+				return err
+			} else if !approved {
+				return e.printNotDone(change.Bucket, warning+"Nothing was done. To proceed, add --yes.")
+			}
 		}
 		if err := c.SetBucketVersioning(ctx, change); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
@@ -111,6 +112,14 @@ func (e *env) authorities() (*x509.CertPool, error) {
 func withTrustHint(err error) error {
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		return fmt.Errorf("%w; pass the CA certificate with --ca-file", err)
+	}
+	return err
+}
+
+// withAddressHint says what to do if nothing listens at the default address.
+func (e *env) withAddressHint(err error) error {
+	if cmp.Or(e.address, e.getenv(addressEnv)) == "" && errors.Is(err, admin.ErrUnavailable) && errors.Is(err, syscall.ECONNREFUSED) {
+		return fmt.Errorf("%w; check that the node is running. If it has another admin_listen or is on another machine, set --admin or %s", err, addressEnv)
 	}
 	return err
 }

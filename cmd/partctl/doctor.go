@@ -21,7 +21,10 @@ encryption keys, and access to the admin port. Also check that all nodes run the
 same release and use the same key-encryption key.
 
 Each check prints PASS, WARN or FAIL, with a fix unless it passed. The exit status
-is 3 if any check fails. The command changes nothing and takes a few seconds.`,
+is 3 if any check fails. The command changes nothing and takes a few seconds.
+
+Use it after you set up a machine, or to find the cause of a finding. To learn
+whether something is wrong with the cluster, start with "partctl health".`,
 		Example: `  partctl doctor
   partctl doctor --all`,
 		Args: exactly(),

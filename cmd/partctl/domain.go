@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -32,7 +33,8 @@ below the domains in the custom_domains setting.`,
 }
 
 func newDomainUnbind(e *env) *cobra.Command {
-	return &cobra.Command{
+	var yes bool
+	cmd := &cobra.Command{
 		Use:   "unbind NAME",
 		Short: "Unbind a custom domain from its bucket",
 		Long: `Unbind a host name from its bucket. This takes effect on every node within one
@@ -41,10 +43,16 @@ the custom_domains setting.`,
 		Example: "  partctl domain unbind img.example.com",
 		Args:    exactly("NAME"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+			name := terminal.Word(args[0])
+			if err := e.askFirst(ctx, yes, "This unbinds "+name+" from its bucket. Requests to that name then no longer reach the bucket."); err != nil {
+				return err
+			}
 			if err := c.UnbindDomain(ctx, args[0]); err != nil {
 				return err
 			}
-			return e.printDone(args[0], "Unbound.")
+			return e.printDone(args[0], "Unbound "+name+".")
 		}),
 	}
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
+	return cmd
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -36,6 +37,7 @@ var exitTable = []struct {
 	{admin.ErrRefused, 1, "refused"},
 	{admin.ErrNotFound, 1, "not_found"},
 	{metadata.ErrDamaged, 1, "damaged"},
+	{nodebackup.ErrDamaged, 1, "damaged"},
 	{metadata.ErrQuorum, 1, "has_quorum"},
 	{datadir.ErrLastCopy, 1, "last_copy"},
 	{datadir.ErrRunning, 1, "running"},

@@ -65,7 +65,7 @@ func printFeeds(w io.Writer, s admin.FeedStatus) {
 		{h.Lagging.Count > 0, fmt.Sprintf("Warning: changes have been waiting for more than %.0f minutes.", admin.FeedLagWarning.Minutes())},
 		{h.Filling.Count > 0 || h.TotalFilling, "Warning: waiting changes take more than half of a limit."},
 		{h.Lost.Count > 0, `Notifications were lost. Tell the bucket owners, then run "partctl feed acknowledge".`},
-		{h.Diverged.Count > 0, `A replica has changes that its source lacks. Save them with "partctl feed copy-back", then see "partctl feed resume --help".`},
+		{h.Diverged.Count > 0, `A replica may have changes that its source lacks. Save them with "partctl feed copy-back", then see "partctl feed resume --help".`},
 		{h.Paused.Count > 0, `Delivery is paused because the registry was restored. See "partctl feed resume --help".`},
 		{slices.ContainsFunc(s.Consumers, func(c admin.FeedConsumer) bool { return c.Failed > 0 }), `List the failed keys with "partctl feed failures BUCKET".`},
 	} {

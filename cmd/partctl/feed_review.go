@@ -157,11 +157,19 @@ In an ordinary bucket, these are the objects that only the destination has, or
 that are newer there. In a replica without DeleteReplication, they are deleted
 versions that are still current there. They may be the only copy.
 
-Without --yes, the command only lists them.`,
+The command lists them and asks first; scripts need --yes.`,
 		Example: "  partctl feed prune photos\n  partctl feed prune photos --prefix tmp/ --yes",
 	}, func(ctx context.Context, c *admin.Client, req admin.ReviewRequest) error {
+		asks := !req.DryRun && !yes && e.attended()
 		req.DryRun = req.DryRun || !yes
 		r, err := e.review(ctx, c.Prune, req, anyEffect)
+		if err == nil && asks && r.Delete+r.Overwrite > 0 {
+			will := fmt.Sprintf("This will delete %d and overwrite %d at the destination. They may be the only copy.", r.Delete, r.Overwrite)
+			if err = e.askFirst(ctx, false, will); err == nil {
+				req.DryRun = false
+				r, err = e.review(ctx, c.Prune, req, anyEffect)
+			}
+		}
 		if err != nil {
 			return err
 		}
@@ -171,7 +179,7 @@ Without --yes, the command only lists them.`,
 		}
 		return e.printReview(r, summary)
 	})
-	cmd.Flags().BoolVar(&yes, "yes", false, "confirm the deletes and overwrites")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesApproves)
 	return cmd
 }
 

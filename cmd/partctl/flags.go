@@ -36,6 +36,17 @@ func refuseInvalidText(texts ...string) error {
 	return nil
 }
 
+// allowsDataLoss reads the value of --override.
+func allowsDataLoss(override string) (bool, error) {
+	switch override {
+	case "":
+		return false, nil
+	case "allow-data-loss", "no-margin":
+		return true, nil
+	}
+	return false, fmt.Errorf("%w: unknown override %q; the only one is allow-data-loss", errUsage, override)
+}
+
 // single is the value of a string flag that must not be repeated. By default the last value would
 // win, although the user meant all of them.
 type single struct {

@@ -13,7 +13,7 @@ import (
 )
 
 func newHealth(e *env) *cobra.Command {
-	return e.watched(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Show what is wrong with the cluster and how to fix it",
 		Long: `Show the health of the cluster (ok, degraded or unavailable), its fault
@@ -21,12 +21,20 @@ tolerance, and where each offline node was last seen. Then list the findings,
 worst first, each with its severity, age, impact and the commands that fix it.
 The exit status is 3 unless health is ok.
 
-docs/reference/health-codes.md explains every code.`,
+Destructive commands are listed last, with a warning, and only once every offline
+node and drive has been offline for out_grace (10 minutes by default). If you know
+that they are lost permanently, --if-lost lists those commands now.
+
+docs/reference/health-codes.md explains every code. For more detail, "partctl
+overview" shows space and load, "partctl status" the leader and placement groups,
+and "partctl doctor" checks the machines.`,
 		Example: `  partctl health
   partctl health -o json`,
 		Args: exactly(),
-		RunE: e.runs(e.health),
-	})
+	}
+	ifLost := cmd.Flags().Bool("if-lost", false, "show the commands for a permanent loss of the offline nodes and drives; this changes nothing")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.health(ctx, c, *ifLost) })
+	return e.watched(cmd)
 }
 
 // health is the answer to "health".
@@ -38,10 +46,13 @@ type health struct {
 	Offline   []admin.OfflineNode `json:"offline,omitempty"`
 }
 
-func (e *env) health(ctx context.Context, c *admin.Client, _ []string) error {
+func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return err
+	}
+	if ifLost {
+		s.AssumeLost()
 	}
 	if err := e.print(health{s.Health, s.Reasons, s.Tolerance, s.Offline}, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
@@ -69,9 +80,17 @@ func printHealth(w io.Writer, s admin.Status) {
 		if r.Do != "" {
 			fmt.Fprintf(w, "  fix: %s\n", r.Do)
 		}
-		for _, command := range r.Commands {
-			fmt.Fprintf(w, "      %s\n", terminal.Command(command))
+		printAdvised(w, r.Commands)
+		if last := r.LastResort; last != nil {
+			fmt.Fprintf(w, "  last resort: %s\n", last.Warning)
+			printAdvised(w, last.Commands)
 		}
+	}
+}
+
+func printAdvised(w io.Writer, commands [][]string) {
+	for _, command := range commands {
+		fmt.Fprintf(w, "      %s\n", terminal.Command(command))
 	}
 }
 

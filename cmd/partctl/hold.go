@@ -11,11 +11,12 @@ import (
 )
 
 func newRegistryRelease(e *env) *cobra.Command {
-	return &cobra.Command{
+	var yes bool
+	cmd := &cobra.Command{
 		Use:   "release",
 		Short: "Allow chunks to be freed again after a restore or recovery",
-		Long: `Allow every node to free chunks again. After "registry restore" or "registry
-recover", nodes free no chunks, so that you can still restore a newer backup.
+		Long: `Allow every node to free chunks again. After a restore or a recovery,
+nodes free no chunks, so that you can still restore a newer backup.
 Versions in buckets with object lock cannot be deleted during this hold either.
 
 Check first that the objects you expect are there, and apply lost retention and
@@ -24,19 +25,24 @@ that is not in the restored registry.`,
 		Example: "  partctl registry release",
 		Args:    exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+			if err := e.askFirst(ctx, yes, "This permanently deletes the data of every object that is not in the restored registry."); err != nil {
+				return err
+			}
 			if err := c.ReleaseRegistry(ctx); err != nil {
 				return err
 			}
-			return e.printDone("release", "Released. Chunks that the registry does not reference will be freed.")
+			return e.printDone("release", "Released. Chunks that the registry does not reference will be freed."+pausedFeedsNote(ctx, c))
 		}),
 	}
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
+	return cmd
 }
 
 func newGCPause(e *env) *cobra.Command {
 	var d time.Duration
 	cmd := &cobra.Command{
 		Use:   "pause",
-		Short: "Pause garbage collection, for example during a backup",
+		Short: "Pause garbage collection",
 		Long: `Keep the chunks of deleted and overwritten objects on every node. Drives fill
 faster during the pause. The pause survives restarts. It ends after --for, or
 when you run "partctl gc resume".`,

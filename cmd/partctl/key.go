@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,7 +37,7 @@ scope, run "partctl key show".
 
 ENCRYPTION shows how the secret is stored:
   current     encrypted with the first key in this node's sealing_keys
-  stale       encrypted with another key; run "partctl key reseal"
+  stale       encrypted with another key; run "partctl key re-encrypt"
   configured  taken from the settings`,
 		Example: `  partctl key list
   partctl key list --user alice`,
@@ -102,12 +104,18 @@ func scopeSummary(k admin.Key) string {
 	switch {
 	case k.Scope == "":
 		return "-"
-	case k.Bucket == "":
+	case k.Bucket == "" && k.BucketScopes == nil:
 		return "custom"
-	case k.Prefix == "":
-		return fmt.Sprintf("%s %s", k.Access, terminal.Word(k.Bucket))
 	}
-	return fmt.Sprintf("%s %s", k.Access, terminal.Word(k.Bucket+"/"+k.Prefix))
+	var access admin.KeyAccess // the same for all buckets
+	var places []string
+	for _, s := range *cmp.Or(k.BucketScopes, &[]admin.BucketScope{k.BucketScope}) {
+		if access = s.Access; s.Prefix != "" {
+			s.Bucket += "/" + s.Prefix
+		}
+		places = append(places, terminal.Word(s.Bucket))
+	}
+	return fmt.Sprintf("%s %s", access, strings.Join(places, ", "))
 }
 
 func newKeyShow(e *env) *cobra.Command {
@@ -228,14 +236,14 @@ func (e *env) keyRotate(ctx context.Context, c *admin.Client, id string, expires
 func newKeyDelete(e *env) *cobra.Command {
 	return e.newDelete("KEY", "partctl key delete ACCESS_KEY_ID --yes", "Delete an access key permanently",
 		`Delete an access key and its secret. Every node rejects the key within one
-second. This cannot be undone; "partctl key disable" can. Without --yes, nothing
-is deleted.`, asGiven, (*admin.Client).DeleteKey)
+second. This cannot be undone; "partctl key disable" can.`, asGiven, (*admin.Client).DeleteKey)
 }
 
 func newKeyReseal(e *env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "reseal",
-		Short: "Re-encrypt stored keys with the current key-encryption key",
+		Use:     "re-encrypt",
+		Aliases: []string{"reseal"},
+		Short:   "Re-encrypt stored keys with the current key-encryption key",
 		Long: `Re-encrypt the secrets of access keys and targets, and the data keys of SSE-S3
 objects and uploads, with the first key in sealing_keys. Object data is not
 rewritten.
@@ -246,13 +254,13 @@ To rotate the key-encryption key:
   3. Remove the old key from sealing_keys. Keep a copy for older backups.
 
 You can interrupt the command and run it again.`,
-		Example: "  partctl key reseal",
+		Example: "  partctl key re-encrypt",
 		Args:    exactly(),
 		RunE:    e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.keyReseal(ctx, c) }),
 	}
 }
 
-// resealed is what "key reseal" did.
+// resealed is what "key re-encrypt" did.
 type resealed struct {
 	admin.Resealed
 	DataKeys int             `json:"data_keys"` // of objects and uploads, that were sealed anew

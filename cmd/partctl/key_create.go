@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,8 +22,9 @@ encrypted and cannot be shown again. The key works on every node immediately.
 
 With --bucket, the key can list, download, upload and delete objects in that
 bucket. It cannot change the bucket's settings or use other buckets. It belongs
-to the bucket's owner, unless you name a USER. For other limits, write a policy
-and pass it with --scope. A scope never adds to the permissions of the user.
+to the bucket's owner, unless you name a USER. Repeat --bucket for several
+buckets. For other limits, write a policy and pass it with --scope. A scope never
+adds to the permissions of the user.
 
 Without a scope, the key has all the permissions of USER, which is a name or an
 ID. Use usr-root to create another root key.
@@ -34,7 +37,9 @@ in a shell and in an env file for Docker, Compose or systemd.`
 // keyFlags are the flags of "key create".
 type keyFlags struct {
 	request               admin.KeyRequest
+	buckets               []string
 	readOnly, writeOnly   bool
+	replication           bool
 	expires               string
 	scopeFile, secretFile string
 }
@@ -47,6 +52,8 @@ func newKeyCreate(e *env) *cobra.Command {
 		Long:  keyCreateHelp,
 		Example: `  partctl key create --bucket photos -o env
   partctl key create --bucket photos --prefix thumbnails/ --read-only --expires 30d
+  partctl key create --bucket photos --bucket videos
+  partctl key create --bucket photos --replication
   partctl key create alice
   partctl key create alice --scope scope.json
   partctl key create alice --id ACCESS_KEY_ID --secret-file secret.txt`,
@@ -83,16 +90,17 @@ func newKeyCreate(e *env) *cobra.Command {
 		return e.printNewKey(k)
 	})
 	flags := cmd.Flags()
-	flags.StringVar(&f.request.Bucket, "bucket", "", "limit the key to this `bucket`")
+	flags.StringArrayVar(&f.buckets, "bucket", nil, "limit the key to this `bucket`; can be repeated")
 	flags.StringVar(&f.request.Prefix, "prefix", "", "limit the key to objects whose names start with this `text`; end a folder with /")
 	flags.BoolVar(&f.readOnly, "read-only", false, "allow only listing and downloading")
 	flags.BoolVar(&f.writeOnly, "write-only", false, "allow only uploading, which can overwrite objects")
+	flags.BoolVar(&f.replication, "replication", false, "allow only what another cluster needs to replicate into this replica")
 	flags.StringVar(&f.scopeFile, "scope", "", "limit the key to what the policy in this `file` allows (- for standard input)")
 	flags.StringVar(&f.expires, "expires", "", expiresHelp+" (default: never)")
 	flags.StringVar(&f.request.Description, "description", "", "`text` that says what the key is for")
 	flags.StringVar(&f.request.ID, "id", "", "access key `ID` to import")
 	flags.StringVar(&f.secretFile, "secret-file", "", "`file` with the secret to import (- for standard input)")
-	refuseRepeats(cmd, "bucket", "prefix", "scope")
+	refuseRepeats(cmd, "prefix", "scope")
 	return cmd
 }
 
@@ -105,11 +113,15 @@ func (f *keyFlags) check(cmd *cobra.Command) error {
 	switch r := f.request; {
 	case f.readOnly && f.writeOnly:
 		problem = "use either --read-only or --write-only"
-	case r.Bucket != "" && f.scopeFile != "":
+	case f.replication && (f.readOnly || f.writeOnly || r.Prefix != "" || len(f.buckets) == 0):
+		problem = "--replication needs --bucket, and cannot be combined with --prefix, --read-only or --write-only"
+	case len(f.buckets) > 0 && f.scopeFile != "":
 		problem = "use either --bucket or --scope"
-	case r.Bucket == "" && (f.readOnly || f.writeOnly || r.Prefix != ""):
+	case len(f.buckets) == 0 && (f.readOnly || f.writeOnly || r.Prefix != ""):
 		problem = "--prefix, --read-only and --write-only need --bucket"
-	case strings.Contains(r.Bucket, "/"):
+	case strings.Contains(strings.Join(f.buckets, ""), ","):
+		problem = "give --bucket once for each bucket"
+	case strings.Contains(strings.Join(f.buckets, ""), "/"):
 		problem = "--bucket takes only the name of a bucket; give a folder with --prefix"
 	case (r.ID == "") != (f.secretFile == ""):
 		problem = "to import a key, give both --id and --secret-file"
@@ -124,6 +136,14 @@ func (f *keyFlags) check(cmd *cobra.Command) error {
 // read returns the request, with the contents of the files that the flags name.
 func (f *keyFlags) read(cmd *cobra.Command) (r admin.KeyRequest, err error) {
 	r = f.request
+	if buckets := slices.Compact(slices.Sorted(slices.Values(f.buckets))); len(buckets) > 0 {
+		if r.Bucket = buckets[0]; len(buckets) > 1 {
+			r.MoreBuckets = new(buckets[1:])
+		}
+	}
+	if f.replication {
+		r.Access = admin.ReplicationAccess
+	}
 	if f.readOnly {
 		r.Access = admin.ReadOnly
 	}
@@ -183,7 +203,12 @@ func createKey(ctx context.Context, c *admin.Client, r admin.KeyRequest) (admin.
 	if r == (admin.KeyRequest{User: r.User}) {
 		return c.CreateKey(ctx, r.User)
 	}
-	return c.AddKey(ctx, r)
+	k, err := c.AddKey(ctx, r)
+	if errors.Is(err, admin.ErrInvalid) && (strings.Contains(err.Error(), `unknown field "more_buckets"`) ||
+		r.Access == admin.ReplicationAccess && strings.Contains(err.Error(), "access must be")) {
+		err = fmt.Errorf("%w; the node runs an older release, so upgrade the cluster first, or use --scope", err)
+	}
+	return k, err
 }
 
 // formEnv is the output format of the commands that print a new key as environment variables.
@@ -225,9 +250,7 @@ func (e *env) printNewKey(k admin.NewKey) error {
 		return fmt.Errorf("created the key %s, but could not print its secret: %w", k.ID, err)
 	}
 	if k.Warnings != nil {
-		for _, warning := range *k.Warnings {
-			fmt.Fprintln(terminal.NewWriter(e.err), "warning:", warning)
-		}
+		e.warn(*k.Warnings)
 	}
 	return nil
 }

@@ -10,7 +10,8 @@ import (
 )
 
 func newLifecycle(e *env) *cobra.Command {
-	return group("lifecycle", "Show the progress of lifecycle rules", newLifecycleStatus(e))
+	rules := lifecycleCommands(e)
+	return group("lifecycle", "Delete old objects and versions automatically", newLifecycleSet(e), rules.newShow(), rules.newRemove(), newLifecycleStatus(e))
 }
 
 func newLifecycleStatus(e *env) *cobra.Command {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -24,16 +25,8 @@ the cluster decides automatically whether it votes. A node that is being removed
 stays a member. A node that was already removed joins again when you restart it.
 No member loses its vote.`)
 	reset.Aliases = []string{"unwish"} // what it was called
-	return group("member", "List the registry's members and choose its Raft voters",
-		newMemberList(e),
-		newMemberVerb(e, metadata.MembersPromote, "promote", "Make a member a voter",
-			`Make a member a voter, in preference to members that were not promoted. If the
-cluster already has all its voters, the one that joined last and was not
-promoted loses its vote. The member must have caught up with the leader.`),
-		newMemberVerb(e, metadata.MembersDemote, "demote", "Make a member a non-voter",
-			`Make a member a non-voter until you promote or reset it. It keeps its copy of the
-registry. Another member that has caught up becomes a voter instead; if there is
-none, the cluster goes from 5 voters to 3. Fewer than 3 voters requires --force.`),
+	cmd := group("member", "List the registry's members and choose its Raft voters",
+		newMemberList(e), newPromote(e, "member"), newDemote(e, "member"),
 		newMemberReplace(e),
 		newMemberVerb(e, metadata.MembersRemove, "remove", "Remove a member from the registry",
 			`Remove a member from the registry, whether it is online or not. If it is a voter,
@@ -41,6 +34,31 @@ another member that has caught up takes its vote. The node keeps serving its
 chunks, so drain it before you shut it down permanently.`),
 		newMemberLeave(e),
 		reset)
+	cmd.Long = `List the registry's members and choose its Raft voters. These commands change
+only who has a copy of the registry and who votes; they move no object data.
+
+To add, remove or replace a node, use "partctl node" instead.`
+	return cmd
+}
+
+func newPromote(e *env, parent string) *cobra.Command {
+	cmd := newMemberVerb(e, metadata.MembersPromote, "promote", "Make a node a registry voter",
+		`Make a node a voter, in preference to members that were not promoted. If the
+cluster already has all its voters, the one that joined last and was not
+promoted loses its vote. The node must have caught up with the leader.
+"partctl member reset" undoes this.`)
+	cmd.Example = "  partctl " + parent + " promote node3"
+	return cmd
+}
+
+func newDemote(e *env, parent string) *cobra.Command {
+	cmd := newMemberVerb(e, metadata.MembersDemote, "demote", "Make a node a non-voter",
+		`Make a node a non-voter until you promote it or run "partctl member reset". It
+keeps its copy of the registry. Another member that has caught up becomes a voter
+instead; if there is none, the cluster goes from 5 voters to 3. Fewer than 3
+voters requires --force.`)
+	cmd.Example = "  partctl " + parent + " demote node3"
+	return cmd
 }
 
 func newMemberList(e *env) *cobra.Command {
@@ -91,7 +109,7 @@ func printMembers(w io.Writer, l admin.MemberList) {
 func newMemberVerb(e *env, verb metadata.MembersVerb, name, short, long string) *cobra.Command {
 	cmd := &cobra.Command{Use: name + " NODE", Short: short, Long: long, Example: "  partctl member " + name + " node3", Args: exactly("NODE")}
 	m := newMemberChange(e, cmd, verb)
-	if !m.yes {
+	if m.removes() {
 		cmd.Example += " --yes"
 	}
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
@@ -110,7 +128,7 @@ node and wait until "partctl member list" shows it. If OLD is not a voter, as in
 a two-node cluster or after a recovery, it is only removed.
 
 If OLD is dead, its data is rebuilt after out_grace, or immediately after
-"partctl drive replace".`,
+"partctl drive replace". "partctl node replace" does both steps.`,
 		Example: "  partctl member replace node3 node7 --yes",
 		Args:    oneOrTwo("OLD", "NEW"),
 	}
@@ -152,10 +170,12 @@ too few voters would remain.`,
 type memberChange struct {
 	env     *env
 	verb    metadata.MembersVerb
-	yes     bool // was given, or is not needed
+	yes     bool // was given, or answered
 	force   bool
 	version uint64
 	wait    time.Duration
+
+	drivesPending bool // a preview has said that drives would be marked dead
 }
 
 // newMemberChange adds the shared flags to a command. Only a verb that ends a
@@ -168,10 +188,67 @@ func newMemberChange(e *env, cmd *cobra.Command, verb metadata.MembersVerb) *mem
 	if verb != metadata.MembersPromote && verb != metadata.MembersUnwish {
 		flags.BoolVar(&m.force, "force", false, "proceed even if the remaining voters cannot tolerate a node failure")
 	}
-	if m.yes = verb != metadata.MembersRemove && verb != metadata.MembersReplace; !m.yes {
-		flags.BoolVar(&m.yes, "yes", false, "make the change; without this flag, only show it")
+	if m.removes() {
+		flags.BoolVar(&m.yes, "yes", false, yesApproves)
+		cmd.Long += asksOrPreviews
+	} else if verb != metadata.MembersPromote {
+		flags.BoolVar(&m.yes, "yes", false, yesSkipsQuestion)
 	}
 	return m
+}
+
+func (m *memberChange) removes() bool {
+	return m.verb == metadata.MembersRemove || m.verb == metadata.MembersReplace
+}
+
+const cannotRejoin = `It cannot rejoin until you run "partctl member reset".`
+
+// forceWarning is the line that --force adds to a question.
+func (m *memberChange) forceWarning() string {
+	if !m.force {
+		return ""
+	}
+	return "\nWith --force, the remaining voters may not tolerate a node failure."
+}
+
+// approve asks on a terminal where the change needs it, and sets m.yes if it is to be made.
+func (m *memberChange) approve(ctx context.Context, l admin.MemberList, node, by string) error {
+	id, err := findMember(l, node, m.verb == metadata.MembersUnwish)
+	if err != nil {
+		return nil // decide reports it
+	}
+	name, will := terminal.Word(nameOf(l, id)), ""
+	switch {
+	case m.removes():
+		will = fmt.Sprintf("This removes node %s from the registry. %s", name, cannotRejoin)
+		if by != "" {
+			will += fmt.Sprintf("\nIf it has a vote, %s takes it.", terminal.Word(by))
+		}
+		m.yes, err = m.env.approved(ctx, m.yes, will+m.forceWarning())
+		return err
+	case m.verb == metadata.MembersUnwish:
+		will = fmt.Sprintf("This lets the cluster choose the role of node %s again. If it was removed, it can rejoin.", name)
+	case m.force:
+		will = fmt.Sprintf("This makes node %s a non-voter.", name) + m.forceWarning()
+	}
+	err = m.env.askFirst(ctx, m.yes || will == "", will)
+	m.yes = err == nil
+	return err
+}
+
+// outcome says what a recorded change did.
+func (m *memberChange) outcome(name string, settled bool) string {
+	switch {
+	case !settled:
+		return fmt.Sprintf(`The change to node %s is recorded, but not complete yet. "partctl member list" shows its progress.`, name)
+	case m.removes():
+		return fmt.Sprintf("Removed node %s from the registry.", name)
+	case m.verb == metadata.MembersUnwish:
+		return fmt.Sprintf("The cluster now chooses the role of node %s.", name)
+	case m.verb == metadata.MembersPromote:
+		return fmt.Sprintf("Promoted node %s.", name)
+	}
+	return fmt.Sprintf("Demoted node %s.", name)
 }
 
 // memberResult is what a change did, or would do, and the members afterwards.
@@ -185,6 +262,9 @@ type memberResult struct {
 func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string) error {
 	l, err := c.Members(ctx)
 	if err != nil {
+		return err
+	}
+	if err := m.approve(ctx, l, node, by); err != nil {
 		return err
 	}
 	// The leader also changes the membership, for example after a node joins. That is
@@ -231,6 +311,7 @@ func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.Memb
 		return m.noMember(ctx, c, l, node, err)
 	}
 	change = withoutVoteToGive(l, change)
+	name := terminal.Word(nameOf(l, change.Node))
 	if m.yes {
 		if err := c.ChangeMembers(ctx, change); err != nil {
 			return err
@@ -242,8 +323,10 @@ func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.Memb
 	err = m.env.print(memberResult{m.yes, l}, func(w io.Writer) {
 		printMembers(w, l)
 		if !m.yes {
-			fmt.Fprintf(w, "\nWould %s %s. It would no longer be a member, and could not rejoin until you run \"partctl member reset\".\nNothing was done. To proceed, add --yes.\n", m.verb, nameOf(l, change.Node))
+			fmt.Fprintf(w, "\nWould %s %s. It would no longer be a member, and could not rejoin until you run \"partctl member reset\".\nNothing was done. To proceed, add --yes.\n", m.verb, name)
+			return
 		}
+		fmt.Fprintln(w, m.outcome(name, l.Settled))
 	})
 	if err == nil && m.yes && m.wait > 0 && !l.Settled {
 		return errDegraded
@@ -254,7 +337,7 @@ func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.Memb
 // noMember ends a command about a node that is not a member. If the node is to be removed and
 // the cluster knows it, as it knows those lost before a recovery, there is nothing left to do.
 func (m *memberChange) noMember(ctx context.Context, c *admin.Client, l admin.MemberList, node string, notFound error) error {
-	if m.verb != metadata.MembersRemove && m.verb != metadata.MembersReplace || !errors.Is(notFound, admin.ErrNotFound) {
+	if !m.removes() || !errors.Is(notFound, admin.ErrNotFound) {
 		return notFound
 	}
 	if _, err := findNodeOf(ctx, c, node); err != nil {
@@ -263,6 +346,9 @@ func (m *memberChange) noMember(ctx context.Context, c *admin.Client, l admin.Me
 	return m.env.print(memberResult{m.yes, l}, func(w io.Writer) {
 		printMembers(w, l)
 		fmt.Fprintf(w, "\nNode %s is already out of the registry.\n", node)
+		if m.drivesPending {
+			fmt.Fprintln(w, "Nothing was done. To proceed, add --yes.")
+		}
 	})
 }
 
@@ -287,6 +373,11 @@ func nameOf(l admin.MemberList, id layout.NodeID) string {
 	for _, m := range l.Members {
 		if m.ID == id && m.Name != "" {
 			return m.Name
+		}
+	}
+	for _, n := range l.Removed {
+		if n.ID == id && n.Name != "" {
+			return n.Name
 		}
 	}
 	return id.String()

@@ -29,7 +29,8 @@ The exit status is 3 if differences are left.`,
 	}
 	var o admin.CatchUpOptions
 	cmd.Flags().BoolVar(&o.Delete, "delete", false, "permanently remove the versions that the source has deleted or replaced by older ones")
-	cmd.Flags().BoolVar(&o.Undelete, "undelete", false, "also copy the versions that clients may have deleted here before cluster version 8")
+	cmd.Flags().BoolVar(&o.Undelete, "undelete", false, "also copy the versions that clients may have deleted here under an earlier release")
+	yes := cmd.Flags().Bool("yes", false, yesSkipsQuestion)
 	addDifferencesFlag(cmd, &o.Limit)
 	all, from := addStoreFlags(cmd, "delete", "undelete")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
@@ -38,6 +39,11 @@ The exit status is 3 if differences are left.`,
 		}
 		if *all {
 			return e.catchUpStore(ctx, c, *from, o.Limit)
+		}
+		will := fmt.Sprintf("This permanently deletes the versions in %s that the source has deleted or replaced by older ones.\n"+
+			"They may have no other copy. To list them, run the command without --delete.", terminal.Word(bucket))
+		if err := e.askFirst(ctx, *yes || !o.Delete, will); err != nil {
+			return err
 		}
 		result, err := c.CatchUpMigration(ctx, bucket, o)
 		if err != nil {

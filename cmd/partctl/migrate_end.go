@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -40,6 +41,7 @@ only if every bucket that the source has now is finished.`,
 	drop := cmd.Flags().Bool("drop-failed", false, "remove the versions that could not be copied from the bucket; the source keeps them")
 	cmd.Flags().BoolVar(&o.SkipCheck, "skip-check", false, "end the migration without comparing, even if the source differs or is gone")
 	cmd.Flags().BoolVar(&o.KeepSettings, "keep-settings", false, "keep the bucket settings here, even if the source has changed its own since the start")
+	yes := cmd.Flags().Bool("yes", false, yesSkipsQuestion)
 	addDifferencesFlag(cmd, &o.Limit)
 	all, from := addStoreFlags(cmd, "drop-failed", "skip-check")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
@@ -59,7 +61,10 @@ only if every bucket that the source has now is finished.`,
 				fmt.Fprintf(w, "The migration had already ended, so nothing was compared now. To compare, run:\n  %s\n", verifyCommandFor(m))
 			}))
 		}
-		for err = refuseToFinish(m, *drop); m.Failed > 0 && err == nil; {
+		if err = refuseToFinish(m, *drop); err == nil {
+			err = e.askToFinish(ctx, m, o.SkipCheck, *yes)
+		}
+		for m.Failed > 0 && err == nil {
 			m, err = c.DropFailed(ctx, bucket)
 		}
 		if err != nil {
@@ -72,6 +77,18 @@ only if every bucket that the source has now is finished.`,
 		return degradedIf(result.Migration.State != admin.MigrationFinished,
 			e.print(newFinishedMigration(result, !o.SkipCheck), func(w io.Writer) { printFinished(w, result, !o.SkipCheck) }))
 	})
+}
+
+// askToFinish asks on a terminal before a migration ends without versions that the source may have.
+func (e *env) askToFinish(ctx context.Context, m admin.Migration, skipCheck, yes bool) error {
+	will := fmt.Sprintf("This ends the migration of %s.", terminal.Word(m.Bucket))
+	if m.Failed > 0 {
+		will += fmt.Sprintf("\nIt removes from the bucket %s that could not be copied.", volume(m.Left))
+	}
+	if skipCheck {
+		will += "\nIt does not compare the bucket with its source, so objects may be missing here."
+	}
+	return e.askFirst(ctx, yes || m.Failed == 0 && !skipCheck, will)
 }
 
 func newFinishedMigration(c admin.MigrationComparison, compared bool) finishedMigration {
@@ -129,12 +146,10 @@ other versions disappear from it. The source is not changed. The state is then
 canceled, for which "partctl migrate status" exits with 3.
 
 A version that a client has locked here is not removed. The migration stays open
-until that version is copied or its lock is gone.
-
-Without --yes, the command only shows what it would do.`,
+until that version is copied or its lock is gone.` + asksOrPreviews,
 		Example: "  partctl migrate cancel --bucket photos --yes",
 	}
-	yes := cmd.Flags().Bool("yes", false, "confirm the cancellation")
+	yes := cmd.Flags().Bool("yes", false, yesApproves)
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
 		m, err := c.Migration(ctx, bucket, 0)
 		switch {
@@ -142,7 +157,12 @@ Without --yes, the command only shows what it would do.`,
 			return err
 		case m.Ended():
 			return fmt.Errorf("%w: the migration of %q has ended", admin.ErrRefused, bucket)
-		case !*yes:
+		}
+		will := fmt.Sprintf("This ends the migration of %s, and removes from the bucket %s that only the source has.", terminal.Word(bucket), volume(m.Left))
+		if *yes, err = e.approved(ctx, *yes, will); err != nil {
+			return err
+		}
+		if !*yes {
 			return e.printNotDone(bucket, fmt.Sprintf("Would end the migration and remove from the bucket %s that only the source has. "+
 				"Nothing was done. To proceed, add --yes.", volume(m.Left)))
 		}

@@ -11,12 +11,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func newNode(e *env) *cobra.Command {
-	return group("node", "List, add, drain and remove nodes", newNodeList(e), newNodeInvite(e), newNodeOKToStop(e), newNodeDrain(e), newNodeDecommission(e))
+	cmd := group("node", "List, add, remove and replace nodes", newNodeList(e), newNodeInvite(e), newNodeOKToStop(e),
+		newNodeDrain(e), newNodeDecommission(e), newNodeReplace(e), newPromote(e, "node"), newDemote(e, "node"))
+	cmd.Long = `List, add, remove and replace nodes.
+
+  To add a node:             invite
+  Before you restart one:    ok-to-stop
+  To remove a working node:  drain, then decommission
+  To replace a dead node:    invite, then replace
+
+The cluster chooses its registry voters automatically, so you rarely need promote
+and demote.`
+	return cmd
 }
 
 func newNodeInvite(e *env) *cobra.Command {
@@ -39,19 +50,29 @@ cluster's secrets.`,
 			return err
 		}
 		return e.print(i, func(w io.Writer) {
-			fmt.Fprintf(w, "partd join %s --token %s --data-dir %s\n\nThe token expires at %s.\n\n%s", i.Address, i.Token, packagedDataDir, timestamp(i.Until), joinAdvice)
+			fmt.Fprintf(w, "partd join %s --token %s\n\nThe token expires at %s.\n\n%s", i.Address, i.Token, timestamp(i.Until), joinAdvice)
+			if i.SealingKeysInSettings {
+				fmt.Fprintln(w, "\nSet sealing_keys_file on the new machine first, or joining saves the key-encryption keys on its data drive.")
+			}
+			if countNodes(ctx, c) == 1 {
+				fmt.Fprintln(w, "\n\"partctl backup create\" works only for a single node, so change your backups when you add one.")
+			}
 		})
 	})
 	return cmd
 }
 
-// packagedDataDir is the data_dir of deploy/systemd/partstore.yaml.
-const packagedDataDir = "/var/lib/partstore/data"
+// countNodes returns the number of members for a hint, or 0 if the node does not say so promptly.
+func countNodes(ctx context.Context, c *admin.Client) int {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	l, _ := c.Members(ctx) // the command has succeeded, and must not fail for a hint
+	return len(l.Members)
+}
 
-const joinAdvice = `If the new machine has the Debian package or the systemd unit, put "runuser -u partstore --"
-before the command, and add "--config /etc/partstore/partstore.yaml". If you changed data_dir
-in that file, leave out --data-dir. When the node has joined, press Ctrl-C and run
-"systemctl enable --now partstore". In a container, leave out --data-dir.
+const joinAdvice = `Run it as root on the new machine. With the Debian package or the systemd unit, it starts the
+service and waits until the node has joined. Without them, add --data-dir DIR (not in the
+container image); the node then runs in the foreground.
 `
 
 func newNodeOKToStop(e *env) *cobra.Command {
@@ -64,7 +85,8 @@ succeed, and no missing chunks are waiting to be healed. Otherwise the exit
 status is 4. The command changes nothing.
 
 A chunk that was skipped during a write counts as missing until it is healed.
-The check reads every part record, so it is slow with millions of parts.`,
+The check takes the same time with any number of parts. It reads every part
+record only while the registry's index is being built or is damaged.`,
 		Example: `  partctl node ok-to-stop node2
   partctl node ok-to-stop node2 node5`,
 		Args: atLeast(1, "NODE..."),
@@ -170,7 +192,9 @@ func (e *env) drainNode(ctx context.Context, c *admin.Client, d admin.StoreDecis
 	shown := e.print(plans, func(w io.Writer) {
 		for _, p := range plans {
 			fmt.Fprintf(w, "Drive %s:\n", p.Store)
-			showPlan(w, p.StorePlan)
+			if showPlan(w, p.StorePlan); p.Done {
+				fmt.Fprintln(w, "Started to drain it.")
+			}
 		}
 	})
 	err = errors.Join(err, shown)
@@ -192,6 +216,9 @@ func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wa
 		case errors.Is(err, admin.ErrNotFound):
 			return err
 		case err == nil && node.Needed() == 0:
+			if p.end(); e.output != formJSON {
+				fmt.Fprintf(e.out, "Node %s is drained. To remove it, run \"partctl node decommission\".\n", terminal.Word(name))
+			}
 			return nil
 		case err == nil:
 			p.say("%d slots left", node.Needed())
@@ -202,37 +229,6 @@ func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wa
 		fmt.Fprintf(e.err, "Node %s is still draining. \"partctl drive list\" shows the progress.\n", name)
 	}
 	return errDegraded
-}
-
-func newNodeDecommission(e *env) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "decommission NODE",
-		Short: "Remove a drained node permanently",
-		Long: `Mark the drives of a drained node dead and remove the node from the registry,
-whether it is online or not. You can then stop it and wipe its drives.
-
-If the node still holds data that is needed, the exit status is 4: run "partctl
-node drain" first. If the command is interrupted, run it again.`,
-		Example: "  partctl node decommission node4 --yes",
-		Args:    exactly("NODE"),
-	}
-	m := newMemberChange(e, cmd, metadata.MembersRemove)
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-		node, err := findNodeOf(ctx, c, args[0])
-		if err != nil {
-			return err
-		}
-		if left := node.Needed(); left > 0 {
-			return fmt.Errorf("%w: %d slots of node %s are still needed; drain it first with \"partctl node drain\"", admin.ErrMargin, left, args[0])
-		}
-		if m.yes {
-			if _, err := decideNode(ctx, c, admin.StoreDecision{Duty: "dead", Reason: "decommissioned"}, node); err != nil {
-				return err
-			}
-		}
-		return m.run(ctx, c, node.ID.String(), "")
-	})
-	return cmd
 }
 
 // findNodeOf returns the node of a name or an ID.

@@ -21,7 +21,9 @@ func newNodeList(e *env) *cobra.Command {
 		Long: `List the nodes with their roles and addresses, then their drives. For a node that
 is down, PEER and DIRECTORY show the last known values, and LAST SEEN shows when
 it was last online. A note below the nodes names each one that its peers have
-found much slower than the others in the last 5 minutes.`,
+found much slower than the others in the last 5 minutes.
+
+S3 is "-" if the node is down, has its S3 API off, or runs an older release.`,
 		Example: `  partctl node list
   partctl node list --all`,
 		Args: exactly(),
@@ -45,7 +47,7 @@ func (e *env) nodeList(ctx context.Context, nodes func(context.Context) (admin.N
 }
 
 func printNodes(w io.Writer, nodes []admin.Node) {
-	t := newTable(w, "NAME", "ID", "ZONE", "ALIVE", "ROLE", "APPLIED", "CLIENT", "PEER", "GOSSIP", "ADMIN", "VERSION", "LAST SEEN")
+	t := newTable(w, "NAME", "ID", "ZONE", "ALIVE", "ROLE", "APPLIED", "S3", "QINGSTOR", "PEER", "GOSSIP", "ADMIN", "VERSION", "LAST SEEN")
 	for _, n := range nodes {
 		applied := ""
 		if n.AppliedIndex != nil {
@@ -58,7 +60,7 @@ func printNodes(w io.Writer, nodes []admin.Node) {
 			seen = timestamp(n.LastSeen)
 		}
 		t.AppendRow(row(n.Name, n.ID, n.Zone, yesNo(n.Alive), n.Role, or(applied),
-			or(a.Client), or(cmp.Or(a.Peer, n.LastAddress)), or(a.Gossip), or(a.Admin), or(n.Version), or(seen)))
+			or(a.S3), or(a.Client), or(cmp.Or(a.Peer, n.LastAddress)), or(a.Gossip), or(a.Admin), or(n.Version), or(seen)))
 	}
 	t.Render()
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func newObject(e *env) *cobra.Command {
-	return group("object", "Inspect the chunks of an object, and list lost objects", newObjectInspect(e), newObjectLost(e))
+	return group("object", "Undelete objects, list their versions, and inspect their chunks", newObjectUndelete(e), newObjectVersions(e), newObjectInspect(e), newObjectLost(e))
 }
 
 func newObjectInspect(e *env) *cobra.Command {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
+
+	"github.com/partstore/partstore/internal/terminal"
 )
 
 // Forms of the output. Both show the same fields.
@@ -139,5 +141,11 @@ func (p *progress) end() {
 	if p.said {
 		fmt.Fprintln(p.out)
 		p.said = false
+	}
+}
+
+func (e *env) warn(warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(terminal.NewWriter(e.err), "warning:", warning)
 	}
 }

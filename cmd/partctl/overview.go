@@ -18,7 +18,9 @@ func newOverview(e *env) *cobra.Command {
 		Long: `Show the same summary as the status page: health, fault tolerance, parts by the
 number of chunks they can lose, when the drives will be full, the progress of
 background work, and request latency. To open the status page, point a browser
-at the admin API address.`,
+at the admin API address.
+
+To learn whether something is wrong and how to fix it, use "partctl health".`,
 		Example: `  partctl overview
   partctl overview --watch`,
 		Args: exactly(),

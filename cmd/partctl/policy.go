@@ -23,8 +23,7 @@ also to existing keys and sessions, and in any bucket regardless of its owner.`,
 		newAttachment(e, "detach", "Detach a policy from a user or a group", `Detach a policy from a user or a group. If the policy has Deny statements, this
 can allow requests that were denied.`, "Detached.", (*admin.Client).DetachPolicy),
 		e.newDelete("NAME", "partctl policy delete reports --yes", "Delete a policy that is not attached",
-			`Delete a policy. Detach it from all users and groups first. Without --yes, nothing
-is deleted.`, asGiven, (*admin.Client).DeletePolicy))
+			`Delete a policy. Detach it from all users and groups first.`, asGiven, (*admin.Client).DeletePolicy))
 }
 
 // maxPolicyFile limits a policy file, in bytes. The node applies the limit of the policy itself.
@@ -74,9 +73,7 @@ changed one applies on every node within one second.`,
 			return err
 		}
 		return e.print(saved, func(w io.Writer) {
-			for _, warning := range saved.Warnings {
-				fmt.Fprintln(terminal.NewWriter(e.err), "warning:", warning)
-			}
+			e.warn(saved.Warnings)
 			fmt.Fprintf(w, "Saved policy %s.\n", saved.Name)
 		})
 	})

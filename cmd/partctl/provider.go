@@ -167,5 +167,5 @@ func newProviderDelete(e *env) *cobra.Command {
 	}
 	return e.newDelete("NAME", "partctl provider delete sso --yes", "Delete an OIDC provider that no role trusts",
 		`Delete an OIDC provider. Delete the roles that trust it first, which revokes their
-sessions. Without --yes, nothing is deleted.`, find, (*admin.Client).DeleteProvider)
+sessions.`, find, (*admin.Client).DeleteProvider)
 }

@@ -12,7 +12,12 @@ import (
 )
 
 func newRaft(e *env) *cobra.Command {
-	return group("raft", "Change the registry's leader", newTransfer(e, "raft"))
+	cmd := group("raft", "Change the registry's leader", newTransfer(e, "raft"))
+	cmd.Long = `Change the registry's leader. You rarely need this, because a node hands over
+leadership when it stops.
+
+To see the leader, or to add or remove nodes, use "partctl node".`
+	return cmd
 }
 
 func newTransfer(e *env, parent string) *cobra.Command {

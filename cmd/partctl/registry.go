@@ -82,7 +82,8 @@ func newRegistryBackup(e *env) *cobra.Command {
 		Long: `Write a consistent snapshot of the registry to a new file while the cluster keeps
 running. You can use any node. The backup is verified, and FILE
 appears only when it is complete and synced to disk. The backup contains only
-metadata, not object data.
+metadata, not object data. To back up a single node with its objects, use
+"partctl backup create".
 
 If FILE is -, the backup goes to standard output and the summary to standard
 error. The output is a valid backup only if the exit status is 0.`,

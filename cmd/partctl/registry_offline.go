@@ -140,8 +140,7 @@ func (r *takeoverResult) writeNext(w io.Writer) {
 	fmt.Fprintf(w, `
 Done. Before you start any node, run this on every other node of the cluster:
   partctl registry adopt --data-dir DIR %s %s
-Then start the nodes. They free no chunks until you have checked your objects and run:
-  partctl registry release
+Then start the nodes.
 `, r.Predecessor, *r.Successor)
 }
 

@@ -138,6 +138,7 @@ func (r *recoverResult) write(w io.Writer) {
 	if c == nil {
 		r.takeoverResult.write(w)
 		r.writeNext(w)
+		writePending(w, pendingAfterRecovery())
 		return
 	}
 	rows := []table.Row{
@@ -160,6 +161,7 @@ func (r *recoverResult) write(w io.Writer) {
 	fmt.Fprintf(w, "\n%s\n", c.loss())
 	if r.Done {
 		r.writeNext(w)
+		writePending(w, pendingAfterRecovery())
 		return
 	}
 	fmt.Fprintf(w, "Nothing was done. To proceed, add --confirm %s\n", r.Predecessor)

@@ -74,13 +74,15 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	if done != nil {
 		r.did(done)
 	}
-	return t.env.print(restoreResult{r, report.Created, report.LockBuckets, report.DerivedProblems}, func(w io.Writer) {
+	pending := pendingAfter(report, d.Identity().Held)
+	return t.env.print(restoreResult{r, report.Created, report.LockBuckets, pending, report.DerivedProblems}, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
 		printProblems(w, recomputedHeading, report.DerivedProblems)
 		writeLockBuckets(w, report)
 		if r.Done {
 			r.writeNext(w)
-			fmt.Fprintln(w, revocationWarning) // last: its commands need a running cluster
+			fmt.Fprintln(w, revocationWarning)
+			writePending(w, pending)
 			return
 		}
 		fmt.Fprintln(w, revocationWarning)
@@ -98,6 +100,8 @@ type restoreResult struct {
 	takeoverResult
 	Created     time.Time `json:"backup_created"`
 	LockBuckets []string  `json:"lock_buckets,omitempty"`
+
+	Pending []pendingStep `json:"pending"` // after the restore
 
 	DerivedProblems []string `json:"derived_problems,omitempty"`
 }

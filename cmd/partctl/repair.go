@@ -129,18 +129,19 @@ func newRepairResume(e *env) *cobra.Command {
 
 // What is said of work that can wait.
 const (
-	hurries  = `Drains and re-encoding run at full speed until you run "partctl repair yield".`
-	mayYield = `The estimate assumes low priority under the current client load. For full speed, run "partctl repair hurry".`
+	hurries  = `Drains and re-encoding run at full speed until you run "partctl repair low-priority".`
+	mayYield = `The estimate assumes low priority under the current client load. For full speed, run "partctl repair full-speed".`
 )
 
 func newRepairHurry(e *env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "hurry",
-		Short: "Run drains and re-encoding at full speed",
+		Use:     "full-speed",
+		Aliases: []string{"hurry"},
+		Short:   "Run drains and re-encoding at full speed",
 		Long: `Run drains, rebalancing and re-encoding as fast as healing, within the same
-bandwidth limit, until you run "partctl repair yield". By default they slow down
-while clients are active. Expect higher client latency.`,
-		Example: "  partctl repair hurry",
+bandwidth limit, until you run "partctl repair low-priority". By default they
+slow down while clients are active. Expect higher client latency.`,
+		Example: "  partctl repair full-speed",
 		Args:    exactly(),
 		RunE:    e.switchesRepair(metadata.RepairHurry, hurries),
 	}
@@ -148,9 +149,10 @@ while clients are active. Expect higher client latency.`,
 
 func newRepairYield(e *env) *cobra.Command {
 	return &cobra.Command{
-		Use:     "yield",
+		Use:     "low-priority",
+		Aliases: []string{"yield"},
 		Short:   "Run drains and re-encoding at low priority (default)",
-		Example: "  partctl repair yield",
+		Example: "  partctl repair low-priority",
 		Args:    exactly(),
 		RunE:    e.switchesRepair(metadata.RepairYield, "Drains and re-encoding run at low priority."),
 	}

@@ -193,6 +193,5 @@ func newRoleDelete(e *env) *cobra.Command {
 		return r.Name, err
 	}
 	return e.newDelete("NAME", "partctl role delete loki --yes", "Delete a role and revoke its sessions",
-		`Delete a role. Its sessions stop working on every node within one second. Without
---yes, nothing is deleted.`, find, (*admin.Client).DeleteRole)
+		`Delete a role. Its sessions stop working on every node within one second.`, find, (*admin.Client).DeleteRole)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -33,13 +34,21 @@ Exit status:
   0  success
   1  error
   2  invalid command line
-  3  the cluster or object is degraded, a wait timed out, "bucket verify"
-     found differences, or "policy explain" found that a request is denied
+  3  the cluster, an object or a backup is degraded, a wait timed out, "bucket
+     verify" found differences, or "policy explain" found a request denied
   4  unavailable or refused: no leader, unreachable node, wrong token, or too
      little redundancy or free space`
 
+const rootExamples = `  partctl health
+  partctl bucket create photos --versioning
+  partctl key create --bucket photos
+  partctl backup create /mnt/backup/node1
+  partctl node invite
+  partctl --admin https://node1.example.com:7073 --token-file admin-token health`
+
 // env is what every command works with.
 type env struct {
+	in        io.Reader
 	out, err  io.Writer
 	raw       io.Writer // out, for bytes that are no text
 	getenv    func(string) string
@@ -52,13 +61,17 @@ type env struct {
 
 // run executes one command line and returns its exit status.
 func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(string) string) int {
-	e := &env{out: terminal.NewWriter(out), raw: out, err: stderr, getenv: getenv, output: formTable}
+	return runWithInput(ctx, args, os.Stdin, out, stderr, getenv)
+}
+
+func runWithInput(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer, getenv func(string) string) int {
+	e := &env{in: in, out: terminal.NewWriter(out), raw: out, err: stderr, getenv: getenv, output: formTable}
 	root := newRoot(e)
 	cliflag.Extend(root, getenv("HOME"))
 	root.SetArgs(args)
 	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
 	if err != nil && !errors.Is(err, errDegraded) {
-		e.printError(withTrustHint(err))
+		e.printError(e.withAddressHint(withTrustHint(err)))
 	}
 	return exitStatus(err)
 }
@@ -68,16 +81,20 @@ func newRoot(e *env) *cobra.Command {
 		Use:           "partctl",
 		Short:         "Operate a Partstore cluster",
 		Long:          rootHelp,
-		Example:       "  partctl status\n  partctl --admin https://node1.example.com:7073 --token-file admin-token health",
+		Example:       rootExamples,
 		Args:          command,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		Version:       version.Line("partctl"),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
+	root.SetIn(e.in)
 	root.SetOut(e.out)
 	root.SetErr(e.err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
+			return command(cmd, words) // the flag belongs to a command that does not exist
+		}
 		return fmt.Errorf("%w: %w; see %q", errUsage, err, cmd.CommandPath()+" --help")
 	})
 	flags := root.PersistentFlags()
@@ -85,16 +102,18 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVar(&e.tokenFile, "token-file", "", "`path` of a file with the admin token (env: "+tokenFileEnv+", or the token itself in "+tokenEnv+")")
 	flags.StringVar(&e.caFile, "ca-file", "", "`path` of a PEM file with the CA certificates to trust instead of the system's (env: "+caEnv+")")
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
-	section(root, "Check the cluster", newStatus(e), newHealth(e), newOverview(e), newEvents(e), newWait(e))
-	section(root, "Manage users and buckets", newUser(e), newKey(e), newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newBucket(e), newQuota(e), newApply(e), newDomain(e), newUpload(e), newLifecycle(e))
+	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
-	section(root, "Manage nodes and drives", newNode(e), newStore(e), newCluster(e), newUpgrade(e))
+	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e))
+	section(root, "Manage buckets", newLifecycle(e), newQuota(e), newApply(e), newDomain(e), newUpload(e))
+	section(root, "Monitor", newStatus(e), newOverview(e), newEvents(e), newWait(e))
+	section(root, "Troubleshoot", newDoctor(e), newTop(e), newTrace(e), newSupport(e))
 	section(root, "Protect data and free space", newScheme(e), newRepair(e), newScrub(e), newGC(e))
-	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newRaft(e))
-	section(root, "Troubleshoot", newDoctor(e), newTop(e), newTrace(e), newObject(e), newSupport(e))
+	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newRaft(e), newCluster(e))
 	section(root, "Plan a cluster", newDurability(e), newSim(e))
 	root.AddCommand(newVersion(e))
 	root.SetVersionTemplate("{{.Version}}\n")
+	shortenHelp(root)
 	return root
 }
 
@@ -128,7 +147,7 @@ func group(name, short string, commands ...*cobra.Command) *cobra.Command {
 // command refuses what is none of a group's commands; those are looked up before.
 func command(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%w: %s has no command %q; see %q", errUsage, cmd.CommandPath(), args[0], cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: %s has no command %q; see %q%s", errUsage, cmd.CommandPath(), args[0], cmd.CommandPath()+" --help", suggest(cmd, args))
 	}
 	return nil
 }

@@ -55,6 +55,7 @@ func levelTolerance(l layout.Level) string {
 func newSchemeSet(e *env) *cobra.Command {
 	var c admin.SchemeChange
 	var override string
+	var yes bool
 	cmd := &cobra.Command{
 		Use:   "set DATA+PARITY",
 		Short: "Change the erasure coding scheme and re-encode existing data",
@@ -69,15 +70,20 @@ nothing is changed and the exit status is 4. --force skips these checks.
 
 Scheme 1+0 keeps one copy of each object, on the drives of one node. Use it to go
 back to one node or one drive, or to use the space of all drives of a node. A drive
-failure then loses data, so it requires --override no-margin.`,
-		Example: "  partctl scheme set 4+2 --dry-run\n  partctl scheme set 1+0 --override no-margin",
+failure then loses data, so it requires --override allow-data-loss.
+
+On a terminal, a change to less redundancy asks first, unless you add --yes.`,
+		Example: "  partctl scheme set 4+2 --dry-run\n  partctl scheme set 1+0 --override allow-data-loss",
 		Args:    exactly("DATA+PARITY"),
 		RunE: e.runs(func(ctx context.Context, client *admin.Client, args []string) (err error) {
 			if c.To, err = layout.ParseStoredScheme(args[0]); err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
-			if c.NoMargin = override == "no-margin"; override != "" && !c.NoMargin {
-				return fmt.Errorf("%w: unknown override %q; the only one is no-margin", errUsage, override)
+			if c.NoMargin, err = allowsDataLoss(override); err != nil {
+				return err
+			}
+			if err := e.askAboutScheme(ctx, client, c, yes); err != nil {
+				return err
 			}
 			plan, err := client.ChangeScheme(ctx, c)
 			if err != nil {
@@ -86,7 +92,7 @@ failure then loses data, so it requires --override no-margin.`,
 			if err := e.print(plan, func(w io.Writer) { printSchemePlan(w, plan) }); err != nil {
 				return err
 			}
-			if plan.Problem != "" && !c.NoMargin && (!c.Force || c.To == layout.SingleCopy) {
+			if schemeRefused(c, plan) {
 				return admin.ErrMargin
 			}
 			return nil
@@ -94,8 +100,38 @@ failure then loses data, so it requires --override no-margin.`,
 	}
 	cmd.Flags().BoolVar(&c.DryRun, "dry-run", false, "show the plan without changing anything")
 	cmd.Flags().BoolVar(&c.Force, "force", false, "proceed even if fault tolerance drops or free space is too low")
-	cmd.Flags().StringVar(&override, "override", "", "`name` of the check to skip: no-margin allows 1+0, and implies --force")
+	cmd.Flags().StringVar(&override, "override", "", "`name` of an override: allow-data-loss (or no-margin) permits 1+0, and implies --force")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	return cmd
+}
+
+func schemeRefused(c admin.SchemeChange, p admin.SchemePlan) bool {
+	return p.Problem != "" && !c.NoMargin && (!c.Force || c.To == layout.SingleCopy)
+}
+
+// askAboutScheme asks on a terminal before a change that reduces redundancy or skips a check.
+func (e *env) askAboutScheme(ctx context.Context, client *admin.Client, c admin.SchemeChange, yes bool) error {
+	if c.DryRun || !e.willAsk(yes) {
+		return nil
+	}
+	c.DryRun = true
+	p, err := client.ChangeScheme(ctx, c)
+	switch {
+	case err != nil:
+		return err
+	case schemeRefused(c, p):
+		return fmt.Errorf("%w: %s", admin.ErrMargin, p.Problem)
+	case p.Problem == "" && p.To.Parity >= p.From.Parity && p.Survives >= p.Before:
+		return nil
+	}
+	will := fmt.Sprintf("This changes the scheme from %s to %s, and re-encodes %d parts.\nDrive failures that the scheme tolerates: %d now, %d after the change.",
+		p.From, p.To, p.Parts, p.From.Parity, p.To.Parity)
+	if p.To == layout.SingleCopy {
+		will += "\nEach object will have one copy, so a drive failure loses data."
+	} else if p.Problem != "" {
+		will += "\nProblem: " + p.Problem
+	}
+	return e.askFirst(ctx, yes, will)
 }
 
 func printSchemePlan(w io.Writer, p admin.SchemePlan) {
@@ -113,7 +149,9 @@ func printSchemePlan(w io.Writer, p admin.SchemePlan) {
 	}
 	if !p.Done {
 		fmt.Fprintln(w, "Nothing was done.")
+		return
 	}
+	fmt.Fprintf(w, "New data now uses scheme %s. \"partctl scheme\" shows what is left to re-encode.\n", p.To)
 }
 
 func newSchemePause(e *env, verb, short string, pause bool, text string) *cobra.Command {

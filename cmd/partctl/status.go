@@ -22,7 +22,9 @@ health is ok.
 
 Fault tolerance is how many more drives or nodes can fail at the same time
 without losing data. A placement group is at risk while one of its drives is
-offline. For the fix to each finding, run "partctl health".`,
+offline.
+
+To learn whether something is wrong and how to fix it, use "partctl health".`,
 		Example: `  partctl status
   partctl status --watch
   partctl status -o json`,

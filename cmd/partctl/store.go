@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -113,12 +114,15 @@ func stateOf(s admin.Store) string {
 const marginHelp = `
 
 If there is too little redundancy or free space, nothing is changed and the exit
-status is 4. --override no-margin skips this check.`
+status is 4. --override allow-data-loss skips this check. On a terminal, a
+destructive change shows its plan and asks first, unless you add --yes.`
+
+const overrideDriveChecks = "`name` of an override: allow-data-loss (or no-margin) skips the checks of redundancy and free space"
 
 // newStoreDuty is a verb that decides about a store.
 func newStoreDuty(e *env, verb, duty, short, long string) *cobra.Command {
 	d := admin.StoreDecision{Duty: duty}
-	override := ""
+	override, yes := "", false
 	cmd := &cobra.Command{
 		Use:     verb + " DRIVE",
 		Short:   short,
@@ -126,10 +130,10 @@ func newStoreDuty(e *env, verb, duty, short, long string) *cobra.Command {
 		Example: "  partctl drive " + verb + " DRIVE_ID",
 		Args:    exactly("DRIVE"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			if override != "" && override != "no-margin" {
-				return fmt.Errorf("%w: unknown override %q; the only one is no-margin", errUsage, override)
+			var err error
+			if d.NoRoom, err = allowsDataLoss(override); err != nil {
+				return err
 			}
-			d.NoRoom = override != ""
 			stores, err := storesOf(ctx, c.AllNodes)
 			if err != nil {
 				return err
@@ -138,22 +142,68 @@ func newStoreDuty(e *env, verb, duty, short, long string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return e.decideStore(ctx, c, d, s.Store)
+			if err := e.askAboutDrive(ctx, c, d, s, yes); err != nil {
+				return err
+			}
+			return e.decideStore(ctx, c, d, s)
 		}),
 	}
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "show the plan without changing anything")
 	cmd.Flags().StringVar(&d.Reason, "reason", "by an operator", "`text` to record as the reason")
-	cmd.Flags().StringVar(&override, "override", "", "`name` of the safety check to skip: no-margin (redundancy and free space)")
+	cmd.Flags().StringVar(&override, "override", "", overrideDriveChecks)
+	if duty != "in" {
+		cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
+	}
 	return cmd
 }
 
-// decideStore decides about a store as it was looked at.
-func (e *env) decideStore(ctx context.Context, c *admin.Client, d admin.StoreDecision, s admin.Store) error {
-	plan, err := decideStoreOf(ctx, c, d, s)
+// driveChanges describe each drive state before and after it is set. The argument names the drive.
+var driveChanges = map[string]struct{ will, did string }{
+	"in":       {"", "Returned %s to service."},
+	"draining": {"This moves all data off %s.", `Started to drain %s. "partctl drive list" shows the progress.`},
+	"out":      {"This marks %s out, and rebuilds its data on other drives.", `Marked %s out. To undo this, run "partctl drive in".`},
+	"dead": {"This marks %s dead, and rebuilds its data on other drives if it can. This cannot be undone.",
+		`Marked %s dead. "partctl wait --for clean" waits for any rebuild.`},
+}
+
+func (s listedStore) label() string {
+	label := fmt.Sprintf("drive %s of node %s", s.ID, terminal.Word(s.Node.Name))
+	if s.Dir != "" {
+		label += " at " + terminal.Word(s.Dir)
+	}
+	return label
+}
+
+// askAboutDrive shows the plan of a destructive change on a terminal, and asks. A plan that would
+// be refused is an error instead.
+func (e *env) askAboutDrive(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedStore, yes bool) error {
+	if harmless := d.DryRun || d.Duty == "in" || d.Duty == "draining" && !d.NoRoom; harmless || !e.willAsk(yes) {
+		return nil
+	}
+	d.DryRun = true
+	plan, err := decideStoreOf(ctx, c, d, s.Store)
 	if err != nil {
 		return err
 	}
-	if err := e.print(plan, func(w io.Writer) { showPlan(w, plan) }); err != nil {
+	if plan.Problem != "" && !d.NoRoom {
+		return fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
+	}
+	will := fmt.Sprintf(driveChanges[d.Duty].will, s.label())
+	return e.askFirst(ctx, yes, fmt.Sprintf("%s\nThe drive is %s now.\n%s", will, stateOf(s.Store), describePlan(plan)))
+}
+
+// decideStore decides about a store as it was looked at.
+func (e *env) decideStore(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedStore) error {
+	plan, err := decideStoreOf(ctx, c, d, s.Store)
+	if err != nil {
+		return err
+	}
+	err = e.print(plan, func(w io.Writer) {
+		if showPlan(w, plan); plan.Done {
+			fmt.Fprintf(w, driveChanges[d.Duty].did+"\n", s.label())
+		}
+	})
+	if err != nil {
 		return err
 	}
 	return refused(d, plan)
@@ -164,12 +214,17 @@ func decideStoreOf(ctx context.Context, c *admin.Client, d admin.StoreDecision, 
 	return c.DecideStore(ctx, d)
 }
 
-func showPlan(w io.Writer, plan admin.StorePlan) {
-	fmt.Fprintf(w, "To move: %d slots, %s, at least %s.\nDestinations: %d nodes with %s free.\nFault tolerance without this drive: %s.\n",
+func describePlan(plan admin.StorePlan) string {
+	text := fmt.Sprintf("To move: %d slots, %s, at least %s.\nDestinations: %d nodes with %s free.\nFault tolerance if this drive failed now: %s.",
 		plan.Slots, size(plan.Bytes), time.Duration(plan.Seconds)*time.Second, plan.Targets, size(plan.Room), driveTolerance(plan.Margin))
 	if plan.Problem != "" {
-		fmt.Fprintln(w, "Problem:", plan.Problem)
+		text += "\nProblem: " + plan.Problem
 	}
+	return text
+}
+
+func showPlan(w io.Writer, plan admin.StorePlan) {
+	fmt.Fprintln(w, describePlan(plan))
 	if !plan.Done {
 		fmt.Fprintln(w, "Nothing was done.")
 	}

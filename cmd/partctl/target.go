@@ -4,10 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -178,6 +182,10 @@ The exit status is 1 if the test fails.`,
 			if err != nil {
 				return err
 			}
+			if hasLoopbackURL(ctx, c, result.Name) && countNodes(ctx, c) > 1 {
+				fmt.Fprintf(e.err, "warning: the target has a loopback address, which nodes on other machines cannot reach. "+
+					"Give it an address that every node can reach: partctl target update %s --url URL\n", terminal.Word(result.Name))
+			}
 			return e.print(result, func(w io.Writer) {
 				did := "delivered a test message to"
 				if result.Type == "s3" {
@@ -189,8 +197,25 @@ The exit status is 1 if the test fails.`,
 	}
 }
 
+// hasLoopbackURL is false if the target cannot be looked up.
+func hasLoopbackURL(ctx context.Context, c *admin.Client, name string) bool {
+	l, err := c.Targets(ctx)
+	return err == nil && slices.ContainsFunc(l.Targets, func(t admin.Target) bool { return t.Name == name && namesLoopback(t.URL) })
+}
+
+// namesLoopback reports whether a target's URL, which may list several servers, names the local machine.
+func namesLoopback(address string) bool {
+	_, rest, _ := strings.Cut(address, "://")
+	servers, _, _ := strings.Cut(rest, "/")
+	return slices.ContainsFunc(strings.Split(servers, ","), func(server string) bool {
+		host := strings.ToLower(strings.TrimSuffix((&url.URL{Host: server}).Hostname(), "."))
+		ip := net.ParseIP(host)
+		return ip.IsLoopback() || ip.IsUnspecified() || strings.HasSuffix("."+host, ".localhost")
+	})
+}
+
 func newTargetRemove(e *env) *cobra.Command {
-	var force bool
+	var force, yes bool
 	cmd := &cobra.Command{
 		Use:     "remove NAME",
 		Aliases: []string{"delete"},
@@ -204,6 +229,10 @@ migration has not copied yet cannot be read.`,
 		Example: "  partctl target remove hook",
 		Args:    exactly("NAME"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+			will := fmt.Sprintf("This will remove target %s and its credentials. Buckets that use it can then no longer deliver events, replicate or migrate.", terminal.Word(args[0]))
+			if err := e.askFirst(ctx, yes || !force, will); err != nil {
+				return err
+			}
 			t, err := c.RemoveTarget(ctx, args[0], force)
 			if err != nil {
 				return err
@@ -217,6 +246,6 @@ migration has not copied yet cannot be read.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove the target even if buckets use it")
-	cmd.Flags().Bool("yes", false, "accepted as for other deletions, but not needed")
+	cmd.Flags().BoolVar(&yes, "yes", false, "with --force, "+yesSkipsQuestion)
 	return cmd
 }

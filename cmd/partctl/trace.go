@@ -7,12 +7,14 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/traffic"
@@ -48,12 +50,19 @@ down: if requests arrive too fast, some are dropped and counted on standard erro
 	return cmd
 }
 
+var dialectTerm = regexp.MustCompile(`^dialect`)
+
 // addFilter gives a command the flags that choose requests, and returns what reads them.
 func addFilter(cmd *cobra.Command) func(context.Context, *admin.Client) (url.Values, error) {
 	given := map[string]*string{}
 	for _, term := range traffic.Terms {
-		given[term.Name] = cmd.Flags().String(term.Name, "", term.Help)
+		flag := term.Name
+		if flag == "dialect" { // the parameter keeps the name that older nodes know
+			flag = "api"
+		}
+		given[term.Name] = cmd.Flags().String(flag, "", term.Help)
 	}
+	cliflag.Alias(cmd.Flags(), "dialect", "api")
 	return func(ctx context.Context, c *admin.Client) (url.Values, error) {
 		terms := url.Values{}
 		for name, text := range given {
@@ -62,7 +71,7 @@ func addFilter(cmd *cobra.Command) func(context.Context, *admin.Client) (url.Val
 			}
 		}
 		if _, err := traffic.ParseFilter(terms.Get); err != nil {
-			return nil, fmt.Errorf("%w: --%w", errUsage, err)
+			return nil, fmt.Errorf("%w: --%s", errUsage, dialectTerm.ReplaceAllString(err.Error(), "api"))
 		}
 		if user := terms.Get("user"); user != "" {
 			id, err := findUserOrKey(ctx, c, user)

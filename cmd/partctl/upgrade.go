@@ -12,7 +12,7 @@ import (
 )
 
 func newUpgrade(e *env) *cobra.Command {
-	var hold, release bool
+	var hold, release, yes bool
 	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Check a rolling upgrade, or keep a downgrade possible",
@@ -34,6 +34,10 @@ version until you run "partctl upgrade --release".`,
 			case hold:
 				return e.holdUpgrade(true, "The cluster keeps its version until you run \"partctl upgrade --release\".")(cmd, args)
 			case release:
+				const will = "This ends the hold. Once all nodes run the new release, you can no longer downgrade."
+				if err := e.askFirst(cmd.Context(), yes, will); err != nil {
+					return err
+				}
 				return e.holdUpgrade(false, "The cluster moves to the next version once all nodes support it.")(cmd, args)
 			}
 			return cmd.Help()
@@ -41,6 +45,7 @@ version until you run "partctl upgrade --release".`,
 	}
 	cmd.Flags().BoolVar(&hold, "hold", false, "keep the cluster version, so that nodes can be downgraded")
 	cmd.Flags().BoolVar(&release, "release", false, "end the hold and let the cluster version advance")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	cmd.AddCommand(newUpgradeStatus(e))
 	return cmd
 }

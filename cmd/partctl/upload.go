@@ -118,8 +118,7 @@ func newUploadAbort(e *env) *cobra.Command {
 		Use:   "abort BUCKET KEY UPLOAD | --older-than AGE",
 		Short: "Abort multipart uploads and delete their parts",
 		Long: `Abort one incomplete multipart upload, or all that are older than --older-than.
-Their parts are deleted permanently and their upload IDs become invalid. Without
---yes, the command only shows what would be deleted.`,
+Their parts are deleted permanently and their upload IDs become invalid.` + asksOrPreviews,
 		Example: `  partctl upload abort --older-than 7d --yes
   partctl upload abort photos video.mp4 UPLOAD_ID --yes`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -135,7 +134,7 @@ Their parts are deleted permanently and their upload IDs become invalid. Without
 			return e.uploadAbort(ctx, c, args, yes)
 		}),
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "abort the uploads; without this flag, only show what would be deleted")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesApproves)
 	cmd.Flags().StringVar(&old.age, "older-than", "", "abort all uploads older than this `age`, such as 7d or 12h")
 	cmd.Flags().StringVar(&old.bucket, "bucket", "", "limit --older-than to this `bucket`")
 	return cmd
@@ -156,6 +155,10 @@ func (e *env) uploadAbort(ctx context.Context, c *admin.Client, args []string, y
 	if err != nil {
 		return err
 	}
+	will := fmt.Sprintf("This aborts the upload of %s, and permanently deletes %s.", terminal.Word(ref.Bucket+"/"+ref.Key), sizeInParts(d.Size, len(d.Parts)))
+	if yes, err = e.approved(ctx, yes, will); err != nil {
+		return err
+	}
 	if yes {
 		if err := c.AbortUpload(ctx, ref); err != nil {
 			return err
@@ -164,7 +167,7 @@ func (e *env) uploadAbort(ctx context.Context, c *admin.Client, args []string, y
 	return e.print(abortResult{yes, d}, func(w io.Writer) {
 		printUpload(w, d)
 		if yes {
-			fmt.Fprintln(w, "\nAborted.")
+			fmt.Fprintf(w, "\nAborted the upload and deleted %s.\n", sizeInParts(d.Size, len(d.Parts)))
 			return
 		}
 		fmt.Fprintf(w, "\nWould abort this upload and delete %s. Nothing was done. To proceed, add --yes.\n",
@@ -198,7 +201,32 @@ func (e *env) abortOld(ctx context.Context, c *admin.Client, old oldUploads, yes
 			buckets = append(buckets, b.Name)
 		}
 	}
-	done, until := abortedUploads{Aborted: yes}, time.Now().Add(-age)
+	until := time.Now().Add(-age)
+	done, err := e.uploadsUntil(ctx, c, buckets, until, yes)
+	if err == nil && e.willAsk(yes) {
+		will := fmt.Sprintf("This aborts %d uploads, and permanently deletes %s.", done.Count, size(done.Bytes))
+		if yes = true; done.Count > 0 {
+			if err := e.askFirst(ctx, false, will); err != nil {
+				return err
+			}
+			done, err = e.uploadsUntil(ctx, c, buckets, until, true)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return e.print(done, func(w io.Writer) {
+		if yes {
+			fmt.Fprintf(w, "Aborted %d uploads and deleted %s.\n", done.Count, size(done.Bytes))
+			return
+		}
+		fmt.Fprintf(w, "Would abort %d uploads and delete %s. Nothing was done. To proceed, add --yes.\n", done.Count, size(done.Bytes))
+	})
+}
+
+// uploadsUntil counts the uploads that began at or before a time, and aborts them if abort is set.
+func (e *env) uploadsUntil(ctx context.Context, c *admin.Client, buckets []string, until time.Time, abort bool) (abortedUploads, error) {
+	done := abortedUploads{Aborted: abort}
 	p := e.newProgress("uploads")
 	defer p.end()
 	for _, bucket := range buckets {
@@ -208,7 +236,7 @@ func (e *env) abortOld(ctx context.Context, c *admin.Client, old oldUploads, yes
 			}
 			ref := metadata.UploadRef{Bucket: u.Bucket, Key: u.Key, ID: u.ID}
 			d, err := c.Upload(ctx, ref)
-			if err == nil && yes {
+			if err == nil && abort {
 				err = c.AbortUpload(ctx, ref)
 			}
 			if err == nil {
@@ -221,16 +249,10 @@ func (e *env) abortOld(ctx context.Context, c *admin.Client, old oldUploads, yes
 			return err
 		})
 		if err != nil {
-			return err
+			return done, err
 		}
 	}
-	return e.print(done, func(w io.Writer) {
-		if yes {
-			fmt.Fprintf(w, "Aborted %d uploads and deleted %s.\n", done.Count, size(done.Bytes))
-			return
-		}
-		fmt.Fprintf(w, "Would abort %d uploads and delete %s. Nothing was done. To proceed, add --yes.\n", done.Count, size(done.Bytes))
-	})
+	return done, nil
 }
 
 // eachUpload calls f with every unfinished upload of a bucket.

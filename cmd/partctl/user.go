@@ -159,7 +159,7 @@ func newUserChange(e *env, verb, short, long, done string, change func(context.C
 func newUserDelete(e *env) *cobra.Command {
 	return e.newDelete("USER", "partctl user delete alice --yes", "Delete a user who has no access keys or buckets",
 		`Delete a user, given by name or ID. Delete the user's access keys and buckets
-first. Without --yes, nothing is deleted.`, findUser, (*admin.Client).DeleteUser)
+first.`, findUser, (*admin.Client).DeleteUser)
 }
 
 // finder turns a command's argument into an ID.
@@ -174,24 +174,31 @@ func (e *env) newDelete(what, example, short, long string, find finder, end func
 	cmd := &cobra.Command{
 		Use:     "delete " + what,
 		Short:   short,
-		Long:    long,
+		Long:    long + asksOrPreviews,
 		Example: "  " + example,
 		Args:    exactly(what),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			id, err := find(ctx, c, args[0])
-			if err != nil {
-				return err
-			}
-			if yes {
-				if err := end(c, ctx, id); err != nil {
-					return err
-				}
-				return e.printDone(id, "Deleted.")
-			}
-			return e.printNotDone(id, "Would delete "+id+". Nothing was done. To proceed, add --yes.")
-		}),
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "confirm the deletion")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+		id, err := find(ctx, c, args[0])
+		if err != nil {
+			return err
+		}
+		thing := cmd.Parent().Name() + " " + terminal.Word(args[0])
+		if id != args[0] {
+			thing += " (" + terminal.Word(id) + ")"
+		}
+		if yes, err = e.approved(ctx, yes, "This permanently deletes "+thing+"."); err != nil {
+			return err
+		}
+		if !yes {
+			return e.printNotDone(id, "Would delete "+id+". Nothing was done. To proceed, add --yes.")
+		}
+		if err := end(c, ctx, id); err != nil {
+			return err
+		}
+		return e.printDone(id, "Deleted "+thing+".")
+	})
+	cmd.Flags().BoolVar(&yes, "yes", false, yesApproves)
 	return cmd
 }
 

@@ -15,8 +15,7 @@ func newUserGroup(e *env) *cobra.Command {
 		newMembership(e, "add", "Add users to a group", "Added.", (*admin.Client).AddToUserGroup),
 		newMembership(e, "remove", "Remove users from a group", "Removed.", (*admin.Client).RemoveFromUserGroup),
 		e.newDelete("NAME", "partctl group delete staff --yes", "Delete a group that has no members",
-			`Delete a group. Remove its members first. Its policies are kept. Without --yes,
-nothing is deleted.`, asGiven, (*admin.Client).DeleteUserGroup))
+			`Delete a group. Remove its members first. Its policies are kept.`, asGiven, (*admin.Client).DeleteUserGroup))
 }
 
 func newUserGroupCreate(e *env) *cobra.Command {

@@ -45,7 +45,19 @@ keeps retrying while the node is unreachable.`,
 		if !known {
 			return fmt.Errorf("%w: invalid --for %q; use healthy, clean or upgraded", errUsage, *state)
 		}
-		return e.wait(ctx, *state, *patience, func(ctx context.Context) ([]string, error) { return missing(ctx, c) })
+		return e.wait(ctx, *state, *patience, func(ctx context.Context) ([]string, error) {
+			waits, err := missing(ctx, c)
+			if !errors.Is(err, admin.ErrUnauthorized) {
+				return waits, err
+			}
+			// The token of a local node can be found only while the node runs.
+			again, failed := e.client(ctx)
+			if failed != nil {
+				return nil, err
+			}
+			c = again
+			return missing(ctx, c)
+		})
 	})
 	return cmd
 }
@@ -120,7 +132,7 @@ func untilUpgraded(ctx context.Context, c *admin.Client) (waits []string, err er
 		slices.Sort(waits)
 	}
 	if u.Newest != u.Version {
-		waits = append(waits, fmt.Sprintf("cluster version %d (now %d)", u.Newest, u.Version))
+		waits = append(waits, "the upgrade to finish (see partctl upgrade status)")
 	}
 	return waits, nil
 }

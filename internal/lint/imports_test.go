@@ -9,7 +9,7 @@ import (
 )
 
 // mayImport lists, for each package, the packages of this module that it may
-// import. docs/design/architecture.md explains the table; change both together. Every
+// import. docs/design/architecture.md explains the rules behind the table. Every
 // package has a row. Tests may import more: the arrows are about what a package
 // is made of.
 var mayImport = map[string][]string{
@@ -21,6 +21,7 @@ var mayImport = map[string][]string{
 	"internal/jsondoc":                      {},
 	"internal/digest":                       {},
 	"internal/version":                      {},
+	"internal/systemd":                      {},
 	"internal/vfs":                          {},
 	"internal/lint":                         {},
 	"internal/terminal":                     {},
@@ -99,7 +100,7 @@ var mayImport = map[string][]string{
 	"node/internal/probe":                   {},
 	"node/internal/publish":                 {"internal/jsondoc", "node/internal/website", "node/object", "node/policy", "node/s3"},
 	"node/internal/redundancy":              {"internal/layout", "metadata", "node/repair"},
-	"node/internal/manage":                  {"chunkstore", "internal/layout", "metadata", "node/admin", "node/feed", "node/holders", "node/iam", "node/internal/bucketsettings", "node/internal/minioiam", "node/internal/publish", "node/internal/verify", "node/migrate", "node/migrate/source", "node/object", "node/oidc", "node/remote", "node/repair", "node/replica", "node/replicate", "node/s3", "node/sealing", "node/shares", "node/sts", "node/target"},
+	"node/internal/manage":                  {"chunkstore", "internal/layout", "metadata", "node/admin", "node/feed", "node/holders", "node/iam", "node/internal/bucketsettings", "node/internal/minioiam", "node/internal/publish", "node/internal/verify", "node/migrate", "node/migrate/source", "node/notify", "node/object", "node/oidc", "node/remote", "node/repair", "node/replica", "node/replicate", "node/s3", "node/sealing", "node/shares", "node/sts", "node/target"},
 	"node/internal/plan":                    {"internal/layout", "metadata", "node/admin", "node/repair"},
 	"node/internal/lost":                    {"chunkstore", "internal/layout", "internal/tick", "metadata", "node/admin", "node/erasure", "node/holders", "node/repair"},
 	"node/internal/walk":                    {"node/remote"},
@@ -108,10 +109,11 @@ var mayImport = map[string][]string{
 	"node/replicate":                        {"internal/cache", "internal/checksum", "metadata", "node/feed", "node/object", "node/remote", "node/replica", "node/target"},
 	"node/replica":                          {"internal/checksum", "internal/layout", "metadata", "node/feed", "node/object", "node/remote"},
 	"node/rollback":                         {"internal/tick", "metadata", "node/sealing"},
-	"node": {"node/internal/probe", "node/internal/lost", "node/internal/schedule",
+	"node": {"internal/nodebackup", "node/internal/probe", "node/internal/lost", "node/internal/schedule",
 		"internal/fanout", "internal/layout", "internal/terminal", "internal/tick", "internal/version", "internal/vfs", "chunkstore", "metadata", "node/internal/redundancy", "node/internal/manage", "node/internal/plan", "node/internal/verify",
 		"node/accesslog", "node/admin", "node/backups", "node/bucketlog", "node/cluster", "node/console", "node/control", "node/datadir", "node/dialect", "node/doctor", "node/erasure", "node/feed", "node/fetch", "node/front", "node/remote", "node/holders", "node/iam", "node/migrate", "node/migrate/source", "node/notify", "node/object", "node/oidc", "node/peer", "node/provision", "node/provision/manifest", "node/qingstor", "node/repair", "node/replica", "node/replicate", "node/rollback", "node/s3", "node/sealing", "node/shares", "node/sts", "node/support", "node/target", "node/traffic",
 	},
+	"internal/nodebackup":  {"internal/systemd", "chunkstore", "internal/layout", "internal/terminal", "internal/tick", "internal/vfs", "metadata", "node/admin", "node/datadir", "node/erasure", "node/sealing"},
 	"internal/embedded":    {"internal/layout", "node"},
 	"internal/fanout":      {},
 	"internal/frugal":      {},
@@ -130,8 +132,8 @@ var mayImport = map[string][]string{
 	"internal/testcluster": {"internal/embedded", "internal/layout", "internal/qsclient", "internal/testwait", "internal/vfs", "node", "node/admin"},
 	"internal/testwait":    {"node/admin"},
 	"cmd/partload":         {"internal/tick", "internal/cliflag", "internal/load/faults", "internal/load", "internal/load/agent", "internal/load/judge", "internal/load/ledger", "internal/load/mix", "internal/load/report", "internal/load/processes", "internal/terminal", "internal/version", "node/admin"},
-	"cmd/partd":            {"internal/miniocompat", "internal/tick", "internal/cliflag", "internal/units", "internal/embedded", "internal/layout", "internal/repeats", "internal/terminal", "internal/textfile", "internal/version", "internal/vfs", "chunkstore", "node", "node/admin", "node/cluster", "node/datadir", "node/provision/manifest", "node/support"},
-	"cmd/partctl":          {"internal/miniocompat", "internal/tick", "internal/cliflag", "internal/units", "internal/durability", "internal/identity", "internal/jsondoc", "internal/simulation", "internal/layout", "internal/terminal", "internal/textfile", "internal/version", "metadata", "node/admin", "node/datadir", "node/provision/manifest", "node/support", "node/traffic"},
+	"cmd/partd":            {"internal/systemd", "internal/miniocompat", "internal/tick", "internal/cliflag", "internal/units", "internal/embedded", "internal/layout", "internal/repeats", "internal/terminal", "internal/textfile", "internal/version", "internal/vfs", "chunkstore", "node", "node/admin", "node/cluster", "node/datadir", "node/provision/manifest", "node/sealing", "node/support"},
+	"cmd/partctl":          {"internal/systemd", "internal/nodebackup", "internal/miniocompat", "internal/tick", "internal/cliflag", "internal/units", "internal/durability", "internal/identity", "internal/jsondoc", "internal/simulation", "internal/layout", "internal/terminal", "internal/textfile", "internal/version", "metadata", "node/admin", "node/datadir", "node/provision/manifest", "node/support", "node/traffic"},
 	"cmd/partprobe":        {},
 	"tests/slowdisk":       {},
 	"tests/bench":          {"internal/qsclient", "internal/load", "internal/load/content", "internal/load/faults", "internal/load/judge", "internal/load/report", "internal/load/processes", "internal/load/store"},

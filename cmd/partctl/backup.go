@@ -1,0 +1,271 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+func newBackup(e *env) *cobra.Command {
+	cmd := group("backup", "Back up and restore a single node with all its data", newBackupCreate(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e))
+	cmd.Long = `Back up and restore a single node with its objects, users, secrets and settings.
+For a cluster of several nodes, use "partctl registry backup" and replicate the
+buckets; see docs/guides/back-up-and-restore.md.`
+	return cmd
+}
+
+func newBackupCreate(e *env) *cobra.Command {
+	var o nodebackup.CreateOptions
+	cmd := &cobra.Command{
+		Use:   "create DIR",
+		Short: "Back up a running single node into a directory",
+		Long: `Back up a single node while it keeps serving clients. The backup has every object
+as of one instant, with versions, locks, users, secrets and settings. Keep DIR
+private, because its secrets decrypt all data.
+
+Repeat the command with the same DIR to copy only what is new. Each run reads the
+whole backup to verify it, and copies damaged data again. If it is interrupted,
+earlier backups stay usable, and the next run continues the copy. The node frees
+no space while the command runs.
+
+The exit status is 3 if the backup was written but lacks something, such as an
+object that the node cannot read.`,
+		Example: `  partctl backup create /mnt/backup/node1
+  partctl backup create /mnt/backup/node1 --keep 30 --quick`,
+		Args: exactly("DIR"),
+	}
+	cmd.Flags().IntVar(&o.Keep, "keep", 0, fmt.Sprintf("keep this `number` of backups in DIR from now on, and delete older ones (default: as before, at first %d)", nodebackup.DefaultKeep))
+	cmd.Flags().BoolVar(&o.Quick, "quick", false, "verify only the data that this run copies")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+		if cmd.Flags().Changed("keep") && (o.Keep < 1 || o.Keep > nodebackup.MaxKeep) {
+			return fmt.Errorf("%w: --keep must be between 1 and %d", errUsage, nodebackup.MaxKeep)
+		}
+		progress := e.newStages()
+		o.Progress = progress.show
+		b, err := nodebackup.Create(ctx, c, args[0], o)
+		if progress.end(); err != nil && ctx.Err() != nil {
+			return errors.New("the backup was interrupted; earlier backups are intact, and the next run continues the copy")
+		} else if err != nil {
+			return err
+		}
+		return degradedIf(!b.Complete() || b.Damage.MissingChunks > 0, e.print(b, func(w io.Writer) { writeCreated(w, b, o.Quick) }))
+	})
+	return cmd
+}
+
+const backupIncomplete = "Backup %d is INCOMPLETE. Everything else in it can be restored.\n"
+
+func writeCreated(w io.Writer, b nodebackup.Created, quick bool) {
+	writeBackupSummary(w, b.Summary)
+	fmt.Fprintf(w, "Copied %s.\n", size(b.Copied))
+	if b.Repaired > 0 {
+		fmt.Fprintf(w, "Warning: %d chunks were damaged in the backup directory, and were copied again. Check its drive.\n", b.Repaired)
+	}
+	for _, n := range b.Deleted {
+		fmt.Fprintf(w, "Deleted the old backup %d.\n", n)
+	}
+	writeBackupWarnings(w, b.Warnings)
+	writeDamage(w, b.Damage, `The node cannot read them; run "partctl health".`)
+	switch {
+	case !b.Complete():
+		fmt.Fprintf(w, backupIncomplete, b.Number)
+	case b.Damage.MissingChunks > 0:
+		fmt.Fprintf(w, "Backup %d has every object, but not all of their redundancy.\n", b.Number)
+	case quick:
+		fmt.Fprintf(w, "Backup %d is complete. Only the new data was verified.\n", b.Number)
+	default:
+		fmt.Fprintf(w, "Backup %d is complete and verified.\n", b.Number)
+	}
+}
+
+func writeBackupSummary(w io.Writer, s nodebackup.Summary) {
+	t := newTable(w)
+	t.AppendRow(row("backup", s.Number))
+	t.AppendRow(row("node", s.NodeName))
+	t.AppendRow(row("as of", timestamp(s.Created)))
+	t.AppendRow(row("buckets", s.Buckets))
+	t.AppendRow(row("objects", fmt.Sprintf("%d, and %d noncurrent versions and delete markers", s.Objects, s.Versions)))
+	t.AppendRow(row("size", size(s.Bytes)))
+	t.Render()
+	writeBackupWarnings(w, s.Omissions)
+}
+
+func writeBackupWarnings(w io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintf(w, "Warning: %s.\n", warning)
+	}
+}
+
+func writeDamage(w io.Writer, d nodebackup.Damage, advice string) {
+	if d.MissingChunks+d.LostParts == 0 {
+		return
+	}
+	fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Warning: %d chunks are missing or damaged. %s", d.MissingChunks, advice)))
+	if d.LostParts == 0 {
+		fmt.Fprintln(w, "No data is lost, because a restore rebuilds them from the other chunks.")
+		return
+	}
+	fmt.Fprintf(w, "%d parts are unreadable. They belong to incomplete uploads, or to these %d versions:\n", d.LostParts, d.LostVersions)
+	for _, v := range d.Lost {
+		fmt.Fprintf(w, "  %s  %s\n", terminal.Word(v.Bucket+"/"+v.Key), terminal.Word(v.Version))
+	}
+	if more := d.LostVersions - len(d.Lost); more > 0 {
+		fmt.Fprintf(w, "  and %d more\n", more)
+	}
+}
+
+func newBackupList(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "list DIR",
+		Short:   "List the backups in a directory",
+		Long:    `List the backups in DIR, oldest first. This does not check their data; "partctl backup verify" does.`,
+		Example: "  partctl backup list /mnt/backup/node1",
+		Args:    exactly("DIR"),
+		RunE:    e.offline(e.backupList),
+	}
+}
+
+func (e *env) backupList(_ context.Context, args []string) error {
+	d, err := nodebackup.Open(args[0])
+	if err != nil {
+		return err
+	}
+	numbers, unreadable := d.Numbers()
+	backups := []nodebackup.Summary{}
+	for _, n := range numbers {
+		m, err := d.Manifest(n)
+		if unreadable = errors.Join(unreadable, err); err == nil {
+			backups = append(backups, m.Summary)
+		}
+	}
+	return errors.Join(unreadable, e.print(backups, func(w io.Writer) {
+		t := newTable(w, "BACKUP", "AS OF", "NODE", "OBJECTS", "SIZE", "COPIED", "LOST PARTS", "STATE")
+		for _, b := range backups {
+			state := "complete"
+			if !b.Complete() {
+				state = "INCOMPLETE"
+			}
+			t.AppendRow(row(b.Number, timestamp(b.Created), b.NodeName, b.Objects, size(b.Bytes), size(b.Copied), b.LostParts, state))
+		}
+		t.Render()
+	}))
+}
+
+// onBackup makes cmd run on one backup of the directory in its argument, which is locked meanwhile.
+func (e *env) onBackup(cmd *cobra.Command, run func(context.Context, *nodebackup.Dir, *nodebackup.Manifest) error) *cobra.Command {
+	number := cmd.Flags().Int("backup", 0, "`number` of the backup, from \"partctl backup list\" (default: the newest)")
+	cmd.Args = exactly("DIR")
+	cmd.RunE = e.offline(func(ctx context.Context, args []string) (err error) {
+		if cmd.Flags().Changed("backup") && *number < 1 {
+			return fmt.Errorf("%w: --backup must be a number from \"partctl backup list\"", errUsage)
+		}
+		d, err := nodebackup.Open(args[0])
+		if err != nil {
+			return err
+		}
+		if err := d.Lock(); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, d.Close()) }()
+		m, err := d.Manifest(*number)
+		if err == nil {
+			err = run(ctx, d, m)
+		}
+		if errors.Is(err, metadata.ErrDamaged) || errors.Is(err, nodebackup.ErrDamaged) {
+			err = fmt.Errorf("%w; choose another backup with --backup", err)
+		}
+		return err
+	})
+	return cmd
+}
+
+func newBackupVerify(e *env) *cobra.Command {
+	return e.onBackup(&cobra.Command{
+		Use:   "verify DIR",
+		Short: "Verify a backup without a node",
+		Long: `Read a backup in full, and check its checksums and that it has the data of every
+object. The exit status is 1 if it cannot be restored, and 3 if some of its data
+or settings are missing or damaged.`,
+		Example: "  partctl backup verify /mnt/backup/node1",
+	}, e.backupVerify)
+}
+
+func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
+	progress := e.newStages()
+	damage, err := d.Verify(ctx, m, progress.show)
+	if progress.end(); err != nil {
+		return err
+	}
+	result := struct {
+		Backup nodebackup.Summary `json:"backup"`
+		Damage nodebackup.Damage  `json:"damage"`
+	}{m.Summary, damage}
+	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions) == 0
+	err = e.print(result, func(w io.Writer) {
+		writeBackupSummary(w, m.Summary)
+		writeDamage(w, damage, `"partctl backup create" copies those again that the node still has.`)
+		if intact {
+			fmt.Fprintf(w, "Backup %d is intact.\n", m.Number)
+		} else if damage.LostParts+len(m.Omissions) > 0 {
+			fmt.Fprintf(w, backupIncomplete, m.Number)
+		}
+	})
+	return degradedIf(!intact, err)
+}
+
+// stages shows the progress of a backup on standard error. On a terminal it rewrites the line of
+// the current stage, and in a log it adds a line now and then.
+type stages struct {
+	out      io.Writer
+	terminal bool
+	current  string
+	last     time.Time
+}
+
+func (e *env) newStages() *stages {
+	if e.output == formJSON {
+		return &stages{out: io.Discard}
+	}
+	return &stages{out: e.err, terminal: isTerminal(e.err)}
+}
+
+func (s *stages) show(status nodebackup.Status) {
+	every := 30 * time.Second
+	if s.terminal {
+		every = time.Second / 2
+	}
+	switch {
+	case status.Stage != s.current:
+		s.end()
+	case time.Since(s.last) < every && status.Done != status.Total:
+		return
+	}
+	s.current, s.last = status.Stage, time.Now()
+	line := status.Stage
+	if status.Total > 0 {
+		done := min(status.Done, status.Total)
+		line += fmt.Sprintf(": %d%% (%s of %s)", done*100/status.Total, size(done), size(status.Total))
+	}
+	if s.terminal {
+		fmt.Fprintf(s.out, "\r%-70s", line)
+	} else {
+		fmt.Fprintln(s.out, line)
+	}
+}
+
+func (s *stages) end() {
+	if s.terminal && s.current != "" {
+		fmt.Fprintln(s.out)
+	}
+	s.current = ""
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// pendingStep is something that stays paused or held after a restore, until an operator runs Command.
+type pendingStep struct {
+	What    string   `json:"what"`
+	Command []string `json:"command"`
+}
+
+func pendingCommand(what string, args ...string) pendingStep {
+	return pendingStep{what, append([]string{"partctl"}, args...)}
+}
+
+const (
+	spaceHeld       = "The space of deleted objects is not freed"
+	releaseAdvice   = ". After you have checked your objects, run"
+	replicationRisk = `. Resuming can destroy newer objects in the replicas, unless you first save them with "partctl feed copy-back BUCKET". To list them, run`
+)
+
+// pendingAfter lists what is paused or held once a backup is restored.
+func pendingAfter(report metadata.BackupReport, upgradeHeld bool) []pendingStep {
+	held, p := spaceHeld, report.Pending
+	if len(report.LockBuckets) > 0 {
+		held += ", and no version can be deleted in " + someBuckets(report.LockBuckets)
+	}
+	steps := []pendingStep{pendingCommand(held+releaseAdvice, "registry", "release")}
+	resume := "Notifications are paused for " + someBuckets(p.Notifications)
+	if len(p.Replications) > 0 {
+		steps = append(steps, pendingCommand("Replication is paused for "+someBuckets(p.Replications)+replicationRisk, "feed", "resume", "--dry-run"))
+		if resume += ". To resume them and replication, run"; len(p.Notifications) == 0 {
+			resume = "To resume replication, run"
+		}
+	}
+	if len(p.Notifications)+len(p.Replications) > 0 {
+		steps = append(steps, pendingCommand(resume, "feed", "resume"))
+	}
+	for _, bucket := range slices.Sorted(maps.Keys(p.PausedMigrations)) {
+		steps = append(steps, pendingCommand("The migration of bucket "+bucket+" is paused", "migrate", "start", "--from", p.PausedMigrations[bucket], "--bucket", bucket))
+	}
+	if p.HealingPaused {
+		steps = append(steps, pendingCommand("Healing is paused", "repair", "resume"))
+	}
+	if p.SchemePaused {
+		steps = append(steps, pendingCommand("The scheme change is paused", "scheme", "resume"))
+	}
+	if upgradeHeld {
+		steps = append(steps, pendingCommand("The cluster version is held", "upgrade", "--release"))
+	}
+	return steps
+}
+
+// pendingAfterRecovery lists what every recovery pauses. Other pauses are as they were.
+func pendingAfterRecovery() []pendingStep {
+	return []pendingStep{
+		pendingCommand(spaceHeld+releaseAdvice, "registry", "release"),
+		pendingCommand("Any replication is paused"+replicationRisk, "feed", "resume", "--dry-run"),
+		pendingCommand("Any notifications are paused. To resume them and replication, run", "feed", "resume"),
+	}
+}
+
+func someBuckets(names []string) string {
+	const most = 10
+	switch {
+	case len(names) == 1:
+		return "bucket " + names[0]
+	case len(names) > most:
+		return fmt.Sprintf("buckets %s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return "buckets " + strings.Join(names, ", ")
+}
+
+func writePending(w io.Writer, steps []pendingStep) {
+	fmt.Fprintln(w, "\nStill paused or held:")
+	for _, s := range steps {
+		fmt.Fprintf(w, "  %s:\n    %s\n", s.What, terminal.Command(s.Command))
+	}
+}
+
+// pausedFeedsNote is a line about the feeds that a restore has paused, or "" if there are none.
+func pausedFeedsNote(ctx context.Context, c *admin.Client) string {
+	status, _ := c.FeedStatus(ctx) // health reports them too
+	var buckets []string
+	for _, consumer := range status.Consumers {
+		if consumer.State == admin.FeedPaused {
+			buckets = append(buckets, consumer.Bucket)
+		}
+	}
+	if len(buckets) == 0 {
+		return ""
+	}
+	return "\nNotifications or replication are still paused for " + someBuckets(slices.Compact(buckets)) +
+		`. "partctl feed resume" resumes them; with replication, try --dry-run first.`
+}

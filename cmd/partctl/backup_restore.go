@@ -1,0 +1,210 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// nodeRestore is the command line of "backup restore".
+type nodeRestore struct {
+	*env
+	to                              nodebackup.Target
+	replace, noStart, allowDataLoss bool
+}
+
+func newBackupRestore(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore DIR",
+		Short: "Restore a single node from a backup",
+		Long: `Restore a node with its objects, users, secrets and settings, and set the owner of
+its files. Everything written after the backup is lost, and keys that were revoked
+since work again. The command ends with a list of what is still paused or held.
+
+The node goes to the paths that it had; mount its drives first. With the package,
+the command stops and starts the service. Otherwise, stop the node yourself. With
+other paths, nothing outside them changes, so you can try a restore beside the
+running node. Start such a copy only on an isolated network, because it has the
+node's identity and targets.
+
+Nothing is deleted: existing data moves to before-restore-TIME in its directory,
+so the drives need space for both. If the command is interrupted, run it again.
+The exit status is 3 if some objects could not be restored, or if the service
+is not healthy or has a listen address that this machine lacks.`,
+		Example: `  partctl backup restore /mnt/backup/node1
+  partctl backup restore /mnt/backup/node1 --backup 12 --replace
+  partctl backup restore /mnt/backup/node1 --data-dir /srv/trial`,
+	}
+	r := &nodeRestore{env: e}
+	flags := cmd.Flags()
+	flags.StringVar(&r.to.DataDir, "data-dir", "", "`directory` to restore to (env: "+dataDirEnv+") (default: the node's data directory)")
+	flags.StringSliceVar(&r.to.Drives, "drive-dirs", nil, "comma-separated `directories` for the node's additional drives (default: its store_dirs)")
+	flags.BoolVar(&r.replace, "replace", false, "move the data of an existing node aside without asking; required in scripts")
+	flags.BoolVar(&r.allowDataLoss, "allow-data-loss", false, "replace an existing node even if the backup is damaged, or the node is now part of a cluster")
+	flags.BoolVar(&r.noStart, "no-start", false, "do not start the service afterwards")
+	return e.onBackup(cmd, r.run)
+}
+
+// target makes the flags absolute. The data directory defaults to the node's own.
+func (r *nodeRestore) target(was string) (to nodebackup.Target, err error) {
+	if to.DataDir, err = filepath.Abs(cmp.Or(r.to.DataDir, r.getenv(dataDirEnv), was)); err != nil {
+		return to, err
+	}
+	for _, dir := range r.to.Drives {
+		abs, err := filepath.Abs(dir)
+		if err != nil || dir == "" {
+			return to, fmt.Errorf("%w: invalid directory %q in --drive-dirs", errUsage, dir)
+		}
+		to.Drives = append(to.Drives, abs)
+	}
+	return to, nil
+}
+
+// restoredNode is what "backup restore" prints.
+type restoredNode struct {
+	nodebackup.Restored
+	Started bool          `json:"started"` // the service runs and is ready
+	Health  admin.Health  `json:"health,omitempty"`
+	Start   []string      `json:"start_command,omitempty"`
+	Pending []pendingStep `json:"pending"`
+}
+
+func (r *nodeRestore) run(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
+	to, err := r.target(m.Node.DataDir)
+	if err != nil {
+		return err
+	}
+	progress := r.newStages()
+	plan, err := d.PlanRestore(ctx, m, to, progress.show)
+	if progress.end(); err != nil {
+		return err
+	}
+	peers, _ := datadir.LoadPeers(plan.DataDir) // a damaged node must be replaceable
+	if err := r.approve(ctx, plan, m, len(peers) > 0); err != nil {
+		return err
+	}
+	packaged := plan.InPlace() && m.Node.SettingsFile == systemd.SettingsFile && hasService(ctx)
+	wasRunning := packaged && systemd.Run(ctx, "is-active", systemd.Unit) == nil
+	if packaged {
+		if err := systemd.Run(ctx, "stop", systemd.Unit); err != nil {
+			return err
+		}
+	}
+	plan.AllowDataLoss = r.allowDataLoss
+	done, err := plan.Run(ctx)
+	if progress.end(); err != nil {
+		return afterFailedRestore(context.WithoutCancel(ctx), err, to.DataDir, wasRunning)
+	}
+	result := restoredNode{Restored: done, Start: startCommand(plan, m, packaged), Pending: pendingAfter(plan.Report, done.UpgradeHeld)}
+	warnings, canStart := checkAddresses(m.Node)
+	if result.Warnings = append(result.Warnings, warnings...); len(peers) > 0 {
+		result.Warnings = append(result.Warnings, "this node has left its cluster; to add the other nodes again, stop them, move their data aside, and join them as new nodes")
+	}
+	starts := packaged && !r.noStart
+	if starts && canStart {
+		progress.show(nodebackup.Status{Stage: "Starting the service"})
+		if result.Health, err = r.startService(ctx, m.Node, done.Cluster); err == nil {
+			result.Started, result.Start = true, nil
+		}
+		progress.end()
+	}
+	err = errors.Join(err, r.print(result, func(w io.Writer) { result.write(w, plan) }))
+	return degradedIf(done.Damage.LostParts > 0 || starts && result.Health != admin.HealthOK, err)
+}
+
+func (r *nodeRestore) approve(ctx context.Context, plan *nodebackup.Restore, m *nodebackup.Manifest, inCluster bool) error {
+	if len(plan.Occupied) == 0 {
+		return nil
+	}
+	there := "A node has data in " + strings.Join(plan.Occupied, ", ")
+	if inCluster {
+		if there += ", and belongs to a cluster that would lose it"; !r.allowDataLoss {
+			return fmt.Errorf("%w. %s. To restore a copy beside it, add --data-dir. To replace it anyway, stop the other nodes and add --allow-data-loss", errDeclined, there)
+		}
+	}
+	ok, err := r.approved(ctx, r.replace, fmt.Sprintf("%s.\nThis moves that data aside, and restores node %s as of %s. Later changes are lost.", there, m.NodeName, timestamp(m.Created)))
+	if err == nil && !ok {
+		err = fmt.Errorf("%w. %s. To move that data aside and restore the backup of %s, add --replace", errDeclined, there, timestamp(m.Created))
+	}
+	return err
+}
+
+// afterFailedRestore says what state the node is in, and starts it again if it is untouched.
+func afterFailedRestore(ctx context.Context, err error, dataDir string, wasRunning bool) error {
+	if datadir.Swapping(dataDir) {
+		return fmt.Errorf("the restore has not finished, and the node will not start until you run it again: %w", err)
+	}
+	if wasRunning {
+		err = errors.Join(err, systemd.Run(ctx, "start", systemd.Unit))
+	}
+	return fmt.Errorf("nothing was restored: %w", err)
+}
+
+func startCommand(plan *nodebackup.Restore, m *nodebackup.Manifest, packaged bool) []string {
+	if packaged {
+		return []string{"systemctl", "enable", "--now", systemd.Unit}
+	}
+	command := []string{"partd", "serve"}
+	if plan.InPlace() && m.Node.SettingsFile != "" {
+		command = append(command, "--config", m.Node.SettingsFile)
+	}
+	command = append(command, "--data-dir", plan.DataDir)
+	if len(plan.Drives) > 0 {
+		command = append(command, "--store-dirs", strings.Join(plan.Drives, ","))
+	}
+	if !m.HasDriveInDataDir() {
+		command = append(command, "--chunks-in-data-dir=false")
+	}
+	return command
+}
+
+func (r *restoredNode) write(w io.Writer, plan *nodebackup.Restore) {
+	writeBackupSummary(w, r.Summary)
+	owner := strconv.Itoa(r.UID)
+	if account, err := user.LookupId(owner); err == nil {
+		owner = account.Username
+	}
+	fmt.Fprintf(w, "Restored to %s. The files belong to user %s.\n", terminal.Command(append([]string{r.DataDir}, r.Drives...)), owner)
+	if r.Damage.LostParts > 0 {
+		writeDamage(w, r.Damage, "")
+	} else if r.Damage.MissingChunks > 0 {
+		fmt.Fprintf(w, "%d chunks were missing or damaged in the backup, and were rebuilt from the others.\n", r.Damage.MissingChunks)
+	}
+	writeBackupWarnings(w, r.Warnings)
+	printProblems(w, "Restored settings:", r.Settings.Installed)
+	printProblems(w, "These settings files were not put in place; copy them if you need them:", r.Settings.Saved)
+	if r.Settings.Environment != "" {
+		printProblems(w, "The node also had settings from flags or environment variables. If it no longer gets them, set them again from:", []string{r.Settings.Environment})
+	}
+	printProblems(w, "The earlier data and settings are here; delete them when you have checked the restore:", append(r.MovedAside, r.Settings.Replaced...))
+	writeLockBuckets(w, plan.Report)
+	fmt.Fprintln(w, revocationWarning)
+	if plan.InPlace() && len(r.MovedAside) == 0 {
+		fmt.Fprintln(w, "If this node replaces another machine, stop and disable Partstore there. It would accept the same keys, but as a separate store.")
+	}
+	switch {
+	case r.Started && r.Health != admin.HealthOK:
+		fmt.Fprintf(w, "\nThe service is running, but its health is %s. To see why, run:\n  partctl health\n", r.Health)
+	case r.Started:
+		fmt.Fprintln(w, "\nThe service is running, and its health is ok.")
+	case r.Start[0] == "partd":
+		fmt.Fprintf(w, "\nStart the node with its usual command, or run this as user %s:\n  %s\n", owner, terminal.Command(r.Start))
+	default:
+		fmt.Fprintf(w, "\nStart the node with its usual command, or:\n  %s\n", terminal.Command(r.Start))
+	}
+	writePending(w, r.Pending)
+}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/node"
+)
+
+func TestBucketCommandsAskOnATerminal(t *testing.T) {
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{})}
+	n.must("bucket create photos --versioning")
+	n.must("bucket create empty")
+	n.wantS3(200, rootKey, "PUT /photos/a/old", "a")
+	n.wantS3(204, rootKey, "DELETE /photos/a/old", "")
+	before := n.mark()
+	n.wantS3(200, rootKey, "PUT /photos/new", "a")
+	n.must("target add hook --type webhook --url http://" + n.cluster.Addrs(1).S3)
+	n.must("bucket notification set empty --target hook")
+	for _, tc := range []struct {
+		line, will string
+		get, shows string // the response has shows only after the change
+	}{
+		{"bucket restore photos --to " + before, "1 to delete", "/photos/new", "NoSuchKey"},
+		{"object undelete photos --prefix a/", "Would undelete 1 object", "/photos", "a/old"},
+		{"lifecycle set empty --expire-days 3", "all objects: delete permanently after 3 days", "/empty?lifecycle", "<Days>3<"},
+		{"bucket public set photos", "Anyone", "/photos?policy", "Allow"},
+		{"bucket notification remove empty --all", "discarded", "/empty?notification", `/"></NotificationConfiguration>`},
+		{"bucket set photos --object-lock", "cannot be disabled", "/photos?object-lock", "<ObjectLockEnabled>"},
+		{"bucket delete empty", "permanently deletes", "/empty", "NoSuchBucket"},
+	} {
+		n.wantQuestion(tc.line, tc.will, 0, func() bool { return strings.Contains(n.get(tc.get), tc.shows) })
+	}
+}
+
+// wantQuestion runs a command on a terminal, and answers first no and then yes.
+func (n realNode) wantQuestion(line, will string, statusAfterYes int, isChanged func() bool) {
+	n.t.Helper()
+	for _, answer := range []string{"n", "y"} {
+		want := map[string]int{"n": 1, "y": statusAfterYes}[answer]
+		status, screen, _ := typeAhead(n.t, newFakeCluster(), answer, false, append(strings.Fields(line), "--admin", "http://"+n.cluster.Addrs(1).Admin)...)
+		question, _, asked := strings.Cut(screen, "[y/N]")
+		if changed := isChanged(); !asked || !strings.Contains(question, will) || changed != (answer == "y") || status != want {
+			n.t.Errorf("%s, answered %s: status %d, changed %t:\n%s", line, answer, status, changed, screen)
+		}
+	}
+}
+
+// The other side is another bucket of the same node.
+func TestTransferCommandsAskOnATerminal(t *testing.T) {
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
+	shows := func(line, text string) func() bool {
+		return func() bool { _, out, _ := n.run(line); return strings.Contains(out, text) }
+	}
+	n.cluster.Eventually("version 8", shows("upgrade status -o json", `"version": 8`))
+	addTarget := func(bucket, flags string) {
+		n.must(fmt.Sprintf("target add %s --type s3 --bucket %[1]s --url http://%s --access-key-id %s %s", bucket, n.cluster.Addrs(1).S3, rootKey.ID, flags),
+			"--secret-file", n.file(rootKey.Secret))
+	}
+	for bucket, flags := range map[string]string{"slow": "--bandwidth 1B/s", "copy": ""} {
+		n.must("bucket create " + bucket)
+		n.wantS3(200, rootKey, "PUT /"+bucket+"/object", strings.Repeat("a", 1000))
+		addTarget(bucket, flags)
+	}
+
+	n.must("migrate start --from copy --bucket first --wait 1m")
+	n.wantQuestion("migrate finish --bucket first --skip-check", "does not compare", 3, shows("migrate status", "unchecked"))
+	n.must("migrate start --from slow --bucket second --wait 1m --for indexed")
+	n.wantQuestion("migrate cancel --bucket second", "only the source has", 0, shows("migrate status", "canceled"))
+
+	// Without DeleteReplication, the replica keeps a version that is deleted by its ID.
+	n.must("bucket create source --versioning")
+	n.wantS3(200, rootKey, "PUT /source/kept", "older")
+	n.must("bucket set source --versioning suspended")
+	n.wantS3(200, rootKey, "PUT /source/kept", "newer")
+	n.must("bucket set source --versioning enabled")
+	n.must("bucket create mirror --versioning")
+	n.must("bucket replica mirror")
+	addTarget("mirror", "")
+	n.wantQuestion("lifecycle set mirror --id old --expire-days 3", "deletes them permanently", 0, func() bool { return strings.Contains(n.get("/mirror?lifecycle"), "<Days>3<") })
+	n.wantS3(200, rootKey, "PUT /source?replication", `<ReplicationConfiguration><Rule><Status>Enabled</Status>
+		<ExistingObjectReplication><Status>Enabled</Status></ExistingObjectReplication>
+		<Destination><Bucket>arn:aws:s3:::mirror</Bucket></Destination></Rule></ReplicationConfiguration>`)
+	n.cluster.Eventually("the copy", func() bool { return strings.HasSuffix(n.get("/mirror/kept"), "newer") })
+	n.wantS3(204, rootKey, "DELETE /source/kept?versionId=null", "")
+	n.cluster.Eventually("a version that only the replica has", shows("feed prune source", "Would delete 1"))
+	n.wantQuestion("feed prune source", "delete 1", 0, func() bool { return !strings.HasSuffix(n.get("/mirror/kept"), "newer") })
+	n.wantQuestion("target remove mirror --force", "remove target mirror", 0, func() bool { return !shows("target list", "mirror")() })
+
+	n.must("bucket create former --versioning")
+	n.wantQuestion("bucket replica former --reuse", "read-only", 0, func() bool { return n.s3(rootKey, "PUT /former/object", "a") != 200 })
+}
