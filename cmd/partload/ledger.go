@@ -103,14 +103,14 @@ func (j *ledgerJob) aim(f *pflag.FlagSet) error {
 	if !f.Changed("endpoint") {
 		j.Endpoints = last.Endpoints
 	}
-	if !f.Changed("dialect") {
+	if !f.Changed("api") {
 		j.Dialect = last.Dialect
 	}
 	if !f.Changed("region") {
 		j.Region = last.Region
 	}
 	if j.Dialect != last.Dialect {
-		return fmt.Errorf("%w: the ledger was written with --dialect %q; use the same API, because the APIs number parts differently", errUsage, last.Dialect)
+		return fmt.Errorf("%w: the ledger was written with --api %q; use the same API, because the APIs number parts differently", errUsage, last.Dialect)
 	}
 	return usage(errors.Join(j.CheckTarget(), j.Check()))
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/load/judge"
@@ -43,7 +44,8 @@ func declareTarget(f *pflag.FlagSet, c *load.Config) {
 	f.StringSliceVar(&c.Endpoints, "endpoint", nil, "`URL` of a node, such as http://127.0.0.1:7070; repeat for several")
 	f.StringVar(&c.AccessKeyID, "access-key-id", "", "access key `ID` (env: PARTSTORE_ACCESS_KEY_ID)")
 	f.StringVar(&c.SecretAccessKey, "secret-access-key", "", "`secret` access key; prefer the environment variable, because flags appear in the process list (env: PARTSTORE_SECRET_ACCESS_KEY)")
-	f.StringVar(&c.Dialect, "dialect", c.Dialect, "`API` of the endpoints: qingstor or s3")
+	f.StringVar(&c.Dialect, "api", c.Dialect, "`API` of the endpoints: qingstor or s3")
+	cliflag.Alias(f, "dialect", "api")
 	f.StringVar(&c.Region, "region", c.Region, "`region` for S3 signatures")
 	f.IntVar(&c.Clients, "clients", c.Clients, "`number` of concurrent clients")
 	f.IntVar(&c.Retries, "retries", c.Retries, "`number` of retries after a 503 response or a broken connection")

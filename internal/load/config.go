@@ -104,7 +104,7 @@ func (c Config) CheckTarget() error {
 // Check reports all else that is wrong.
 func (c Config) Check() error {
 	var all complaints
-	all.demand(c.Dialect == "qingstor" || c.Dialect == "s3", "--dialect %q: want qingstor or s3", c.Dialect)
+	all.demand(c.Dialect == "qingstor" || c.Dialect == "s3", "--api %q: want qingstor or s3", c.Dialect)
 	all.demand(slices.Contains(store.Payloads(), c.Payload), "--payload %q: want one of %s", c.Payload, strings.Join(store.Payloads(), ", "))
 	all.demand(c.Dialect == "s3" || c.Payload == "unsigned", "--payload %s: %s has no such thing", c.Payload, c.Dialect)
 	all.demand(c.Bucket != "" && url.PathEscape(c.Bucket) == c.Bucket, "--bucket %q is no name of a bucket", c.Bucket)

@@ -85,9 +85,9 @@ func (l *Load) Prepare(ctx context.Context) error {
 	err := c.createBucket(ctx)
 	if answer := new(qsclient.Error); errors.As(err, &answer) && answer.OtherAPI {
 		if l.cfg.Dialect == "s3" {
-			return fmt.Errorf("prepare: the endpoint serves the QingStor API; use --dialect qingstor, or the S3 port: %w", err)
+			return fmt.Errorf("prepare: the endpoint serves the QingStor API; use --api qingstor, or the S3 port: %w", err)
 		}
-		return fmt.Errorf("prepare: the endpoint serves the S3 API; add --dialect s3: %w", err)
+		return fmt.Errorf("prepare: the endpoint serves the S3 API; add --api s3: %w", err)
 	}
 	if err == nil && l.workload.prepare != nil {
 		err = l.workload.prepare(ctx, c)
