@@ -35,6 +35,16 @@ var programs = []program{
 		aws s3 sync --no-progress s3://$NAME/copy back
 		diff -r $TREE back
 		aws s3 rb --force s3://$NAME`},
+	{name: "mc", guide: "guides/clients.md#mc", needs: []string{"sh", "-c", "mc --version | grep -q MinIO"}, work: `
+		mc mirror $TREE store/$NAME/tree
+		mc mirror store/$NAME/tree back
+		diff -r $TREE back
+		mc version enable store/$NAME
+		mc rm store/$NAME/file
+		mc undo store/$NAME/file
+		mc cat store/$NAME/file | cmp - file
+		mc admin info store 2>&1 | grep partctl
+		mc rb --force store/$NAME`},
 	{name: "boto3", guide: "guides/clients.md#boto3", needs: []string{"/usr/bin/python3", "-c", "import boto3"}, shell: []string{"/usr/bin/python3", "-c"}, work: `
 import filecmp, os
 tree, bucket = os.environ["TREE"], os.environ["NAME"]
@@ -122,6 +132,7 @@ func TestS3Programs(t *testing.T) {
 	for name, value := range map[string]string{
 		"TREE": plantTree(t), "QINGSTOR": spread(t, c.Endpoints()),
 		"GIT_AUTHOR_NAME": "test", "GIT_COMMITTER_NAME": "test", "EMAIL": "test@example.com",
+		"MC_UPDATE": "off", "MINIO_UPDATE": "off",
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_CA_BUNDLE": ca, "SSL_CERT_FILE": ca, "CURL_CA_BUNDLE": ca,
 	} {
 		t.Setenv(name, value)

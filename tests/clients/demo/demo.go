@@ -2,30 +2,25 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	randv2 "math/rand/v2"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
-
-	"github.com/qingstor/qingstor-sdk-go/v4/service"
 
 	"github.com/partstore/partstore/tests/clients/devcluster"
 )
 
 const (
-	nodes      = 6
-	scheme     = "4+2"
-	partSize   = 8 << 20
-	maxParts   = 10_000
-	bucketName = "demo-bucket"
-	key        = "demo-object"
+	nodes    = 6
+	scheme   = "4+2"
+	partSize = 8 << 20
+	maxParts = 10_000
+	key      = "demo-object"
 )
 
 // show is the state the steps of the demo hand on.
@@ -34,9 +29,8 @@ type show struct {
 	source  *source
 	sum     [sha256.Size]byte
 	cluster *devcluster.Cluster
-	buckets []*service.Bucket // through each node; nil once it is stopped
-	upload  string
-	parts   []*service.ObjectPartType
+	apis    []*api
+	stopped [nodes]bool
 }
 
 // demo tells the whole story.
@@ -72,26 +66,31 @@ func (d *show) run(ctx context.Context, opts options, dir string) error {
 	if err := d.do("Start the cluster", 0, func(io.Writer) (string, error) { return d.start(ctx, opts.partd, dir) }); err != nil {
 		return err
 	}
-	steps := []struct {
+	type step struct {
 		title string
 		size  int64
 		f     func(ctx context.Context, progress io.Writer) (string, error)
-	}{
-		{"Compute the SHA-256 of the original", d.source.size, d.digest},
-		{"Make a bucket and open an upload", 0, d.open},
-		{"Upload the parts, each through the next node", d.source.size, d.put},
-		{"List the parts through another node", 0, d.list},
-		{"Complete the upload", 0, d.complete},
-		{"Stop two of the six nodes", 0, d.stopTwo},
-		{"Read the object through each remaining node", d.source.size * (nodes - 2), d.readBack},
-		{"Ask each remaining node for an unknown upload", 0, d.askUnknown},
+	}
+	steps := []step{{"Compute the SHA-256 of the original", d.source.size, d.digest}}
+	for _, a := range d.apis {
+		steps = append(steps,
+			step{a.name + ": create a bucket and start an upload", 0, a.open},
+			step{a.name + ": upload the parts, each through the next node", d.source.size, a.put},
+			step{a.name + ": list the parts through another node", 0, a.list},
+			step{a.name + ": complete the upload", 0, a.complete})
+	}
+	steps = append(steps, step{"Stop two of the six nodes", 0, d.stopTwo})
+	for _, a := range d.apis {
+		steps = append(steps,
+			step{a.name + ": read the object through each remaining node", d.source.size * (nodes - 2), a.readBack},
+			step{a.name + ": ask each remaining node for an unknown upload", 0, a.askUnknown})
 	}
 	for _, step := range steps {
 		if err := d.do(step.title, step.size, func(w io.Writer) (string, error) { return step.f(ctx, w) }); err != nil {
 			return err
 		}
 	}
-	d.say("Every byte came back through every node that was left.")
+	d.say("Every byte came back through both APIs of every remaining node.")
 	return nil
 }
 
@@ -100,14 +99,17 @@ func (d *show) start(ctx context.Context, partd, dir string) (_ string, err erro
 	if err != nil {
 		return "", err
 	}
+	s3, qingStor := &api{show: d, name: "S3"}, &api{show: d, name: "QingStor"}
+	d.apis = []*api{s3, qingStor}
 	var lines []string
 	for _, n := range d.cluster.Nodes {
-		b, err := d.cluster.Bucket(n, bucketName)
-		if err != nil {
+		one, errOne := newS3Client(d.cluster, n)
+		other, errOther := newQingStorClient(d.cluster, n)
+		if err := errors.Join(errOne, errOther); err != nil {
 			return "", err
 		}
-		d.buckets = append(d.buckets, b)
-		lines = append(lines, fmt.Sprintf("%s  %s", n.Name, n.Endpoint))
+		s3.clients, qingStor.clients = append(s3.clients, one), append(qingStor.clients, other)
+		lines = append(lines, fmt.Sprintf("%s  S3 %s  QingStor %s", n.Name, n.S3, n.Endpoint))
 	}
 	if len(lines) != nodes {
 		return "", fmt.Errorf("%d nodes came up, expected %d", len(lines), nodes)
@@ -120,50 +122,6 @@ func (d *show) digest(_ context.Context, progress io.Writer) (_ string, err erro
 	return hex.EncodeToString(d.sum[:]), err
 }
 
-func (d *show) open(ctx context.Context, _ io.Writer) (string, error) {
-	if err := devcluster.CreateBucket(d.buckets[0]); err != nil {
-		return "", err
-	}
-	out, err := d.buckets[1].InitiateMultipartUploadWithContext(ctx, key, nil)
-	if err != nil {
-		return "", err
-	}
-	d.upload = service.StringValue(out.UploadID)
-	return "upload_id " + d.upload, nil
-}
-
-// list shows the parts and holds them against the source.
-func (d *show) list(ctx context.Context, _ io.Writer) (string, error) {
-	for {
-		in := &service.ListMultipartInput{UploadID: &d.upload, Limit: service.Int(1000)}
-		if n := len(d.parts); n > 0 {
-			in.PartNumberMarker = d.parts[n-1].PartNumber
-		}
-		out, err := d.buckets[nodes-1].ListMultipartWithContext(ctx, key, in)
-		if err != nil {
-			return "", err
-		}
-		d.parts = append(d.parts, out.ObjectParts...)
-		if len(out.ObjectParts) < 1000 {
-			break
-		}
-	}
-	var size int64
-	for _, p := range d.parts {
-		size += service.Int64Value(p.Size)
-	}
-	summary := fmt.Sprintf("%d parts, %d bytes", len(d.parts), size)
-	if want := len(d.ranges()); len(d.parts) != want || size != d.source.size {
-		return summary, fmt.Errorf("listed %s, uploaded %d parts, %d bytes", summary, want, d.source.size)
-	}
-	return summary, nil
-}
-
-func (d *show) complete(ctx context.Context, _ io.Writer) (string, error) {
-	_, err := d.buckets[2].CompleteMultipartUploadWithContext(ctx, key, &service.CompleteMultipartUploadInput{UploadID: &d.upload, ObjectParts: d.parts})
-	return "", err
-}
-
 // stopTwo stops any two nodes.
 func (d *show) stopTwo(context.Context, io.Writer) (string, error) {
 	victims := randv2.Perm(nodes)[:2]
@@ -173,58 +131,8 @@ func (d *show) stopTwo(context.Context, io.Writer) (string, error) {
 		if err := d.cluster.Stop(d.cluster.Nodes[i].Number); err != nil {
 			return "", err
 		}
-		d.buckets[i] = nil
+		d.stopped[i] = true
 		names = append(names, d.cluster.Nodes[i].Name)
 	}
 	return strings.Join(names, " and ") + " are gone", nil
-}
-
-func (d *show) readBack(ctx context.Context, progress io.Writer) (string, error) {
-	var lines []string
-	for i, b := range d.buckets {
-		if b == nil {
-			continue
-		}
-		sum, err := readSum(ctx, b, progress)
-		if err == nil && sum != d.sum {
-			err = fmt.Errorf("SHA-256 is %x, should be %x", sum, d.sum)
-		}
-		if err != nil {
-			return strings.Join(lines, "\n"), fmt.Errorf("read through %s: %w", d.cluster.Nodes[i].Name, err)
-		}
-		lines = append(lines, d.cluster.Nodes[i].Name+"  same SHA-256")
-	}
-	return strings.Join(lines, "\n"), nil
-}
-
-func readSum(ctx context.Context, b *service.Bucket, progress io.Writer) (sum [sha256.Size]byte, err error) {
-	out, err := b.GetObjectWithContext(ctx, key, nil)
-	if err != nil {
-		return sum, err
-	}
-	defer out.Body.Close()
-	h := sha256.New()
-	_, err = io.Copy(io.MultiWriter(h, progress), out.Body)
-	return [sha256.Size]byte(h.Sum(nil)), err
-}
-
-func (d *show) askUnknown(ctx context.Context, _ io.Writer) (string, error) {
-	var unknown [16]byte
-	rand.Read(unknown[2:]) // the first two bytes name the registry shard
-	id := hex.EncodeToString(unknown[:])
-	lines := []string{"upload_id " + id}
-	for i, b := range d.buckets {
-		if b == nil {
-			continue
-		}
-		_, err := b.ListMultipartWithContext(ctx, key, &service.ListMultipartInput{UploadID: &id})
-		if err == nil {
-			err = errors.New("it was found")
-		}
-		if devcluster.StatusOf(err) != http.StatusNotFound {
-			return strings.Join(lines, "\n"), fmt.Errorf("%s, asked for an unknown upload: %w", d.cluster.Nodes[i].Name, err)
-		}
-		lines = append(lines, fmt.Sprintf("%s  404 %s", d.cluster.Nodes[i].Name, devcluster.CodeOf(err)))
-	}
-	return strings.Join(lines, "\n"), nil
 }

@@ -1,6 +1,6 @@
 // Demo uploads a file in parts through all nodes of a six-node cluster, stops two nodes, and
-// verifies the download through each remaining node. It exits with 0 only if every step succeeds,
-// and by default deletes its data.
+// verifies the download through each remaining node. It does so with S3 and with QingStor. It exits
+// with 0 only if every step succeeds, and by default deletes its data.
 package main
 
 import (
@@ -17,7 +17,8 @@ import (
 const usage = `usage: demo [--keep] [--partd PATH] [FILE]
 
 Uploads FILE (default: 200 MiB made up) to six nodes in one process, stops two
-of them, and reads it back through each of the others.
+of them, and reads it back through each of the others: once with the S3 API,
+and once with the QingStor API.
 
   --keep        leave the cluster's data behind and say where
   --partd PATH  the partd program (default: partd in the PATH)

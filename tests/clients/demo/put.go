@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-
-	"github.com/qingstor/qingstor-sdk-go/v4/service"
 )
 
 // span is the part of the source that one part holds.
@@ -32,32 +30,29 @@ func (d *show) ranges() (list []span) {
 }
 
 // put uploads all parts, one at a time through each node.
-func (d *show) put(ctx context.Context, progress io.Writer) (string, error) {
+func (a *api) put(ctx context.Context, progress io.Writer) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	parts := d.ranges()
+	parts := a.ranges()
 	var wg sync.WaitGroup
-	for node := range d.buckets {
+	for node := range a.clients {
 		wg.Go(func() {
-			for number := node; number < len(parts); number += len(d.buckets) {
-				if err := d.putPart(ctx, node, number, parts[number], progress); err != nil {
-					cancel(fmt.Errorf("part %d through %s: %w", number, d.cluster.Nodes[node].Name, err))
+			for number := node; number < len(parts); number += len(a.clients) {
+				if err := a.putPart(ctx, node, number, parts[number], progress); err != nil {
+					cancel(fmt.Errorf("part %d through %s: %w", number, a.cluster.Nodes[node].Name, err))
 					return
 				}
 			}
 		})
 	}
 	wg.Wait()
-	return fmt.Sprintf("%d parts through %d nodes", len(parts), min(len(parts), len(d.buckets))), context.Cause(ctx)
+	return fmt.Sprintf("%d parts through %d nodes", len(parts), min(len(parts), len(a.clients))), context.Cause(ctx)
 }
 
-func (d *show) putPart(ctx context.Context, node, number int, part span, progress io.Writer) error {
+func (a *api) putPart(ctx context.Context, node, number int, part span, progress io.Writer) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	body := io.TeeReader(io.NewSectionReader(d.source, part.offset, part.size), progress)
-	_, err := d.buckets[node].UploadMultipartWithContext(ctx, key, &service.UploadMultipartInput{
-		UploadID: &d.upload, PartNumber: &number, ContentLength: &part.size, Body: body,
-	})
-	return err
+	body := io.TeeReader(io.NewSectionReader(a.source, part.offset, part.size), progress)
+	return a.clients[node].putPart(ctx, a.upload, number, body, part.size)
 }
