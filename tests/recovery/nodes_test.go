@@ -90,12 +90,17 @@ func TestRemovingTheNodeWithAnotherHistoryEndsTheSplit(t *testing.T) {
 			return err
 		})
 		stale.stop()
+		last, err := knows.status()
+		c.must(err)
 		knows.stop()
 		knows.gone = true
 		stale.drives[0].replace()
 		c.copyDir(old, stale.dataDir())
 		stale.start()
 		away.start()
+		// Raft elects the log with the later term, and the other history is quarantined.
+		// That must be the one of the node that returns.
+		c.passTerm(last.Term, stale, away)
 		c.awaitService()
 
 		knows.start()
@@ -111,6 +116,27 @@ func TestRemovingTheNodeWithAnotherHistoryEndsTheSplit(t *testing.T) {
 			return nil
 		})
 		c.awaitService()
+	})
+}
+
+// passTerm moves the leadership between two voters until one leads in a later term.
+func (c *cluster) passTerm(term uint64, a, b *machine) {
+	c.t.Helper()
+	c.await(fmt.Sprintf("a node leads after term %d", term), func() error {
+		s, err := a.status()
+		switch {
+		case err != nil:
+			return err
+		case s.Leader == nil:
+			return errors.New("there is no leader")
+		case s.Term > term:
+			return nil
+		}
+		next := a
+		if s.Leader.Name == a.name {
+			next = b
+		}
+		return errors.Join(fmt.Errorf("the term is %d", s.Term), a.succeeds("partctl", "raft", "transfer", next.name))
 	})
 }
 

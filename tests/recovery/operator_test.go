@@ -158,7 +158,7 @@ func (o *operator) advice() (advice, bool) {
 // error of a node that has no cluster. A node whose error names none is still starting.
 func (m *machine) healthCommands() (commands [][]string, starting bool) {
 	var health struct{ Findings []admin.Reason }
-	if m.ask(&health, "health") != nil {
+	if m.ask(&health, "health", "--if-lost") != nil {
 		if out, status := m.run("partctl", "health"); status != 0 && status != exitDegraded { // else it has just started
 			commands = commandsIn(out)
 		}
@@ -166,6 +166,9 @@ func (m *machine) healthCommands() (commands [][]string, starting bool) {
 	}
 	for _, f := range health.Findings {
 		if f.Severity != admin.SeverityInfo && f.Code != admin.ReasonSlow { // that is about the test's machine
+			if f.LastResort != nil { // this operator prefers it to adding a node
+				commands = append(commands, f.LastResort.Commands...)
+			}
 			commands = append(commands, f.Commands...)
 		}
 	}

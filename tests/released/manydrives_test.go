@@ -26,7 +26,7 @@ func (c *cluster) awaitDrives(through, up, unused int) {
 		}
 		n := list.Nodes[0]
 		down := slices.ContainsFunc(n.Stores, func(s admin.Store) bool { return s.State != admin.StoreUp })
-		unexplained := slices.ContainsFunc(n.Refused, func(d admin.RefusedDir) bool { return !strings.Contains(d.Fault, "cluster version 7") })
+		unexplained := slices.ContainsFunc(n.Refused, func(d admin.RefusedDir) bool { return !strings.Contains(d.Fault, "finished upgrade") })
 		if down || unexplained || len(n.Stores) != up || len(n.Refused) != unused {
 			return fmt.Errorf("%+v", n)
 		}

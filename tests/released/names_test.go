@@ -78,9 +78,25 @@ func routesOf(t *testing.T, source string) (all []string) {
 
 var operation = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| `([^`]+)`.* \\| (yes|supported|partial|unsupported) \\|(.*)")
 
-// operationsOf returns the operations that have a handler, according to the docs below a
-// directory. Tests in the packages of both APIs check those docs against the routes.
+// operationsOf returns the operations that have a handler, according to the sources below a
+// directory. Tests in the packages of both APIs check these files against the routes.
 func operationsOf(t *testing.T, source string) (all []string) {
+	t.Helper()
+	for _, api := range []string{"qingstor", "s3"} {
+		b, err := os.ReadFile(filepath.Join(source, "node", api, "testdata", "routes.txt"))
+		if errors.Is(err, os.ErrNotExist) {
+			return documentedOperationsOf(t, source)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, strings.Split(strings.TrimSpace(string(b)), "\n")...)
+	}
+	return all
+}
+
+// documentedOperationsOf is operationsOf for the releases that list their routes in the docs.
+func documentedOperationsOf(t *testing.T, source string) (all []string) {
 	t.Helper()
 	pages := []string{"reference/qingstor.md", "reference/s3.md"}
 	if _, err := os.Stat(filepath.Join(source, "docs", pages[0])); err != nil {
@@ -103,7 +119,7 @@ func operationsOf(t *testing.T, source string) (all []string) {
 var (
 	helpUsage   = regexp.MustCompile(`\nUsage:\n  ([a-z-]+(?: [a-z][a-z-]*)*)`)
 	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`) // a name and its summary
-	helpFlag    = regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[a-z][a-z-]*)`)
+	helpFlag    = regexp.MustCompile(`(?m)(?:^ +(?:-\w, )?|\(alias:\s+)(--[a-z][a-z-]*)`)
 )
 
 // help is what a command says of itself, and its flags. A program that does not know the

@@ -38,7 +38,7 @@ func TestProvisioningWaitsForTheUpgrade(t *testing.T) {
 	}
 
 	upgrade(1, "APP_SECRET="+secret, "PARTSTORE_PROVISION={buckets: {reports: }, keys: {app: {bucket: reports, secret_env: APP_SECRET}}}")
-	if got := finding(); !strings.Contains(got, "needs cluster version 7") {
+	if got := finding(); !strings.Contains(got, "needs a finished upgrade") {
 		t.Errorf("the finding is %q", got)
 	}
 	upgrade(2)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -34,10 +36,24 @@ func (c *cluster) putAndGet(ctx context.Context, through int) error {
 	return nil
 }
 
+// awaitListening waits until the process of a node has started. The node need not be ready.
+func (c *cluster) awaitListening(node int) {
+	c.t.Helper()
+	c.eventually("an open port", func() error {
+		conn, err := new(net.Dialer).DialContext(c.t.Context(), "tcp", strings.TrimPrefix(c.Endpoint(node), "http://"))
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+}
+
 // The leader is killed or frozen under load, for long enough that the others give up on it.
 // Soon after it is back, every node serves a client that does not retry.
+//
+// The deadline holds only for nodes that get CPU time. So the test is not parallel, and CI runs it
+// in the section "deadlines".
 func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
-	t.Parallel()
 	for nodes, fault := range map[int]faults.Kind{2: faults.Kill, 3: faults.Freeze} {
 		t.Run(fmt.Sprint(fault, " one of ", nodes), func(t *testing.T) {
 			c := startNodes(t, nodes)
@@ -52,11 +68,12 @@ func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
 					}
 				})
 			}
-			mend := c.hurt(fault, c.withRole(admin.RoleLeader))
+			leader := c.withRole(admin.RoleLeader)
+			mend := c.hurt(fault, leader)
 			time.Sleep(6 * time.Second)
-			repaired := time.Now()
 			mend()
-			time.Sleep(time.Until(repaired.Add(servesAfter)))
+			c.awaitListening(leader)
+			time.Sleep(servesAfter)
 			for _, i := range upTo(nodes) {
 				c.must(c.putAndGet(t.Context(), i))
 			}

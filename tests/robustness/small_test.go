@@ -112,13 +112,15 @@ func (s *small) awaitOK(survives string) {
 	})
 }
 
-// awaitAdvice waits until health reports a code and suggests a command, with placeholders.
+// awaitAdvice waits until health reports a code and suggests a command, with placeholders, as the
+// last resort after a permanent loss.
 func (s *small) awaitAdvice(code, command string) {
 	s.t.Helper()
 	want := append([]string{"partctl"}, s.fill(command)...)
 	s.awaitStatus(code+" suggests "+command, func(st admin.Status) bool {
+		st.AssumeLost()
 		return slices.ContainsFunc(st.Reasons, func(r admin.Reason) bool {
-			return r.Code == code && slices.ContainsFunc(r.Commands, func(c []string) bool { return slices.Equal(c, want) })
+			return r.Code == code && r.LastResort != nil && slices.ContainsFunc(r.LastResort.Commands, func(c []string) bool { return slices.Equal(c, want) })
 		})
 	})
 }
@@ -196,7 +198,7 @@ func startGrown(t *testing.T, own func(i int) []string, env ...string) *small {
 	return s
 }
 
-const singleCopy = "partctl scheme set 1+0 --override no-margin"
+const singleCopy = "partctl scheme set 1+0 --override allow-data-loss"
 
 func TestGoBackToOneNode(t *testing.T) {
 	t.Parallel()
@@ -204,7 +206,7 @@ func TestGoBackToOneNode(t *testing.T) {
 	t.Run("the second node runs", func(t *testing.T) {
 		s := startGrown(t, nil)
 		for _, refused := range []string{"--force=false", "--force"} {
-			if out := s.partctl(4, "scheme", "set", "1+0", refused, "--admin", s.AdminURL(1)); !strings.Contains(out, "--override no-margin") {
+			if out := s.partctl(4, "scheme", "set", "1+0", refused, "--admin", s.AdminURL(1)); !strings.Contains(out, "--override allow-data-loss") {
 				t.Errorf("the refusal does not name the override: %s", out)
 			}
 		}
@@ -223,7 +225,7 @@ func TestGoBackToOneNode(t *testing.T) {
 		s.awaitAdvice(admin.ReasonAlone, singleCopy)
 		s.do(steps[0]...)
 		s.uploadsResume()
-		s.awaitAdvice(admin.ReasonNodeDown, "partctl node decommission NODE --yes")
+		s.awaitAdvice(admin.ReasonNodeDown, "partctl node decommission NODE")
 		s.partctl(1, "scheme", "set", "1+1", "--force", "--admin", s.AdminURL(1)) // it would refuse all uploads again
 		client, err := s.Admin(1)
 		s.must(err)
@@ -246,7 +248,7 @@ func TestGoBackToOneNode(t *testing.T) {
 
 func TestReplaceOneOfTwoNodes(t *testing.T) {
 	t.Parallel()
-	steps := procedure(t, "guides/nodes.md#replace-one-of-two-nodes", 6)
+	steps := procedure(t, "guides/nodes.md#replace-one-of-two-nodes", 4)
 	for _, voterLost := range []bool{true, false} {
 		t.Run(fmt.Sprint("the voter is lost: ", voterLost), func(t *testing.T) {
 			s := startSmall(t, 2, nil)
@@ -273,9 +275,9 @@ func TestReplaceOneOfTwoNodes(t *testing.T) {
 			s.must(s.Start(3)) // its seeds take the place of the join command
 			s.must(s.WaitReady(t.Context()))
 			s.uploadsResume()
-			s.do(slices.Concat(steps[2:5]...)...)
+			s.do(steps[2][0]+" --yes", steps[2][1])
 			if voterLost {
-				s.do(steps[5]...)
+				s.do(steps[3]...)
 			}
 			s.awaitOK("node")
 			s.uploadsResume()
@@ -285,15 +287,16 @@ func TestReplaceOneOfTwoNodes(t *testing.T) {
 }
 
 func TestReplaceADeadNode(t *testing.T) {
-	steps := procedure(t, "guides/nodes.md#replace-a-dead-node", 4)
+	steps := procedure(t, "guides/nodes.md#replace-a-dead-node", 3)
 	s := startSmall(t, 3, nil)
 	s.name(3, s.DataDir(3))
 	s.words["NEW"] = "node4"
 	s.must(s.Kill(3))
 	s.must(s.Start(4)) // its seeds take the place of the join command
 	s.must(s.WaitReady(t.Context()))
-	s.awaitAdvice(admin.ReasonWithoutMargin, steps[2][0])
-	s.do(slices.Concat(steps...)...)
+	s.awaitAdvice(admin.ReasonWithoutMargin, "partctl drive replace DRIVE --override allow-data-loss")
+	s.partctl(4, "node", "replace", "node3", "node4", "--yes", "--admin", s.AdminURL(1))
+	s.do(steps[1][0]+" --yes", steps[2][0], steps[1][0]+" --yes") // it can be repeated
 	s.awaitOK("node")
 	s.uploadsResume()
 	s.verify()
@@ -365,7 +368,7 @@ func TestUseAllDrivesOfANode(t *testing.T) {
 	s.must(s.Start(1))
 	s.ready()
 	s.uploadsResume()
-	const giveUp = "partctl drive replace DRIVE --override no-margin"
+	const giveUp = "partctl drive replace DRIVE --override allow-data-loss"
 	s.awaitAdvice(admin.ReasonUnreadable, giveUp)
 	s.partctl(4, "store", "replace", s.words["DRIVE"], "--admin", s.AdminURL(1))
 	s.do(giveUp)

@@ -170,7 +170,7 @@ func TestSSDOutlivesTheOnlyDisk(t *testing.T) {
 	s.offline(0, "drive replace "+s.words["DRIVE"], "repair", "--new-drive")
 	s.must(s.Start(1))
 	s.ready()
-	s.operate(s.fill("partctl drive replace DRIVE --override no-margin")...)
+	s.operate(s.fill("partctl drive replace DRIVE --override allow-data-loss")...)
 	s.awaitOK("node")
 	s.verify()
 }

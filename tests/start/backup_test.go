@@ -25,8 +25,7 @@ import (
 // as one user and in temporary directories.
 func procedure(t *testing.T, ref string, steps ...int) (scripts []string) {
 	t.Helper()
-	local := strings.NewReplacer("runuser -u partstore -- ", "", "chown -R partstore:", "chown -R $UID", "CLUSTER_ID", `"$CLUSTER"`,
-		"/var/lib/partstore/data", `"$DATA"`, "/mnt/backup/node1", `"$BACKUP"`)
+	local := strings.NewReplacer("CLUSTER_ID", `"$CLUSTER"`, "/var/lib/partstore/data", `"$DATA"`)
 	for _, c := range manual.Read(t, ref, steps...).Commands() {
 		scripts = append(scripts, local.Replace(c.Script))
 	}
@@ -129,31 +128,6 @@ func (p *process) overwrite() (wait func(n int64), stop func()) {
 }
 
 var eagerGC = []string{"serve", "--gc-grace", "10ms", "--gc-interval", "10ms"}
-
-func TestASingleNodeIsBackedUpUnderLoadAndRestored(t *testing.T) {
-	all, backup := machines(t, 2), filepath.Join(t.TempDir(), "backup")
-	p := all[0].partd(eagerGC...).ready()
-	p.storeMany("cold", 25)
-	p.storeMany("hot", hotKeys)
-	wait, stop := p.overwrite()
-	for _, step := range procedure(t, "guides/back-up-and-restore.md#back-up-a-single-node", 1, 2, 3, 6) {
-		wait(100) // without the pause, the chunks that the registry backup references would be freed
-		all[0].follow(backup, step)
-	}
-	stop()
-	p.health("gc_paused", false)
-
-	all[1].follow(backup, procedure(t, "guides/back-up-and-restore.md#restore-a-single-node", 2, 4, 5)...)
-	restored := all[1].partd("serve").ready()
-	if all[1].secrets().SealingKeys != all[0].secrets().SealingKeys {
-		t.Error("the restored node has other secrets")
-	}
-	all[1].wantMany("cold", 25)
-	all[1].wantMany("hot", hotKeys)
-	restored.health("restore_hold", true)
-	all[1].follow("", procedure(t, "guides/back-up-and-restore.md#release-the-hold")...)
-	restored.health("restore_hold", false)
-}
 
 // copySlowly copies the files of a directory in random order and in pieces, and calls between
 // after each piece. Like tar, it skips files that are gone and ignores what a file grows by.

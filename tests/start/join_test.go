@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,7 +22,10 @@ func (m machine) command(printed string) *exec.Cmd {
 	if len(words) == 0 || words[0] != "partd" {
 		m.t.Fatalf("%q is no command", printed)
 	}
-	words[len(words)-1] = m.dir
+	if i := slices.Index(words, "--data-dir"); i >= 0 { // a greeting names its own directory
+		words = slices.Delete(words, i, i+2)
+	}
+	words = append(words, "--data-dir", m.dir)
 	return exec.Command(filepath.Join(m.bin, words[0]), words[1:]...)
 }
 
@@ -170,6 +174,19 @@ func TestTokensThatLetNobodyIn(t *testing.T) {
 	}
 	command, _, _ := strings.Cut(out, "\n")
 	guest.start(guest.command(command)).joined()
+}
+
+// A restored node issues the same tokens as the machine that was backed up. That machine must not
+// start its stale data when it cannot ask which cluster a token is for.
+func TestJoinDoesNotStartASeparateCluster(t *testing.T) {
+	all := machines(t, 2)
+	old := all[0].partd("serve")
+	invitation := strings.Replace(old.invitation(), all[0].addr(), all[1].addr(), 1)
+	old.end(syscall.SIGTERM)
+	p := all[0].start(all[0].command(invitation))
+	if status := p.wait(); status == 0 || !strings.Contains(p.err.String(), "already holds a cluster of one node") {
+		t.Errorf("status %d: %s", status, p.err.String())
+	}
 }
 
 // Killed at any moment, a machine joins with the same command, or without any word once it

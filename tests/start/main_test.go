@@ -166,10 +166,14 @@ func (p *process) await(what string, ok func() bool) {
 	}
 }
 
+func (m machine) partctl(args ...string) *exec.Cmd {
+	return exec.Command(filepath.Join(m.bin, "partctl"), args...)
+}
+
 // ask runs partctl on the machine.
 func (m machine) ask(args ...string) (out string, status int) {
 	m.t.Helper()
-	p := m.start(exec.Command(filepath.Join(m.bin, "partctl"), args...))
+	p := m.start(m.partctl(args...))
 	status = p.wait()
 	return p.out.String() + p.err.String(), status
 }

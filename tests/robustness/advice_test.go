@@ -1,0 +1,74 @@
+package robustness
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+const adviceGrace = 20 * time.Second
+
+var destructiveCommand = regexp.MustCompile(`--override|partctl (drive replace|member re|node decommission|registry recover|scheme set)`)
+
+// checkAdvice causes an outage after the nodes have run for out_grace. Health must advise only
+// harmless steps at first, and add the command named by later after another out_grace.
+func (s *small) checkAdvice(outage func() error, later string) {
+	s.t.Helper()
+	health := func(args ...string) string {
+		return s.partctl(3, append([]string{"health", "--admin", s.AdminURL(s.at)}, args...)...)
+	}
+	time.Sleep(adviceGrace)
+	began := time.Now()
+	s.must(outage())
+	s.awaitStatus("a drive is offline", func(st admin.Status) bool { return len(st.Lost) > 0 && (st.Leader != nil || len(st.Voters) == 1) })
+	early := health()
+	s.t.Log(early)
+	if destructiveCommand.MatchString(early) || strings.Contains(early, later) || !strings.Contains(early, "systemctl start partstore") {
+		s.t.Errorf("right after the failure, health says:\n%s", early)
+	}
+	s.awaitStatus("a long outage", func(st admin.Status) bool { return st.LongOffline })
+	if waited := time.Since(began); waited < adviceGrace-3*time.Second { // the last-seen time is saved periodically
+		s.t.Errorf("the outage counts as long after %s", waited)
+	}
+	late := health()
+	s.t.Log(late)
+	if first, _, _ := strings.Cut(late, "last resort: Use this only if"); destructiveCommand.MatchString(first) || !strings.Contains(late, later) {
+		s.t.Errorf("after out_grace, health says:\n%s", late)
+	}
+}
+
+func TestHealthAdvisesHarmlessStepsFirst(t *testing.T) {
+	t.Parallel()
+	grace := fmt.Sprint("PARTSTORE_OUT_GRACE=", adviceGrace)
+	for name, tc := range map[string]struct {
+		nodes int
+		voter bool
+		later string
+	}{
+		"the voter of two": {2, true, "partctl registry recover"},
+		"the other of two": {2, false, singleCopy},
+		"one of three":     {3, true, "partctl node invite"}, // no drive is left to rebuild on
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startSmall(t, tc.nodes, nil, grace)
+			st := s.awaitStatus("all copies of the registry", func(st admin.Status) bool {
+				return st.Health == admin.HealthOK && len(st.Voters)+len(st.Copies) == tc.nodes
+			})
+			stopped := 1
+			if (st.Voters[0].Name == "node1") != tc.voter {
+				stopped = 2
+			}
+			s.at = 3 - stopped
+			s.checkAdvice(func() error { return s.Stop(stopped) }, tc.later)
+		})
+	}
+	t.Run("a drive", func(t *testing.T) {
+		s, drive := startTwoDrives(t, grace)
+		s.checkAdvice(func() error { return os.RemoveAll(drive) }, singleCopy)
+	})
+}
