@@ -36,40 +36,44 @@ func textFiles(t *testing.T, pattern string) map[string]string {
 	return files
 }
 
-// checkLink checks that a target such as "docs/guides/tls.md#renew" exists.
-func checkLink(t *testing.T, from, target string) {
+// exists reports whether a target such as "docs/guides/tls.md#renew" exists.
+func exists(t *testing.T, target string) bool {
 	t.Helper()
 	name, anchor, _ := strings.Cut(target, "#")
-	if _, err := os.Stat(filepath.Join(root, name)); err != nil {
-		t.Errorf("%s links to %s, which does not exist", from, name)
-		return
-	}
-	if anchor == "" {
-		return
+	if _, err := os.Stat(filepath.Join(root, name)); err != nil || anchor == "" {
+		return err == nil
 	}
 	text, err := os.ReadFile(filepath.Join(root, name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	isTarget := func(s manual.Section) bool {
+	return slices.ContainsFunc(manual.Parse(name, string(text)), func(s manual.Section) bool {
 		return s.Ref == target || strings.Contains(s.Prose, `<a id="`+anchor+`">`)
-	}
-	if !slices.ContainsFunc(manual.Parse(name, string(text)), isTarget) {
-		t.Errorf("%s links to %s, but that page has no such heading", from, target)
+	})
+}
+
+func checkLink(t *testing.T, from, target string) {
+	t.Helper()
+	if !exists(t, target) {
+		t.Errorf("%s links to %s, which does not exist", from, target)
 	}
 }
 
 var markdownLink = regexp.MustCompile(`\]\(([^)#:]*)(#[^)]*)?\)`)
 
+// linkTarget returns what a match of markdownLink on a page refers to, from the repository's root.
+func linkTarget(page string, link []string) string {
+	if link[1] != "" {
+		page = path.Join(path.Dir(page), link[1])
+	}
+	return page + link[2]
+}
+
 func TestLinksBetweenPages(t *testing.T) {
 	for name, text := range textFiles(t, `\.md$`) {
 		for _, s := range manual.Parse(name, text) {
 			for _, m := range markdownLink.FindAllStringSubmatch(s.Prose, -1) {
-				target := name
-				if m[1] != "" {
-					target = path.Join(path.Dir(name), m[1])
-				}
-				checkLink(t, name, target+m[2])
+				checkLink(t, name, linkTarget(name, m))
 			}
 		}
 	}
@@ -77,15 +81,55 @@ func TestLinksBetweenPages(t *testing.T) {
 
 var manualPath = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
 
-// Alerts, help texts and comments name pages. Users keep the alert rules of earlier releases,
-// so the links of those, in testdata/released-links.txt, must keep working too.
+// Alerts, help texts and comments name pages.
 func TestLinksIntoTheManual(t *testing.T) {
-	for name, text := range textFiles(t, `^(deploy|scripts|\.ci)/|^Makefile$|\.(go|yml|js|html)$|released-links\.txt$`) {
+	for name, text := range textFiles(t, `^(deploy|scripts|\.ci)/|^Makefile$|\.(go|yml|js|html)$`) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		for _, target := range manualPath.FindAllString(text, -1) {
 			checkLink(t, name, target)
+		}
+	}
+}
+
+const upgradePage = "docs/guides/upgrade.md"
+
+// movedLinks returns the new place of each old path in the table of the upgrade page.
+func movedLinks(t *testing.T) map[string]string {
+	t.Helper()
+	moved := map[string]string{}
+	for row := range strings.Lines(textFiles(t, upgradePage)[upgradePage]) {
+		link := markdownLink.FindStringSubmatch(row)
+		if link == nil || !strings.HasPrefix(row, "| `docs/") {
+			continue
+		}
+		for _, old := range manualPath.FindAllString(row, -1) {
+			moved[old] = linkTarget(upgradePage, link)
+		}
+	}
+	return moved
+}
+
+// Users keep the alert rules and programs of earlier releases. Each link of those either still
+// works, or has its new place in the table of the upgrade page. There, "#CODE" stands for every
+// anchor that the new page has too.
+func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
+	links, err := os.ReadFile("testdata/released-links.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	moved := movedLinks(t)
+	for link := range strings.FieldsSeq(string(links)) {
+		page, anchor, _ := strings.Cut(link, "#")
+		target := link
+		if to, ok := moved[link]; ok {
+			target = to
+		} else if to, ok := moved[page+"#CODE"]; ok {
+			target = to + "#" + anchor
+		}
+		if !exists(t, target) {
+			t.Errorf("an earlier release links to %s, but %s does not exist; put its new place in the table of %s", link, target, upgradePage)
 		}
 	}
 }
@@ -101,15 +145,53 @@ func TestTheIndexListsEveryPage(t *testing.T) {
 
 const guides = `^docs/(quick-start|concepts|guides/.*)\.md$`
 
-func TestTheGuidesStayShort(t *testing.T) {
-	const limit = 25_000
+var (
+	generatedPage = regexp.MustCompile(`^docs/reference/(configuration|health-codes|metrics|partctl|partd)\.md$`)
+	generatedPart = regexp.MustCompile(`(?s)<!-- [^>]*make generate.*`)
+)
+
+func TestTheManualStaysShort(t *testing.T) {
+	const manualLimit, changelogLimit = 80_000, 2_500
+	pages := textFiles(t, `^(docs/.*|README|CHANGELOG|CONTRIBUTING|SECURITY)\.md$`)
 	words := 0
-	for _, text := range textFiles(t, guides) {
+	for name, text := range pages {
+		if generatedPage.MatchString(name) {
+			text = generatedPart.ReplaceAllString(text, "")
+		}
 		words += len(strings.Fields(text))
 	}
-	if words >= limit {
-		t.Errorf("the quick start, concepts and guides have %d words, want fewer than %d; move details to docs/reference", words, limit)
+	if words > manualLimit {
+		t.Errorf("the manual has %d words without the generated references, want at most %d", words, manualLimit)
 	}
+	if words := len(strings.Fields(pages["CHANGELOG.md"])); words > changelogLimit {
+		t.Errorf("CHANGELOG.md has %d words, want at most %d", words, changelogLimit)
+	}
+}
+
+// forbid fails for each match of a pattern in the pages.
+func forbid(t *testing.T, pages map[string]string, pattern, advice string) {
+	t.Helper()
+	forbidden := regexp.MustCompile(pattern)
+	for name, text := range pages {
+		for _, found := range forbidden.FindAllString(text, -1) {
+			t.Errorf("%s has %q; %s", name, found, advice)
+		}
+	}
+}
+
+func TestOnlyTheUpgradePageNamesClusterVersions(t *testing.T) {
+	pages := textFiles(t, guides+`|^docs/reference/.*\.md$`)
+	delete(pages, upgradePage)
+	forbid(t, pages, `(?i)cluster\s+versions?(\]\([^)]*\))?\s+\d+`, "describe the current release, and put what differs in "+upgradePage)
+}
+
+// A setting that is appended twice keeps the node from starting.
+func TestNoGuideAppendsToTheSettingsFile(t *testing.T) {
+	forbid(t, textFiles(t, guides), `(>>|\btee\s+(-a|--append))\s*\S*partstore\.ya?ml`, `use "partd config set"`)
+}
+
+func TestNoPageOnlyPointsToAnother(t *testing.T) {
+	forbid(t, textFiles(t, `^docs/.*\.md$`), `(?i)this\s+page\s+has\s+moved`, "delete the page, and list its new place in "+upgradePage)
 }
 
 var notTested = regexp.MustCompile(`<!-- Not tested: needs \S`)

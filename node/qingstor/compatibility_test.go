@@ -1,15 +1,19 @@
 package qingstor
 
 import (
+	"cmp"
 	"flag"
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/manual"
 )
 
-var update = flag.Bool("update", false, "update the tables of docs/reference/qingstor.md")
+var update = flag.Bool("update", false, "update docs/reference/qingstor.md and testdata/routes.txt")
 
 const compatibilityFile = "../../docs/reference/qingstor.md"
 
@@ -77,35 +81,45 @@ func rowStarting(rows [][]string, cells ...string) []string {
 	return nil
 }
 
+// The tests of the S3 API read routes.txt, and tests/released checks with it that no route of a
+// release is gone. A request that is edited there, to show its parameters, is kept.
 func TestDocumentedOperations(t *testing.T) {
-	check(t, "| operation | request | support | status | difference from QingStor | S3 policy action |", func(old [][]string) (rows [][]string) {
-		for _, r := range routes {
-			op, asked := "`"+r.op+"`", "`"+r.method+" "+map[level]string{serviceLevel: "/", bucketLevel: "/<bucket>", objectLevel: "/<key>"}[r.level]+"`"
-			support, difference := "supported", "–"
-			if row := rowStarting(old, op); len(row) >= 5 {
-				asked, support, difference = row[1], row[2], row[4]
-			}
-			if support != "supported" && (support != "partial" && support != "unsupported" || difference == "–") {
-				t.Errorf("%s: want supported, or partial or unsupported with the difference from QingStor", r.op)
-			}
-			rows = append(rows, []string{op, asked, support, strconv.Itoa(samples[r.op].want), difference, documentedAction(r)})
-		}
-		return rows
-	})
+	const file = "testdata/routes.txt"
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	edited := map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		op, request, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		edited[op] = request
+	}
+	var (
+		operations []manual.Operation
+		list       strings.Builder
+	)
+	for _, r := range routes {
+		path := map[level]string{serviceLevel: "/", bucketLevel: "/<bucket>", objectLevel: "/<key>"}[r.level]
+		request := cmp.Or(edited[r.op], r.method+" "+path)
+		fmt.Fprintf(&list, "%s: %s\n", r.op, request)
+		operations = append(operations, manual.Operation{Name: r.op, Request: request, Actions: documentedAction(r)})
+	}
+	manual.CheckGenerated(t, file, list.String(), *update)
+	manual.CheckOperations(t, compatibilityFile, operations, *update)
 }
 
-// documentedAction is the S3 action that a route needs on its own bucket or key.
-func documentedAction(r route) string {
+// documentedAction is the S3 action that a route needs on its own bucket or key, if any.
+func documentedAction(r route) []string {
 	switch r.op { // authorized once the body is read
 	case "post_object":
-		return "`s3:PutObject`"
+		return []string{"s3:PutObject"}
 	case "delete_multiple_objects":
-		return "`s3:DeleteObject`"
+		return []string{"s3:DeleteObject"}
 	}
 	if names := r.names.List(); len(names) > 0 {
-		return "`" + names[0].String() + "`"
+		return []string{names[0].String()}
 	}
-	return "–"
+	return nil
 }
 
 func TestDocumentedErrors(t *testing.T) {

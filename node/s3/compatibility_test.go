@@ -8,67 +8,63 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/manual"
 	"github.com/partstore/partstore/node/s3"
 )
 
-var update = flag.Bool("update", false, "update the table of docs/reference/s3.md")
+var update = flag.Bool("update", false, "update docs/reference/s3.md and testdata/routes.txt")
 
-// TestDocumentedOperations checks that the table lists every route. The support level and the
+// TestDocumentedOperations checks that the reference lists every route. The support level and the
 // difference are edited in the document, but a route without a handler is always unsupported.
+// tests/released reads routes.txt to check that no route of a release is gone.
 func TestDocumentedOperations(t *testing.T) {
-	const (
-		file  = "../../docs/reference/s3.md"
-		begin = "| S3 operation | request | support | difference from AWS | policy actions |\n|---|---|---|---|---|\n"
+	var (
+		operations []manual.Operation
+		built      strings.Builder
 	)
-	text, err := os.ReadFile(file)
+	routes := s3.Routes()
+	for _, r := range routes {
+		op := manual.Operation{Name: r.Op, Missing: !r.Built}
+		for _, a := range r.Actions {
+			op.Actions = append(op.Actions, a.String())
+		}
+		operations = append(operations, op)
+		if r.Built {
+			fmt.Fprintf(&built, "%s: %s\n", r.Op, requestOf(r))
+		}
+	}
+	manual.CheckGenerated(t, "testdata/routes.txt", built.String(), *update)
+	for i, op := range manual.CheckOperations(t, "../../docs/reference/s3.md", operations, *update) {
+		if r := routes[i]; r.Fixed && (op.Support == "supported" || r.Method == "PUT" && op.Support != "unsupported") {
+			t.Errorf("%s is documented as %s, but its feature cannot be enabled", r.Op, op.Support)
+		}
+	}
+}
+
+func requestOf(r s3.Route) string {
+	request := cmp.Or(r.Method, "any") + " /"
+	if r.Bucket {
+		request += "<bucket>"
+	}
+	if r.Object {
+		request += "/<key>"
+	}
+	if r.Params != "" {
+		request += "?" + strings.ReplaceAll(r.Params, " ", "&")
+	}
+	return request
+}
+
+// qingStorOperations returns the names of the QingStor routes. A test of that package keeps the file current.
+func qingStorOperations(t *testing.T) (names []string) {
+	t.Helper()
+	text, err := os.ReadFile("../qingstor/testdata/routes.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, rest, found := strings.Cut(string(text), begin)
-	if !found {
-		t.Fatalf("%s has no table %q", file, begin)
+	for line := range strings.Lines(string(text)) {
+		name, _, _ := strings.Cut(line, ":")
+		names = append(names, name)
 	}
-	end := strings.Index(rest, "\n\n") + 1
-	var table strings.Builder
-	for _, r := range s3.Routes() {
-		path := "/"
-		if r.Bucket {
-			path += "<bucket>"
-		}
-		if r.Object {
-			path += "/<key>"
-		}
-		if r.Params != "" {
-			path += "?" + strings.ReplaceAll(r.Params, " ", "&")
-		}
-		support, difference := "supported", "–"
-		if _, row, known := strings.Cut(rest[:end], "| `"+r.Op+"` |"); known {
-			row, _, _ = strings.Cut(row, " |\n")
-			cells := strings.Split(row, " | ")
-			support, difference = cells[1], cells[2]
-		}
-		if !r.Built {
-			support, difference = "unsupported", cmp.Or(strings.TrimPrefix(difference, "–"), "Returns 501.")
-		}
-		switch {
-		case support != "supported" && (support != "partial" && support != "unsupported" || difference == "–"):
-			t.Errorf("%s: want supported, or partial or unsupported with the difference from AWS", r.Op)
-		case r.Fixed && support == "supported", r.Fixed && r.Method == "PUT" && support != "unsupported":
-			t.Errorf("%s is documented as %s, but its feature cannot be enabled", r.Op, support)
-		}
-		var actions []string
-		for _, a := range r.Actions {
-			actions = append(actions, "`"+a.String()+"`")
-		}
-		fmt.Fprintf(&table, "| `%s` | `%s %s` | %s | %s | %s |\n", r.Op, cmp.Or(r.Method, "any"), path, support, difference, cmp.Or(strings.Join(actions, ", "), "–"))
-	}
-	if table.String() == rest[:end] {
-		return
-	}
-	if !*update {
-		t.Fatal("the table of S3 operations is not as the server has it: make generate")
-	}
-	if err := os.WriteFile(file, []byte(before+begin+table.String()+rest[end:]), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	return names
 }

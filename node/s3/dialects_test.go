@@ -3,7 +3,6 @@ package s3_test
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -123,14 +122,7 @@ func TestEveryErrorInBothDialects(t *testing.T) {
 
 // What a dialect can do is tried beside the other, and what it changes is looked at.
 func TestOperationsAreWhole(t *testing.T) {
-	documents, err := os.ReadFile("../../docs/reference/qingstor.md") // has every route of QingStor
-	if err != nil {
-		t.Fatal(err)
-	}
-	var built []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|.* \\| [23]\\d\\d \\| ").FindAllSubmatch(documents, -1) {
-		built = append(built, string(row[1]))
-	}
+	built := qingStorOperations(t)
 	for _, r := range s3.Routes() {
 		if r.Built {
 			built = append(built, r.Op)

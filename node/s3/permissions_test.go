@@ -1,8 +1,6 @@
 package s3_test
 
 import (
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,15 +9,7 @@ import (
 )
 
 func TestEveryRouteHasAPermissionRow(t *testing.T) {
-	// A test of the QingStor package keeps this table equal to its routes.
-	documents, err := os.ReadFile("../../docs/reference/qingstor.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var routes []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|.* \\| \\d{3} \\| ").FindAllSubmatch(documents, -1) {
-		routes = append(routes, string(row[1]))
-	}
+	routes := qingStorOperations(t)
 	for _, r := range s3.Routes() {
 		routes = append(routes, r.Op)
 	}

@@ -39,7 +39,7 @@ func compare(ctx context.Context, o options) (err error) {
 		return err
 	}
 	if o.report != "" {
-		if _, _, err := readAroundResults(o.report, o.reportMarker()); err != nil {
+		if _, _, err := readAroundResults(o.report); err != nil {
 			return err
 		}
 	}
@@ -73,7 +73,7 @@ func compare(ctx context.Context, o options) (err error) {
 		return errors.New("interrupted")
 	}
 	if o.report != "" {
-		failures = append(failures, writeReport(o.report, o.reportMarker(), text))
+		failures = append(failures, writeReport(o.report, text))
 	}
 	return errors.Join(failures...)
 }

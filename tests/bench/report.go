@@ -10,10 +10,9 @@ import (
 	"strings"
 )
 
-// These lines enclose the results sections of a document. Each section comes from one run.
+// These lines enclose the results section of a document, which comes from one run.
 const (
 	sectionBegin = "<!-- results: written by make bench-report -->"
-	summaryBegin = "<!-- results: written by make bench-report with -summary -->"
 	sectionEnd   = "<!-- end of results -->"
 )
 
@@ -125,33 +124,25 @@ func printMicro(w io.Writer, list []micro) {
 	fmt.Fprintln(w)
 }
 
-// reportMarker is the first line of the section that -report writes.
-func (o options) reportMarker() string {
-	if o.summary {
-		return summaryBegin
-	}
-	return sectionBegin
-}
-
 // readAroundResults returns the text of a document before and after its results section.
-func readAroundResults(path, begin string) (before, after string, err error) {
+func readAroundResults(path string) (before, after string, err error) {
 	doc, err := os.ReadFile(path)
 	if err != nil {
 		return "", "", err
 	}
-	before, rest, found := strings.Cut(string(doc), begin+"\n")
+	before, rest, found := strings.Cut(string(doc), sectionBegin+"\n")
 	_, after, ended := strings.Cut(rest, sectionEnd)
 	if !found || !ended {
-		return "", "", fmt.Errorf("%s has no section between %q and %q", path, begin, sectionEnd)
+		return "", "", fmt.Errorf("%s has no section between %q and %q", path, sectionBegin, sectionEnd)
 	}
 	return before, after, nil
 }
 
 // writeReport replaces the results section of a document.
-func writeReport(path, begin, results string) error {
-	before, after, err := readAroundResults(path, begin)
+func writeReport(path, results string) error {
+	before, after, err := readAroundResults(path)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path, []byte(before+begin+"\n\n"+results+"\n"+sectionEnd+after), 0o644)
+	return os.WriteFile(path, []byte(before+sectionBegin+"\n\n"+results+"\n"+sectionEnd+after), 0o644)
 }

@@ -65,18 +65,9 @@ func TestReportShowsSeeksAndShortTurns(t *testing.T) {
 	}
 }
 
-func TestSummaryKeepsTheFullResults(t *testing.T) {
+func TestSummarySelectsTheRowsOfTheReadme(t *testing.T) {
 	sections, err := planOf(t, "-summary")
 	if err != nil || len(sections) != 3 || len(sections[0].workloads) != 5 || !sections[2].spinning {
 		t.Errorf("-summary selects %v: %v", sections, err)
-	}
-	doc := filepath.Join(t.TempDir(), "doc.md")
-	page := func(summary string) string {
-		return summaryBegin + "\n\n" + summary + "\n" + sectionEnd + "\n" + sectionBegin + "\nfull\n" + sectionEnd
-	}
-	writeFile(t, doc, page("old"))
-	err = writeReport(doc, options{summary: true}.reportMarker(), "new")
-	if got, _ := os.ReadFile(doc); err != nil || string(got) != page("new") {
-		t.Errorf("the document is %q: %v", got, err)
 	}
 }

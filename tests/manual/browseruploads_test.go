@@ -14,10 +14,11 @@ func TestBrowserUploads(t *testing.T) {
 	cors := manual.Read(t, "guides/browser-uploads.md#allow-your-site").Blocks
 	url := manual.Read(t, "guides/browser-uploads.md#upload-with-a-presigned-url").Blocks
 	form := manual.Read(t, "guides/browser-uploads.md#upload-with-a-form").Blocks
-	m := withRootKey(t, cors[0].Text, "buckets: [uploads]")
+	m := withRootKey(t, "buckets: [uploads]")
 	if out, err := m.try("python3 -c 'import boto3'"); err != nil {
 		t.Skip("SKIPPED:", out)
 	}
+	m.follow("guides/browser-uploads.md#allow-your-site")
 	preflight := func(want int, origin string) {
 		t.Helper()
 		m.wantStatus(want, "OPTIONS /uploads/avatar.png", "-H 'Access-Control-Request-Method: PUT' -H 'Origin: "+origin+"'")

@@ -36,10 +36,9 @@ func TestConsoleAdministrators(t *testing.T) {
 	m.signIn(console, m.follow("guides/console.md#sign-in"))
 	m.run("api admin/v1/overview")
 
-	m.run("partctl policy detach admin --user usr-root") // as in an upgraded cluster
+	m.run("partctl policy detach admin --user usr-root")
 	m.until("api admin/v1/overview -w '%{http_code}' | grep 403$")
 	carol := m.follow("guides/console.md#make-someone-an-administrator")
-	m.until("api admin/v1/overview")
 	m.signIn(console, carol)
 	m.run("api admin/v1/users && api 's3?bucket=photos' -X PUT")
 

@@ -10,18 +10,14 @@ func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
 	need(t, "aws")
 	all := machines(t, 3)
 	all[0].follow("guides/install.md#start-the-service")
-	all[0].run("head -c 300000 /dev/urandom >before && aws --endpoint-url http://127.0.0.1:9000 s3 cp before s3://photos/")
+	all[0].run("head -c 300000 /dev/urandom >before && aws s3 cp before s3://photos/")
 
 	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"
 	all[0].set("TOKEN", all[0].find(tokenFlag, all[0].follow(grow, 1)))
 	for _, m := range all[1:] {
-		m.follow(grow, 2, 3)
-		m.until("grep 'has joined' /run/terminal")
-		m.interrupt()
-		m.follow(grow, 4)
+		m.follow(grow, 2)
 	}
-	all[0].await(grow, 6)
-	all[1].until("ls /var/lib/partstore/backups/*.backup")
+	all[0].await(grow, 3)
 
 	// The final check promises that even the first node can now fail.
 	all[0].run("systemctl kill -s KILL partstore")
@@ -44,7 +40,9 @@ func TestBootstrapAClusterWithDNSNamesAndAProxy(t *testing.T) {
 	}
 	all[2].follow(bootstrap, 5)
 
+	all[2].run("echo 10.0.0.3 store.example.com dns-check.store.example.com >>/etc/hosts")
 	all[2].follow("guides/deploy-a-cluster.md#set-up-dns-names")
+	all[2].run("aws --endpoint-url http://127.0.0.1:9000 s3 mb s3://photos")
 
 	// A policy sees the forwarded address only if the connection comes from the trusted proxy.
 	all[2].follow("guides/reverse-proxy.md#trust-the-proxy")

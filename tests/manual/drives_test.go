@@ -90,7 +90,6 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	m.follow(remove, 1)
 	m.awaitSlots(m.words["DRIVE"], "0 0 0")
 	m.follow(remove, 2)
-	m.run("sed -i /^store_dirs/d /etc/partstore/partstore.yaml")
 	m.follow(remove, 3)
 
 	const rejoin = "guides/drives.md#rejoin-a-cluster-of-three-or-more-nodes"
@@ -101,7 +100,5 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	m.set("TOKEN", m.find(tokenFlag, first.follow(rejoin, 2)))
 	m.mount(data, "4g")
 	m.follow(rejoin, 3)
-	m.interrupt()
-	m.follow(rejoin, 4)
 	m.checkSamples()
 }

@@ -12,8 +12,6 @@ func TestEncryption(t *testing.T) {
 	}
 	nodes := cluster(t, 3, 0)
 	m := nodes[0]
-	m.set("KEY", "$AWS_ACCESS_KEY_ID")
-	m.set("SECRET", "$AWS_SECRET_ACCESS_KEY")
 	m.follow("guides/encryption.md#encrypt-objects")
 	m.follow("guides/encryption.md#back-up-the-key-encryption-key")
 	m.follow("guides/encryption.md#encrypt-a-bucket-by-default")
@@ -34,9 +32,13 @@ func TestEncryption(t *testing.T) {
 			}
 		}
 	}
+	if out := m.run("partctl node invite"); strings.Contains(out, "sealing_keys_file") {
+		t.Errorf("the invitation warns although the key is already on the data drives:\n%s", out)
+	}
 	onEveryNode(2)
 	onEveryNode(3)
 	m.follow(rotate, 4)
 	onEveryNode(5)
 	m.follow(rotate, 6)
+	m.run("partctl node invite | grep sealing_keys_file")
 }

@@ -56,8 +56,8 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// machine is a host with a root shell. Variables, functions and the working directory of the
-// shell last from one command to the next.
+// machine is a host with a root shell. Variables, functions, aliases and the working directory
+// of the shell last from one command to the next.
 type machine struct {
 	t     *testing.T
 	init  int               // the ID of its first process
@@ -124,13 +124,12 @@ func cluster(t *testing.T, nodes, spare int, settings ...string) []*machine {
 	}
 	all[0].run("systemctl start partstore && partctl wait --for healthy")
 	for _, m := range all[1:nodes] {
-		m.run("runuser -u partstore -- partd join 10.0.0.1 --config /etc/partstore/partstore.yaml --token " + all[0].joinToken())
-		m.interrupt()
-		m.run("systemctl start partstore && partctl wait --for healthy")
+		m.run("partd join 10.0.0.1 --token " + all[0].joinToken() + " && partctl wait --for healthy")
 	}
-	keys := all[0].run("partd config keys --data-dir /var/lib/partstore/data")
+	keys := all[0].run("partd config keys")
 	for _, m := range all {
 		m.run("export AWS_DEFAULT_REGION=us-east-1 " + strings.Join(strings.Fields(keys), " "))
+		m.run("alias aws='aws --endpoint-url http://127.0.0.1:9000'")
 	}
 	return all
 }
@@ -165,7 +164,7 @@ func need(t *testing.T, program string) {
 func (m *machine) try(script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	const shell = `cd && source /run/shell && set -a; trap '{ export -p; declare -f; printf "cd %q\n" "$PWD"; } >/run/shell' EXIT` + "\n"
+	const shell = `shopt -s expand_aliases; cd && source /run/shell && set -a; trap '{ export -p; declare -f; alias; printf "cd %q\n" "$PWD"; } >/run/shell' EXIT` + "\n"
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(m.init), "--net", "--mount", "--pid", "--uts", "bash", "-ec", shell+script)
 	cmd.Env = []string{
 		"PATH=" + filepath.Join(programs, "bin") + ":" + programs + ":" + os.Getenv("PATH"), "PROGRAMS=" + programs,

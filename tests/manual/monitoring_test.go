@@ -27,7 +27,6 @@ func TestControlAdminAccess(t *testing.T) {
 	m, remote := all[0], all[1]
 	const change = "setpriv --reuid 65534 --regid 65534 --clear-groups partctl repair resume"
 	m.run(change)
-	m.run("sed -i /^admin_local_access/d /etc/partstore/partstore.yaml")
 	m.follow("guides/admin-access.md#restrict-an-existing-cluster")
 	if out, err := m.try(change); err == nil {
 		t.Errorf("another account can still make changes:\n%s", out)

@@ -30,10 +30,11 @@ func TestOperateACluster(t *testing.T) {
 	const add = "guides/nodes.md#add-a-node"
 	first.set("ADDRESS", "10.0.0.1")
 	first.set("TOKEN", first.find(tokenFlag, first.follow(add, 1)))
-	added.follow(add, 2)
-	added.interrupt()
-	added.follow(add, 3, 4)
+	added.follow(add, 2, 3)
 	first.awaitSlots(added.driveIn("/var/lib/partstore/data"), `[1-9][0-9]* 0 0`)
+	if out := first.run("partctl node list"); !regexp.MustCompile(added.nodeName() + ` .* 10\.0\.0\.4:9000 `).MatchString(out) {
+		t.Errorf("the S3 address of the new node is not listed:\n%s", out)
+	}
 
 	first.follow("guides/change-scheme.md#set-a-scheme")
 	if out := first.run("partctl object inspect samples large"); !strings.Contains(out, "2+2") {

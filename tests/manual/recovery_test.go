@@ -23,14 +23,14 @@ func (m *machine) storeReport() {
 	m.t.Helper()
 	m.set("BUCKET", "reports")
 	m.run(`seq 100000 >report.txt
-		aws --endpoint-url http://127.0.0.1:9000 s3 mb s3://reports
-		aws --endpoint-url http://127.0.0.1:9000 s3 cp report.txt s3://reports/2026/report.txt`)
+		aws s3 mb s3://reports
+		aws s3 cp report.txt s3://reports/2026/report.txt`)
 }
 
 // wantReport downloads what storeReport uploaded.
 func (m *machine) wantReport() {
 	m.t.Helper()
-	m.until(`aws --endpoint-url http://127.0.0.1:9000 s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)`)
+	m.until(`aws s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)`)
 }
 
 // previewRecovery follows the step of a recovery that prints CLUSTER_ID.
@@ -44,33 +44,47 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 	need(t, "aws")
 	all := cluster(t, 1, 1)
 	old, spare := all[0], all[1]
-	for _, m := range all {
-		m.mount("/mnt/drive2", "1g")
-	}
-	old.run(`mkdir /mnt/backup && chown partstore: /mnt/drive2
-		echo 'store_dirs: [/mnt/drive2]' >>/etc/partstore/partstore.yaml
+	old.mount("/mnt/drive2", "1g")
+	old.run(`mkdir /mnt/backup /srv/logs && install -m 600 <(echo GOMAXPROCS=2) /etc/partstore.env && chown partstore: /mnt/drive2
+		partd config set store_dirs /mnt/drive2
+		mkdir -p /etc/systemd/system/partstore.service.d
+		printf '[Service]\nReadWritePaths=/mnt/drive2 /srv/logs\nEnvironmentFile=/etc/partstore.env\n' >/etc/systemd/system/partstore.service.d/drives.conf
 		systemctl restart partstore && partctl wait --for healthy`)
 	old.until("test -e /mnt/drive2/mirror/node.json")
 	old.storeReport()
+	old.run(`partctl target add hook --type webhook --url http://127.0.0.1:8080/
+		aws s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
+			'{"QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectCreated:*"]}]}'`)
 	old.follow("guides/back-up-and-restore.md#back-up-a-single-node")
-	old.run("systemctl stop partstore")
-	backups := func(m *machine) string { return fmt.Sprintf("/proc/%d/root/mnt/backup", m.init) }
-	if out, err := exec.Command("cp", "-a", backups(old), backups(spare)).CombinedOutput(); err != nil {
-		t.Fatalf("copy the backup: %v: %s", err, out)
+	old.copyBackupsTo(spare)
+	spare.run("mount --bind -o ro /mnt/backup/node1 /mnt/backup/node1 && mkdir /mnt/drive2")
+	if out, err := spare.try("partctl backup restore /mnt/backup/node1"); err == nil || !strings.Contains(out, "none is mounted there") {
+		t.Errorf("a restore without the second drive: %v: %s", err, out)
 	}
+	spare.mount("/mnt/drive2", "1g")
 
+	// On the old machine, the restore replaces the running node.
+	old.run("aws s3 rm s3://reports/2026/report.txt")
 	const restore = "guides/back-up-and-restore.md#restore-a-single-node"
-	spare.follow(restore, 1, 2, 3)
-	spare.previewRecovery(restore, 4)
-	spare.follow(restore, 5, 6, 7)
-	spare.wantReport()
+	for _, m := range all {
+		if out := m.follow(restore, 1); !strings.HasSuffix(out, "Notifications are paused for bucket reports:\n    partctl feed resume\n") {
+			t.Errorf("the restore does not end with the paused webhook:\n%s", out)
+		}
+		m.follow(restore, 2, 3)
+		m.wantReport()
+		m.run(`partctl health && ! partctl health | grep -E 'restore_hold|feed_paused' || exit 1
+			[ -z "$(find /var/lib/partstore/data /mnt/drive2 ! -user partstore)" ]
+			[ -d /srv/logs ] && [ "$(stat -c '%U %a' /etc/partstore.env)" = "root 600" ] || exit 1
+			grep drive2 /etc/systemd/system/partstore.service.d/drives.conf
+			systemctl is-enabled partstore`)
+	}
 
 	const objects = "guides/back-up-and-restore.md#back-up-objects"
 	spare.follow(objects, 1)
 	if out := spare.follow(objects, 2); out != "" {
 		t.Errorf("the dry run prints %q", out)
 	}
-	spare.run("aws --endpoint-url http://127.0.0.1:9000 s3 rb s3://reports --force")
+	spare.run("aws s3 rb s3://reports --force")
 	spare.follow("guides/back-up-and-restore.md#restore-objects")
 
 	spare.run("systemctl stop partstore && echo damaged >/var/lib/partstore/data/node.json")
@@ -85,7 +99,7 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 	spare.wantReport()
 }
 
-func TestTheRegistryOfAClusterIsRestoredAndRecovered(t *testing.T) {
+func TestTheRegistryOfAClusterIsRecovered(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 0)
@@ -99,25 +113,6 @@ func TestTheRegistryOfAClusterIsRestoredAndRecovered(t *testing.T) {
 	first.storeReport()
 	first.await("guides/troubleshooting.md#find-the-cause")
 	first.follow("guides/troubleshooting.md#drives-are-full")
-
-	const schedule = "guides/back-up-and-restore.md#schedule-registry-backups"
-	first.follow(schedule, 1, 2)
-	first.await(schedule, 3)
-	first.run("partctl wait --for healthy")
-	first.follow("guides/back-up-and-restore.md#back-up-the-registry")
-
-	const restore = "guides/back-up-and-restore.md#restore-the-registry"
-	each(all, restore, 1)
-	for _, m := range all {
-		m.run("rm -r /var/lib/partstore/data/registry")
-	}
-	first.previewRecovery(restore, 2)
-	first.set("NEW_ID", first.find(restoredCluster, first.follow(restore, 3)))
-	each(all[1:], restore, 4)
-	each(all, restore, 5)
-	first.follow(restore, 6)
-	first.await(restore, 7)
-	last.wantReport()
 
 	const discard = "guides/recover-quorum.md#discard-a-nodes-copy"
 	first.until(`[ "$(partctl member list -o json | grep -cE '"role": *"(voter|leader)"')" = 3 ]`)
@@ -171,4 +166,36 @@ func TestTroubleshootingQuotesRealMessages(t *testing.T) {
 			}
 		}
 	}
+}
+
+func (m *machine) copyBackupsTo(other *machine) {
+	m.t.Helper()
+	backups := func(m *machine) string { return fmt.Sprintf("/proc/%d/root/mnt/backup", m.init) }
+	if out, err := exec.Command("cp", "-a", backups(m), backups(other)).CombinedOutput(); err != nil {
+		m.t.Fatalf("copy the backup: %v: %s", err, out)
+	}
+}
+
+// The old machine has the ID and the secrets of the node that was restored from its backup.
+func TestTheOldMachineReturnsAfterARestore(t *testing.T) {
+	t.Parallel()
+	all := cluster(t, 1, 2)
+	old, restored, third := all[0], all[1], all[2]
+	old.until("grep 10.0.0.1:7072 /var/lib/partstore/data/node.json")
+	old.run("partctl backup create /mnt/backup")
+	old.copyBackupsTo(restored)
+	restored.run("partctl backup restore /mnt/backup --no-start && ! grep 10.0.0.1 /var/lib/partstore/data/node.json")
+	restored.run("systemctl start partstore && partctl wait --for healthy && partctl registry release")
+	join := restored.find(joinCommand, restored.run("partctl node invite"))
+	restored.run(join + " | grep 'already a member'")
+	third.run(join + " && partctl wait --for healthy")
+	old.refusesWith(join, "already belongs to another cluster")
+	restored.run("systemctl restart partstore && partctl wait --for healthy")
+	for _, m := range all {
+		m.run("! grep -E 'claimed at two addresses|another cluster|from a copy' /run/journal")
+	}
+	old.run("systemctl stop partstore && find /var/lib/partstore/data -mindepth 1 -delete")
+	_, rename, _ := strings.Cut(old.refusesWith(join, "a different name"), "again:\n")
+	old.run(strings.ReplaceAll(rename, "NAME", "node4") + join)
+	old.until("partctl node list | grep node4")
 }

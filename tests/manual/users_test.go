@@ -85,6 +85,7 @@ func followApplicationKey(m *machine) {
 }
 
 func followUsersAndGroups(m *machine, root string) {
+	m.follow("guides/users-and-policies.md#manage-users-and-policies")
 	const create = "guides/users-and-policies.md#create-a-user"
 	id, secret := m.newKeyIn(m.follow(create, 1, 2))
 	m.set("KEY", id)

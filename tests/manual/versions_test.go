@@ -12,19 +12,22 @@ var lastVersionID = regexp.MustCompile(`([0-9a-f]{32})\s*$`)
 func TestUndoADelete(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
-	m := withRootKey(t)
+	m := withoutClient(t)
 	m.follow("guides/undo-a-delete.md#enable-versioning")
 	m.wantStatus(404, "GET /documents/plan.txt", signedAsRoot)
+	m.follow("guides/undo-a-delete.md#bring-back-a-deleted-object")
 
-	const deleted, old = "guides/undo-a-delete.md#bring-back-a-deleted-object", "guides/undo-a-delete.md#bring-back-an-old-version"
-	m.set("MARKER_ID", m.find(lastVersionID, m.follow(deleted, 1)))
-	m.follow(deleted, 2, 3)
+	m.wantStatus(200, "PUT /documents/reports/a", signedAsRoot)
+	m.wantStatus(204, "DELETE /documents/reports/a", signedAsRoot)
+	m.follow("guides/undo-a-delete.md#bring-back-a-deleted-folder")
+	m.wantStatus(200, "GET /documents/reports/a", signedAsRoot)
+
+	const old = "guides/undo-a-delete.md#bring-back-an-old-version"
 	m.set("VERSION_ID", m.find(lastVersionID, m.follow(old, 1)))
 	m.follow(old, 2, 3)
 	if list := m.follow(old, 1); strings.Count(list, "plan.txt") != 3 {
 		t.Errorf("want both uploads and the copy:\n%s", list)
 	}
-	m.follow("guides/undo-a-delete.md#limit-the-cost")
 }
 
 func TestImmutableBackups(t *testing.T) {

@@ -11,7 +11,8 @@ func TestWebsite(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
 	need(t, "hugo")
-	m := cluster(t, 1, 0, manual.Read(t, "guides/website.md#enable-websites").Blocks[0].Text)[0]
+	m := cluster(t, 1, 0)[0]
+	m.follow("guides/website.md#enable-websites")
 	wantPage := func(text string) {
 		t.Helper()
 		if out := m.await("guides/website.md#publish-a-site", 3); !strings.Contains(out, text) {

@@ -32,7 +32,7 @@ setup, and [Alerts](alerts.md) for the rules that use them.
 
 - In metric names and labels, 'store' means a drive. The label 'store' is the drive ID.
 - Only the leader exports usage: for the 100 largest buckets and the 250 fullest [quotas](quotas.md#monitoring).
-- Every node exports the 100 consumers of [change feeds](change-feed.md#monitoring) with the highest lag. No other label
+- Every node exports the 100 consumers of [change feeds](notifications.md#delivery-status) with the highest lag. No other label
   contains a bucket, key, user, address or peer.
 - A node exports fewer than 6,000 series, plus about 50 for each additional drive and up to 2,100 for buckets, quotas and change feeds.
 - Counters restart at 0 with the process, unless noted.

@@ -1,0 +1,141 @@
+package manual
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/released"
+)
+
+// One set of machines goes through the guides in the order in which an operator meets them.
+func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
+	t.Parallel()
+	need(t, "aws")
+	const backups = "guides/back-up-and-restore.md"
+	all := machines(t, 3)
+	first := all[0]
+	each := func(machines []*machine, ref string, steps ...int) {
+		t.Helper()
+		for _, m := range machines {
+			m.follow(ref, steps...)
+		}
+	}
+	schedule := func(m *machine) {
+		t.Helper()
+		const ref = "guides/back-up-and-restore.md#schedule-registry-backups"
+		m.follow(ref, 1, 2)
+		m.await(ref, 3)
+		m.run("partctl wait --for healthy")
+	}
+
+	first.follow("guides/install.md#start-the-service")
+	first.storeReport()
+	schedule(first)
+	first.follow(backups + "#back-up-a-single-node")
+	first.follow(backups + "#restore-a-single-node")
+
+	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"
+	first.set("TOKEN", first.find(tokenFlag, first.follow(grow, 1)))
+	each(all[1:], grow, 2)
+	first.await(grow, 3)
+	all[2].until("ls /var/lib/partstore/data/backups/registry-*.backup") // by default
+
+	if out, err := first.try("partctl backup create /mnt/backup/node1"); err == nil || !strings.Contains(out, "partctl registry backup") {
+		t.Errorf("a cluster is backed up like a single node: %v: %s", err, out)
+	}
+	if out, err := first.try("partctl backup restore /mnt/backup/node1 --replace"); err == nil || !strings.Contains(out, "--allow-data-loss") {
+		t.Fatalf("a restore takes a node out of its cluster: %v: %s", err, out)
+	}
+	schedule(first) // a second time, which must not repeat the setting
+	first.run("seq 5 | aws s3 cp - s3://reports/grown")
+	first.follow("guides/back-up-and-restore.md#back-up-the-registry")
+	first.set("FILE", strings.TrimSpace(first.run("ls /mnt/backup/registry-*.backup")))
+
+	const upgrade = "guides/upgrade.md#do-a-rolling-upgrade"
+	first.await(upgrade, 1)
+	for _, m := range all { // step 2 would install the same binaries
+		m.set("NODE", m.nodeName())
+		m.await(upgrade, 3)
+		m.follow(upgrade, 4)
+	}
+	first.follow(upgrade, 6, 7)
+	first.run("echo later | aws s3 cp - s3://reports/later")
+
+	const restore = "guides/back-up-and-restore.md#restore-the-registry"
+	each(all, restore, 1)
+	for _, m := range all {
+		m.run("rm -r /var/lib/partstore/data/registry")
+	}
+	first.previewRecovery(restore, 2)
+	first.set("NEW_ID", first.find(restoredCluster, first.follow(restore, 3)))
+	each(all[1:], restore, 4)
+	each(all, restore, 5)
+	first.follow(restore, 6)
+	first.await(backups + "#release-the-hold")
+	first.wantReport()
+	first.until("aws --endpoint-url http://10.0.0.3:9000 s3 cp s3://reports/grown - | cmp - <(seq 5)")
+	if out := first.run("aws s3 ls s3://reports/"); strings.Contains(out, "later") {
+		t.Errorf("the restored cluster has an object from after the backup:\n%s", out)
+	}
+	first.until("partctl health && ! partctl health | grep restore_hold")
+}
+
+// A node of the last release is upgraded, restored while its cluster version is held, and grown.
+func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
+	t.Parallel()
+	need(t, "aws")
+	const backups, upgrade = "guides/back-up-and-restore.md", "guides/upgrade.md#do-a-rolling-upgrade"
+	all := machines(t, 3)
+	first := all[0]
+	first.startLastRelease()
+	first.follow("guides/install.md#start-the-service")
+	first.storeReport()
+	first.follow(upgrade, 1, 4)
+
+	first.run("mkdir /mnt/backup")
+	first.follow(backups + "#back-up-a-single-node")
+	first.run("aws s3 rm s3://reports --recursive")
+	if out := first.follow(backups + "#restore-a-single-node"); !strings.Contains(out, "partctl upgrade --release") {
+		t.Errorf("the restore does not list the held version:\n%s", out)
+	}
+	first.wantReport()
+	first.run("systemctl stop partstore")
+	first.startLastRelease() // the restore has not closed the way to a downgrade
+	first.wantReport()
+	first.follow(upgrade, 4, 6, 7)
+	first.follow(backups + "#back-up-a-single-node")
+
+	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"
+	first.set("TOKEN", first.find(tokenFlag, first.follow(grow, 1)))
+	for _, m := range all[1:] {
+		m.follow(grow, 2)
+	}
+	first.await(grow, 3)
+	first.until("aws --endpoint-url http://10.0.0.3:9000 s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)")
+}
+
+// startLastRelease starts the service with the partd of the last release, until its next restart.
+func (m *machine) startLastRelease() {
+	m.t.Helper()
+	releases, err := released.All()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	last := releases[len(releases)-1]
+	partd, err := last.Build("partd", nil)
+	if errors.Is(err, released.ErrNoHistory) {
+		m.t.Skip("SKIPPED:", err)
+	} else if err != nil {
+		m.t.Fatal(err)
+	}
+	dir := filepath.Join(programs, last.Commit) // the machine may not see the checkout
+	if out, err := exec.Command("install", "-D", partd, filepath.Join(dir, "partd")).CombinedOutput(); err != nil {
+		m.t.Fatalf("%v: %s", err, out)
+	}
+	m.run("PROGRAMS=" + dir + " systemctl start partstore && partctl wait --for healthy")
+	m.run(fmt.Sprintf(`partctl upgrade status -o json | grep '"version": %d'`, last.Version))
+}

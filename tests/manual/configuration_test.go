@@ -1,0 +1,42 @@
+package manual
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestChangeASettingOfTheService(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	const file = "/etc/partstore/partstore.yaml"
+	unchanged := "stat -c '%U %G %a' " + file + " && grep '^#' " + file
+	before := m.run(unchanged)
+	m.follow("reference/configuration.md#change-a-setting")
+	m.follow("reference/configuration.md#check-the-configuration")
+	if after := m.run(unchanged); after != before {
+		t.Errorf("owner, mode or comments changed from:\n%s\nto:\n%s", before, after)
+	}
+
+	// The command checks access as the service's user, and the advice works.
+	m.mount("/mnt/backup", "100m")
+	const set = "partd config set backup_dir /mnt/backup/registry"
+	out, err := m.try(set)
+	_, fix, advised := strings.Cut(out, "check the directories above it, and run: ")
+	if err == nil || !advised {
+		t.Fatalf("a directory of root is not refused:\n%s", out)
+	}
+	fix, _, _ = strings.Cut(fix, "\n")
+	m.run(fix + " && " + set + " && systemctl restart partstore")
+	m.until("ls /mnt/backup/registry/*.backup")
+
+	m.run("partd config set backup_dir off && systemctl stop partstore && rm -rf /var/lib/partstore/data/backups")
+	m.run("systemctl start partstore && partctl wait --for healthy && partctl doctor | grep 'backup_dir is off'")
+	m.run("[ ! -e /var/lib/partstore/data/backups ]")
+}
+
+func TestConfigKeysFindsARunningNodeWithoutThePackage(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	m.run(`rm -r /etc/partstore && partd config keys | grep -x "AWS_ACCESS_KEY_ID=$AWS_ACCESS_KEY_ID"`)
+	m.refusesWith("systemctl stop partstore && partd config keys", "add --data-dir")
+}
