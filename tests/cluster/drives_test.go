@@ -23,14 +23,17 @@ func driveOf(dataDir string) string { return dataDir + "-drive" }
 
 // startDrives starts three nodes of two drives each. The directory of the second
 // drive is always there, as a mount point is.
-func startDrives(t *testing.T) *testcluster.Cluster {
+//
+// A restart can take longer than a short grace. The node's slots then move to the other
+// nodes, and the cluster is degraded until they have moved back.
+func startDrives(t *testing.T, grace time.Duration) *testcluster.Cluster {
 	t.Helper()
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {
 		cfg.StoreDirs = []string{driveOf(cfg.DataDir)}
 		if err := os.MkdirAll(cfg.StoreDirs[0], 0o700); err != nil {
 			t.Error(err)
 		}
-		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace = time.Second, 300*time.Millisecond, 100*time.Millisecond
+		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace = grace, 300*time.Millisecond, 100*time.Millisecond
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	return c
@@ -73,7 +76,7 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 // does not take the mount point for a new drive, and makes the chunks anew. A
 // drive that is put in its place is filled. Nodes fail as a whole as before.
 func TestADriveIsLostAndReplaced(t *testing.T) {
-	c := startDrives(t)
+	c := startDrives(t, time.Second)
 	objects := map[string][]byte{}
 	for i, sizes := range [][]int{{1}, {64<<10 + 1}, {1 << 20}, {4 << 20, 100_000}} {
 		key := fmt.Sprintf("object-%d", i)
@@ -91,7 +94,10 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 	c.Must(os.Rename(driveOf(c.Dir(2)), driveOf(c.Dir(2))+"-away"))
 	c.Must(c.Start(2))
 	c.WaitReady()
-	checkDrives(t, c, objects)
+	rnd := testrand.New(t)
+	for i := 1; i <= c.Nodes; i++ {
+		checkAll(t, c, rnd, i, objects)
+	}
 	c.Await("the cluster says which drive is missing", func() error {
 		s, err := secondStore(c, 2)
 		status, statusErr := adminOf(c, 3).Status(t.Context())
@@ -105,7 +111,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 		t.Errorf("the mount point holds %v (%v)", entries, err)
 	}
 	changeRepair(c, 1, metadata.RepairResume)
-	c.Eventually("the cluster is whole again", func() bool { _, ok := saysOK(c, 3); return ok })
+	awaitHealthy(c, 3)
 	waitUntilWhole(c, 3, objects)
 	checkDrives(t, c, objects)
 
@@ -129,11 +135,10 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 		}
 		return nil
 	})
-	c.Eventually("the cluster is whole with them", func() bool { _, ok := saysOK(c, 1); return ok })
+	awaitHealthy(c, 1)
 	waitUntilWhole(c, 1, objects)
 	checkDrives(t, c, objects)
 	c.Must(c.Kill(2))
-	rnd := testrand.New(t)
 	for key, want := range objects {
 		awaitExact(t, c, rnd, 3, key, want)
 	}
@@ -142,7 +147,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 // A drive that goes away under a running node is missed like one that was not there when
 // it started, and is used again once it is back.
 func TestADriveGoesAwayAndComesBack(t *testing.T) {
-	c := startDrives(t)
+	c := startDrives(t, time.Second)
 	objects := map[string][]byte{"object": uploadWhole(t, c, others(3), "object", 1, 4<<20, 100_000)}
 	drive, away := driveOf(c.Dir(2)), driveOf(c.Dir(2))+"-away"
 	await := func(state admin.StoreState, fault bool) {
@@ -190,58 +195,79 @@ func awaitGivenUp(c *testcluster.Cluster, i int, want bool) {
 	})
 }
 
+// awaitStore waits until a drive of node 2 satisfies ok, and returns it.
+func awaitStore(c *testcluster.Cluster, id layout.StoreID, what string, ok func(admin.Store) bool) (found admin.Store) {
+	c.T.Helper()
+	c.Await(what, func() error {
+		stores := nodeNamed(c, 1, 2).Stores
+		if found = stores[slices.IndexFunc(stores, func(s admin.Store) bool { return s.ID == id })]; !ok(found) {
+			return fmt.Errorf("%+v", found)
+		}
+		return nil
+	})
+	return found
+}
+
+func inService(s admin.Store) bool { return s.State == admin.StoreUp && s.Duty == "in" && s.Slots > 0 }
+
+func awaitHealthy(c *testcluster.Cluster, through int) {
+	c.T.Helper()
+	c.Eventually("health is ok", func() bool { _, ok := saysOK(c, through); return ok })
+}
+
+func restartNode(c *testcluster.Cluster, i int) {
+	c.T.Helper()
+	c.Must(c.Stop(i))
+	c.Must(c.Start(i))
+	c.WaitReady()
+}
+
 // A drive that was declared lost by mistake is there after a restart: while others
-// still need what it has, and when it was taken back. One that the node does not know
-// of any more, as earlier programs left it, counts as missing until the next start.
+// still need what it has, and when it was taken back.
 func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
-	c := startDrives(t)
+	c := startDrives(t, time.Hour)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
 	drive, err := secondStore(c, 2)
 	c.Must(err)
-	look := func() admin.Store {
-		stores := nodeNamed(c, 1, 2).Stores
-		return stores[slices.IndexFunc(stores, func(s admin.Store) bool { return s.ID == drive.ID })]
-	}
 	decide := func(duty string) {
 		t.Helper()
-		_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: duty, Version: look().Version, Reason: "test", NoRoom: true})
+		_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: duty, Version: drive.Version, Reason: "test", NoRoom: true})
 		c.Must(err)
 		awaitGivenUp(c, 2, duty == "dead")
-	}
-	restart := func(change func(*datadir.Identity)) {
-		t.Helper()
-		c.Must(c.Stop(2))
-		id, err := datadir.Load(c.Dir(2), "node2")
-		c.Must(err)
-		change(&id)
-		c.Must(datadir.Save(c.Dir(2), id))
-		c.Must(c.Start(2))
-		c.WaitReady()
-	}
-	await := func(what string, ok func(admin.Store) bool) {
-		t.Helper()
-		c.Await(what, func() error {
-			if s := look(); !ok(s) {
-				return fmt.Errorf("%+v", s)
-			}
-			return nil
-		})
 	}
 
 	changeRepair(c, 1, metadata.RepairPause)
 	decide("dead")
-	await("its slots leave", func(s admin.Store) bool { return s.Slots == 0 && s.Leaving > 0 })
-	restart(func(*datadir.Identity) {})
-	await("the drive still gives what it has", func(s admin.Store) bool { return s.State == admin.StoreUp && s.Leaving > 0 })
+	awaitStore(c, drive.ID, "its slots leave", func(s admin.Store) bool { return s.Slots == 0 && s.Leaving > 0 })
+	restartNode(c, 2)
+	drive = awaitStore(c, drive.ID, "the drive still gives what it has", func(s admin.Store) bool { return s.State == admin.StoreUp && s.Leaving > 0 })
 	changeRepair(c, 1, metadata.RepairResume)
 
 	decide("in")
-	restart(func(*datadir.Identity) {})
-	await("the drive is back", func(s admin.Store) bool { return s.State == admin.StoreUp && s.Duty == "in" && s.Slots > 0 })
+	restartNode(c, 2)
+	awaitStore(c, drive.ID, "the drive is back", inService)
+	awaitHealthy(c, 1)
+	checkDrives(t, c, map[string][]byte{"object": object})
+}
 
-	restart(func(id *datadir.Identity) { id.Stores = nil })
-	await("the drive is missing", func(s admin.Store) bool { return s.State == admin.StoreDown && s.Duty == "out" && s.Slots == 0 })
-	restart(func(*datadir.Identity) {})
-	await("the drive is back again", func(s admin.Store) bool { return s.State == admin.StoreUp && s.Duty == "in" && s.Slots > 0 })
+// Earlier releases could drop a drive from the node's identity. It counts as missing until the next start.
+func TestAForgottenDriveIsFoundAgain(t *testing.T) {
+	c := startDrives(t, time.Second)
+	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
+	drive, err := secondStore(c, 2)
+	c.Must(err)
+
+	c.Must(c.Stop(2))
+	id, err := datadir.Load(c.Dir(2), "node2")
+	c.Must(err)
+	id.Stores = nil
+	c.Must(datadir.Save(c.Dir(2), id))
+	c.Must(c.Start(2))
+	c.WaitReady()
+	awaitStore(c, drive.ID, "the drive is missing", func(s admin.Store) bool { return s.State == admin.StoreDown && s.Duty == "out" && s.Slots == 0 })
+
+	restartNode(c, 2)
+	awaitStore(c, drive.ID, "the drive is back", inService)
+	awaitHealthy(c, 1)
 	checkDrives(t, c, map[string][]byte{"object": object})
 }
