@@ -43,8 +43,8 @@ node's identity and targets.
 
 Nothing is deleted: existing data moves to before-restore-TIME in its directory,
 so the drives need space for both. If the command is interrupted, run it again.
-The exit status is 3 if some objects could not be restored, or if the service
-is not healthy or has a listen address that this machine lacks.`,
+The exit status is 3 if some objects, keys or settings could not be restored, or
+if the service is not healthy or has a listen address that this machine lacks.`,
 		Example: `  partctl backup restore /mnt/backup/node1
   partctl backup restore /mnt/backup/node1 --backup 12 --replace
   partctl backup restore /mnt/backup/node1 --data-dir /srv/trial`,
@@ -123,7 +123,7 @@ func (r *nodeRestore) run(ctx context.Context, d *nodebackup.Dir, m *nodebackup.
 		progress.end()
 	}
 	err = errors.Join(err, r.print(result, func(w io.Writer) { result.write(w, plan) }))
-	return degradedIf(done.Damage.LostParts > 0 || starts && result.Health != admin.HealthOK, err)
+	return degradedIf(done.Damage.LostParts > 0 || len(done.Omissions) > 0 || starts && result.Health != admin.HealthOK, err)
 }
 
 func (r *nodeRestore) approve(ctx context.Context, plan *nodebackup.Restore, m *nodebackup.Manifest, inCluster bool) error {

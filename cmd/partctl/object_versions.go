@@ -163,7 +163,7 @@ func (e *env) undelete(ctx context.Context, c *admin.Client, r admin.UndeleteReq
 	for {
 		page, err := admin.Undelete.Call(ctx, c, r)
 		if err != nil && r.After != "" && !r.DryRun {
-			err = fmt.Errorf("%w; at least %d objects were undeleted, and you can repeat the command", err, all.Undeleted)
+			err = fmt.Errorf("%w; undeleted at least %s; you can repeat the command", err, countObjects(all.Undeleted))
 		}
 		if err != nil {
 			return all, err

@@ -567,7 +567,7 @@ func TestEveryCommandSaysThatABackupLacksUnmigratedObjects(t *testing.T) {
 	m.ctl(3, words("backup", "create", dir), omission, "INCOMPLETE")
 	m.ctl(3, words("backup", "verify", dir), omission, "INCOMPLETE")
 	m.ctl(0, words("backup", "list", dir), "INCOMPLETE")
-	m.ctl(0, words("backup", "restore", dir, "--data-dir", filepath.Join(t.TempDir(), "trial")), omission)
+	m.ctl(3, words("backup", "restore", dir, "--data-dir", filepath.Join(t.TempDir(), "trial")), omission)
 }
 
 func TestTheLastBackupWithALostKeyIsKept(t *testing.T) {
@@ -590,6 +590,7 @@ func TestTheLastBackupWithALostKeyIsKept(t *testing.T) {
 	m.ctl(3, words("backup", "create", dir), "4 objects, uploads, access keys or targets cannot be decrypted", "INCOMPLETE")
 	m.ctl(3, words("backup", "create", dir), "Deleted the old backup 2")
 	m.ctl(3, words("backup", "verify", dir), "cannot be decrypted")
+	m.ctl(3, words("backup", "restore", dir, "--data-dir", filepath.Join(t.TempDir(), "keyless")), "cannot be decrypted")
 	p.end(syscall.SIGTERM)
 
 	trial := filepath.Join(t.TempDir(), "trial")
