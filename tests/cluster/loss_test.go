@@ -141,6 +141,20 @@ func TestAnyTwoStoresMayBeDamaged(t *testing.T) {
 	})
 }
 
+// uploadWithoutTwo repeats an upload that gets 503. With two drives gone, that is the correct
+// response while a third one seems offline, as it can on a busy machine.
+func uploadWithoutTwo(c *testcluster.Cluster, nodes []int, key string, seed uint64) (body []byte) {
+	c.T.Helper()
+	c.Await(key, func() (err error) {
+		body, err = upload(c.T.Context(), c, nodes, key, seed, 4<<20, 70_000)
+		if qsclient.StatusOf(err) != http.StatusServiceUnavailable {
+			c.Must(err, key)
+		}
+		return err
+	})
+	return body
+}
+
 func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t)
@@ -150,7 +164,11 @@ func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
 		undoI, undoJ := remove(t, c, i), remove(t, c, j)
 		checkAll(t, c, rnd, other, objects)
 		key := fmt.Sprintf("uploaded without %d and %d", i, j)
-		body := uploadWhole(t, c, others(6), key, rnd.Uint64(), 4<<20, 70_000)
+		var body []byte
+		c.Await(key+" is whole", func() error {
+			body = uploadWithoutTwo(c, others(6), key, rnd.Uint64())
+			return whole(c, 1, key)
+		})
 		checkExact(t, c, rnd, other, key, body)
 		undoI() // which takes what the two got meanwhile
 		undoJ()
@@ -170,14 +188,7 @@ func TestAnyTwoNodesMayStop(t *testing.T) {
 			checkAll(t, c, rnd, node, objects)
 		}
 		key := fmt.Sprintf("uploaded without %d and %d", i, j)
-		var body []byte
-		c.Await(key, func() (err error) { // with two down, one more that seems to be is one too many: come back
-			body, err = upload(t.Context(), c, left, key, rnd.Uint64(), 4<<20, 70_000)
-			if qsclient.StatusOf(err) != http.StatusServiceUnavailable {
-				c.Must(err, key)
-			}
-			return err
-		})
+		body := uploadWithoutTwo(c, left, key, rnd.Uint64())
 		checkExact(t, c, rnd, other, key, body)
 		c.Must(c.Start(i))
 		c.Must(c.Start(j))

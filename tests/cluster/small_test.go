@@ -87,8 +87,7 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 	}
 
 	next := layout.Scheme{Data: 3, Parity: 3}
-	_, err := adminOf(c, 1).ChangeScheme(t.Context(), admin.SchemeChange{To: next})
-	c.Must(err)
+	setScheme(c, 1, next)
 	for key := range objects {
 		c.Await(key+" is re-encoded", func() error {
 			p := onlyPart(c, key)
