@@ -57,9 +57,28 @@ func (s *Sender) CopyBack(ctx context.Context, dest *remote.Client, c metadata.C
 	has, err := from.versions(ctx, key, 0)
 	for i := len(has) - 1; i >= 0 && err == nil; i-- { // oldest first, so that each supersedes the one before
 		effect := Effect{Key: key, Version: has[i].ID}
-		if effect.Action, effect.Reason, err = s.copyBack(ctx, from, c, has[i], dryRun); err == nil && effect.Action != "" {
-			report(effect)
+		if effect.Action, effect.Reason, err = s.copyBack(ctx, from, c, has[i], dryRun); err != nil || effect.Action == "" {
+			continue
 		}
+		effect.Reason = cmp.Or(effect.Reason, has[i].markerNote())
+		if report(effect); i == 0 && effect.Action == ActionCopy {
+			err = s.checkOrder(ctx, from, c, has[0], report)
+		}
+	}
+	return err
+}
+
+// checkOrder reports a conflict if the replica's current version sorts below one that was written
+// earlier. That happens while a restore has left the change numbers ahead of the clock.
+func (s *Sender) checkOrder(ctx context.Context, from client, c metadata.Consumer, e entry, report func(Effect)) error {
+	own, found, err := currentVersion(ctx, s.Objects, c.Bucket, e.Key)
+	if err != nil || !found || own.Seq <= e.Seq {
+		return err
+	}
+	v, _, err := from.describe(ctx, e)
+	if err == nil && v.Modified.After(own.Modified) {
+		report(Effect{Key: e.Key, Version: e.ID, Action: ActionConflict,
+			Reason: "it is newer than this bucket's current version, but does not become current; repeat that write or delete here"})
 	}
 	return err
 }

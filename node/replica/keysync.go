@@ -85,16 +85,16 @@ func (k *keySync) keepGoing(err error) error {
 // settle decides about the versions that only the replica has. It begins with the oldest, so that the
 // replica never shows an old version as current.
 func (k *keySync) settle(ctx context.Context, extra []entry) (err error) {
-	var current uint64
+	var current metadata.Object
 	var exists bool
 	if k.bucket.Name != "" && !k.rule.Deletes {
-		current, exists, err = currentSeq(ctx, k.Objects, k.bucket.Name, k.key)
+		current, exists, err = currentVersion(ctx, k.Objects, k.bucket.Name, k.key)
 	}
 	// Removing a marker destroys nothing, but it must not bring back a key that the source lacks.
 	keepMarkers := !exists && slices.ContainsFunc(extra, func(e entry) bool { return !e.Marker })
 	for i := len(extra) - 1; i >= 0 && err == nil; i-- {
 		e := extra[i]
-		hides := exists && e.Seq >= current
+		hides := exists && e.Seq >= current.Seq
 		if k.rule.Deletes || hides && k.rule.Prune || e.Marker && !keepMarkers {
 			err = k.keepGoing(k.delete(ctx, e))
 			continue
@@ -199,7 +199,8 @@ func (k *keySync) remove(ctx context.Context, e entry, op string) (err error) {
 	if err := k.Objects.Doubt(metadata.ErrVersionNotFound); errors.Is(err, object.ErrMayExist) {
 		return err
 	}
-	if op == OpDelete && k.previewed(e.ID, ActionDelete) {
+	if op == OpDelete && k.preview != nil {
+		k.preview(Effect{Key: k.key, Version: e.ID, Action: ActionDelete, Reason: e.markerNote()})
 		return nil
 	}
 	var change uint64

@@ -86,7 +86,15 @@ type Effect struct {
 	Key     string
 	Version metadata.VersionID // "" in an ordinary bucket
 	Action  Action
-	Reason  string // for a conflict
+	Reason  string // for a conflict, or to point out a delete marker
+}
+
+// markerNote tells a delete marker from data in a list of effects.
+func (e entry) markerNote() string {
+	if e.Marker {
+		return "a delete marker"
+	}
+	return ""
 }
 
 // sourceBucket returns the bucket of a consumer, or the zero value if it has been deleted.
@@ -159,11 +167,11 @@ func eachVersion(ctx context.Context, objects *object.Service, bucket, key strin
 	}
 }
 
-// currentSeq returns the change number of a key's current version, if it has one.
-func currentSeq(ctx context.Context, objects *object.Service, bucket, key string) (seq uint64, found bool, err error) {
+// currentVersion returns the current version or delete marker of a key, if it has one.
+func currentVersion(ctx context.Context, objects *object.Service, bucket, key string) (_ metadata.Object, found bool, err error) {
 	page, err := objects.ListVersions(ctx, bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: key, Limit: 1}})
 	if err != nil || len(page.Versions) == 0 || page.Versions[0].Key != key {
-		return 0, false, err
+		return metadata.Object{}, false, err
 	}
-	return page.Versions[0].Seq, true, nil
+	return page.Versions[0].Object, true, nil
 }

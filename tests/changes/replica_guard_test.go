@@ -1,6 +1,8 @@
 package changes
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 var (
@@ -174,6 +178,43 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 	d.wantIdleAndExact("after failing back", back)
 	if puts.Load() != 1 || len(back.mustListVersions()) != 23 {
 		t.Errorf("%d versions were sent, and the first site has %d; want 1 and 23", puts.Load(), len(back.mustListVersions()))
+	}
+}
+
+// A restore moves the change numbers ahead of the clock, so the two sites' versions do not sort by time.
+func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
+	source, d := replicated(t, true, markersOn, deletesOn)
+	first, second, ctx := source.site, d.site, t.Context()
+	source.ok("PUT", "shared", "", "x")
+	source.awaitIdle()
+	second.Must(second.admin(1).PromoteReplica(ctx, "photos"))
+	var backup bytes.Buffer
+	second.Must(second.admin(1).RegistryBackup(ctx, &backup))
+	second.whileStopped(func() {
+		report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {})
+		second.Must(err)
+		dir, err := datadir.Open(second.Dir(1), "")
+		second.Must(err)
+		_, err = dir.Restore(report.BackupInfo, &backup, func(int) {})
+		second.Must(errors.Join(err, dir.Close()))
+	})
+	source.ok("PUT", "in order", "", "older")
+	d.ok("PUT", "out of order", "", "older")
+	time.Sleep(2 * time.Millisecond) // version times are in milliseconds
+	d.ok("PUT", "in order", "", "newer")
+	newer := source.ok("PUT", "out of order", "", "newer")
+
+	source.ok("DELETE", "", "replication", "")
+	first.Must(first.admin(1).ReuseAsReplica(ctx, "photos"))
+	back := second.addDestination("back", first.s3URL(1), "photos", false)
+	d.replicate(ruleTo("back", markersOn, deletesOn))
+	d.awaitState(admin.FeedDiverged, "")
+	for _, dryRun := range []bool{true, false} {
+		d.wantReview(copyBack, back, dryRun, "copy in order", "copy out of order", "conflict out of order")
+	}
+	d.wantBody("in order", "newer")
+	if got := d.ok("GET", "out of order", versionOf(newer), "").body; got != "newer" {
+		t.Errorf("the conflicting version has %q", got)
 	}
 }
 
