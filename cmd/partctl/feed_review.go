@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -115,7 +116,7 @@ func (e *env) printReview(r review, summary string) error {
 	return degradedIf(r.Conflict > 0, e.print(r, func(w io.Writer) {
 		fmt.Fprintln(w, summary)
 		if r.Conflict > 0 {
-			fmt.Fprintf(w, "%d left unchanged, as listed under \"conflict\".\n", r.Conflict)
+			fmt.Fprintf(w, "%s to resolve; see the list above.\n", countOf(r.Conflict, "conflict"))
 		}
 	}))
 }
@@ -128,8 +129,12 @@ func newFeedCopyBack(e *env) *cobra.Command {
 bucket, with their IDs, times, tags and locks. Run this on the source, after it
 has lost changes and before "partctl feed resume". The replica is not changed.
 
-Without versioning, the replica's object replaces an older one here. A newer one
-stays and is listed as a conflict; the exit status is then 3. You can repeat the
+It also brings back what was removed on purpose, such as the delete marker of an
+undeleted object. It skips changed tags and locks of versions that both sides have.
+
+Without versioning, the replica's object replaces an older one here. What cannot
+be copied, or put in the order of its time, is listed as a conflict; the exit
+status is then 3. Resolve conflicts before you resume. You can repeat the
 command. The target's key needs s3:GetObjectVersion.`,
 		Example: "  partctl feed copy-back photos --dry-run\n  partctl feed copy-back photos --prefix albums/",
 	}, func(ctx context.Context, c *admin.Client, req admin.ReviewRequest) error {
@@ -141,7 +146,7 @@ command. The target's key needs s3:GetObjectVersion.`,
 		if req.DryRun {
 			verb = "Nothing was done. Would copy back"
 		}
-		return e.printReview(r, fmt.Sprintf("%s %d versions, %d of them in place of older objects.", verb, r.Copy+r.Overwrite, r.Overwrite))
+		return e.printReview(r, fmt.Sprintf("%s %s, %d in place of older objects.", verb, countOf(r.Copy+r.Overwrite, "version"), r.Overwrite))
 	})
 }
 
@@ -230,24 +235,26 @@ type resumePreview struct {
 	Replications []review `json:"replications"`
 }
 
-// previewResume compares the replications that a resume would affect.
+// previewResume compares the replications that a resume would affect. Like a resume, it continues
+// past those that fail.
 func (e *env) previewResume(ctx context.Context, c *admin.Client, bucket string) (all []review, err error) {
 	consumers, err := replications(ctx, c, bucket)
 	if err == nil && bucket != "" && len(consumers) == 0 {
 		_, err = c.ReplicaStatus(ctx, bucket) // it fails if there is no such bucket
 	}
 	all = []review{}
-	for i := 0; i < len(consumers) && err == nil; i++ {
-		to := consumers[i]
+	for _, to := range consumers {
 		if bucket == "" && to.State != admin.FeedPaused && to.State != admin.FeedDiverged {
 			continue
 		}
-		var r review
 		req := admin.ReviewRequest{Bucket: to.Bucket, Target: to.Target, DryRun: true}
-		r, err = e.review(ctx, c.PreviewResume, req, func(effect admin.ReviewEffect) bool { return effect.Action != "copy" })
-		if all = append(all, r); err == nil && e.output != formJSON {
-			fmt.Fprintf(e.out, "%s to %s: would delete %d versions, overwrite %d, and replace the tags or lock of %d.\n",
-				terminal.Word(r.Bucket), terminal.Word(r.Target), r.Delete, r.Overwrite, r.Update)
+		r, failed := e.review(ctx, c.PreviewResume, req, func(effect admin.ReviewEffect) bool { return effect.Action != "copy" })
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if all, err = append(all, r), errors.Join(err, failed); failed == nil && e.output != formJSON {
+			fmt.Fprintf(e.out, "%s to %s: would delete %s, overwrite %d, and replace the tags or lock of %d.\n",
+				terminal.Word(r.Bucket), terminal.Word(r.Target), countOf(r.Delete, "version"), r.Overwrite, r.Update)
 		}
 	}
 	return all, err

@@ -163,7 +163,7 @@ func (e *env) undelete(ctx context.Context, c *admin.Client, r admin.UndeleteReq
 	for {
 		page, err := admin.Undelete.Call(ctx, c, r)
 		if err != nil && r.After != "" && !r.DryRun {
-			err = fmt.Errorf("%w; undeleted at least %s; you can repeat the command", err, countObjects(all.Undeleted))
+			err = fmt.Errorf("%w; undeleted at least %s; you can repeat the command", err, countOf(all.Undeleted, "object"))
 		}
 		if err != nil {
 			return all, err
@@ -196,25 +196,18 @@ func (u undeleted) summary(bucket string) string {
 	if u.Done {
 		verb = "Undeleted"
 	}
-	lines := []string{fmt.Sprintf("%s %s in %s.", verb, countObjects(u.Undeleted), terminal.Word(bucket))}
+	lines := []string{fmt.Sprintf("%s %s in %s.", verb, countOf(u.Undeleted, "object"), terminal.Word(bucket))}
 	if u.Undeleted+u.Failed == 0 {
 		lines[0] = "Found nothing to undelete in " + terminal.Word(bucket) + "."
 	}
 	if u.Failed > 0 {
-		lines = append(lines, fmt.Sprintf("Could not undelete %s that changed at the same time.", countObjects(u.Failed)))
+		lines = append(lines, fmt.Sprintf("Could not undelete %s that changed at the same time.", countOf(u.Failed, "object")))
 	}
 	if u.Earlier > 0 {
-		lines = append(lines, fmt.Sprintf("Skipped %s deleted before --since.", countObjects(u.Earlier)))
+		lines = append(lines, fmt.Sprintf("Skipped %s deleted before --since.", countOf(u.Earlier, "object")))
 	}
 	if u.NoVersion > 0 {
-		lines = append(lines, fmt.Sprintf("Skipped %s with only delete markers and no data left.", countObjects(u.NoVersion)))
+		lines = append(lines, fmt.Sprintf("Skipped %s with only delete markers and no data left.", countOf(u.NoVersion, "object")))
 	}
 	return strings.Join(lines, "\n")
-}
-
-func countObjects(n int) string {
-	if n == 1 {
-		return "1 object"
-	}
-	return fmt.Sprintf("%d objects", n)
 }

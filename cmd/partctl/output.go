@@ -149,3 +149,11 @@ func (e *env) warn(warnings []string) {
 		fmt.Fprintln(terminal.NewWriter(e.err), "warning:", warning)
 	}
 }
+
+// countOf returns "1 object" or "2 objects".
+func countOf[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
