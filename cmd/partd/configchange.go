@@ -230,6 +230,9 @@ func (c *settingsChange) cautions(before, after verdict) (warnings []string) {
 			whose = "the service"
 		}
 		warnings = append(warnings, addressCautions(v, before.values)...)
+		if v.key == "scheme" && after.hasCluster {
+			warnings = append(warnings, `scheme: this setting applies only to a new cluster; to change the scheme of this one, use "partctl scheme set"`)
+		}
 		switch {
 		case strings.HasPrefix(v.origin, "environment"):
 			warnings = append(warnings, fmt.Sprintf("%s: the environment of %s sets this too (%s), and overrides the file", v.key, whose, envName(v.key)))

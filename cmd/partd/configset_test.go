@@ -90,6 +90,12 @@ func TestConfigSetRefusesAndKeepsTheFile(t *testing.T) {
 	}
 }
 
+func TestConfigSetExplainsAMissingFile(t *testing.T) {
+	if status, out := change(t, filepath.Join(t.TempDir(), "absent.yaml"), "", "set", "gc_grace", "1h"); status != 1 || !strings.Contains(out, "create an empty file") {
+		t.Errorf("status %d: %s", status, out)
+	}
+}
+
 func TestConfigSetRepairsOneErrorAtATime(t *testing.T) {
 	path := writeFile(t, "gc_grace: soon\nmax_buckets: many\n")
 	if status, out := change(t, path, "", "set", "gc_grace", "1h"); status != exitError || !strings.Contains(out, "max_buckets") {

@@ -19,7 +19,9 @@ const maxSettingsFile = 4 << 20
 // Readers see the old or the new content, also after a crash. Concurrent calls take turns.
 func updateFile(path string, change func(old []byte) ([]byte, error)) error {
 	path, err := filepath.EvalSymlinks(path)
-	if err != nil {
+	if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("the settings file does not exist; check its path, or create an empty file first: %w", err)
+	} else if err != nil {
 		return err
 	}
 	dir, err := os.Open(filepath.Dir(path))

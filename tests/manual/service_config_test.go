@@ -49,6 +49,9 @@ func TestConfigSetRefusesWhatWouldStopTheService(t *testing.T) {
 	m.run(`cp before /etc/partstore/partstore.yaml
 		echo 'sealing_keys: mistyped' >>/etc/partstore/partstore.yaml
 		partd config unset sealing_keys`)
+	if out := m.run("partd config set scheme auto"); !strings.Contains(out, "partctl scheme set") {
+		t.Errorf("no warning that the setting does not change this cluster:\n%s", out)
+	}
 }
 
 // The unit's environment, which only root can read, names another data directory than the settings file.
