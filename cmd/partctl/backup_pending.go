@@ -26,23 +26,29 @@ func pendingCommand(what string, args ...string) pendingStep {
 const (
 	spaceHeld       = "The space of deleted objects is not freed"
 	releaseAdvice   = ". After you have checked your objects, run"
-	replicationRisk = `. Resuming can destroy newer objects in the replicas, unless you first save them with "partctl feed copy-back BUCKET". To list them, run`
+	replicationRisk = ". To list the versions, tags and locks that only the replicas have, run"
+	copyBackAdvice  = "If it lists tags or locks (update), set them again here. If it lists versions, save them"
+	resumeRisk      = ", which destroys what the dry run still lists, run"
 )
 
-// pendingAfter lists what is paused or held once a backup is restored.
-func pendingAfter(report metadata.BackupReport, upgradeHeld bool) []pendingStep {
+// pendingAfter lists what is paused or held once a backup is restored, in the order to follow.
+// The replicas come before the release, because they may have locks that the backup lacks.
+func pendingAfter(report metadata.BackupReport, upgradeHeld bool) (steps []pendingStep) {
 	held, p := spaceHeld, report.Pending
 	if len(report.LockBuckets) > 0 {
 		held += ", and no version can be deleted in " + someBuckets(report.LockBuckets)
 	}
-	steps := []pendingStep{pendingCommand(held+releaseAdvice, "registry", "release")}
 	resume := "Notifications are paused for " + someBuckets(p.Notifications)
 	if len(p.Replications) > 0 {
 		steps = append(steps, pendingCommand("Replication is paused for "+someBuckets(p.Replications)+replicationRisk, "feed", "resume", "--dry-run"))
-		if resume += ". To resume them and replication, run"; len(p.Notifications) == 0 {
-			resume = "To resume replication, run"
+		if resume += ". To resume them and replication" + resumeRisk; len(p.Notifications) == 0 {
+			resume = "To resume replication" + resumeRisk
 		}
 	}
+	for _, bucket := range p.Replications {
+		steps = append(steps, pendingCommand(copyBackAdvice, "feed", "copy-back", bucket))
+	}
+	steps = append(steps, pendingCommand(held+releaseAdvice, "registry", "release"))
 	if len(p.Notifications)+len(p.Replications) > 0 {
 		steps = append(steps, pendingCommand(resume, "feed", "resume"))
 	}
@@ -64,9 +70,10 @@ func pendingAfter(report metadata.BackupReport, upgradeHeld bool) []pendingStep 
 // pendingAfterRecovery lists what every recovery pauses. Other pauses are as they were.
 func pendingAfterRecovery() []pendingStep {
 	return []pendingStep{
-		pendingCommand(spaceHeld+releaseAdvice, "registry", "release"),
 		pendingCommand("Any replication is paused"+replicationRisk, "feed", "resume", "--dry-run"),
-		pendingCommand("Any notifications are paused. To resume them and replication, run", "feed", "resume"),
+		pendingCommand(copyBackAdvice, "feed", "copy-back", "BUCKET"),
+		pendingCommand(spaceHeld+releaseAdvice, "registry", "release"),
+		pendingCommand("Any notifications are paused. To resume them and replication"+resumeRisk, "feed", "resume"),
 	}
 }
 
@@ -83,8 +90,11 @@ func someBuckets(names []string) string {
 
 func writePending(w io.Writer, steps []pendingStep) {
 	fmt.Fprintln(w, "\nStill paused or held:")
-	for _, s := range steps {
-		fmt.Fprintf(w, "  %s:\n    %s\n", s.What, terminal.Command(s.Command))
+	for i, s := range steps {
+		if i == 0 || s.What != steps[i-1].What {
+			fmt.Fprintf(w, "  %s:\n", s.What)
+		}
+		fmt.Fprintf(w, "    %s\n", terminal.Command(s.Command))
 	}
 }
 

@@ -93,7 +93,8 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 const revocationWarning = `
 Warning: access keys, users, sessions and permissions that were disabled, deleted or revoked after
 the backup work again after the restore. Check "partctl key list" and "partctl user list", and revoke
-them again before you let clients in.`
+them again before you let clients in. Lifecycle rules that were removed since apply again too;
+check "partctl lifecycle show BUCKET".`
 
 // restoreResult is a takeoverResult with what an operator must know about the backup.
 type restoreResult struct {

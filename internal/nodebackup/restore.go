@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -277,7 +278,13 @@ func (r *Restore) swap() (moved []string, _ error) {
 			if err := moveAll(old, dir, aside); err != nil {
 				return nil, err
 			}
-			moved = append(moved, aside)
+		}
+		asides, err := fs.Glob(os.DirFS(dir), datadir.ReplacedPrefix+"*") // an interrupted run may have left one too
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range asides {
+			moved = append(moved, filepath.Join(dir, name))
 		}
 		entries, err := os.ReadDir(staged(dir))
 		if err != nil {

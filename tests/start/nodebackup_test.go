@@ -505,7 +505,9 @@ func TestInterruptedBackupsAndRestoresLoseNothing(t *testing.T) {
 	if p := all[1].partd("serve"); p.wait() == 0 || !strings.Contains(p.err.String(), "has not finished") {
 		t.Fatalf("a node starts from mixed files: %s", p.err.String())
 	}
-	all[1].ctl(0, words("backup", "restore", dir, "--data-dir", all[1].dir, "--backup", "1"))
+	earlier := filepath.Join(all[1].dir, datadir.ReplacedPrefix+"interrupted")
+	must(t, os.Mkdir(earlier, 0o700))
+	all[1].ctl(0, words("backup", "restore", dir, "--data-dir", all[1].dir, "--backup", "1"), earlier)
 	all[1].partd("serve").ready()
 	root.on(all[1]).wantAll(objects, 100, size)
 }

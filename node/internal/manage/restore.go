@@ -92,7 +92,7 @@ func (o *Operator) explainRestore(ctx context.Context, bucket string, err error)
 		if readErr != nil {
 			return err
 		}
-		return fmt.Errorf("%w, which is %s. Earlier history is incomplete, because versions were deleted permanently, versioning was not yet enabled, "+
+		return fmt.Errorf("%w, which is %s. Earlier history is incomplete, because versions were deleted permanently, objects were undeleted, versioning was not yet enabled, "+
 			"or a wrong clock was corrected. Choose that time or a later one, or add --inexact", err, horizon.Format(time.RFC3339Nano))
 	}
 	return namingBucket(err, bucket)
