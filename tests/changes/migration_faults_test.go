@@ -24,6 +24,11 @@ type faultyMigration struct {
 	writes    int
 	own       []storedVersion    // what clients wrote, newest first
 	hidden    map[[2]string]bool // keys and version IDs that clients have deleted or overwritten
+
+	// There is one damage for the whole run. A second one could repeat the bytes of the first,
+	// and a migration accepts two identical reads.
+	damage fault
+	broken atomic.Int64 // how many more requests the source gets wrong
 }
 
 // Clients write while the source is changed, cut short, rolled back, hidden and damaged. Pass -for to
@@ -42,6 +47,7 @@ func TestMigrationUnderFaults(t *testing.T) {
 }
 
 func (m *faultyMigration) run() {
+	m.damage = damaging(func(*http.Request) bool { return m.broken.Add(-1) >= 0 })
 	for range 40 {
 		m.changeSource()
 	}
@@ -109,14 +115,13 @@ func (m *faultyMigration) cutShort() {
 
 // breakSource hides the source behind a proxy, or damages its data, for some requests.
 func (m *faultyMigration) breakSource() {
-	var left atomic.Int64
-	left.Store(1 + m.rng.Int64N(6))
+	m.broken.Store(1 + m.rng.Int64N(6))
 	if m.rng.IntN(2) == 0 {
-		m.inject(damaging(func(*http.Request) bool { return left.Add(-1) >= 0 }))
+		m.inject(m.damage)
 		return
 	}
 	m.inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if left.Add(-1) >= 0 {
+		if m.broken.Add(-1) >= 0 {
 			next = http.NotFoundHandler()
 		}
 		next.ServeHTTP(w, r)
