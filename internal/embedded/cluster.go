@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/ports"
 	"github.com/partstore/partstore/node"
 )
 
@@ -41,7 +42,8 @@ type Config struct {
 // so on. Methods may be called concurrently, but not for the same node.
 type Cluster struct {
 	cfg   Config
-	ports []ports // of node i+1, the same for its whole life where possible
+	pool  ports.Pool
+	ports []nodePorts // of node i+1, the same for its whole life where possible
 
 	mu    sync.Mutex
 	nodes []*member // of node i+1; nil while it is stopped
@@ -93,8 +95,8 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 		return nil, errors.New("embedded cluster: Nodes and Dir are required")
 	}
 	c := &Cluster{cfg: cfg, nodes: make([]*member, cfg.Nodes)}
-	if c.ports, err = loadPorts(cfg.Dir, cfg.Nodes); err != nil {
-		return nil, err
+	if c.ports, err = loadPorts(&c.pool, cfg.Dir, cfg.Nodes); err != nil {
+		return nil, errors.Join(err, c.pool.Close())
 	}
 	for i := 1; i <= cfg.Nodes; i++ {
 		if err := c.start(ctx, i); err != nil {
@@ -106,7 +108,7 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 
 // Add starts one node more, which joins the others, and returns its number.
 func (c *Cluster) Add(ctx context.Context) (int, error) {
-	p, err := freePorts()
+	p, err := freePorts(&c.pool)
 	if err != nil {
 		return 0, err
 	}
@@ -162,7 +164,7 @@ func (c *Cluster) open(ctx context.Context, i int) (*node.Node, error) {
 			return n, err
 		}
 		c.mu.Lock()
-		c.ports[i-1], err = freePorts()
+		c.ports[i-1], err = freePorts(&c.pool)
 		if err == nil {
 			err = savePorts(c.cfg.Dir, c.ports)
 		}
@@ -181,12 +183,12 @@ func (c *Cluster) nodeConfig(i int) node.Config {
 	cfg := node.Config{
 		DataDir:         filepath.Join(c.cfg.Dir, name),
 		Name:            name,
-		ClientListen:    loopback(p.Client),
-		S3Listen:        loopback(p.S3),
-		ConsoleListen:   loopback(p.Console),
-		PeerListen:      loopback(p.Peer),
-		GossipListen:    loopback(p.Gossip),
-		AdminListen:     loopback(p.Admin),
+		ClientListen:    ports.Addr(p.Client),
+		S3Listen:        ports.Addr(p.S3),
+		ConsoleListen:   ports.Addr(p.Console),
+		PeerListen:      ports.Addr(p.Peer),
+		GossipListen:    ports.Addr(p.Gossip),
+		AdminListen:     ports.Addr(p.Admin),
 		BootstrapExpect: c.cfg.Nodes,
 		Scheme:          c.cfg.Scheme,
 		AccessKeyID:     c.cfg.AccessKeyID,
@@ -196,7 +198,7 @@ func (c *Cluster) nodeConfig(i int) node.Config {
 		Logger:          c.cfg.Logger,
 	}
 	for _, other := range c.ports {
-		cfg.Seeds = append(cfg.Seeds, loopback(other.Gossip))
+		cfg.Seeds = append(cfg.Seeds, ports.Addr(other.Gossip))
 	}
 	if i > c.cfg.Nodes {
 		cfg.BootstrapExpect = 0
@@ -228,8 +230,8 @@ func (c *Cluster) Addrs(i int) node.Addrs {
 	defer c.mu.Unlock()
 	p := c.ports[i-1]
 	return node.Addrs{
-		Client: loopback(p.Client), Peer: loopback(p.Peer), Gossip: loopback(p.Gossip), Admin: loopback(p.Admin),
-		S3: loopback(p.S3), Console: loopback(p.Console),
+		Client: ports.Addr(p.Client), Peer: ports.Addr(p.Peer), Gossip: ports.Addr(p.Gossip), Admin: ports.Addr(p.Admin),
+		S3: ports.Addr(p.S3), Console: ports.Addr(p.Console),
 	}
 }
 
@@ -324,5 +326,5 @@ func (c *Cluster) Close() error {
 			errs = append(errs, fmt.Errorf("node %d: %w", i+1, m.err))
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, c.pool.Close())...)
 }

@@ -20,6 +20,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/partstore/partstore/internal/ports"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -58,7 +59,7 @@ type Cluster struct {
 
 	cfg   Config
 	env   []string
-	guard net.Listener // keeps the ports for this cluster; nil on a network of machines
+	pool  ports.Pool // unused on a network of machines
 	nodes []*process
 }
 
@@ -77,7 +78,7 @@ type process struct {
 // Start starts all nodes, with fresh secrets, and returns when they are ready.
 func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	cfg = cfg.WithDefaults()
-	c := &Cluster{cfg: cfg, AccessKeyID: rand.Text(), SecretAccessKey: rand.Text(), ClusterSecret: rand.Text()}
+	c := &Cluster{cfg: cfg, pool: ports.Pool{From: firstPort}, AccessKeyID: rand.Text(), SecretAccessKey: rand.Text(), ClusterSecret: rand.Text()}
 	if cfg.Network != nil {
 		c.AdminToken = rand.Text()
 	}
@@ -121,8 +122,14 @@ const portsOfNode = 5
 // addrs returns the addresses of all nodes.
 func (c *Cluster) addrs() (addrs []string, err error) {
 	if c.cfg.Network == nil {
-		c.guard, addrs, err = reserve(portsOfNode * (c.cfg.Nodes + c.cfg.Later))
-		return addrs, err
+		for range portsOfNode * (c.cfg.Nodes + c.cfg.Later) {
+			port, err := c.pool.Take()
+			if err != nil {
+				return nil, errors.Join(err, c.pool.Close())
+			}
+			addrs = append(addrs, ports.Addr(port))
+		}
+		return addrs, nil
 	}
 	for i := 1; i <= c.cfg.Nodes+c.cfg.Later; i++ {
 		for port := range portsOfNode {
@@ -132,46 +139,8 @@ func (c *Cluster) addrs() (addrs []string, err error) {
 	return addrs, nil
 }
 
-// Ports come in blocks, below the range from which the kernel takes ports for
-// outgoing connections. Who listens on the first port of a block owns the rest.
-const (
-	firstPort = 12000
-	lastPort  = 20000
-	blockSize = 50
-)
-
-// reserve returns n loopback addresses that nobody listens on, for as long as
-// the guard is open.
-func reserve(n int) (guard net.Listener, addrs []string, err error) {
-	for block := firstPort; block+blockSize <= lastPort; block += blockSize {
-		if guard, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", block)); err != nil {
-			continue
-		}
-		addrs = freeAddrs(block+1, block+blockSize)
-		if len(addrs) >= n {
-			return guard, addrs[:n], nil
-		}
-		if err := guard.Close(); err != nil {
-			return nil, nil, err
-		}
-	}
-	return nil, nil, fmt.Errorf("no block of ports with %d free ones: %w", n, err)
-}
-
-// freeAddrs returns the addresses from a port up to another that nobody
-// listens on.
-func freeAddrs(from, to int) (addrs []string) {
-	for port := from; port < to; port++ {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			continue
-		}
-		if l.Close() == nil {
-			addrs = append(addrs, l.Addr().String())
-		}
-	}
-	return addrs
-}
+// firstPort is where the ports of nodes begin.
+const firstPort = 12000
 
 // Start starts node i, which must not be running.
 func (c *Cluster) Start(i int) error {
@@ -403,9 +372,5 @@ func (c *Cluster) Close() error {
 		}
 	}
 	wg.Wait()
-	if c.guard != nil {
-		errs = append(errs, c.guard.Close())
-		c.guard = nil
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, c.pool.Close())...)
 }
