@@ -1,15 +1,13 @@
-// Package testcluster runs real nodes in one process, on a network that tests can partition, and
-// provides clients for them.
+// Package testcluster is the harness for real nodes inside the test's process. They run on a network
+// that tests can partition.
 package testcluster
 
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"log/slog"
+	"fmt"
 	"net/http"
-	"os"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,18 +15,44 @@ import (
 	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Patience bounds every wait of a test; it is no claim about speed.
-const Patience = 3 * time.Minute
+// The root key of every test cluster.
+const (
+	AccessKeyID     = "test-key"
+	SecretAccessKey = "test-secret"
+)
 
-// Cluster is a running test cluster. It ends with its test.
+// These are longer than the defaults. Nodes that share two cores with other clusters pause for longer
+// than real ones, and a pause must not cause an election, a 503 or a node that seems offline.
+const (
+	electionTimeout = 2 * time.Second
+	registryTimeout = time.Minute
+	probeTimeout    = 500 * time.Millisecond
+)
+
+// ShortGrace is the out_grace for tests that wait for a drive to be marked out. It outlasts a restart
+// on a busy machine.
+const ShortGrace = 5 * time.Second
+
+// DefaultProbe restores the product's gossip timing, for tests of failure detection.
+func DefaultProbe(cfg *node.Config) { cfg.GossipProbeTimeout = 0 }
+
+// Number returns the number of the node that cfg configures.
+func Number(cfg *node.Config) (i int) {
+	_, _ = fmt.Sscanf(cfg.Name, "node%d", &i) // as package embedded names them
+	return i
+}
+
+// Cluster is a running test cluster.
 type Cluster struct {
 	*embedded.Cluster
-	T     testing.TB
+	testnodes.Observer
 	Nodes int
 
 	// Secret is no other cluster's: another may get a port that a node has just left,
@@ -38,45 +62,47 @@ type Cluster struct {
 	count   atomic.Int64 // Nodes, for the nodes' own goroutines
 	network *network
 	http    *http.Client
-	token   string                           // of the operator API
+	admins  sync.Map                         // *admin.Client by address, so that polling reuses connections
+	token   string                           // of the admin API
 	started atomic.Pointer[embedded.Cluster] // what owner may look at while nodes are starting
 }
 
-// In returns the same nodes for a subtest, which then gets the failures. Add nodes only through c.
-func (c *Cluster) In(t testing.TB) *Cluster {
-	return &Cluster{Cluster: c.Cluster, T: t, Nodes: c.Nodes, Secret: c.Secret, network: c.network, http: c.http, token: c.token}
-}
-
-// Longer than the defaults: six nodes in one process under the race detector
-// on a busy machine pause for longer than six machines do, and a pause must not
-// become an election, or an answer of 503.
-const (
-	electionTimeout = 2 * time.Second
-	registryTimeout = time.Minute
-)
-
-// Start starts n nodes with the given scheme and waits until they are ready;
-// configure may change their configuration. The logs of the nodes go to the
-// test's output if PARTSTORE_TEST_LOG is set.
+// Start starts n nodes with the given scheme, and waits until every feature can be used. configure
+// changes a node's settings before each of its starts. The nodes stop when the test ends, and their
+// logs are printed if it failed.
 func Start(t testing.TB, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{T: t, Nodes: n, Secret: rand.Text(), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	dir := t.TempDir()
+	testnodes.PrintLogsOnFailure(t, dir)
+	c := Launch(t, dir, n, scheme, configure...)
+	t.Cleanup(func() {
+		if err := c.Close(); err != nil {
+			t.Errorf("close cluster: %v", err)
+		}
+	})
+	c.WaitBootstrapped()
+	return c
+}
+
+// Launch is like Start, but does not wait, and the caller must close the cluster. The nodes keep
+// their data and logs in dir.
+func Launch(t testing.TB, dir string, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
+	t.Helper()
+	c := &Cluster{Nodes: n, Secret: rand.Text(), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	c.Observer = testnodes.Observer{T: t, Of: c}
 	c.count.Store(int64(n))
 	c.network = newNetwork(c.owner)
-	logger := slog.New(slog.DiscardHandler)
-	if os.Getenv("PARTSTORE_TEST_LOG") != "" {
-		logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("test", t.Name())
-	}
 	running, err := embedded.Start(t.Context(), embedded.Config{
-		Nodes: n, Scheme: scheme, Dir: t.TempDir(), Logger: logger,
-		AccessKeyID: "test-key", SecretAccessKey: "test-secret", ClusterSecret: c.Secret,
+		Nodes: n, Scheme: scheme, Dir: dir, Logger: fileLogger(dir, "cluster"),
+		AccessKeyID: AccessKeyID, SecretAccessKey: SecretAccessKey, ClusterSecret: c.Secret,
 		SealingKeys: "c2VhbGluZyBrZXkgb2YgdGhlIHRlc3QgY2x1c3Rlci4=",
 		Configure: func(i int, cfg *node.Config) {
+			cfg.Logger = fileLogger(dir, cfg.Name)
 			cfg.DialPeer = c.network.dialer(i)
 			cfg.GossipReachable = func(addr string) bool { return c.network.open(i, c.owner(addr)) }
 			cfg.DrainTimeout = 5 * time.Second
 			cfg.StoreFS = Drive{Taken: new(atomic.Int64)}
-			cfg.ElectionTimeout, cfg.RegistryTimeout = electionTimeout, registryTimeout
+			cfg.ElectionTimeout, cfg.RegistryTimeout, cfg.GossipProbeTimeout = electionTimeout, registryTimeout, probeTimeout
 			for _, f := range configure {
 				f(cfg)
 			}
@@ -85,19 +111,23 @@ func Start(t testing.TB, n int, scheme layout.Scheme, configure ...func(*node.Co
 			}
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.Must(err, "start the nodes")
 	c.Cluster = running
 	c.started.Store(running)
-	t.Cleanup(func() {
-		c.http.CloseIdleConnections()
-		if err := running.Close(); err != nil {
-			t.Errorf("close cluster: %v", err)
-		}
-	})
-	c.WaitReady()
 	return c
+}
+
+// Close stops all nodes.
+func (c *Cluster) Close() error {
+	c.http.CloseIdleConnections()
+	return c.Cluster.Close()
+}
+
+// In returns the same nodes for another test, which then gets the failures. Add nodes only through c.
+func (c *Cluster) In(t testing.TB) *Cluster {
+	in := &Cluster{Cluster: c.Cluster, Nodes: c.Nodes, Secret: c.Secret, network: c.network, http: c.http, token: c.token}
+	in.Observer = testnodes.Observer{T: t, Of: in}
+	return in
 }
 
 // Add starts one node more, and waits until it is ready.
@@ -124,45 +154,57 @@ func (c *Cluster) owner(addr string) int {
 	return 0
 }
 
-// WaitReady waits until every running node is ready and sees the others: a node
-// may serve before all have heard that it is there.
+// WaitReady waits until every running node is ready and sees the others.
 func (c *Cluster) WaitReady() {
 	c.T.Helper()
-	ctx, cancel := context.WithTimeout(c.T.Context(), Patience)
+	ctx, cancel := context.WithTimeout(c.T.Context(), testwait.Timeout)
 	defer cancel()
 	if err := c.Cluster.WaitReady(ctx); err != nil {
 		c.T.Fatalf("%v\n%s", err, c.Describe())
 	}
-	c.nodes().AwaitEachOther()
+	c.AwaitEachOther()
 }
 
-func (c *Cluster) nodes() testwait.Nodes {
-	return testwait.Nodes{
-		T: c.T, Count: c.Nodes, Patience: Patience, Status: c.status,
-		Running: func(i int) bool { return c.Node(i) != nil },
+// WaitBootstrapped waits until each node of a new cluster is ready, sees all drives and has the newest
+// cluster version.
+func (c *Cluster) WaitBootstrapped() {
+	c.T.Helper()
+	c.WaitReady()
+	for i := 1; i <= c.Nodes; i++ {
+		c.AwaitStatus(i, "all drives are online", func(s admin.Status) bool { return s.Stores.Down == 0 })
+		c.Await("the newest cluster version", func() error {
+			u, err := c.Admin(i).Upgrade(c.T.Context())
+			if err == nil && u.Version != metadata.Known {
+				err = fmt.Errorf("node %d reports %+v", i, u)
+			}
+			return err
+		})
 	}
 }
 
-// statusTimeout bounds the question to one node.
-const statusTimeout = 10 * time.Second
+// Count returns the number of nodes, including stopped ones.
+func (c *Cluster) Count() int { return c.Nodes }
 
-func (c *Cluster) status(i int) (admin.Status, error) {
-	client, err := admin.NewClient("http://"+c.Addrs(i).Admin, c.token)
-	if err != nil {
-		return admin.Status{}, err
-	}
-	ctx, cancel := context.WithTimeout(c.T.Context(), statusTimeout)
-	defer cancel()
-	return client.Status(ctx)
+// Running reports whether node i is running.
+func (c *Cluster) Running(i int) bool { return c.Node(i) != nil }
+
+// Admin returns a client of the admin API of node i.
+func (c *Cluster) Admin(i int) *admin.Client {
+	url := "http://" + c.Addrs(i).Admin
+	client, err := admin.NewClient(url, c.token)
+	c.Must(err)
+	first, _ := c.admins.LoadOrStore(url, client)
+	return first.(*admin.Client)
 }
 
-// Describe says what every running node thinks of the cluster, for the message
-// of a failed test.
-func (c *Cluster) Describe() string { return c.nodes().Describe() }
-
-// Client returns a client that talks to node i.
+// Client returns a client of the QingStor API of node i, with the root key.
 func (c *Cluster) Client(i int) *qsclient.Client {
-	return &qsclient.Client{Endpoint: "http://" + c.Addrs(i).Client, AccessKeyID: "test-key", SecretAccessKey: "test-secret", HTTP: c.http}
+	return &qsclient.Client{Endpoint: "http://" + c.Addrs(i).Client, AccessKeyID: AccessKeyID, SecretAccessKey: SecretAccessKey, HTTP: c.http}
+}
+
+// S3 returns a client of the S3 API of node i, with the root key.
+func (c *Cluster) S3(i int) testnodes.S3 {
+	return testnodes.S3{URL: "http://" + c.Addrs(i).S3, HTTP: c.http}.As(AccessKeyID, SecretAccessKey)
 }
 
 // Isolate cuts node i off from the others; its clients still reach it.
@@ -170,31 +212,3 @@ func (c *Cluster) Isolate(i int) { c.network.isolate(i) }
 
 // Heal undoes Isolate.
 func (c *Cluster) Heal(i int) { c.network.heal(i) }
-
-// Must fails the test if an operation fails.
-func (c *Cluster) Must(err error, what ...string) {
-	c.T.Helper()
-	if err != nil {
-		c.T.Fatalf("%s: %v", strings.Join(what, " "), err)
-	}
-}
-
-// Eventually polls until ok, or fails the test when patience is at its end.
-func (c *Cluster) Eventually(what string, ok func() bool) {
-	c.T.Helper()
-	c.Await(what, func() error {
-		if !ok() {
-			return errNotYet
-		}
-		return nil
-	})
-}
-
-var errNotYet = errors.New("not yet")
-
-// Await is Eventually with a look that says what is still missing; the last
-// word of it is in the message if patience is at its end.
-func (c *Cluster) Await(what string, look func() error) {
-	c.T.Helper()
-	c.nodes().Await(what, look)
-}

@@ -1,83 +1,72 @@
-// Package testwait waits for a test cluster to reach a state, and prints the status of each node if
-// it does not.
+// Package testwait has the polling loop that all tests use to wait for a condition.
 package testwait
 
 import (
+	"context"
+	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/partstore/partstore/node/admin"
 )
 
-// Nodes are the nodes of a cluster, numbered from 1.
-type Nodes struct {
-	T        testing.TB
-	Count    int
-	Patience time.Duration // bounds every wait; no claim about speed
-	Running  func(i int) bool
-	Status   func(i int) (admin.Status, error)
-}
+// Timeout ends a wait that would never succeed. It is far longer than a busy machine needs.
+const Timeout = 3 * time.Minute
 
-// Await polls until look finds nothing missing. If patience is at its end, the
-// test fails with what it said last.
-func (n Nodes) Await(what string, look func() error) {
-	n.T.Helper()
-	for deadline := time.Now().Add(n.Patience); ; time.Sleep(20 * time.Millisecond) {
-		err := look()
+// The pause between checks grows, so that short waits end promptly and long ones cost little CPU.
+const (
+	firstPause   = time.Millisecond
+	longestPause = 100 * time.Millisecond
+)
+
+// Poll calls check until it returns nil. After the timeout, it returns the last error.
+func Poll(timeout time.Duration, check func() error) error {
+	start := time.Now()
+	for {
+		began := time.Now()
+		err := check()
 		if err == nil {
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			n.T.Fatalf("not within %s: %s: %v\n%s", n.Patience, what, err, n.Describe())
+		waited := time.Since(start)
+		if waited >= timeout {
+			return fmt.Errorf("timed out after %s: %w", timeout, err)
 		}
+		time.Sleep(min(max(firstPause, waited/10, time.Since(began)), longestPause, timeout-waited))
 	}
 }
 
-// AwaitEachOther waits until every running node sees the others: a node may serve
-// before all have heard that it is there.
-func (n Nodes) AwaitEachOther() {
-	n.T.Helper()
-	var running []int
-	for i := 1; i <= n.Count; i++ {
-		if n.Running(i) {
-			running = append(running, i)
-		}
-	}
-	for _, i := range running {
-		n.Await(fmt.Sprintf("node %d sees the others", i), func() error {
-			s, err := n.Status(i)
-			if err == nil && s.Nodes.Up < len(running) {
-				err = fmt.Errorf("it sees %d of %d", s.Nodes.Up, len(running))
-			}
-			return err
-		})
+// For waits until check returns nil, and fails the test with its last error after Timeout.
+func For(t testing.TB, what string, check func() error) {
+	t.Helper()
+	if err := Poll(Timeout, check); err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
 }
 
-// Describe says what every node thinks of the cluster.
-func (n Nodes) Describe() string {
-	var b strings.Builder
-	for i := 1; i <= n.Count; i++ {
-		if !n.Running(i) {
-			fmt.Fprintf(&b, "node %d: not running\n", i)
-			continue
+// Until is like For, for a condition that has no details to report.
+func Until(t testing.TB, what string, ok func() bool) {
+	t.Helper()
+	For(t, what, True(ok))
+}
+
+// True turns a condition into a check.
+func True(ok func() bool) func() error {
+	return func() error {
+		if !ok() {
+			return errors.New("the condition is false")
 		}
-		s, err := n.Status(i)
-		if err != nil {
-			fmt.Fprintf(&b, "node %d: %v\n", i, err)
-			continue
-		}
-		leader := "none"
-		if s.Leader != nil {
-			leader = s.Leader.Name
-		}
-		fmt.Fprintf(&b, "node %d: %s, leader %s, term %d, voters", i, s.Health, leader, s.Term)
-		for _, v := range s.Voters {
-			fmt.Fprintf(&b, " %s", v.Name)
-		}
-		fmt.Fprintf(&b, ", nodes %+v, stores %+v, groups %+v, reasons %v\n", s.Nodes, s.Stores, s.Groups, s.Reasons)
+		return nil
 	}
-	return b.String()
+}
+
+// By tests a promise of the form "a request sent after the deadline succeeds". It returns nil as soon
+// as check does. Checks that start earlier are cancelled at the deadline; one more then decides the
+// result, however long it takes.
+func By(ctx context.Context, deadline time.Time, check func(context.Context) error) error {
+	early, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	if Poll(time.Until(deadline), func() error { return check(early) }) == nil {
+		return nil
+	}
+	return check(ctx)
 }

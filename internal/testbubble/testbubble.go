@@ -1,4 +1,5 @@
-package metadata
+// Package testbubble runs tests in virtual time, safely under the race detector.
+package testbubble
 
 import (
 	"runtime"
@@ -14,13 +15,13 @@ var bubbles struct {
 	processors int // GOMAXPROCS before the first of them
 }
 
-// inBubble is synctest.Test, on one processor if the race detector is on.
+// Run is synctest.Test, on one processor if the race detector is on.
 //
 // Go 1.26 runs all timers of a bubble in one race detector context (timer.unlockAndRun in the
 // runtime). Goroutines that receive from expired timers on two processors use that context at the
 // same time, which crashes the detector. See also https://go.dev/issue/78156. The detector still
 // finds races on one processor, because it checks synchronization, not timing.
-func inBubble(t *testing.T, f func(*testing.T)) {
+func Run(t *testing.T, f func(*testing.T)) {
 	t.Helper()
 	if raceDetector {
 		bubbles.Lock()

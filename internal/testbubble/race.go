@@ -1,5 +1,5 @@
 //go:build race
 
-package metadata
+package testbubble
 
 const raceDetector = true
