@@ -34,6 +34,9 @@ type Config struct {
 	Own   func(i int) []string // added to that of node i; nil: nothing
 	Later int                  // more nodes, which join the cluster when Start starts them
 
+	// ProbeTimeout sets gossip_probe_timeout on the nodes whose release has that setting.
+	ProbeTimeout time.Duration
+
 	// Network gives every node a machine of its own. Default: all share this
 	// one's loopback addresses.
 	Network Network
@@ -169,6 +172,9 @@ func (c *Cluster) Start(i int) error {
 	}
 	if bytes.Contains(help, []byte("--console-listen")) {
 		cmd.Env = slices.Insert(cmd.Env, 0, "PARTSTORE_CONSOLE_LISTEN=off") // first, so that Env and Own override it
+	}
+	if c.cfg.ProbeTimeout != 0 && bytes.Contains(help, []byte("--gossip-probe-timeout")) {
+		cmd.Env = slices.Insert(cmd.Env, 0, "PARTSTORE_GOSSIP_PROBE_TIMEOUT="+c.cfg.ProbeTimeout.String())
 	}
 	start := cmd.Start
 	if c.cfg.Network != nil {
