@@ -80,7 +80,7 @@ func maintenance(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 
 // consumer returns the status of the bucket's only consumer.
 func (b bucketClient) consumer() (admin.FeedConsumer, error) {
-	status, err := b.site.admin(b.site.Nodes).FeedStatus(b.site.T.Context())
+	status, err := b.site.Admin(b.site.Nodes).FeedStatus(b.site.T.Context())
 	for _, c := range status.Consumers {
 		if c.Bucket == b.Bucket() {
 			return c, err
@@ -107,7 +107,7 @@ type reviewCommand func(*admin.Client, context.Context, admin.ReviewRequest) (ad
 func (b bucketClient) review(command reviewCommand, d *destination, dryRun bool) (effects []string, err error) {
 	req := admin.ReviewRequest{Bucket: b.Bucket(), Target: d.name, DryRun: dryRun}
 	for more := true; more; more = req.After != "" {
-		page, err := command(b.site.admin(b.site.Nodes), b.site.T.Context(), req)
+		page, err := command(b.site.Admin(b.site.Nodes), b.site.T.Context(), req)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +143,7 @@ func (b bucketClient) prune(d *destination, want ...string) {
 
 func (b bucketClient) resume() {
 	b.site.T.Helper()
-	b.site.Must(b.site.admin(1).ResumeFeed(b.site.T.Context(), b.Bucket()))
+	b.site.Must(b.site.Admin(1).ResumeFeed(b.site.T.Context(), b.Bucket()))
 }
 
 func (b bucketClient) mustListVersions() []string {
@@ -162,7 +162,7 @@ func (b bucketClient) wantSameVersions(when string, want []string) {
 
 func (b bucketClient) wantBody(key, want string) {
 	b.site.T.Helper()
-	if got := b.ok("GET", key, "", "").body; got != want {
+	if got := b.ok("GET", key, "", "").Body; got != want {
 		b.site.T.Fatalf("%q in bucket %q is %q, want %q", key, b.Bucket(), got, want)
 	}
 }

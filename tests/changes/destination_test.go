@@ -20,6 +20,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -38,7 +39,7 @@ func (s site) bucketAt(endpoint, bucket string) bucketClient {
 }
 
 // try sends one request. header has alternating names and values.
-func (b bucketClient) try(method, key, query, body string, header ...string) (reply, error) {
+func (b bucketClient) try(method, key, query, body string, header ...string) (testnodes.Response, error) {
 	r := remote.Request{Method: method, Key: key, Header: http.Header{}, Body: strings.NewReader(body), Size: int64(len(body))}
 	r.Query, _ = url.ParseQuery(query)
 	for pair := range slices.Chunk(header, 2) {
@@ -46,14 +47,14 @@ func (b bucketClient) try(method, key, query, body string, header ...string) (re
 	}
 	resp, err := b.Do(b.site.T.Context(), r)
 	if err != nil {
-		return reply{status: remote.Status(err)}, err
+		return testnodes.Response{Status: remote.Status(err)}, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	return reply{resp.StatusCode, resp.Header, string(text)}, err
+	return testnodes.Response{Status: resp.StatusCode, Header: resp.Header, Body: string(text)}, err
 }
 
-func (b bucketClient) ok(method, key, query, body string, header ...string) reply {
+func (b bucketClient) ok(method, key, query, body string, header ...string) testnodes.Response {
 	b.site.T.Helper()
 	r, err := b.try(method, key, query, body, header...)
 	b.site.Must(err, method, key, query)
@@ -66,11 +67,11 @@ func (b bucketClient) putParts(key string, sizes []int, header ...string) {
 	var upload struct {
 		ID string `xml:"UploadId"`
 	}
-	b.site.Must(xml.Unmarshal([]byte(b.ok("POST", key, "uploads", "", header...).body), &upload))
+	b.site.Must(xml.Unmarshal([]byte(b.ok("POST", key, "uploads", "", header...).Body), &upload))
 	var list strings.Builder
 	for i, size := range sizes {
 		r := b.ok("PUT", key, fmt.Sprintf("uploadId=%s&partNumber=%d", upload.ID, i+1), string(bytes.Repeat([]byte{'a' + byte(i)}, size)))
-		fmt.Fprintf(&list, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, r.header.Get("Etag"))
+		fmt.Fprintf(&list, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, r.Header.Get("Etag"))
 	}
 	b.ok("POST", key, "uploadId="+upload.ID, "<CompleteMultipartUpload>"+list.String()+"</CompleteMultipartUpload>")
 }
@@ -88,7 +89,7 @@ func (b bucketClient) contents() (map[string]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			all[e.Key] = fmt.Sprintf("%x %s %s", md5.Sum([]byte(r.body)), r.header.Get("Content-Type"), r.header.Get("X-Amz-Meta-Note"))
+			all[e.Key] = fmt.Sprintf("%x %s %s", md5.Sum([]byte(r.Body)), r.Header.Get("Content-Type"), r.Header.Get("X-Amz-Meta-Note"))
 		}
 	}
 	return all, nil
@@ -106,7 +107,7 @@ func (b bucketClient) awaitHeader(key, name, want string) {
 	b.site.T.Helper()
 	b.site.Await(fmt.Sprintf("%s of %q is %q", name, key, want), func() error {
 		r, err := b.try("HEAD", key, "", "")
-		if got := r.header.Get(name); err == nil && got != want {
+		if got := r.Header.Get(name); err == nil && got != want {
 			return fmt.Errorf("it is %q", got)
 		}
 		return err
@@ -121,7 +122,7 @@ func (b bucketClient) awaitStatus(key, want string) {
 func (b bucketClient) has(key string) bool {
 	b.site.T.Helper()
 	r, err := b.try("HEAD", key, "", "")
-	if r.status != http.StatusNotFound {
+	if r.Status != http.StatusNotFound {
 		b.site.Must(err)
 	}
 	return err == nil
@@ -195,7 +196,7 @@ func (s site) addDestination(name, endpoint, bucket string, secure bool, users .
 		proxy.Start()
 	}
 	target.URL = &proxy.URL
-	_, err = s.admin(1).AddTarget(context.WithoutCancel(s.T.Context()), target)
+	_, err = s.Admin(1).AddTarget(context.WithoutCancel(s.T.Context()), target)
 	s.Must(err)
 	return d
 }

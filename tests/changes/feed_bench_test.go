@@ -33,9 +33,9 @@ func BenchmarkPutWithADeadReceiver(b *testing.B) {
 				for writer := range writers {
 					wg.Go(func() {
 						for i := range putsPerWriter {
-							r, err := s.try(b.Context(), writer%nodes+1, "PUT", fmt.Sprintf("/%s/%d-%d-%d", bucket, round, writer, i), body)
-							if err != nil || r.status != http.StatusOK {
-								b.Errorf("status %d: %v", r.status, err)
+							r, err := s.S3(writer%nodes+1).Do(b.Context(), "PUT", fmt.Sprintf("/%s/%d-%d-%d", bucket, round, writer, i), body)
+							if err != nil || r.Status != http.StatusOK {
+								b.Errorf("status %d: %v", r.Status, err)
 							}
 						}
 					})

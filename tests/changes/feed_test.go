@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -24,7 +25,7 @@ const watched = "watched"
 // watchBucket creates the bucket watched, and sends its new objects to a webhook.
 func watchBucket(s site, url, onFull string) {
 	s.T.Helper()
-	_, err := s.admin(1).AddTarget(s.T.Context(), admin.TargetRequest{Name: "hook", Type: "webhook", URL: &url, OnFull: &onFull})
+	_, err := s.Admin(1).AddTarget(s.T.Context(), admin.TargetRequest{Name: "hook", Type: "webhook", URL: &url, OnFull: &onFull})
 	s.Must(err)
 	s.ok("PUT", "/"+watched, "")
 	s.ok("PUT", "/"+watched+"?notification", `<NotificationConfiguration><QueueConfiguration>
@@ -36,7 +37,7 @@ func watchBucket(s site, url, onFull string) {
 func awaitConsumer(s site, i int, what string, ok func(admin.FeedConsumer) bool) (c admin.FeedConsumer) {
 	s.T.Helper()
 	s.Await(what, func() error {
-		status, err := s.admin(i).FeedStatus(s.T.Context())
+		status, err := s.Admin(i).FeedStatus(s.T.Context())
 		if err != nil || len(status.Consumers) != 1 || !ok(status.Consumers[0]) {
 			return fmt.Errorf("%+v, %v", status, err) //nolint:errorlint // it may be nil
 		}
@@ -70,7 +71,7 @@ func feedMetric(s site, i int, name string) float64 {
 
 func hasFeedFinding(s site, code string) bool {
 	s.T.Helper()
-	status, err := s.admin(1).Status(s.T.Context())
+	status, err := s.Admin(1).Status(s.T.Context())
 	s.Must(err)
 	return slices.ContainsFunc(status.Reasons, func(r admin.Reason) bool { return r.Code == code })
 }
@@ -78,7 +79,7 @@ func hasFeedFinding(s site, code string) bool {
 func awaitFeedEvent(s site, kind string) {
 	s.T.Helper()
 	s.Eventually("an event "+kind, func() bool {
-		l, err := s.admin(1).Events(s.T.Context(), admin.MaxEventLimit)
+		l, err := s.Admin(1).Events(s.T.Context(), admin.MaxEventLimit)
 		return err == nil && slices.ContainsFunc(l.Events, func(e admin.Event) bool { return e.Kind == kind })
 	})
 }
@@ -133,8 +134,8 @@ func (w *feedWriters) run(ctx context.Context, writer int, permits <-chan struct
 		case <-permits:
 		}
 		put := feedWrite{fmt.Sprintf("w%d-%d", writer, n%2), n}
-		r, err := w.try(w.T.Context(), n%w.Nodes+1, "PUT", "/"+watched+"/"+put.Key, strings.Repeat("x", put.Size))
-		if err == nil && r.status == http.StatusOK {
+		r, err := w.S3(n%w.Nodes+1).Do(w.T.Context(), "PUT", "/"+watched+"/"+put.Key, strings.Repeat("x", put.Size))
+		if err == nil && r.Status == http.StatusOK {
 			w.acknowledged.Store(put, true)
 			w.count.Add(1)
 		}
@@ -225,7 +226,7 @@ func TestOverflowIsBoundedCountedAndReported(t *testing.T) {
 		s.ok("PUT", fmt.Sprintf("/%s/%d", watched, i), "x")
 	}
 	c := awaitConsumer(s, 1, "the feed is trimmed", func(c admin.FeedConsumer) bool { return c.BacklogBytes <= smallFeed && c.LastError != "" })
-	status, err := s.admin(1).FeedStatus(t.Context())
+	status, err := s.Admin(1).FeedStatus(t.Context())
 	if s.Must(err); status.Bytes > smallFeed || c.Lost == 0 || int(c.Lost)+int(c.Backlog) != writes || c.State != admin.FeedFailing {
 		t.Fatalf("after %d writes: %+v", writes, status)
 	}
@@ -251,7 +252,7 @@ func TestOverflowIsBoundedCountedAndReported(t *testing.T) {
 	if !hasFeedFinding(s, admin.ReasonFeedLost) {
 		t.Error("the loss is forgotten before it is acknowledged")
 	}
-	s.Must(s.admin(1).AcknowledgeLost(t.Context(), watched))
+	s.Must(s.Admin(1).AcknowledgeLost(t.Context(), watched))
 	if hasFeedFinding(s, admin.ReasonFeedLost) || feedMetric(s, 1, "partstore_feed_lost_total") != float64(c.Lost) {
 		t.Error("acknowledging must clear the finding and keep the total")
 	}
@@ -263,9 +264,9 @@ func TestABlockingTargetRefusesWritesUntilItRecovers(t *testing.T) {
 	watchBucket(s, r.URL, "block")
 	r.down()
 	writes := 0
-	put := func() reply {
+	put := func() testnodes.Response {
 		resp := s.do("PUT", fmt.Sprintf("/%s/%d", watched, writes), "x")
-		if resp.status == http.StatusOK {
+		if resp.Status == http.StatusOK {
 			writes++
 		}
 		return resp
@@ -273,10 +274,10 @@ func TestABlockingTargetRefusesWritesUntilItRecovers(t *testing.T) {
 	for range 40 {
 		put()
 	}
-	var refusal reply
-	s.Eventually("a write is refused", func() bool { refusal = put(); return refusal.status != http.StatusOK })
-	if refusal.status != http.StatusServiceUnavailable || !strings.Contains(refusal.body, "<Code>SlowDown</Code>") {
-		t.Fatalf("status %d: %s", refusal.status, refusal.body)
+	var refusal testnodes.Response
+	s.Eventually("a write is refused", func() bool { refusal = put(); return refusal.Status != http.StatusOK })
+	if refusal.Status != http.StatusServiceUnavailable || !strings.Contains(refusal.Body, "<Code>SlowDown</Code>") {
+		t.Fatalf("status %d: %s", refusal.Status, refusal.Body)
 	}
 	if err := s.Client(1).PutObject(t.Context(), watched, "q", strings.NewReader("x"), 1); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("a write through the QingStor API: %v", err)
@@ -288,7 +289,7 @@ func TestABlockingTargetRefusesWritesUntilItRecovers(t *testing.T) {
 	awaitFeedEvent(s, "feed-blocked")
 
 	r.up()
-	s.Eventually("writes are accepted again", func() bool { return put().status == http.StatusOK })
+	s.Eventually("writes are accepted again", func() bool { return put().Status == http.StatusOK })
 	c := awaitConsumer(s, 1, "the backlog is delivered", isDrained)
 	if got := len(firstDeliveries(s, r)); got != writes || c.Lost > 0 || hasFeedFinding(s, admin.ReasonFeedBlocked) {
 		t.Errorf("%d of %d writes were delivered: %+v", got, writes, c)

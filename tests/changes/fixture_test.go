@@ -2,21 +2,18 @@
 package changes
 
 import (
-	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -32,29 +29,7 @@ type site struct{ *testcluster.Cluster }
 func startSite(t testing.TB, nodes int, configure ...func(*node.Config)) site {
 	t.Helper()
 	base := func(c *node.Config) { c.AdminToken, c.FeedInterval = adminToken, 20*time.Millisecond }
-	s := site{testcluster.Start(t, nodes, layout.Scheme{}, append([]func(*node.Config){base}, configure...)...)}
-	s.Await("the newest cluster version", s.upgraded)
-	return s
-}
-
-func (s site) upgraded() error {
-	for i := 1; i <= s.Nodes; i++ {
-		u, err := s.admin(i).Upgrade(s.T.Context())
-		if err != nil {
-			return err
-		}
-		if u.Version < 8 {
-			return fmt.Errorf("node %d is at cluster version %d", i, u.Version)
-		}
-	}
-	return nil
-}
-
-// admin returns a client of the admin API of node i.
-func (s site) admin(i int) *admin.Client {
-	c, err := admin.NewClient("http://"+s.Addrs(i).Admin, adminToken)
-	s.Must(err)
-	return c
+	return site{testcluster.Start(t, nodes, layout.Scheme{}, append([]func(*node.Config){base}, configure...)...)}
 }
 
 // s3URL returns the S3 endpoint of node i.
@@ -74,51 +49,24 @@ func (s site) leader() (leader int) {
 	return leader
 }
 
-// reply is a complete response of the S3 API.
-type reply struct {
-	status int
-	header http.Header
-	body   string
-}
-
-// try sends one S3 request to node i as the root user, and never retries. path is escaped and
-// includes the query; header has alternating names and values.
-func (s site) try(ctx context.Context, i int, method, path, body string, header ...string) (reply, error) {
-	r, err := http.NewRequestWithContext(ctx, method, s.s3URL(i)+path, strings.NewReader(body))
-	if err != nil {
-		return reply{}, err
-	}
-	for pair := range slices.Chunk(header, 2) {
-		r.Header.Add(pair[0], pair[1])
-	}
-	rootKey.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := s.Client(i).HTTP.Do(r)
-	if err != nil {
-		return reply{}, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	return reply{resp.StatusCode, resp.Header, string(b)}, err
-}
-
 // do sends one S3 request to the first running node, and accepts any status.
-func (s site) do(method, path, body string, header ...string) reply {
+func (s site) do(method, path, body string, header ...string) testnodes.Response {
 	s.T.Helper()
 	i := 1
 	for i < s.Nodes && s.Node(i) == nil {
 		i++
 	}
-	r, err := s.try(s.T.Context(), i, method, path, body, header...)
+	r, err := s.S3(i).Do(s.T.Context(), method, path, body, header...)
 	s.Must(err, method, path)
 	return r
 }
 
 // ok is do for a request that must succeed.
-func (s site) ok(method, path, body string, header ...string) reply {
+func (s site) ok(method, path, body string, header ...string) testnodes.Response {
 	s.T.Helper()
 	r := s.do(method, path, body, header...)
-	if r.status >= 300 {
-		s.T.Fatalf("%s %s: status %d: %s", method, path, r.status, r.body)
+	if r.Status >= 300 {
+		s.T.Fatalf("%s %s: status %d: %s", method, path, r.Status, r.Body)
 	}
 	return r
 }

@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -14,13 +13,10 @@ import (
 // as sends a request with another key, and expects a status.
 func (s site) as(key admin.NewKey, status int, method, path, body string) {
 	s.T.Helper()
-	r, err := http.NewRequestWithContext(s.T.Context(), method, s.s3URL(1)+path, strings.NewReader(body))
+	r, err := s.S3(1).As(key.ID, key.Secret).Do(s.T.Context(), method, path, body)
 	s.Must(err)
-	signature.Signer{AccessKeyID: key.ID, Secret: key.Secret, Region: rootKey.Region}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := s.Client(1).HTTP.Do(r)
-	s.Must(err)
-	if resp.Body.Close(); resp.StatusCode != status {
-		s.T.Fatalf("%s %s: status %d, want %d", method, path, resp.StatusCode, status)
+	if r.Status != status {
+		s.T.Fatalf("%s %s: status %d, want %d", method, path, r.Status, status)
 	}
 }
 
@@ -35,7 +31,7 @@ func TestTargetsAreGrantedToWhoSetsTheRule(t *testing.T) {
 		t.Run(setting, func(t *testing.T) {
 			t.Parallel()
 			s, ctx := startSite(t, 1), t.Context()
-			operator := s.admin(1)
+			operator := s.Admin(1)
 			var delivered func(key string) bool
 			if setting == "notification" {
 				r := startReceiver(t)
@@ -82,7 +78,7 @@ func TestTargetsAreGrantedToWhoSetsTheRule(t *testing.T) {
 func TestStreamsFollowTheirKeyAndTheVersionOfEachEvent(t *testing.T) {
 	t.Parallel()
 	s, ctx := startSite(t, 1, func(c *node.Config) { c.FeedInterval = time.Hour }), t.Context() // no periodic check
-	operator := s.admin(1)
+	operator := s.Admin(1)
 	allow := func(more string) {
 		_, err := operator.PutPolicy(ctx, "watch", admin.Document(`{"Statement":[{"Effect":"Allow","Action":"s3:ListenBucketNotification","Resource":"*"}`+more+`]}`))
 		s.Must(err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/notify"
@@ -24,7 +24,7 @@ type eventStream struct {
 // listen opens a stream on node i, and expects a status.
 func (s site) listen(i int, key signature.Signer, target string, status int) eventStream {
 	s.T.Helper()
-	ctx, cancel := context.WithTimeout(s.T.Context(), testcluster.Patience)
+	ctx, cancel := context.WithTimeout(s.T.Context(), testwait.Timeout)
 	s.T.Cleanup(cancel)
 	r, err := http.NewRequestWithContext(ctx, "GET", s.s3URL(i)+target, nil)
 	s.Must(err)
@@ -72,7 +72,7 @@ func (st eventStream) wantEnd() {
 func TestListenOnEveryNode(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 3, func(c *node.Config) {
-		if c.DrainTimeout = 2 * testcluster.Patience; strings.HasSuffix(c.Name, "3") {
+		if c.DrainTimeout = 2 * testwait.Timeout; strings.HasSuffix(c.Name, "3") {
 			c.RegistryTimeout = 5 * time.Second // after which it reports the lost quorum
 		}
 	})
@@ -108,7 +108,7 @@ func TestListenOnEveryNode(t *testing.T) {
 func TestListenPermissions(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
-	operator, ctx := s.admin(1), t.Context()
+	operator, ctx := s.Admin(1), t.Context()
 	user, err := operator.CreateUser(ctx, "", "app")
 	s.Must(err)
 	key, err := operator.CreateKey(ctx, user.ID)

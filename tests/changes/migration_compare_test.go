@@ -162,7 +162,7 @@ func cancelKeepsLockedVersions(s site, name string) {
 	m.await(admin.MigrationDiffers)
 	_, err = m.operator().CancelMigration(s.T.Context(), name)
 	s.Must(err)
-	if status := m.await(admin.MigrationCanceled); status.Dropped.Versions != 1 || !status.NeedsAttention() || m.bucket().ok("GET", "here", "", "").body != "data" {
+	if status := m.await(admin.MigrationCanceled); status.Dropped.Versions != 1 || !status.NeedsAttention() || m.bucket().ok("GET", "here", "", "").Body != "data" {
 		s.T.Errorf("%+v", status)
 	}
 }
@@ -188,7 +188,7 @@ func otherETagsAreReadTwice(s site, name string) {
 	m.bucket().wantVersions("through the source", store.snapshot())
 	m.inject(damaging(func(*http.Request) bool { return true }))
 	if r, err := m.bucket().try("GET", "sse-s3", "", ""); err == nil {
-		s.T.Errorf("a client got %q", r.body)
+		s.T.Errorf("a client got %q", r.Body)
 	}
 	m.start()
 	if status := m.await(admin.MigrationFailed); status.Failed != 3 || len(status.Warnings) != 1 || !strings.Contains(status.Warnings[0], "2 of 3 sampled") {
@@ -210,7 +210,7 @@ func aWrongChecksumIsNotKept(s site, name string) {
 	}
 	m := s.newMigration(name, store, "old")
 	sum := func(key string) string {
-		return m.bucket().ok("HEAD", key, "", "", "x-amz-checksum-mode", "ENABLED").header.Get("X-Amz-Checksum-Crc32")
+		return m.bucket().ok("HEAD", key, "", "", "x-amz-checksum-mode", "ENABLED").Header.Get("X-Amz-Checksum-Crc32")
 	}
 	m.startPaused()
 	before := sum("read")
@@ -231,7 +231,7 @@ func settingsAreReportedOrKept(s site, name string) {
 	if got != "prefixes excluded from versioning, folders excluded from versioning, suspended versioning (it stays enabled here)" {
 		s.T.Errorf("not copied: %s", got)
 	}
-	if state := m.bucket().ok("GET", "", "versioning", "").body; !strings.Contains(state, "Enabled") {
+	if state := m.bucket().ok("GET", "", "versioning", "").Body; !strings.Contains(state, "Enabled") {
 		s.T.Errorf("versioning is %s", state)
 	}
 
@@ -279,7 +279,7 @@ func gzipObjectsStayAsStored(s site, name string) {
 	m.await(admin.MigrationCopied)
 	m.bucket().wantVersions("after the copy", store.snapshot())
 	for key, want := range map[string]string{"packed": "gzip", "plain": ""} {
-		if got := m.bucket().ok("HEAD", key, "", "").header.Get("Content-Encoding"); got != want {
+		if got := m.bucket().ok("HEAD", key, "", "").Header.Get("Content-Encoding"); got != want {
 			s.T.Errorf("%s has the encoding %q", key, got)
 		}
 	}

@@ -148,7 +148,7 @@ func (m *faultyMigration) hide(key, id string) {
 }
 
 func (m *faultyMigration) push(method, key, data string) {
-	id := cmp.Or(m.bucket().ok(method, key, "", data).header.Get("X-Amz-Version-Id"), "null")
+	id := cmp.Or(m.bucket().ok(method, key, "", data).Header.Get("X-Amz-Version-Id"), "null")
 	if m.hide(key, id); method == "PUT" || id != "null" {
 		m.own = slices.Insert(m.own, 0, storedVersion{key: key, id: id, data: data, marker: method == "DELETE"})
 	}

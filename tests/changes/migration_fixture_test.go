@@ -25,8 +25,8 @@ import (
 
 func (b bucketClient) wantStatus(status int, method, key string) {
 	b.site.T.Helper()
-	if r, err := b.try(method, key, "", ""); r.status != status {
-		b.site.T.Errorf("%s %q: status %d (%v), want %d", method, key, r.status, err, status)
+	if r, err := b.try(method, key, "", ""); r.Status != status {
+		b.site.T.Errorf("%s %q: status %d (%v), want %d", method, key, r.Status, err, status)
 	}
 }
 
@@ -41,13 +41,13 @@ func (b bucketClient) history(without ...string) (lines []string) {
 		line, version := fmt.Sprintf("%#v", e), "versionId="+url.QueryEscape(e.VersionID)
 		if !e.DeleteMarker {
 			r := b.ok("GET", e.Key, version, "", "x-amz-checksum-mode", "ENABLED")
-			maps.DeleteFunc(r.header, func(name string, _ []string) bool {
+			maps.DeleteFunc(r.Header, func(name string, _ []string) bool {
 				return !strings.Contains(name, "Lock") && slices.ContainsFunc(without, func(word string) bool { return strings.Contains(name, word) })
 			})
-			line += fmt.Sprintf(" %x %v %s", md5.Sum([]byte(r.body)), r.header, b.ok("GET", e.Key, version+"&tagging", "").body)
+			line += fmt.Sprintf(" %x %v %s", md5.Sum([]byte(r.Body)), r.Header, b.ok("GET", e.Key, version+"&tagging", "").Body)
 		}
 		if strings.Contains(e.ETag, "-") {
-			line += b.ok("GET", e.Key, version+"&partNumber=2", "").body + b.ok("GET", e.Key, version, "", "Range", "bytes=3-9").body
+			line += b.ok("GET", e.Key, version+"&partNumber=2", "").Body + b.ok("GET", e.Key, version, "", "Range", "bytes=3-9").Body
 		}
 		lines = append(lines, line)
 	}
@@ -83,13 +83,6 @@ type migration struct {
 // newMigration adds the target name, for the bucket from of a store. Its bucket is name too.
 func (s site) newMigration(name string, store http.Handler, from string) *migration {
 	m := &migration{site: s, name: name}
-	s.Await("cluster version 8", func() error {
-		u, err := s.admin(1).Upgrade(s.T.Context())
-		if err == nil && u.Version < 8 {
-			err = fmt.Errorf("%+v", u)
-		}
-		return err
-	})
 	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			s.T.Errorf("the source got %s %s", r.Method, r.URL)
@@ -105,7 +98,7 @@ func (s site) newMigration(name string, store http.Handler, from string) *migrat
 		gateway.CloseClientConnections()
 		gateway.Close()
 	})
-	_, err := s.admin(1).AddTarget(s.T.Context(), admin.TargetRequest{
+	_, err := s.Admin(1).AddTarget(s.T.Context(), admin.TargetRequest{
 		Name: name, Type: "s3", URL: &gateway.URL, Bucket: &from, AccessKeyID: &rootKey.AccessKeyID, Secret: &rootKey.Secret,
 	})
 	s.Must(err)
@@ -194,7 +187,7 @@ func (m *migration) running() (i int) {
 	return i
 }
 
-func (m *migration) operator() *admin.Client { return m.admin(m.running()) }
+func (m *migration) operator() *admin.Client { return m.Admin(m.running()) }
 
 func (m *migration) bucket() bucketClient { return m.bucketAt(m.s3URL(m.running()), m.name) }
 

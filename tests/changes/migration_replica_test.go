@@ -32,9 +32,9 @@ func TestMigratedBucketReachesAReplicaThatNotifies(t *testing.T) {
 	source.ok("DELETE", "a//b", versionOf(source.ok("HEAD", "a//b", "", "")), "")
 	source.awaitSameHistory("after an imported version was deleted", d)
 
-	s.Must(other.admin(1).PromoteReplica(t.Context(), "copy"))
+	s.Must(other.Admin(1).PromoteReplica(t.Context(), "copy"))
 	d.ok("PUT", "history", "", "after the failover")
-	if got := d.ok("GET", "history", "", "").body; got != "after the failover" {
+	if got := d.ok("GET", "history", "", "").Body; got != "after the failover" {
 		t.Errorf("the promoted bucket has %q", got)
 	}
 	d.wantStatus(http.StatusNotFound, "GET", "a//b")

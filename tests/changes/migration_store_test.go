@@ -184,7 +184,7 @@ func (b bucketClient) stored(data bool) (all []storedVersion) {
 	for _, e := range page.Entries {
 		v := storedVersion{key: e.Key, id: e.VersionID, marker: e.DeleteMarker}
 		if data && !v.marker {
-			v.data = b.ok("GET", v.key, "versionId="+v.id, "").body
+			v.data = b.ok("GET", v.key, "versionId="+v.id, "").Body
 		}
 		all = append(all, v)
 	}

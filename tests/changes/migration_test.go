@@ -79,7 +79,7 @@ func TestMigrationFromPartstore(t *testing.T) {
 
 			m.inject(sourceDown)
 			m.bucket().wantHistory("after the migration", old.history())
-			if got, want := m.bucket().ok("GET", "", "object-lock", "").body, old.ok("GET", "", "object-lock", "").body; got != want {
+			if got, want := m.bucket().ok("GET", "", "object-lock", "").Body, old.ok("GET", "", "object-lock", "").Body; got != want {
 				t.Errorf("the lock configuration is %s, want %s", got, want)
 			}
 		})
@@ -119,7 +119,7 @@ func migrateIndependentStore(s site, name string) {
 		s.Must(err)
 		for _, e := range page.Entries {
 			r := b.ok("GET", e.Key, "", "")
-			all += fmt.Sprintln(e.Key, e.ETag, e.Modified, md5.Sum([]byte(r.body)), r.header["X-Amz-Meta-A"], r.header["Content-Type"], r.header["X-Amz-Tagging-Count"])
+			all += fmt.Sprintln(e.Key, e.ETag, e.Modified, md5.Sum([]byte(r.Body)), r.Header["X-Amz-Meta-A"], r.Header["Content-Type"], r.Header["X-Amz-Tagging-Count"])
 		}
 		return all
 	}
@@ -134,13 +134,13 @@ func migrateOldestFirst(s site, name string) {
 	old.ok("PUT", "", "versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 	var ids []string
 	for _, n := range []string{"0", "1", "2"} {
-		ids = append(ids, old.ok("PUT", "k", "", "same", "x-amz-meta-n", n).header.Get("x-amz-version-id"))
+		ids = append(ids, old.ok("PUT", "k", "", "same", "x-amz-meta-n", n).Header.Get("x-amz-version-id"))
 	}
 	m := s.newMigration(name, store, "old")
 	m.start()
 	m.await(admin.MigrationCopied)
 	for n := 2; n >= 0; n-- {
-		h := m.bucket().ok("HEAD", "k", "", "").header
+		h := m.bucket().ok("HEAD", "k", "", "").Header
 		if h.Get("x-amz-version-id") != ids[n] || h.Get("x-amz-meta-n") != fmt.Sprint(n) {
 			s.T.Fatalf("the current version is %v, want number %d", h, n)
 		}
@@ -167,7 +167,7 @@ func clientsWinRaces(s site, name string) {
 		s.T.Errorf("%+v", status)
 	}
 	b.wantStatus(404, "GET", "deleted")
-	got := b.ok("GET", "overwritten", "", "").body + b.ok("HEAD", "rewritten", "", "").header.Get("x-amz-meta-by") + b.ok("HEAD", "tagged", "", "").header.Get("x-amz-tagging-count")
+	got := b.ok("GET", "overwritten", "", "").Body + b.ok("HEAD", "rewritten", "", "").Header.Get("x-amz-meta-by") + b.ok("HEAD", "tagged", "", "").Header.Get("x-amz-tagging-count")
 	if got != "newclient1" {
 		s.T.Errorf("got %q", got)
 	}
@@ -189,14 +189,14 @@ func corruptDataIsNotAccepted(s site, name string) {
 	}
 	m.wantFinding()
 	if r, err := m.bucket().try("GET", "damaged", "", ""); err == nil {
-		s.T.Errorf("a client got %q", r.body)
+		s.T.Errorf("a client got %q", r.Body)
 	}
 	if _, err := m.operator().FinishMigration(s.T.Context(), name); err == nil {
 		s.T.Error("the migration finished with a failed version")
 	}
 	m.inject(nil)
 	m.await(admin.MigrationCopied) // without an operator
-	if got := m.bucket().ok("GET", "damaged", "", "").body; got != "good data" {
+	if got := m.bucket().ok("GET", "damaged", "", "").Body; got != "good data" {
 		s.T.Errorf("got %q", got)
 	}
 }
@@ -221,8 +221,8 @@ func corruptPartsAreNotAccepted(s site, name string) {
 	})
 	m.start()
 	status := m.await(admin.MigrationCopied)
-	if got, want := m.bucket().ok("GET", "parts", "", ""), old.ok("GET", "parts", "", ""); status.SizeOnly != 1 || got.body != want.body || got.header.Get("ETag") != want.header.Get("ETag") {
-		s.T.Errorf("%+v, %v", status, got.header)
+	if got, want := m.bucket().ok("GET", "parts", "", ""), old.ok("GET", "parts", "", ""); status.SizeOnly != 1 || got.Body != want.Body || got.Header.Get("ETag") != want.Header.Get("ETag") {
+		s.T.Errorf("%+v, %v", status, got.Header)
 	}
 }
 

@@ -48,7 +48,7 @@ type eventInbox struct {
 
 func newEventInbox(s site, name string) *eventInbox {
 	in := &eventInbox{receiver: startReceiver(s.T), site: s}
-	_, err := s.admin(1).AddTarget(s.T.Context(), admin.TargetRequest{Name: name, Type: "webhook", URL: &in.URL})
+	_, err := s.Admin(1).AddTarget(s.T.Context(), admin.TargetRequest{Name: name, Type: "webhook", URL: &in.URL})
 	s.Must(err)
 	return in
 }
@@ -100,7 +100,7 @@ func TestEveryWriteIsReportedWithItsOrigin(t *testing.T) {
 	s.ok("PUT", "/photos", "")
 	s.ok("PUT", "/photos?notification", allEventsTo("arn:aws:sqs:::amazon", "arn:minio:sqs::minio:webhook"))
 	byS3 := func(method, target, body string, header ...string) string {
-		return s.ok(method, "/photos"+target, body, header...).header.Get("X-Amz-Request-Id")
+		return s.ok(method, "/photos"+target, body, header...).Header.Get("X-Amz-Request-Id")
 	}
 	user := "usr-root"
 	// want takes the events of a request, in any order.
@@ -127,8 +127,8 @@ func TestEveryWriteIsReportedWithItsOrigin(t *testing.T) {
 	want(byS3("PUT", "/copy", "", "X-Amz-Copy-Source", "/photos/img/a%20b"), "ObjectCreated:Copy copy")
 	want(byS3("PUT", "/copy?tagging", "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>"), "ObjectTagging:Put copy")
 	want(byS3("DELETE", "/copy?tagging", ""), "ObjectTagging:Delete copy")
-	upload := "/big?uploadId=" + regexp.MustCompile("<UploadId>(.*)</UploadId>").FindStringSubmatch(s.ok("POST", "/photos/big?uploads", "").body)[1]
-	etag := s.ok("PUT", "/photos"+upload+"&partNumber=1", "part").header.Get("ETag")
+	upload := "/big?uploadId=" + regexp.MustCompile("<UploadId>(.*)</UploadId>").FindStringSubmatch(s.ok("POST", "/photos/big?uploads", "").Body)[1]
+	etag := s.ok("PUT", "/photos"+upload+"&partNumber=1", "part").Header.Get("ETag")
 	want(byS3("POST", upload, "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"+etag+"</ETag></Part></CompleteMultipartUpload>"), "ObjectCreated:CompleteMultipartUpload big")
 	const batch = "<Delete><Object><Key>big</Key></Object><Object><Key>missing</Key></Object></Delete>"
 	sum := md5.Sum([]byte(batch))

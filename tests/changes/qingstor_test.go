@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -34,12 +35,12 @@ func (s site) putQingStorSetting(bucket, name, document string) {
 // bucketLogs returns the concatenated logs of the bucket "photos", read through node i.
 func (s site) bucketLogs(i int, bucket string) (text string) {
 	s.T.Helper()
-	list, err := s.try(s.T.Context(), i, "GET", "/"+bucket+"?prefix=in/", "")
+	list, err := s.S3(i).Do(s.T.Context(), "GET", "/"+bucket+"?prefix=in/", "")
 	s.Must(err)
-	for _, key := range regexp.MustCompile(`<Key>(in/photos-\d{4}(?:-\d\d){3}-\w+\.log)<`).FindAllStringSubmatch(list.body, -1) {
-		file, err := s.try(s.T.Context(), i, "GET", "/"+bucket+"/"+key[1], "")
+	for _, key := range regexp.MustCompile(`<Key>(in/photos-\d{4}(?:-\d\d){3}-\w+\.log)<`).FindAllStringSubmatch(list.Body, -1) {
+		file, err := s.S3(i).Do(s.T.Context(), "GET", "/"+bucket+"/"+key[1], "")
 		s.Must(err)
-		text += file.body
+		text += file.Body
 	}
 	return text
 }
@@ -67,36 +68,36 @@ func TestMirrorAndLogging(t *testing.T) {
 			for _, bucket := range []string{"photos", "all-logs", "standby"} {
 				s.ok("PUT", "/"+bucket, "")
 			}
-			s.Must(s.admin(1).MakeReplica(t.Context(), "standby"))
+			s.Must(s.Admin(1).MakeReplica(t.Context(), "standby"))
 			s.putQingStorSetting("photos", "logging", `{"target_bucket":"all-logs","target_prefix":"in/"}`)
 			for _, bucket := range []string{"photos", "standby"} {
 				s.putQingStorSetting(bucket, "mirror", `{"source_site":"`+source.URL+`/old/"}`)
 			}
-			if r := s.do("GET", "/standby/a.txt", ""); r.status != 404 || downloads.Load() != 0 {
-				t.Errorf("a replica responds with %d after %d downloads", r.status, downloads.Load())
+			if r := s.do("GET", "/standby/a.txt", ""); r.Status != 404 || downloads.Load() != 0 {
+				t.Errorf("a replica responds with %d after %d downloads", r.Status, downloads.Load())
 			}
 			s.ok("PUT", "/photos?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 
-			replies := make([]reply, 2*nodes)
+			replies := make([]testnodes.Response, 2*nodes)
 			var clients sync.WaitGroup
 			for i := range replies {
 				clients.Go(func() {
 					var err error
-					_, _ = s.try(t.Context(), 1+i%nodes, "GET", "/photos?logging", "") // brings the node up to date
-					if replies[i], err = s.try(t.Context(), 1+i%nodes, "GET", "/photos/a.txt", ""); err != nil || replies[i].body != content {
-						t.Errorf("client %d: status %d, %d bytes, %v", i, replies[i].status, len(replies[i].body), err)
+					_, _ = s.S3(1+i%nodes).Do(t.Context(), "GET", "/photos?logging", "") // brings the node up to date
+					if replies[i], err = s.S3(1+i%nodes).Do(t.Context(), "GET", "/photos/a.txt", ""); err != nil || replies[i].Body != content {
+						t.Errorf("client %d: status %d, %d bytes, %v", i, replies[i].Status, len(replies[i].Body), err)
 					}
 				})
 			}
 			clients.Wait()
-			if n := strings.Count(s.ok("GET", "/photos?versions", "").body, "<Version>"); n != 1 {
+			if n := strings.Count(s.ok("GET", "/photos?versions", "").Body, "<Version>"); n != 1 {
 				t.Errorf("concurrent misses stored %d versions", n)
 			}
 
-			_, err := s.admin(1).SetQuota(t.Context(), admin.QuotaChange{QuotaSubject: admin.QuotaSubject{Bucket: "photos"}, Bytes: new(int64(len(content) + 1))})
+			_, err := s.Admin(1).SetQuota(t.Context(), admin.QuotaChange{QuotaSubject: admin.QuotaSubject{Bucket: "photos"}, Bytes: new(int64(len(content) + 1))})
 			s.Must(err)
-			if r := s.do("GET", "/photos/b.txt", ""); r.status != 403 || !strings.Contains(r.body, "would exceed a quota") {
-				t.Errorf("over the quota: %d %.200s", r.status, r.body)
+			if r := s.do("GET", "/photos/b.txt", ""); r.Status != 403 || !strings.Contains(r.Body, "would exceed a quota") {
+				t.Errorf("over the quota: %d %.200s", r.Status, r.Body)
 			}
 
 			stranger := *s.Client(nodes)
@@ -109,7 +110,7 @@ func TestMirrorAndLogging(t *testing.T) {
 			s.Await("every request in the logs, once", func() error {
 				text = s.bucketLogs(1, "all-logs")
 				for _, r := range replies {
-					if id := r.header.Get("X-Amz-Request-Id"); strings.Count(text, " GetObject usr-root "+id+"\n") != 1 {
+					if id := r.Header.Get("X-Amz-Request-Id"); strings.Count(text, " GetObject usr-root "+id+"\n") != 1 {
 						return fmt.Errorf("request %s in\n%s", id, text)
 					}
 				}
@@ -134,7 +135,7 @@ func TestBucketLogsAreWrittenAtShutdown(t *testing.T) {
 			s.ok("PUT", "/photos", "")
 			s.ok("PUT", "/photos?logging", "<BucketLoggingStatus><LoggingEnabled><TargetBucket>photos</TargetBucket><TargetPrefix>in/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>")
 			s.ok("GET", "/photos?logging", "") // brings the node up to date
-			id := s.ok("PUT", "/photos/a", "text").header.Get("X-Amz-Request-Id")
+			id := s.ok("PUT", "/photos/a", "text").Header.Get("X-Amz-Request-Id")
 			s.Must(s.Stop(1))
 			s.Must(s.Start(1))
 			s.WaitReady()

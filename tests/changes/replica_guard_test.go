@@ -62,13 +62,13 @@ func TestARolledBackSourceDoesNotHarmItsReplica(t *testing.T) {
 	source.replicate(ruleTo("photos", markersOn, deletesOn))
 	source.awaitState(admin.FeedDiverged, "")
 	s.Await("health reports it", func() error {
-		status, err := s.admin(1).Status(t.Context())
+		status, err := s.Admin(1).Status(t.Context())
 		if err == nil && status.Feeds.Diverged.Count != 1 {
 			return fmt.Errorf("%+v", status.Feeds)
 		}
 		return err
 	})
-	if state, err := d.site.admin(1).ReplicaStatus(t.Context(), "photos"); err != nil || state.Refusing.IsZero() {
+	if state, err := d.site.Admin(1).ReplicaStatus(t.Context(), "photos"); err != nil || state.Refusing.IsZero() {
 		t.Errorf("the replica's status is %+v: %v", state, err)
 	}
 
@@ -126,10 +126,10 @@ func TestCopyBackNeedsReadPermission(t *testing.T) {
 	kept := source.ok("PUT", "secret", "", "secret")
 	source.awaitIdle()
 	source.ok("DELETE", "secret", versionOf(kept), "")
-	key, err := d.site.admin(1).AddKey(t.Context(), admin.KeyRequest{User: "usr-root",
+	key, err := d.site.Admin(1).AddKey(t.Context(), admin.KeyRequest{User: "usr-root",
 		Scope: `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Resource": "*", "Action": ["s3:ListBucket", "s3:ReplicateObject"]}]}`})
 	d.site.Must(err)
-	_, err = source.site.admin(1).UpdateTarget(t.Context(), admin.TargetRequest{Name: d.name, AccessKeyID: &key.ID, Secret: &key.Secret})
+	_, err = source.site.Admin(1).UpdateTarget(t.Context(), admin.TargetRequest{Name: d.name, AccessKeyID: &key.ID, Secret: &key.Secret})
 	source.site.Must(err)
 	source.site.Await("the new key is refused", func() error {
 		if effects, err := source.review(copyBack, d, true); err == nil || !strings.Contains(err.Error(), "s3:GetObjectVersion") {
@@ -146,21 +146,21 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 		source.ok("PUT", fmt.Sprint("shared/", i), "", "x")
 	}
 	source.awaitIdle()
-	if state, err := second.admin(1).ReplicaStatus(ctx, "photos"); err != nil || state.Complete.IsZero() || time.Since(state.LastHeard) > time.Hour {
+	if state, err := second.Admin(1).ReplicaStatus(ctx, "photos"); err != nil || state.Complete.IsZero() || time.Since(state.LastHeard) > time.Hour {
 		t.Errorf("the replica's status is %+v: %v", state, err)
 	}
-	second.Must(second.admin(1).PromoteReplica(ctx, "photos"))
+	second.Must(second.Admin(1).PromoteReplica(ctx, "photos"))
 	source.awaitState(admin.FeedFailing, "promoted")
 	source.ok("PUT", "never sent", "", "x")
 	source.ok("PUT", "drill", "", "older")
 	time.Sleep(2 * time.Millisecond) // two sites order their writes only by the clock, in milliseconds
 	d.ok("PUT", "drill", "", "x")
 
-	if err := first.admin(1).ReuseAsReplica(ctx, "photos"); err == nil || !strings.Contains(err.Error(), "replication rule") {
+	if err := first.Admin(1).ReuseAsReplica(ctx, "photos"); err == nil || !strings.Contains(err.Error(), "replication rule") {
 		t.Errorf("a bucket that replicates became a replica: %v", err)
 	}
 	source.ok("DELETE", "", "replication", "")
-	first.Must(first.admin(1).ReuseAsReplica(ctx, "photos"))
+	first.Must(first.Admin(1).ReuseAsReplica(ctx, "photos"))
 	back := second.addDestination("back", first.s3URL(1), "photos", false)
 	var puts atomic.Int64
 	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
@@ -187,9 +187,9 @@ func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
 	first, second, ctx := source.site, d.site, t.Context()
 	source.ok("PUT", "shared", "", "x")
 	source.awaitIdle()
-	second.Must(second.admin(1).PromoteReplica(ctx, "photos"))
+	second.Must(second.Admin(1).PromoteReplica(ctx, "photos"))
 	var backup bytes.Buffer
-	second.Must(second.admin(1).RegistryBackup(ctx, &backup))
+	second.Must(second.Admin(1).RegistryBackup(ctx, &backup))
 	second.whileStopped(func() {
 		report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {})
 		second.Must(err)
@@ -205,7 +205,7 @@ func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
 	newer := source.ok("PUT", "out of order", "", "newer")
 
 	source.ok("DELETE", "", "replication", "")
-	first.Must(first.admin(1).ReuseAsReplica(ctx, "photos"))
+	first.Must(first.Admin(1).ReuseAsReplica(ctx, "photos"))
 	back := second.addDestination("back", first.s3URL(1), "photos", false)
 	d.replicate(ruleTo("back", markersOn, deletesOn))
 	d.awaitState(admin.FeedDiverged, "")
@@ -213,7 +213,7 @@ func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
 		d.wantReview(copyBack, back, dryRun, "copy in order", "copy out of order", "conflict out of order")
 	}
 	d.wantBody("in order", "newer")
-	if got := d.ok("GET", "out of order", versionOf(newer), "").body; got != "newer" {
+	if got := d.ok("GET", "out of order", versionOf(newer), "").Body; got != "newer" {
 		t.Errorf("the conflicting version has %q", got)
 	}
 }
@@ -231,7 +231,7 @@ func TestCurrentVersionsAgreeWithoutDeleteReplication(t *testing.T) {
 	source.ok("DELETE", "purged", versionOf(purgedMarker), "")
 	source.awaitIdle()
 	d.wantBody("undeleted", "good")
-	if d.has("purged") || d.ok("GET", "purged", versionOf(purged), "").body != "kept" {
+	if d.has("purged") || d.ok("GET", "purged", versionOf(purged), "").Body != "kept" {
 		t.Error("the purged key is visible again, or its version is gone")
 	}
 
@@ -254,7 +254,7 @@ func TestAPromotedReplicaIsRestoredToAnEarlierTime(t *testing.T) {
 	source.ok("DELETE", "deleted", "", "")
 	source.ok("PUT", "note", "", "pay")
 	source.awaitIdle()
-	c := d.site.admin(1)
+	c := d.site.Admin(1)
 	d.site.Must(c.PromoteReplica(t.Context(), "photos"))
 	_, err := c.BeginRestore(t.Context(), admin.RestoreRequest{Bucket: "photos", To: before, Inexact: true})
 	d.site.Must(err)
@@ -296,7 +296,7 @@ func TestAReplicaThatLosesVersionsGetsThemAgain(t *testing.T) {
 
 	rebuilt := startSite(t, 1)
 	rebuilt.ok("PUT", "/photos", "")
-	rebuilt.Must(rebuilt.admin(1).MakeReplica(t.Context(), "photos"))
+	rebuilt.Must(rebuilt.Admin(1).MakeReplica(t.Context(), "photos"))
 	elsewhere := source.site.addDestination("unused", rebuilt.s3URL(1), "photos", false)
 	inject(func(w http.ResponseWriter, r *http.Request, _ http.Handler) { elsewhere.store.ServeHTTP(w, r) }, d)
 	source.wantIdleAndExact("after the replica was replaced at the same address", elsewhere)
@@ -333,7 +333,7 @@ func TestAReplicaFollowsVersioningAndIsNotListedWhole(t *testing.T) {
 	for _, state := range []string{"Enabled", "Suspended", "Enabled"} {
 		source.ok("PUT", "", "versioning", strings.Replace(versioningOn, "Enabled", state, 1))
 		source.awaitIdle()
-		if got := d.ok("GET", "", "versioning", "").body; !strings.Contains(got, state) {
+		if got := d.ok("GET", "", "versioning", "").Body; !strings.Contains(got, state) {
 			t.Errorf("the replica's versioning is %s, want %s", got, state)
 		}
 	}

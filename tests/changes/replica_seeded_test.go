@@ -40,15 +40,15 @@ func takeStock(s site) (all stock, current map[string]string, err error) {
 			Versions      []version `xml:"Version"`
 			Markers       []version `xml:"DeleteMarker"`
 		}
-		r, err := s.try(s.T.Context(), 1, "GET", "/photos?versions&max-keys=7"+query, "")
-		if err != nil || r.status != 200 || xml.Unmarshal([]byte(r.body), &page) != nil {
-			return nil, nil, fmt.Errorf("list: %d %s: %w", r.status, r.body, err)
+		r, err := s.S3(1).Do(s.T.Context(), "GET", "/photos?versions&max-keys=7"+query, "")
+		if err != nil || r.Status != 200 || xml.Unmarshal([]byte(r.Body), &page) != nil {
+			return nil, nil, fmt.Errorf("list: %d %s: %w", r.Status, r.Body, err)
 		}
 		for i, v := range slices.Concat(page.Versions, page.Markers) {
 			content := "marker"
 			if i < len(page.Versions) {
-				got, err := s.try(s.T.Context(), 1, "GET", "/photos/"+v.Key+"?versionId="+v.ID, "")
-				if content = v.ETag; err != nil || fmt.Sprintf(`"%x"`, md5.Sum([]byte(got.body))) != v.ETag {
+				got, err := s.S3(1).Do(s.T.Context(), "GET", "/photos/"+v.Key+"?versionId="+v.ID, "")
+				if content = v.ETag; err != nil || fmt.Sprintf(`"%x"`, md5.Sum([]byte(got.Body))) != v.ETag {
 					content = "unreadable"
 				}
 			}
@@ -119,7 +119,7 @@ func (o *accidentRun) writeDuring(accident func()) {
 			for n := range 6 {
 				key := fmt.Sprint("dir/key", r.IntN(12))
 				written, err := o.source.try("PUT", key, "", fmt.Sprintf("<body %d of client %d>", n, client))
-				switch id := written.header.Get("X-Amz-Version-Id"); {
+				switch id := written.Header.Get("X-Amz-Version-Id"); {
 				case err != nil:
 				case r.IntN(5) == 0:
 					o.source.try("DELETE", key, "", "")
@@ -178,7 +178,7 @@ func (o *accidentRun) damageReplica() {
 	o.writeDuring(func() {
 		o.second.Eventually("the object is readable again", func() bool {
 			r, err := o.replica.try("GET", "fragile", "", "")
-			return err == nil && r.body == body
+			return err == nil && r.Body == body
 		})
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -19,7 +20,7 @@ import (
 // addReplica is addPartstore for a bucket in replica mode.
 func (s site) addReplica(name string, other site, header ...string) *destination {
 	d := s.addPartstore(name, other, header...)
-	s.Must(other.admin(1).MakeReplica(s.T.Context(), name))
+	s.Must(other.Admin(1).MakeReplica(s.T.Context(), name))
 	return d
 }
 
@@ -39,9 +40,9 @@ func (b bucketClient) everyVersion() (all []string, err error) {
 						return nil, err
 					}
 					for _, name := range []string{"Date", "X-Amz-Request-Id", "X-Amz-Id-2", "X-Amz-Replication-Status"} {
-						r.header.Del(name)
+						r.Header.Del(name)
 					}
-					line += fmt.Sprintf(" %x %v", md5.Sum([]byte(r.body)), r.header)
+					line += fmt.Sprintf(" %x %v", md5.Sum([]byte(r.Body)), r.Header)
 				}
 			}
 			all = append(all, line)
@@ -72,7 +73,7 @@ func (b bucketClient) awaitSameHistory(when string, replica *destination) (versi
 	return versions
 }
 
-func versionOf(r reply) string { return "versionId=" + r.header.Get("X-Amz-Version-Id") }
+func versionOf(r testnodes.Response) string { return "versionId=" + r.Header.Get("X-Amz-Version-Id") }
 
 func TestReplicaIsExact(t *testing.T) {
 	t.Parallel()
@@ -97,7 +98,7 @@ func replicaKeepsHistoryAndTakesOver(t *testing.T, s, other site) {
 	source.ok("PUT", "empty", "", "")
 	source.putParts("parts", []int{5 << 20, 10}, "X-Amz-Checksum-Algorithm", "CRC64NVME", "X-Amz-Server-Side-Encryption", "AES256")
 	source.putParts("one part", []int{10}, "X-Amz-Tagging", "a=b")
-	var middle reply
+	var middle testnodes.Response
 	for i := range 12 { // more than the first page of a key
 		if r := source.ok("PUT", "plain", "", fmt.Sprint(i)); i == 5 {
 			middle = r
@@ -126,15 +127,15 @@ func replicaKeepsHistoryAndTakesOver(t *testing.T, s, other site) {
 	source.awaitSameHistory("after an outage, an overflow and a rejected key", d)
 
 	for _, method := range []string{"PUT", "DELETE"} {
-		if r, err := d.try(method, "plain", "", ""); r.status != http.StatusForbidden || !strings.Contains(err.Error(), "replica") {
+		if r, err := d.try(method, "plain", "", ""); r.Status != http.StatusForbidden || !strings.Contains(err.Error(), "replica") {
 			t.Errorf("a client's %s on the replica: %v", method, err)
 		}
 	}
-	s.Must(other.admin(1).PromoteReplica(t.Context(), "history"))
+	s.Must(other.Admin(1).PromoteReplica(t.Context(), "history"))
 	d.ok("PUT", "plain", "", "after the failover")
 	source.ok("PUT", "plain", "", "from the old site")
 	source.awaitStatus("plain", "FAILED")
-	if got := d.ok("GET", "plain", "", "").body; got != "after the failover" {
+	if got := d.ok("GET", "plain", "", "").Body; got != "after the failover" {
 		t.Errorf("the promoted bucket has %q", got)
 	}
 	source.ok("DELETE", "", "replication", "")
@@ -200,12 +201,12 @@ func replicaOfUnversionedBucket(t *testing.T, s, other site) {
 	source.replicate(ruleTo("unversioned", markersOn, deletesOn))
 	source.awaitSameHistory("after deletes were enabled", d)
 
-	s.Must(other.admin(1).PromoteReplica(t.Context(), "unversioned"))
+	s.Must(other.Admin(1).PromoteReplica(t.Context(), "unversioned"))
 	d.ok("PUT", "renamed", "", "y", "X-Amz-Write-Offset-Bytes", "3")
 	appendTo(other, 3)
 	contents, err := d.contents()
 	s.Must(err)
-	if keys := slices.Sorted(maps.Keys(contents)); len(keys) != 6 || d.ok("GET", "renamed", "", "").body != "xxxy" || d.ok("GET", "log", "", "").body != "xxxx" {
+	if keys := slices.Sorted(maps.Keys(contents)); len(keys) != 6 || d.ok("GET", "renamed", "", "").Body != "xxxy" || d.ok("GET", "log", "", "").Body != "xxxx" {
 		t.Errorf("the promoted bucket has %q", keys)
 	}
 }

@@ -113,7 +113,7 @@ func TestChangesToOldVersionsDoNotReplaceANewerCopy(t *testing.T) {
 		written = append(written, versionOf(source.ok("PUT", "tagged", "", body)))
 	}
 	for i, body := range []string{"2", "1", "old"} {
-		s.Eventually("the copy is "+body, func() bool { return d.ok("GET", "tagged", "", "").body == body })
+		s.Eventually("the copy is "+body, func() bool { return d.ok("GET", "tagged", "", "").Body == body })
 		if i < len(written) {
 			source.ok("DELETE", "tagged", written[len(written)-1-i], "")
 		}
@@ -173,7 +173,7 @@ func TestAnOrdinaryBucketThatLosesCopiesGetsThemAgain(t *testing.T) {
 
 	third := startSite(t, 1)
 	third.ok("PUT", "/photos", "")
-	_, err := s.admin(1).UpdateTarget(t.Context(), admin.TargetRequest{Name: d.name, URL: new(third.s3URL(1)), CA: new("")})
+	_, err := s.Admin(1).UpdateTarget(t.Context(), admin.TargetRequest{Name: d.name, URL: new(third.s3URL(1)), CA: new("")})
 	s.Must(err)
 	source.wantIdleAndEqual("after the target was pointed elsewhere", &destination{bucketClient: third.bucketAt(third.s3URL(1), "photos")})
 }

@@ -15,12 +15,12 @@ import (
 func TestReplicationSettings(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
-	user, err := s.admin(1).CreateUser(t.Context(), "", "delegate")
+	user, err := s.Admin(1).CreateUser(t.Context(), "", "delegate")
 	s.Must(err)
 	s.ok("PUT", "/copies", "")
 	s.addDestination("shared", s.s3URL(1), "copies", false, user.ID)
 	s.addDestination("private", s.s3URL(1), "copies", false)
-	_, err = s.admin(1).AddTarget(t.Context(), admin.TargetRequest{Name: "hook", Type: "webhook", URL: &startReceiver(t).URL})
+	_, err = s.Admin(1).AddTarget(t.Context(), admin.TargetRequest{Name: "hook", Type: "webhook", URL: &startReceiver(t).URL})
 	s.Must(err)
 
 	t.Run("forms", func(t *testing.T) { replicationIsReadAsWritten(t, s.in(t)) })
@@ -55,12 +55,12 @@ func replicationIsReadAsWritten(t *testing.T, s site) {
 		if shown == "" {
 			shown = sent
 		}
-		if got := b.ok("GET", "", "replication", "").body; !strings.Contains(got, role+"<Rule>"+shown+"</Rule>") {
+		if got := b.ok("GET", "", "replication", "").Body; !strings.Contains(got, role+"<Rule>"+shown+"</Rule>") {
 			t.Errorf("got %s\nwant the rule %s", got, shown)
 		}
 	}
 	for agent, want := range map[string]int{"aws-cli/2": http.StatusNoContent, "MinIO (linux; amd64) minio-go/v7.0.91": http.StatusOK} {
-		if got := s.ok("DELETE", "/forms?replication", "", "User-Agent", agent).status; got != want {
+		if got := s.ok("DELETE", "/forms?replication", "", "User-Agent", agent).Status; got != want {
 			t.Errorf("the delete by %s has the status %d, want %d", agent, got, want)
 		}
 	}
@@ -100,14 +100,14 @@ func badReplicationIsRefused(t *testing.T, s site) {
 			t.Errorf("%.200s: %v, want %s", rules, err, want)
 		}
 	}
-	if got := b.ok("GET", "", "replication", "").body; !strings.Contains(got, "kept") {
+	if got := b.ok("GET", "", "replication", "").Body; !strings.Contains(got, "kept") {
 		t.Errorf("a refused request changed the setting to %s", got)
 	}
 }
 
 func replicationGivesNoNewAccess(t *testing.T, s site, user string) {
 	owner := s.newSource("guarded")
-	key, err := s.admin(1).CreateKey(t.Context(), user)
+	key, err := s.Admin(1).CreateKey(t.Context(), user)
 	s.Must(err)
 	client, err := remote.New(remote.Config{Endpoint: s.s3URL(1), Bucket: "guarded", Region: rootKey.Region, AccessKeyID: key.ID, Secret: key.Secret})
 	s.Must(err)
@@ -120,8 +120,8 @@ func replicationGivesNoNewAccess(t *testing.T, s site, user string) {
 	check := func(target, prefix string, want int) {
 		t.Helper()
 		r, err := bucketClient{client, s}.try("PUT", "", "replication", replicationOf(ruleTo(target, "<Prefix>"+prefix+"</Prefix>")))
-		if r.status != want {
-			t.Errorf("%q to %s: status %d, want %d: %v", prefix, target, r.status, want, err)
+		if r.Status != want {
+			t.Errorf("%q to %s: status %d, want %d: %v", prefix, target, r.Status, want, err)
 		}
 	}
 	check("shared", "open/a/", http.StatusOK)
@@ -143,7 +143,7 @@ func qingStorReplicationTakesEffect(t *testing.T, s site) {
 	}
 	source.ok("PUT", "a/before", "", "")
 	send("PUT", "", url.Values{"replication": {""}}, `{"rules":[{"id":"q","filters":{"prefix":"a/"},"delete_marker":"enabled","destination":{"bucket":"independent"}}]}`)
-	if got := source.ok("GET", "", "replication", "").body; !strings.Contains(got, skipExisting+"<Destination><Bucket>arn:aws:s3:::independent</Bucket></Destination>"+markersOn+deletesOn) {
+	if got := source.ok("GET", "", "replication", "").Body; !strings.Contains(got, skipExisting+"<Destination><Bucket>arn:aws:s3:::independent</Bucket></Destination>"+markersOn+deletesOn) {
 		t.Errorf("S3 shows %s", got)
 	}
 	source.ok("PUT", "a/deleted", "", "")
@@ -153,7 +153,7 @@ func qingStorReplicationTakesEffect(t *testing.T, s site) {
 		send("POST", "a/log", url.Values{"append": {""}, "position": {fmt.Sprint(position)}}, text)
 	}
 	source.awaitIdle()
-	if got := d.ok("GET", "a/log", "", "").body; got != "abc" || d.has("a/before") || d.has("a/deleted") {
+	if got := d.ok("GET", "a/log", "", "").Body; got != "abc" || d.has("a/before") || d.has("a/deleted") {
 		t.Errorf("the destination has the log %q, or too much", got)
 	}
 }

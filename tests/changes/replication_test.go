@@ -70,7 +70,7 @@ func TestReplicationConvergesAfterFaults(t *testing.T) {
 			source.ok("PUT", "outage/new", "", "new")
 			source.ok("PUT", "existing", "", "replaced", "X-Amz-Meta-Note", "second")
 			source.ok("DELETE", "outage/deleted", "", "")
-			if status := source.ok("HEAD", "outage/new", "", "").header.Get("X-Amz-Replication-Status"); status != "PENDING" && status != "FAILED" {
+			if status := source.ok("HEAD", "outage/new", "", "").Header.Get("X-Amz-Replication-Status"); status != "PENDING" && status != "FAILED" {
 				t.Errorf("during an outage, the status is %q", status)
 			}
 			inject(nil, all...)
@@ -117,7 +117,7 @@ func overflow(source bucketClient, all []*destination) {
 			n++
 			source.ok("PUT", fmt.Sprint(filler, n%4), "", fmt.Sprint(n))
 		}
-		list, err := s.admin(1).Events(s.T.Context(), 100)
+		list, err := s.Admin(1).Events(s.T.Context(), 100)
 		if err == nil && !slices.ContainsFunc(list.Events, func(e admin.Event) bool { return e.Kind == "feed-overflow" }) {
 			return fmt.Errorf("no such event after %d writes", n)
 		}
@@ -210,19 +210,19 @@ func copiesKeepTheirAttributes(t *testing.T, s, other site, name string) {
 		t.Helper()
 		source.awaitStatus(key, "COMPLETED")
 		want, got := source.ok("GET", key, "", "", "X-Amz-Checksum-Mode", "ENABLED"), d.ok("GET", key, "", "", "X-Amz-Checksum-Mode", "ENABLED")
-		for name := range want.header {
+		for name := range want.Header {
 			switch name {
 			case "Date", "Last-Modified", "X-Amz-Request-Id", "X-Amz-Id-2", "X-Amz-Version-Id", "X-Amz-Replication-Status":
 			default:
-				if got.header.Get(name) != want.header.Get(name) {
-					t.Errorf("%s of %q is %q, want %q", name, key, got.header.Get(name), want.header.Get(name))
+				if got.Header.Get(name) != want.Header.Get(name) {
+					t.Errorf("%s of %q is %q, want %q", name, key, got.Header.Get(name), want.Header.Get(name))
 				}
 			}
 		}
-		if got.body != want.body || d.ok("GET", key, "tagging", "").body != source.ok("GET", key, "tagging", "").body {
+		if got.Body != want.Body || d.ok("GET", key, "tagging", "").Body != source.ok("GET", key, "tagging", "").Body {
 			t.Errorf("the bytes or tags of %q differ", key)
 		}
-		if status, n := got.header.Get("X-Amz-Replication-Status"), d.versions(key); status != "REPLICA" || n != 1 {
+		if status, n := got.Header.Get("X-Amz-Replication-Status"), d.versions(key); status != "REPLICA" || n != 1 {
 			t.Errorf("the copy of %q has the status %q and %d versions", key, status, n)
 		}
 	}
@@ -250,7 +250,7 @@ func encryptedObjectsNeedTLS(t *testing.T, s, _ site, name string) {
 	source.ok("PUT", "sse-c", "", "secret", customer...)
 	source.awaitStatus("sse-s3", "FAILED")
 	source.settle()
-	if status := source.ok("HEAD", "sse-c", "", "", customer...).header.Get("X-Amz-Replication-Status"); status != "FAILED" || d.has("sse-s3") || d.has("sse-c") {
+	if status := source.ok("HEAD", "sse-c", "", "", customer...).Header.Get("X-Amz-Replication-Status"); status != "FAILED" || d.has("sse-s3") || d.has("sse-c") {
 		t.Errorf("the SSE-C object has the status %q, or an encrypted object was sent", status)
 	}
 }
@@ -289,7 +289,7 @@ func retriesLeaveNothingBehind(t *testing.T, s, other site, name string) {
 	s.Eventually("an abort has failed", func() bool { return aborts.Load() > 0 })
 	inject(nil, d)
 	source.awaitStatus("parts", "COMPLETED")
-	if uploads := d.ok("GET", "", "uploads", "").body; strings.Contains(uploads, "<Upload>") {
+	if uploads := d.ok("GET", "", "uploads", "").Body; strings.Contains(uploads, "<Upload>") {
 		t.Errorf("uploads are left: %s", uploads)
 	}
 
@@ -311,7 +311,7 @@ func deletesFollowTheRules(t *testing.T, s, other site, name string) {
 	source.replicate(rules...)
 	ids := map[string]string{}
 	for _, key := range []string{"none/hidden", "none/removed", "markers/hidden", "markers/removed", "deletes/hidden", "deletes/removed", "deletes/replaced"} {
-		ids[key] = source.ok("PUT", key, "", key).header.Get("X-Amz-Version-Id")
+		ids[key] = source.ok("PUT", key, "", key).Header.Get("X-Amz-Version-Id")
 	}
 	source.awaitAgreement("at first", d)
 	d.ok("PUT", "deletes/foreign", "", "written by a client")
@@ -345,7 +345,7 @@ func deletesFollowTheRules(t *testing.T, s, other site, name string) {
 func (b bucketClient) awaitIdle() {
 	b.site.T.Helper()
 	b.site.Await("replication is idle", func() error {
-		status, err := b.site.admin(b.site.Nodes).FeedStatus(b.site.T.Context())
+		status, err := b.site.Admin(b.site.Nodes).FeedStatus(b.site.T.Context())
 		if err != nil {
 			return err
 		}
@@ -376,7 +376,7 @@ func filtersSelectObjects(t *testing.T, s, other site, name string) {
 	inject(nil, d)
 	source.awaitIdle()
 	for key, want := range map[string]string{"new/before": "", "new/after": "COMPLETED", "other": "", "tagged/before": "COMPLETED", "tagged/not": "", "tagged/later": "COMPLETED"} {
-		if got := source.ok("HEAD", key, "", "").header.Get("X-Amz-Replication-Status"); got != want || d.has(key) != (want != "") {
+		if got := source.ok("HEAD", key, "", "").Header.Get("X-Amz-Replication-Status"); got != want || d.has(key) != (want != "") {
 			t.Errorf("%s has the status %q, want %q; it was copied: %t", key, got, want, d.has(key))
 		}
 	}
@@ -389,7 +389,7 @@ func loopsFailVisibly(_ *testing.T, s, other site, name string) {
 	source.replicate(ruleTo(name))
 	source.ok("PUT", "key", "", "bytes")
 	s.Await("the status names the loop", func() error {
-		status, err := s.admin(1).FeedStatus(s.T.Context())
+		status, err := s.Admin(1).FeedStatus(s.T.Context())
 		if err == nil && !strings.Contains(fmt.Sprintf("%+v", status), "could form a loop") {
 			return fmt.Errorf("%+v", status)
 		}
@@ -407,8 +407,8 @@ func storesWithoutTaggingGetNewUploads(t *testing.T, s, _ site, name string) {
 	source.awaitStatus("key", "COMPLETED")
 	source.ok("PUT", "key", "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>2</Value></Tag></TagSet></Tagging>")
 	source.awaitStatus("key", "COMPLETED")
-	if got := d.ok("GET", "key", "", ""); got.body != "bytes" || got.header.Get("X-Amz-Tagging") != "a=2" {
-		t.Errorf("the copy is %q with %v", got.body, got.header)
+	if got := d.ok("GET", "key", "", ""); got.Body != "bytes" || got.Header.Get("X-Amz-Tagging") != "a=2" {
+		t.Errorf("the copy is %q with %v", got.Body, got.Header)
 	}
 }
 
@@ -445,7 +445,7 @@ func keysAreNotAltered(t *testing.T, s, _ site, name string) {
 		source.ok("DELETE", key, "", "")
 	}
 	source.awaitIdle()
-	if got := d.ok("GET", "key", "", "").body; got != "its own bytes" {
+	if got := d.ok("GET", "key", "", "").Body; got != "its own bytes" {
 		t.Errorf("the copy is %q", got)
 	}
 }
@@ -462,7 +462,7 @@ func aDeletedBucketDrains(t *testing.T, s, other site, name string) {
 	inject(nil, d)
 	source.awaitIdle()
 	if d.has("key") {
-		t.Errorf("the destination has %q", d.ok("GET", "key", "", "").body)
+		t.Errorf("the destination has %q", d.ok("GET", "key", "", "").Body)
 	}
 }
 

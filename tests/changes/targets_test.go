@@ -29,7 +29,7 @@ func TestTargetInUseKeepsItsBacklogAndItsSecrets(t *testing.T) {
 	t.Parallel()
 	ctx, log := t.Context(), &support.Log{}
 	s := startSite(t, 1, func(c *node.Config) { c.RecentLog, c.Logger = log, slog.New(log.Handler()) })
-	operator, old, fresh := s.admin(1), startReceiver(t), startReceiver(t)
+	operator, old, fresh := s.Admin(1), startReceiver(t), startReceiver(t)
 	old.down()
 	url := strings.Replace(old.URL, "//", "//hidden-user:hidden-password@", 1) + "?token=hidden-query"
 	_, err := operator.AddTarget(ctx, admin.TargetRequest{Name: "hook", Type: "webhook", URL: &url})
@@ -79,9 +79,9 @@ func TestTargetSecretsFollowKeyRotation(t *testing.T) {
 		s.Must(s.Stop(1))
 		s.Must(s.Start(1))
 		s.WaitReady()
-		return s.admin(1)
+		return s.Admin(1)
 	}
-	_, err := s.admin(1).AddTarget(ctx, admin.TargetRequest{Name: "hook", Type: "webhook", URL: &startReceiver(t).URL, Secret: new("token")})
+	_, err := s.Admin(1).AddTarget(ctx, admin.TargetRequest{Name: "hook", Type: "webhook", URL: &startReceiver(t).URL, Secret: new("token")})
 	s.Must(err)
 
 	operator := restart(fresh)

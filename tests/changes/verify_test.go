@@ -17,16 +17,9 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func (s site) awaitVersion8() {
-	s.Eventually("cluster version 8", func() bool {
-		u, err := s.admin(1).Upgrade(s.T.Context())
-		return err == nil && u.Version >= 8
-	})
-}
-
 // verify returns a summary such as "current: 3 equal", and the sorted findings as "KIND KEY".
 func (s site) verify(q admin.VerifyRequest) (summary string, findings []string, err error) {
-	r, err := s.admin(1).VerifyBucket(s.T.Context(), q, admin.VerifyObserver{Found: func(f admin.VerifyFinding) error {
+	r, err := s.Admin(1).VerifyBucket(s.T.Context(), q, admin.VerifyObserver{Found: func(f admin.VerifyFinding) error {
 		findings = append(findings, f.Kind+" "+f.Key)
 		return nil
 	}})
@@ -48,9 +41,9 @@ func (s site) wantVerified(q admin.VerifyRequest, summary string, findings ...st
 // wantVerifyError also checks that the failure causes no findings and stores no result.
 func (s site) wantVerifyError(q admin.VerifyRequest, text string) {
 	s.T.Helper()
-	before, _ := s.admin(1).Verifications(s.T.Context(), q.Bucket)
+	before, _ := s.Admin(1).Verifications(s.T.Context(), q.Bucket)
 	_, found, err := s.verify(q)
-	after, _ := s.admin(1).Verifications(s.T.Context(), q.Bucket)
+	after, _ := s.Admin(1).Verifications(s.T.Context(), q.Bucket)
 	if err == nil || !strings.Contains(err.Error(), text) || len(found) > 0 || !slices.Equal(before, after) {
 		s.T.Errorf("%+v: got %v and the findings %q, want an error with %q; stored: %+v", q, err, found, text, after)
 	}
@@ -121,7 +114,6 @@ func numbered(format string, n int) (keys []string) {
 func TestVerify(t *testing.T) {
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
-	s.awaitVersion8()
 	for name, test := range map[string]func(*testing.T, site, site){
 		"listings": verifyListings, "contents": verifyContents, "outages": verifyOutages, "replica": verifyReplica, "migration": verifyMigration,
 	} {
@@ -152,7 +144,7 @@ func verifyListings(_ *testing.T, s, other site) {
 	inject(editingListings(func(r *http.Request) bool { return r.URL.Query().Get("prefix") == "app-worker/" }, func(string) string { return "<ListBucketResult/>" }), d)
 	s.wantVerifyError(q, "list only 0 of the 70 entries")
 
-	stored, err := s.admin(1).Verifications(s.T.Context(), "listings")
+	stored, err := s.Admin(1).Verifications(s.T.Context(), "listings")
 	if err != nil || len(stored) != 1 || stored[0].Result != admin.VerifyDifferent || stored[0].Differences != 4 {
 		s.T.Errorf("after a comparison of a prefix, the stored results are %+v, %v", stored, err)
 	}
@@ -257,9 +249,9 @@ func verifyOutages(_ *testing.T, s, other site) {
 func (s site) restrictReplicaKey(name string, other site) {
 	scope := fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Resource": ["arn:aws:s3:::%s", "arn:aws:s3:::%[1]s/*"],
 		"Action": ["s3:ListBucket", "s3:ReplicateObject", "s3:BypassGovernanceRetention"]}]}`, name)
-	key, err := other.admin(1).AddKey(s.T.Context(), admin.KeyRequest{User: "usr-root", Scope: admin.Document(scope)})
+	key, err := other.Admin(1).AddKey(s.T.Context(), admin.KeyRequest{User: "usr-root", Scope: admin.Document(scope)})
 	s.Must(err)
-	_, err = s.admin(1).UpdateTarget(s.T.Context(), admin.TargetRequest{Name: name, AccessKeyID: &key.ID, Secret: &key.Secret})
+	_, err = s.Admin(1).UpdateTarget(s.T.Context(), admin.TargetRequest{Name: name, AccessKeyID: &key.ID, Secret: &key.Secret})
 	s.Must(err)
 }
 
@@ -273,7 +265,7 @@ func verifyReplica(t *testing.T, s, other site) {
 	marker := b.ok("DELETE", "hidden", "", "")
 	b.replicate(ruleTo("exact", markersOn, deletesOn))
 	s.Await("the replica is complete", func() error {
-		status, err := s.admin(1).FeedStatus(t.Context())
+		status, err := s.Admin(1).FeedStatus(t.Context())
 		if err == nil && (status.Consumers[0].State != admin.FeedIdle || status.Consumers[0].LastScan.IsZero()) {
 			err = fmt.Errorf("%+v", status)
 		}
@@ -295,7 +287,7 @@ func verifyReplica(t *testing.T, s, other site) {
 	s.wantVerifyError(withBytes(q), "s3:GetObjectVersion")
 	q.Prefix = "long"
 	s.wantVerified(q, "versions: 20 equal", behind[2:4]...)
-	status, err := s.admin(1).FeedStatus(t.Context())
+	status, err := s.Admin(1).FeedStatus(t.Context())
 	if s.Must(err); status.Consumers[0].LastVerification == nil || status.Consumers[0].LastVerification.Differences != 5 {
 		t.Errorf("the feed status has %+v", status.Consumers[0].LastVerification)
 	}

@@ -34,15 +34,14 @@ func (s site) temporaryKey(name string) admin.TargetRequest {
 func TestCopiesUseVirtualHostsAndSessionTokens(t *testing.T) {
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
-	s.awaitVersion8()
 	other.ok("PUT", "/hosted", "")
 	d := s.addDestination("hosted", other.s3URL(1), "hosted", false)
-	targets, err := s.admin(1).Targets(t.Context())
+	targets, err := s.Admin(1).Targets(t.Context())
 	s.Must(err)
 	change := other.temporaryKey("hosted")
 	named := strings.Replace(targets.Targets[0].URL, "127.0.0.1", "localhost", 1)
 	change.URL, change.VirtualHost = &named, new(true)
-	_, err = s.admin(1).UpdateTarget(t.Context(), change)
+	_, err = s.Admin(1).UpdateTarget(t.Context(), change)
 	s.Must(err)
 	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
 		if !strings.HasPrefix(r.Host, "hosted.localhost:") || r.Header.Get("X-Amz-Security-Token") != *change.SessionToken {
@@ -58,7 +57,7 @@ func TestCopiesUseVirtualHostsAndSessionTokens(t *testing.T) {
 	source.replicate(ruleTo("hosted"))
 	source.awaitAgreement("after the first scan", d)
 
-	_, err = s.admin(1).StartMigration(t.Context(), "back", "hosted")
+	_, err = s.Admin(1).StartMigration(t.Context(), "back", "hosted")
 	s.Must(err)
 	(&migration{site: s, name: "back"}).await(admin.MigrationCopied)
 	s.wantVerified(admin.VerifyRequest{Bucket: "back", Target: "hosted", Bytes: true}, "current: 3 equal")

@@ -24,8 +24,7 @@ func TestANodeBacksTheRegistryUpByItself(t *testing.T) {
 			cfg.BackupDir, cfg.BackupInterval = dir, time.Second
 		}
 	})
-	operator, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
+	operator := c.Admin(1)
 	awaitCodes(c, operator, "backup", admin.ReasonBackupOld)
 	c.Must(os.Remove(dir))
 	c.Eventually("a backup with a new bucket", func() bool {

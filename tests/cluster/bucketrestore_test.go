@@ -6,7 +6,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -26,7 +25,6 @@ import (
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // sizes is the state of a bucket in which each write has its own size.
@@ -61,7 +59,7 @@ func killLeader(c *testcluster.Cluster, nodes int) (killed, survivor int) {
 
 func awaitRestore(ctx context.Context, c *testcluster.Cluster, through int, reached func(admin.BucketRestore) bool) (r admin.BucketRestore) {
 	c.Await("the restore", func() (err error) {
-		if r, err = adminOf(c, through).BucketRestore(ctx, bucket); err == nil && !reached(r) {
+		if r, err = c.Admin(through).BucketRestore(ctx, bucket); err == nil && !reached(r) {
 			err = fmt.Errorf("it is at %+v", r)
 		}
 		return err
@@ -71,29 +69,20 @@ func awaitRestore(ctx context.Context, c *testcluster.Cluster, through int, reac
 
 func beginRestore(ctx context.Context, c *testcluster.Cluster, through int, to time.Time) {
 	c.Await("the start of the restore", func() error {
-		if r, err := adminOf(c, through).BucketRestore(ctx, bucket); err == nil && r.To.Equal(to) {
+		if r, err := c.Admin(through).BucketRestore(ctx, bucket); err == nil && r.To.Equal(to) {
 			return nil // an earlier try timed out, but was applied
 		}
-		_, err := adminOf(c, through).BeginRestore(ctx, admin.RestoreRequest{Bucket: bucket, To: to})
+		_, err := c.Admin(through).BeginRestore(ctx, admin.RestoreRequest{Bucket: bucket, To: to})
 		return err
 	})
 }
 
 // requestS3 sends a request to the S3 API of node 1, and returns the body of a successful response.
-func requestS3(ctx context.Context, c *testcluster.Cluster, method, target, body string, header http.Header) (response []byte) {
-	client := c.Client(1)
+func requestS3(ctx context.Context, c *testcluster.Cluster, method, target, body string, header ...string) (response []byte) {
 	c.Await(method+" "+target, func() error {
-		r, err := http.NewRequestWithContext(ctx, method, "http://"+c.Addrs(1).S3+"/"+bucket+target, strings.NewReader(body))
-		c.Must(err)
-		maps.Copy(r.Header, header)
-		signature.Signer{AccessKeyID: client.AccessKeyID, Secret: client.SecretAccessKey, Region: "us-east-1"}.Sign(r, "UNSIGNED-PAYLOAD", time.Now())
-		resp, err := client.HTTP.Do(r)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		if response, err = io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s: %s", resp.Status, response)
+		r, err := c.S3(1).Do(ctx, method, "/"+bucket+target, body, header...)
+		if response = []byte(r.Body); err == nil && r.Status != http.StatusOK {
+			err = fmt.Errorf("status %d: %s", r.Status, r.Body)
 		}
 		return err
 	})
@@ -106,7 +95,7 @@ func lastStamp(ctx context.Context, c *testcluster.Cluster) time.Time {
 		Versions []time.Time `xml:"Version>LastModified"`
 		Markers  []time.Time `xml:"DeleteMarker>LastModified"`
 	}
-	c.Must(xml.Unmarshal(requestS3(ctx, c, http.MethodGet, "?versions=", "", nil), &list))
+	c.Must(xml.Unmarshal(requestS3(ctx, c, http.MethodGet, "?versions=", ""), &list))
 	return slices.MaxFunc(append(list.Versions, list.Markers...), time.Time.Compare)
 }
 
@@ -120,10 +109,10 @@ func TestBucketRestoreUnderSkewedClocksAndLeaderKills(t *testing.T) {
 	})
 	ctx, rnd := t.Context(), testrand.New(t)
 	c.Await("a bucket", func() error {
-		if _, err := adminOf(c, 1).BucketVersioning(ctx, bucket); err == nil {
+		if _, err := c.Admin(1).BucketVersioning(ctx, bucket); err == nil {
 			return nil
 		}
-		return adminOf(c, 1).CreateBucket(ctx, admin.NewBucket{Name: bucket, Versioning: true})
+		return c.Admin(1).CreateBucket(ctx, admin.NewBucket{Name: bucket, Versioning: true})
 	})
 
 	history := []sizes{{}}
@@ -214,8 +203,8 @@ func TestBucketRestoreResumesFromARegistryBackup(t *testing.T) {
 		}
 	})
 	ctx, client := t.Context(), c.Client(1)
-	c.Must(adminOf(c, 1).CreateBucket(ctx, admin.NewBucket{Name: bucket, ObjectLock: true}))
-	requestS3(ctx, c, http.MethodPut, "/z", "secret", http.Header{"X-Amz-Server-Side-Encryption": {"AES256"}})
+	c.Must(c.Admin(1).CreateBucket(ctx, admin.NewBucket{Name: bucket, ObjectLock: true}))
+	requestS3(ctx, c, http.MethodPut, "/z", "secret", "X-Amz-Server-Side-Encryption", "AES256")
 	to := lastStamp(ctx, c)
 
 	otherKeys.Store(true)
@@ -227,7 +216,7 @@ func TestBucketRestoreResumesFromARegistryBackup(t *testing.T) {
 	beginRestore(ctx, c, 1, to)
 	stalled := awaitRestore(ctx, c, 1, func(r admin.BucketRestore) bool { return r.State == admin.RestoreStalled })
 	var backup bytes.Buffer
-	c.Must(adminOf(c, 1).RegistryBackup(ctx, &backup))
+	c.Must(c.Admin(1).RegistryBackup(ctx, &backup))
 	if report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {}); err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 || stalled.Deleted == 0 {
 		t.Fatalf("the backup after %d keys: %v %v", stalled.Deleted, append(report.Problems, report.DerivedProblems...), err)
 	}

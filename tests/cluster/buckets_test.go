@@ -19,7 +19,7 @@ func TestBucketsFromSettingsAndOperators(t *testing.T) {
 	c := testcluster.Start(t, 6, layout.Scheme{Data: 4, Parity: 2}, func(cfg *node.Config) {
 		cfg.Buckets = buckets
 	})
-	ctx, operator := t.Context(), adminOf(c, 1)
+	ctx, operator := t.Context(), c.Admin(1)
 	anonymous := func(i int, path string, want int) {
 		t.Helper()
 		resp, err := http.Get("http://" + c.Addrs(i).S3 + path)

@@ -34,7 +34,7 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	status := func() (s admin.Status, limited bool) {
-		s, err := adminOf(c, 1).Status(t.Context())
+		s, err := c.Admin(1).Status(t.Context())
 		c.Must(err)
 		return s, slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool {
 			return r.Code == admin.ReasonCapacityLimited && strings.Contains(r.Message, driveOf(c.Dir(1))) &&
@@ -44,7 +44,7 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 	if s, limited := status(); !limited || s.Usable.CapacityBytes != 100<<30 || s.Usable.FreeBytes>>30 != 99 {
 		t.Errorf("mirrored: %+v, %+v", s.Usable, s.Reasons)
 	}
-	_, err := adminOf(c, 1).ChangeScheme(t.Context(), admin.SchemeChange{To: layout.SingleCopy, NoMargin: true})
+	_, err := c.Admin(1).ChangeScheme(t.Context(), admin.SchemeChange{To: layout.SingleCopy, NoMargin: true})
 	c.Must(err)
 	if s, limited := status(); limited || s.Usable.CapacityBytes != 2148<<30 || s.Usable.FreeBytes != s.Stores.FreeBytes {
 		t.Errorf("1+0: %+v, %+v", s.Usable, s.Reasons)
@@ -56,7 +56,7 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 	for i := range objects {
 		key := fmt.Sprint("object-", i)
 		c.Must(c.Client(1).PutObject(t.Context(), bucket, key, bytes.NewReader([]byte(key)), int64(len(key))), key)
-		o, err := adminOf(c, 1).InspectObject(t.Context(), bucket, key)
+		o, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
 		c.Must(err)
 		if o.Parts[0].Chunks[0].Store == small.ID {
 			onSmall++

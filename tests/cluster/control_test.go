@@ -31,14 +31,14 @@ func startSpare(t *testing.T, grace time.Duration) *testcluster.Cluster {
 
 // saysOK reports whether the cluster, asked through a node, calls itself whole.
 func saysOK(c *testcluster.Cluster, through int) (admin.Status, bool) {
-	s, err := adminOf(c, through).Status(c.T.Context())
+	s, err := c.Admin(through).Status(c.T.Context())
 	return s, err == nil && s.Health == admin.HealthOK
 }
 
 // nodeNamed finds what a node knows of another.
 func nodeNamed(c *testcluster.Cluster, through, i int) admin.Node {
 	c.T.Helper()
-	list, err := adminOf(c, through).Nodes(c.T.Context())
+	list, err := c.Admin(through).Nodes(c.T.Context())
 	c.Must(err)
 	at := slices.IndexFunc(list.Nodes, func(n admin.Node) bool { return n.Name == fmt.Sprint("node", i) })
 	return list.Nodes[at]
@@ -63,7 +63,7 @@ func awaitTwoMayGo(c *testcluster.Cluster, through int, two []int) {
 	c.T.Helper()
 	ids := []layout.NodeID{nodeNamed(c, through, two[0]).ID, nodeNamed(c, through, two[1]).ID}
 	c.Eventually("two more may go", func() bool {
-		verdict, err := adminOf(c, through).JudgeStop(c.T.Context(), ids)
+		verdict, err := c.Admin(through).JudgeStop(c.T.Context(), ids)
 		return err == nil && len(verdict.Problems) == 0
 	})
 }
@@ -100,7 +100,7 @@ func chunksOn(c *testcluster.Cluster, i int) (ids []layout.ChunkID) {
 // its chunks anew. Health says so only when two more may go.
 func TestNodeGoneForGoodIsReplaced(t *testing.T) {
 	rnd := testrand.New(t)
-	c := startSpare(t, time.Second)
+	c := startSpare(t, testcluster.ShortGrace)
 	objects := fill(t, c)
 	voters, other := threeVoters(c, rnd)
 	lost, more := voters[0], voters[1:]
@@ -112,12 +112,12 @@ func TestNodeGoneForGoodIsReplaced(t *testing.T) {
 	var last admin.Status
 	c.Eventually("the cluster is whole again", func() bool { s, ok := saysOK(c, other); last = s; return ok })
 	c.Eventually("events say that something was wrong, and is not", func() bool {
-		l, err := adminOf(c, other).Events(t.Context(), admin.MaxEventLimit)
+		l, err := c.Admin(other).Events(t.Context(), admin.MaxEventLimit)
 		begins := func(e admin.Event) bool { return e.Kind == metadata.EventFindingBegins }
 		return err == nil && slices.ContainsFunc(l.Events, begins) && len(admin.Begun(l.Events)) == 0
 	})
 	for key := range objects { // at this very moment, not some time later
-		report, err := adminOf(c, other).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(other).InspectObject(t.Context(), bucket, key)
 		c.Must(err)
 		if report.State != admin.PartWhole {
 			t.Errorf("health was ok, and %s is %s", key, report.State)

@@ -24,8 +24,7 @@ func TestDomainsOfUsersAndNodes(t *testing.T) {
 		cfg.Name += ".example.com"
 	})
 	ctx := t.Context()
-	operator, err := admin.NewClient("http://"+c.Addrs(2).Admin, "sesame")
-	c.Must(err)
+	operator := c.Admin(2)
 	c.Must(c.Client(1).CreateBucket(ctx, "pictures"), "create bucket")
 	bind := func(through int, name string) int {
 		body := `{"domain":"` + name + `"}`

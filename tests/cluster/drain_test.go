@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -21,16 +20,10 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// startDrain waits until the cluster allows a drain. It refuses one while a busy node responds too late.
-func startDrain(c *testcluster.Cluster, through int, drive layout.StoreID) (plan admin.StorePlan) {
+func startDrain(c *testcluster.Cluster, through int, drive layout.StoreID) admin.StorePlan {
 	c.T.Helper()
-	c.Await("the drain is allowed", func() (err error) {
-		plan, err = adminOf(c, through).DecideStore(c.T.Context(), admin.StoreDecision{Store: drive, Duty: "draining", Reason: "test"})
-		if !errors.Is(err, admin.ErrMargin) {
-			c.Must(err)
-		}
-		return err
-	})
+	plan, err := c.Admin(through).DecideStore(c.T.Context(), admin.StoreDecision{Store: drive, Duty: "draining", Reason: "test"})
+	c.Must(err, "start the drain")
 	return plan
 }
 
@@ -45,22 +38,16 @@ func TestDrainedDriveMayBeDestroyed(t *testing.T) {
 	look := func() admin.Store { return nodeNamed(c, other, drained).Stores[0] }
 	store := look()
 	d := admin.StoreDecision{Store: store.ID, Duty: "draining", Reason: "test", DryRun: true}
-	c.Await("a plan with all other nodes", func() error {
-		plan, err := adminOf(c, more[0]).DecideStore(t.Context(), d)
-		if err != nil || plan.Done || plan.Slots != store.Slots || plan.Bytes == 0 {
-			t.Fatalf("plan %+v, %v", plan, err)
-		}
-		if plan.Problem != "" || plan.Targets != 6 {
-			return fmt.Errorf("plan %+v", plan)
-		}
-		return nil
-	})
-	plan := startDrain(c, more[0], store.ID)
+	plan, err := c.Admin(more[0]).DecideStore(t.Context(), d)
+	if err != nil || plan.Done || plan.Problem != "" || plan.Slots != store.Slots || plan.Bytes == 0 || plan.Targets != 6 {
+		t.Fatalf("plan %+v, %v", plan, err)
+	}
+	plan = startDrain(c, more[0], store.ID)
 	if !plan.Done {
 		t.Fatalf("plan %+v", plan)
 	}
 	c.Eventually("the store is drained", func() bool { store = look(); return store.Slots+store.Leaving == 0 })
-	l, err := adminOf(c, other).Events(t.Context(), 100)
+	l, err := c.Admin(other).Events(t.Context(), 100)
 	const says = "draining: %d slots to " // without those whose new node was slow to respond at that moment
 	if err != nil || !slices.ContainsFunc(l.Events, func(e admin.Event) bool {
 		var slots int

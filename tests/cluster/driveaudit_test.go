@@ -39,7 +39,7 @@ func TestDriveAuditFindsALostSegmentAndAnOrphan(t *testing.T) {
 	c.Must(c.Start(damaged))
 	c.WaitReady()
 	c.Await("the chunks are rebuilt and the orphan is freed", func() error {
-		nodes, err := adminOf(c, damaged).Nodes(t.Context())
+		nodes, err := c.Admin(damaged).Nodes(t.Context())
 		c.Must(err)
 		for _, n := range nodes.Nodes {
 			if n.Name == fmt.Sprint("node", damaged) && n.Heal != nil && n.Heal.AuditAgeSeconds > 0 &&

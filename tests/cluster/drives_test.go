@@ -58,7 +58,7 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 		for i := 1; i <= c.Nodes; i++ {
 			checkExact(t, c, rnd, i, key, want)
 		}
-		report, err := adminOf(c, 1).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
 		c.Must(err)
 		for _, p := range report.Parts {
 			on := map[layout.NodeID]bool{}
@@ -76,7 +76,7 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 // does not take the mount point for a new drive, and makes the chunks anew. A
 // drive that is put in its place is filled. Nodes fail as a whole as before.
 func TestADriveIsLostAndReplaced(t *testing.T) {
-	c := startDrives(t, time.Second)
+	c := startDrives(t, testcluster.ShortGrace)
 	objects := map[string][]byte{}
 	for i, sizes := range [][]int{{1}, {64<<10 + 1}, {1 << 20}, {4 << 20, 100_000}} {
 		key := fmt.Sprintf("object-%d", i)
@@ -100,7 +100,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 	}
 	c.Await("the cluster says which drive is missing", func() error {
 		s, err := secondStore(c, 2)
-		status, statusErr := adminOf(c, 3).Status(t.Context())
+		status, statusErr := c.Admin(3).Status(t.Context())
 		told := slices.ContainsFunc(status.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonStoreDown })
 		if err != nil || statusErr != nil || s.ID != lost.ID || s.State != admin.StoreDown || s.Fault == "" || !told {
 			return errors.Join(err, statusErr, fmt.Errorf("%+v, %+v", s, status))
@@ -117,7 +117,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 
 	s, err := secondStore(c, 2)
 	c.Must(err)
-	_, err = adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: lost.ID, Duty: "dead", Version: s.Version, Reason: "it burnt"})
+	_, err = c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: lost.ID, Duty: "dead", Version: s.Version, Reason: "it burnt"})
 	c.Must(err)
 	awaitGivenUp(c, 2, true)
 	c.Must(c.Stop(2))
@@ -147,7 +147,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 // A drive that goes away under a running node is missed like one that was not there when
 // it started, and is used again once it is back.
 func TestADriveGoesAwayAndComesBack(t *testing.T) {
-	c := startDrives(t, time.Second)
+	c := startDrives(t, testcluster.ShortGrace)
 	objects := map[string][]byte{"object": uploadWhole(t, c, others(3), "object", 1, 4<<20, 100_000)}
 	drive, away := driveOf(c.Dir(2)), driveOf(c.Dir(2))+"-away"
 	await := func(state admin.StoreState, fault bool) {
@@ -165,7 +165,7 @@ func TestADriveGoesAwayAndComesBack(t *testing.T) {
 	c.Must(os.Mkdir(drive, 0o700)) // the mount point
 	await(admin.StoreDown, true)
 	c.Await("the cluster misses it", func() error {
-		s, err := adminOf(c, 3).Status(t.Context())
+		s, err := c.Admin(3).Status(t.Context())
 		if err == nil && !slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonStoreDown }) {
 			err = fmt.Errorf("%s: %+v", s.Health, s.Reasons)
 		}
@@ -231,7 +231,7 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 	c.Must(err)
 	decide := func(duty string) {
 		t.Helper()
-		_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: duty, Version: drive.Version, Reason: "test", NoRoom: true})
+		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: duty, Version: drive.Version, Reason: "test", NoRoom: true})
 		c.Must(err)
 		awaitGivenUp(c, 2, duty == "dead")
 	}
@@ -252,7 +252,7 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 
 // Earlier releases could drop a drive from the node's identity. It counts as missing until the next start.
 func TestAForgottenDriveIsFoundAgain(t *testing.T) {
-	c := startDrives(t, time.Second)
+	c := startDrives(t, testcluster.ShortGrace)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
 	drive, err := secondStore(c, 2)
 	c.Must(err)

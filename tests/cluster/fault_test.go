@@ -56,8 +56,7 @@ func TestADiskFaultOfTheRegistryPasses(t *testing.T) {
 
 func statusAt(t *testing.T, c *testcluster.Cluster, node int) admin.Status {
 	t.Helper()
-	client, err := admin.NewClient("http://"+c.Addrs(node).Admin, "")
-	c.Must(err)
+	client := c.Admin(node)
 	s, err := client.Status(t.Context())
 	c.Must(err, "status")
 	return s

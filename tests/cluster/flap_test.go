@@ -48,7 +48,7 @@ func watchHealth(ctx context.Context, client *admin.Client, w *healthWatch) {
 // slotsOf says what each store is for, and how many slots it has and had.
 func slotsOf(c *testcluster.Cluster, through int) map[string]admin.Store {
 	c.T.Helper()
-	list, err := adminOf(c, through).Nodes(c.T.Context())
+	list, err := c.Admin(through).Nodes(c.T.Context())
 	c.Must(err)
 	stores := map[string]admin.Store{}
 	for _, n := range list.Nodes {
@@ -68,7 +68,7 @@ func TestAFlappingNodeMovesNothing(t *testing.T) {
 	if *flapFor > 0 {
 		grace = *flapFor / 4 // less than the node is away in all
 	}
-	r := &rolling{Cluster: start(t, func(cfg *node.Config) { cfg.OutGrace = grace })}
+	r := &rolling{Cluster: start(t, testcluster.DefaultProbe, func(cfg *node.Config) { cfg.OutGrace = grace })}
 	c := r.Cluster
 	nodes := others(c.Nodes, leader(c))
 	rnd.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
@@ -84,7 +84,7 @@ func TestAFlappingNodeMovesNothing(t *testing.T) {
 		watch.Wait()
 	}()
 	var seen healthWatch
-	observer := adminOf(c, watching)
+	observer := c.Admin(watching)
 	watch.Go(func() { watchHealth(ctx, observer, &seen) })
 	clients.Go(func() { r.client(ctx, rand.New(rand.NewPCG(rnd.Uint64(), 0)), "flapping") })
 

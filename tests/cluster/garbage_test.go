@@ -23,18 +23,11 @@ func eagerly(cfg *node.Config) {
 	cfg.GCGrace, cfg.GCInterval = time.Nanosecond, 20*time.Millisecond
 }
 
-func adminOf(c *testcluster.Cluster, i int) *admin.Client {
-	c.T.Helper()
-	client, err := admin.NewClient("http://"+c.Addrs(i).Admin, "")
-	c.Must(err)
-	return client
-}
-
 // waitUntilFreed waits until a node's copy of the garbage queue is empty.
 func waitUntilFreed(c *testcluster.Cluster, through int) {
 	c.T.Helper()
 	c.Await("the garbage queue is empty", func() error {
-		s, err := adminOf(c, through).Garbage(c.T.Context())
+		s, err := c.Admin(through).Garbage(c.T.Context())
 		if err != nil || s.Entries > 0 {
 			return errors.Join(fmt.Errorf("%+v", s), err)
 		}
@@ -45,7 +38,7 @@ func waitUntilFreed(c *testcluster.Cluster, through int) {
 // chunksOf are the chunks the records of an object name.
 func chunksOf(c *testcluster.Cluster, through int, key string) (chunks []layout.ChunkID) {
 	c.T.Helper()
-	report, err := adminOf(c, through).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(through).InspectObject(c.T.Context(), bucket, key)
 	c.Must(err, "inspect", key)
 	for _, p := range report.Parts {
 		for i, chunk := range p.Chunks {
@@ -145,7 +138,7 @@ func TestSpaceComesBack(t *testing.T) {
 	c.Must(c.Client(here[0]).Abort(t.Context(), bucket, "aborted", id), "abort")
 
 	c.Await("the nodes that are there gave up their share", func() error {
-		swept, err := adminOf(c, here[0]).SweepGarbage(t.Context())
+		swept, err := c.Admin(here[0]).SweepGarbage(t.Context())
 		if err != nil || swept.Waiting == 0 || swept.Freed.Chunks > 0 || swept.Unfinished {
 			return errors.Join(fmt.Errorf("%+v", swept), err)
 		}
@@ -226,7 +219,7 @@ func TestOrphansOfAnEndedIncarnationAreFreed(t *testing.T) {
 	c.Must(c.Start(2))
 	c.WaitReady()
 	c.Await("the orphan is freed", func() error {
-		nodes, err := adminOf(c, 1).Nodes(t.Context())
+		nodes, err := c.Admin(1).Nodes(t.Context())
 		c.Must(err)
 		for _, n := range nodes.Nodes {
 			if n.Name == "node2" && n.Freed != nil && n.Freed.Chunks > 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -19,7 +20,7 @@ import (
 func TestTheSchemeFollowsTheDrives(t *testing.T) {
 	rnd := testrand.New(t)
 	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) {
-		cfg.HealInterval, cfg.GCGrace, cfg.OutGrace = 300*time.Millisecond, 100*time.Millisecond, 2*time.Second
+		cfg.HealInterval, cfg.GCGrace, cfg.OutGrace = 300*time.Millisecond, 100*time.Millisecond, testcluster.ShortGrace
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	objects := map[string][]byte{}
@@ -34,7 +35,7 @@ func TestTheSchemeFollowsTheDrives(t *testing.T) {
 	for key, want := range objects {
 		checkExact(t, c, rnd, 1+rnd.IntN(3), key, want)
 	}
-	list, err := adminOf(c, 1).Events(t.Context(), 100)
+	list, err := c.Admin(1).Events(t.Context(), 100)
 	c.Must(err)
 	if !slices.ContainsFunc(list.Events, func(e admin.Event) bool { return e.Kind == metadata.EventScheme }) {
 		t.Errorf("no event tells of it: %+v", list)

@@ -9,7 +9,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"net/http"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -30,18 +29,7 @@ var (
 func start(t *testing.T, configure ...func(*node.Config)) *testcluster.Cluster {
 	t.Helper()
 	c := startNodes(t, 6, scheme, configure...)
-	repeated := false
-	c.Await("a bucket", func() error {
-		err := c.Client(1).CreateBucket(t.Context(), bucket)
-		switch status := qsclient.StatusOf(err); {
-		case status == http.StatusServiceUnavailable: // an election; it may have been made all the same
-			repeated = true
-			return err
-		case status != http.StatusConflict || !repeated:
-			c.Must(err, "create bucket")
-		}
-		return nil
-	})
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	return c
 }
 
@@ -134,7 +122,7 @@ func uploadWhole(t *testing.T, c *testcluster.Cluster, nodes []int, key string, 
 
 // whole returns nil if every chunk of an object is there and verified.
 func whole(c *testcluster.Cluster, through int, key string) error {
-	report, err := adminOf(c, through).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(through).InspectObject(c.T.Context(), bucket, key)
 	if err == nil && report.State != admin.PartWhole {
 		err = fmt.Errorf("%s is %s: %+v", key, report.State, report.Parts)
 	}

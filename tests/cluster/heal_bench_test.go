@@ -61,7 +61,7 @@ func healRate(b *testing.B, size, count int) float64 {
 	c.WaitReady()
 	var took float64
 	c.Await("the store is full again", func() error {
-		nodes, err := adminOf(c, emptied).Nodes(b.Context())
+		nodes, err := c.Admin(emptied).Nodes(b.Context())
 		if err != nil {
 			return err
 		}
@@ -140,7 +140,7 @@ func driveRate(b *testing.B, size int64) float64 {
 func BenchmarkPutsDuringAHeal(b *testing.B) {
 	const size, count, lost = 64 << 10, 6000, 7
 	for b.Loop() {
-		c := testcluster.Start(b, lost, scheme, func(cfg *node.Config) { cfg.OutGrace = time.Second })
+		c := testcluster.Start(b, lost, scheme, testcluster.DefaultProbe, func(cfg *node.Config) { cfg.OutGrace = time.Second })
 		c.Must(c.Client(1).CreateBucket(b.Context(), bucket), "create bucket")
 		var next atomic.Int64
 		puts := func(goOn func() bool) (p99 time.Duration) {
@@ -163,7 +163,7 @@ func BenchmarkPutsDuringAHeal(b *testing.B) {
 		healthy := puts(func() bool { return next.Load() < count })
 		c.Must(c.Kill(lost))
 		c.Await("the node is given up", func() error {
-			s, err := adminOf(c, 1).Status(b.Context())
+			s, err := c.Admin(1).Status(b.Context())
 			if err == nil && s.Groups.Moving == 0 {
 				err = errors.New("no slot moves")
 			}
@@ -174,7 +174,7 @@ func BenchmarkPutsDuringAHeal(b *testing.B) {
 		go func() {
 			defer over.Store(true)
 			c.Await("the slots are settled", func() error {
-				s, err := adminOf(c, 1).Status(b.Context())
+				s, err := c.Admin(1).Status(b.Context())
 				if err == nil && s.Groups.Moving > 0 {
 					err = fmt.Errorf("%d slots move", s.Groups.Moving)
 				}

@@ -71,7 +71,7 @@ func TestMissingChunksAreHealed(t *testing.T) {
 // rebuilt is how many chunks all nodes that answer rebuilt since they started.
 func rebuilt(c *testcluster.Cluster, through int) (n int) {
 	c.T.Helper()
-	nodes, err := adminOf(c, through).Nodes(c.T.Context())
+	nodes, err := c.Admin(through).Nodes(c.T.Context())
 	c.Must(err)
 	for _, node := range nodes.Nodes {
 		if node.Heal != nil {
@@ -114,7 +114,7 @@ func TestDamagedChunksAreHealed(t *testing.T) {
 	}
 	waitUntilWhole(c, 1, objects)
 	c.Await("the two nodes say that they rebuilt chunks", func() error {
-		nodes, err := adminOf(c, 1).Nodes(t.Context())
+		nodes, err := c.Admin(1).Nodes(t.Context())
 		c.Must(err)
 		for _, n := range nodes.Nodes {
 			hit := n.Name == "node3" || n.Name == "node4"
@@ -156,7 +156,7 @@ func TestStoresAreReadWhenAsked(t *testing.T) {
 // damaged chunks the scrubs have found so far on the nodes that had any.
 func scrubAll(c *testcluster.Cluster, through int) map[string]int {
 	c.T.Helper()
-	operator, asked := adminOf(c, through), time.Now()
+	operator, asked := c.Admin(through), time.Now()
 	before, err := operator.Nodes(c.T.Context())
 	c.Must(err)
 	for _, n := range before.Nodes {
@@ -188,10 +188,10 @@ func scrubAll(c *testcluster.Cluster, through int) map[string]int {
 // changeRepair pauses or resumes healing and waits until every node has heard.
 func changeRepair(c *testcluster.Cluster, through int, verb metadata.RepairVerb) {
 	c.T.Helper()
-	c.Must(adminOf(c, through).ChangeRepair(c.T.Context(), verb, 0))
+	c.Must(c.Admin(through).ChangeRepair(c.T.Context(), verb, 0))
 	c.Await("every node has heard", func() error {
 		for i := 1; i <= c.Nodes; i++ {
-			p, err := adminOf(c, i).Repair(c.T.Context())
+			p, err := c.Admin(i).Repair(c.T.Context())
 			if err != nil || p.Paused != (verb == metadata.RepairPause) {
 				return errors.Join(fmt.Errorf("node %d: %+v", i, p), err)
 			}
@@ -221,7 +221,7 @@ func TestReadersHaveDamageHealed(t *testing.T) {
 	c.Eventually("chunks are rebuilt", func() bool { return rebuilt(c, 1) > 0 })
 	checkAll(t, c, rnd, 6, objects)
 	c.Await("the events are recorded", func() error {
-		l, err := adminOf(c, 6).Events(t.Context(), 100)
+		l, err := c.Admin(6).Events(t.Context(), 100)
 		var told []string
 		for _, e := range l.Events {
 			if e.Kind == metadata.EventRepairChanged && e.Node != nil {

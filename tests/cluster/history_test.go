@@ -35,7 +35,7 @@ func putBack(c *testcluster.Cluster, i int, from string) {
 // splitFrom returns nil if node i says that others have another history than node
 // other.
 func splitFrom(c *testcluster.Cluster, i, other int) error {
-	s, err := adminOf(c, i).Status(c.T.Context())
+	s, err := c.Admin(i).Status(c.T.Context())
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
 	yesterday := copyOf(c, 2)
 	c.Must(c.Start(2))
 	c.Await("two nodes acknowledge", func() error { return c.Client(1).CreateBucket(t.Context(), "acknowledged") })
-	first, err := adminOf(c, 1).Status(t.Context())
+	first, err := c.Admin(1).Status(t.Context())
 	c.Must(errors.Join(err, c.Kill(2), c.Kill(1))) // a handover would begin another term
 
 	putBack(c, 2, yesterday)
@@ -77,11 +77,11 @@ func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
 	c.Await("two nodes that cannot know", func() error { return c.Client(3).CreateBucket(t.Context(), "acknowledged-later") })
 	// With the later term node 1 would be elected, and the other two would be the ones to stand aside.
 	c.Await("a later term than that of node 1", func() error {
-		now, err := adminOf(c, 2).Status(t.Context())
+		now, err := c.Admin(2).Status(t.Context())
 		if err != nil || now.Leader != nil && now.Term > first.Term+1 {
 			return errors.Join(err, absent(c, 2, http.StatusNotFound))
 		}
-		_, err = adminOf(c, 2).TransferLeadership(t.Context(), layout.NodeID{})
+		_, err = c.Admin(2).TransferLeadership(t.Context(), layout.NodeID{})
 		return errors.Join(fmt.Errorf("term %d, node 1 had %d", now.Term, first.Term), err)
 	})
 	c.Must(c.Start(1))
@@ -93,12 +93,12 @@ func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
 		return c.Client(2).PutObject(t.Context(), bucket, "deleted", strings.NewReader("payload"), 7)
 	})
 	c.Must(c.Client(2).DeleteObject(t.Context(), bucket, "deleted"))
-	swept, err := adminOf(c, 2).SweepGarbage(t.Context())
+	swept, err := c.Admin(2).SweepGarbage(t.Context())
 	if c.Must(err); swept.Freed.Chunks > 0 || swept.Parts > 0 {
 		t.Errorf("while histories differ, %+v", swept)
 	}
 	c.Await("what was deleted waits", func() error { // it is counted now and then
-		s, err := adminOf(c, 2).Garbage(t.Context())
+		s, err := c.Admin(2).Garbage(t.Context())
 		if err == nil && s.Entries == 0 {
 			err = fmt.Errorf("the garbage queue is %+v", s)
 		}

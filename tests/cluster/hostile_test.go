@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 )
 
@@ -27,7 +28,7 @@ type hostile func(t *testing.T, i int, conn net.Conn)
 
 // lasts waits until the node ends the connection.
 func lasts(t *testing.T, conn net.Conn) {
-	_ = conn.SetReadDeadline(time.Now().Add(testcluster.Patience))
+	_ = conn.SetReadDeadline(time.Now().Add(testwait.Timeout))
 	if _, err := io.Copy(io.Discard, conn); isTimeout(err) {
 		t.Error("the node holds a connection for ever")
 	}
@@ -35,7 +36,7 @@ func lasts(t *testing.T, conn net.Conn) {
 
 // drip sends a byte now and then until the node answers, or ends the connection.
 func drip(t *testing.T, conn net.Conn, text string) {
-	for began := time.Now(); time.Since(began) < testcluster.Patience; {
+	for began := time.Now(); time.Since(began) < testwait.Timeout; {
 		if _, err := conn.Write([]byte(text[:1])); err != nil {
 			return
 		}

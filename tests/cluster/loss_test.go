@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 )
@@ -141,20 +142,6 @@ func TestAnyTwoStoresMayBeDamaged(t *testing.T) {
 	})
 }
 
-// uploadWithoutTwo repeats an upload that gets 503. With two drives gone, that is the correct
-// response while a third one seems offline, as it can on a busy machine.
-func uploadWithoutTwo(c *testcluster.Cluster, nodes []int, key string, seed uint64) (body []byte) {
-	c.T.Helper()
-	c.Await(key, func() (err error) {
-		body, err = upload(c.T.Context(), c, nodes, key, seed, 4<<20, 70_000)
-		if qsclient.StatusOf(err) != http.StatusServiceUnavailable {
-			c.Must(err, key)
-		}
-		return err
-	})
-	return body
-}
-
 func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t)
@@ -164,11 +151,7 @@ func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
 		undoI, undoJ := remove(t, c, i), remove(t, c, j)
 		checkAll(t, c, rnd, other, objects)
 		key := fmt.Sprintf("uploaded without %d and %d", i, j)
-		var body []byte
-		c.Await(key+" is whole", func() error {
-			body = uploadWithoutTwo(c, others(6), key, rnd.Uint64())
-			return whole(c, 1, key)
-		})
+		body := uploadWhole(t, c, others(6), key, rnd.Uint64(), 4<<20, 70_000)
 		checkExact(t, c, rnd, other, key, body)
 		undoI() // which takes what the two got meanwhile
 		undoJ()
@@ -188,7 +171,8 @@ func TestAnyTwoNodesMayStop(t *testing.T) {
 			checkAll(t, c, rnd, node, objects)
 		}
 		key := fmt.Sprintf("uploaded without %d and %d", i, j)
-		body := uploadWithoutTwo(c, left, key, rnd.Uint64())
+		body, err := upload(t.Context(), c, left, key, rnd.Uint64(), 4<<20, 70_000)
+		c.Must(err, key)
 		checkExact(t, c, rnd, other, key, body)
 		c.Must(c.Start(i))
 		c.Must(c.Start(j))
@@ -234,7 +218,7 @@ func checkThreeDown(t *testing.T, c *testcluster.Cluster, node int, objects map[
 	// As long as one of the dead nodes seems to be up, three chunks of a narrow
 	// scheme are a write quorum; then the object is there, with a chunk to spare.
 	body, key := make([]byte, 1<<20), fmt.Sprint("refused-", node)
-	for deadline := time.Now().Add(testcluster.Patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(testwait.Timeout); time.Now().Before(deadline); {
 		err := c.Client(node).PutObject(t.Context(), bucket, key, bytes.NewReader(body), int64(len(body)))
 		if qsclient.StatusOf(err) == http.StatusServiceUnavailable {
 			return

@@ -25,14 +25,14 @@ func awaitLost(c *testcluster.Cluster, want ...string) {
 		var keys []string
 		var page admin.LostList
 		for more := true; more; more = page.Next != "" {
-			if page, err = admin.ListLost.Call(c.T.Context(), adminOf(c, 1), admin.LostQuery{Limit: 1, After: page.Next}); err != nil {
+			if page, err = admin.ListLost.Call(c.T.Context(), c.Admin(1), admin.LostQuery{Limit: 1, After: page.Next}); err != nil {
 				return err
 			}
 			for _, o := range page.Objects {
 				keys = append(keys, o.Key)
 			}
 		}
-		s, err := adminOf(c, 1).Status(c.T.Context())
+		s, err := c.Admin(1).Status(c.T.Context())
 		critical := s.Health != admin.HealthOK && slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool {
 			return r.Code == admin.ReasonObjectsLost && r.Severity == admin.SeverityCritical
 		})
@@ -86,7 +86,7 @@ func TestLostObjectsAreListedUntilTheyAreReplaced(t *testing.T) {
 	c.Must(c.Start(1))
 	c.WaitReady()
 	awaitLost(c, "copy", "photo", "video")
-	if _, err := admin.ListLost.Call(ctx, adminOf(c, 1), admin.LostQuery{After: "copy"}); err == nil {
+	if _, err := admin.ListLost.Call(ctx, c.Admin(1), admin.LostQuery{After: "copy"}); err == nil {
 		t.Error("a key was accepted as a cursor")
 	}
 
@@ -107,10 +107,10 @@ func TestAnOfflineNodeNeitherCausesNorClearsALoss(t *testing.T) {
 	c.Damage(1, []byte(text))
 	c.Damage(2, []byte(text))
 	c.Eventually("healing has failed on both nodes", func() bool {
-		s, err := adminOf(c, 1).Status(t.Context())
+		s, err := c.Admin(1).Status(t.Context())
 		return err == nil && (len(s.Unhealed) == 2 || canDownload(c, "photo"))
 	})
-	if list, err := admin.ListLost.Call(t.Context(), adminOf(c, 1), admin.LostQuery{}); err != nil || len(list.Objects) > 0 || len(list.Incomplete) != 1 {
+	if list, err := admin.ListLost.Call(t.Context(), c.Admin(1), admin.LostQuery{}); err != nil || len(list.Objects) > 0 || len(list.Incomplete) != 1 {
 		t.Fatalf("with the good copy offline: %+v, %v", list, err)
 	}
 

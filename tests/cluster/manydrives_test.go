@@ -78,7 +78,7 @@ func TestANodeWithManyDrivesJoinsAndLosesOne(t *testing.T) {
 	const large = 4
 	drives := *manyDrives
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {
-		cfg.OutGrace, cfg.HealInterval = 2*time.Second, time.Second
+		cfg.OutGrace, cfg.HealInterval = testcluster.ShortGrace, time.Second
 		if cfg.Name == fmt.Sprint("node", large) {
 			giveDrives(t, cfg, drives)
 		}
@@ -92,7 +92,7 @@ func TestANodeWithManyDrivesJoinsAndLosesOne(t *testing.T) {
 	c.Await("a chunk on one of its additional drives", func() error {
 		key := fmt.Sprint("object-", len(objects))
 		objects[key] = uploadWhole(t, c, []int{1}, key, 1, 100_000)
-		report, err := adminOf(c, 1).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
 		c.Must(err)
 		for _, lost = range nodeNamed(c, 1, large).Stores {
 			for _, chunk := range report.Parts[0].Chunks {

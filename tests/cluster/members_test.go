@@ -17,9 +17,9 @@ import (
 // membership, and waits until the cluster has followed.
 func decide(t *testing.T, c *testcluster.Cluster, through int, verb metadata.MembersVerb, name, by string) admin.MemberList {
 	t.Helper()
-	client, err := admin.NewClient("http://"+c.Addrs(through).Admin, "")
-	c.Must(err)
+	client := c.Admin(through)
 	var l admin.MemberList
+	var err error
 	var change metadata.MembersChange
 	// A node that has just joined may ask once more to be added, which is a new version.
 	c.Await("a decision on the current version", func() error {
@@ -61,9 +61,9 @@ func member(t *testing.T, l admin.MemberList, name string) admin.Member {
 // nothing, and the one that left stays away after a restart.
 func TestMembersLeaveWithoutAnErrorToClients(t *testing.T) {
 	c := start(t)
-	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
+	client := c.Admin(1)
 	var list admin.MemberList
+	var err error
 	c.Await("a leader and five voters of six", func() error {
 		list, err = client.Members(t.Context())
 		leads := slices.ContainsFunc(list.Members, func(m admin.Member) bool { return m.Role == admin.RoleLeader })
@@ -74,8 +74,7 @@ func TestMembersLeaveWithoutAnErrorToClients(t *testing.T) {
 	})
 	names := map[string]int{}
 	for i := 1; i <= 6; i++ {
-		at, err := admin.NewClient("http://"+c.Addrs(i).Admin, "")
-		c.Must(err)
+		at := c.Admin(i)
 		s, err := at.Status(t.Context())
 		c.Must(err)
 		names[s.Node.Name] = i
@@ -96,8 +95,7 @@ func TestMembersLeaveWithoutAnErrorToClients(t *testing.T) {
 
 	c.Must(c.Stop(names[leader]), "stop the one that left")
 	c.Must(c.Start(names[leader]), "start it again")
-	gone, err := admin.NewClient("http://"+c.Addrs(names[leader]).Admin, "")
-	c.Must(err)
+	gone := c.Admin(names[leader])
 	c.Await("an answer of the one that left", func() error {
 		_, err := gone.Status(t.Context())
 		return err

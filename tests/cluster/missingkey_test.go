@@ -3,15 +3,12 @@ package cluster
 import (
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // One node has another key-encryption key. That matters only while an object needs the other one.
@@ -21,17 +18,12 @@ func TestAMissingEncryptionKeyFailsHealthAndDoctor(t *testing.T) {
 			cfg.SealingKeys = datadir.NewSecrets().SealingKeys
 		}
 	})
-	client, operator := c.Client(1), adminOf(c, 1)
+	client, operator := c.Client(1), c.Admin(1)
 	c.Must(client.CreateBucket(t.Context(), bucket))
 	c.Eventually("an SSE-S3 object", func() bool {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/"+bucket+"/secret", strings.NewReader("text"))
+		r, err := c.S3(1).Do(t.Context(), http.MethodPut, "/"+bucket+"/secret", "text", "X-Amz-Server-Side-Encryption", "AES256")
 		c.Must(err)
-		r.Header.Set("X-Amz-Server-Side-Encryption", "AES256")
-		signature.Signer{AccessKeyID: client.AccessKeyID, Secret: client.SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-		resp, err := client.HTTP.Do(r)
-		c.Must(err)
-		defer resp.Body.Close()
-		return resp.StatusCode == http.StatusOK
+		return r.Status == http.StatusOK
 	})
 	awaitCodes(c, operator, "encryption", admin.ReasonKeyMissing)
 	status, err := operator.Status(t.Context())

@@ -19,7 +19,7 @@ import (
 func awaitUniqueNames(c *testcluster.Cluster, nodes int) (names []string) {
 	c.T.Helper()
 	c.Await("all nodes are up with unique names", func() error {
-		list, err := adminOf(c, 1).Nodes(c.T.Context())
+		list, err := c.Admin(1).Nodes(c.T.Context())
 		names = nil
 		for _, n := range list.Nodes {
 			if n.Alive {

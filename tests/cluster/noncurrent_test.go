@@ -125,7 +125,7 @@ func (c *oldVersions) check(after string) (parts []admin.PartReport) {
 	for _, v := range c.kept {
 		var report admin.ObjectReport
 		c.Await(fmt.Sprintf("after %s, %s is whole", after, v.target()), func() (err error) {
-			report, err = adminOf(c.Cluster, 1).InspectVersion(c.T.Context(), bucket, v.key, v.id)
+			report, err = c.Admin(1).InspectVersion(c.T.Context(), bucket, v.key, v.id)
 			if err == nil && report.State != admin.PartWhole {
 				err = fmt.Errorf("%+v", report)
 			}
@@ -174,7 +174,7 @@ func (c *oldVersions) reseal(newKey, oldKey string) {
 	for after := []byte(nil); ; {
 		var step admin.ResealedData
 		c.Await("a step of the reseal", func() (err error) {
-			step, err = adminOf(c.Cluster, 1).ResealDataKeys(c.T.Context(), after)
+			step, err = c.Admin(1).ResealDataKeys(c.T.Context(), after)
 			return err
 		})
 		if sealed, after = sealed+step.Sealed, step.Next; len(after) == 0 {
@@ -192,7 +192,7 @@ func (c *oldVersions) reseal(newKey, oldKey string) {
 func (c *oldVersions) restoreBackup(meanwhile func()) {
 	unheld := c.put("held", nil)
 	var backup bytes.Buffer
-	c.Must(adminOf(c.Cluster, c.Nodes).RegistryBackup(c.T.Context(), &backup))
+	c.Must(c.Admin(c.Nodes).RegistryBackup(c.T.Context(), &backup))
 	report, err := metadata.VerifyBackup(bytes.NewReader(backup.Bytes()), func(int) {})
 	if err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 || report.Rows.Versions <= len(c.kept) || !slices.Equal(report.LockBuckets, []string{bucket}) {
 		c.T.Fatalf("VerifyBackup = %+v, %v", report, err)
@@ -215,9 +215,9 @@ func (c *oldVersions) deletesOnlyAfterRelease(v oldVersion) {
 	if _, body := c.do(http.StatusForbidden, "DELETE", v.target(), nil, nil); !bytes.Contains(body, []byte("registry release")) {
 		c.T.Errorf("the refusal does not say what to do: %s", body)
 	}
-	awaitCodes(c.Cluster, adminOf(c.Cluster, 1), "restore", admin.ReasonRestoreHold)
-	c.Await("a release on all nodes", func() error { return adminOf(c.Cluster, c.Nodes).ReleaseRegistry(c.T.Context()) })
-	awaitCodes(c.Cluster, adminOf(c.Cluster, 1), "restore")
+	awaitCodes(c.Cluster, c.Admin(1), "restore", admin.ReasonRestoreHold)
+	c.Await("a release on all nodes", func() error { return c.Admin(c.Nodes).ReleaseRegistry(c.T.Context()) })
+	awaitCodes(c.Cluster, c.Admin(1), "restore")
 	c.do(http.StatusNoContent, "DELETE", v.target(), nil, nil)
 	waitUntilFreed(c.Cluster, 1)
 	c.check("the release")
@@ -229,7 +229,7 @@ func TestNoncurrentVersionsSurviveMaintenanceOfOneNode(t *testing.T) {
 
 	newKey, oldKey := datadir.NewSecrets().SealingKeys, *c.sealingKeys.Load()
 	c.restartWith(newKey) // too early
-	awaitCodes(c.Cluster, adminOf(c.Cluster, 1), "encryption", admin.ReasonKeyMissing)
+	awaitCodes(c.Cluster, c.Admin(1), "encryption", admin.ReasonKeyMissing)
 	c.reseal(newKey, oldKey)
 	c.restoreBackup(func() {})
 

@@ -30,7 +30,7 @@ func TestADeadNodeCanBeLocated(t *testing.T) {
 
 	locates := func(through int) {
 		t.Helper()
-		operator := adminOf(c, through)
+		operator := c.Admin(through)
 		c.Await(fmt.Sprintf("node%d locates node3", through), func() error {
 			s, err := operator.Status(t.Context())
 			if err != nil {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -24,8 +27,7 @@ type dropRule func(from int, addr string) bool
 func firewalled(rule *atomic.Pointer[dropRule]) func(*node.Config) {
 	return func(cfg *node.Config) {
 		cfg.ElectionTimeout, cfg.RegistryTimeout = metadata.DefaultHeartbeatTimeout, metadata.DefaultTimeout
-		var self int
-		_, _ = fmt.Sscanf(cfg.Name, "node%d", &self) // as testcluster names them
+		self := testcluster.Number(cfg)
 		drops := func(addr string) bool {
 			r := rule.Load()
 			return r != nil && (*r)(self, addr)
@@ -69,6 +71,13 @@ func putAndGet(ctx context.Context, c *testcluster.Cluster, through int) error {
 	return nil
 }
 
+// allServe returns a check that writes and reads through each of the nodes.
+func allServe(c *testcluster.Cluster, nodes []int) func(context.Context) error {
+	return func(ctx context.Context) error {
+		return errors.Join(fanout.Map(nodes, func(i int) error { return putAndGet(ctx, c, i) })...)
+	}
+}
+
 // A firewall cuts off the leader in one direction or both. The majority serves after 10 s, the
 // node that cannot serve says so, and every node serves 5 s after the repair.
 func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
@@ -83,15 +92,8 @@ func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var rule atomic.Pointer[dropRule]
-			c := startNodes(t, 3, smallScheme, firewalled(&rule))
+			c := startNodes(t, 3, smallScheme, testcluster.DefaultProbe, firewalled(&rule))
 			c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
-			c.Await("the newest version", func() error {
-				u, err := adminOf(c, 1).Upgrade(t.Context())
-				if err == nil && u.Version != metadata.Known {
-					err = fmt.Errorf("the cluster has version %d", u.Version)
-				}
-				return err
-			})
 			cut := leader(c)
 			at := c.Addrs(cut)
 
@@ -111,23 +113,19 @@ func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
 				return (addr == at.Peer || addr == at.Gossip) && from != cut && tc.inbound || from == cut && tc.outbound
 			})
 			rule.Store(&drops)
-			time.Sleep(10 * time.Second)
-			for _, i := range others(3, cut) {
-				c.Must(putAndGet(t.Context(), c, i), "10 s after the fault")
-			}
+			majority := others(3, cut)
+			c.Must(testwait.By(t.Context(), time.Now().Add(10*time.Second), allServe(c, majority)), "10 s after the fault")
 			c.Await("the node that is cut off says so", func() error {
-				s, err := adminOf(c, cut).Status(t.Context())
+				s, err := c.Admin(cut).Status(t.Context())
 				if err == nil && (s.Health == admin.HealthOK || !slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == tc.says })) {
 					err = fmt.Errorf("it says %s: %+v", s.Health, s.Reasons)
 				}
 				return err
 			})
+			c.Must(allServe(c, majority)(t.Context()), "while the fault lasts")
 
 			rule.Store(nil)
-			time.Sleep(5 * time.Second)
-			for _, i := range others(3) {
-				c.Must(putAndGet(t.Context(), c, i), "5 s after the repair")
-			}
+			c.Must(testwait.By(t.Context(), time.Now().Add(5*time.Second), allServe(c, others(3))), "5 s after the repair")
 		})
 	}
 }

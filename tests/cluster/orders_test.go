@@ -3,13 +3,11 @@ package cluster
 import (
 	"bytes"
 	"context"
-	crand "crypto/rand"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -20,11 +18,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -73,7 +72,7 @@ func TestAnyOrderKeepsOneCluster(t *testing.T) {
 type order struct {
 	t     *testing.T
 	rnd   *rand.Rand
-	c     *embedded.Cluster
+	c     *testcluster.Cluster
 	dir   string
 	http  *http.Client
 	story []string
@@ -102,28 +101,20 @@ func newOrder(t *testing.T, seed uint64) *order {
 		grace = 2 * time.Second // a node without its drive joins as a new one
 	}
 	o.say("out_grace %s, node%d may lose its drive", grace, o.victim)
-	logger := slog.New(slog.DiscardHandler)
-	if os.Getenv("PARTSTORE_TEST_LOG") != "" {
-		logger = slog.New(slog.NewTextHandler(t.Output(), nil))
-	}
-	var err error
-	o.c, err = embedded.Start(t.Context(), embedded.Config{
-		Nodes: orderNodes, Scheme: layout.Scheme{Data: 2, Parity: 1}, Dir: o.dir, Logger: logger,
-		AccessKeyID: "test-key", SecretAccessKey: "test-secret", ClusterSecret: crand.Text(),
-		Configure: func(i int, cfg *node.Config) {
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			if name := o.named[i]; name != "" {
-				cfg.Name = name
-			}
-			if cfg.BootstrapExpect = founders; i > founders {
-				cfg.BootstrapExpect = 0
-			}
-			cfg.OutGrace, cfg.DrainTimeout = grace, time.Second
-			cfg.ElectionTimeout, cfg.RegistryTimeout = time.Second, 2*time.Second
-		},
+	testnodes.PrintLogsOnFailure(t, o.dir)
+	o.c = testcluster.Launch(t, o.dir, orderNodes, smallScheme, testcluster.DefaultProbe, func(cfg *node.Config) {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		i := testcluster.Number(cfg)
+		if name := o.named[i]; name != "" {
+			cfg.Name = name
+		}
+		if cfg.BootstrapExpect = founders; i > founders {
+			cfg.BootstrapExpect = 0
+		}
+		cfg.OutGrace, cfg.DrainTimeout = grace, time.Second
+		cfg.ElectionTimeout, cfg.RegistryTimeout = time.Second, 2*time.Second
 	})
-	o.must(err)
 	t.Cleanup(func() {
 		o.http.CloseIdleConnections()
 		_ = o.c.Close() // a node may have ended by a fault that was made
@@ -301,7 +292,7 @@ func (o *order) settle() {
 		}
 		o.start(i)
 	}
-	deadline := time.Now().Add(testcluster.Patience)
+	deadline := time.Now().Add(testwait.Timeout)
 	for i := 1; i <= orderNodes; i++ {
 		for {
 			n := o.c.Node(i)
@@ -330,8 +321,7 @@ func (o *order) settle() {
 func (o *order) giveUp(i int) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), 5*time.Second)
 	defer cancel()
-	through, err := admin.NewClient("http://"+o.c.Addrs(i%orderNodes+1).Admin, "")
-	o.must(err)
+	through := o.c.Admin(i%orderNodes + 1)
 	list, err := through.Nodes(ctx)
 	for _, n := range list.Nodes {
 		for _, s := range n.Stores {
@@ -372,17 +362,19 @@ func (o *order) read(i int, key string) error {
 }
 
 // insist tries until it is done, as clients do.
-func (o *order) insist(op func() error) (err error) {
-	for deadline := time.Now().Add(testcluster.Patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		err = op()
-		if s := qsclient.StatusOf(err); err == nil || s == http.StatusConflict || s == http.StatusNotFound {
-			break
+func (o *order) insist(op func() error) error {
+	var notFound error
+	err := testwait.Poll(testwait.Timeout, func() error {
+		switch err := op(); qsclient.StatusOf(err) {
+		case http.StatusConflict: // an earlier try took effect
+		case http.StatusNotFound:
+			notFound = err
+		default:
+			return err
 		}
-	}
-	if qsclient.StatusOf(err) == http.StatusConflict { // an earlier try took effect
 		return nil
-	}
-	return err
+	})
+	return errors.Join(err, notFound)
 }
 
 // oneCluster looks at every directory there is, mounted or not.

@@ -20,7 +20,7 @@ import (
 // awaitWork waits until the overview shows work of a kind as wanted; none is the zero Work.
 func awaitWork(c *testcluster.Cluster, kind, how string, wanted func(admin.Work) bool) {
 	c.T.Helper()
-	operator := adminOf(c, 1)
+	operator := c.Admin(1)
 	c.Await(kind+" "+how, func() error {
 		o, err := operator.Overview(c.T.Context())
 		if err != nil {
@@ -39,14 +39,14 @@ func awaitWork(c *testcluster.Cluster, kind, how string, wanted func(admin.Work)
 
 func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
 	c := startNodes(t, 4, smallScheme, func(cfg *node.Config) { cfg.HealInterval = 300 * time.Millisecond })
-	ctx, operator := t.Context(), adminOf(c, 1)
+	ctx, operator := t.Context(), c.Admin(1)
 	c.Must(c.Client(1).CreateBucket(ctx, bucket))
 
 	// A trace has each request once, whichever node served it and whichever is asked.
 	const objects, size = 48, 512 << 10
 	var put, traced []string
 	trace := func(through int) {
-		seen, err := adminOf(c, through).Trace(ctx, "test", url.Values{"op": {"put_object"}}, false)
+		seen, err := c.Admin(through).Trace(ctx, "test", url.Values{"op": {"put_object"}}, false)
 		c.Must(err)
 		for _, r := range seen.Requests {
 			traced = append(traced, r.Key+" "+r.Node)
@@ -100,7 +100,7 @@ func TestHealthTellsOfChunksThatCannotBeHealed(t *testing.T) {
 		c.WaitReady()
 	}
 	changeRepair(c, 1, metadata.RepairResume)
-	operator := adminOf(c, 1)
+	operator := c.Admin(1)
 	c.Await("the finding", func() error {
 		s, err := operator.Status(t.Context())
 		if err == nil && !slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonChunksMissing && len(r.Nodes) == 2 }) {

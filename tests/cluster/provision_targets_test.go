@@ -88,7 +88,7 @@ func provisionBeforeTargets(t *testing.T, nodes int, scheme layout.Scheme) {
 		ok, _ := send(http.MethodHead, "/copy/a.jpg")
 		return ok
 	})
-	if result, err := adminOf(c, 1).Provision(t.Context(), p); err != nil || len(result.Names(admin.ProvisionUnchanged)) != 8 {
+	if result, err := c.Admin(1).Provision(t.Context(), p); err != nil || len(result.Names(admin.ProvisionUnchanged)) != 8 {
 		t.Errorf("applying it again: %+v, %v", result, err)
 	}
 }

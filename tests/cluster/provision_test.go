@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -55,7 +56,7 @@ func TestProvisioningConvergesOnSixNodes(t *testing.T) {
 		t.Helper()
 		p := provisioning(revision)
 		p.DryRun = true
-		result, err := adminOf(c, through).Provision(ctx, p)
+		result, err := c.Admin(through).Provision(ctx, p)
 		if err != nil || len(result.Names(admin.ProvisionUnchanged)) != provisionedKeys+2 {
 			t.Fatalf("the registry is not at revision %d: %+v, %v", revision, result, err)
 		}
@@ -82,8 +83,8 @@ func TestProvisioningConvergesOnSixNodes(t *testing.T) {
 	preview, reached := provisioning(4), 1+random.IntN(provisionedKeys/2)
 	preview.DryRun = true
 	c.Must(c.Start(4))
-	for deadline := time.Now().Add(testcluster.Patience); ; time.Sleep(time.Millisecond) {
-		result, err := adminOf(c, 1).Provision(ctx, preview)
+	for deadline := time.Now().Add(testwait.Timeout); ; time.Sleep(time.Millisecond) {
+		result, err := c.Admin(1).Provision(ctx, preview)
 		if len(result.Names(admin.ProvisionUnchanged)) > reached {
 			break
 		}
@@ -97,7 +98,7 @@ func TestProvisioningConvergesOnSixNodes(t *testing.T) {
 	c.WaitReady()
 	converged(4, 4, "node1", "node2", "node3", "node5", "node6")
 
-	c.Must(adminOf(c, 4).DeleteKey(ctx, "key7"))
+	c.Must(c.Admin(4).DeleteKey(ctx, "key7"))
 	for _, i := range []int{1, 4} {
 		c.Must(c.Stop(i))
 		c.Must(c.Start(i))

@@ -77,7 +77,7 @@ func (r *quotaRace) setUp() {
 
 func (r *quotaRace) limit(s admin.QuotaSubject, q admin.Quota) {
 	r.Await("a quota", func() error {
-		_, err := adminOf(r.Cluster, r.Nodes).SetQuota(r.T.Context(), admin.QuotaChange{QuotaSubject: s, Bytes: &q.Bytes, Objects: &q.Objects})
+		_, err := r.Admin(r.Nodes).SetQuota(r.T.Context(), admin.QuotaChange{QuotaSubject: s, Bytes: &q.Bytes, Objects: &q.Objects})
 		return err
 	})
 }
@@ -197,7 +197,7 @@ func (r *quotaRace) churn() {
 					r.T.Error("a delete was refused")
 				}
 			}
-			l, _ := adminOf(r.Cluster, w%r.Nodes+1).Quotas(ctx) // checkCounters fails if this never works
+			l, _ := r.Admin(w%r.Nodes + 1).Quotas(ctx) // checkCounters fails if this never works
 			for _, q := range l.Quotas {
 				if q.Fraction() > 1 {
 					r.T.Errorf("exceeded: %+v", q)
@@ -254,14 +254,14 @@ func (r *quotaRace) checkCounters() {
 	size, objects := r.recount(bucket)
 	size2, objects2 := r.recount(secondBucket)
 	for i := 1; i <= r.Nodes; i++ {
-		l, err := adminOf(r.Cluster, i).Quotas(r.T.Context())
+		l, err := r.Admin(i).Quotas(r.T.Context())
 		r.Must(err)
 		if q := l.Quotas; len(q) != 2 || q[0].UsedBytes != size || q[0].UsedObjects != objects || q[1].UsedBytes != size+size2 || q[1].UsedObjects != objects+objects2 {
 			r.T.Errorf("node %d has %+v; the buckets hold %d bytes in %d objects, and %d in %d", i, q, size, objects, size2, objects2)
 		}
 	}
 	var backup bytes.Buffer
-	r.Must(adminOf(r.Cluster, 1).RegistryBackup(r.T.Context(), &backup))
+	r.Must(r.Admin(1).RegistryBackup(r.T.Context(), &backup))
 	if report, err := metadata.VerifyBackup(&backup, func(int) {}); err != nil || len(report.Problems)+len(report.DerivedProblems) > 0 {
 		r.T.Errorf("the rows disagree: %v, %v", append(report.Problems, report.DerivedProblems...), err)
 	}

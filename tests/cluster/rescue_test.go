@@ -20,7 +20,7 @@ func TestUploadsContinueWithoutTheFirstNodeAfterGrowth(t *testing.T) {
 	c.Add()
 	c.Add()
 	c.Await("the cluster survives the loss of a node", func() error {
-		s, err := adminOf(c, 1).Status(t.Context())
+		s, err := c.Admin(1).Status(t.Context())
 		if err == nil && s.Survives == "node" && len(s.Voters) == 2 {
 			t.Errorf("two voters do not survive the loss of a node: %+v", s)
 		}

@@ -78,7 +78,7 @@ func TestANodeWithoutItsDriveWaits(t *testing.T) {
 	c.Must(c.Start(victim))
 	waits()
 	c.Await("an operator gives the old store up", func() error {
-		_, err := adminOf(c, other).DecideStore(t.Context(), admin.StoreDecision{Store: old.ID, Duty: "dead", Reason: "test", NoRoom: true, Version: old.Version})
+		_, err := c.Admin(other).DecideStore(t.Context(), admin.StoreDecision{Store: old.ID, Duty: "dead", Reason: "test", NoRoom: true, Version: old.Version})
 		return err
 	})
 	c.WaitReady()

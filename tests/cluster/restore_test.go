@@ -21,7 +21,7 @@ import (
 func appoint(c *testcluster.Cluster, i int, duty string) {
 	c.T.Helper()
 	s := nodeNamed(c, 1, i).Stores[0]
-	_, err := adminOf(c, 1).DecideStore(c.T.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: duty, Reason: "test", NoRoom: true})
+	_, err := c.Admin(1).DecideStore(c.T.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: duty, Reason: "test", NoRoom: true})
 	c.Must(err)
 	c.Await(fmt.Sprintf("node %d is %s", i, duty), func() error {
 		s, moving := nodeNamed(c, 1, i).Stores[0], 0
@@ -80,16 +80,16 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 	appoint(c, 4, "draining") // some slots have moved before
 	appoint(c, 4, "in")
 	var backup bytes.Buffer
-	c.Must(adminOf(c, 2).RegistryBackup(t.Context(), &backup))
+	c.Must(c.Admin(2).RegistryBackup(t.Context(), &backup))
 
 	c.Must(c.Client(1).DeleteObject(t.Context(), bucket, "deleted"))
 	c.Eventually("its chunks are gone", func() bool {
-		waiting, err := adminOf(c, 1).Garbage(t.Context())
+		waiting, err := c.Admin(1).Garbage(t.Context())
 		return err == nil && waiting.Entries == 0
 	})
 	var named []layout.ChunkID // a former holder's copy of what was deleted is an orphan, and stays for longer
 	for key := range objects {
-		report, err := adminOf(c, 1).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
 		c.Must(err)
 		for _, chunk := range report.Parts[0].Chunks {
 			named = append(named, layout.ChunkID{Attempt: report.Parts[0].Attempt, Index: uint8(chunk.Index)})
@@ -119,7 +119,7 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 		awaitExact(t, c, rnd, 1+rnd.IntN(6), key, want)
 	}
 	waitUntilWhole(c, 1, objects)
-	c.Eventually("no slot waits for what is lost", func() bool { s, err := adminOf(c, 1).Status(t.Context()); return err == nil && s.Groups.Moving == 0 })
+	c.Eventually("no slot waits for what is lost", func() bool { s, err := c.Admin(1).Status(t.Context()); return err == nil && s.Groups.Moving == 0 })
 	waitUntilWhole(c, 1, objects)
 	for key, want := range objects {
 		checkExact(t, c, rnd, 1+rnd.IntN(6), key, want)
@@ -142,7 +142,7 @@ func TestBackupOlderThanWideningLosesNothing(t *testing.T) {
 	complete := s.fill()
 	s.check(s.here[0])
 	var backup bytes.Buffer
-	c.Must(adminOf(c, s.here[1]).RegistryBackup(t.Context(), &backup))
+	c.Must(c.Admin(s.here[1]).RegistryBackup(t.Context(), &backup))
 	for _, i := range away {
 		c.Must(c.Start(i + 1))
 	}
@@ -169,9 +169,9 @@ func TestBackupOlderThanWideningLosesNothing(t *testing.T) {
 	s.check(1 + rnd.IntN(6))
 	complete()
 	waitUntilWhole(c, 1, s.objects)
-	awaitCodes(c, adminOf(c, 1), "restore", admin.ReasonRestoreHold)
-	c.Await("a release on all nodes", func() error { return adminOf(c, 2).ReleaseRegistry(t.Context()) })
-	awaitCodes(c, adminOf(c, 1), "restore")
+	awaitCodes(c, c.Admin(1), "restore", admin.ReasonRestoreHold)
+	c.Await("a release on all nodes", func() error { return c.Admin(2).ReleaseRegistry(t.Context()) })
+	awaitCodes(c, c.Admin(1), "restore")
 	waitUntilFreed(c, 1)
 	s.check(1 + rnd.IntN(6))
 }

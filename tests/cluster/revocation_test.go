@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,7 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -89,7 +91,7 @@ type keyUse struct {
 	node    int
 	session bool
 	refusal string // the status and code once it is revoked
-	try     func() string
+	try     func(context.Context) string
 }
 
 const allowed = "200"
@@ -98,9 +100,9 @@ const allowed = "200"
 func usesOf(c *testcluster.Cluster, k admin.NewKey) (uses []keyUse) {
 	key := aws.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret}
 	session := assumeRole(c, 1, key, "")
-	s3 := func(req *http.Request) func() string {
-		return func() string {
-			status, body, err := sendOnce(c, req)
+	s3 := func(req *http.Request) func(context.Context) string {
+		return func(ctx context.Context) string {
+			status, body, err := sendOnce(c, req.WithContext(ctx))
 			if err != nil {
 				return err.Error()
 			}
@@ -117,8 +119,8 @@ func usesOf(c *testcluster.Cluster, k admin.NewKey) (uses []keyUse) {
 			keyUse{"its presigned URL", i, false, "403 InvalidAccessKeyId", s3(presignedGet(c, i, key))},
 			keyUse{"its session", i, true, "400 InvalidToken", s3(signedGet(c, i, session))},
 			keyUse{"the session's presigned URL", i, true, "400 InvalidToken", s3(presignedGet(c, i, session))},
-			keyUse{"the key in the QingStor API", i, false, "401", func() string {
-				if _, err := read(c.T.Context(), client, "reports/1", ""); err != nil {
+			keyUse{"the key in the QingStor API", i, false, "401", func(ctx context.Context) string {
+				if _, err := read(ctx, client, "reports/1", ""); err != nil {
 					return fmt.Sprint(qsclient.StatusOf(err))
 				}
 				return allowed
@@ -128,13 +130,29 @@ func usesOf(c *testcluster.Cluster, k admin.NewKey) (uses []keyUse) {
 	return uses
 }
 
-// expectResults tries all uses at the same time, once each. The result must start with what want returns.
+// checkResults tries all uses at the same time, once each. Each result must start with what want returns.
+func checkResults(ctx context.Context, uses []keyUse, want func(keyUse) string) error {
+	return errors.Join(fanout.Map(uses, func(u keyUse) error {
+		if got := u.try(ctx); !strings.HasPrefix(got, want(u)) {
+			return fmt.Errorf("%s on node %d: %s, want %s", u.name, u.node, got, want(u))
+		}
+		return nil
+	})...)
+}
+
 func expectResults(t *testing.T, what string, uses []keyUse, want func(keyUse) string) {
 	t.Helper()
-	for i, got := range fanout.Map(uses, func(u keyUse) string { return u.try() }) {
-		if u := uses[i]; !strings.HasPrefix(got, want(u)) {
-			t.Errorf("%s: %s on node %d: %s, want %s", what, u.name, u.node, got, want(u))
-		}
+	if err := checkResults(t.Context(), uses, want); err != nil {
+		t.Errorf("%s: %v", what, err)
+	}
+}
+
+// expectRevoked is like expectResults, but allows other results until revocationDeadline from now.
+func expectRevoked(t *testing.T, what string, uses []keyUse, want func(keyUse) string) {
+	t.Helper()
+	check := func(ctx context.Context) error { return checkResults(ctx, uses, want) }
+	if err := testwait.By(t.Context(), time.Now().Add(revocationDeadline), check); err != nil {
+		t.Errorf("%s: %v", what, err)
 	}
 }
 
@@ -152,7 +170,7 @@ func TestRevocationReachesEveryNode(t *testing.T) {
 }
 
 func revokeWhileConnected(t *testing.T, c *testcluster.Cluster) {
-	ctx, operator := t.Context(), adminOf(c, 1)
+	ctx, operator := t.Context(), c.Admin(1)
 	userKey := func(name string) admin.NewKey {
 		user, err := operator.AddUser(ctx, admin.UserRequest{Name: name, Policies: []string{"readonly"}})
 		c.Must(err, "create a restricted user")
@@ -193,10 +211,10 @@ func revokeWhileConnected(t *testing.T, c *testcluster.Cluster) {
 	}
 	for _, x := range cases {
 		c.Must(x.revoke(x.key), x.name)
+		expectRevoked(t, x.name, x.uses, x.want)
 	}
-	time.Sleep(revocationDeadline)
 	for _, x := range cases {
-		expectResults(t, x.name, x.uses, x.want)
+		expectResults(t, "afterwards: "+x.name, x.uses, x.want)
 	}
 }
 
@@ -210,9 +228,8 @@ func revokeWhileCutOff(t *testing.T, c *testcluster.Cluster, role string) {
 		return c.Node(cut).Leading() == (role == "leader")
 	})
 	c.Isolate(cut)
-	c.Await("the majority disables the key", func() error { return adminOf(c, cut%c.Nodes+1).SetKey(t.Context(), key.ID, true) })
-	time.Sleep(revocationDeadline)
-	expectResults(t, "while the "+role+" is cut off", uses, func(u keyUse) string {
+	c.Await("the majority disables the key", func() error { return c.Admin(cut%c.Nodes+1).SetKey(t.Context(), key.ID, true) })
+	expectRevoked(t, "while the "+role+" is cut off", uses, func(u keyUse) string {
 		if u.node == cut {
 			return "503"
 		}
@@ -225,25 +242,16 @@ func revokeWhileCutOff(t *testing.T, c *testcluster.Cluster, role string) {
 
 // reportKey creates a read-only key for the prefix of reportPath, which expires in a month.
 func reportKey(c *testcluster.Cluster) admin.NewKey {
-	k, err := adminOf(c, 1).AddKey(c.T.Context(), admin.KeyRequest{
+	k, err := c.Admin(1).AddKey(c.T.Context(), admin.KeyRequest{
 		BucketScope: admin.BucketScope{Bucket: bucket, Prefix: "reports/", Access: admin.ReadOnly}, Expires: time.Now().Add(30 * 24 * time.Hour),
 	})
 	c.Must(err, "create a scoped key")
 	return k
 }
 
-// storeReport creates the bucket and a small object at reportPath, once the cluster supports scoped keys.
+// storeReport creates the bucket and a small object at reportPath.
 func storeReport(c *testcluster.Cluster) {
 	ctx := c.T.Context()
 	c.Must(c.Client(1).CreateBucket(ctx, bucket), "create bucket")
 	c.Must(c.Client(1).PutObject(ctx, bucket, "reports/1", bytes.NewReader(payload(1, 1024)), 1024), "put")
-	for i := 1; i <= c.Nodes; i++ {
-		c.Await("the cluster version", func() error {
-			is, err := adminOf(c, i).Upgrade(ctx)
-			if err == nil && is.Version < metadata.Version7 {
-				err = errWait
-			}
-			return err
-		})
-	}
 }

@@ -97,7 +97,7 @@ func (r *rolling) settle(through int) (objects []string) {
 	objects, r.objects = r.objects, nil
 	for _, key := range objects {
 		r.Await(key+" is whole and wide", func() error {
-			report, err := adminOf(r.Cluster, through).InspectObject(r.T.Context(), bucket, key)
+			report, err := r.Admin(through).InspectObject(r.T.Context(), bucket, key)
 			for _, p := range report.Parts {
 				if isNarrow(p) || p.State != admin.PartWhole {
 					return fmt.Errorf("part %d is %s and has scheme %s", p.Number, p.State, p.Scheme)
@@ -114,7 +114,7 @@ func (r *rolling) settle(through int) (objects []string) {
 func (r *rolling) checkMargins(through int, objects []string) {
 	r.T.Helper()
 	for _, key := range objects {
-		report, err := adminOf(r.Cluster, through).InspectObject(r.T.Context(), bucket, key)
+		report, err := r.Admin(through).InspectObject(r.T.Context(), bucket, key)
 		r.Must(err, key)
 		for _, p := range report.Parts {
 			good := 0
@@ -162,7 +162,7 @@ func TestRollingRestartFailsNobody(t *testing.T) {
 		before := r.settle(other)
 		id := nodeNamed(r.Cluster, other, node).ID
 		r.Await(fmt.Sprintf("node %d may stop", node), func() error {
-			verdict, err := adminOf(r.Cluster, other).JudgeStop(t.Context(), []layout.NodeID{id})
+			verdict, err := r.Admin(other).JudgeStop(t.Context(), []layout.NodeID{id})
 			if err == nil && len(verdict.Problems) > 0 {
 				err = fmt.Errorf("%q", verdict.Problems)
 			}

@@ -16,7 +16,7 @@ import (
 // restart. The root user always keeps a key.
 func TestTheRootKeyIsReplaced(t *testing.T) {
 	c := startNodes(t, 3, smallScheme)
-	ctx, operator := t.Context(), adminOf(c, 1)
+	ctx, operator := t.Context(), c.Admin(1)
 	c.Must(c.Client(1).CreateBucket(ctx, bucket), "create bucket")
 	first := admin.NewKey{Key: admin.Key{ID: c.Client(1).AccessKeyID}, Secret: c.Client(1).SecretAccessKey}
 	refused := func(what string, err error) {
@@ -28,7 +28,7 @@ func TestTheRootKeyIsReplaced(t *testing.T) {
 	second, err := operator.CreateKey(ctx, "usr-root")
 	c.Must(err, "create a root key")
 	awaitKey(c, second, true)
-	c.Await("the cluster's version allows it", func() error { return operator.SetKey(ctx, first.ID, true) })
+	c.Must(operator.SetKey(ctx, first.ID, true), "disable the first key")
 	c.Must(operator.SetKey(ctx, first.ID, true), "disable it again")
 	refused("disable the last key", operator.SetKey(ctx, second.ID, true))
 	refused("delete the last key", operator.DeleteKey(ctx, second.ID))

@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -22,13 +21,6 @@ func startNarrow(t *testing.T) (c *testcluster.Cluster, objects map[string][]byt
 		cfg.HealInterval = 200 * time.Millisecond
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
-	c.Await("the newest version", func() error {
-		u, err := adminOf(c, 1).Upgrade(t.Context())
-		if err == nil && u.Version < metadata.Version3 {
-			err = fmt.Errorf("%+v", u)
-		}
-		return err
-	})
 	objects = map[string][]byte{}
 	for i := range 20 {
 		key := fmt.Sprint("object-", i)
@@ -37,23 +29,19 @@ func startNarrow(t *testing.T) (c *testcluster.Cluster, objects map[string][]byt
 	return c, objects
 }
 
-// setScheme changes the scheme, and again if a node is away just then.
 func setScheme(c *testcluster.Cluster, through int, to layout.Scheme) {
 	c.T.Helper()
-	c.Await("the scheme is "+to.String(), func() error {
-		plan, err := adminOf(c, through).ChangeScheme(c.T.Context(), admin.SchemeChange{To: to, Force: true})
-		if err == nil && (!plan.Done || plan.To != to) {
-			err = fmt.Errorf("%+v", plan)
-		}
-		return err
-	})
+	plan, err := c.Admin(through).ChangeScheme(c.T.Context(), admin.SchemeChange{To: to, Force: true})
+	if err != nil || !plan.Done || plan.To != to {
+		c.T.Fatalf("change the scheme to %s: %+v, %v", to, plan, err)
+	}
 }
 
 // waitUntilMoved waits until every part is in a group of the scheme.
 func waitUntilMoved(c *testcluster.Cluster, through int, to layout.Scheme) {
 	c.T.Helper()
 	c.Await("all parts are in groups of "+to.String(), func() error {
-		s, err := adminOf(c, through).Scheme(c.T.Context())
+		s, err := c.Admin(through).Scheme(c.T.Context())
 		if err != nil {
 			return err
 		}
@@ -97,7 +85,7 @@ func (l *ledger) write(stop <-chan struct{}) {
 func TestTheSchemeChangesUnderLoad(t *testing.T) {
 	rnd := testrand.New(t)
 	c, objects := startNarrow(t)
-	plan, err := adminOf(c, 2).ChangeScheme(t.Context(), admin.SchemeChange{To: scheme, DryRun: true})
+	plan, err := c.Admin(2).ChangeScheme(t.Context(), admin.SchemeChange{To: scheme, DryRun: true})
 	c.Must(err)
 	if plan.Done || plan.Parts != 20 || plan.Survives != layout.LevelNode || plan.Problem != "" {
 		t.Errorf("the dry run says %+v", plan)
@@ -139,7 +127,7 @@ func TestBackupOlderThanTheSchemeLosesNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	c, objects := startNarrow(t)
 	var backup bytes.Buffer
-	c.Must(adminOf(c, 2).RegistryBackup(t.Context(), &backup))
+	c.Must(c.Admin(2).RegistryBackup(t.Context(), &backup))
 	setScheme(c, 1, scheme)
 	waitUntilMoved(c, 1, scheme)
 	waitUntilFreed(c, 1)

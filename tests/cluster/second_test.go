@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -20,7 +21,7 @@ var healParts = flag.Int("heal.parts", 200, "parts of TestASecondLossDuringTheHe
 func TestASecondLossDuringTheHeal(t *testing.T) {
 	rnd := testrand.New(t)
 	c := startNodes(t, 8, scheme, func(cfg *node.Config) {
-		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace = time.Second, 300*time.Millisecond, 100*time.Millisecond
+		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace = testcluster.ShortGrace, 300*time.Millisecond, 100*time.Millisecond
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	objects := map[string][]byte{}
@@ -33,11 +34,11 @@ func TestASecondLossDuringTheHeal(t *testing.T) {
 	order := rnd.Perm(8)
 	first, second, other := order[0]+1, order[1]+1, order[2]+1
 	const slow = 512 << 10 // bytes a second on each node: the second loss comes before the end
-	c.Must(adminOf(c, other).ChangeRepair(t.Context(), metadata.RepairThrottle, slow))
+	c.Must(c.Admin(other).ChangeRepair(t.Context(), metadata.RepairThrottle, slow))
 	before := rebuilt(c, other)
 	c.Must(c.Kill(first))
 	c.Await("the heal is under way", func() error {
-		s, err := adminOf(c, other).Status(t.Context())
+		s, err := c.Admin(other).Status(t.Context())
 		if n := rebuilt(c, other) - before; err == nil && (n <= 0 || s.Groups.Moving == 0) {
 			err = fmt.Errorf("%d chunks rebuilt, %d slots are moving", n, s.Groups.Moving)
 		}
@@ -47,7 +48,7 @@ func TestASecondLossDuringTheHeal(t *testing.T) {
 	for key, want := range objects {
 		awaitExact(t, c, rnd, other, key, want)
 	}
-	c.Await("the throttle is off", func() error { return adminOf(c, other).ChangeRepair(t.Context(), metadata.RepairThrottle, 0) })
+	c.Await("the throttle is off", func() error { return c.Admin(other).ChangeRepair(t.Context(), metadata.RepairThrottle, 0) })
 	c.Await("the cluster is whole again", func() error {
 		s, ok := saysOK(c, other)
 		if !ok || s.Nodes.Retired != 2 {

@@ -28,7 +28,7 @@ func TestSessionsAreLoggedWithoutTheirSecrets(t *testing.T) {
 		cfg.Logger = slog.New(slog.NewJSONHandler(cfg.RecentLog, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	storeReport(c)
-	root, operator := c.Client(1), adminOf(c, 1)
+	root, operator := c.Client(1), c.Admin(1)
 	byParent := url.Values{"user": {root.AccessKeyID}}
 	_, err := operator.Trace(ctx, "sessions", byParent, false)
 	c.Must(err)

@@ -22,7 +22,7 @@ import (
 
 func onlyPart(c *testcluster.Cluster, key string) admin.PartReport {
 	c.T.Helper()
-	report, err := adminOf(c, 1).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(1).InspectObject(c.T.Context(), bucket, key)
 	c.Must(err)
 	return report.Parts[0]
 }
@@ -62,14 +62,11 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 		{1, 64 << 10, copies}, {2, 64 << 10, scheme}, {2, layout.DefaultCopyLimit, copies}, {2, layout.DefaultCopyLimit + 1, scheme},
 	} {
 		key := fmt.Sprint(tc.node, "-", tc.size)
-		c.Await(key+" has its scheme", func() error { // a drive may seem offline for a moment
-			objects[key] = uploadWhole(t, c, []int{tc.node}, key, 1, tc.size)
-			p := onlyPart(c, key)
-			if attempts[key] = p.Attempt; p.Scheme != tc.want {
-				return fmt.Errorf("it has %s, want %s", p.Scheme, tc.want)
-			}
-			return nil
-		})
+		objects[key] = uploadWhole(t, c, []int{tc.node}, key, 1, tc.size)
+		p := onlyPart(c, key)
+		if attempts[key] = p.Attempt; p.Scheme != tc.want {
+			t.Fatalf("%s has the scheme %s, want %s", key, p.Scheme, tc.want)
+		}
 	}
 	if taken := diskBytes(c, attempts["2-65536"]); taken < 65536*3/2 || taken > 65536*19/10 {
 		t.Errorf("64 KiB take %d bytes of disk, want 1.5 to 1.9 times their size", taken)
@@ -87,7 +84,8 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 	}
 
 	next := layout.Scheme{Data: 3, Parity: 3}
-	setScheme(c, 1, next)
+	_, err := c.Admin(1).ChangeScheme(t.Context(), admin.SchemeChange{To: next})
+	c.Must(err)
 	for key := range objects {
 		c.Await(key+" is re-encoded", func() error {
 			p := onlyPart(c, key)

@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -191,13 +192,13 @@ func (s *spanning) across(t *testing.T, uploads map[string]func(string) error, c
 		t.Fatalf("an upload ended early: %v", err)
 	}
 	change()
-	s.Must(adminOf(s.Cluster, 1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
+	s.Must(s.Admin(1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
 	close(s.release)
 	for range uploads {
 		s.Must(<-ended)
 	}
 	for key := range uploads {
-		report, err := adminOf(s.Cluster, 1).InspectObject(t.Context(), bucket, key)
+		report, err := s.Admin(1).InspectObject(t.Context(), bucket, key)
 		s.Must(err, key)
 		if got, chunks := report.Parts[0].Scheme, len(chunksOf(s.Cluster, 1, key)); got != want || chunks < want.WriteQuorum() {
 			t.Errorf("%s was acknowledged as %s with %d chunks, want %s", key, got, chunks, want)
@@ -209,15 +210,8 @@ func (s *spanning) across(t *testing.T, uploads map[string]func(string) error, c
 // startSpanning starts a cluster with a bucket.
 func startSpanning(t *testing.T, nodes int, scheme layout.Scheme, configure ...func(*node.Config)) *spanning {
 	s := &spanning{body: payload(1, 1<<20)}
-	s.Cluster = startNodes(t, nodes, scheme, append(configure, func(cfg *node.Config) { cfg.StallTimeout = testcluster.Patience })...)
+	s.Cluster = startNodes(t, nodes, scheme, append(configure, func(cfg *node.Config) { cfg.StallTimeout = testwait.Timeout })...)
 	s.Must(s.Client(1).CreateBucket(t.Context(), bucket))
-	s.Await("the newest version", func() error {
-		u, err := adminOf(s.Cluster, 1).Upgrade(t.Context())
-		if err == nil && u.Version < metadata.Known {
-			err = fmt.Errorf("%+v", u)
-		}
-		return err
-	})
 	return s
 }
 
@@ -226,7 +220,7 @@ var twoCopies = layout.Scheme{Data: 1, Parity: 1}
 func (s *spanning) awaitStatus(what string, ok func(admin.Status) bool) {
 	s.T.Helper()
 	s.Await(what, func() error {
-		status, err := adminOf(s.Cluster, 1).Status(s.T.Context())
+		status, err := s.Admin(1).Status(s.T.Context())
 		if err == nil && !ok(status) {
 			err = fmt.Errorf("%+v", status)
 		}
@@ -249,7 +243,7 @@ func TestUploadsThatSpanASchemeChangeHaveItsParity(t *testing.T) {
 		uploads[key] = upload
 	}
 	s.across(t, uploads, func() {
-		s.Must(adminOf(s.Cluster, 1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
+		s.Must(s.Admin(1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
 		setScheme(s.Cluster, 1, threeCopies)
 	}, threeCopies)
 }
@@ -269,7 +263,7 @@ func TestEarlierPartsGetTheirCopyOnANewDrive(t *testing.T) {
 		s.Must(s.Client(1).PutObject(t.Context(), bucket, key, bytes.NewReader(s.body), int64(len(s.body))))
 	}
 	s.across(t, uploads, func() {
-		s.Must(adminOf(s.Cluster, 1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
+		s.Must(s.Admin(1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
 		s.Must(s.Stop(1))
 		dirs = []string{driveOf(s.Dir(1))}
 		s.Must(os.MkdirAll(dirs[0], 0o700))
@@ -277,7 +271,7 @@ func TestEarlierPartsGetTheirCopyOnANewDrive(t *testing.T) {
 		s.WaitReady()
 		s.awaitStatus("every slot has a drive", func(status admin.Status) bool { return status.Groups.Empty == 0 })
 	}, twoCopies)
-	if status, err := adminOf(s.Cluster, 1).Status(t.Context()); err != nil || status.Survives != "nothing" {
+	if status, err := s.Admin(1).Status(t.Context()); err != nil || status.Survives != "nothing" {
 		t.Errorf("status says that the loss of %q is survived: %v", status.Survives, err)
 	}
 }

@@ -82,7 +82,7 @@ func TestGroupsSplitAsTheClusterGrows(t *testing.T) {
 	c.Must(c.Start(4))
 	c.WaitReady()
 	c.Await("the lost drive is marked dead", func() error {
-		_, err := adminOf(c, 1).DecideStore(t.Context(), admin.StoreDecision{Store: lost.ID, Duty: "dead", Version: lost.Version, Reason: "lost", NoRoom: true})
+		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: lost.ID, Duty: "dead", Version: lost.Version, Reason: "lost", NoRoom: true})
 		return err
 	})
 	awaitSettled(c, func(s admin.Store) bool { return s.ID != lost.ID || s.Slots == 0 })
@@ -104,7 +104,7 @@ func TestGroupsSplitAsTheClusterGrows(t *testing.T) {
 func awaitGroups(c *testcluster.Cluster, of layout.Scheme, groups int) {
 	c.T.Helper()
 	c.Await(fmt.Sprintf("there are only %d groups of %s", groups, of), func() error {
-		s, err := adminOf(c, 1).Scheme(c.T.Context())
+		s, err := c.Admin(1).Scheme(c.T.Context())
 		if err != nil || len(s.Groups) != 1 || s.Groups[0].Scheme != of || s.Groups[0].Groups != groups {
 			return errors.Join(err, fmt.Errorf("%+v", s))
 		}
@@ -116,7 +116,7 @@ func awaitGroups(c *testcluster.Cluster, of layout.Scheme, groups int) {
 func awaitSettled(c *testcluster.Cluster, ok func(admin.Store) bool) {
 	c.T.Helper()
 	c.Await("the slots have moved", func() error {
-		list, err := adminOf(c, 1).Nodes(c.T.Context())
+		list, err := c.Admin(1).Nodes(c.T.Context())
 		for _, n := range list.Nodes {
 			if slices.ContainsFunc(n.Stores, func(s admin.Store) bool { return s.Arriving > 0 || !ok(s) }) {
 				return fmt.Errorf("%s: %+v", n.Name, n.Stores)

@@ -42,7 +42,7 @@ func TestBackupOlderThanASplitLosesNothing(t *testing.T) {
 		objects[key] = uploadWhole(t, c, others(3), key, uint64(i), 70_000)
 	}
 	var backup bytes.Buffer
-	c.Must(adminOf(c, 1).RegistryBackup(t.Context(), &backup))
+	c.Must(c.Admin(1).RegistryBackup(t.Context(), &backup))
 
 	growing.Store(true)
 	for i := 1; i <= c.Nodes; i++ {
@@ -57,7 +57,7 @@ func TestBackupOlderThanASplitLosesNothing(t *testing.T) {
 	for i := 1; i <= c.Nodes; i++ {
 		drives := nodeNamed(c, i, i).Stores
 		old := drives[slices.IndexFunc(drives, isOld)]
-		_, err := adminOf(c, i).DecideStore(t.Context(), admin.StoreDecision{Store: old.ID, Version: old.Version, Duty: "draining", Reason: "test", NoRoom: true})
+		_, err := c.Admin(i).DecideStore(t.Context(), admin.StoreDecision{Store: old.ID, Version: old.Version, Duty: "draining", Reason: "test", NoRoom: true})
 		c.Must(err)
 	}
 	awaitSettled(c, func(s admin.Store) bool { return isOld(s) == (s.Slots == 0) })
@@ -68,7 +68,7 @@ func TestBackupOlderThanASplitLosesNothing(t *testing.T) {
 	}
 
 	succeed(c, backup.Bytes())
-	c.Await("a release on all nodes", func() error { return adminOf(c, 2).ReleaseRegistry(t.Context()) })
+	c.Await("a release on all nodes", func() error { return c.Admin(2).ReleaseRegistry(t.Context()) })
 	changeRepair(c, 1, metadata.RepairHurry)
 	for key, want := range objects {
 		awaitExact(t, c, rnd, 1+rnd.IntN(3), key, want)
@@ -85,7 +85,7 @@ func TestBackupOlderThanASplitLosesNothing(t *testing.T) {
 func awaitChunks(c *testcluster.Cluster, n int) {
 	c.T.Helper()
 	c.Await(fmt.Sprintf("the drives hold %d chunks", n), func() error {
-		list, err := adminOf(c, 1).Nodes(c.T.Context())
+		list, err := c.Admin(1).Nodes(c.T.Context())
 		held := 0
 		for _, member := range list.Nodes {
 			for _, s := range member.Stores {

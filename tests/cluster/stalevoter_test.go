@@ -34,7 +34,7 @@ func TestAStaleCopyOfTheOnlyVoterDoesNotServe(t *testing.T) {
 		if _, err := c.Client(voter).HeadObject(t.Context(), bucket, "acknowledged"); qsclient.StatusOf(err) == http.StatusNotFound {
 			t.Fatal("it denies an acknowledged object")
 		}
-		s, err := adminOf(c, other).Status(t.Context())
+		s, err := c.Admin(other).Status(t.Context())
 		if err == nil && len(s.Damaged) == 0 {
 			err = fmt.Errorf("status says %+v", s.Reasons)
 		}

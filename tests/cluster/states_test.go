@@ -59,10 +59,7 @@ func startStates(t *testing.T) *states {
 	s := &states{}
 	log := s.log.logger()
 	s.Cluster = startNodes(t, 6, scheme, func(cfg *node.Config) {
-		var i int
-		if _, err := fmt.Sscanf(cfg.Name, "node%d", &i); err != nil {
-			t.Error(err)
-		}
+		i := testcluster.Number(cfg)
 		cfg.StoreFS = testcluster.Drive{Taken: &s.taken[i]}
 		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(s.ahead[i].Load())) }
 		cfg.Logger, cfg.Rebalance = log, "off"
@@ -79,7 +76,7 @@ func startStates(t *testing.T) *states {
 func (s *states) is(through int, health admin.Health, codes ...string) (status admin.Status) {
 	s.T.Helper()
 	s.Await(fmt.Sprint("the cluster is ", health, codes), func() (err error) {
-		status, err = adminOf(s.Cluster, through).Status(s.T.Context())
+		status, err = s.Admin(through).Status(s.T.Context())
 		var got []string
 		for _, r := range status.Reasons {
 			got = append(got, r.Code)
@@ -136,7 +133,7 @@ func TestStatesSayWhatIs(t *testing.T) {
 			}
 			return nil
 		})
-		s.Must(adminOf(s.Cluster, i).Ready(t.Context()), "a node with a full drive serves")
+		s.Must(s.Admin(i).Ready(t.Context()), "a node with a full drive serves")
 		got, err := read(t.Context(), s.Client(i), "kept", "")
 		if err != nil || !bytes.Equal(got, body) {
 			t.Errorf("read through node %d: %d bytes, %v", i, len(got), err)
@@ -156,7 +153,7 @@ func TestStatesSayWhatIs(t *testing.T) {
 		t.Errorf("wrong clocks: %+v", wrong.WrongClocks)
 	}
 	s.Await("the node is not ready", func() error {
-		if err := adminOf(s.Cluster, 3).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "clock") {
+		if err := s.Admin(3).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "clock") {
 			return fmt.Errorf("ready: %w", errors.Join(err, errors.New("want its clock")))
 		}
 		return nil
@@ -167,7 +164,7 @@ func TestStatesSayWhatIs(t *testing.T) {
 	s.Must(s.put(1, "by another", body))
 	s.ahead[3].Store(0)
 	s.is(1, admin.HealthOK)
-	s.Must(adminOf(s.Cluster, 3).Ready(t.Context()))
+	s.Must(s.Admin(3).Ready(t.Context()))
 
 	t.Log("two nodes are gone")
 	s.Must(errors.Join(s.Kill(5), s.Kill(6)))
@@ -206,7 +203,7 @@ func TestStatesSayWhatIs(t *testing.T) {
 		return err
 	})
 	s.Await("the cluster says so", func() error {
-		status, err := adminOf(s.Cluster, 2).Status(t.Context())
+		status, err := s.Admin(2).Status(t.Context())
 		if err == nil && (status.Health != admin.HealthUnavailable || status.Reasons[0].Code != admin.ReasonStoreFenced || status.Groups.Unreadable > 0) {
 			err = fmt.Errorf("it is %s: %+v, %+v", status.Health, status.Reasons, status.Groups)
 		}

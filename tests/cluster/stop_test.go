@@ -50,16 +50,16 @@ func TestStoppingWaitsForChunksToBeHealed(t *testing.T) {
 		t.Fatalf("the part has %d chunks", n)
 	}
 
-	v, err := adminOf(c, asked).JudgeStop(t.Context(), ids)
+	v, err := c.Admin(asked).JudgeStop(t.Context(), ids)
 	if err != nil || v.Margin != -1 || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "are not healed yet") {
 		t.Errorf("two nodes: %+v, %v", v, err)
 	}
-	v, err = adminOf(c, asked).JudgeStop(t.Context(), ids[:1])
+	v, err = c.Admin(asked).JudgeStop(t.Context(), ids[:1])
 	if err != nil || v.Margin != 0 || len(v.Problems) > 0 {
 		t.Errorf("one node: %+v, %v", v, err)
 	}
 	d := admin.StoreDecision{Store: nodeNamed(c, asked, stop[0]).Stores[0].ID, Duty: "dead", DryRun: true}
-	plan, err := adminOf(c, asked).DecideStore(t.Context(), d)
+	plan, err := c.Admin(asked).DecideStore(t.Context(), d)
 	if err != nil || plan.Margin != v.Margin || plan.Problem == "" {
 		t.Errorf("one store: %+v, %v", plan, err)
 	}
@@ -69,7 +69,7 @@ func TestStoppingWaitsForChunksToBeHealed(t *testing.T) {
 	c.Must(c.Start(without))
 	c.WaitReady()
 	c.Await("two nodes may stop", func() error {
-		v, err := adminOf(c, asked).JudgeStop(t.Context(), ids)
+		v, err := c.Admin(asked).JudgeStop(t.Context(), ids)
 		if err == nil && (v.Margin != 0 || len(v.Problems) > 0) {
 			err = fmt.Errorf("%+v", v)
 		}

@@ -17,7 +17,7 @@ func TestLeadershipIsTransferred(t *testing.T) {
 	id := func(i int) layout.NodeID { return statusAt(t, c, i).Node.ID }
 	transfer := func(through int, to layout.NodeID) (is admin.Leadership) {
 		c.Await("a transfer", func() (err error) { // a busy machine has elections of its own
-			if is, err = adminOf(c, through).TransferLeadership(t.Context(), to); err != nil {
+			if is, err = c.Admin(through).TransferLeadership(t.Context(), to); err != nil {
 				return err
 			}
 			if s := statusAt(t, c, through); s.Leader == nil || *s.Leader != is.Leader || s.Term != is.Term {
@@ -40,7 +40,7 @@ func TestLeadershipIsTransferred(t *testing.T) {
 	c.Must(c.Stop(3))
 	for why, to := range map[string]layout.NodeID{"node3 cannot become the leader: it does not respond": down, "it is not a voter": {1}} {
 		c.Await(why, func() error {
-			_, err := adminOf(c, 1).TransferLeadership(t.Context(), to)
+			_, err := c.Admin(1).TransferLeadership(t.Context(), to)
 			if !errors.Is(err, admin.ErrRefused) || !strings.Contains(err.Error(), why) {
 				return errors.Join(errWait, err)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 )
 
@@ -29,7 +30,7 @@ func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
 		AccessKeyID: "test-key", SecretAccessKey: "test-secret", ClusterSecret: c.Secret,
 	})
 	c.Must(err)
-	ctx, cancel := context.WithTimeout(t.Context(), testcluster.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	if err := twin.Run(ctx); err == nil || !strings.Contains(err.Error(), "copy of a running node") || !strings.Contains(err.Error(), c.Addrs(3).Peer) {
 		t.Errorf("the copy ended with %v", err)
@@ -51,7 +52,7 @@ func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
 func TestAClusterIsFoundedByHand(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)
-	before, err := adminOf(c, 1).Status(t.Context())
+	before, err := c.Admin(1).Status(t.Context())
 	c.Must(err)
 	for i := 1; i <= 3; i++ {
 		c.Must(c.Kill(i))
@@ -61,26 +62,26 @@ func TestAClusterIsFoundedByHand(t *testing.T) {
 		c.Must(c.Start(i))
 	}
 	c.Await("all see each other and wait", func() error {
-		plan, err := adminOf(c, 2).FoundCluster(t.Context(), true)
+		plan, err := c.Admin(2).FoundCluster(t.Context(), true)
 		if err == nil && (len(plan.Nodes) != 3 || !plan.Cluster.IsZero() || !strings.Contains(plan.Before, before.Cluster.String())) {
 			t.Logf("plan %+v", plan)
 			return context.DeadlineExceeded
 		}
 		return err
 	})
-	if _, err := adminOf(c, 2).Status(t.Context()); err == nil || !strings.Contains(err.Error(), "is its drive mounted?") {
+	if _, err := c.Admin(2).Status(t.Context()); err == nil || !strings.Contains(err.Error(), "is its drive mounted?") {
 		t.Errorf("status of a node that waits: %v", err)
 	}
-	founding, err := adminOf(c, 2).FoundCluster(t.Context(), false)
+	founding, err := c.Admin(2).FoundCluster(t.Context(), false)
 	c.Must(err)
 	c.WaitReady()
 	for i := 1; i <= 3; i++ {
-		s, err := adminOf(c, i).Status(t.Context())
+		s, err := c.Admin(i).Status(t.Context())
 		if c.Must(err); s.Cluster != founding.Cluster || s.Cluster == before.Cluster {
 			t.Errorf("node%d is of cluster %s; founded %s", i, s.Cluster, founding.Cluster)
 		}
 	}
-	if _, err := adminOf(c, 1).FoundCluster(t.Context(), false); err == nil {
+	if _, err := c.Admin(1).FoundCluster(t.Context(), false); err == nil {
 		t.Error("founded again")
 	}
 }

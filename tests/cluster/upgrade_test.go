@@ -26,7 +26,7 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 	c := testcluster.Start(t, 3, smallScheme)
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	c.Await("the newest version", func() error {
-		u, err := adminOf(c, 1).Upgrade(t.Context())
+		u, err := c.Admin(1).Upgrade(t.Context())
 		if err != nil || u.Version != metadata.Known || u.Waits != "" || len(u.Members) != 3 {
 			return fmt.Errorf("upgrade status %+v: %w", u, errors.Join(err, errWait))
 		}
@@ -51,7 +51,7 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 	if s := statusAt(t, c, 1); s.Stores.Over90 > 0 {
 		t.Errorf("a drive whose room is unknown counts as filling: %+v", s.Stores)
 	}
-	if err := adminOf(c, old).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade this node") {
+	if err := c.Admin(old).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade this node") {
 		t.Errorf("Ready = %v, want what is needed", err)
 	}
 	c.Await("its store serves", func() error { return whole(c, 1, "before") })

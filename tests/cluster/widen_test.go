@@ -126,7 +126,7 @@ func (s *narrowParts) upload(key string) (complete func()) {
 // parts are those of an object.
 func (s *narrowParts) parts(key string) []admin.PartReport {
 	s.T.Helper()
-	report, err := adminOf(s.Cluster, s.here[0]).InspectObject(s.T.Context(), bucket, key)
+	report, err := s.Admin(s.here[0]).InspectObject(s.T.Context(), bucket, key)
 	s.Must(err)
 	return report.Parts
 }
@@ -137,7 +137,7 @@ func isNarrow(p admin.PartReport) bool {
 
 // heals adds up what the nodes say of narrow parts.
 func (s *narrowParts) heals() (narrow, widened int) {
-	nodes, err := adminOf(s.Cluster, s.here[0]).Nodes(s.T.Context())
+	nodes, err := s.Admin(s.here[0]).Nodes(s.T.Context())
 	s.Must(err)
 	for _, n := range nodes.Nodes {
 		if n.Heal != nil {
@@ -154,7 +154,7 @@ func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t, eagerly, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond })
 	// Without a grace period, a healer may rebuild a chunk that was just freed, which leaves an orphan.
-	c.Await("garbage collection is paused", func() error { return adminOf(c, 1).PauseGarbage(t.Context(), time.Hour) })
+	c.Await("garbage collection is paused", func() error { return c.Admin(1).PauseGarbage(t.Context(), time.Hour) })
 	away := rnd.Perm(6)[:2]
 	s := &narrowParts{Cluster: c, here: others(6, away[0]+1, away[1]+1), objects: map[string][]byte{}, headers: map[string]http.Header{}, etags: map[string]string{}}
 	for _, i := range away {
@@ -203,7 +203,7 @@ func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 		t.Errorf("parts of the upload that was open: %+v", parts)
 	}
 	changeRepair(c, 1, metadata.RepairPause) // removal is undone below
-	c.Await("garbage collection is resumed", func() error { return adminOf(c, 1).PauseGarbage(t.Context(), 0) })
+	c.Await("garbage collection is resumed", func() error { return c.Admin(1).PauseGarbage(t.Context(), 0) })
 	waitUntilFreed(c, s.here[0])
 	pairs(func(i, j, other int) {
 		undoI, undoJ := remove(t, c, i), remove(t, c, j)

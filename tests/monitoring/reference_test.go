@@ -18,7 +18,6 @@ import (
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 const metricsFile = "../../docs/reference/metrics.md"
@@ -71,22 +70,17 @@ func declaredMetrics(c *testcluster.Cluster) (names []string) {
 func subscribe(c *testcluster.Cluster, bucket string) {
 	hook := httptest.NewServer(http.NotFoundHandler())
 	c.T.Cleanup(hook.Close)
-	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
+	client := c.Admin(1)
 	c.Await("a target", func() error {
 		_, err := client.AddTarget(c.T.Context(), admin.TargetRequest{Name: "hook", Type: "webhook", URL: &hook.URL})
 		return err
 	})
 	const rules = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::hook:webhook</Queue>
 		<Event>s3:ObjectRemoved:*</Event></QueueConfiguration></NotificationConfiguration>`
-	r, err := http.NewRequestWithContext(c.T.Context(), "PUT", "http://"+c.Addrs(1).S3+"/"+bucket+"?notification", strings.NewReader(rules))
+	r, err := c.S3(1).Do(c.T.Context(), "PUT", "/"+bucket+"?notification", rules)
 	c.Must(err)
-	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := c.Client(1).HTTP.Do(r)
-	c.Must(err)
-	resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		c.T.Fatalf("notification rules: %s", resp.Status)
+	if r.Status != http.StatusOK {
+		c.T.Fatalf("notification rules: %+v", r)
 	}
 }
 
