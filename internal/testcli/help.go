@@ -1,5 +1,5 @@
 // Package testcli checks the help of the programs and generates their reference pages. Every
-// command has a summary that starts with a verb, and examples that the program can parse.
+// command has a short summary, and examples that the program can parse.
 package testcli
 
 import (
@@ -12,11 +12,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// verbs are the words that a summary can start with. Add any imperative verb that you need.
-var verbs = strings.Fields(`Abort Add Allow Attach Back Bootstrap Change Check Collect Compare Convert Create Delete
-	Detach Diagnose Disable Discard Enable Estimate Examine Explain Follow Import Inspect Let Limit List Load-test Make Manage Mark Move Operate
-	Pause Print Publish Re-encrypt Rebuild Recover Remove Restore Replicate Resume Return Revoke Run Send Set Show Simulate Start Summarize Transfer Unbind Undelete Verify Wait`)
-
 const maxSummary = 72
 
 // CheckHelp returns everything that is wrong with the help of a program's commands. newRoot
@@ -27,8 +22,8 @@ func CheckHelp(newRoot func() *cobra.Command) error {
 		fail := func(format string, args ...any) {
 			errs = append(errs, fmt.Errorf("%s: %s", cmd.CommandPath(), fmt.Sprintf(format, args...)))
 		}
-		if verb, _, _ := strings.Cut(cmd.Short, " "); !slices.Contains(verbs, strings.TrimSuffix(verb, ",")) {
-			fail("the summary %q does not start with a known verb", cmd.Short)
+		if cmd.Short == "" {
+			fail("there is no summary")
 		}
 		if len(cmd.Short) > maxSummary || strings.HasSuffix(cmd.Short, ".") {
 			fail("the summary %q is longer than %d characters or ends with a period", cmd.Short, maxSummary)

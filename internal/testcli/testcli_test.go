@@ -13,7 +13,7 @@ func TestCheckHelpFindsMistakes(t *testing.T) {
 	const good = "  prog get 'a b' --count 2 | wc"
 	for _, tc := range []struct{ short, example, want string }{
 		{"Show a thing", good, ""},
-		{"What a thing is", good, "known verb"},
+		{"", good, "no summary"},
 		{"Show a thing.", good, "period"},
 		{"Show a thing", "", "no example"},
 		{"Show a thing", "  prog get", "accepts 1 arg"},
