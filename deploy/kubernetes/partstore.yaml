@@ -90,7 +90,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: partd
-          image: "partstore:0.4.0"
+          image: "partstore:0.5.0"
           imagePullPolicy: IfNotPresent
           args: [serve]
           env:

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// release is the newest release. Raise it in the commit that you release. scripts/lib reads this line.
-const release = "v0.4.0"
+// release is the release that this code will become. Raise it after each release. scripts/lib reads this line.
+const release = "v0.5.0"
 
 // stamp is set by the linker for packages and images; see build_static in scripts/lib.
 var stamp string
 
 // String returns the version that the program was packaged as. Other builds report the release
-// that they follow, with their commit: v1.2.3+20260102150405.0123456789ab.
+// that they lead to, with their commit: v1.2.3+20260102150405.0123456789ab.
 func String() string {
 	if stamp != "" {
 		return stamp
