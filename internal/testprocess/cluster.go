@@ -29,6 +29,8 @@ type Cluster struct {
 	*processes.Cluster
 	testnodes.Observer
 	HTTP *http.Client // used by Client and S3
+
+	admins []*admin.Client // kept, so that polling reuses connections
 }
 
 // Start starts a cluster, and waits until it is ready. Nodes use the long ProbeTimeout if their
@@ -68,6 +70,11 @@ func StartWithDefaultProbe(t testing.TB, cfg Config) *Cluster {
 			c.AdminToken = token
 		}
 	}
+	for i := 1; i <= c.Nodes(); i++ {
+		client, err := running.Admin(i)
+		c.Must(err, "create an admin client")
+		c.admins = append(c.admins, client)
+	}
 	c.AwaitEachOther()
 	return c
 }
@@ -87,11 +94,7 @@ func (c *Cluster) AwaitReady() {
 }
 
 // Admin returns a client of node i's admin API.
-func (c *Cluster) Admin(i int) *admin.Client {
-	client, err := c.Cluster.Admin(i)
-	c.Must(err, "create an admin client")
-	return client
-}
+func (c *Cluster) Admin(i int) *admin.Client { return c.admins[i-1] }
 
 // Client returns a client of node i's QingStor API, with the root key.
 func (c *Cluster) Client(i int) *qsclient.Client {
