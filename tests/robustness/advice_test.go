@@ -18,27 +18,27 @@ var destructiveCommand = regexp.MustCompile(`--override|partctl (drive replace|m
 // checkAdvice causes an outage after the nodes have run for out_grace. Health must advise only
 // harmless steps at first, and add the command named by later after another out_grace.
 func (s *small) checkAdvice(outage func() error, later string) {
-	s.t.Helper()
+	s.T.Helper()
 	health := func(args ...string) string {
 		return s.partctl(3, append([]string{"health", "--admin", s.AdminURL(s.at)}, args...)...)
 	}
 	time.Sleep(adviceGrace)
 	began := time.Now()
-	s.must(outage())
-	s.awaitStatus("a drive is offline", func(st admin.Status) bool { return len(st.Lost) > 0 && (st.Leader != nil || len(st.Voters) == 1) })
+	s.Must(outage())
+	s.AwaitStatus(s.at, "a drive is offline", func(st admin.Status) bool { return len(st.Lost) > 0 && (st.Leader != nil || len(st.Voters) == 1) })
 	early := health()
-	s.t.Log(early)
+	s.T.Log(early)
 	if destructiveCommand.MatchString(early) || strings.Contains(early, later) || !strings.Contains(early, "systemctl start partstore") {
-		s.t.Errorf("right after the failure, health says:\n%s", early)
+		s.T.Errorf("right after the failure, health says:\n%s", early)
 	}
-	s.awaitStatus("a long outage", func(st admin.Status) bool { return st.LongOffline })
+	s.AwaitStatus(s.at, "a long outage", func(st admin.Status) bool { return st.LongOffline })
 	if waited := time.Since(began); waited < adviceGrace-3*time.Second { // the last-seen time is saved periodically
-		s.t.Errorf("the outage counts as long after %s", waited)
+		s.T.Errorf("the outage counts as long after %s", waited)
 	}
 	late := health()
-	s.t.Log(late)
+	s.T.Log(late)
 	if first, _, _ := strings.Cut(late, "last resort: Use this only if"); destructiveCommand.MatchString(first) || !strings.Contains(late, later) {
-		s.t.Errorf("after out_grace, health says:\n%s", late)
+		s.T.Errorf("after out_grace, health says:\n%s", late)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestHealthAdvisesHarmlessStepsFirst(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := startSmall(t, tc.nodes, nil, grace)
-			st := s.awaitStatus("all copies of the registry", func(st admin.Status) bool {
+			st := s.AwaitStatus(s.at, "all copies of the registry", func(st admin.Status) bool {
 				return st.Health == admin.HealthOK && len(st.Voters)+len(st.Copies) == tc.nodes
 			})
 			stopped := 1

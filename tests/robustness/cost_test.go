@@ -9,7 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/mix"
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -35,12 +35,13 @@ type costs struct {
 func TestWhatChangesCost(t *testing.T) {
 	t.Parallel()
 	c, joining, env := &costs{}, 1, []string{"PARTSTORE_SCHEME=2+1"}
+	startCluster := run
 	if *costMeasure {
-		joining = 4
+		joining, startCluster = 4, runWithDefaultProbe
 	} else {
 		env = append(env, "PARTSTORE_HEAL_INTERVAL=2s") // parts are counted that often, however busy the machine is
 	}
-	c.cluster = run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: 7 - joining, Later: joining, Env: env})
+	c.cluster = startCluster(t, testprocess.Config{Nodes: 7 - joining, Later: joining, Env: env})
 	stored := c.newBook()
 	if *costMeasure {
 		c.serve(stored)
@@ -50,9 +51,9 @@ func TestWhatChangesCost(t *testing.T) {
 	before := c.held()
 	c.operate("repair", "pause") // programs that start on the same machine are not to be measured
 	for i := range joining {
-		c.must(c.Start(7 - i))
+		c.Must(c.Start(7 - i))
 	}
-	c.ready()
+	c.AwaitReady()
 	c.moveSlots("nodes join", 1, before, "repair", "resume")
 	c.reencode(layout.Scheme{Data: 4, Parity: 2})
 	c.moveSlots("a node is drained", 2, c.held(), "node", "drain", "node7")
@@ -66,10 +67,10 @@ func TestWhatChangesCost(t *testing.T) {
 // serve has clients read ranges of objects that stay, and write a few others again and again.
 func (c *costs) serve(b book) {
 	const objects = 300
-	cfg := c.loadConfig(32, testrand.New(c.t).Uint64())
+	cfg := c.loadConfig(32, testrand.New(c.T).Uint64())
 	var err error
 	cfg.Rate, err = mix.ParseRate(*costRate)
-	c.must(err)
+	c.Must(err)
 	c.clients = b.start(cfg,
 		fmt.Sprintf("{keys: {count: %d, size: %d}, mix: [{do: range, size: 64KiB}]}", objects, costObject),
 		"{keys: {count: 4}, mix: [{do: put, size: 64KiB}]}")
@@ -101,9 +102,9 @@ func (c *costs) reencode(to layout.Scheme) {
 }
 
 func (c *costs) judgeBytes(what string, moved, must int) {
-	c.t.Logf("%s: moved %.2f × the %d MiB that must move", what, float64(moved)/float64(must), must>>20)
+	c.T.Logf("%s: moved %.2f × the %d MiB that must move", what, float64(moved)/float64(must), must>>20)
 	if moved < must-must/10 || moved > must+must/10 {
-		c.t.Errorf("%s: %d bytes were moved, %d must be", what, moved, must)
+		c.T.Errorf("%s: %d bytes were moved, %d must be", what, moved, must)
 	}
 }
 
@@ -126,7 +127,7 @@ func (c *costs) measure(what string, change func()) {
 	was, began := c.clients.Lap(), time.Now()
 	change()
 	is := c.clients.Lap()
-	c.t.Logf("%s: p99 is %.2f × that before, for %.1f s\nbefore: %s\nduring: %s", what, is.P99/was.P99, time.Since(began).Seconds(), describe(was), describe(is))
+	c.T.Logf("%s: p99 is %.2f × that before, for %.1f s\nbefore: %s\nduring: %s", what, is.P99/was.P99, time.Since(began).Seconds(), describe(was), describe(is))
 }
 
 func (c *costs) total(counter string) (sum int) {
@@ -140,19 +141,16 @@ func (c *costs) total(counter string) (sum int) {
 
 // held is how many bytes of the objects each store has.
 func (c *costs) held() map[layout.StoreID]int {
-	client, err := c.Admin(1)
-	c.must(err)
+	client := c.Admin(1)
 	held := map[layout.StoreID]int{}
 	for _, key := range c.keys {
-		c.eventually("an inspection", func() error {
-			report, err := client.InspectObject(c.t.Context(), bucket, key)
-			for _, p := range report.Parts {
-				for _, chunk := range p.Chunks {
-					held[chunk.Store] += int(p.Scheme.ChunkSize(p.Size))
-				}
+		report, err := client.InspectObject(c.T.Context(), bucket, key)
+		c.Must(err, "inspect", key)
+		for _, p := range report.Parts {
+			for _, chunk := range p.Chunks {
+				held[chunk.Store] += int(p.Scheme.ChunkSize(p.Size))
 			}
-			return err
-		})
+		}
 	}
 	return held
 }
@@ -161,11 +159,10 @@ func (c *costs) held() map[layout.StoreID]int {
 // the look before.
 func (c *costs) awaitSettled() {
 	var last []int
-	client, err := c.Admin(1)
-	c.must(err)
-	c.eventually("slots have settled", func() error {
+	client := c.Admin(1)
+	c.Await("slots have settled", func() error {
 		time.Sleep(time.Second / 2)
-		list, err := client.Nodes(c.t.Context())
+		list, err := client.Nodes(c.T.Context())
 		if err != nil {
 			return err
 		}

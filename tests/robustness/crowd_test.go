@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testprocess"
 )
 
 var (
@@ -27,11 +28,12 @@ const crowdHosts = 4
 // ones, and what the node needs for them. None of the others may be refused.
 func TestACrowdOfSlowClients(t *testing.T) {
 	if *crowd == 0 {
-		t.Skip("a measurement; give -crowd 500")
+		t.Skip("opt-in: a measurement; run it with -crowd 500")
 	}
-	c := start(t)
+	t.Parallel()
+	c := runWithDefaultProbe(t, testprocess.Config{})
 	const long = 64 << 20
-	c.must(c.client(1).PutObject(t.Context(), bucket, "long", newSlow(nil, long), long))
+	c.Must(c.Client(1).PutObject(t.Context(), bucket, "long", newSlow(nil, long), long))
 
 	writers := c.loadConfig(2, 1, 1)
 	writers.Workload, writers.PartSize, writers.Parts = "put", "1MiB", 1000
@@ -58,7 +60,7 @@ func TestACrowdOfSlowClients(t *testing.T) {
 	var slow sync.WaitGroup
 	var now, refused, ended atomic.Int64
 	come := func(i int, do func(client *qsclient.Client) error) {
-		client := *c.client(1)
+		client := *c.Client(1)
 		client.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: from(2 + i%crowdHosts)}}
 		slow.Go(func() {
 			for crowded.Err() == nil {

@@ -1,14 +1,12 @@
 package robustness
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/partstore/partstore/internal/testrand"
-	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -27,37 +25,31 @@ func TestADamagedRegistryIsReplacedWithoutAnOperator(t *testing.T) {
 			progress()
 			victim := c.withRole(tc.role)
 			t.Logf("round %d: damage node%d, a %s", round, victim, tc.role)
-			dir := filepath.Join(c.dir, fmt.Sprintf("node%d", victim))
+			dir := c.DataDir(victim)
 			before := quarantined(t, dir)
 			if !tc.running {
-				c.must(c.Kill(victim))
+				c.Must(c.Kill(victim))
 			}
 			flipMetas(t, filepath.Join(dir, "registry", "raft.db"))
 			if !tc.running {
-				c.must(c.Start(victim))
+				c.Must(c.Start(victim))
 			}
 			pid := c.PID(victim)
-			c.eventually("a registry set aside", func() error {
+			c.Await("a registry set aside", func() error {
 				if now := quarantined(t, dir); now == before {
 					return fmt.Errorf("set aside as before: %s", now)
 				}
 				return nil
 			})
 			progress() // the others go on
-			c.ready()
-			c.eventually("all votes again", func() error {
+			c.AwaitReady()
+			c.Await("all votes again", func() error {
 				if roles := c.roles(); voters(roles) != 5 || roles[victim] == admin.RoleUnknown {
 					return fmt.Errorf("roles %v", roles)
 				}
 				return nil
 			})
-			c.eventually("a clean status", func() error {
-				s, err := c.status(victim)
-				if err == nil && len(s.Damaged) > 0 {
-					err = fmt.Errorf("damaged: %v", s.Damaged)
-				}
-				return err
-			})
+			c.AwaitStatus(victim, "a clean status", func(s admin.Status) bool { return len(s.Damaged) == 0 })
 			if c.PID(victim) != pid {
 				t.Errorf("node%d is another process", victim)
 			}
@@ -97,20 +89,6 @@ func flipMetas(t *testing.T, path string) {
 	}
 }
 
-func (c *cluster) status(i int) (admin.Status, error) {
-	client, err := c.Admin(i)
-	if err != nil {
-		return admin.Status{}, err
-	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), requestPatience)
-	defer cancel()
-	return client.Status(ctx)
-}
-
-func (c *cluster) nodes() testwait.Nodes {
-	return testwait.Nodes{T: c.t, Count: c.Nodes(), Patience: patience, Running: c.Running, Status: c.status}
-}
-
 // voters counts the nodes that vote.
 func voters(roles map[int]admin.Role) (n int) {
 	for _, role := range roles {
@@ -123,19 +101,17 @@ func voters(roles map[int]admin.Role) (n int) {
 
 // roles are those of all nodes, as any node tells them.
 func (c *cluster) roles() map[int]admin.Role {
-	c.t.Helper()
+	c.T.Helper()
 	roles := map[int]admin.Role{}
 	for i := 1; i <= c.Nodes(); i++ {
-		client, err := admin.NewClient(c.AdminURL(i), "")
-		c.must(err)
-		list, err := client.Nodes(c.t.Context())
+		list, err := c.Admin(i).Nodes(c.T.Context())
 		if err != nil || len(list.Nodes) != c.Nodes() {
 			continue
 		}
 		for _, n := range list.Nodes {
 			var k int
 			if _, err := fmt.Sscanf(n.Name, "node%d", &k); err != nil {
-				c.t.Fatal(err)
+				c.T.Fatal(err)
 			}
 			roles[k] = n.Role
 		}
@@ -145,8 +121,8 @@ func (c *cluster) roles() map[int]admin.Role {
 }
 
 func (c *cluster) withRole(role admin.Role) (node int) {
-	c.t.Helper()
-	c.eventually("a "+string(role), func() error {
+	c.T.Helper()
+	c.Await("a "+string(role), func() error {
 		roles := c.roles()
 		for i, is := range roles {
 			if is == role {
@@ -157,11 +133,4 @@ func (c *cluster) withRole(role admin.Role) (node int) {
 		return fmt.Errorf("roles %v", roles)
 	})
 	return node
-}
-
-// eventually polls until look finds nothing missing; if patience is at its end,
-// the test fails with what it said last.
-func (c *cluster) eventually(what string, look func() error) {
-	c.t.Helper()
-	c.nodes().Await(what, look)
 }

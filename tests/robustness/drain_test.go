@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -37,44 +38,40 @@ func drainAmongKills(t *testing.T, rnd *rand.Rand) {
 	order := rnd.Perm(c.Nodes())
 	drained, through := 1+order[0], 1+order[1]
 	name := fmt.Sprint("node", drained)
-	begin := func() *exec.Cmd {
+	begin := func() *testprocess.Process {
 		cmd := exec.Command(partctl, "node", "drain", name, "--wait", patience.String(), "--admin", c.AdminURL(through))
-		c.must(cmd.Start())
-		return cmd
+		return testprocess.Spawn(t, cmd, testprocess.Options{})
 	}
 	command := begin()
 	victims := []string{"the command", "the leader", "the drained node", "a target"}
 	for _, which := range rnd.Perm(len(victims)) {
 		time.Sleep(time.Duration(rnd.IntN(700)) * time.Millisecond)
 		if which == 0 {
-			_ = command.Process.Signal(syscall.SIGKILL) // it may have ended by now
-			_ = command.Wait()
+			command.Stop(syscall.SIGKILL)
 			command = begin()
 			continue
 		}
 		victim := []int{0, c.withRole(admin.RoleLeader), drained, 1 + order[2+rnd.IntN(len(order)-2)]}[which]
 		t.Logf("%s, node%d, is killed with %d slots left to drain", victims[which], victim, c.leftOn(through, name))
-		c.must(c.Kill(victim))
+		c.Must(c.Kill(victim))
 		time.Sleep(time.Duration(rnd.IntN(700)) * time.Millisecond)
-		c.must(c.Start(victim))
-		c.ready()
+		c.Must(c.Start(victim))
+		c.AwaitReady()
 	}
-	for deadline := time.Now().Add(2 * patience); command.Wait() != nil; command = begin() { // it met a node that was killed, or an election
-		if time.Now().After(deadline) {
-			t.Fatalf("not drained within %s\n%s", 2*patience, c.nodes().Describe())
+	c.Eventually("the drain command succeeds", func() bool {
+		if command.Wait() == 0 {
+			return true
 		}
-	}
+		command = begin() // it met a node that was killed, or an election
+		return false
+	})
 	dir := c.DataDir(drained)
-	c.must(c.Kill(drained))
-	c.must(os.RemoveAll(dir))
+	c.Must(c.Kill(drained))
+	c.Must(os.RemoveAll(dir))
 	kept.verify()
 	c.partctl(0, "node", "decommission", name, "--yes", "--admin", c.AdminURL(through))
-	c.eventually("the node is no member any more", func() error {
-		client, err := c.Admin(through)
-		if err != nil {
-			return err
-		}
-		members, err := client.Members(t.Context())
+	c.Await("the node is no member any more", func() error {
+		members, err := c.Admin(through).Members(t.Context())
 		for _, m := range members.Members {
 			if m.Name == name {
 				err = fmt.Errorf("%s is a member", name)
@@ -86,10 +83,8 @@ func drainAmongKills(t *testing.T, rnd *rand.Rand) {
 
 // leftOn is how many slots still need a node, as another tells; -1 if it cannot.
 func (c *cluster) leftOn(through int, name string) int {
-	c.t.Helper()
-	client, err := c.Admin(through)
-	c.must(err)
-	list, err := client.Nodes(c.t.Context())
+	c.T.Helper()
+	list, err := c.Admin(through).Nodes(c.T.Context())
 	for _, n := range list.Nodes {
 		if n.Name == name && err == nil {
 			return n.Needed()

@@ -1,82 +1,96 @@
 package robustness
 
 import (
-	"bytes"
-	"errors"
+	"flag"
 	"fmt"
-	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/load/faults"
+	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/node/admin"
 )
 
-// What one node may cost the clients of the others. The figures these tests
-// print are compared with docs/reference/benchmarks.md by people; the tests themselves
-// only assert that all goes on and that every byte is right.
+// When one node fails, no request to the others may fail, and no write may be lost. These tests
+// also print the pauses for docs/reference/benchmarks.md, but assert nothing about their length.
 
-func TestGapWhenANodeIsKilled(t *testing.T) {
-	c := start(t)
-	c.measureGap(func(victim int) func() { return c.hurt(faults.Kill, victim) })
-}
+var gapMeasure = flag.Bool("gap.measure", false, "run the TestGapWhen tests with the default gossip_probe_timeout")
 
-func TestGapWhenANodeFreezes(t *testing.T) {
-	c := start(t)
-	c.measureGap(func(victim int) func() { return c.hurt(faults.Freeze, victim) })
+// gapFault injects a fault into a node. confirm waits for evidence that it took effect.
+type gapFault func(c *cluster, victim int) (confirm, repair func())
+
+func TestGapWhenANodeIsKilled(t *testing.T) { checkGap(t, takeOffline(faults.Kill)) }
+
+func TestGapWhenANodeFreezes(t *testing.T) { checkGap(t, takeOffline(faults.Freeze)) }
+
+func takeOffline(kind faults.Kind) gapFault {
+	return func(c *cluster, victim int) (confirm, repair func()) {
+		isVictim := func(n admin.NodeRef) bool { return n.Name == fmt.Sprint("node", victim) }
+		return func() {
+			c.AwaitStatus(1, "the node is reported offline", func(s admin.Status) bool { return slices.ContainsFunc(s.Down, isVictim) })
+		}, c.hurt(kind, victim)
+	}
 }
 
 // TestGapWhenADriveIsSlow makes every sync of a node take two seconds longer.
 func TestGapWhenADriveIsSlow(t *testing.T) {
 	strace, err := exec.LookPath("strace")
 	if err != nil {
-		t.Skip("strace is not there; slow syncs are not tested")
+		t.Skip("SKIPPED: slow syncs need strace:", err)
 	}
-	c := start(t)
-	c.measureGap(func(victim int) func() {
-		cmd := exec.Command(strace, "-f", "-q", "-p", strconv.Itoa(c.PID(victim)), "-o", "/dev/null",
-			"-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:delay_enter=2000000")
-		var said bytes.Buffer
-		cmd.Stderr = &said
-		c.must(cmd.Start())
-		ended := make(chan error, 1)
-		go func() { ended <- cmd.Wait() }()
-		select {
-		case err := <-ended:
-			t.Skipf("strace may not attach: %v: %s", err, said.String())
-		case <-time.After(500 * time.Millisecond): // if it is not attached by now it will be soon
+	checkGap(t, func(c *cluster, victim int) (confirm, repair func()) {
+		p := testprocess.Spawn(t, exec.Command(strace, "-f", "-p", strconv.Itoa(c.PID(victim)), "-e", "signal=none",
+			"-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:delay_enter=2000000"), testprocess.Options{})
+		attached := func() bool { return strings.Contains(p.Output(), " attached") }
+		c.Eventually("strace attaches or exits", func() bool { return attached() || !p.Running() })
+		if !attached() {
+			t.Skip("SKIPPED: strace may not attach:", p.Output())
 		}
 		return func() {
-			if err := cmd.Process.Signal(syscall.SIGINT); errors.Is(err, os.ErrProcessDone) {
-				t.Skipf("strace did not stay attached: %v: %s", <-ended, said.String())
-			} else {
-				c.must(err)
-			}
-			<-ended // it has let go of the node
-		}
+			p.Eventually("a delayed sync", func() bool { return strings.Contains(p.Output(), "(DELAYED)") })
+		}, func() { p.Stop(syscall.SIGINT) }
 	})
+}
+
+// checkGap runs clients before, during and after a fault of a follower that they do not connect to.
+func checkGap(t *testing.T, inject gapFault) {
+	t.Parallel()
+	startCluster := testprocess.Start
+	if *gapMeasure {
+		startCluster = testprocess.StartWithDefaultProbe
+	}
+	c := withBucket(startCluster(t, testprocess.Config{Partd: partd}))
+	victim := c.Nodes()
+	if c.withRole(admin.RoleLeader) == victim {
+		victim--
+	}
+	var confirm, repair func()
+	before := c.serveDuring("healthy", victim, func() {})
+	during := c.serveDuring(fmt.Sprintf("node %d failed", victim), victim, func() {
+		confirm, repair = inject(c, victim)
+		repair = sync.OnceFunc(repair)
+		t.Cleanup(repair) // a frozen node cannot be stopped
+	})
+	confirm()
+	after := c.serveDuring("repaired", victim, repair)
+	c.AwaitReady()
+	for _, written := range []book{before, during, after} {
+		written.verify()
+	}
 }
 
 // gapSamples is how many writes, and reads, show one state of the cluster.
 const gapSamples = 60
 
-// measureGap writes and reads through all nodes but one, breaks that one, which does not
-// lead, and mends it again.
-func (c *cluster) measureGap(breakIt func(victim int) (mend func())) {
-	c.t.Helper()
-	victim := c.follower()
-	var mend func()
-	c.measureState("healthy", victim, func() {})
-	c.measureState(fmt.Sprintf("node %d broken", victim), victim, func() { mend = breakIt(victim) })
-	c.measureState("mended", victim, mend)
-}
-
-// measureState prints what the clients of all nodes but one notice of a change.
-func (c *cluster) measureState(state string, victim int, change func()) {
-	c.t.Helper()
+// serveDuring writes and reads through all nodes but one during a change. Every request must succeed
+// at the first attempt. It returns the ledger of the writes.
+func (c *cluster) serveDuring(state string, victim int, change func()) book {
+	c.T.Helper()
 	clients := func(seed uint64, file string) *running {
 		cfg := c.loadConfig(4, seed, upTo(c.Nodes(), victim)...)
 		cfg.Timeout = patience
@@ -91,25 +105,10 @@ func (c *cluster) measureState(state string, victim int, change func()) {
 		c.progress(gapSamples, l.successes)
 	}
 	for name, l := range loads {
-		o := l.stop().Operations[name]
-		c.t.Logf("%s, %s: %s", name, state, describe(l.Lap()))
-		for code, n := range o.Errors {
-			if !strings.HasPrefix(code, "503") {
-				c.t.Errorf("%s: %d × %s; only a clear \"not now\" may pass", name, n, code)
-			}
+		if r := l.stop(); r.Errors > 0 {
+			c.T.Errorf("%s, %s: %d requests failed: %v", name, state, r.Errors, r.Operations[name].Errors)
 		}
+		c.T.Logf("%s, %s: %s", name, state, describe(l.Lap()))
 	}
-}
-
-// follower is a node that does not lead the registry.
-func (c *cluster) follower() int {
-	c.t.Helper()
-	status, err := c.status(1)
-	c.must(err)
-	for i := c.Nodes(); i > 1; i-- {
-		if status.Leader == nil || status.Leader.Name != "node"+strconv.Itoa(i) {
-			return i
-		}
-	}
-	return 1
+	return loads["put_object"].book
 }

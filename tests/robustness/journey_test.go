@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -62,7 +62,7 @@ func TestAClusterGrows(t *testing.T) {
 	for i, s := range stages {
 		j.reach(s, (*journeyKills+i)/len(stages))
 	}
-	j.must(j.Kill(2 + j.rnd.IntN(j.now.nodes-1)))
+	j.Must(j.Kill(2 + j.rnd.IntN(j.now.nodes-1)))
 	j.book.verify()
 	j.awaitSpare(int(j.now.scheme.Parity)-1, false) // the metrics do notice a loss
 	if j.looks.Load() == 0 || j.scrapes.Load() == 0 {
@@ -91,8 +91,8 @@ func beginJourney(t *testing.T) *journey {
 	j := &journey{rnd: rnd, now: stage{nodes: 1}}
 	dir := t.TempDir()
 	drive := filepath.Join(dir, "drive")
-	j.cluster = run(t, processes.Config{
-		Partd: partd, Dir: dir, Nodes: 1, Later: 8,
+	j.cluster = run(t, testprocess.Config{
+		Dir: dir, Nodes: 1, Later: 8,
 		Env: []string{"PARTSTORE_HEAL_INTERVAL=1s", "PARTSTORE_GC_GRACE=3s", "PARTSTORE_GC_INTERVAL=1s", "PARTSTORE_OUT_GRACE=1h"},
 		Own: func(i int) []string {
 			env := []string{fmt.Sprintf("PARTSTORE_ZONE=zone%d", i%3)}
@@ -102,11 +102,11 @@ func beginJourney(t *testing.T) *journey {
 			return env
 		},
 	})
-	j.must(os.Mkdir(drive, 0o700))
+	j.Must(os.Mkdir(drive, 0o700))
 	j.operate("repair", "hurry") // the more is under way, the more a kill can hit
 	j.book = j.newBook()
 	j.kept = j.book.fill(20, journeySizes)
-	if s, err := j.status(1); err != nil || s.Health != admin.HealthOK || s.Survives != "nothing" ||
+	if s, err := j.Status(1); err != nil || s.Health != admin.HealthOK || s.Survives != "nothing" ||
 		!slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonNoRedundancy }) {
 		t.Errorf("a lone drive: %+v, %v", s, err)
 	}
@@ -115,11 +115,11 @@ func beginJourney(t *testing.T) *journey {
 
 // reach has the cluster become what a stage says, and kills nodes on the way.
 func (j *journey) reach(s stage, kills int) {
-	j.t.Helper()
+	j.T.Helper()
 	began := time.Now()
 	j.margin.Store(int32(min(j.now.scheme.Parity, s.scheme.Parity)))
 	clients := j.book.start(j.loadConfig(4, j.rnd.Uint64(), upTo(s.nodes)...), journeyMix) // new nodes are asked as soon as they listen
-	look, end := context.WithCancel(j.t.Context())
+	look, end := context.WithCancel(j.T.Context())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { j.watch(look) })
 	watcher.Go(func() { j.watchMargins(look) })
@@ -129,9 +129,9 @@ func (j *journey) reach(s stage, kills int) {
 		j.kill(1)
 	}
 	for i := j.now.nodes + 1; i <= s.nodes; i++ {
-		j.must(j.Start(i))
+		j.Must(j.Start(i))
 	}
-	j.ready()
+	j.AwaitReady()
 	j.progress(150, clients.successes)
 	early := j.rnd.IntN(kills + 1)
 	j.killSome(early, s.nodes)
@@ -148,7 +148,7 @@ func (j *journey) reach(s stage, kills int) {
 	watcher.Wait()
 	clients.stop()
 	j.awaitSpare(int(s.scheme.Parity), true)
-	j.t.Logf("%d nodes, %s after %s, killed %d times; %d looks at parts and %d at metrics so far",
+	j.T.Logf("%d nodes, %s after %s, killed %d times; %d looks at parts and %d at metrics so far",
 		s.nodes, s.scheme, time.Since(began).Round(time.Second), kills, j.looks.Load(), j.scrapes.Load())
 	j.now = s
 	j.book.verify()
@@ -156,7 +156,7 @@ func (j *journey) reach(s stage, kills int) {
 
 // killSome kills random nodes at random moments.
 func (j *journey) killSome(times, nodes int) {
-	j.t.Helper()
+	j.T.Helper()
 	for range times {
 		time.Sleep(time.Duration(j.rnd.IntN(1500)) * time.Millisecond)
 		j.kill(1 + j.rnd.IntN(nodes))
@@ -165,24 +165,20 @@ func (j *journey) killSome(times, nodes int) {
 
 // kill kills a node and starts it again.
 func (j *journey) kill(i int) {
-	j.t.Helper()
+	j.T.Helper()
 	j.away.Lock()
 	defer j.away.Unlock()
-	j.must(j.Kill(i))
+	j.Must(j.Kill(i))
 	time.Sleep(time.Duration(j.rnd.IntN(500)) * time.Millisecond)
-	j.must(j.Start(i))
-	j.ready()
+	j.Must(j.Start(i))
+	j.AwaitReady()
 }
 
 // setScheme changes the scheme as an operator does.
 func (c *cluster) setScheme(to layout.Scheme) {
-	c.t.Helper()
-	c.eventually("the scheme is "+to.String(), func() error {
-		client, err := c.Admin(1)
-		if err != nil {
-			return err
-		}
-		plan, err := client.ChangeScheme(c.t.Context(), admin.SchemeChange{To: to})
+	c.T.Helper()
+	c.Await("the scheme is "+to.String(), func() error {
+		plan, err := c.Admin(1).ChangeScheme(c.T.Context(), admin.SchemeChange{To: to})
 		if err == nil && !plan.Done {
 			err = fmt.Errorf("%+v", plan)
 		}
@@ -192,12 +188,11 @@ func (c *cluster) setScheme(to layout.Scheme) {
 
 // awaitStage waits until all parts are as the stage says.
 func (c *cluster) awaitStage(s stage) {
-	c.t.Helper()
-	client, err := c.Admin(1)
-	c.must(err)
-	c.eventually(fmt.Sprintf("%d nodes, %s", s.nodes, s.scheme), func() error {
+	c.T.Helper()
+	client := c.Admin(1)
+	c.Await(fmt.Sprintf("%d nodes, %s", s.nodes, s.scheme), func() error {
 		time.Sleep(time.Second) // the question is a walk through all parts
-		scheme, err := client.Scheme(c.t.Context())
+		scheme, err := client.Scheme(c.T.Context())
 		if err != nil {
 			return err
 		}
@@ -206,7 +201,7 @@ func (c *cluster) awaitStage(s stage) {
 				return fmt.Errorf("%+v", scheme)
 			}
 		}
-		now, err := client.Status(c.t.Context())
+		now, err := client.Status(c.T.Context())
 		if err == nil && (now.Groups.Moving > 0 || now.Groups.Empty > 0 || scheme.Groups[0].Survives < s.survives) {
 			err = fmt.Errorf("%+v, %+v", scheme, now.Groups)
 		}
@@ -216,17 +211,17 @@ func (c *cluster) awaitStage(s stage) {
 
 // leave takes a node out for good.
 func (j *journey) leave(i int) {
-	j.t.Helper()
+	j.T.Helper()
 	name := fmt.Sprint("node", i)
 	j.operate("node", "drain", name, "--wait", patience.String()) // its groups of the scheme before may have to end first
 	j.operate("node", "decommission", name, "--yes")
-	j.must(j.Stop(i))
+	j.Must(j.Stop(i))
 }
 
 // operate runs a command of partctl until it succeeds.
 func (c *cluster) operate(args ...string) {
-	c.t.Helper()
-	c.eventually(fmt.Sprint("partctl ", args), func() error {
+	c.T.Helper()
+	c.Await(fmt.Sprint("partctl ", args), func() error {
 		out, err := exec.Command(partctl, append([]string{"--admin", c.AdminURL(1)}, args...)...).CombinedOutput()
 		if err != nil {
 			err = fmt.Errorf("%w: %s", err, out)
@@ -239,11 +234,7 @@ func (c *cluster) operate(args ...string) {
 // they must have at any moment.
 func (j *journey) watch(ctx context.Context) {
 	rnd := rand.New(rand.NewPCG(uint64(j.margin.Load()), 1))
-	client, err := j.Admin(1)
-	if err != nil {
-		j.t.Error(err)
-		return
-	}
+	client := j.Admin(1)
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		key := j.kept[rnd.IntN(len(j.kept))]
 		j.away.RLock()
@@ -261,7 +252,7 @@ func (j *journey) watch(ctx context.Context) {
 				}
 			}
 			if spare := good - int(p.Scheme.Data); spare < int(j.margin.Load()) {
-				j.t.Errorf("%s could lose %d chunks, not %d: %+v", key, spare, j.margin.Load(), p)
+				j.T.Errorf("%s could lose %d chunks, not %d: %+v", key, spare, j.margin.Load(), p)
 			}
 		}
 	}

@@ -3,19 +3,17 @@
 package robustness
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -40,13 +38,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// cluster is processes, six or seven, and what clients know of them.
-type cluster struct {
-	*processes.Cluster
-	t    *testing.T
-	dir  string // node i lives in node<i> below it
-	http *http.Client
-}
+// cluster is a test cluster with a bucket.
+type cluster struct{ *testprocess.Cluster }
 
 // start starts six processes with a bucket. Most of a test is waiting for
 // drives and elections, so tests run side by side.
@@ -59,33 +52,29 @@ func start(t *testing.T) *cluster {
 func startNodes(t *testing.T, nodes int, env ...string) *cluster {
 	t.Helper()
 	t.Parallel()
-	return run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: nodes, Env: env})
+	return run(t, testprocess.Config{Nodes: nodes, Env: env})
 }
 
-// run starts a cluster and makes a bucket.
-func run(t *testing.T, cfg processes.Config) *cluster {
+// run starts a cluster and creates a bucket.
+func run(t *testing.T, cfg testprocess.Config) *cluster {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	dir := cfg.Dir
-	running, err := processes.Start(ctx, cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &cluster{Cluster: running, t: t, dir: dir, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	t.Cleanup(func() {
-		c.http.CloseIdleConnections()
-		if err := running.Close(); err != nil {
-			t.Errorf("nodes did not stop with status 0: %v", err)
-		}
-		if t.Failed() {
-			c.showLogs(dir)
-		}
-	})
-	c.ready()
-	err = c.insist(func() error { return c.client(1).CreateBucket(t.Context(), bucket) })
+	cfg.Partd = partd
+	return withBucket(testprocess.Start(t, cfg))
+}
+
+// runWithDefaultProbe is run for tests of failure detection or promised deadlines, and for measurements.
+func runWithDefaultProbe(t *testing.T, cfg testprocess.Config) *cluster {
+	t.Helper()
+	cfg.Partd = partd
+	return withBucket(testprocess.StartWithDefaultProbe(t, cfg))
+}
+
+func withBucket(started *testprocess.Cluster) *cluster {
+	c := &cluster{started}
+	c.T.Helper()
+	err := c.insist(func() error { return c.Client(1).CreateBucket(c.T.Context(), bucket) })
 	if qsclient.StatusOf(err) != http.StatusConflict { // 503 leaves open whether it was made
-		c.must(err)
+		c.Must(err)
 	}
 	return c
 }
@@ -93,56 +82,22 @@ func run(t *testing.T, cfg processes.Config) *cluster {
 // insist does what a client does that is answered 503: it comes back. That is
 // the answer of a node that cannot know, as during an election of a busy machine.
 func (c *cluster) insist(op func() error) (err error) {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if err = op(); qsclient.StatusOf(err) != http.StatusServiceUnavailable {
+	c.T.Helper()
+	c.Await("a response other than 503", func() error {
+		if err = op(); qsclient.StatusOf(err) == http.StatusServiceUnavailable {
 			return err
 		}
-	}
-	return fmt.Errorf("for %s: %w", patience, err)
+		return nil
+	})
+	return err
 }
 
-// showLogs prints the end of every node's log.
-func (c *cluster) showLogs(dir string) {
-	for i := range c.Nodes() {
-		b, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("node%d.log", i+1)))
-		if err == nil {
-			c.t.Logf("node%d:\n%s", i+1, b[max(0, len(b)-4000):])
-		}
-	}
-}
-
-func (c *cluster) client(i int) *qsclient.Client {
-	return &qsclient.Client{Endpoint: c.Endpoint(i), AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, HTTP: c.http}
-}
-
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-// ready waits until every running node is ready and sees the others: a node may
-// serve before all have heard that it is there.
-func (c *cluster) ready() {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
-	defer cancel()
-	c.must(c.WaitReady(ctx))
-	c.nodes().AwaitEachOther()
-}
-
-// progress waits until a count has grown by n. However slow the machine, the
-// count may not stand still for longer than patience.
+// progress waits until a count has grown by n. The timeout applies to each increase.
 func (c *cluster) progress(n int, count func() int) {
-	c.t.Helper()
-	last := count()
-	for target, grew := last+n, time.Now(); last < target; time.Sleep(5 * time.Millisecond) {
-		if now := count(); now > last {
-			last, grew = now, time.Now()
-		} else if time.Since(grew) > patience {
-			c.t.Fatalf("no progress within %s after %d; %d were awaited\n%s", patience, last, target, c.nodes().Describe())
-		}
+	c.T.Helper()
+	target := count() + n
+	for last := count(); last < target; last = count() {
+		c.Eventually(fmt.Sprintf("progress from %d towards %d", last, target), func() bool { return count() > last })
 	}
 }
 
@@ -163,7 +118,7 @@ func underUploads(t *testing.T, c *cluster, rnd *rand.Rand, f func(progress func
 	objects.Stop("test")
 	parts.stop()
 	objects.stop()
-	c.ready()
+	c.AwaitReady()
 	parts.verify()
 	objects.verify()
 }
@@ -177,7 +132,7 @@ func TestSIGKILLOfOneNodeLosesNothing(t *testing.T) {
 			mend := c.hurt(faults.Kill, 1+rnd.IntN(c.Nodes()))
 			progress()
 			mend()
-			c.ready()
+			c.AwaitReady()
 		}
 	})
 }
@@ -190,15 +145,16 @@ func TestSIGKILLOfAllNodesLosesNothing(t *testing.T) {
 			progress()
 			mend := c.hurt(faults.Kill, 1, 2, 3, 4, 5, 6)
 			mend()
-			c.ready()
+			c.AwaitReady()
 		}
 		progress()
 	})
 }
 
 func TestAFrozenNodeLosesNothingAndStopsNobody(t *testing.T) {
+	t.Parallel()
 	rnd := testrand.New(t)
-	c := start(t)
+	c := runWithDefaultProbe(t, testprocess.Config{})
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 3 {
 			progress()

@@ -25,10 +25,10 @@ type book struct {
 }
 
 func (c *cluster) newBook() book {
-	c.t.Helper()
-	file, err := ledger.Append(filepath.Join(c.t.TempDir(), "ledger"))
-	c.must(err)
-	c.t.Cleanup(func() { file.Close() })
+	c.T.Helper()
+	file, err := ledger.Append(filepath.Join(c.T.TempDir(), "ledger"))
+	c.Must(err)
+	c.T.Cleanup(func() { file.Close() })
 	return book{file, c}
 }
 
@@ -66,25 +66,25 @@ func upTo(n int, but ...int) (nodes []int) {
 // start starts a load: that of the workload files, or else the one that cfg names.
 func (b book) start(cfg load.Config, files ...string) *running {
 	c := b.c
-	c.t.Helper()
+	c.T.Helper()
 	for _, file := range files {
 		m, err := mix.Parse([]byte(file))
-		c.must(err)
+		c.Must(err)
 		cfg.Mixes = append(cfg.Mixes, m)
 	}
-	c.must(b.Start(cfg.Head()))
+	c.Must(b.Start(cfg.Head()))
 	l, err := load.New(cfg, b.File)
-	c.must(err)
-	c.must(l.Prepare(c.t.Context()))
+	c.Must(err)
+	c.Must(l.Prepare(c.T.Context()))
 	var measuring sync.WaitGroup
 	var r *report.Report
 	measuring.Go(func() {
-		r, err = l.Measure(c.t.Context())
-		if err := errors.Join(err, r.Found.Err(), unclear(r), l.CleanUp(c.t.Context())); err != nil {
-			c.t.Errorf("%v\n%v", err, r.Details())
+		r, err = l.Measure(c.T.Context())
+		if err := errors.Join(err, r.Found.Err(), unclear(r), l.CleanUp(c.T.Context())); err != nil {
+			c.T.Errorf("%v\n%v", err, r.Details())
 		}
 	})
-	c.t.Cleanup(measuring.Wait)
+	c.T.Cleanup(measuring.Wait)
 	return &running{l, b, func() *report.Report { measuring.Wait(); return r }}
 }
 
@@ -102,18 +102,18 @@ func unclear(r *report.Report) (all error) {
 
 // fill stores so many objects of some sizes, and returns the keys of all that it names.
 func (b book) fill(objects int, sizes string) []string {
-	b.c.t.Helper()
+	b.c.T.Helper()
 	b.start(b.c.loadConfig(4+min(objects/1000, 28), 1), fmt.Sprintf("{keys: {count: %d, size: %q}, mix: [{do: head}]}", objects, sizes)).stop()
 	return b.keys()
 }
 
 // keys are those of all objects that were written, in order.
 func (b book) keys() (keys []string) {
-	b.c.t.Helper()
+	b.c.T.Helper()
 	heads, err := b.Heads()
-	b.c.must(err)
+	b.c.Must(err)
 	for _, h := range heads {
-		b.c.must(b.Replay(h, math.MaxInt, func(s *ledger.State) error {
+		b.c.Must(b.Replay(h, math.MaxInt, func(s *ledger.State) error {
 			keys = append(keys, slices.Sorted(maps.Keys(s.Objects))...)
 			return nil
 		}))
@@ -123,13 +123,13 @@ func (b book) keys() (keys []string) {
 
 // verify holds every node that runs against the ledger, and completes its uploads.
 func (b book) verify() {
-	b.c.t.Helper()
-	v, err := load.VerifyCompleting(b.c.t.Context(), b.c.loadConfig(8, 1), b.File, func(int, int) {})
-	b.c.must(err)
+	b.c.T.Helper()
+	v, err := load.VerifyCompleting(b.c.T.Context(), b.c.loadConfig(8, 1), b.File, func(int, int) {})
+	b.c.Must(err)
 	if v.Err() != nil || v.Verified == 0 || v.Bytes == 0 {
-		b.c.t.Errorf("%+v", v)
+		b.c.T.Errorf("%+v", v)
 	}
-	b.c.t.Logf("%d writes acknowledged, %d verified, %d ambiguous", v.Acknowledged, v.Verified, v.Ambiguous)
+	b.c.T.Logf("%d writes acknowledged, %d verified, %d ambiguous", v.Acknowledged, v.Verified, v.Ambiguous)
 }
 
 func (r *running) stop() *report.Report {
@@ -148,8 +148,8 @@ func describe(lap report.Point) string {
 
 // hurt does a fault to nodes, all at once, until mend is called.
 func (c *cluster) hurt(do faults.Kind, nodes ...int) (mend func()) {
-	c.t.Helper()
-	undo, err := faults.Over(c.Cluster).Hurt(c.t.Context(), faults.Fault{Do: do}, nodes...)
-	c.must(err)
-	return func() { c.must(undo()) }
+	c.T.Helper()
+	undo, err := faults.Over(c.Cluster.Cluster).Hurt(c.T.Context(), faults.Fault{Do: do}, nodes...)
+	c.Must(err)
+	return func() { c.Must(undo()) }
 }

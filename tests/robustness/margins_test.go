@@ -49,8 +49,8 @@ func (c *cluster) margins() (margins, error) {
 }
 
 func (c *cluster) awaitMargins(what string, ok func(margins) bool) {
-	c.t.Helper()
-	c.eventually(what, func() error {
+	c.T.Helper()
+	c.Await(what, func() error {
 		m, err := c.margins()
 		if err == nil && !ok(m) {
 			err = fmt.Errorf("%+v", m)
@@ -61,7 +61,7 @@ func (c *cluster) awaitMargins(what string, ok func(margins) bool) {
 
 // awaitSpare waits until the worst group and the worst part can lose just so many chunks.
 func (c *cluster) awaitSpare(want int, allReached bool) {
-	c.t.Helper()
+	c.T.Helper()
 	c.awaitMargins(fmt.Sprint(want, " spare chunks"), func(m margins) bool {
 		return m.groups.least() == want && m.parts.least() == want && m.allReached == allReached
 	})
@@ -75,7 +75,7 @@ func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
 		return false
 	}
 	if m.groups.least() < ofGroups || m.parts.least() < ofParts {
-		c.t.Errorf("by spare chunks, groups are %v and parts %v; want %d and %d at least", m.groups, m.parts, ofGroups, ofParts)
+		c.T.Errorf("by spare chunks, groups are %v and parts %v; want %d and %d at least", m.groups, m.parts, ofGroups, ofParts)
 	}
 	return true
 }
@@ -85,9 +85,9 @@ const marginPoll = 100 * time.Millisecond
 // keepsMargin demands the full margin of every part, all through a change without writers.
 // Empty groups of a scheme before may have less.
 func (c *cluster) keepsMargin(margin int, change func()) {
-	c.t.Helper()
+	c.T.Helper()
 	c.awaitMargins("parts are counted", func(m margins) bool { return m.parts.least() == margin })
-	ctx, end := context.WithCancel(c.t.Context())
+	ctx, end := context.WithCancel(c.T.Context())
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer end()
@@ -97,7 +97,7 @@ func (c *cluster) keepsMargin(margin int, change func()) {
 			judged = c.judgeMargins(1, margin) || judged
 		}
 		if !judged {
-			c.t.Error("margins were not judged")
+			c.T.Error("margins were not judged")
 		}
 	})
 	change()

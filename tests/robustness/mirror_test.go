@@ -1,7 +1,6 @@
 package robustness
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +19,7 @@ func otherDrive(t *testing.T, dir string) string {
 	t.Helper()
 	other, err := os.MkdirTemp("/dev/shm", "partstore-robustness-") //nolint:usetesting // which would be on the drive of dir
 	if err != nil {
-		t.Skip("there is no second file system: ", err)
+		t.Skip("SKIPPED: there is no second file system: ", err)
 	}
 	t.Cleanup(func() {
 		if err := os.RemoveAll(other); err != nil {
@@ -28,7 +27,7 @@ func otherDrive(t *testing.T, dir string) string {
 		}
 	})
 	if !datadir.OnOtherDrive(dir, other) {
-		t.Skipf("%s and %s are on one file system", dir, other)
+		t.Skipf("SKIPPED: %s and %s are on one file system", dir, other)
 	}
 	return other
 }
@@ -39,53 +38,43 @@ func otherDrive(t *testing.T, dir string) string {
 func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 	other := otherDrive(t, t.TempDir())
 	c := startNodes(t, 1, "PARTSTORE_STORE_DIRS="+other)
-	c.eventually("a mirror", func() error {
-		s, err := c.status(1)
-		if err == nil && s.Mirror == "" {
-			err = fmt.Errorf("status: %+v", s)
-		}
-		return err
-	})
+	c.AwaitStatus(1, "a mirror", func(s admin.Status) bool { return s.Mirror != "" })
 	cfg := c.loadConfig(16, testrand.New(t).Uint64())
 	cfg.Retries = 5 // they must give up before the recovery
 	writers := c.newBook().start(cfg, `{keys: {count: 100000}, mix: [{do: put, size: "1-150000,30000-150000:3"}]}`)
 	c.progress(200, writers.successes)
-	c.must(c.Kill(1))
+	c.Must(c.Kill(1))
 	writers.stop()
-	c.must(os.RemoveAll(c.DataDir(1)))
+	c.Must(os.RemoveAll(c.DataDir(1)))
 	lost := c.recoverDir(other)
-	c.must(c.Start(1))
-	c.ready()
+	c.Must(c.Start(1))
+	c.AwaitReady()
 	writers.verify()
 	c.partctl(0, "store", "replace", lost, "--override", "no-margin", "--admin", c.AdminURL(1))
 	c.partctl(0, "registry", "release", "--admin", c.AdminURL(1))
-	c.eventually("a second copy of everything", func() error {
-		s, err := c.status(1)
+	c.AwaitStatus(1, "a second copy of everything", func(s admin.Status) bool {
 		// The machine's drives may be nearly full, or differ in size, which is another matter.
 		other := func(r admin.Reason) bool {
 			return r.Code != admin.ReasonDrivesFilling && r.Code != admin.ReasonCapacityLimited
 		}
-		if err == nil && (slices.ContainsFunc(s.Reasons, other) || s.Survives != "drive" || s.Mirror == "") {
-			err = fmt.Errorf("status: %+v", s)
-		}
-		return err
+		return !slices.ContainsFunc(s.Reasons, other) && s.Survives == "drive" && s.Mirror != ""
 	})
 }
 
 // recoverDir makes the data directory again, first without confirmation, and returns the store
 // that was in it.
 func (c *cluster) recoverDir(stores string) (lost string) {
-	c.t.Helper()
+	c.T.Helper()
 	args := []string{"recover", "--data-dir", c.DataDir(1), "--store-dirs", stores}
 	shown, err := exec.Command(partd, args...).CombinedOutput()
 	confirm := regexp.MustCompile(`--confirm [0-9a-f]+`).Find(shown)
 	if _, errDir := os.Stat(filepath.Join(c.DataDir(1), datadir.IdentityFile)); err != nil || confirm == nil || errDir == nil {
-		c.t.Fatalf("partd recover: %v, %s", err, shown)
+		c.T.Fatalf("partd recover: %v, %s", err, shown)
 	}
 	done, err := exec.Command(partd, append(args, strings.Fields(string(confirm))...)...).CombinedOutput()
 	store := regexp.MustCompile(`drive replace ([0-9a-f]+)`).FindSubmatch(done)
 	if err != nil || store == nil {
-		c.t.Fatalf("partd recover %s: %v, %s", confirm, err, done)
+		c.T.Fatalf("partd recover %s: %v, %s", confirm, err, done)
 	}
 	return string(store[1])
 }

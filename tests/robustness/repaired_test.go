@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/faults"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -22,10 +23,10 @@ const servesAfter = 5 * time.Second
 func (c *cluster) putAndGet(ctx context.Context, through int) error {
 	key := fmt.Sprint("through-", through, "-", time.Now().UnixNano())
 	body := bytes.Repeat([]byte(key), 5000)
-	if err := c.client(through).PutObject(ctx, bucket, key, bytes.NewReader(body), int64(len(body))); err != nil {
+	if err := c.Client(through).PutObject(ctx, bucket, key, bytes.NewReader(body), int64(len(body))); err != nil {
 		return fmt.Errorf("PUT through node %d: %w", through, err)
 	}
-	r, err := c.client(through).GetObject(ctx, bucket, key, "")
+	r, err := c.Client(through).GetObject(ctx, bucket, key, "")
 	if err != nil {
 		return fmt.Errorf("GET through node %d: %w", through, err)
 	}
@@ -38,9 +39,9 @@ func (c *cluster) putAndGet(ctx context.Context, through int) error {
 
 // awaitListening waits until the process of a node has started. The node need not be ready.
 func (c *cluster) awaitListening(node int) {
-	c.t.Helper()
-	c.eventually("an open port", func() error {
-		conn, err := new(net.Dialer).DialContext(c.t.Context(), "tcp", strings.TrimPrefix(c.Endpoint(node), "http://"))
+	c.T.Helper()
+	c.Await("an open port", func() error {
+		conn, err := new(net.Dialer).DialContext(c.T.Context(), "tcp", strings.TrimPrefix(c.Endpoint(node), "http://"))
 		if err != nil {
 			return err
 		}
@@ -51,12 +52,12 @@ func (c *cluster) awaitListening(node int) {
 // The leader is killed or frozen under load, for long enough that the others give up on it.
 // Soon after it is back, every node serves a client that does not retry.
 //
-// The deadline holds only for nodes that get CPU time. So the test is not parallel, and CI runs it
-// in the section "deadlines".
+// The deadline holds only for nodes that get CPU time. So the test is not parallel.
 func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
 	for nodes, fault := range map[int]faults.Kind{2: faults.Kill, 3: faults.Freeze} {
 		t.Run(fmt.Sprint(fault, " one of ", nodes), func(t *testing.T) {
-			c := startNodes(t, nodes)
+			t.Parallel()
+			c := runWithDefaultProbe(t, testprocess.Config{Nodes: nodes})
 			ctx, stop := context.WithCancel(t.Context())
 			var clients sync.WaitGroup
 			defer clients.Wait()
@@ -70,12 +71,12 @@ func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
 			}
 			leader := c.withRole(admin.RoleLeader)
 			mend := c.hurt(fault, leader)
-			time.Sleep(6 * time.Second)
+			time.Sleep(6 * time.Second) // the length of the outage
 			mend()
 			c.awaitListening(leader)
 			time.Sleep(servesAfter)
 			for _, i := range upTo(nodes) {
-				c.must(c.putAndGet(t.Context(), i))
+				c.Must(c.putAndGet(t.Context(), i))
 			}
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testprocess"
 )
 
 var restObjects = flag.Int("rest.objects", 0, "how many objects TestAtRest stores; without, it does not run")
@@ -19,11 +19,11 @@ const (
 // TestAtRest prints what idle nodes take, empty and with objects, and how long one takes to start.
 func TestAtRest(t *testing.T) {
 	if *restObjects == 0 {
-		t.Skip("a measurement; give -rest.objects 100000")
+		t.Skip("opt-in: a measurement; run it with -rest.objects 100000")
 	}
 	for _, nodes := range []int{1, 6} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			c := run(t, processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: nodes})
+			c := runWithDefaultProbe(t, testprocess.Config{Nodes: nodes})
 			c.measureRest("empty")
 			c.newBook().fill(*restObjects, "1KiB")
 			c.measureRest("filled")
@@ -44,15 +44,15 @@ func (c *cluster) measureRest(state string) {
 	}
 	time.Sleep(restMeasure)
 	for _, i := range upTo(c.Nodes()) {
-		c.t.Logf("%s, node%d: %.2f %% of a core, %d MiB of memory (%d of files), %d MiB of disk",
+		c.T.Logf("%s, node%d: %.2f %% of a core, %d MiB of memory (%d of files), %d MiB of disk",
 			state, i, 100*float64(c.cpu(i)-before[i])/float64(restMeasure), c.resident(i)>>10, c.memory(i, "RssFile")>>10, c.disk(i)>>20)
 	}
 }
 
 func (c *cluster) measureStart(after string, end func(int) error) {
-	c.must(end(1))
+	c.Must(end(1))
 	began := time.Now()
-	c.must(c.Start(1))
-	c.must(c.WaitReady(c.t.Context()))
-	c.t.Logf("after %s: ready in %.2f s", after, time.Since(began).Seconds())
+	c.Must(c.Start(1))
+	c.Must(c.WaitReady(c.T.Context()))
+	c.T.Logf("after %s: ready in %.2f s", after, time.Since(began).Seconds())
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -26,7 +27,8 @@ func startSSD(t *testing.T, nodes, settings int) *ssd {
 	t.Helper()
 	s := &ssd{disk: otherDrive(t, t.TempDir())}
 	s.env = s.settings()[:settings]
-	s.small = startSmall(t, nodes, func(i int) []string { return map[int][]string{1: s.env}[i] }, "PARTSTORE_GC_GRACE=1s", "PARTSTORE_GC_INTERVAL=1s")
+	s.small = startSmall(t, nodes, func(i int) []string { return map[int][]string{1: s.env}[i] }, "PARTSTORE_GC_GRACE=1s", "PARTSTORE_GC_INTERVAL=1s",
+		fmt.Sprint("PARTSTORE_GOSSIP_PROBE_TIMEOUT=", testprocess.ProbeTimeout))
 	return s
 }
 
@@ -40,24 +42,23 @@ func (s *ssd) ownStore() string { return filepath.Join(s.DataDir(1), datadir.Sto
 
 // offline runs a partd command with chunks_in_data_dir set to false.
 func (s *ssd) offline(status int, want string, args ...string) {
-	s.t.Helper()
+	s.T.Helper()
 	cmd := exec.Command(partd, append(args, "--data-dir", s.DataDir(1), "--store-dirs", s.disk, "--chunks-in-data-dir=false")...)
 	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != status || !strings.Contains(string(out), want) {
-		s.t.Fatalf("partd %v = %v, want status %d and %q:\n%s", args, err, status, want, out)
+		s.T.Fatalf("partd %v = %v, want status %d and %q:\n%s", args, err, status, want, out)
 	}
 }
 
 // startWith starts the first node, and checks its objects and which drives it uses.
 func (s *ssd) startWith(settings int, dirs ...string) {
-	s.t.Helper()
+	s.T.Helper()
 	s.env = s.settings()[:settings]
-	s.must(s.Start(1))
-	s.ready()
-	client, err := s.Admin(1)
-	s.must(err)
+	s.Must(s.Start(1))
+	s.AwaitReady()
+	client := s.Admin(1)
 	slices.Sort(dirs)
-	s.eventually(fmt.Sprint("drives in ", dirs), func() error {
-		list, err := client.Nodes(s.t.Context())
+	s.Await(fmt.Sprint("drives in ", dirs), func() error {
+		list, err := client.Nodes(s.T.Context())
 		for _, n := range list.Nodes {
 			var used []string
 			for _, store := range n.Stores {
@@ -76,11 +77,11 @@ func (s *ssd) startWith(settings int, dirs ...string) {
 }
 
 func (s *ssd) loseAndRecover() {
-	s.t.Helper()
-	status := s.awaitStatus("a mirror on the disk", func(st admin.Status) bool { return strings.HasPrefix(st.Mirror, s.disk) })
+	s.T.Helper()
+	status := s.AwaitStatus(s.at, "a mirror on the disk", func(st admin.Status) bool { return strings.HasPrefix(st.Mirror, s.disk) })
 	s.uploadsResume()
-	s.must(s.Kill(1))
-	s.must(os.RemoveAll(s.DataDir(1)))
+	s.Must(s.Kill(1))
+	s.Must(os.RemoveAll(s.DataDir(1)))
 	s.offline(0, "Start the node as before.\n", "recover", "--confirm", status.Cluster.String())
 	s.startWith(onlyDisk, s.disk)
 	s.do("partctl registry release")
@@ -90,11 +91,11 @@ func (s *ssd) loseAndRecover() {
 func TestSSDLossAndRestore(t *testing.T) {
 	s := startSSD(t, 1, onlyDisk)
 	s.loseAndRecover()
-	status, err := s.status(1)
-	s.must(err)
+	status, err := s.Status(1)
+	s.Must(err)
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.do("partctl registry backup " + backup)
-	s.must(s.Stop(1))
+	s.Must(s.Stop(1))
 	s.offline(0, "Nothing to repair", "repair")
 	s.offline(1, "is not lost", "repair", "--new-drive")
 	s.succeed("registry", "restore", backup, "--data-dir", s.DataDir(1), "--confirm", status.Cluster.String())
@@ -106,7 +107,7 @@ func TestSSDLossAndRestore(t *testing.T) {
 
 func TestSSDChangeOverByMoving(t *testing.T) {
 	s := startSSD(t, 1, withoutDisk)
-	s.must(s.Stop(1))
+	s.Must(s.Stop(1))
 	s.offline(1, "is still in use", "config", "check")
 	script := manual.Read(t, "reference/hardware.md#move-the-chunks-to-an-empty-disk").Blocks[0].Text
 	script = strings.NewReplacer("/var/lib/partstore/data", s.DataDir(1), "/mnt/drive2", s.disk).Replace(script)
@@ -115,7 +116,7 @@ func TestSSDChangeOverByMoving(t *testing.T) {
 	}
 	s.startWith(onlyDisk, s.disk)
 	s.loseAndRecover()
-	s.must(s.Stop(1))
+	s.Must(s.Stop(1))
 	s.startWith(withDisk, s.disk, s.ownStore())
 	s.awaitOK("drive")
 }
@@ -135,23 +136,22 @@ func TestSSDChangeOverByDraining(t *testing.T) {
 			s.offline(1, "is still in use", "config", "check")
 			s.do(steps[2]...)
 			s.verify() // a read also makes a follower apply the change
-			s.must(s.Stop(1))
+			s.Must(s.Stop(1))
 			s.startWith(onlyDisk, s.disk)
 			s.do(steps[3]...)
-			s.must(os.RemoveAll(s.ownStore()))
-			s.must(s.Stop(1))
+			s.Must(os.RemoveAll(s.ownStore()))
+			s.Must(s.Stop(1))
 			s.startWith(withDisk, s.disk, s.ownStore())
 		})
 	}
 }
 
 func (s *ssd) awaitEmptyDrive() {
-	s.t.Helper()
-	client, err := s.Admin(1)
-	s.must(err)
+	s.T.Helper()
+	client := s.Admin(1)
 	empty := func(x admin.Store) bool { return x.Dir == s.ownStore() && x.Slots+x.Leaving == 0 }
-	s.eventually("an empty drive", func() error {
-		list, err := client.Nodes(s.t.Context())
+	s.Await("an empty drive", func() error {
+		list, err := client.Nodes(s.T.Context())
 		if slices.ContainsFunc(list.Nodes, func(n admin.Node) bool { return slices.ContainsFunc(n.Stores, empty) }) {
 			return nil
 		}
@@ -163,13 +163,13 @@ func TestSSDOutlivesTheOnlyDisk(t *testing.T) {
 	s := startSSD(t, 3, onlyDisk)
 	s.awaitOK("node")
 	s.name(1, s.disk)
-	s.must(s.Kill(1))
-	s.must(os.RemoveAll(s.disk))
+	s.Must(s.Kill(1))
+	s.Must(os.RemoveAll(s.disk))
 	s.offline(1, "does not exist", "repair", "--new-drive")
-	s.must(os.Mkdir(s.disk, 0o700))
+	s.Must(os.Mkdir(s.disk, 0o700))
 	s.offline(0, "drive replace "+s.words["DRIVE"], "repair", "--new-drive")
-	s.must(s.Start(1))
-	s.ready()
+	s.Must(s.Start(1))
+	s.AwaitReady()
 	s.operate(s.fill("partctl drive replace DRIVE --override allow-data-loss")...)
 	s.awaitOK("node")
 	s.verify()

@@ -16,23 +16,22 @@ func TestTheLossOfOneOfTwoNodesLosesNothing(t *testing.T) {
 	old := c.id(1)
 	underUploads(t, c, rnd, func(progress func()) {
 		progress()
-		s, err := c.status(1)
-		c.must(err)
+		s, err := c.Status(1)
+		c.Must(err)
 		lost, left := 1, 2
 		if s.Voters[0].Name == "node2" {
 			lost, left = 2, 1
 		}
-		c.must(c.Kill(lost))
-		c.must(os.RemoveAll(c.DataDir(lost)))
-		c.must(c.Kill(left))
+		c.Must(c.Kill(lost))
+		c.Must(os.RemoveAll(c.DataDir(lost)))
+		c.Must(c.Kill(left))
 		successor := c.succeed("registry", "recover", "--data-dir", c.DataDir(left), "--confirm", old)
-		c.must(c.Start(left))
+		c.Must(c.Start(left))
 		if id := c.id(left); id != successor {
 			t.Errorf("node%d is of cluster %s, not of %s", left, id, successor)
 		}
-		client, err := c.Admin(left)
-		c.must(err)
-		c.eventually("the drive of the lost node is given up", func() error {
+		client := c.Admin(left)
+		c.Await("the drive of the lost node is given up", func() error {
 			list, err := client.Nodes(t.Context())
 			if err != nil {
 				return err
@@ -44,8 +43,8 @@ func TestTheLossOfOneOfTwoNodesLosesNothing(t *testing.T) {
 			}
 			return nil
 		})
-		c.must(c.Start(lost))
-		c.ready()
+		c.Must(c.Start(lost))
+		c.AwaitReady()
 		progress()
 	})
 }
