@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -56,9 +57,10 @@ func open(t *testing.T) *faults.Cluster {
 		return c
 	}
 	needIsolation(t)
-	partd := testbin.Path(t, "partd")
+	partd, dir := testbin.Path(t, "partd"), t.TempDir()
+	testnodes.PrintLogsOnFailure(t, dir)
 	fills := faults.Plan{Faults: []faults.Fault{{Do: faults.Fill, Nodes: []int{victim}}}}
-	c, err := faults.Start(t.Context(), processes.Config{Partd: partd, Dir: t.TempDir(), Nodes: 3}, fills)
+	c, err := faults.Start(t.Context(), processes.Config{Partd: partd, Dir: dir, Nodes: 3}, fills)
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Close()) })
 	return c
@@ -80,15 +82,15 @@ func TestEveryFaultHurtsAndIsMended(t *testing.T) {
 	c := open(t)
 	client, err := admin.NewClient(c.Nodes[victim-1].Admin, c.AdminToken)
 	must(t, err)
-	status := func(int) (admin.Status, error) {
+	status := func() (admin.Status, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		return client.Status(ctx)
 	}
 	await := func(what string, ok func(look) bool) (l look) {
-		testwait.Nodes{T: t, Patience: 3 * time.Minute}.Await(what, func() error {
+		testwait.For(t, what, func() error {
 			began := time.Now()
-			l.Status, l.err = status(victim)
+			l.Status, l.err = status()
 			if l.took = time.Since(began); !ok(l) {
 				return fmt.Errorf("%+v", l)
 			}

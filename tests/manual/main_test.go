@@ -7,11 +7,9 @@
 package manual
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,9 +23,9 @@ import (
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/manual"
 	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/testwait"
 )
-
-const timeout = 3 * time.Minute // of each command and wait; it says nothing about speed
 
 var (
 	programs   string // has partd, partctl and partload, and the stand-ins in bin
@@ -93,24 +91,10 @@ func machines(t *testing.T, n int) (all []*machine) {
 // boot starts the first process of a machine. Killing it ends all others.
 func boot(t *testing.T, network *lan.Network, number int) (pid int) {
 	t.Helper()
-	var stderr bytes.Buffer
 	cmd := exec.Command("testdata/boot", strconv.Itoa(number), "../..")
-	cmd.Stderr = &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS, Unshareflags: syscall.CLONE_NEWNS}
-	stdout, err := cmd.StdoutPipe()
-	if err == nil {
-		err = network.Start(number, cmd)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.ReadFull(stdout, make([]byte, len("up"))); err != nil {
-		t.Fatalf("node%d does not boot: %v: %s", number, cmd.Wait(), &stderr)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // Wait reports the signal
-		_ = cmd.Wait()
-	})
+	p := testprocess.Spawn(t, cmd, testprocess.Options{Network: network, Host: number})
+	p.Eventually("the machine boots", func() bool { return strings.Contains(p.Stdout.String(), "up\n") })
 	return cmd.Process.Pid
 }
 
@@ -162,7 +146,7 @@ func need(t *testing.T, program string) {
 
 // try runs a script, and returns its standard output and standard error together.
 func (m *machine) try(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Timeout)
 	defer cancel()
 	const shell = `shopt -s expand_aliases; cd && source /run/shell && set -a; trap '{ export -p; declare -f; alias; printf "cd %q\n" "$PWD"; } >/run/shell' EXIT` + "\n"
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(m.init), "--net", "--mount", "--pid", "--uts", "bash", "-ec", shell+script)
@@ -217,7 +201,7 @@ func (m *machine) follow(ref string, steps ...int) string {
 // await is follow for a check that a reader repeats until the cluster has caught up.
 func (m *machine) await(ref string, steps ...int) (out string) {
 	m.t.Helper()
-	m.poll(func() (err error) {
+	testwait.For(m.t, ref, func() (err error) {
 		out, err = m.attempt(ref, steps)
 		return err
 	})
@@ -227,23 +211,12 @@ func (m *machine) await(ref string, steps ...int) (out string) {
 // until repeats a script until it succeeds.
 func (m *machine) until(script string) {
 	m.t.Helper()
-	m.poll(func() error {
+	testwait.For(m.t, "the script succeeds", func() error {
 		if out, err := m.try(script); err != nil {
 			return fmt.Errorf("%s\n%w:\n%s", script, err, out)
 		}
 		return nil
 	})
-}
-
-func (m *machine) poll(check func() error) {
-	m.t.Helper()
-	deadline := time.Now().Add(timeout)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			m.t.Fatal(err)
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
 }
 
 func (m *machine) attempt(ref string, steps []int) (all string, _ error) {

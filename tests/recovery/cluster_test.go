@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -28,10 +30,11 @@ var (
 
 // cluster is the machines of a topology, and what clients stored there.
 type cluster struct {
-	t        *testing.T
-	lan      *lan.Network
-	machines []*machine // the last is a spare
-	settings []string
+	t         *testing.T
+	lan       *lan.Network
+	machines  []*machine // the last is a spare
+	settings  []string
+	described sync.Once
 	ledger
 }
 
@@ -55,14 +58,7 @@ func newCluster(t *testing.T, top topology, settings ...string) *cluster {
 		}
 		c.machines = append(c.machines, m)
 	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			c.describe()
-		}
-		for _, m := range c.machines {
-			m.kill()
-		}
-	})
+	testnodes.PrintLogsOnFailure(t, machinesDir())
 	return c
 }
 
@@ -120,18 +116,8 @@ func (c *cluster) must(err error) {
 // await polls until check returns nil.
 func (c *cluster) await(what string, check func() error) {
 	c.t.Helper()
-	for deadline, pause := time.Now().Add(patience), 10*time.Millisecond; ; pause = min(2*pause, 300*time.Millisecond) {
-		err := check()
-		if err == nil {
-			if took := time.Since(deadline.Add(-patience)); took > 2*time.Second {
-				c.t.Logf("waited %s until %s", took.Round(time.Second), what)
-			}
-			return
-		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("not within %s: %s: %v", patience, what, err)
-		}
-		time.Sleep(pause)
+	if err := testwait.Poll(patience, check); err != nil {
+		c.t.Fatalf("%s: %v", what, err)
 	}
 }
 
@@ -163,17 +149,11 @@ func (m *machine) status() (s admin.Status, err error) {
 	return s, err
 }
 
-// describe logs the health and the end of the log of each node.
-func (c *cluster) describe() {
+// describeFailure logs the health of each running node, if the test has failed.
+func (c *cluster) describeFailure() {
 	for _, m := range c.machines {
-		if m.partd == nil {
-			continue
+		if c.t.Failed() && m.running() {
+			c.t.Logf("%s: %s", m.name, m.report())
 		}
-		health := "it does not run"
-		if m.running() {
-			health = m.report()
-		}
-		lines := strings.SplitAfter(m.log(), "\n")
-		c.t.Logf("%s: %s\n%s", m.name, health, strings.Join(lines[max(0, len(lines)-25):], ""))
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -64,38 +64,26 @@ func hasStatus(err error, status int) bool {
 }
 
 // request sends one S3 request to the node, without retries.
-func (m *machine) request(method, path string, header http.Header, body []byte) ([]byte, error) {
-	req, err := http.NewRequestWithContext(m.c.t.Context(), method, "http://"+m.c.lan.Addr(m.host)+":9000"+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
+func (m *machine) request(method, path string, body []byte, header ...string) ([]byte, error) {
+	s3 := testnodes.S3{URL: "http://" + m.c.lan.Addr(m.host) + ":9000", Key: m.c.Keys, HTTP: client}
+	r, err := s3.OK(m.c.t.Context(), method, path, string(body), header...)
+	if r.Status >= http.StatusMultipleChoices {
+		return nil, refusal{r.Status, fmt.Sprintf("%s: %v", m.name, err)}
 	}
-	if header != nil {
-		req.Header = header
-	}
-	m.c.Keys.Sign(req, signature.UnsignedPayload, time.Now())
-	resp, err := client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if resp.StatusCode/100 != 2 {
-		return nil, refusal{resp.StatusCode, fmt.Sprintf("%s %s on %s: %s %s", method, path, m.name, resp.Status, bytes.ReplaceAll(b, []byte("\n"), nil))}
-	}
-	return b, err
+	return []byte(r.Body), err
 }
 
 // put stores an object under a new key, and records it if that is acknowledged.
 func (m *machine) put(o object) error {
 	m.c.writes++
 	o.Key = fmt.Sprintf("object-%d-%d", len(m.c.Objects), m.c.writes)
-	header := http.Header{}
+	var header []string
 	if o.Encrypted {
-		header.Set("X-Amz-Server-Side-Encryption", "AES256")
+		header = []string{"X-Amz-Server-Side-Encryption", "AES256"}
 	}
-	_, err := m.request(http.MethodPut, o.path(), header, o.body())
+	_, err := m.request(http.MethodPut, o.path(), o.body(), header...)
 	if hasStatus(err, http.StatusNotFound) {
-		if _, err = m.request(http.MethodPut, bucket, nil, nil); err == nil {
+		if _, err = m.request(http.MethodPut, bucket, nil); err == nil {
 			return m.put(o)
 		}
 	}
@@ -119,7 +107,7 @@ func smallObjects(n int) []object { return slices.Repeat([]object{{Size: 5000}},
 func (c *cluster) delete(i int) {
 	c.t.Helper()
 	c.await("a delete", func() error {
-		_, err := c.members()[0].request(http.MethodDelete, c.Objects[i].path(), nil, nil)
+		_, err := c.members()[0].request(http.MethodDelete, c.Objects[i].path(), nil)
 		return err
 	})
 	c.Objects[i].Deleted = true
@@ -130,7 +118,7 @@ func (c *cluster) delete(i int) {
 func (m *machine) read() (lost int, err error) {
 	m.c.t.Helper()
 	for _, o := range m.c.Objects {
-		got, err := m.request(http.MethodGet, o.path(), nil, nil)
+		got, err := m.request(http.MethodGet, o.path(), nil)
 		absent := hasStatus(err, http.StatusNotFound)
 		switch {
 		case err == nil && !bytes.Equal(got, o.body()):

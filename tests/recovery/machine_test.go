@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/internal/testprocess"
 )
 
 const driveSize = 128 << 20
@@ -62,8 +63,7 @@ type machine struct {
 	settings []string
 	gone     bool // it takes no part in the cluster
 
-	partd *exec.Cmd
-	done  chan struct{} // closed when partd has ended
+	partd *testprocess.Process // nil before the first start
 }
 
 func (m *machine) dataDir() string { return m.drives[0].dir() }
@@ -94,9 +94,8 @@ func (m *machine) run(words ...string) (output string, status int) {
 	var out bytes.Buffer
 	cmd := m.command(words...)
 	cmd.Stdout, cmd.Stderr = &out, &out
-	m.c.must(m.c.lan.Start(m.host, cmd))
-	_ = cmd.Wait() // the status tells
-	return out.String(), cmd.ProcessState.ExitCode()
+	status = testprocess.Spawn(m.c.t, cmd, testprocess.Options{Network: m.c.lan, Host: m.host}).Wait()
+	return out.String(), status
 }
 
 // must runs a command line that has to succeed, and returns its output.
@@ -122,27 +121,12 @@ func (m *machine) start() { m.c.t.Helper(); m.launch("partd", "serve") }
 // launch starts the node with a command.
 func (m *machine) launch(words ...string) {
 	m.c.t.Helper()
-	log, err := os.OpenFile(m.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	m.c.must(err)
-	defer log.Close()
-	cmd, done := m.command(words...), make(chan struct{})
-	cmd.Stdout, cmd.Stderr = log, log
-	m.c.must(m.c.lan.Start(m.host, cmd))
-	m.partd, m.done, m.gone = cmd, done, false
-	go func() {
-		defer close(done)
-		_ = cmd.Wait() // the log tells
-	}()
+	m.partd = testprocess.Spawn(m.c.t, m.command(words...), testprocess.Options{Network: m.c.lan, Host: m.host, Log: m.logFile()})
+	m.gone = false
+	m.c.t.Cleanup(func() { m.c.described.Do(m.c.describeFailure) }) // before any node is killed
 }
 
-func (m *machine) running() bool {
-	select {
-	case <-m.done:
-		return false
-	default:
-		return m.partd != nil
-	}
-}
+func (m *machine) running() bool { return m.partd != nil && m.partd.Running() }
 
 // exitMessage is what partd printed when it ended with an error.
 func (m *machine) exitMessage() string {
@@ -167,14 +151,7 @@ func (m *machine) lose() { m.c.t.Helper(); m.kill(); m.gone = true }
 
 func (m *machine) end(sig syscall.Signal) {
 	m.c.t.Helper()
-	if !m.running() {
-		return
+	if m.running() {
+		m.partd.Stop(sig)
 	}
-	_ = m.partd.Process.Signal(sig) // it may have ended just now
-	m.c.await(fmt.Sprintf("%s ends on signal %d", m.name, sig), func() error {
-		if m.running() {
-			return errors.New("it still runs")
-		}
-		return nil
-	})
 }

@@ -84,7 +84,7 @@ func spawn(t *testing.T, task string, flags ...string) {
 	case err != nil:
 		t.Fatal(err)
 	case bytes.Contains(out, []byte("--- SKIP: "+t.Name()+" ")):
-		t.SkipNow()
+		t.Skip("SKIPPED: the child process skipped this test, for the reason above")
 	case !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")):
 		t.Fatal("the child process did not run this test")
 	}

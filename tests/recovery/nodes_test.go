@@ -86,7 +86,7 @@ func TestRemovingTheNodeWithAnotherHistoryEndsTheSplit(t *testing.T) {
 		c.copyDir(stale.dataDir(), old)
 		stale.start()
 		c.await("two nodes acknowledge a bucket", func() error {
-			_, err := knows.request(http.MethodPut, "/forgotten", nil, nil)
+			_, err := knows.request(http.MethodPut, "/forgotten", nil)
 			return err
 		})
 		stale.stop()
@@ -143,7 +143,7 @@ func (c *cluster) passTerm(term uint64, a, b *machine) {
 func (c *cluster) awaitStatus(m *machine, path string, status int) {
 	c.t.Helper()
 	c.await(fmt.Sprintf("GET %s returns %d", path, status), func() error {
-		if _, err := m.request(http.MethodGet, path, nil, nil); !hasStatus(err, status) {
+		if _, err := m.request(http.MethodGet, path, nil); !hasStatus(err, status) {
 			return fmt.Errorf("it returned %w", err)
 		}
 		return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -101,7 +102,7 @@ func (o *operator) restoreLost() {
 			if i < 0 || !o.Objects[i].mayBeLost {
 				o.t.Fatalf("%s is listed as lost, but a copy has survived", lost.Key)
 			}
-			if _, err := m.request(http.MethodPut, o.Objects[i].path(), nil, o.Objects[i].body()); err != nil {
+			if _, err := m.request(http.MethodPut, o.Objects[i].path(), o.Objects[i].body()); err != nil {
 				o.t.Log(err) // it stays in the list
 			}
 		}
@@ -218,11 +219,12 @@ func (o *operator) follow(a advice) {
 // refuses to run beside the nodes, it stops them.
 func (o *operator) execute(a advice) string {
 	o.t.Helper()
-	out, status := a.on.run(a.words...)
-	for end := time.Now().Add(o.wait); strings.Contains(out, "start the other nodes first") && time.Now().Before(end); {
-		time.Sleep(time.Second) // they may be starting
+	var out string
+	var status int
+	_ = testwait.Poll(o.wait, testwait.True(func() bool { // the last status is checked below
 		out, status = a.on.run(a.words...)
-	}
+		return !strings.Contains(out, "start the other nodes first") // they may be starting
+	}))
 	for _, m := range append([]*machine{a.on}, o.members()...) {
 		if status != 0 && needsStop.MatchString(out) && m.running() {
 			m.stop()

@@ -37,7 +37,7 @@ func TestOnlyRootAndTheServiceAccountChangeANewCluster(t *testing.T) {
 	expect := func(on machine, uid uint32, command string, want int, says string) {
 		t.Helper()
 		p := on.as(uid, "partctl", strings.Fields(command)...)
-		if status, out := p.wait(), p.out.String()+p.err.String(); status != want || !strings.Contains(out, says) {
+		if status, out := p.Wait(), p.Output(); status != want || !strings.Contains(out, says) {
 			t.Errorf("partctl %s as uid %d: status %d, want %d and %q: %s", command, uid, status, want, says, out)
 		}
 	}
@@ -57,7 +57,7 @@ func TestOnlyRootAndTheServiceAccountChangeANewCluster(t *testing.T) {
 	all[1].start(all[1].command(invitation)).joined()
 	expect(all[1], stranger, create, 4, refusal)
 
-	first.end(syscall.SIGTERM)
+	first.Stop(syscall.SIGTERM)
 	m.as(service, "partd", "serve", "--data-dir", m.dir, "--admin-local-access", "open").store("first-bucket", "hello", "again")
 	expect(m, stranger, create, 0, "")
 	if out, _ := m.ask("doctor"); !strings.Contains(line(out, "WARN"), "every local account") || !strings.Contains(out, "admin_local_access") {

@@ -40,15 +40,15 @@ func (m machine) follow(backup string, blocks ...string) string {
 		script += `CLUSTER=$(sed -n 's/.*"cluster": "\(.*\)".*/\1/p' "$DATA/node.json" 2>/dev/null || true)` + "\n" + block
 	}
 	p := m.start(exec.Command("bash", "-ec", script, "manual", m.bin, m.dir, backup))
-	if p.wait() != 0 {
+	if p.Wait() != 0 {
 		m.t.Fatalf("the manual's commands failed:\n%s", script)
 	}
-	return p.out.String()
+	return p.Stdout.String()
 }
 
 func (p *process) ready() *process {
 	p.m.t.Helper()
-	p.await("ready", func() bool {
+	p.Eventually("ready", func() bool {
 		status, _ := p.m.s3(http.MethodGet, "/")
 		return status == http.StatusOK
 	})
@@ -59,7 +59,7 @@ func (p *process) ready() *process {
 // health waits until "partctl health" prints, or no longer prints, a text.
 func (p *process) health(text string, shown bool) (out string, status int) {
 	p.m.t.Helper()
-	p.await(fmt.Sprintf("health shows %q: %t", text, shown), func() bool {
+	p.Eventually(fmt.Sprintf("health shows %q: %t", text, shown), func() bool {
 		out, status = p.m.ask("health")
 		return status != 4 && strings.Contains(out, text) == shown
 	})
@@ -123,7 +123,7 @@ func (p *process) overwrite() (wait func(n int64), stop func()) {
 	p.m.t.Cleanup(stop)
 	return func(n int64) {
 		until := writes.Load() + n
-		p.await("more writes", func() bool { return writes.Load() >= until || stopped.Load() })
+		p.Eventually("more writes", func() bool { return writes.Load() >= until || stopped.Load() })
 	}, stop
 }
 
@@ -162,7 +162,7 @@ func copySlowly(t *testing.T, from, to string, between func()) {
 func TestAFileCopyOfARunningNodeIsRecovered(t *testing.T) {
 	all := machines(t, 2)
 	p := all[0].partd(eagerGC...).ready()
-	p.await("an archive", func() bool { return all[0].file("registry/archive") != "" })
+	p.Eventually("an archive", func() bool { return all[0].file("registry/archive") != "" })
 	wait, stop := func(int64) {}, func() {}
 	for round := range 2 {
 		p.storeMany(fmt.Sprint("cold", round, "-"), 25)
@@ -175,7 +175,7 @@ func TestAFileCopyOfARunningNodeIsRecovered(t *testing.T) {
 		for before := range round + 1 {
 			all[1].wantMany(fmt.Sprint("cold", before, "-"), 25)
 		}
-		copied.end(syscall.SIGTERM)
+		copied.Stop(syscall.SIGTERM)
 		must(t, os.RemoveAll(all[1].dir))
 	}
 	stop()
@@ -201,29 +201,29 @@ func TestTheWrongBackupDestroysNothingUntilItIsReleased(t *testing.T) {
 	m.follow(old, `partctl registry backup "$BACKUP"`+"\n")
 	p.storeMany("second", 5)
 	m.follow(newer, `partctl registry backup "$BACKUP"`+"\n")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	p = m.restore(old)
 	must(t, m.qingstor().DeleteObject(t.Context(), "objects", "first1"))
-	p.end(syscall.SIGKILL)
+	p.Stop(syscall.SIGKILL)
 	must(t, os.RemoveAll(filepath.Join(m.dir, "orphans.json")))
 	p = m.partd(append(eagerGC, "--orphan-interval", "20ms")...).ready()
-	p.await("a whole orphan scan", func() bool { return strings.Contains(m.file("orphans.json"), `"after":""`) })
+	p.Eventually("a whole orphan scan", func() bool { return strings.Contains(m.file("orphans.json"), `"after":""`) })
 	if out, status := m.ask("gc", "run"); status == 0 || !strings.Contains(out, "partctl registry release") || m.freed() != "0" {
 		t.Errorf("gc run during the hold: status %d, %s; %s chunks freed", status, out, m.freed())
 	}
 	p.health("partctl registry release", true)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	p = m.restore(newer)
 	m.wantMany("first", 3)
 	m.wantMany("second", 5)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
-	m.restore(old).end(syscall.SIGTERM)
+	m.restore(old).Stop(syscall.SIGTERM)
 	p = m.partd("serve").ready() // the next orphan scan would be in an hour
 	m.follow("", procedure(t, "guides/back-up-and-restore.md#release-the-hold")...)
-	p.await("freed orphans", func() bool { return m.freed() != "0" })
+	p.Eventually("freed orphans", func() bool { return m.freed() != "0" })
 	m.wantMany("first", 3)
 }
 
@@ -232,21 +232,21 @@ func TestTheOnlyRegistryIsNeverGivenUp(t *testing.T) {
 	path := func(name string) string { return filepath.Join(m.dir, name) }
 	p := m.partd("serve").ready()
 	p.storeMany("key", 5)
-	p.await("a default backup", func() bool {
+	p.Eventually("a default backup", func() bool {
 		files, _ := filepath.Glob(path("backups/*.backup"))
 		return len(files) == 1
 	})
-	p.end(syscall.SIGKILL)
+	p.Stop(syscall.SIGKILL)
 	cluster := m.identity().Cluster
 
 	must(t, os.Truncate(path("registry/vote"), 0))
 	p = m.partd("serve").ready()
 	m.wantMany("key", 5)
-	p.await("an event", func() bool { out, _ := m.ask("events"); return strings.Contains(out, "registry-rebuilt") })
+	p.Eventually("an event", func() bool { out, _ := m.ask("events"); return strings.Contains(out, "registry-rebuilt") })
 	if id := m.identity(); id.Cluster != cluster || id.RestoreHold {
 		t.Errorf("a rebuild without loss changed the node: %+v", id)
 	}
-	p.end(syscall.SIGKILL)
+	p.Stop(syscall.SIGKILL)
 
 	must(t, os.Truncate(path("registry/raft.db"), 100))
 	p = m.partd("serve")
@@ -254,7 +254,7 @@ func TestTheOnlyRegistryIsNeverGivenUp(t *testing.T) {
 	if _, err := m.read("key1"); status != 3 || qsclient.StatusOf(err) != http.StatusServiceUnavailable || len(m.file("registry/raft.db")) != 100 {
 		t.Errorf("with a log whose end is unknown: GET: %v; health exits %d:\n%s", err, status, out)
 	}
-	if status := p.end(syscall.SIGTERM); status != 0 {
+	if status := p.Stop(syscall.SIGTERM); status != 0 {
 		t.Errorf("exit status %d after SIGTERM", status)
 	}
 	if out := m.follow("", procedure(t, "guides/recover-quorum.md#recover-a-damaged-registry", 2, 3)...); !strings.Contains(out, "will be lost") {
@@ -262,7 +262,7 @@ func TestTheOnlyRegistryIsNeverGivenUp(t *testing.T) {
 	}
 	p = m.partd("serve").ready()
 	m.wantMany("key", 5)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	// What an earlier release did with a damaged copy.
 	id := m.identity()
@@ -270,7 +270,7 @@ func TestTheOnlyRegistryIsNeverGivenUp(t *testing.T) {
 	must(t, errors.Join(datadir.Save(m.dir, id), os.Truncate(path("registry/vote"), 0)))
 	p = m.partd("serve")
 	p.health("partctl registry recover --data-dir "+m.dir, true)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	m.follow("", procedure(t, "guides/recover-quorum.md#recover-a-damaged-registry", 2, 3)...)
 	m.partd("serve").ready()
 	m.wantMany("key", 5)
@@ -281,12 +281,12 @@ func TestMissingSecretsAreNamed(t *testing.T) {
 	p := m.partd("serve").ready()
 	p.store("objects", "plain", "text")
 	m.follow("", `partctl key create "$(partctl user create someone -o json | sed -n 's/.*"id": *"\([^"]*\)".*/\1/p')"`+"\n")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	secrets, file := m.secrets(), filepath.Join(m.dir, datadir.SecretsFile)
 
 	must(t, os.Remove(file))
-	if p = m.partd("serve"); p.wait() == 0 || !strings.Contains(p.err.String(), file+" is missing") {
-		t.Errorf("without secrets.json: %s", p.err.String())
+	if p = m.partd("serve"); p.Wait() == 0 || !strings.Contains(p.Stderr.String(), file+" is missing") {
+		t.Errorf("without secrets.json: %s", p.Stderr.String())
 	}
 
 	wrong := secrets
@@ -299,5 +299,5 @@ func TestMissingSecretsAreNamed(t *testing.T) {
 	if out, status := m.ask("doctor"); status == 0 || !strings.Contains(out, "missing key-encryption keys") {
 		t.Errorf("doctor exits %d:\n%s", status, out)
 	}
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 }

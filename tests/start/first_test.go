@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,7 +18,6 @@ import (
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 var kills = flag.Int("kills", 12, "how often a first start is killed")
@@ -44,22 +42,8 @@ func (m machine) qingstor() *qsclient.Client {
 // s3 returns what the machine answers by S3.
 func (m machine) s3(method, path string) (status int, body string) {
 	m.t.Helper()
-	r, err := http.NewRequestWithContext(m.t.Context(), method, "http://"+m.addr()+":9000"+path, nil)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	s := m.secrets()
-	signature.Signer{AccessKeyID: s.AccessKeyID, Secret: s.SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := client.Do(r)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	return resp.StatusCode, string(b)
+	status, body, _ = m.root().send(method, path, "")
+	return status, body
 }
 
 // store writes an object by QingStor, once the node serves.
@@ -74,8 +58,8 @@ func (p *process) store(bucket, key, text string) {
 		}
 		return false
 	}
-	p.await("serving", func() bool { return serves(p.m.qingstor().CreateBucket(p.m.t.Context(), bucket)) })
-	p.await("taking objects", func() bool {
+	p.Eventually("serving", func() bool { return serves(p.m.qingstor().CreateBucket(p.m.t.Context(), bucket)) })
+	p.Eventually("taking objects", func() bool {
 		return serves(p.m.qingstor().PutObject(p.m.t.Context(), bucket, key, strings.NewReader(text), int64(len(text))))
 	})
 }
@@ -92,31 +76,31 @@ func TestOneCommandOnOneMachine(t *testing.T) {
 		t.Errorf("partctl status ends with %d: %s", status, out)
 	}
 
-	if all := p.out.String() + p.err.String(); strings.Contains(all, "--token") {
+	if all := p.Output(); strings.Contains(all, "--token") {
 		t.Errorf("a join token went into a pipe: %s", all)
 	}
 	made := m.secrets()
 	for _, secret := range []string{made.AccessKeyID, made.SecretAccessKey} {
-		if !strings.Contains(p.out.String(), secret) || strings.Contains(p.err.String(), secret) {
+		if !strings.Contains(p.Stdout.String(), secret) || strings.Contains(p.Stderr.String(), secret) {
 			t.Errorf("the greeting or the log is wrong about %s", secret)
 		}
 	}
 	for _, secret := range []string{made.ClusterSecret, made.SealingKeys} {
-		if secret == "" || strings.Contains(p.out.String()+p.err.String(), secret) {
+		if secret == "" || strings.Contains(p.Output(), secret) {
 			t.Errorf("secret %q was shown, or there is none", secret)
 		}
 	}
 	if info, err := os.Stat(filepath.Join(m.dir, datadir.SecretsFile)); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the secrets are kept as %v, %v", info, err)
 	}
-	if status := p.end(syscall.SIGTERM); status != 0 {
+	if status := p.Stop(syscall.SIGTERM); status != 0 {
 		t.Errorf("it ends with %d", status)
 	}
 
 	again := m.partd("serve")
-	again.await("serving", func() bool { status, _ := m.s3(http.MethodGet, "/first-bucket/hello"); return status == http.StatusOK })
-	if again.out.String() != "" || m.secrets().SecretAccessKey != made.SecretAccessKey {
-		t.Errorf("the second start prints %q", again.out.String())
+	again.Eventually("serving", func() bool { status, _ := m.s3(http.MethodGet, "/first-bucket/hello"); return status == http.StatusOK })
+	if again.Stdout.String() != "" || m.secrets().SecretAccessKey != made.SecretAccessKey {
+		t.Errorf("the second start prints %q", again.Stdout.String())
 	}
 }
 
@@ -140,19 +124,19 @@ func TestTheFirstStartIsKilled(t *testing.T) {
 				t.Fatalf("run %d: cluster %s became %s", run, cluster, id.Cluster)
 			}
 			made, cluster = m.secrets(), m.identity().Cluster
-			greetings += strings.Count(p.out.String(), "Created cluster")
+			greetings += strings.Count(p.Stdout.String(), "Created cluster")
 		}
 		for range min(left, 1+rnd.IntN(4)) {
 			p := m.partd("serve")
 			time.Sleep(time.Duration(rnd.Int64N(int64(500 * time.Millisecond))))
-			p.end(syscall.SIGKILL)
+			p.Stop(syscall.SIGKILL)
 			look(p)
 			left--
 		}
 		p := m.partd("serve")
 		p.store("first-bucket", "hello", "after all")
-		p.await("told of", func() bool { return strings.Contains(m.file(datadir.SecretsFile), `"told"`) })
-		p.end(syscall.SIGTERM)
+		p.Eventually("told of", func() bool { return strings.Contains(m.file(datadir.SecretsFile), `"told"`) })
+		p.Stop(syscall.SIGTERM)
 		look(p)
 		if greetings == 0 {
 			t.Errorf("run %d: nobody was told the keys", run)
@@ -165,17 +149,17 @@ func TestAnEmptiedDirectoryFoundsNothing(t *testing.T) {
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
 	p.store("first-bucket", "hello", "not to be found")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	if err := os.Rename(m.dir, m.dir+".away"); err != nil { // as if its drive were not mounted
 		t.Fatal(err)
 	}
 	p = m.partd("serve")
-	p.await("asking", func() bool { return strings.Contains(p.err.String(), "is its drive mounted?") })
+	p.Eventually("asking", func() bool { return strings.Contains(p.Stderr.String(), "is its drive mounted?") })
 	if status, _ := m.s3(http.MethodGet, "/first-bucket/hello"); status != http.StatusServiceUnavailable {
 		t.Errorf("a node without its drive answers %d", status)
 	}
-	if m.file(datadir.SecretsFile) != "" || p.out.String() != "" {
-		t.Errorf("it made secrets, or printed %q", p.out.String())
+	if m.file(datadir.SecretsFile) != "" || p.Stdout.String() != "" {
+		t.Errorf("it made secrets, or printed %q", p.Stdout.String())
 	}
 	// Unless somebody says so.
 	if out, status := m.ask("cluster", "bootstrap", "--yes"); status != 0 {
@@ -192,14 +176,14 @@ func TestSettingsWin(t *testing.T) {
 	}
 	p := m.partd("serve", "--name", "mine", "--access-key-id", "me", "--secret-access-key-file", secret)
 	c := &qsclient.Client{Endpoint: "http://" + m.addr() + ":7070", AccessKeyID: "me", SecretAccessKey: "a secret of my own", HTTP: client}
-	p.await("serving", func() bool { return c.CreateBucket(t.Context(), "first-bucket") == nil })
+	p.Eventually("serving", func() bool { return c.CreateBucket(t.Context(), "first-bucket") == nil })
 	p.greeted()
-	if strings.Contains(p.out.String(), "a secret of my own") || m.secrets().SecretAccessKey != "" || m.secrets().ClusterSecret == "" || m.identity().Name != "mine" {
-		t.Errorf("it keeps %+v of %s, and prints %q", m.secrets(), m.identity().Name, p.out.String())
+	if strings.Contains(p.Stdout.String(), "a secret of my own") || m.secrets().SecretAccessKey != "" || m.secrets().ClusterSecret == "" || m.identity().Name != "mine" {
+		t.Errorf("it keeps %+v of %s, and prints %q", m.secrets(), m.identity().Name, p.Stdout.String())
 	}
-	p.end(syscall.SIGTERM)
-	if p = m.partd("serve"); p.wait() == 0 || !strings.Contains(p.err.String(), "secret access key is required") {
-		t.Errorf("without its settings: %q", p.err.String())
+	p.Stop(syscall.SIGTERM)
+	if p = m.partd("serve"); p.Wait() == 0 || !strings.Contains(p.Stderr.String(), "secret access key is required") {
+		t.Errorf("without its settings: %q", p.Stderr.String())
 	}
 }
 
@@ -227,8 +211,8 @@ func TestWhatKeepsAFirstStart(t *testing.T) {
 		cmd := exec.Command(serve, append([]string{"serve", "--data-dir", m.dir}, tc.args...)...)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: tc.as}
 		p := m.start(cmd)
-		if status := p.wait(); status != 1 || !strings.Contains(p.err.String(), tc.says) {
-			t.Errorf("%s: status %d, %q lacks %q", tc.name, status, p.err.String(), tc.says)
+		if status := p.Wait(); status != 1 || !strings.Contains(p.Stderr.String(), tc.says) {
+			t.Errorf("%s: status %d, %q lacks %q", tc.name, status, p.Stderr.String(), tc.says)
 		}
 		if b, err := os.ReadFile(filepath.Join(m.dir, datadir.SecretsFile)); err == nil {
 			t.Errorf("%s: it has made secrets: %s", tc.name, bytes.TrimSpace(b))
@@ -247,12 +231,12 @@ func TestNoClusterIsBootstrappedInsideOrAroundANode(t *testing.T) {
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
 	p.greeted()
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	for _, dir := range []string{filepath.Join(m.dir, "data"), filepath.Dir(m.dir)} {
 		other := m
 		other.dir = dir
-		if p := other.partd("serve"); p.wait() != 1 || !strings.Contains(p.err.String(), "set data_dir to "+m.dir+".") {
-			t.Errorf("in %s: %q", dir, p.err.String())
+		if p := other.partd("serve"); p.Wait() != 1 || !strings.Contains(p.Stderr.String(), "set data_dir to "+m.dir+".") {
+			t.Errorf("in %s: %q", dir, p.Stderr.String())
 		}
 		if _, err := os.Stat(filepath.Join(dir, "LOCK")); err == nil {
 			t.Errorf("it wrote to %s", dir)

@@ -50,7 +50,7 @@ func TestProgramsAreInstalledByPath(t *testing.T) {
 	}
 	load := m.start(exec.Command(filepath.Join(m.bin, "partload"), "--endpoint", c.Endpoint, "--access-key-id", c.AccessKeyID,
 		"--secret-access-key", c.SecretAccessKey, "--clients", "2", "--ops", "30"))
-	if status := load.wait(); status != 0 {
+	if status := load.Wait(); status != 0 {
 		t.Errorf("partload ends with %d", status)
 	}
 	if out, status := m.ask("status"); status != 0 || !strings.Contains(out, commit[:12]) {

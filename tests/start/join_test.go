@@ -32,7 +32,7 @@ func (m machine) command(printed string) *exec.Cmd {
 // greeted waits until a new node has printed its keys.
 func (p *process) greeted() {
 	p.m.t.Helper()
-	p.await("a greeting", func() bool { return strings.Contains(p.out.String(), "partctl node invite") })
+	p.Eventually("a greeting", func() bool { return strings.Contains(p.Stdout.String(), "partctl node invite") })
 }
 
 // invitation is the command for further machines, obtained as a new node's greeting says.
@@ -48,7 +48,7 @@ func (p *process) invitation() string {
 
 func (p *process) joined() {
 	p.m.t.Helper()
-	p.await("a member", func() bool { return strings.Contains(p.out.String(), "has joined") })
+	p.Eventually("a member", func() bool { return strings.Contains(p.Stdout.String(), "has joined") })
 }
 
 // identity is what the machine's node.json says; nothing if there is none.
@@ -95,20 +95,20 @@ func TestOneCommandAddsAMachine(t *testing.T) {
 		running = append(running, p)
 	}
 	for i, m := range all {
-		running[i].await("with the others", func() bool { return m.alive() == len(all) })
-		running[i].await("sure where they are", func() bool { return strings.Count(m.file("peers.json"), `"gossip"`) == len(all)-1 })
+		running[i].Eventually("with the others", func() bool { return m.alive() == len(all) })
+		running[i].Eventually("sure where they are", func() bool { return strings.Count(m.file("peers.json"), `"gossip"`) == len(all)-1 })
 	}
 	for _, p := range running {
-		if status := p.end(syscall.SIGTERM); status != 0 {
-			t.Errorf("%s ends with %d", p.cmd, status)
+		if status := p.Stop(syscall.SIGTERM); status != 0 {
+			t.Errorf("%s ends with %d", p.Cmd, status)
 		}
 	}
 	for i, m := range all {
 		running[i] = m.partd("serve")
 	}
 	for i, m := range all {
-		running[i].await("with the others again", func() bool { return m.alive() == len(all) })
-		if out := running[i].out.String(); out != "" {
+		running[i].Eventually("with the others again", func() bool { return m.alive() == len(all) })
+		if out := running[i].Stdout.String(); out != "" {
 			t.Errorf("the second start prints %q", out)
 		}
 	}
@@ -118,7 +118,7 @@ func TestOneCommandAddsAMachine(t *testing.T) {
 func TestTheFirstNodeStartsBeforeItsNetwork(t *testing.T) {
 	all := machines(t, 2)
 	address := func(verb string) {
-		if status := all[0].start(exec.Command("ip", "addr", verb, all[0].addr()+"/24", "dev", "eth0")).wait(); status != 0 {
+		if status := all[0].start(exec.Command("ip", "addr", verb, all[0].addr()+"/24", "dev", "eth0")).Wait(); status != 0 {
 			t.Fatalf("ip addr %s ends with %d", verb, status)
 		}
 	}
@@ -128,7 +128,7 @@ func TestTheFirstNodeStartsBeforeItsNetwork(t *testing.T) {
 	address("add")
 	second := all[1].start(all[1].command(invitation))
 	second.joined()
-	first.await("with the other", func() bool { return all[0].alive() == 2 })
+	first.Eventually("with the other", func() bool { return all[0].alive() == 2 })
 }
 
 func TestTokensThatLetNobodyIn(t *testing.T) {
@@ -160,8 +160,8 @@ func TestTokensThatLetNobodyIn(t *testing.T) {
 		{"for nobody", strings.Replace(invitation, all[0].addr(), all[0].addr()+":1", 1), "refused"},
 	} {
 		p := guest.start(guest.command(tc.command))
-		if status := p.wait(); status == 0 || !strings.Contains(p.err.String(), tc.says) {
-			t.Errorf("a token that is %s: status %d, %q lacks %q", tc.name, status, p.err.String(), tc.says)
+		if status := p.Wait(); status == 0 || !strings.Contains(p.Stderr.String(), tc.says) {
+			t.Errorf("a token that is %s: status %d, %q lacks %q", tc.name, status, p.Stderr.String(), tc.says)
 		}
 		if id := guest.identity(); !id.Node.IsZero() || guest.file(datadir.SecretsFile) != "" {
 			t.Fatalf("a token that is %s left something behind", tc.name)
@@ -182,10 +182,10 @@ func TestJoinDoesNotStartASeparateCluster(t *testing.T) {
 	all := machines(t, 2)
 	old := all[0].partd("serve")
 	invitation := strings.Replace(old.invitation(), all[0].addr(), all[1].addr(), 1)
-	old.end(syscall.SIGTERM)
+	old.Stop(syscall.SIGTERM)
 	p := all[0].start(all[0].command(invitation))
-	if status := p.wait(); status == 0 || !strings.Contains(p.err.String(), "already holds a cluster of one node") {
-		t.Errorf("status %d: %s", status, p.err.String())
+	if status := p.Wait(); status == 0 || !strings.Contains(p.Stderr.String(), "already holds a cluster of one node") {
+		t.Errorf("status %d: %s", status, p.Stderr.String())
 	}
 }
 
@@ -202,13 +202,13 @@ func TestJoiningIsKilled(t *testing.T) {
 			for range 4 {
 				p := guest.again(invitation)
 				time.Sleep(time.Duration(rnd.Int64N(int64(1200 * time.Millisecond))))
-				p.end(syscall.SIGKILL)
+				p.Stop(syscall.SIGKILL)
 				if id := guest.identity(); !id.Cluster.IsZero() && id.Cluster != all[0].identity().Cluster {
 					t.Fatalf("it is of cluster %s", id.Cluster)
 				}
 			}
 			p := guest.again(invitation)
-			p.await("with the other", func() bool { return guest.alive() == 2 })
+			p.Eventually("with the other", func() bool { return guest.alive() == 2 })
 		})
 	}
 }

@@ -16,7 +16,7 @@ import (
 func (p *process) logged() (records []map[string]any) {
 	t := p.m.t
 	t.Helper()
-	for l := range strings.Lines(p.err.String()) {
+	for l := range strings.Lines(p.Stderr.String()) {
 		if !strings.HasPrefix(l, "{") || !strings.HasSuffix(l, "\n") {
 			continue
 		}
@@ -64,7 +64,7 @@ func TestLogsTellAFailureFromAShutdown(t *testing.T) {
 	}
 	survivors, victim := running[:2], running[2]
 	for _, p := range survivors {
-		p.await("three nodes", func() bool { return p.m.alive() == 3 })
+		p.Eventually("three nodes", func() bool { return p.m.alive() == 3 })
 	}
 	// about returns the lines about node3 since the previous step.
 	seen := map[*process]int{}
@@ -78,7 +78,7 @@ func TestLogsTellAFailureFromAShutdown(t *testing.T) {
 		}
 		do()
 		for _, p := range survivors {
-			p.await(message, func() bool { return len(about(p)) > 0 })
+			p.Eventually(message, func() bool { return len(about(p)) > 0 })
 			got := about(p)
 			if r := got[0]; len(got) != 1 || r["msg"] != message || r["level"] != level || r["addr"] != all[2].addr()+":7071" {
 				t.Fatalf("want one line %s %q with the address, got %v", level, message, got)
@@ -90,11 +90,11 @@ func TestLogsTellAFailureFromAShutdown(t *testing.T) {
 		running = append(running, victim)
 	}
 	for range 2 { // the second failure is no repetition of the first
-		step(cluster.MessageUnreachable, "WARN", func() { victim.end(syscall.SIGKILL) })
+		step(cluster.MessageUnreachable, "WARN", func() { victim.Stop(syscall.SIGKILL) })
 		step(cluster.MessageBack, "INFO", restart)
 	}
-	victim.await("three nodes", func() bool { return victim.m.alive() == 3 })
-	step(cluster.MessageStopped, "INFO", func() { victim.end(syscall.SIGTERM) })
+	victim.Eventually("three nodes", func() bool { return victim.m.alive() == 3 })
+	step(cluster.MessageStopped, "INFO", func() { victim.Stop(syscall.SIGTERM) })
 
 	for _, p := range running {
 		starts := p.loggedAs("starting Partstore")
@@ -125,7 +125,7 @@ func TestEventTimesSurviveDowntime(t *testing.T) {
 		}
 		return slices.DeleteFunc(l.Events, func(e admin.Event) bool { return e.Kind != "repair-changed" && e.Kind != "user-changed" })
 	}
-	p.await("events with stored times", func() bool { // a new cluster reaches version 7 moments after it starts
+	p.Eventually("events with stored times", func() bool { // a new cluster reaches version 7 moments after it starts
 		m.ask("repair", "pause")
 		m.ask("repair", "resume")
 		all := events()
@@ -135,11 +135,11 @@ func TestEventTimesSurviveDowntime(t *testing.T) {
 		t.Fatal(out)
 	}
 	before := events()
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	const downtime = 3 * time.Second
 	time.Sleep(downtime)
 	p = m.partd("serve")
-	p.await("the events", func() bool { return len(events()) == len(before) })
+	p.Eventually("the events", func() bool { return len(events()) == len(before) })
 	for i, e := range events() {
 		if !e.Time.Equal(before[i].Time) || e.AgeSeconds < downtime.Seconds() {
 			t.Errorf("%+v became %+v", before[i], e)

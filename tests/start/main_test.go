@@ -3,7 +3,6 @@
 package start
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -11,16 +10,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/testprocess"
 )
-
-const patience = 2 * time.Minute // bounds every wait; no claim about speed
 
 // programs has partd and partctl, built once.
 var programs string
@@ -87,83 +83,21 @@ func (m machine) addr() string { return m.lan.Addr(m.host) }
 
 // process is a program that runs on a machine.
 type process struct {
-	m        machine
-	cmd      *exec.Cmd
-	out, err buffer
-	done     chan struct{}
+	*testprocess.Process
+	m machine
 }
 
 // start starts a command. What still runs when the test ends is killed.
 func (m machine) start(cmd *exec.Cmd) *process {
 	m.t.Helper()
-	p := &process{m: m, cmd: cmd, done: make(chan struct{})}
-	if cmd.Stderr = &p.err; cmd.Stdout == nil {
-		cmd.Stdout = &p.out
-	}
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GOMAXPROCS=" + os.Getenv("GOMAXPROCS")}
-	if err := m.lan.Start(m.host, cmd); err != nil {
-		m.t.Fatal(err)
-	}
-	go func() {
-		defer close(p.done)
-		_ = cmd.Wait() // its state tells
-	}()
-	m.t.Cleanup(func() {
-		p.signal(syscall.SIGKILL)
-		<-p.done
-		if m.t.Failed() {
-			m.t.Logf("machine %d: %s\n%s%s", m.host, cmd, p.out.String(), p.err.String())
-		}
-	})
-	return p
+	return &process{testprocess.Spawn(m.t, cmd, testprocess.Options{Network: m.lan, Host: m.host}), m}
 }
 
 // partd starts the server with these arguments and the data directory of the machine.
 func (m machine) partd(args ...string) *process {
 	m.t.Helper()
 	return m.start(exec.Command(filepath.Join(m.bin, "partd"), append(args, "--data-dir", m.dir)...))
-}
-
-func (p *process) signal(sig syscall.Signal) {
-	if err := p.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		p.m.t.Error(err)
-	}
-}
-
-// wait returns the exit status of a process that ends by itself; -1 after a signal.
-func (p *process) wait() int {
-	p.m.t.Helper()
-	select {
-	case <-p.done:
-	case <-time.After(patience):
-		p.m.t.Fatalf("%s does not end", p.cmd)
-	}
-	return p.cmd.ProcessState.ExitCode()
-}
-
-// end ends a process by a signal.
-func (p *process) end(sig syscall.Signal) int {
-	p.m.t.Helper()
-	p.signal(sig)
-	return p.wait()
-}
-
-// await waits until ok, unless the process ends before.
-func (p *process) await(what string, ok func() bool) {
-	p.m.t.Helper()
-	for deadline := time.Now().Add(patience); !ok(); time.Sleep(10 * time.Millisecond) {
-		select {
-		case <-p.done:
-			if !ok() {
-				p.m.t.Fatalf("it ended before %s", what)
-			}
-			return
-		default:
-		}
-		if time.Now().After(deadline) {
-			p.m.t.Fatalf("not %s", what)
-		}
-	}
 }
 
 func (m machine) partctl(args ...string) *exec.Cmd {
@@ -174,8 +108,8 @@ func (m machine) partctl(args ...string) *exec.Cmd {
 func (m machine) ask(args ...string) (out string, status int) {
 	m.t.Helper()
 	p := m.start(m.partctl(args...))
-	status = p.wait()
-	return p.out.String() + p.err.String(), status
+	status = p.Wait()
+	return p.Output(), status
 }
 
 // file is what a file in the data directory holds; "" if it is not there.
@@ -186,24 +120,6 @@ func (m machine) file(name string) string {
 		m.t.Fatal(err)
 	}
 	return string(b)
-}
-
-// buffer is what a process has written so far.
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *buffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *buffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }
 
 // line returns the line of a text that has a word, cut off after the word.

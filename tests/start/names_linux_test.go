@@ -56,7 +56,7 @@ func TestAClusterServesAfterARebootWhileDNSHangs(t *testing.T) {
 	serves := func(p *process, bucket string) {
 		c := p.m.qingstor()
 		c.AccessKeyID, c.SecretAccessKey = "root", "sixteen bytes or more"
-		p.await("taking objects", func() bool {
+		p.Eventually("taking objects", func() bool {
 			err := c.CreateBucket(t.Context(), bucket)
 			return (err == nil || qsclient.StatusOf(err) == http.StatusConflict) && c.PutObject(t.Context(), bucket, "key", strings.NewReader("text"), 4) == nil
 		})
@@ -65,19 +65,19 @@ func TestAClusterServesAfterARebootWhileDNSHangs(t *testing.T) {
 	running := boot()
 	for _, p := range running {
 		serves(p, "with-dns")
-		p.await("knowing the others", func() bool {
+		p.Eventually("knowing the others", func() bool {
 			return strings.Count(p.m.file("peers.json"), `"gossip"`) == len(all)-1 && p.m.identity().Gossip != ""
 		})
 	}
 	for _, p := range running {
-		p.end(syscall.SIGKILL)
+		p.Stop(syscall.SIGKILL)
 	}
 	replaceFile(t, "/etc/hosts", "")
 	running = boot()
 	for _, p := range running {
 		serves(p, "without-dns")
 	}
-	if status := running[0].end(syscall.SIGTERM); status != 0 {
+	if status := running[0].Stop(syscall.SIGTERM); status != 0 {
 		t.Errorf("it ends with %d", status)
 	}
 }

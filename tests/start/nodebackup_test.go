@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -21,9 +20,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // s3User sends S3 requests to a machine, and does not retry.
@@ -42,24 +41,12 @@ func (u s3User) on(m machine) s3User { return s3User{m, u.key, u.secret} }
 
 // send takes headers as names and values. A failed connection has the status 0.
 func (u s3User) send(method, path, body string, headers ...string) (status int, response string, _ http.Header) {
-	r, err := http.NewRequestWithContext(u.m.t.Context(), method, "http://"+u.m.addr()+":9000"+path, strings.NewReader(body))
+	s3 := testnodes.S3{URL: "http://" + u.m.addr() + ":9000", HTTP: client}
+	r, err := s3.As(u.key, u.secret).Do(u.m.t.Context(), method, path, body, headers...)
 	if err != nil {
 		return 0, err.Error(), nil
 	}
-	for pair := range slices.Chunk(headers, 2) {
-		r.Header.Set(pair[0], pair[1])
-	}
-	signature.Signer{AccessKeyID: u.key, Secret: u.secret, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := client.Do(r)
-	if err != nil {
-		return 0, err.Error(), nil
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, err.Error(), nil
-	}
-	return resp.StatusCode, string(b), resp.Header
+	return r.Status, r.Body, r.Header
 }
 
 func (u s3User) ok(method, path, body string, headers ...string) (string, http.Header) {
@@ -157,7 +144,7 @@ func TestABackupUnderLoadRestoresOneInstant(t *testing.T) {
 	t.Cleanup(stop)
 	advance := func() int { // enough steps to overwrite every key twice
 		want := done.Load() + 100
-		p.await("more writes", func() bool { return done.Load() >= want || stopped.Load() })
+		p.Eventually("more writes", func() bool { return done.Load() >= want || stopped.Load() })
 		return int(done.Load())
 	}
 	earliest, latest, stage := advance(), 0, ""
@@ -174,11 +161,11 @@ func TestABackupUnderLoadRestoresOneInstant(t *testing.T) {
 	if err != nil || created.Damage.MissingChunks+created.LostParts > 0 {
 		t.Fatalf("%+v, %v", created, err)
 	}
-	p.await("garbage collection after the backup", func() bool {
+	p.Eventually("garbage collection after the backup", func() bool {
 		g, err := node.Garbage(t.Context())
 		return err == nil && g.Entries == 0
 	})
-	p.end(syscall.SIGKILL)
+	p.Stop(syscall.SIGKILL)
 
 	drives = []string{t.TempDir(), t.TempDir()}
 	all[1].ctl(0, words("backup", "restore", dir, "--data-dir", all[1].dir, "--drive-dirs", strings.Join(drives, ",")),
@@ -324,7 +311,7 @@ func TestOldBackupsAreDeletedWithTheirData(t *testing.T) {
 	m.ctl(1, words("backup", "restore", dir, "--replace"), "stop the node first")
 	m.ctl(1, words("backup", "restore", dir, "--backup", "2"), "has no backup 2")
 	root.wantAll(objects, 400, size)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	m.ctl(0, words("backup", "restore", dir, "--backup", "3", "--replace"), datadir.ReplacedPrefix)
 	m.partd("serve").ready()
 	root.wantAll(objects, 300, size)
@@ -407,7 +394,7 @@ func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
 	if fmt.Sprint(listed) != "[{2} {4}]" { // 2 is the last one that lists no lost part
 		t.Errorf("the directory has the backups %v", listed)
 	}
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 }
 
 func TestABackupKeepsTheDataOfDrivesThatHaveFailed(t *testing.T) {
@@ -419,14 +406,14 @@ func TestABackupKeepsTheDataOfDrivesThatHaveFailed(t *testing.T) {
 	root.ok(http.MethodPut, "/objects", "")
 	root.putAll(5, 0, 300<<10)
 	m.ctl(0, words("backup", "create", dir))
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	for _, drive := range drives {
 		must(t, errors.Join(os.RemoveAll(drive), os.Mkdir(drive, 0o700)))
 	}
 	p = m.partd(serve...)
-	p.await("the admin API", func() bool { _, status := m.ask("bucket", "list"); return status == 0 })
+	p.Eventually("the admin API", func() bool { _, status := m.ask("bucket", "list"); return status == 0 })
 	m.ctl(0, words("backup", "create", dir, "--keep", "1"), "Deleted the old backup 1")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	m.ctl(0, words("backup", "restore", dir, "--replace"))
 	m.partd(serve...).ready()
 	root.wantAll(5, 0, 300<<10)
@@ -439,21 +426,21 @@ func TestARestoreRebuildsTheChunksThatItsBackupLacks(t *testing.T) {
 	startWithout := func(drive string) *process {
 		must(t, errors.Join(os.RemoveAll(drive), os.Mkdir(drive, 0o700)))
 		p := m.partd(serve...)
-		p.await("the admin API", func() bool { _, status := m.ask("bucket", "list"); return status == 0 })
+		p.Eventually("the admin API", func() bool { _, status := m.ask("bucket", "list"); return status == 0 })
 		return p
 	}
 	p := m.partd(serve...).ready()
 	root := m.root()
 	root.ok(http.MethodPut, "/objects", "")
 	root.putAll(20, 0, 300<<10+1)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	p = startWithout(drives[0])
 	m.ctl(3, words("backup", "create", dir), "has every object, but not all")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	m.ctl(0, words("backup", "restore", dir, "--replace"), "were rebuilt")
 	p = startWithout(drives[1]) // before the node could heal anything
-	p.await("a read", func() bool {
+	p.Eventually("a read", func() bool {
 		status, _, _ := root.send(http.MethodGet, "/objects/0", "")
 		return status == http.StatusOK
 	})
@@ -474,36 +461,36 @@ func TestInterruptedBackupsAndRestoresLoseNothing(t *testing.T) {
 	// killed runs partctl until it prints a text.
 	killed := func(on machine, text string, args ...string) {
 		run := on.start(on.partctl(args...))
-		run.await(text, func() bool { return strings.Contains(run.err.String(), text) })
-		run.end(syscall.SIGKILL)
+		run.Eventually(text, func() bool { return strings.Contains(run.Stderr.String(), text) })
+		run.Stop(syscall.SIGKILL)
 	}
 	for _, stage := range []string{"Copying metadata", "Copying and verifying data"} {
 		killed(m, stage, "backup", "create", dir)
 		m.ctl(0, words("backup", "verify", dir, "--backup", "1"), "Backup 1 is intact")
 	}
 	m.ctl(0, words("backup", "create", dir), "is complete and verified")
-	p.end(syscall.SIGKILL)
+	p.Stop(syscall.SIGKILL)
 
 	restore := words("backup", "restore", dir, "--data-dir", all[1].dir, "--replace")
 	for _, stage := range []string{"Restoring data", "Restoring metadata"} {
 		killed(all[1], stage, restore...)
 		if _, err := os.Stat(filepath.Join(all[1].dir, datadir.RestoringDir)); err == nil && datadir.LacksIdentity(all[1].dir) {
-			if p := all[1].partd("serve"); p.wait() == 0 || !strings.Contains(p.err.String(), "has not finished") {
-				t.Fatalf("a node starts from an unfinished restore: %s", p.err.String())
+			if p := all[1].partd("serve"); p.Wait() == 0 || !strings.Contains(p.Stderr.String(), "has not finished") {
+				t.Fatalf("a node starts from an unfinished restore: %s", p.Stderr.String())
 			}
 		}
 	}
 	all[1].ctl(0, restore)
 	p = all[1].partd("serve").ready()
 	root.on(all[1]).wantAll(objects, 200, size)
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	// A crash between the renames.
 	must(t, os.Mkdir(filepath.Join(all[1].dir, datadir.RestoringDir), 0o700))
 	must(t, os.WriteFile(filepath.Join(all[1].dir, datadir.RestoringDir, datadir.SwapMarker), nil, 0o600))
 	must(t, os.RemoveAll(filepath.Join(all[1].dir, datadir.RegistryDir)))
-	if p := all[1].partd("serve"); p.wait() == 0 || !strings.Contains(p.err.String(), "has not finished") {
-		t.Fatalf("a node starts from mixed files: %s", p.err.String())
+	if p := all[1].partd("serve"); p.Wait() == 0 || !strings.Contains(p.Stderr.String(), "has not finished") {
+		t.Fatalf("a node starts from mixed files: %s", p.Stderr.String())
 	}
 	earlier := filepath.Join(all[1].dir, datadir.ReplacedPrefix+"interrupted")
 	must(t, os.Mkdir(earlier, 0o700))
@@ -517,7 +504,7 @@ func TestABackupFailsIfItsNodeRestarts(t *testing.T) {
 	p, node := m.servesBackups()
 	_, err := nodebackup.Create(t.Context(), node, dir, nodebackup.CreateOptions{Progress: func(s nodebackup.Status) {
 		if s.Total > 0 && s.Done == 0 {
-			p.end(syscall.SIGKILL)
+			p.Stop(syscall.SIGKILL)
 			p, _ = m.servesBackups()
 		}
 	}})
@@ -542,7 +529,7 @@ func TestANodeWithoutChunksInItsDataDirectoryIsRestoredWithItsSettings(t *testin
 	m.ctl(3, words("backup", "verify", dir), "has been removed from sealing_keys", "INCOMPLETE")
 	must(t, os.WriteFile(keys, running, 0o600))
 	m.ctl(0, words("backup", "create", dir))
-	p.end(syscall.SIGKILL)
+	p.Stop(syscall.SIGKILL)
 	must(t, errors.Join(os.RemoveAll(m.dir), os.RemoveAll(drive), os.Remove(keys), os.WriteFile(settings, []byte("newer"), 0o600)))
 
 	m.ctl(1, words("backup", "restore", dir), "had a drive at "+drive)
@@ -586,14 +573,14 @@ func TestTheLastBackupWithALostKeyIsKept(t *testing.T) {
 	m.ctl(0, words("key", "create", "--bucket", "probes"))
 	m.ctl(0, append(strings.Fields("target add other --type s3 --url http://127.0.0.1:9000 --bucket probes --access-key-id unused --secret-file"), keys))
 	m.ctl(0, words("backup", "create", dir, "--keep", "1"), "complete and verified")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	p = serve(datadir.NewSecrets().SealingKeys)
 	m.ctl(3, words("backup", "create", dir), "4 objects, uploads, access keys or targets cannot be decrypted", "INCOMPLETE")
 	m.ctl(3, words("backup", "create", dir), "Deleted the old backup 2")
 	m.ctl(3, words("backup", "verify", dir), "cannot be decrypted")
 	m.ctl(3, words("backup", "restore", dir, "--data-dir", filepath.Join(t.TempDir(), "keyless")), "cannot be decrypted")
-	p.end(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	trial := filepath.Join(t.TempDir(), "trial")
 	m.ctl(0, words("backup", "restore", dir, "--backup", "1", "--data-dir", trial))

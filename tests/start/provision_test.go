@@ -10,9 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // A new single node has only a root key and an inline document.
@@ -30,8 +27,8 @@ func TestProvisioningOnOneNode(t *testing.T) {
 	command := func(secret, program string, status int, want string, args ...string) {
 		t.Helper()
 		p := run(secret, program, args...)
-		got := p.wait()
-		out := p.out.String() + p.err.String()
+		got := p.Wait()
+		out := p.Output()
 		if printed = append(printed, out); got != status || !strings.Contains(out, want) {
 			t.Errorf("%s %q: status %d, want %d and %q:\n%s", program, args, got, status, want, out)
 		}
@@ -39,16 +36,9 @@ func TestProvisioningOnOneNode(t *testing.T) {
 	// firstStatus is that of the first upload that does not get 503.
 	firstStatus := func(p *process, secret string) (status int) {
 		t.Helper()
-		p.await("serving", func() bool {
-			r, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+m.addr()+":9000/media/a", nil)
-			signature.Signer{AccessKeyID: "web", Secret: secret, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-			resp, err := client.Do(r)
-			if err != nil {
-				return false
-			}
-			defer resp.Body.Close()
-			status = resp.StatusCode
-			return status != http.StatusServiceUnavailable
+		p.Eventually("serving", func() bool {
+			status, _, _ = s3User{m, "web", secret}.send(http.MethodPut, "/media/a", "")
+			return status != 0 && status != http.StatusServiceUnavailable
 		})
 		return status
 	}
@@ -59,7 +49,7 @@ func TestProvisioningOnOneNode(t *testing.T) {
 	if status := firstStatus(first, secret); status != http.StatusOK {
 		t.Fatalf("the first response has status %d", status)
 	}
-	first.end(syscall.SIGTERM)
+	first.Stop(syscall.SIGTERM)
 
 	// The secret changes, but the revision does not.
 	second := run(next, "partd", "serve")
@@ -86,8 +76,8 @@ func TestProvisioningOnOneNode(t *testing.T) {
 
 	command(next, "partctl", 0, `apply provisioning document revision="1" changed="key web"`, "events")
 	bundle := run(next, "partctl", "support", "bundle", "-") // has the settings, log, metrics and events
-	bundle.wait()
-	unpacked, err := gzip.NewReader(strings.NewReader(bundle.out.String()))
+	bundle.Wait()
+	unpacked, err := gzip.NewReader(strings.NewReader(bundle.Stdout.String()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +85,7 @@ func TestProvisioningOnOneNode(t *testing.T) {
 	if err != nil || !strings.Contains(string(content), `"provision": "(hidden)"`) {
 		t.Errorf("the bundle lacks the setting: %v", err)
 	}
-	for _, text := range append(printed, string(content), first.out.String(), first.err.String(), second.out.String(), second.err.String()) {
+	for _, text := range append(printed, string(content), first.Stdout.String(), first.Stderr.String(), second.Stdout.String(), second.Stderr.String()) {
 		if strings.Contains(text, "confidential") {
 			t.Errorf("a secret or the document is shown: %s", line(text, "confidential"))
 		}

@@ -19,7 +19,7 @@ func TestDeletingTheDataDirectoryResetsASingleNode(t *testing.T) {
 			t.Fatalf("want an empty bucket, got %d: %s", status, body)
 		}
 		p.store("uploads", "hello", "from before the reset")
-		if p.end(syscall.SIGTERM); strings.Contains(p.err.String(), "cannot open a drive") {
+		if p.Stop(syscall.SIGTERM); strings.Contains(p.Stderr.String(), "cannot open a drive") {
 			t.Error("a drive is not in use")
 		}
 		must(t, os.RemoveAll(m.dir))
@@ -29,10 +29,10 @@ func TestDeletingTheDataDirectoryResetsASingleNode(t *testing.T) {
 
 	// Data on another drive is deleted only by the operator, with the command from the message.
 	p := m.partd("serve", "--store-dirs", drive)
-	status := p.wait()
-	command := line(p.err.String(), "start a new cluster, run: ")
+	status := p.Wait()
+	command := line(p.Stderr.String(), "start a new cluster, run: ")
 	if status != 1 || !strings.Contains(command, drive) {
-		t.Fatalf("with data in store_dirs: status %d, %s", status, p.err.String())
+		t.Fatalf("with data in store_dirs: status %d, %s", status, p.Stderr.String())
 	}
 	must(t, exec.Command("sh", "-c", command).Run())
 	startEmpty("--store-dirs", drive)

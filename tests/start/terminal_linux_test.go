@@ -29,7 +29,7 @@ func TestATerminalGetsAJoinCommandThatWorks(t *testing.T) {
 	cmd := exec.Command(filepath.Join(programs, "partd"), "serve", "--data-dir", all[0].dir)
 	cmd.Stdout = terminal
 	first := all[0].start(cmd)
-	go io.Copy(&first.out, screen) // it ends with an error when the node does
-	first.await("a greeting", func() bool { return strings.HasSuffix(line(first.out.String(), "partd join"), all[0].dir) })
-	all[1].start(all[1].command("partd join " + line(first.out.String(), "partd join"))).joined()
+	go io.Copy(&first.Stdout, screen) // it ends with an error when the node does
+	first.Eventually("a greeting", func() bool { return strings.HasSuffix(line(first.Stdout.String(), "partd join"), all[0].dir) })
+	all[1].start(all[1].command("partd join " + line(first.Stdout.String(), "partd join"))).joined()
 }
