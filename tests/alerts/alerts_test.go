@@ -53,7 +53,7 @@ func TestEveryAlertHasAScenario(t *testing.T) {
 
 func TestFaultsFireAndCuresCure(t *testing.T) {
 	if !*fire {
-		t.Skip("make alerts")
+		t.Skip("opt-in: run it with make alerts")
 	}
 	partctl := testbin.Path(t, "partctl")
 	for place, list := range scenarios {
@@ -77,7 +77,7 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 // was pending for most of the time counts as one that fired.
 func TestNothingFiresAtRest(t *testing.T) {
 	if *rest == 0 {
-		t.Skip("make alerts")
+		t.Skip("opt-in: run it with make alerts")
 	}
 	x := &trial{T: t, project: *project + "-rest"}
 	c := x.startContainers()

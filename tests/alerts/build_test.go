@@ -2,15 +2,13 @@ package alerts
 
 import (
 	"encoding/json"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -36,7 +34,7 @@ var inTestBuild = []scenario{
 	}},
 	{"one of two nodes computes other rows", "RegistryDiffers!", func(x *trial) func() {
 		c := x.testBuild(2)
-		hurtable := faults.Over(c.Cluster)
+		hurtable := faults.Over(c.Cluster.Cluster)
 		leader, err := hurtable.Leader(x.Context())
 		x.must(err)
 		c.plant(3-leader, "miscounting")
@@ -82,21 +80,19 @@ func TestThePatchesApply(t *testing.T) { overlay(t) }
 
 // testBuild is processes of the patched program, under load.
 type testBuild struct {
-	*processes.Cluster
+	*testprocess.Cluster
 	x *trial
 }
 
 func (x *trial) testBuild(n int) testBuild {
-	cfg := processes.Config{Partd: filepath.Join(x.TempDir(), "partd"), Dir: x.TempDir(), Nodes: n}
+	cfg := testprocess.Config{Partd: filepath.Join(x.TempDir(), "partd"), Dir: x.TempDir(), Nodes: n}
 	cfg.Own = func(i int) []string { return []string{"PLANTED=" + cfg.DataDir(i)} }
 	run(x.T, nil, "go", "build", "-overlay", overlay(x.T), "-o", cfg.Partd, "./cmd/partd")
-	c, err := processes.Start(x.Context(), cfg)
-	x.must(err)
-	x.Cleanup(func() { x.must(c.Close()) })
+	c := testprocess.StartWithDefaultProbe(x, cfg)
 	for i := 1; i <= n; i++ {
 		x.targets = append(x.targets, strings.TrimPrefix(c.AdminURL(i), "http://"))
 	}
-	client := &qsclient.Client{Endpoint: c.Endpoint(1), AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, HTTP: http.DefaultClient}
+	client := c.Client(1)
 	x.seed(client)
 	x.load(client)
 	x.watch(x.token)

@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // deadReceiver starts a node with a small feed, and sends the bucket's notifications to a webhook
@@ -68,12 +66,8 @@ func pausedFeed(x *trial) func() {
 }
 
 func (x *trial) putSetting(c nodes, target, document string) {
-	r, err := http.NewRequestWithContext(x.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/"+target, strings.NewReader(document))
+	_, err := c.S3(1).OK(x.Context(), http.MethodPut, "/"+target, document)
 	x.must(err)
-	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := http.DefaultClient.Do(r)
-	x.must(err)
-	resp.Body.Close()
 }
 
 func divergedReplica(x *trial) func() {

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcert"
 	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -119,7 +119,7 @@ func (x *trial) scheme(n int) (s layout.Scheme) {
 func (x *trial) nodes(n int, configure ...func(*node.Config)) nodes {
 	x.token = rand.Text()
 	common := func(cfg *node.Config) { cfg.AdminToken, cfg.PeerTLS, cfg.HealInterval = x.token, "on", 2*time.Second }
-	c := nodes{testcluster.Start(x, n, x.scheme(n), append(configure, common)...), x}
+	c := nodes{testcluster.Start(x, n, x.scheme(n), append(configure, common, testcluster.DefaultProbe)...), x}
 	for i := 1; i <= n; i++ {
 		x.targets = append(x.targets, c.Addrs(i).Admin)
 	}
@@ -164,16 +164,14 @@ func beforeSync(ask func(path string) error) func(*node.Config) {
 
 func tooFewDrives(x *trial) func() {
 	x.token = rand.Text()
-	c, err := embedded.Start(x.Context(), embedded.Config{
-		Nodes: 2, Scheme: x.scheme(3), Dir: x.TempDir(), AccessKeyID: "key", SecretAccessKey: rand.Text(), ClusterSecret: rand.Text(),
-		Configure: func(_ int, cfg *node.Config) { cfg.AdminToken = x.token },
-	})
-	x.must(err)
+	dir := x.TempDir()
+	testnodes.PrintLogsOnFailure(x, dir)
+	c := testcluster.Launch(x, dir, 2, x.scheme(3), func(cfg *node.Config) { cfg.AdminToken = x.token })
 	x.Cleanup(func() { x.must(c.Close()) })
 	x.targets = []string{c.Addrs(1).Admin, c.Addrs(2).Admin}
 	x.scrape(x.token)
 	return func() {
-		third, err := c.Add(x.Context())
+		third, err := c.Cluster.Add(x.Context())
 		x.must(err)
 		x.prometheus.SetTargets(append(x.targets, c.Addrs(third).Admin))
 	}
@@ -325,8 +323,7 @@ func recoveredRegistry(x *trial) func() {
 }
 
 func recoverAlone(c nodes) {
-	var s admin.Status
-	c.x.await("the status", func() (err error) { s, err = c.x.admin().Status(c.x.Context()); return err })
+	s := c.AwaitStatus(1, "the status", func(admin.Status) bool { return true })
 	c.Must(c.Stop(1))
 	run(c.x.T, nil, c.x.program, "registry", "recover", "--data-dir", c.Dir(1), "--confirm", s.Cluster.String())
 	c.Must(c.Start(1))

@@ -2,14 +2,12 @@ package alerts
 
 import (
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // stalledRestore restores an encrypted object on a node that lacks its key-encryption key.
@@ -21,13 +19,8 @@ func stalledRestore(x *trial) func() {
 		}
 	})
 	x.partctl("bucket", "create", "secret", "--versioning")
-	r, err := http.NewRequestWithContext(x.Context(), http.MethodPut, "http://"+c.Addrs(1).S3+"/secret/k", strings.NewReader("data"))
+	_, err := c.S3(1).OK(x.Context(), http.MethodPut, "/secret/k", "data", "x-amz-server-side-encryption", "AES256")
 	x.must(err)
-	r.Header.Set("x-amz-server-side-encryption", "AES256")
-	signature.Signer{AccessKeyID: c.Client(1).AccessKeyID, Secret: c.Client(1).SecretAccessKey, Region: "us-east-1"}.Sign(r, "UNSIGNED-PAYLOAD", time.Now())
-	resp, err := http.DefaultClient.Do(r)
-	x.must(err)
-	resp.Body.Close()
 	time.Sleep(time.Second) // the node's corrected clock may be slightly ahead
 	to := time.Now()
 	restart := func(with bool) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testprometheus"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -64,12 +65,8 @@ func run(t *testing.T, env []string, name string, args ...string) {
 
 func (x *trial) await(what string, look func() error) {
 	x.Helper()
-	end := time.Now().Add(patience)
-	for err := look(); err != nil; err = look() {
-		if time.Now().After(end) {
-			x.Fatalf("not within %s: %s: %v\n%v", patience, what, err, x.tryPartctl("health"))
-		}
-		time.Sleep(time.Second)
+	if err := testwait.Poll(patience, look); err != nil {
+		x.Fatalf("%s: %v\n%v", what, err, x.tryPartctl("health"))
 	}
 }
 

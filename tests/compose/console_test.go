@@ -41,7 +41,7 @@ func signIn(t *testing.T, console, keyID, secret string) string {
 // Compose publishes the S3 API under other port numbers, which the links must use.
 func TestEachConsoleSharesLinksThatTheHostCanOpen(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the compose cluster: scripts/smoke")
+		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
 	root, bucket := openCluster(t)[1], "console-"+strings.ToLower(rand.Text())
 	must(t, root.CreateBucket(t.Context(), bucket))

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -9,8 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -19,7 +18,7 @@ const minioImage = "partstore:minio"
 func needMinIOImage(t *testing.T) {
 	t.Helper()
 	if !*smoke {
-		t.Skip("needs the image: scripts/smoke")
+		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}
 	if _, err := exec.LookPath("apt-get"); err != nil {
 		t.Skip("SKIPPED: building " + minioImage + " needs apt-get")
@@ -89,17 +88,11 @@ func TestOnlyTheImageNameChanges(t *testing.T) {
 // sendSigned does not retry: an application starts as soon as the health check passes.
 func sendSigned(t *testing.T, key signature.Signer, method, url, body string) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	must(t, err)
-	key.Presign(r, time.Hour, time.Now())
-	resp, err := http.DefaultClient.Do(r)
-	must(t, err)
-	defer resp.Body.Close()
-	got, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s %s: %s: %s, %v", method, url, resp.Status, got, err)
+	r, err := testnodes.S3{URL: url, Key: key}.Do(t.Context(), method, "", body)
+	if err != nil || r.Status != http.StatusOK {
+		t.Fatalf("%s %s: status %d: %s, %v", method, url, r.Status, r.Body, err)
 	}
-	return string(got)
+	return r.Body
 }
 
 func TestTheMinIOImageHasToolsAndTheirLicences(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 // The cluster is already up, so "make up" must also be safe to repeat.
 func TestTheComposeGuide(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the compose cluster: scripts/smoke")
+		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
 	for _, c := range manual.Read(t, "guides/compose.md#start-the-cluster").Commands() {
 		// The function compose of scripts/lib also finds docker-compose.

@@ -44,7 +44,7 @@ func composeProject(t *testing.T, file string) func(args ...string) string {
 // The block runs as written, except that Docker chooses the host ports.
 func TestTheGuideReplacesMinIO(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the image: scripts/smoke")
+		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}
 	block := manual.Read(t, "guides/replace-minio.md#use-the-standard-image").Blocks[0].Text
 	compose := composeProject(t, strings.NewReplacer(":9000:9000", "::9000", ":9001:9001", "::9001").Replace(block))

@@ -11,7 +11,7 @@ import (
 
 func TestTheHostReachesTheAdminAPIWithItsTokens(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the compose cluster: scripts/smoke")
+		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
 	address := docker(t, "port", container(t, 1), "7073")
 	if !strings.HasPrefix(address, "127.0.0.1:") {

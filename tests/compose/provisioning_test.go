@@ -7,16 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/manual"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/testnodes"
 )
 
 // The blocks run as written, except for the host port and the directory of the files.
 func TestTheGuideProvisionsInCompose(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the image: scripts/smoke")
+		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}
 	dir, guide := t.TempDir(), manual.Read(t, "guides/provisioning.md#provision-in-compose")
 	file := filepath.Join(dir, "provision.yaml")
@@ -47,16 +46,10 @@ func TestTheGuideProvisionsInCompose(t *testing.T) {
 		{"", http.MethodGet, "/media/avatars/a", http.StatusOK},
 		{"", http.MethodGet, "/media/private", http.StatusForbidden},
 	} {
-		r, err := http.NewRequestWithContext(t.Context(), c.method, endpoint+c.path, nil)
+		r, err := testnodes.S3{URL: endpoint}.As(c.key, os.Getenv(strings.ToUpper(c.key)+"_SECRET")).Do(t.Context(), c.method, c.path, "")
 		must(t, err)
-		if c.key != "" {
-			signer := signature.Signer{AccessKeyID: c.key, Secret: os.Getenv(strings.ToUpper(c.key) + "_SECRET"), Region: "us-east-1"}
-			signer.Presign(r, time.Hour, time.Now())
-		}
-		resp, err := http.DefaultClient.Do(r)
-		must(t, err)
-		if resp.Body.Close(); resp.StatusCode != c.status {
-			t.Errorf("%+v: status %d", c, resp.StatusCode)
+		if r.Status != c.status {
+			t.Errorf("%+v: status %d", c, r.Status)
 		}
 	}
 }

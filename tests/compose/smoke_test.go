@@ -2,7 +2,6 @@ package compose
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 var (
@@ -31,7 +31,7 @@ const (
 
 func TestKilledNodeCostsNothing(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the compose cluster: scripts/smoke")
+		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
 	t.Logf("seed %d", *seed)
 	random := rand.NewChaCha8([32]byte{byte(*seed), byte(*seed >> 8), byte(*seed >> 16), byte(*seed >> 24)})
@@ -85,7 +85,7 @@ func TestKilledNodeCostsNothing(t *testing.T) {
 // Whoever may ask the engine about a container learns no secret by that.
 func TestTheEngineKnowsNoSecret(t *testing.T) {
 	if !*smoke {
-		t.Skip("needs the compose cluster: scripts/smoke")
+		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
 	known := docker(t, "inspect", container(t, 1))
 	for _, name := range []string{"secret_access_key", "cluster_secret", "sealing_keys", "admin_token", "read_token", "metrics_token"} {
@@ -108,6 +108,11 @@ func openCluster(t *testing.T) map[int]*qsclient.Client {
 			env[name] = value
 		}
 	}
+	t.Cleanup(func() {
+		for node := 1; t.Failed() && node <= nodes; node++ {
+			t.Logf("node%d:\n%s", node, docker(t, "logs", "--tail", "50", container(t, node)))
+		}
+	})
 	clients := map[int]*qsclient.Client{}
 	for node := 1; node <= nodes; node++ {
 		clients[node] = &qsclient.Client{
@@ -172,15 +177,15 @@ func docker(t *testing.T, args ...string) string {
 // waitHealthy waits until a container's own health check passes.
 func waitHealthy(t *testing.T, container string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), healthTimeout)
-	defer cancel()
-	poll := time.NewTicker(200 * time.Millisecond)
-	defer poll.Stop()
-	for docker(t, "inspect", "--format", "{{.State.Health.Status}}", container) != "healthy" {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("container %s not healthy after %s\n%s", container, healthTimeout, docker(t, "logs", "--tail", "50", container))
-		case <-poll.C:
-		}
+	awaitContainer(t, container, "healthy", func() bool {
+		return docker(t, "inspect", "--format", "{{.State.Health.Status}}", container) == "healthy"
+	})
+}
+
+// awaitContainer waits for a state of a container, and prints its log if it does not get there.
+func awaitContainer(t *testing.T, container, state string, ok func() bool) {
+	t.Helper()
+	if err := testwait.Poll(healthTimeout, testwait.True(ok)); err != nil {
+		t.Fatalf("container %s is not %s: %v\n%s", container, state, err, docker(t, "logs", "--tail", "50", container))
 	}
 }

@@ -37,15 +37,15 @@ func (c accessSession) call(route, body string) response {
 func (c accessSession) want(status int, route, body string) response {
 	c.site.T.Helper()
 	r := c.call(route, body)
-	if r.status != status {
-		c.site.T.Fatalf("%s %s: %d %s; want %d", route, body, r.status, r.body, status)
+	if r.Status != status {
+		c.site.T.Fatalf("%s %s: %d %s; want %d", route, body, r.Status, r.Body, status)
 	}
 	return r
 }
 
 func (c accessSession) decode(route, body string, v any) {
 	c.site.T.Helper()
-	c.site.Must(json.Unmarshal([]byte(c.want(http.StatusOK, route, body).body), v))
+	c.site.Must(json.Unmarshal([]byte(c.want(http.StatusOK, route, body).Body), v))
 }
 
 // accessUser creates a user whose policy allows one action, and returns its key.
@@ -115,11 +115,11 @@ func TestAccessRoutesNeedTheirAction(t *testing.T) {
 				want = []int{http.StatusForbidden}
 			}
 			r := c.call(m[1]+" /admin"+m[2], "")
-			if strings.Contains(r.body, `"bucket_not_found"`) { // how some routes refuse an empty name
-				r.status = http.StatusBadRequest
+			if strings.Contains(r.Body, `"bucket_not_found"`) { // how some routes refuse an empty name
+				r.Status = http.StatusBadRequest
 			}
-			if !slices.Contains(want, r.status) {
-				t.Errorf("%s: %s %s: %d %.200s; want %d", name, m[1], m[2], r.status, r.body, want)
+			if !slices.Contains(want, r.Status) {
+				t.Errorf("%s: %s %s: %d %.200s; want %d", name, m[1], m[2], r.Status, r.Body, want)
 			}
 		}
 	}
@@ -137,8 +137,8 @@ func TestAccessToOwnKeysOnly(t *testing.T) {
 
 	var made admin.NewKey
 	alice.decode("POST /admin/v1/keys/create", `{"bucket":"photos"}`, &made)
-	if r := s.s3As(accessKey{made.ID, made.Secret}, "GET", "/photos", ""); made.User != "usr-alice" || r.status != http.StatusForbidden {
-		t.Errorf("a key for root's bucket belongs to %s, and lists it with status %d", made.User, r.status)
+	if r := s.s3As(accessKey{made.ID, made.Secret}, "GET", "/photos", ""); made.User != "usr-alice" || r.Status != http.StatusForbidden {
+		t.Errorf("a key for root's bucket belongs to %s, and lists it with status %d", made.User, r.Status)
 	}
 	alice.want(http.StatusForbidden, "POST /admin/v1/keys/create", `{"user":"usr-root"}`)
 	alice.want(http.StatusForbidden, "POST /admin/v1/keys/create", `{"id":"chosen","secret":"0123456789abcdef"}`)
@@ -152,8 +152,8 @@ func TestAccessToOwnKeysOnly(t *testing.T) {
 	for _, route := range []string{"POST /admin/v1/key?disabled=true&id=", "DELETE /admin/v1/key?id="} {
 		absent := alice.want(http.StatusNotFound, route+"absent", "")
 		for _, id := range []string{other.id, rootKey.id} {
-			if r := alice.want(http.StatusNotFound, route+id, ""); r.body != absent.body {
-				t.Errorf("%s%s reveals that the key exists: %s", route, id, r.body)
+			if r := alice.want(http.StatusNotFound, route+id, ""); r.Body != absent.Body {
+				t.Errorf("%s%s reveals that the key exists: %s", route, id, r.Body)
 			}
 		}
 		alice.want(http.StatusBadRequest, route+other.id+"&id="+made.ID, "")

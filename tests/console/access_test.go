@@ -52,8 +52,8 @@ func (b *browser) accessConfirm(button string) {
 func (b *browser) accessAwaitStatus(s *site, status int, key accessKey, method, target string) {
 	b.t.Helper()
 	var r response
-	b.until(func() bool { r = s.s3As(key, method, target, ""); return r.status == status },
-		func() string { return fmt.Sprintf("%s %s: %d %s; want %d", method, target, r.status, r.body, status) })
+	b.until(func() bool { r = s.s3As(key, method, target, ""); return r.Status == status },
+		func() string { return fmt.Sprintf("%s %s: %d %s; want %d", method, target, r.Status, r.Body, status) })
 }
 
 func accessReadOnlyKey(b *browser, s *site) {
@@ -74,13 +74,13 @@ func accessReadOnlyKey(b *browser, s *site) {
 	b.awaitText("photos/2030/", "15 Jun 2099")
 	b.checkView("access-keys")
 
-	if r := s.s3As(key, "GET", "/photos/2030/cat.jpg", ""); r.body != "meow" {
-		b.t.Errorf("the key cannot read: %d %s", r.status, r.body)
+	if r := s.s3As(key, "GET", "/photos/2030/cat.jpg", ""); r.Body != "meow" {
+		b.t.Errorf("the key cannot read: %d %s", r.Status, r.Body)
 	}
 	for _, request := range []string{"PUT /photos/2030/cat.jpg", "DELETE /photos/2030/cat.jpg", "GET /photos/private.txt"} {
 		method, target, _ := strings.Cut(request, " ")
-		if r := s.s3As(key, method, target, ""); r.status != http.StatusForbidden {
-			b.t.Errorf("%s: %d, want 403", request, r.status)
+		if r := s.s3As(key, method, target, ""); r.Status != http.StatusForbidden {
+			b.t.Errorf("%s: %d, want 403", request, r.Status)
 		}
 	}
 

@@ -16,6 +16,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // patience bounds every wait; it is no claim about speed.
@@ -76,12 +79,12 @@ func startBrowser(t testing.TB) *browser {
 		"--host-resolver-rules=MAP "+consoleHost+" 127.0.0.1, MAP *."+websiteDomain+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank")
 	cmd.Env = append(os.Environ(), "HOME="+profile, "TMPDIR="+profile)
 	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{reads, writes}, &syscall.SysProcAttr{Setpgid: true}
-	b.must(cmd.Start())
+	chromium := testprocess.Spawn(t, cmd, testprocess.Options{Log: os.DevNull})
 	reads.Close()
 	writes.Close()
 	t.Cleanup(func() {
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		cmd.Wait()
+		chromium.Wait()
 		to.Close()
 		from.Close()
 		os.RemoveAll(profile)
@@ -249,11 +252,11 @@ func js(format string, values ...any) string {
 // until waits until a condition holds. A failure shows what was expected and the text of the page.
 func (b *browser) until(done func() bool, expected func() string) {
 	b.t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) || len(b.complaints) > 0 {
-			b.screenshot("failed-" + strings.ReplaceAll(b.t.Name(), "/", "-"))
-			b.t.Fatalf("%s; complaints: %q; the page at %s:\n%s", expected(), b.complaints, b.eval("location.href"), b.text())
-		}
+	reached := false
+	err := testwait.Poll(patience, testwait.True(func() bool { reached = done(); return reached || len(b.complaints) > 0 }))
+	if err != nil || !reached {
+		b.screenshot("failed-" + strings.ReplaceAll(b.t.Name(), "/", "-"))
+		b.t.Fatalf("%s; complaints: %q; the page at %s:\n%s", expected(), b.complaints, b.eval("location.href"), b.text())
 	}
 }
 

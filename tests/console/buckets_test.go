@@ -59,8 +59,8 @@ func TestBucketList(t *testing.T) {
 			}
 			b.click("Create bucket")
 			b.await(js("location.hash === %s", "#/objects?bucket="+c.bucket))
-			if r := s.s3As(owner, "GET", "/"+c.bucket+"?"+c.setting, ""); !strings.Contains(r.body, ">Enabled<") {
-				b.t.Errorf("%s of %s: %s", c.setting, c.bucket, r.body)
+			if r := s.s3As(owner, "GET", "/"+c.bucket+"?"+c.setting, ""); !strings.Contains(r.Body, ">Enabled<") {
+				b.t.Errorf("%s of %s: %s", c.setting, c.bucket, r.Body)
 			}
 			b.goTo("#/buckets")
 			b.awaitText(c.bucket + " 0 0 B")
@@ -86,7 +86,7 @@ func TestBucketSummaries(t *testing.T) {
 	get := func(key accessKey, query string) response {
 		var session struct{ Token string }
 		r := s.fetch("POST", s.console(1)+"api/session", js(`{"access_key":%s,"secret_key":%s}`, key.id, key.secret), "Content-Type", "application/json")
-		s.Must(json.Unmarshal([]byte(r.body), &session))
+		s.Must(json.Unmarshal([]byte(r.Body), &session))
 		return s.fetch("GET", s.console(1)+"api/buckets?"+query, "", "Authorization", "Bearer "+session.Token)
 	}
 	scoped := func(prefix string) accessKey {
@@ -108,7 +108,7 @@ func TestBucketSummaries(t *testing.T) {
 				Usage  *struct{ Bytes int }
 			}
 		}
-		s.Must(json.Unmarshal([]byte(get(c.key, "bucket=open&bucket=blocked&bucket=missing&bucket=%2F&bucket=shared&bucket=denied").body), &list))
+		s.Must(json.Unmarshal([]byte(get(c.key, "bucket=open&bucket=blocked&bucket=missing&bucket=%2F&bucket=shared&bucket=denied").Body), &list))
 		var got []string
 		for _, b := range list.Buckets {
 			if b.Public != nil {
@@ -124,8 +124,8 @@ func TestBucketSummaries(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"", "bucket=open&prefix=a", strings.Repeat("bucket=open&", 101)} {
-		if r := get(rootKey, query); r.status != 400 {
-			t.Errorf("the query %.40q: %d %s", query, r.status, r.body)
+		if r := get(rootKey, query); r.Status != 400 {
+			t.Errorf("the query %.40q: %d %s", query, r.Status, r.Body)
 		}
 	}
 }

@@ -28,8 +28,8 @@ func TestHistoryAndRestore(t *testing.T) {
 	expect := func(contents map[string]string) {
 		t.Helper()
 		for key, want := range contents {
-			if r := s.s3As(rootKey, "GET", "/work/"+key, ""); r.body != want && (want != "" || r.status != http.StatusNotFound) {
-				t.Fatalf("%s: %d %q, want %q", key, r.status, r.body, want)
+			if r := s.s3As(rootKey, "GET", "/work/"+key, ""); r.Body != want && (want != "" || r.Status != http.StatusNotFound) {
+				t.Fatalf("%s: %d %q, want %q", key, r.Status, r.Body, want)
 			}
 		}
 	}

@@ -161,7 +161,7 @@ func moveToOtherBucket(b *browser, s *site) {
 	b.awaitText("Copied 1 object")
 	send("a", "Move", "/")
 	b.awaitRows(2)
-	h := s.s3As(rootKey, "GET", "/there/a", "").header
+	h := s.s3As(rootKey, "GET", "/there/a", "").Header
 	if h.Get("X-Amz-Storage-Class") != "STANDARD_IA" || h.Get("X-Amz-Meta-By") != "ops" || h.Get("X-Amz-Tagging-Count") != "1" {
 		b.t.Errorf("the moved object has the headers %v", h)
 	}

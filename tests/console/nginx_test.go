@@ -8,8 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/node"
 )
 
@@ -59,12 +61,8 @@ func (s *site) startNginx(upstream string) string {
 	s.Must(os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, address, proxyPath, upstream), 0o600))
 	cmd := exec.Command(program, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
 	// nginx inherits the socket, so no other test can take its port.
-	cmd.Env, cmd.ExtraFiles, cmd.Stderr = []string{"NGINX=3;"}, []*os.File{socket}, s.T.Output()
-	s.Must(cmd.Start())
-	s.T.Cleanup(func() {
-		cmd.Process.Signal(os.Interrupt)
-		cmd.Wait()
-	})
+	cmd.Env, cmd.ExtraFiles = []string{"NGINX=3;"}, []*os.File{socket}
+	testprocess.Spawn(s.T, cmd, testprocess.Options{StopBy: syscall.SIGINT})
 	return "http://" + strings.Replace(address, "127.0.0.1", consoleHost, 1) + proxyPath
 }
 

@@ -190,6 +190,6 @@ func objectsLimitedKeys(b *browser, s *site) {
 	b.signIn(s.console(1)+objectsRoute("shared", "prefix", "inbox/"), writer)
 	b.awaitText("You cannot list this folder")
 	b.pickFiles("Upload files", file)
-	b.until(func() bool { return s.s3As(rootKey, "GET", "/shared/inbox/note.txt", "").status == http.StatusOK },
+	b.until(func() bool { return s.s3As(rootKey, "GET", "/shared/inbox/note.txt", "").Status == http.StatusOK },
 		func() string { return "a key that can only write uploads nothing" })
 }

@@ -85,7 +85,7 @@ func combinedEncrypted(b *browser, s *site) {
 	b.fill("Bucket", "plain")
 	b.click("Move")
 	b.awaitText("Moved 1 object")
-	if got := s.s3As(rootKey, "GET", "/plain/secret", "").header.Get(encryption); got != "AES256" {
+	if got := s.s3As(rootKey, "GET", "/plain/secret", "").Header.Get(encryption); got != "AES256" {
 		b.t.Errorf("the moved object has the encryption %q", got)
 	}
 }

@@ -110,7 +110,7 @@ func TestZIPAndPDFAndPublicURL(t *testing.T) {
 		if !slices.Contains(b.requests, pdfViewer+"index.html") {
 			b.t.Error("the PDF is not in the viewer's origin")
 		}
-		if address := b.copied(func() { b.click("Copy public URL") }); s.fetch("GET", address, "").body != greenPDF {
+		if address := b.copied(func() { b.click("Copy public URL") }); s.fetch("GET", address, "").Body != greenPDF {
 			b.t.Errorf("%s does not serve the object", address)
 		}
 	})

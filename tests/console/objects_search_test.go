@@ -64,7 +64,7 @@ func sortWholeFolder(b *browser, s *site) {
 	b.reload()
 	b.awaitFirstNames("dir/", "y-largest", "x-oldest", "998.log")
 
-	modified := func(key string) string { return s.s3As(rootKey, "HEAD", "/many/"+key, "").header.Get("Last-Modified") }
+	modified := func(key string) string { return s.s3As(rootKey, "HEAD", "/many/"+key, "").Header.Get("Last-Modified") }
 	s.Eventually("an object is newer than all others", func() bool {
 		s.s3("PUT", "/many/dir/a.log", "1")
 		s.s3("PUT", "/many/500.log", "")

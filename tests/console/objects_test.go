@@ -91,8 +91,8 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 			b.click("Create link")
 			b.awaitText("The link expires on")
 			link := b.copied(func() { b.click("Copy link") })
-			if got := s.fetch("GET", link, ""); got.body != picture {
-				b.t.Errorf("%s: status %d, %d bytes", link, got.status, len(got.body))
+			if got := s.fetch("GET", link, ""); got.Body != picture {
+				b.t.Errorf("%s: status %d, %d bytes", link, got.Status, len(got.Body))
 			}
 			b.click("Done")
 			b.awaitDialogs(1)
@@ -102,8 +102,8 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 			b.confirm("Delete 1 object (", "Delete")
 			b.awaitDialogs(0)
 			b.awaitText("This bucket is empty")
-			if got := s.fetch("GET", link, ""); got.status < 400 {
-				b.t.Errorf("the link to a deleted object returns %d", got.status)
+			if got := s.fetch("GET", link, ""); got.Status < 400 {
+				b.t.Errorf("the link to a deleted object returns %d", got.Status)
 			}
 
 			b.click("Show deleted")

@@ -105,7 +105,7 @@ func objectsCopyInParts(b *browser, s *site) {
 		"X-Amz-Meta-City", "Zürich", "X-Amz-Storage-Class", "STANDARD_IA", "X-Amz-Server-Side-Encryption", "AES256",
 		"X-Amz-Checksum-Crc32", base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE([]byte(content)))),
 	}
-	id := s.s3As(rootKey, "PUT", "/large/data", content, append(kept, "X-Amz-Tagging", "a=b%20%2Bc")...).header.Get("X-Amz-Version-Id")
+	id := s.s3As(rootKey, "PUT", "/large/data", content, append(kept, "X-Amz-Tagging", "a=b%20%2Bc")...).Header.Get("X-Amz-Version-Id")
 	s.s3("DELETE", "/large/data", "")
 	restore := js(`import('./views/objects/copy.js').then(m => m.copyInParts({bucket: 'large', key: 'data', versionId: %s},
 		{bucket: 'large', key: 'data'}, 4 << 20, {condition: {'If-None-Match': '*'}})).then(() => 'restored', error => error.code ?? String(error))`, id)
@@ -115,11 +115,11 @@ func objectsCopyInParts(b *browser, s *site) {
 		}
 	}
 	got := s.s3As(rootKey, "GET", "/large/data", "", "X-Amz-Checksum-Mode", "ENABLED")
-	if got.body != content || !strings.HasSuffix(got.header.Get("ETag"), `-2"`) {
-		b.t.Errorf("the copy has %d bytes and the ETag %s", len(got.body), got.header.Get("ETag"))
+	if got.Body != content || !strings.HasSuffix(got.Header.Get("ETag"), `-2"`) {
+		b.t.Errorf("the copy has %d bytes and the ETag %s", len(got.Body), got.Header.Get("ETag"))
 	}
 	for i := 0; i < len(kept); i += 2 {
-		if value := got.header.Get(kept[i]); value != kept[i+1] {
+		if value := got.Header.Get(kept[i]); value != kept[i+1] {
 			b.t.Errorf("%s is %q, want %q", kept[i], value, kept[i+1])
 		}
 	}
@@ -146,7 +146,7 @@ func objectsLock(b *browser, s *site) {
 	b.awaitText("Deleted 1 version. 1 version could not be deleted.", "legal hold")
 	b.checkView("objects-failures")
 	objectsExpect(s, "/vault/ledger.csv", "1,2")
-	if got := s.s3As(rootKey, "GET", "/vault/free", ""); got.status != http.StatusNotFound {
-		b.t.Errorf("the object without a lock returns %d", got.status)
+	if got := s.s3As(rootKey, "GET", "/vault/free", ""); got.Status != http.StatusNotFound {
+		b.t.Errorf("the object without a lock returns %d", got.Status)
 	}
 }

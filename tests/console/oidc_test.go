@@ -141,7 +141,7 @@ func TestSingleSignOn(t *testing.T) {
 		c := tabSession(b)
 		c.want(http.StatusOK, "POST /admin/v1/users/create", `{"id":"usr-dave","name":"dave"}`)
 		s.Eventually("the audit record names the subject", func() bool {
-			return strings.Contains(c.want(http.StatusOK, "GET /admin/v1/events", "").body, "u-3")
+			return strings.Contains(c.want(http.StatusOK, "GET /admin/v1/events", "").Body, "u-3")
 		})
 		b.click("Sign out")
 	})
@@ -187,6 +187,6 @@ func TestFailedSingleSignOnsAreLimited(t *testing.T) {
 	c.want(http.StatusForbidden, "POST /oidc/finish", `{"pending":"damaged"}`)
 	wrongState := fmt.Sprintf(`{"pending":%q,"callback":{"provider":"sso","state":"x","code":"x"}}`, started.Pending)
 	c.want(http.StatusForbidden, "POST /oidc/finish", wrongState)
-	s.Eventually("the address is limited", func() bool { return c.call("POST /oidc/finish", wrongState).status == http.StatusTooManyRequests })
+	s.Eventually("the address is limited", func() bool { return c.call("POST /oidc/finish", wrongState).Status == http.StatusTooManyRequests })
 	s.accessSignIn(rootKey) // keys have a limit of their own
 }

@@ -17,14 +17,14 @@ func TestBehindProxy(t *testing.T) {
 
 	for name, address := range map[string]string{"removed": s.console(1), "kept": s.startNginx("http://" + s.Addrs(1).Console)} {
 		b.run("the path is "+name, func(b *browser) {
-			if r := s.do(s.request("GET", strings.Replace(address, consoleHost, "127.0.0.1", 1), "", nil)); r.status != http.StatusUnauthorized {
-				b.t.Fatalf("without the password: status %d", r.status)
+			if r := s.do(s.request("GET", strings.Replace(address, consoleHost, "127.0.0.1", 1), "", nil)); r.Status != http.StatusUnauthorized {
+				b.t.Fatalf("without the password: status %d", r.Status)
 			}
 			b.signIn(address+objectsRoute("docs", "prefix", name+"/"), accessKey{rootKey.id, rootKey.secret + " "})
 			b.pickFiles("Upload files", b.randomFile("file.bin", 100))
 			b.await("!!document.querySelector('main table')?.innerText.includes('file.bin')")
 			_, content := b.download(func() { b.click("Download file.bin") })
-			if r := s.s3As(rootKey, "GET", "/docs/"+name+"/file.bin", ""); r.body != string(content) || r.header.Get("Cache-Control") != "" {
+			if r := s.s3As(rootKey, "GET", "/docs/"+name+"/file.bin", ""); r.Body != string(content) || r.Header.Get("Cache-Control") != "" {
 				b.t.Errorf("downloaded %q, stored %+v", content, r)
 			}
 		})

@@ -17,7 +17,7 @@ var readmeTraffic = flag.Duration("readme-traffic", 0, "retake the README's scre
 // TestReadmeScreenshot writes docs/console/cluster.png. The nodes report the real size of the disk that they share.
 func TestReadmeScreenshot(t *testing.T) {
 	if *readmeTraffic == 0 {
-		t.Skip("run make screenshot")
+		t.Skip("opt-in: run it with make screenshot")
 	}
 	file, err := filepath.Abs("../../docs/console/cluster.png")
 	if err != nil {

@@ -61,7 +61,7 @@ func (p settingsPage) submit(name string) {
 }
 
 func (p settingsPage) stored(setting string) string {
-	return p.s.s3As(rootKey, "GET", "/"+p.bucket+"?"+setting, "").body
+	return p.s.s3As(rootKey, "GET", "/"+p.bucket+"?"+setting, "").Body
 }
 
 func (p settingsPage) store(setting, document string) {
@@ -108,8 +108,8 @@ func (p settingsPage) testUsage() {
 	p.submit("Save quota")
 	p.awaitText("3 KiB of 3.5 KiB", "2 of 1,000")
 	p.checkView("settings-general")
-	if r := p.s.s3As(rootKey, "PUT", "/usage/b", strings.Repeat("x", 513)); !strings.Contains(r.body, "QuotaExceeded") {
-		p.t.Errorf("a write beyond the quota: %d %s", r.status, r.body)
+	if r := p.s.s3As(rootKey, "PUT", "/usage/b", strings.Repeat("x", 513)); !strings.Contains(r.Body, "QuotaExceeded") {
+		p.t.Errorf("a write beyond the quota: %d %s", r.Status, r.Body)
 	}
 	p.click("Edit quota")
 	p.fill("Size limit", "")
@@ -143,7 +143,7 @@ func (p settingsPage) testProtection() {
 	for _, step := range [][2]string{{"Enable encryption", "AES256"}, {"Disable encryption", ""}} {
 		p.click(step[0])
 		p.submit(step[0])
-		if got := p.s.s3As(rootKey, "PUT", "/protection/a", "text").header.Get("X-Amz-Server-Side-Encryption"); got != step[1] {
+		if got := p.s.s3As(rootKey, "PUT", "/protection/a", "text").Header.Get("X-Amz-Server-Side-Encryption"); got != step[1] {
 			p.t.Errorf("after %q, a new object has the encryption %q", step[0], got)
 		}
 	}
@@ -175,7 +175,7 @@ func (p settingsPage) anonymous(all []string, want ...string) {
 	p.until(func() bool {
 		got = nil
 		for _, key := range all {
-			if p.s.s3As(accessKey{}, "GET", objectPath(p.bucket, key), "").status == 200 {
+			if p.s.s3As(accessKey{}, "GET", objectPath(p.bucket, key), "").Status == 200 {
 				got = append(got, key)
 			}
 		}
@@ -207,8 +207,8 @@ func (p settingsPage) testPublic() {
 	p.awaitText(odd, "1 other statement")
 	p.checkView("settings-public")
 	address := p.copied(func() { p.click("Copy the URL of " + odd) })
-	if r := p.s.fetch("GET", address+"1", ""); r.body != "text" {
-		p.t.Errorf("GET %s1: %d %s", address, r.status, r.body)
+	if r := p.s.fetch("GET", address+"1", ""); r.Body != "text" {
+		p.t.Errorf("GET %s1: %d %s", address, r.Status, r.Body)
 	}
 	p.click("Add public access")
 	p.checkView("settings-make-public")
@@ -241,7 +241,7 @@ func (p settingsPage) testPublic() {
 	p.awaitText("cannot edit the bucket policy", "gives anonymous clients access")
 
 	p.bucket = "downloads"
-	if got := p.s.s3As(rootKey, "GET", "/downloads?policy", "").header.Get("X-Partstore-Setting-Format"); got != "legacy" {
+	if got := p.s.s3As(rootKey, "GET", "/downloads?policy", "").Header.Get("X-Partstore-Setting-Format"); got != "legacy" {
 		p.t.Errorf("a policy in the old format has the format %q", got)
 	}
 	p.show("public")
@@ -303,7 +303,7 @@ func (p settingsPage) testCORS() {
 	p.awaitText(settingsMarkup, "GET, HEAD, PUT")
 	p.checkView("settings-cors")
 	p.until(func() bool {
-		return p.s.s3As(accessKey{}, "OPTIONS", "/cors/a", "", "Origin", "https://a.example.org", "Access-Control-Request-Method", "PUT").status == 200
+		return p.s.s3As(accessKey{}, "OPTIONS", "/cors/a", "", "Origin", "https://a.example.org", "Access-Control-Request-Method", "PUT").Status == 200
 	}, func() string { return "the preflight request is refused" })
 
 	before := p.stored("cors")
@@ -337,7 +337,7 @@ func (p settingsPage) testLifecycle() {
 	p.fill("Rule name", "logs")
 	p.submit("Save rule")
 	p.expect("lifecycle", advanced, "<Prefix>logs &amp; &lt;img", "<Days>30<", "<NoncurrentDays>7<", "<NewerNoncurrentVersions>3<", "<DaysAfterInitiation>2<")
-	if got := p.s.s3As(rootKey, "GET", "/lifecycle?lifecycle", "").header.Get(sizeHeader); got != "varies_by_storage_class" {
+	if got := p.s.s3As(rootKey, "GET", "/lifecycle?lifecycle", "").Header.Get(sizeHeader); got != "varies_by_storage_class" {
 		p.t.Errorf("%s is now %q", sizeHeader, got)
 	}
 	p.awaitText("logs & "+settingsMarkup, "Deleted after 7 days, except the newest 3", "edited as XML")

@@ -6,19 +6,18 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // accessKey is an access key with its secret.
 type accessKey struct{ id, secret string }
 
-var rootKey = accessKey{"test-key", "test-secret"}
+var rootKey = accessKey{testcluster.AccessKeyID, testcluster.SecretAccessKey}
 
 // site is a real cluster, with clients of node 1 to set up and verify what the browser does.
 type site struct {
@@ -35,9 +34,7 @@ func startSite(t testing.TB, nodes int, configure ...func(*node.Config)) *site {
 		scheme = layout.Scheme{Data: 4, Parity: 2}
 	}
 	c := testcluster.Start(t, nodes, scheme, configure...)
-	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
-	return &site{Cluster: c, admin: client}
+	return &site{Cluster: c, admin: c.Admin(1)}
 }
 
 // newUser creates a user with these policies, and returns its key.
@@ -55,12 +52,7 @@ func (s *site) newKey(request admin.KeyRequest) accessKey {
 	return accessKey{key.ID, key.Secret}
 }
 
-// response is an HTTP response that has been read.
-type response struct {
-	status int
-	header http.Header
-	body   string
-}
+type response = testnodes.Response
 
 // objectPath returns the escaped path of an object.
 func objectPath(bucket, key string) string {
@@ -71,21 +63,17 @@ func objectPath(bucket, key string) string {
 // The target is an escaped path with its query. Headers alternate between names and values.
 func (s *site) s3(method, target, body string, headers ...string) string {
 	s.T.Helper()
-	r := s.s3As(rootKey, method, target, body, headers...)
-	if r.status >= 300 {
-		s.T.Fatalf("%s %s: %d %s", method, target, r.status, r.body)
-	}
-	return r.body
+	r, err := s.S3(1).OK(s.T.Context(), method, target, body, headers...)
+	s.Must(err)
+	return r.Body
 }
 
 // s3As is s3 for any key and any result. The zero key is anonymous.
 func (s *site) s3As(key accessKey, method, target, body string, headers ...string) response {
 	s.T.Helper()
-	r := s.request(method, "http://"+s.Addrs(1).S3+target, body, headers)
-	if key != (accessKey{}) {
-		signature.Signer{AccessKeyID: key.id, Secret: key.secret, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	}
-	return s.do(r)
+	r, err := s.S3(1).As(key.id, key.secret).Do(s.T.Context(), method, target, body, headers...)
+	s.Must(err)
+	return r
 }
 
 // fetch sends an unsigned request to a URL, which may use consoleHost.
@@ -114,7 +102,7 @@ func (s *site) do(r *http.Request) response {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	s.Must(err)
-	return response{resp.StatusCode, resp.Header, string(body)}
+	return response{Status: resp.StatusCode, Header: resp.Header, Body: string(body)}
 }
 
 // signIn opens a console URL, which may have a route, and signs in through the form. It replaces any

@@ -39,7 +39,7 @@ func TestUpload(t *testing.T) {
 		{"session", uploadTest.endedSession}, {"lost", uploadTest.lostResponses}, {"tabs", uploadTest.twoTabs},
 	} {
 		b.run(test.name, func(b *browser) {
-			u := uploadTest{b, s, uploadTarget{b, "http://" + s.Addrs(1).S3, rootKey, test.name + "/"}}
+			u := uploadTest{b, s, uploadTarget{b, s.S3(1), test.name + "/"}}
 			b.blockParts()
 			b.eval("localStorage.clear()")
 			b.signIn(s.console(1)+u.route(), rootKey)
@@ -103,7 +103,7 @@ func (u uploadTest) folders() {
 	for name, content := range files {
 		u.expectText("site/"+name, content)
 	}
-	if got := u.site.s3As(rootKey, "HEAD", "/files/folders/site/index.html", "").header.Get("Content-Type"); got != "text/html" {
+	if got := u.site.s3As(rootKey, "HEAD", "/files/folders/site/index.html", "").Header.Get("Content-Type"); got != "text/html" {
 		u.t.Errorf("index.html has the type %q", got)
 	}
 

@@ -7,15 +7,13 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/testnodes"
 )
 
 const uploadPartSize = 16 << 20
@@ -62,26 +60,16 @@ func (b *browser) partsRequested(n int) (numbers []int) {
 
 // uploadTarget looks at the bucket "files" through the S3 API, to see what the console has stored.
 type uploadTarget struct {
-	b        *browser
-	endpoint string
-	key      accessKey
-	prefix   string // of the multipart uploads that belong to the test
+	b      *browser
+	client testnodes.S3
+	prefix string // of the multipart uploads that belong to the test
 }
 
-func (u uploadTarget) do(method, target string, body io.Writer) {
+func (u uploadTarget) do(method, target string, header ...string) response {
 	u.b.t.Helper()
-	r, err := http.NewRequestWithContext(u.b.t.Context(), method, u.endpoint+target, nil)
+	r, err := u.client.OK(u.b.t.Context(), method, target, "", header...)
 	u.b.must(err)
-	r.Close = true // the node may be restarted before the next request
-	signature.Signer{AccessKeyID: u.key.id, Secret: u.key.secret, Region: "us-east-1"}.Sign(r, signature.UnsignedPayload, time.Now())
-	resp, err := http.DefaultClient.Do(r)
-	u.b.must(err)
-	defer resp.Body.Close()
-	if resp.StatusCode >= 300 {
-		u.b.t.Fatalf("%s %s: %s", method, target, resp.Status)
-	}
-	_, err = io.Copy(body, resp.Body)
-	u.b.must(err)
+	return r
 }
 
 type uploadListing struct {
@@ -92,9 +80,7 @@ type uploadListing struct {
 
 func (u uploadTarget) list(target string) (l uploadListing) {
 	u.b.t.Helper()
-	var body bytes.Buffer
-	u.do("GET", target, &body)
-	u.b.must(xml.Unmarshal(body.Bytes(), &l))
+	u.b.must(xml.Unmarshal([]byte(u.do("GET", target).Body), &l))
 	return l
 }
 
@@ -130,7 +116,11 @@ func (u uploadTarget) expectFile(key, path string) {
 	got, want := sha256.New(), sha256.New()
 	_, err = io.Copy(want, f)
 	u.b.must(err)
-	u.do("GET", objectPath("files", key), got)
+	size, err := strconv.Atoi(u.do("HEAD", objectPath("files", key)).Header.Get("Content-Length"))
+	u.b.must(err)
+	for at := 0; at < size; at += uploadPartSize { // the whole object may not fit in memory
+		io.WriteString(got, u.do("GET", objectPath("files", key), "Range", fmt.Sprintf("bytes=%d-%d", at, at+uploadPartSize-1)).Body)
+	}
 	if !bytes.Equal(got.Sum(nil), want.Sum(nil)) {
 		u.b.t.Errorf("the object %q differs from %s", key, path)
 	}

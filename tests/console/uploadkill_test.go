@@ -1,47 +1,27 @@
 package console
 
 import (
-	"context"
 	"flag"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/ports"
+	"github.com/partstore/partstore/internal/testprocess"
 )
 
 var uploadMiB = flag.Int("upload-mib", 256, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")
 
 // startPartdProcesses starts six partd processes with 4+2, and returns them with the console URL of node 1.
-func startPartdProcesses(b *browser) (*processes.Cluster, string) {
-	t := b.t
-	partd := testbin.Path(t, "partd")
-	// The port must stay free while its node restarts, so it is below the range of outgoing connections.
-	var port int
-	for port = 21000; ; port++ {
-		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			l.Close()
-			break
-		} else if port == 22000 {
-			t.Fatal(err)
-		}
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	cluster, err := processes.Start(ctx, processes.Config{
-		Partd: partd, Dir: t.TempDir(), Env: []string{"PARTSTORE_SCHEME=4+2"},
-		Own: func(i int) []string {
-			if i > 1 {
-				return []string{"PARTSTORE_CONSOLE_LISTEN=off"}
-			}
-			return []string{fmt.Sprintf("PARTSTORE_CONSOLE_LISTEN=127.0.0.1:%d", port)}
-		},
-	})
+func startPartdProcesses(b *browser) (*testprocess.Cluster, string) {
+	var pool ports.Pool
+	b.t.Cleanup(func() { pool.Close() })
+	port, err := pool.Take()
 	b.must(err)
-	t.Cleanup(func() { cluster.Close() })
+	cluster := testprocess.Start(b.t, testprocess.Config{
+		Env: []string{"PARTSTORE_SCHEME=4+2"},
+		Own: func(i int) []string { return map[int][]string{1: {"PARTSTORE_CONSOLE_LISTEN=" + ports.Addr(port)}}[i] },
+	})
 	return cluster, fmt.Sprintf("http://%s:%d/", consoleHost, port)
 }
 
@@ -50,8 +30,8 @@ func TestUploadSurvivesReloadAndKilledNodes(t *testing.T) {
 	b := startBrowser(t)
 	cluster, console := startPartdProcesses(b)
 	key := accessKey{cluster.AccessKeyID, cluster.SecretAccessKey}
-	store := uploadTarget{b, cluster.S3(1), key, ""}
-	store.do("PUT", "/files", io.Discard)
+	store := uploadTarget{b, cluster.S3(1), ""}
+	store.do("PUT", "/files")
 	size := int64(*uploadMiB) << 20
 	file, quarter := b.randomFile("big.bin", size), int(size/uploadPartSize/4)
 	stopAfter := func(n int) { b.blockParts(n+1, n+2, n+3) }
@@ -71,15 +51,11 @@ func TestUploadSurvivesReloadAndKilledNodes(t *testing.T) {
 	b.must(cluster.Kill(1))
 	b.awaitText("Retrying")
 	b.must(cluster.Start(1))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	b.must(cluster.WaitReady(ctx))
+	cluster.AwaitReady()
 	store.awaitParts("big.bin", 2*quarter)
 
 	// The second node stays down. It is the leader, unless that serves the console.
-	client, err := cluster.Admin(1)
-	b.must(err)
-	status, err := client.Status(t.Context())
+	status, err := cluster.Status(1)
 	b.must(err)
 	victim := 2
 	for i := 3; i <= cluster.Nodes(); i++ {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -14,12 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/s3/signature"
 )
-
-const uploadKey, uploadSecret = "test-key", "test-secret"
 
 // application is a web site that signs URLs and forms for its page.
 type application struct {
@@ -42,10 +38,10 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, a.presign(method, target, now.Add(-2*time.Hour)))
 	case "/qingstor":
 		const expires = "4000000000"
-		mac := hmac.New(sha256.New, []byte(uploadSecret))
+		mac := hmac.New(sha256.New, []byte(rootKey.secret))
 		io.WriteString(mac, method+"\n\n\n"+expires+"\n"+target)
 		io.WriteString(w, a.qingstor+target+"?"+url.Values{
-			"access_key_id": {uploadKey}, "expires": {expires}, "signature": {base64.StdEncoding.EncodeToString(mac.Sum(nil))},
+			"access_key_id": {rootKey.id}, "expires": {expires}, "signature": {base64.StdEncoding.EncodeToString(mac.Sum(nil))},
 		}.Encode())
 	case "/form":
 		conditions := []any{object{"bucket": target[1:]}, []string{"starts-with", "$key", "forms/"}}
@@ -108,20 +104,12 @@ async function qingstor(bucket) {
 // uploadsFromAnotherOrigin uses a real node from a page on another port: once by a bucket's
 // CORS rules, and once by cors_origins.
 func uploadsFromAnotherOrigin(b *browser) {
-	app := &application{signer: signature.Signer{AccessKeyID: uploadKey, Secret: uploadSecret, Region: "us-east-1"}}
+	app := &application{signer: signature.Signer{AccessKeyID: rootKey.id, Secret: rootKey.secret, Region: "us-east-1"}}
 	site := httptest.NewUnstartedServer(app)
 	defer site.Close()
 	origin := "http://" + site.Listener.Addr().String()
 
-	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
-	defer cancel()
-	store, err := embedded.Start(ctx, embedded.Config{
-		Nodes: 1, Dir: b.t.TempDir(), AccessKeyID: uploadKey, SecretAccessKey: uploadSecret, ClusterSecret: "secret of the tests",
-		Configure: func(_ int, cfg *node.Config) { cfg.CORSOrigins, cfg.RegistryTimeout = []string{origin}, time.Minute },
-	})
-	b.must(err)
-	defer store.Close()
-	b.must(store.WaitReady(ctx))
+	store := startSite(b.t, 1, func(cfg *node.Config) { cfg.CORSOrigins = []string{origin} })
 	app.s3, app.qingstor = "http://"+store.Addrs(1).S3, "http://"+store.Addrs(1).Client
 	site.Start()
 	b.open(site.URL)
@@ -135,7 +123,7 @@ func uploadsFromAnotherOrigin(b *browser) {
 	for _, step := range [][2]string{
 		{"/no-rules"}, {"/own-rules"}, {"/own-rules?cors", rules(origin)}, {"/other-rules"}, {"/other-rules?cors", rules("https://other.test")},
 	} {
-		r, err := http.NewRequestWithContext(ctx, "PUT", app.presign("PUT", step[0], time.Now()), strings.NewReader(step[1]))
+		r, err := http.NewRequestWithContext(b.t.Context(), "PUT", app.presign("PUT", step[0], time.Now()), strings.NewReader(step[1]))
 		b.must(err)
 		resp, err := http.DefaultClient.Do(r)
 		b.must(err)

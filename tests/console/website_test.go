@@ -22,9 +22,7 @@ func serveWebsites(c *node.Config) {
 // website returns what a node reports about the website of a bucket.
 func (s *site) website(node int, bucket string) admin.Website {
 	s.T.Helper()
-	client, err := admin.NewClient("http://"+s.Addrs(node).Admin, "")
-	s.Must(err)
-	w, err := admin.ShowWebsite.Call(s.T.Context(), client, bucket)
+	w, err := admin.ShowWebsite.Call(s.T.Context(), s.Admin(node), bucket)
 	s.Must(err)
 	return w
 }

@@ -45,7 +45,7 @@ func (s *site) useAndMisuseSecrets(t *testing.T) {
 		{check + " --client-tls-key " + bad, "", "invalid"},
 		{check + " --config " + bad, "", "line 1"},
 		{load + secure(s.Endpoint(2)), "", "p99"},
-		{load + secure(s.S3(2)) + " --dialect s3 --secret-access-key " + wrong, "", "403"},
+		{load + secure(s.S3(2).URL) + " --dialect s3 --secret-access-key " + wrong, "", "403"},
 	} {
 		if out := s.run(c.line, slices.Concat(s.env, strings.Fields(c.env))...); !strings.Contains(out, c.says) {
 			t.Errorf("%s does not say %q:\n%s", c.line, c.says, out)
@@ -96,23 +96,31 @@ func (s *site) useQingStor(t *testing.T) {
 //nolint:bodyclose // expect does
 func (s *site) useS3(t *testing.T) {
 	const prefix = "x-amz-server-side-encryption-customer-"
-	put := func(id, secret string, h http.Header) (*http.Response, error) {
-		r, _ := http.NewRequest(http.MethodPut, secure(s.S3(3))+"/photos/by-s3", strings.NewReader("text"))
-		r.Header = h
-		signature.Signer{AccessKeyID: id, Secret: secret, Region: "us-east-1"}.Sign(r, "UNSIGNED-PAYLOAD", time.Now())
-		return s.http.Do(r)
+	client := s.S3(3)
+	client.URL = secure(client.URL)
+	put := func(status int, id, secret string, h http.Header) {
+		t.Helper()
+		var header []string
+		for name := range h {
+			header = append(header, name, h.Get(name))
+		}
+		r, err := client.As(id, secret).Do(t.Context(), http.MethodPut, "/photos/by-s3", "text", header...)
+		must(t, err)
+		if s.hear("PUT /photos/by-s3", fmt.Appendln(nil, r)); r.Status != status {
+			t.Errorf("want status %d: %v", status, r)
+		}
 	}
 	id, secret := s.AccessKeyID, s.SecretAccessKey
-	s.expect(t, 200)(put(id, secret, s.customerKey(prefix, s.secrets["customer key"])))
-	s.expect(t, 400)(put(id, secret, s.customerKey(prefix, "another")))
-	s.expect(t, 403)(put(id, s.secrets["wrong secret"], s.customerKey(prefix, s.secrets["customer key"])))
-	s.expect(t, 403)(put(secret, id, http.Header{}))
-	s.expect(t, 200)(put(id, secret, http.Header{"X-Amz-Server-Side-Encryption": {"AES256"}}))
+	put(200, id, secret, s.customerKey(prefix, s.secrets["customer key"]))
+	put(400, id, secret, s.customerKey(prefix, "another"))
+	put(403, id, s.secrets["wrong secret"], s.customerKey(prefix, s.secrets["customer key"]))
+	put(403, secret, id, http.Header{})
+	put(200, id, secret, http.Header{"X-Amz-Server-Side-Encryption": {"AES256"}})
 
-	r, _ := http.NewRequest(http.MethodGet, secure(s.S3(3))+"/photos/by-s3", nil)
+	r, _ := http.NewRequest(http.MethodGet, client.URL+"/photos/by-s3", nil)
 	signature.Signer{AccessKeyID: id, Secret: secret, Region: "us-east-1"}.Presign(r, time.Hour, time.Now())
 	s.secrets["signature of a link"] = r.URL.Query().Get("X-Amz-Signature")
-	s.expect(t, 200)(s.http.Do(r))
+	s.expect(t, 200)(s.HTTP.Do(r))
 }
 
 // bundle makes a support bundle and returns its files.
@@ -166,7 +174,7 @@ func (s *site) toldNoSecret(t *testing.T) {
 	for _, path := range []string{"/", "/console.js", "/metrics", "/v1/overview", "/v1/nodes", "/v1/events", "/v1/keys", "/debug/pprof/goroutine?debug=2"} {
 		r, _ := http.NewRequest(http.MethodGet, s.AdminURL(2)+path, nil)
 		r.Header.Set("Authorization", "Bearer "+s.secrets["admin_token"])
-		s.expect(t, 200)(s.http.Do(r)) //nolint:bodyclose // expect does
+		s.expect(t, 200)(s.HTTP.Do(r)) //nolint:bodyclose // expect does
 	}
 	for i := 1; i <= s.Nodes(); i++ {
 		log, err := os.ReadFile(s.Log(i))

@@ -18,10 +18,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testbin"
 	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -29,10 +29,9 @@ const patience = 2 * time.Minute // bounds every wait; no claim about speed
 
 // site is a cluster of four processes that has every kind of secret, and logs all it can.
 type site struct {
-	*processes.Cluster
-	dir     string   // has the programs, and is where they run
-	env     []string // of the nodes
-	http    *http.Client
+	*testprocess.Cluster
+	dir     string            // has the programs, and is where they run
+	env     []string          // of the nodes
 	secrets map[string]string // by what they are
 	user    string            // an ID
 
@@ -57,15 +56,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// await calls look until it has nothing to complain of, or patience is at its end.
-func await(look func() error) (err error) {
-	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
-		if err = look(); err == nil || time.Now().After(end) {
-			return err
-		}
-	}
-}
-
 func startSite(t *testing.T) *site {
 	s := &site{dir: t.TempDir(), secrets: map[string]string{}, said: map[string][]byte{}}
 	must(t, testbin.Copy(s.dir))
@@ -76,7 +66,6 @@ func startSite(t *testing.T) *site {
 	must(t, os.WriteFile(tokens, fmt.Appendf(nil, "on-call admin %s\ndesk read %s\n", s.secrets["on-call token"], s.secrets["read token"]), 0o600))
 	pair := testcert.New(t, testcert.Life/2)
 	cert, key := pair.Write(t, s.dir)
-	s.http = &http.Client{Transport: &http.Transport{TLSClientConfig: testcert.Trusting(pair)}, Timeout: patience}
 	s.env = []string{
 		"PARTSTORE_SCHEME=2+2", "PARTSTORE_LOG_LEVEL=debug", "PARTSTORE_ACCESS_LOG=all", "PARTSTORE_HEAL_INTERVAL=2s",
 		"PARTSTORE_ELECTION_TIMEOUT=2s", "PARTSTORE_REGISTRY_TIMEOUT=1m", // a busy machine is no fault
@@ -84,12 +73,8 @@ func startSite(t *testing.T) *site {
 		"PARTSTORE_SEALING_KEYS=" + base64.StdEncoding.EncodeToString([]byte(s.secrets["sealing key"])),
 		"PARTSTORE_CLIENT_TLS_CERT=" + cert, "PARTSTORE_CLIENT_TLS_KEY=" + key, "SSL_CERT_FILE=" + cert, "PARTSTORE_BACKUP_DIR=" + t.TempDir(),
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	var err error
-	s.Cluster, err = processes.Start(ctx, processes.Config{Partd: filepath.Join(s.dir, "partd"), Dir: t.TempDir(), Nodes: 4, Env: s.env})
-	must(t, err)
-	t.Cleanup(func() { s.Close() })
+	s.Cluster = testprocess.Start(t, testprocess.Config{Partd: filepath.Join(s.dir, "partd"), Nodes: 4, Env: s.env})
+	s.HTTP = &http.Client{Transport: &http.Transport{TLSClientConfig: testcert.Trusting(pair)}, Timeout: patience}
 	s.secrets["root secret"], s.secrets["cluster secret"] = s.SecretAccessKey, s.ClusterSecret
 	s.secrets["TLS key"] = strings.Split(string(pair.Key), "\n")[1]
 	s.env = append(s.env, "PARTSTORE_ACCESS_KEY_ID="+s.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY="+s.SecretAccessKey, "PARTSTORE_CLUSTER_SECRET="+s.ClusterSecret)
@@ -121,7 +106,9 @@ func (s *site) furnish(t *testing.T) {
 func secure(url string) string { return strings.Replace(url, "http:", "https:", 1) }
 
 func (s *site) client(node int) *qsclient.Client {
-	return &qsclient.Client{Endpoint: secure(s.Endpoint(node)), AccessKeyID: s.AccessKeyID, SecretAccessKey: s.SecretAccessKey, HTTP: s.http}
+	c := s.Client(node)
+	c.Endpoint = secure(c.Endpoint)
+	return c
 }
 
 // run runs a command line as the operator on call, and returns all that it printed.
