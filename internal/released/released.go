@@ -28,13 +28,13 @@ import (
 // as a shallow clone, or sources without a repository.
 var ErrNoHistory = errors.New("the history of the repository does not have the release")
 
-// Release is the last commit that knows no newer version of the cluster's formats.
+// Release is the commit that froze a cluster version.
 type Release struct {
 	Version int
 	Commit  string
+	Newest  bool // no later release exists
 
-	root   string // of this repository
-	newest bool
+	root string // of this repository
 }
 
 func (r Release) String() string { return r.Commit }
@@ -62,8 +62,23 @@ func All() ([]Release, error) {
 	if len(all) == 0 {
 		return nil, errors.New("docs/design/formats.md names no release")
 	}
-	all[len(all)-1].newest = true
+	all[len(all)-1].Newest = true
 	return all, nil
+}
+
+// LastBefore returns the newest release with a cluster version below the given one. Tests of a rising
+// version need it, because the last release can have the same version as the current code.
+func LastBefore(version int) (Release, error) {
+	all, err := All()
+	if err != nil {
+		return Release{}, err
+	}
+	for _, r := range slices.Backward(all) {
+		if r.Version < version {
+			return r, nil
+		}
+	}
+	return Release{}, fmt.Errorf("no release has a cluster version below %d", version)
 }
 
 // findRoot returns the directory of the module that the working directory is in.
@@ -121,7 +136,7 @@ func (r Release) Build(program string, add map[string][]byte) (path string, err 
 	// release's own packages that have not changed since. Only the newest release has many of
 	// those, so the others are compiled without inlining, which is faster.
 	args := []string{"build", "-buildvcs=false", "-ldflags=-s", "-overlay", overlay, "-o", out}
-	if !r.newest {
+	if !r.Newest {
 		args = append(args, "-gcflags=./...=-l -dwarf=false")
 	}
 	build := exec.Command("go", append(args, "./cmd/"+program)...)

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -113,10 +114,11 @@ func (x *trial) containers() containers {
 	return c
 }
 
+// containersOfLastRelease starts the last release that has an older cluster version.
 func (x *trial) containersOfLastRelease() containers {
-	releases, err := released.All()
+	last, err := released.LastBefore(int(metadata.Known))
 	x.must(err)
-	c := x.startContainers("CHAOS_FROM=" + releases[len(releases)-1].Commit)
+	c := x.startContainers("CHAOS_FROM=" + last.Commit)
 	x.watch(c.AdminToken)
 	return c
 }

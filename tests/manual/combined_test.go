@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/metadata"
 )
 
 // One set of machines goes through the guides in the order in which an operator meets them.
@@ -118,14 +119,14 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	first.until("aws --endpoint-url http://10.0.0.3:9000 s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)")
 }
 
-// startLastRelease starts the service with the partd of the last release, until its next restart.
+// startLastRelease starts the service with the partd of the last release that has an older cluster
+// version, until its next restart.
 func (m *machine) startLastRelease() {
 	m.t.Helper()
-	releases, err := released.All()
+	last, err := released.LastBefore(int(metadata.Known))
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	last := releases[len(releases)-1]
 	partd, err := last.Build("partd", nil)
 	if errors.Is(err, released.ErrNoHistory) {
 		m.t.Skip("SKIPPED:", err)

@@ -8,17 +8,20 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/testprocess"
 )
 
 // An upgrade locks no local account out, on the old nodes or on one that joins later, until
 // the operator asks for it.
 func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.2")
+	}
 	t.Parallel()
 	all := releases(t)
 	access := "auto"
-	c := start(t, processes.Config{
+	c := start(t, testprocess.Config{
 		Partd: programsOf(t, all[5]).partd, Dir: t.TempDir(), Nodes: 1, Later: 1, // the last release without the setting
 		Own: func(int) []string {
 			if access == "auto" {
@@ -28,8 +31,8 @@ func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
 		},
 	})
 	public := t.TempDir() // another account may be unable to reach the checkout
-	c.must(testbin.Copy(public))
-	c.must(os.Chmod(filepath.Dir(public), 0o755))
+	c.Must(testbin.Copy(public))
+	c.Must(os.Chmod(filepath.Dir(public), 0o755))
 	createsKey := func(node int) bool {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), filepath.Join(public, "partctl"), "key", "create", "usr-root", "--admin", c.AdminURL(node))
@@ -42,16 +45,16 @@ func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
 		return err == nil
 	}
 	restart := func() {
-		c.must(c.Stop(1))
+		c.Must(c.Stop(1))
 		c.Use(1, today.partd)
-		c.must(c.Start(1))
-		c.ready()
+		c.Must(c.Start(1))
+		c.AwaitReady()
 	}
 
 	restart()
 	c.Use(2, today.partd)
-	c.must(c.Start(2))
-	c.ready()
+	c.Must(c.Start(2))
+	c.AwaitReady()
 	if !createsKey(1) || !createsKey(2) {
 		t.Error("the upgrade locked an account out")
 	}

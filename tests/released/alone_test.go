@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -22,9 +22,9 @@ func startAlone(t *testing.T, partd, dir string, env ...string) *cluster {
 	for _, name := range []string{"SEEDS", "BOOTSTRAP_EXPECT", "ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "CLUSTER_SECRET", "SEALING_KEYS"} {
 		env = append(env, "PARTSTORE_"+name+"=")
 	}
-	c := start(t, processes.Config{Partd: partd, Dir: dir, Nodes: 1, Env: env})
+	c := start(t, testprocess.Config{Partd: partd, Dir: dir, Nodes: 1, Env: env})
 	made, err := datadir.LoadSecrets(c.DataDir(1))
-	c.must(err)
+	c.Must(err)
 	c.AccessKeyID, c.SecretAccessKey, c.ClusterSecret = made.AccessKeyID, made.SecretAccessKey, made.ClusterSecret
 	return c
 }
@@ -33,11 +33,12 @@ func startAlone(t *testing.T, partd, dir string, env ...string) *cluster {
 func makeAlone(t *testing.T, p programs, dir string, env ...string) *ledger {
 	t.Helper()
 	c := startAlone(t, p.partd, dir, env...)
-	c.must(c.client(1).CreateBucket(t.Context(), bucket))
+	c.rises(p.knows) // so that it writes its newest formats
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	s := &shelf{cluster: c, ledger: &ledger{Objects: map[string]object{}}}
 	s.fill()
-	c.must(c.Kill(1))
-	c.must(os.Remove(c.Log(1)))
+	c.Must(c.Kill(1))
+	c.Must(os.Remove(c.Log(1)))
 	return s.ledger
 }
 
@@ -55,7 +56,7 @@ func openAlone(t *testing.T, dir string, was *ledger) {
 	s := &shelf{cluster: c, ledger: was}
 	s.checkEach()
 	c.Await("a drive may be lost", func() error {
-		is, err := c.status(1)
+		is, err := c.Status(1)
 		if err == nil && is.Survives != layout.LevelDrive.String() {
 			err = fmt.Errorf("%+v", is.Groups)
 		}
@@ -67,6 +68,9 @@ func openAlone(t *testing.T, dir string, was *ledger) {
 
 // mirrorsSince is the version of a cluster from which on a lone node mirrors its data directory.
 const mirrorsSince = metadata.Version4
+
+// mirrorLogSince is the first cluster version whose mirror keeps the log in segments.
+const mirrorLogSince = metadata.Version8
 
 // makeMirrored has a lone node of a release use two drives, and lose the first.
 func makeMirrored(t *testing.T, p programs, dir string) *ledger {
@@ -84,9 +88,12 @@ func makeMirrored(t *testing.T, p programs, dir string) *ledger {
 }
 
 // openMirrored checks that today's program recovers everything from the second drive.
-func openMirrored(t *testing.T, dir string, was *ledger) {
+func openMirrored(t *testing.T, version metadata.Version, dir string, was *ledger) {
 	t.Helper()
 	drive := filepath.Join(dir, "drive")
+	if segments, err := os.ReadDir(filepath.Join(drive, "mirror", "mirror-log")); (len(segments) > 0) != (version >= mirrorLogSince) {
+		t.Fatalf("the mirror of version %d has %d log segments: %v", version, len(segments), err)
+	}
 	args := []string{"recover", "--data-dir", filepath.Join(dir, "node1"), "--store-dirs", drive}
 	for range 2 { // the first run says how to confirm
 		said, err := exec.CommandContext(t.Context(), today.partd, args...).CombinedOutput()

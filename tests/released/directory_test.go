@@ -100,7 +100,7 @@ func openDirectories(t *testing.T, r released.Release) {
 		c.sameS3(want.S3)
 	}
 	for _, u := range want.Open {
-		page, err := c.client(2).ListParts(t.Context(), bucket, u.Key, u.ID, -1, 1000)
+		page, err := c.Client(2).ListParts(t.Context(), bucket, u.Key, u.ID, -1, 1000)
 		if err != nil || !slices.Equal(page.Parts, u.Parts) {
 			t.Errorf("parts of %s: %+v, %v; want %+v", u.Key, page.Parts, err, u.Parts)
 		}
@@ -124,7 +124,7 @@ func openDirectories(t *testing.T, r released.Release) {
 		openAlone(t, filepath.Join(dir, "alone"), want.Alone)
 	}
 	if want.Mirrored != nil {
-		openMirrored(t, filepath.Join(dir, "mirrored"), want.Mirrored)
+		openMirrored(t, metadata.Version(r.Version), filepath.Join(dir, "mirrored"), want.Mirrored)
 	}
 	if want.Root != nil {
 		openOtherRoot(t, filepath.Join(dir, "root"), want.Root)
@@ -133,22 +133,22 @@ func openDirectories(t *testing.T, r released.Release) {
 
 // obeysOldPartctl checks that the partctl of a release still works, if the Git history has it.
 func (c *cluster) obeysOldPartctl(r released.Release, want map[string]json.RawMessage) {
-	c.t.Helper()
+	c.T.Helper()
 	old, err := r.Build("partctl", nil)
 	if errors.Is(err, released.ErrNoHistory) {
 		return
 	}
-	c.must(err)
+	c.Must(err)
 	c.sameAnswers(old, want)
 	c.obey(old, "user create ida --id usr-ida", "key create usr-ida", "repair throttle 100MiB/s", "repair pause", "repair resume", "gc run", "node ok-to-stop node2")
 }
 
 // obey has a partctl do what operators do.
 func (c *cluster) obey(partctl string, commands ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	for _, command := range commands {
 		if out, status := c.ctl(partctl, 1, words(command)...); status != 0 {
-			c.t.Fatalf("partctl %s ends with %d: %s", command, status, out)
+			c.T.Fatalf("partctl %s ends with %d: %s", command, status, out)
 		}
 	}
 }
@@ -156,32 +156,32 @@ func (c *cluster) obey(partctl string, commands ...string) {
 // sameAnswers has a partctl ask today's nodes what it asked those of the release. Some
 // answers must be the same, all must have the same form.
 func (c *cluster) sameAnswers(partctl string, want map[string]json.RawMessage) {
-	c.t.Helper()
+	c.T.Helper()
 	for i, list := range lists {
 		var was, is any
 		out, status := c.ctl(partctl, 1, append(words(list), "-o", "json")...)
 		if err := json.Unmarshal(want[list], &was); err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		if err := json.Unmarshal(c.anyRoot(out), &is); err != nil { // the status may say that the answer is no
-			c.t.Errorf("partctl %s ends with %d: %s", list, status, out)
+			c.T.Errorf("partctl %s ends with %d: %s", list, status, out)
 			continue
 		}
 		for _, missing := range lacks("partctl "+list, was, is, i >= sameLists) {
-			c.t.Error(missing)
+			c.T.Error(missing)
 		}
 	}
 }
 
 // checkEach reads every object through every node.
 func (s *shelf) checkEach() {
-	s.t.Helper()
+	s.T.Helper()
 	for key, o := range s.all() {
-		for i := 1; i <= s.Count; i++ {
+		for i := 1; i <= s.Count(); i++ {
 			s.Await(fmt.Sprintf("%s through node %d", key, i), func() error {
-				err := o.check(s.t.Context(), s.client(i), key)
+				err := o.check(s.T.Context(), s.Client(i), key)
 				if err != nil && qsclient.StatusOf(err) != 503 {
-					s.t.Errorf("through node %d: %v", i, err)
+					s.T.Errorf("through node %d: %v", i, err)
 					return nil
 				}
 				return err

@@ -37,6 +37,9 @@ func readerOf(t *testing.T, r released.Release) map[string][]byte {
 // Releases decide and read what today's program writes for clusters of their versions.
 // The tests that compare are beside what they compare: all that begin with TestRelease.
 func TestReleasesReadAndDecideTheSame(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds a reader for each release, and the tests of five packages")
+	}
 	t.Parallel()
 	var programs []string
 	for _, r := range runnableReleases(t) {

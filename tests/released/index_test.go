@@ -19,6 +19,9 @@ import (
 // A cluster of the last release without an index builds it while clients write and leaders are
 // killed. The result equals a recount on every node, and so does that of "registry reindex".
 func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.2")
+	}
 	old := programsOf(t, releases(t)[5]) // 5c8c48c
 	t.Parallel()
 	u, rnd := startUpgrade(t, old, 3), testrand.New(t)
@@ -26,7 +29,7 @@ func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
 	const objects = 2500 // five steps
 	u.fillEmpty(objects)
 	u.under(rnd, func() {
-		for node := 1; node <= u.Count; node++ {
+		for node := 1; node <= u.Count(); node++ {
 			u.give(rnd, node, today.partd)
 			delete(u.waiting, node)
 			if node == 1 {
@@ -41,7 +44,7 @@ func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
 				u.operate(u.leader(), "registry", "reindex")
 			}
 			kills += u.killLeaderWhileIndexing()
-			for node := 1; node <= u.Count; node++ {
+			for node := 1; node <= u.Count(); node++ {
 				u.recountIndex(node, objects)
 			}
 			t.Logf("%d builds, %d of them interrupted", builds+1, kills)
@@ -54,15 +57,15 @@ func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
 
 // fillEmpty stores empty objects, which are quick to write because they have no chunks.
 func (u *upgrade) fillEmpty(objects int) {
-	u.t.Helper()
+	u.T.Helper()
 	writers := make([]int, 50)
 	for i := range writers {
 		writers[i] = i
 	}
-	client := u.client(u.leader())
-	u.must(errors.Join(fanout.Map(writers, func(first int) error {
+	client := u.Client(u.leader())
+	u.Must(errors.Join(fanout.Map(writers, func(first int) error {
 		for i := first; i < objects; i += len(writers) {
-			if err := client.PutObject(u.t.Context(), bucket, fmt.Sprint("empty/", i), strings.NewReader(""), 0); err != nil {
+			if err := client.PutObject(u.T.Context(), bucket, fmt.Sprint("empty/", i), strings.NewReader(""), 0); err != nil {
 				return err
 			}
 		}
@@ -79,14 +82,14 @@ func (u *upgrade) indexBuild(node int) (*admin.IndexBuild, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := u.status(node)
+	s, err := u.Status(node)
 	return s.IndexBuild, err
 }
 
 // killLeaderWhileIndexing kills the leader once a part of the index is built, restarts it, and waits
 // for the rest. It returns 1 if another leader had to finish the build, else 0.
 func (u *upgrade) killLeaderWhileIndexing() (interrupted int) {
-	u.t.Helper()
+	u.T.Helper()
 	leader := u.leader()
 	u.Await("the first step of the index", func() error {
 		build, err := u.indexBuild(leader)
@@ -95,14 +98,14 @@ func (u *upgrade) killLeaderWhileIndexing() (interrupted int) {
 		}
 		return err
 	})
-	u.must(u.Kill(leader))
-	if build, _ := u.indexBuild(leader%u.Count + 1); build != nil {
+	u.Must(u.Kill(leader))
+	if build, _ := u.indexBuild(leader%u.Count() + 1); build != nil {
 		interrupted = 1
 	}
 	u.leader()
-	u.must(u.Start(leader))
-	u.ready()
-	for node := 1; node <= u.Count; node++ {
+	u.Must(u.Start(leader))
+	u.AwaitReady()
+	for node := 1; node <= u.Count(); node++ {
 		u.Await("a complete index", func() error {
 			build, err := u.indexBuild(node)
 			if build != nil {
@@ -117,11 +120,11 @@ func (u *upgrade) killLeaderWhileIndexing() (interrupted int) {
 // recountIndex checks a node's copy twice: partctl derives the whole index again when it verifies
 // the backup, and this test counts by the description in formats.md.
 func (u *upgrade) recountIndex(node, leastObjects int) {
-	u.t.Helper()
-	path := filepath.Join(u.t.TempDir(), "backup")
+	u.T.Helper()
+	path := filepath.Join(u.T.TempDir(), "backup")
 	u.operate(node, "registry", "backup", path)
 	backup, err := os.ReadFile(path)
-	u.must(err)
+	u.Must(err)
 	rows := backupRows(backup)
 	count := map[string]uint64{}
 	for key, value := range rows {
@@ -142,12 +145,12 @@ func (u *upgrade) recountIndex(node, leastObjects int) {
 		if upload != nil {
 			count["references"]++
 			if _, found := rows["j"+string(upload)+key]; !found {
-				u.t.Fatalf("node %d: row %q is not in the index", node, key)
+				u.T.Fatalf("node %d: row %q is not in the index", node, key)
 			}
 		}
 	}
 	if count["o"] < uint64(leastObjects) || count["j"] != count["references"] || count["p"] != count["counted p"] || count["g"] != count["counted g"] {
-		u.t.Fatalf("node %d: the index differs from the rows: %v", node, count)
+		u.T.Fatalf("node %d: the index differs from the rows: %v", node, count)
 	}
 }
 

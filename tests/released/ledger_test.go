@@ -75,19 +75,25 @@ func (o object) check(ctx context.Context, c *qsclient.Client, key string) error
 		return err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
+	var problem strings.Builder
+	sum := sha256.New()
+	to := io.Writer(sum)
+	if resp.StatusCode != http.StatusOK {
+		to = &problem
+	}
+	size, err := io.Copy(to, resp.Body)
 	etag := resp.Header.Get("ETag")
-	switch got := objectOf(body); {
+	switch {
 	case o.Gone && resp.StatusCode == http.StatusNotFound:
 		return nil
 	case resp.StatusCode == http.StatusNotFound, o.Gone && resp.StatusCode == http.StatusOK:
 		return fmt.Errorf("%w: %s is answered %d", errOther, key, resp.StatusCode)
 	case resp.StatusCode != http.StatusOK:
-		return fmt.Errorf("%s: %d %s", key, resp.StatusCode, body)
+		return fmt.Errorf("%s: %d %s", key, resp.StatusCode, &problem)
 	case err != nil:
 		return fmt.Errorf("%s: %w", key, err)
-	case got.Sum != o.Sum || o.ETag != "" && etag != o.ETag:
-		return fmt.Errorf("%w: %s has %d bytes and ETag %s; want %+v", errOther, key, len(body), etag, o)
+	case hex.EncodeToString(sum.Sum(nil)) != o.Sum || o.ETag != "" && etag != o.ETag:
+		return fmt.Errorf("%w: %s has %d bytes and ETag %s; want %+v", errOther, key, size, etag, o)
 	}
 	return nil
 }
@@ -116,10 +122,10 @@ type shelf struct {
 
 // do sends a request, and comes back on 503.
 func (s *shelf) do(r qsclient.Request, body []byte, want int) (h http.Header) {
-	s.t.Helper()
+	s.T.Helper()
 	s.Await(r.Method+" "+r.Key, func() error {
 		r.Body, r.Size = bytes.NewReader(body), int64(len(body))
-		resp, err := s.client(1+len(s.all())%s.Count).Do(s.t.Context(), r)
+		resp, err := s.Client(1+len(s.all())%s.Count()).Do(s.T.Context(), r)
 		if err != nil {
 			return err
 		}
@@ -129,7 +135,7 @@ func (s *shelf) do(r qsclient.Request, body []byte, want int) (h http.Header) {
 			return fmt.Errorf("503: %s", answer)
 		}
 		if resp.StatusCode != want {
-			s.t.Fatalf("%s %s?%s = %d %s, want %d", r.Method, r.Key, r.Query.Encode(), resp.StatusCode, answer, want)
+			s.T.Fatalf("%s %s?%s = %d %s, want %d", r.Method, r.Key, r.Query.Encode(), resp.StatusCode, answer, want)
 		}
 		h = resp.Header
 		return err
@@ -139,7 +145,7 @@ func (s *shelf) do(r qsclient.Request, body []byte, want int) (h http.Header) {
 
 // put stores an object under the headers of a PUT, some of which a GET needs too.
 func (s *shelf) put(key string, body []byte, h http.Header) {
-	s.t.Helper()
+	s.T.Helper()
 	o := objectOf(body)
 	o.ETag = s.do(qsclient.Request{Method: http.MethodPut, Bucket: bucket, Key: key, Header: h}, body, http.StatusCreated).Get("ETag")
 	if h.Get("X-Qs-Encryption-Customer-Algorithm") != "" {
@@ -149,22 +155,22 @@ func (s *shelf) put(key string, body []byte, h http.Header) {
 }
 
 func (s *shelf) setting(name, document string) {
-	s.t.Helper()
+	s.T.Helper()
 	s.do(qsclient.Request{Method: http.MethodPut, Bucket: bucket, Query: url.Values{name: {""}}}, []byte(document), http.StatusOK)
 }
 
 func (s *shelf) remove(key string) {
-	s.t.Helper()
+	s.T.Helper()
 	s.do(qsclient.Request{Method: http.MethodDelete, Bucket: bucket, Key: key}, nil, http.StatusNoContent)
 	s.note(key, object{Gone: true})
 }
 
 // upload sends parts and returns what completes them. The first may not be smaller.
 func (s *shelf) upload(key string, sizes ...int) openUpload {
-	s.t.Helper()
+	s.T.Helper()
 	u := openUpload{Key: key}
 	s.Await("initiate "+key, func() (err error) {
-		u.ID, err = s.client(1).Initiate(s.t.Context(), bucket, key)
+		u.ID, err = s.Client(1).Initiate(s.T.Context(), bucket, key)
 		return err
 	})
 	var whole []byte
@@ -180,16 +186,16 @@ func (s *shelf) upload(key string, sizes ...int) openUpload {
 }
 
 func (s *shelf) complete(u openUpload) {
-	s.t.Helper()
+	s.T.Helper()
 	s.Await("complete "+u.Key, func() error {
-		return s.client(1).Complete(s.t.Context(), bucket, u.Key, u.ID, u.Parts)
+		return s.Client(1).Complete(s.T.Context(), bucket, u.Key, u.ID, u.Parts)
 	})
 	s.note(u.Key, u.Whole)
 }
 
 // fill uses all that leaves something in records or on drives.
 func (s *shelf) fill() {
-	s.t.Helper()
+	s.T.Helper()
 	s.put("small", text("small", 1000), nil)
 	s.put("empty", nil, nil)
 	s.put("dir/large", text("large", 1<<20+7), http.Header{"X-Qs-Meta-Colour": {"green"}, "Content-Type": {"text/plain"}})

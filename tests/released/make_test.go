@@ -15,7 +15,7 @@ func words(command string) []string { return strings.Fields(command) }
 func makeDirectories(t *testing.T, p programs, packed string) {
 	dir := t.TempDir()
 	c := start(t, sixNodes(p.knows, p.partd, dir))
-	c.must(c.client(1).CreateBucket(t.Context(), bucket))
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	s := &shelf{cluster: c, ledger: &ledger{Objects: map[string]object{}}}
 	s.fill()
 	all := told{ledger: s.ledger, Partctl: map[string]json.RawMessage{}}
@@ -37,10 +37,10 @@ func makeDirectories(t *testing.T, p programs, packed string) {
 	if p.knows >= hurriesSince {
 		c.obey(p.partctl, "repair hurry")
 	}
-	c.must(c.Stop(5))
+	c.Must(c.Stop(5))
 	s.put("narrow", text("narrow", 300_000), nil) // node 6 has no slot
-	c.must(c.Start(5))
-	c.ready()
+	c.Must(c.Start(5))
+	c.AwaitReady()
 	c.healthy(1)
 	c.takeBack(p.partctl, 6) // slots are on their way back when all end
 	if p.knows >= growsSince {
@@ -54,23 +54,23 @@ func makeDirectories(t *testing.T, p programs, packed string) {
 		}
 		all.Partctl[list] = c.anyRoot(out)
 	}
-	for i := 1; i <= c.Count; i++ {
+	for i := 1; i <= c.Count(); i++ {
 		if i%2 == 0 {
-			c.must(c.Kill(i))
+			c.Must(c.Kill(i))
 		} else {
-			c.must(c.Stop(i))
+			c.Must(c.Stop(i))
 		}
 	}
 	b, err := json.MarshalIndent(all, "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.must(os.WriteFile(filepath.Join(dir, "told.json"), b, 0o600))
+	c.Must(os.WriteFile(filepath.Join(dir, "told.json"), b, 0o600))
 	logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
-	c.must(err)
+	c.Must(err)
 	for _, log := range logs {
-		c.must(os.Remove(log))
+		c.Must(os.Remove(log))
 	}
-	c.must(os.MkdirAll(filepath.Dir(packed), 0o700))
-	c.must(pack(dir, packed))
+	c.Must(os.MkdirAll(filepath.Dir(packed), 0o700))
+	c.Must(pack(dir, packed))
 }

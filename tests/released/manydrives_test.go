@@ -9,18 +9,16 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // awaitDrives waits until a node sees so many drives of node 1, all of them up, and so many unused.
 func (c *cluster) awaitDrives(through, up, unused int) {
-	c.t.Helper()
-	client, err := c.Admin(through)
-	c.must(err)
+	c.T.Helper()
 	c.Await(fmt.Sprintf("node %d sees %d drives", through, up), func() error {
-		list, err := client.Nodes(c.t.Context())
+		list, err := c.Admin(through).Nodes(c.T.Context())
 		if err != nil {
 			return err
 		}
@@ -36,14 +34,12 @@ func (c *cluster) awaitDrives(through, up, unused int) {
 
 // putSmall stores 64 KiB through node 1 until the part has the wanted scheme.
 func (c *cluster) putSmall(key string, want layout.Scheme) {
-	c.t.Helper()
-	client, err := c.Admin(1)
-	c.must(err)
+	c.T.Helper()
 	c.Await(fmt.Sprint(key, " has scheme ", want), func() error {
-		if err := c.client(1).PutObject(c.t.Context(), bucket, key, bytes.NewReader(make([]byte, 64<<10)), 64<<10); err != nil {
+		if err := c.Client(1).PutObject(c.T.Context(), bucket, key, bytes.NewReader(make([]byte, 64<<10)), 64<<10); err != nil {
 			return err
 		}
-		report, err := client.InspectObject(c.t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectObject(c.T.Context(), bucket, key)
 		if err == nil && report.Parts[0].Scheme != want {
 			err = fmt.Errorf("it has %s", report.Parts[0].Scheme)
 		}
@@ -54,10 +50,13 @@ func (c *cluster) putSmall(key string, want layout.Scheme) {
 // Beside nodes of version 6, an upgraded node uses 12 of its drives and stores 64 KiB as copies.
 // At version 7 it erasure codes them, and after a restart it uses all drives.
 func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.2")
+	}
 	t.Parallel()
 	const drives = 14
 	var dirs []string
-	c := start(t, processes.Config{
+	c := start(t, testprocess.Config{
 		Partd: programsOf(t, releases(t)[metadata.Version6-1]).partd, Dir: t.TempDir(), Nodes: 3, Env: []string{"PARTSTORE_SCHEME=2+1"},
 		Own: func(i int) []string {
 			if i != 1 || dirs == nil {
@@ -66,16 +65,16 @@ func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
 			return []string{"PARTSTORE_STORE_DIRS=" + strings.Join(dirs, ",")}
 		},
 	})
-	c.must(c.client(1).CreateBucket(t.Context(), bucket))
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	restart := func(node int) {
-		c.must(c.Stop(node))
+		c.Must(c.Stop(node))
 		c.Use(node, today.partd)
-		c.must(c.Start(node))
-		c.ready()
+		c.Must(c.Start(node))
+		c.AwaitReady()
 	}
 	for i := 1; i < drives; i++ {
 		dirs = append(dirs, fmt.Sprint(c.DataDir(1), "-drive", i))
-		c.must(os.Mkdir(dirs[i-1], 0o700))
+		c.Must(os.Mkdir(dirs[i-1], 0o700))
 	}
 	restart(1)
 	c.awaitDrives(1, 12, drives-12)

@@ -11,17 +11,22 @@ import (
 
 // Whoever does not read the manual loses nothing either: nodes get today's program, or
 // that of any release since theirs, at any moment, many by SIGKILL, and up to two at the
-// same time. Clients that go on trying find everything, always.
+// same time. Clients that go on trying find everything, always. It runs one round, and more for as
+// long as -for says.
 func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
-	more := testrand.More(t)
-	if !more() {
-		t.Skip("goes on for as long as -for says")
+	if testing.Short() {
+		t.Skip("not with -short: one round takes minutes")
 	}
+	more := testrand.More(t)
 	rnd := testrand.New(t)
 	starts, lives := 0, 0
-	for ; more(); lives++ {
+	for ; lives == 0 || more(); lives++ {
 		known := runnableReleases(t)
-		known = known[rnd.IntN(len(known)):]
+		choices := len(known)
+		if lives == 0 && known[choices-1].Version == int(today.knows) {
+			choices-- // the cluster version must rise in at least one round
+		}
+		known = known[rnd.IntN(choices):]
 		t.Run(fmt.Sprintf("life %d, of %s", lives, known[0]), func(t *testing.T) {
 			var older []programs
 			for _, r := range known {
@@ -33,7 +38,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 				for range 20 {
 					starts += u.disturb(rnd, older)
 				}
-				for i := 1; i <= u.Count; i++ {
+				for i := 1; i <= u.Count(); i++ {
 					starts += u.restart(rnd, today, i)
 				}
 			})
@@ -44,12 +49,12 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 
 // disturb starts one node or two anew, with one program or another.
 func (u *upgrade) disturb(rnd *rand.Rand, older []programs) int {
-	u.t.Helper()
+	u.T.Helper()
 	program := today
 	if rnd.IntN(3) == 0 {
 		program = older[rnd.IntN(len(older))]
 	}
-	nodes := rnd.Perm(u.Count)[:1+rnd.IntN(2)]
+	nodes := rnd.Perm(u.Count())[:1+rnd.IntN(2)]
 	for i := range nodes {
 		nodes[i]++
 	}
@@ -58,41 +63,40 @@ func (u *upgrade) disturb(rnd *rand.Rand, older []programs) int {
 
 // restart ends nodes somehow, starts them with a program, and waits until all are ready.
 func (u *upgrade) restart(rnd *rand.Rand, p programs, nodes ...int) int {
-	u.t.Helper()
+	u.T.Helper()
 	time.Sleep(time.Duration(rnd.IntN(3000)) * time.Millisecond) // any moment
 	for _, i := range nodes {
 		end := u.Stop
 		if rnd.IntN(2) == 0 {
 			end = u.Kill
 		}
-		u.must(end(i))
+		u.Must(end(i))
 		u.Use(i, p.partd)
 	}
 	time.Sleep(time.Duration(rnd.IntN(3000)) * time.Millisecond)
 	since := map[int]int{}
 	for _, i := range nodes {
 		since[i] = len(u.log(i))
-		u.must(u.Start(i))
+		u.Must(u.Start(i))
 	}
 	for _, i := range nodes {
 		if p != today && !u.serves(i, since[i]) {
-			u.t.Logf("node %d cannot go back", i)
+			u.T.Logf("node %d cannot go back", i)
 			u.Use(i, today.partd)
-			u.must(u.Start(i))
+			u.Must(u.Start(i))
 		}
 	}
-	u.ready()
+	u.AwaitReady()
 	return len(nodes)
 }
 
 // serves waits until a node of the release is ready, or refuses its directory, which is of
 // a later version.
 func (u *upgrade) serves(node, since int) (ready bool) {
-	u.t.Helper()
+	u.T.Helper()
 	u.Await(fmt.Sprintf("node %d is ready or ends", node), func() error {
-		client, err := u.Admin(node)
-		u.must(err)
-		if err = client.Ready(u.t.Context()); err == nil {
+		err := u.Admin(node).Ready(u.T.Context())
+		if err == nil {
 			ready = true
 			return nil
 		}

@@ -118,7 +118,8 @@ func documentedOperationsOf(t *testing.T, source string) (all []string) {
 
 var (
 	helpUsage   = regexp.MustCompile(`\nUsage:\n  ([a-z-]+(?: [a-z][a-z-]*)*)`)
-	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`) // a name and its summary
+	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`)              // a name and its summary
+	helpGroup   = regexp.MustCompile(`(?m)^  [A-Z].*: +([a-z-]+(?:, [a-z-]+)*)$`) // a task and its commands
 	helpFlag    = regexp.MustCompile(`(?m)(?:^ +(?:-\w, )?|\(alias:\s+)(--[a-z][a-z-]*)`)
 )
 
@@ -163,20 +164,30 @@ func (h currentHelp) of(t *testing.T, command string) commandHelp {
 func understood(t *testing.T, command string) (flags []string, ok bool) {
 	t.Helper()
 	text, flags := help(t, filepath.Join(filepath.Dir(today.partd), words(command)[0]), command)
+	return flags, describes(text, command)
+}
+
+// describes reports whether a help text is that of the command, and not of one above it.
+func describes(text, command string) bool {
 	usage := helpUsage.FindStringSubmatch(text)
-	return flags, usage != nil && len(words(usage[1])) == len(words(command))
+	return usage != nil && len(words(usage[1])) >= len(words(command)) // "partd mc ready" has a fixed argument
 }
 
 // walk notes a command and all below it.
 func (n names) walk(t *testing.T, program, command string) {
 	t.Helper()
 	text, flags := help(t, program, command)
+	if !describes(text, command) {
+		return // a usage line or an example that only looks like a command
+	}
 	n.Commands[command] = flags
 	_, below, _ := strings.Cut(text, "\nUsage:\n")
 	below, _, _ = strings.Cut(below, "\nFlags:\n")
-	for _, m := range helpCommand.FindAllStringSubmatch(below, -1) {
-		if m[1] != "help" && m[1] != "completion" {
-			n.walk(t, program, command+" "+m[1])
+	for _, m := range slices.Concat(helpCommand.FindAllStringSubmatch(below, -1), helpGroup.FindAllStringSubmatch(below, -1)) {
+		for name := range strings.SplitSeq(m[1], ", ") {
+			if name != "help" && name != "completion" {
+				n.walk(t, program, command+" "+name)
+			}
 		}
 	}
 }
@@ -188,6 +199,7 @@ var values = map[string]string{
 	"bootstrap_expect": "3", "max_upload_age": "24h", "trusted_proxies": "10.0.0.1", "base_domains": "example.com", "custom_domains": "example.com", "fetch_hosts": "example.com",
 	"provision": "{buckets: {reports: }}", "buckets": "photos", "cors_origins": "https://app.example.com", "registry_cache": "64MiB",
 	"console_url": "https://console.example.com", "s3_url": "https://s3.example.com",
+	"website_domains": "sites.example.net", "website_url": "https://sites.example.net",
 }
 
 func namesFile(r released.Release) string {
@@ -209,7 +221,9 @@ func readNames(t *testing.T, r released.Release) (n names) {
 // What a release is called with is still understood: every command and flag, every
 // setting, in the environment, and every operation of a client.
 func TestNamesOfReleasesStay(t *testing.T) {
-	t.Parallel()
+	if *update == 0 { // otherwise it must finish first, because the directory tests read its file
+		t.Parallel()
+	}
 	current := currentHelp{}
 	for _, r := range releases(t) {
 		t.Run(r.String(), func(t *testing.T) {
@@ -273,20 +287,20 @@ func acceptSettings(t *testing.T, settings map[string]string) {
 // serveRoutes asks the operator API for every route of a release, without parameters: what
 // needs some is refused, and the rest harms no test.
 func (c *cluster) serveRoutes(routes []string) {
-	c.t.Helper()
+	c.T.Helper()
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
-		req, err := http.NewRequestWithContext(c.t.Context(), method, c.AdminURL(1)+path, nil)
-		c.must(err)
-		resp, err := c.http.Do(req)
-		c.must(err)
+		req, err := http.NewRequestWithContext(c.T.Context(), method, c.AdminURL(1)+path, nil)
+		c.Must(err)
+		resp, err := c.HTTP.Do(req)
+		c.Must(err)
 		var b []byte
 		if resp.StatusCode != http.StatusOK { // else it may have no end
 			b, err = io.ReadAll(resp.Body)
 		}
-		c.must(errors.Join(err, resp.Body.Close()))
+		c.Must(errors.Join(err, resp.Body.Close()))
 		if strings.Contains(string(b), "no route "+route) {
-			c.t.Errorf("%s is gone: %s", route, b)
+			c.T.Errorf("%s is gone: %s", route, b)
 		}
 	}
 }
@@ -295,16 +309,16 @@ var metric = regexp.MustCompile(`(?m)^# TYPE (partstore_\w+) \w+$`)
 
 // metrics are the names of all that the nodes export, with their types.
 func (c *cluster) metrics() []string {
-	c.t.Helper()
+	c.T.Helper()
 	found := map[string]bool{}
-	for i := 1; i <= c.Count; i++ {
-		ctx, cancel := context.WithTimeout(c.t.Context(), requestPatience)
+	for i := 1; i <= c.Count(); i++ {
+		ctx, cancel := context.WithTimeout(c.T.Context(), requestPatience)
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.AdminURL(i)+"/metrics", nil)
-		c.must(err)
-		resp, err := c.http.Do(req)
-		c.must(err)
+		c.Must(err)
+		resp, err := c.HTTP.Do(req)
+		c.Must(err)
 		b, err := io.ReadAll(resp.Body)
-		c.must(err)
+		c.Must(err)
 		_ = resp.Body.Close() // all of it was read
 		cancel()
 		for _, m := range metric.FindAllString(string(b), -1) {

@@ -3,18 +3,16 @@ package released
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // policyProbe is a request whose success changes nothing that a policy asks for.
@@ -98,13 +96,13 @@ type policyBucket struct{ path, upload, policy string }
 
 // fillPolicyBucket creates what the probes need, and a random policy that the node accepts.
 func (c *cluster) fillPolicyBucket(rnd *rand.Rand, name string) policyBucket {
-	c.t.Helper()
+	c.T.Helper()
 	b := policyBucket{path: "/" + name}
 	do := func(method, target string, h http.Header, body string) string {
-		c.t.Helper()
+		c.T.Helper()
 		a := c.s3(1, method, b.path+target, h, body)
 		if a.Status/100 != 2 {
-			c.t.Fatalf("%s %s: %+v", method, b.path+target, a)
+			c.T.Fatalf("%s %s: %+v", method, b.path+target, a)
 		}
 		return a.Body
 	}
@@ -123,34 +121,23 @@ func (c *cluster) fillPolicyBucket(rnd *rand.Rand, name string) policyBucket {
 			b.policy += document
 			return b
 		} else if strings.Count(document, `"Statement"`) == 1 {
-			c.t.Fatalf("%s: %+v", document, a)
+			c.T.Fatalf("%s: %+v", document, a)
 		}
 	}
 }
 
 // succeeds sends a probe, unsigned if the caller has no key.
-func (c *cluster) succeeds(b policyBucket, caller signature.Signer, p policyProbe) (bool, error) {
+func (c *cluster) succeeds(b policyBucket, caller testnodes.S3, p policyProbe) (bool, error) {
 	fill := strings.NewReplacer("BUCKET", b.path, "UPLOAD", b.upload).Replace
-	req, err := http.NewRequestWithContext(c.t.Context(), p.method, c.S3(1)+b.path+fill(p.target), strings.NewReader(p.body))
-	if err != nil {
-		return false, err
-	}
+	var header []string
 	if name, value, ok := strings.Cut(p.header, ": "); ok {
-		req.Header.Set(name, fill(value))
+		header = []string{name, fill(value)}
 	}
-	if caller.AccessKeyID != "" {
-		caller.Sign(req, signature.UnsignedPayload, time.Now())
+	resp, err := caller.Do(c.T.Context(), p.method, b.path+fill(p.target), p.body, header...)
+	if err == nil && resp.Status/100 != 2 && resp.Status != http.StatusForbidden {
+		err = fmt.Errorf("%d %s", resp.Status, resp.Body)
 	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return false, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if resp.StatusCode/100 != 2 && resp.StatusCode != http.StatusForbidden {
-		err = fmt.Errorf("%d %s", resp.StatusCode, body)
-	}
-	return resp.StatusCode/100 == 2 && !strings.Contains(string(body), "<Error>"), err
+	return resp.Status/100 == 2 && !strings.Contains(resp.Body, "<Error>"), err
 }
 
 type policyCase struct {
@@ -159,7 +146,7 @@ type policyCase struct {
 	probe  policyProbe
 }
 
-func (c *cluster) probePolicies(buckets []policyBucket, callers map[string]signature.Signer) map[policyCase]bool {
+func (c *cluster) probePolicies(buckets []policyBucket, callers map[string]testnodes.S3) map[policyCase]bool {
 	var (
 		mu      sync.Mutex
 		wg      sync.WaitGroup
@@ -171,7 +158,7 @@ func (c *cluster) probePolicies(buckets []policyBucket, callers map[string]signa
 				for _, p := range policyProbes {
 					ok, err := c.succeeds(b, caller, p)
 					if err != nil {
-						c.t.Errorf("%s, %+v: %v", name, p, err)
+						c.T.Errorf("%s, %+v: %v", name, p, err)
 						return
 					}
 					mu.Lock()
@@ -188,28 +175,31 @@ func (c *cluster) probePolicies(buckets []policyBucket, callers map[string]signa
 // The release stores random policies and answers requests under them. Today's build then
 // answers the same requests from the same directory.
 func TestStoredPoliciesNeverAllowMore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.2")
+	}
 	t.Parallel()
 	old := programsOf(t, releases(t)[5]) // 5c8c48c, the last release with the old policy format
 	rnd := testrand.New(t)
-	c := start(t, processes.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1})
+	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1})
 	c.ctl(old.partctl, 1, "user", "create", "guest", "--id", "usr-guest")
 	out, _ := c.ctl(old.partctl, 1, "key", "create", "usr-guest", "-o", "json")
 	var key admin.NewKey
-	c.must(json.Unmarshal(out, &key))
-	callers := map[string]signature.Signer{
-		"anonymous": {},
-		"guest":     {AccessKeyID: key.ID, Secret: key.Secret, Region: "any"},
-		"owner":     {AccessKeyID: c.AccessKeyID, Secret: c.SecretAccessKey, Region: "any"},
+	c.Must(json.Unmarshal(out, &key))
+	callers := map[string]testnodes.S3{
+		"anonymous": c.S3(1).As("", ""),
+		"guest":     c.S3(1).As(key.ID, key.Secret),
+		"owner":     c.S3(1),
 	}
 	buckets := make([]policyBucket, 64)
 	for i := range buckets {
 		buckets[i] = c.fillPolicyBucket(rnd, fmt.Sprint("policy-", i))
 	}
 	probeAfterRestart := func(p programs) map[policyCase]bool { // so that no cached setting is in the way
-		c.must(c.Stop(1))
+		c.Must(c.Stop(1))
 		c.Use(1, p.partd)
-		c.must(c.Start(1))
-		c.ready()
+		c.Must(c.Start(1))
+		c.AwaitReady()
 		c.rises(p.knows)
 		return c.probePolicies(buckets, callers)
 	}

@@ -6,31 +6,34 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // A node with a provisioning document becomes ready beside a node of a release, and applies the
 // document once that node is upgraded too.
 func TestProvisioningWaitsForTheUpgrade(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.2")
+	}
 	t.Parallel()
 	const secret = "secret-of-the-application"
 	var env []string
-	c := start(t, processes.Config{
+	c := start(t, testprocess.Config{
 		Partd: programsOf(t, releases(t)[5]).partd, Dir: t.TempDir(), Nodes: 2,
 		Own: func(int) []string { return env },
 	})
 	upgrade := func(node int, settings ...string) {
 		env = settings
-		c.must(c.Stop(node))
+		c.Must(c.Stop(node))
 		c.Use(node, today.partd)
-		c.must(c.Start(node))
-		c.ready()
+		c.Must(c.Start(node))
+		c.AwaitReady()
 	}
 	finding := func() string {
-		s, err := c.status(1)
-		c.must(err)
+		s, err := c.Status(1)
+		c.Must(err)
 		if i := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonProvisioning }); i >= 0 {
 			return s.Reasons[i].Message
 		}
@@ -42,7 +45,7 @@ func TestProvisioningWaitsForTheUpgrade(t *testing.T) {
 		t.Errorf("the finding is %q", got)
 	}
 	upgrade(2)
-	app := qsclient.Client{Endpoint: c.Endpoint(2), AccessKeyID: "app", SecretAccessKey: secret, HTTP: c.http}
+	app := qsclient.Client{Endpoint: c.Endpoint(2), AccessKeyID: "app", SecretAccessKey: secret, HTTP: c.HTTP}
 	c.Await("the key works", func() error { return app.PutObject(t.Context(), "reports", "a", strings.NewReader("a"), 1) })
 	c.Await("the finding ends", func() error {
 		if got := finding(); got != "" {

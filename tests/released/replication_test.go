@@ -10,6 +10,9 @@ import (
 
 // A source of each release that can replicate keeps a replica of the current code exact, and the other way round.
 func TestReplicationBetweenReleases(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds every release that can replicate")
+	}
 	t.Parallel()
 	for _, r := range runnableReleases(t) {
 		if r.Version < int(targetsSince) {
@@ -23,7 +26,7 @@ func TestReplicationBetweenReleases(t *testing.T) {
 			replicateBetween("upwards", earlier, current, old, today)
 			replicateBetween("downwards", current, earlier, today, old)
 
-			earlier.must(earlier.Stop(1))
+			earlier.Must(earlier.Stop(1))
 			upgraded := startAlone(t, today.partd, dir)
 			upgraded.rises(today.knows)
 			upgraded.awaitBothIdle(today)
@@ -32,7 +35,7 @@ func TestReplicationBetweenReleases(t *testing.T) {
 }
 
 func (c *cluster) awaitBothIdle(p programs) {
-	c.t.Helper()
+	c.T.Helper()
 	c.Await("replication is idle", func() error {
 		out, _ := c.ctl(p.partctl, 1, "feed", "status")
 		if strings.Count(string(out), " idle ") != 2 {
@@ -43,21 +46,21 @@ func (c *cluster) awaitBothIdle(p programs) {
 }
 
 func replicateBetween(name string, from, to *cluster, fromPrograms, toPrograms programs) {
-	from.t.Helper()
+	from.T.Helper()
 	to.obey(toPrograms.partctl, "bucket create "+name, "bucket replica "+name, "bucket create "+name+"-plain")
 	from.obey(fromPrograms.partctl, "bucket create --versioning "+name)
 	key, rules := to.createKey(toPrograms, "usr-root"), ""
 	for _, target := range []string{name, name + "-plain"} {
-		from.obey(fromPrograms.partctl, fmt.Sprintf("target add %s --type s3 --bucket %[1]s --url %s --access-key-id %s --secret-file %s", target, to.S3(1), key.ID, from.file(key.Secret)))
+		from.obey(fromPrograms.partctl, fmt.Sprintf("target add %s --type s3 --bucket %[1]s --url %s --access-key-id %s --secret-file %s", target, to.S3(1).URL, key.ID, from.file(key.Secret)))
 		rules += "<Rule><Status>Enabled</Status><DeleteMarkerReplication><Status>Enabled</Status></DeleteMarkerReplication>" +
 			"<DeleteReplication><Status>Enabled</Status></DeleteReplication><Destination><Bucket>arn:aws:s3:::" + target + "</Bucket></Destination></Rule>"
 	}
 	path := "/" + name
 	exact := func() {
-		from.t.Helper()
+		from.T.Helper()
 		from.awaitBothIdle(fromPrograms)
 		if got, want := to.s3(1, "GET", path+"?versions", nil, "").Body, from.s3(1, "GET", path+"?versions", nil, "").Body; got != want {
-			from.t.Fatalf("the replica lists\n%s\nand the source\n%s", got, want)
+			from.T.Fatalf("the replica lists\n%s\nand the source\n%s", got, want)
 		}
 	}
 	existing := from.putVersion(path+"/existing", nil, "existing")

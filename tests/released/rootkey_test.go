@@ -21,10 +21,10 @@ func makeOtherRoot(t *testing.T, p programs, dir string) (key *admin.NewKey) {
 	c := startAlone(t, p.partd, dir)
 	c.rises(p.knows)
 	out, _ := c.ctl(p.partctl, 1, words("key create usr-root -o json")...)
-	c.must(json.Unmarshal(out, &key))
+	c.Must(json.Unmarshal(out, &key))
 	c.obey(p.partctl, "key disable "+c.AccessKeyID)
-	c.must(c.Kill(1))
-	c.must(os.Remove(c.Log(1)))
+	c.Must(c.Kill(1))
+	c.Must(os.Remove(c.Log(1)))
 	return key
 }
 
@@ -32,11 +32,11 @@ func makeOtherRoot(t *testing.T, p programs, dir string) (key *admin.NewKey) {
 func openOtherRoot(t *testing.T, dir string, key *admin.NewKey) {
 	t.Helper()
 	c := startAlone(t, today.partd, dir)
-	if err := c.client(1).CreateBucket(t.Context(), bucket); qsclient.StatusOf(err) != http.StatusUnauthorized {
+	if err := c.Client(1).CreateBucket(t.Context(), bucket); qsclient.StatusOf(err) != http.StatusUnauthorized {
 		t.Errorf("with the disabled root key: %v", err)
 	}
 	c.AccessKeyID, c.SecretAccessKey = key.ID, key.Secret
-	c.must(c.client(1).CreateBucket(t.Context(), bucket))
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 }
 
 // anyRoot takes the ID of the root key out of an answer: each start of a test has its own.

@@ -6,15 +6,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"io"
-	"maps"
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // s3Since is the version of a cluster from which on its nodes speak S3.
@@ -28,34 +24,29 @@ type answer struct {
 	Body   string      `json:"body"`
 }
 
-func (c *cluster) sendS3(ctx context.Context, node int, method, target string, h http.Header, body string) (a answer, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, c.S3(node)+target, strings.NewReader(body))
-	if err != nil {
-		return a, err
-	}
-	maps.Copy(req.Header, h)
-	signer := signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.SecretAccessKey, Region: "any"}
+func (c *cluster) sendS3(ctx context.Context, node int, method, target string, h http.Header, body string) (answer, error) {
+	client := c.S3(node)
 	if c.key != nil {
-		signer.AccessKeyID, signer.Secret = c.key.ID, c.key.Secret
+		client = client.As(c.key.ID, c.key.Secret)
 	}
-	signer.Sign(req, signature.UnsignedPayload, time.Now())
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return a, err
+	var header []string
+	for name, values := range h {
+		for _, value := range values {
+			header = append(header, name, value)
+		}
 	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
+	resp, err := client.Do(ctx, method, target, body, header...)
 	for _, name := range []string{"Date", "X-Amz-Request-Id", "X-Amz-Id-2"} { // never the same again
 		resp.Header.Del(name)
 	}
-	return answer{resp.StatusCode, resp.Header, string(b)}, err
+	return answer(resp), err
 }
 
 // s3 asks a node, again on 503.
 func (c *cluster) s3(node int, method, target string, h http.Header, body string) (a answer) {
-	c.t.Helper()
+	c.T.Helper()
 	c.Await(fmt.Sprintf("%s %s through node %d", method, target, node), func() (err error) {
-		a, err = c.sendS3(c.t.Context(), node, method, target, h, body)
+		a, err = c.sendS3(c.T.Context(), node, method, target, h, body)
 		if err == nil && a.Status == http.StatusServiceUnavailable {
 			err = fmt.Errorf("503: %s", a.Body)
 		}
@@ -70,12 +61,12 @@ const s3Bucket = "/released-s3"
 // fillS3 uses all that leaves something in records which QingStor's clients cannot ask for,
 // and returns what is told of it, by the targets of GETs.
 func (c *cluster) fillS3() map[string]answer {
-	c.t.Helper()
+	c.T.Helper()
 	do := func(method, target string, h http.Header, body string) answer {
-		c.t.Helper()
+		c.T.Helper()
 		a := c.s3(1, method, target, h, body)
 		if a.Status/100 != 2 {
-			c.t.Fatalf("%s %s: %+v", method, target, a)
+			c.T.Fatalf("%s %s: %+v", method, target, a)
 		}
 		return a
 	}
@@ -131,17 +122,17 @@ var uploadTarget = regexp.MustCompile(`^(.*)\?uploadId=`)
 
 // sameResponses repeats recorded GETs through each node, and compares the responses.
 func (c *cluster) sameResponses(told map[string]answer) {
-	c.t.Helper()
+	c.T.Helper()
 	for target, was := range told {
-		for i := 1; i <= c.Count; i++ {
+		for i := 1; i <= c.Count(); i++ {
 			is := c.s3(i, http.MethodGet, target, checked, "")
 			for name, values := range was.Header {
 				if is.Header.Get(name) != values[0] {
-					c.t.Errorf("node %d: %s of %s is %q, was %q", i, name, target, is.Header.Get(name), values[0])
+					c.T.Errorf("node %d: %s of %s is %q, was %q", i, name, target, is.Header.Get(name), values[0])
 				}
 			}
 			if is.Status != was.Status || is.Body != was.Body {
-				c.t.Errorf("node %d: GET %s = %d %s, was %d %s", i, target, is.Status, is.Body, was.Status, was.Body)
+				c.T.Errorf("node %d: GET %s = %d %s, was %d %s", i, target, is.Status, is.Body, was.Status, was.Body)
 			}
 		}
 	}
@@ -150,10 +141,10 @@ func (c *cluster) sameResponses(told map[string]answer) {
 // sameS3 compares what clients of S3 are told through each node with what they were told,
 // and goes on where they were.
 func (c *cluster) sameS3(told map[string]answer) {
-	c.t.Helper()
+	c.T.Helper()
 	c.sameResponses(told)
 	if a := c.s3(2, http.MethodPut, s3Bucket+"/only-once", http.Header{"If-None-Match": {"*"}}, "again"); a.Status != http.StatusPreconditionFailed {
-		c.t.Errorf("an object that is there is written on the condition that it is not: %+v", a)
+		c.T.Errorf("an object that is there is written on the condition that it is not: %+v", a)
 	}
 	for target, was := range told {
 		object := uploadTarget.FindStringSubmatch(target)
@@ -163,7 +154,7 @@ func (c *cluster) sameS3(told map[string]answer) {
 		part := "<Part><PartNumber>1</PartNumber><ETag>" + between(was.Body, "<ETag>", "</ETag>") + "</ETag><ChecksumCRC32>" + between(was.Body, "<ChecksumCRC32>", "</ChecksumCRC32>") + "</ChecksumCRC32></Part>"
 		done := c.s3(2, http.MethodPost, target, nil, "<CompleteMultipartUpload>"+part+"</CompleteMultipartUpload>")
 		if is := c.s3(3, http.MethodGet, object[1], checked, ""); done.Status != http.StatusOK || is.Body != told[s3Bucket+"/checked"].Body || is.Header.Get("X-Amz-Tagging-Count") != "1" {
-			c.t.Errorf("the upload is completed with %+v, and its object is %+v", done, is)
+			c.T.Errorf("the upload is completed with %+v, and its object is %+v", done, is)
 		}
 	}
 }

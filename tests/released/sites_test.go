@@ -41,6 +41,10 @@ type recorded struct {
 	Second   map[string]answer       `json:"second"`
 }
 
+func newRecorded() recorded {
+	return recorded{map[string]admin.NewKey{}, map[string]string{}, map[string]answer{}, map[string]answer{}}
+}
+
 // The current code opens the data directories of two sites of a release, and everything that was
 // configured there is still in effect.
 func TestDirectoriesOfTwoSitesKeepWorking(t *testing.T) {
@@ -81,26 +85,29 @@ func startSites(t *testing.T, p programs, dir string) *sites {
 func recordSites(t *testing.T, r released.Release, archive string) {
 	p, dir := programsOf(t, r), t.TempDir()
 	s := startSites(t, p, dir)
-	s.recorded = recorded{map[string]admin.NewKey{}, map[string]string{}, map[string]answer{}, map[string]answer{}}
+	s.recorded = newRecorded()
 	s.fillVersions(p)
 	s.fillLocks(p)
 	s.fillIdentities(p)
 	s.fillQuotas(p)
 	s.fillTargets(p)
-	s.must(s.Stop(1)) // what follows is left in the log by a crash
-	s.must(s.Start(1))
-	s.ready()
+	if p.knows >= websitesSince {
+		s.fillWebsite(p)
+	}
+	s.Must(s.Stop(1)) // what follows is left in the log by a crash
+	s.Must(s.Start(1))
+	s.AwaitReady()
 	s.fillReplica()
 	s.fillMigration(p)
-	s.must(s.Kill(1))
-	s.must(s.second.Stop(1))
+	s.Must(s.Kill(1))
+	s.Must(s.second.Stop(1))
 
 	b, err := json.MarshalIndent(s.recorded, "", " ")
-	s.must(err)
-	s.must(os.WriteFile(filepath.Join(dir, "told.json"), b, 0o600))
-	s.must(os.Remove(s.Log(1)))
-	s.must(os.Remove(s.second.Log(1)))
-	s.must(pack(dir, archive))
+	s.Must(err)
+	s.Must(os.WriteFile(filepath.Join(dir, "told.json"), b, 0o600))
+	s.Must(os.Remove(s.Log(1)))
+	s.Must(os.Remove(s.second.Log(1)))
+	s.Must(pack(dir, archive))
 }
 
 func openSites(t *testing.T, archive string) *sites {
@@ -111,8 +118,8 @@ func openSites(t *testing.T, archive string) *sites {
 	}
 	s := startSites(t, today, dir)
 	b, err := os.ReadFile(filepath.Join(dir, "told.json"))
-	s.must(err)
-	s.must(json.Unmarshal(b, &s.recorded))
+	s.Must(err)
+	s.Must(json.Unmarshal(b, &s.recorded))
 	if len(s.Keys) == 0 || len(s.Versions) == 0 || len(s.Main) == 0 || len(s.Second) == 0 {
 		t.Fatalf("told.json is incomplete: %s", b)
 	}
@@ -131,11 +138,11 @@ type relay struct {
 }
 
 func startRelay(to *cluster) *relay {
-	to.t.Helper()
-	endpoint, err := url.Parse(to.S3(1))
-	to.must(err)
+	to.T.Helper()
+	endpoint, err := url.Parse(to.S3(1).URL)
+	to.Must(err)
 	proxy := httputil.NewSingleHostReverseProxy(endpoint) // keeps the signed Host header
-	proxy.Transport = to.http.Transport
+	proxy.Transport = to.HTTP.Transport
 	open := make(chan struct{})
 	r := &relay{release: func() { close(open) }}
 	server := &httptest.Server{Config: &http.Server{ReadHeaderTimeout: requestPatience}}
@@ -147,7 +154,7 @@ func startRelay(to *cluster) *relay {
 		if path.Base(req.URL.Path) == "pending" || req.URL.Query().Get("key") == "pending" {
 			select {
 			case <-open:
-			case <-to.t.Context().Done():
+			case <-to.T.Context().Done():
 				return
 			}
 		}
@@ -158,7 +165,7 @@ func startRelay(to *cluster) *relay {
 		return err
 	})
 	server.Start()
-	to.t.Cleanup(server.Close)
+	to.T.Cleanup(server.Close)
 	return r
 }
 
@@ -171,7 +178,7 @@ func (c *cluster) as(key admin.NewKey) *cluster {
 
 // remember records the responses to GETs.
 func (c *cluster) remember(in map[string]answer, targets ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	for _, target := range targets {
 		in[target] = c.s3(1, "GET", target, checked, "")
 	}
@@ -179,31 +186,31 @@ func (c *cluster) remember(in map[string]answer, targets ...string) {
 
 // putVersion stores an object, and returns the request target of the new version.
 func (c *cluster) putVersion(target string, h http.Header, body string) string {
-	c.t.Helper()
+	c.T.Helper()
 	a := c.s3(1, "PUT", target, h, body)
 	if a.Status != http.StatusOK || a.Header.Get("X-Amz-Version-Id") == "" {
-		c.t.Fatalf("PUT %s: %+v, want a version ID", target, a)
+		c.T.Fatalf("PUT %s: %+v, want a version ID", target, a)
 	}
 	return target + "?versionId=" + a.Header.Get("X-Amz-Version-Id")
 }
 
 // putMarker deletes an object, and returns the request target of the delete marker.
 func (c *cluster) putMarker(target string) string {
-	c.t.Helper()
+	c.T.Helper()
 	return target + "?versionId=" + c.wantS3(http.StatusNoContent, "DELETE", target, "").Header.Get("X-Amz-Version-Id")
 }
 
 // wantError expects an S3 request to fail with the given error code.
 func (c *cluster) wantError(code, method, target string, h http.Header, body string) {
-	c.t.Helper()
+	c.T.Helper()
 	if a := c.s3(1, method, target, h, body); between(a.Body, "<Code>", "</Code>") != code {
-		c.t.Errorf("%s %s = %d %.300s, want %s", method, target, a.Status, a.Body, code)
+		c.T.Errorf("%s %s = %d %.300s, want %s", method, target, a.Status, a.Body, code)
 	}
 }
 
 // awaitBody waits until an object has the given content.
 func (c *cluster) awaitBody(target, want string) {
-	c.t.Helper()
+	c.T.Helper()
 	c.Await("the content of "+target, func() error {
 		if a := c.s3(1, "GET", target, nil, ""); a.Status != http.StatusOK || a.Body != want {
 			return fmt.Errorf("%d %.300s", a.Status, a.Body)
@@ -213,19 +220,19 @@ func (c *cluster) awaitBody(target, want string) {
 }
 
 func (c *cluster) createKey(p programs, args string) (key admin.NewKey) {
-	c.t.Helper()
+	c.T.Helper()
 	out, status := c.ctl(p.partctl, 1, words("key create -o json "+args)...)
 	if err := json.Unmarshal(out, &key); err != nil || status != 0 {
-		c.t.Fatalf("partctl key create %s exits with %d: %s", args, status, out)
+		c.T.Fatalf("partctl key create %s exits with %d: %s", args, status, out)
 	}
 	return key
 }
 
 // file returns the path of a temporary file with the given content.
 func (c *cluster) file(content string) string {
-	c.t.Helper()
-	name := filepath.Join(c.t.TempDir(), "file")
-	c.must(os.WriteFile(name, []byte(content), 0o600))
+	c.T.Helper()
+	name := filepath.Join(c.T.TempDir(), "file")
+	c.Must(os.WriteFile(name, []byte(content), 0o600))
 	return name
 }
 
@@ -244,7 +251,7 @@ func (s *sites) fillVersions(p programs) {
 func (s *sites) checkVersions() {
 	s.sameResponses(s.Main)
 	if a := s.wantS3(http.StatusNotFound, "GET", "/history/deleted", ""); a.Header.Get("X-Amz-Delete-Marker") != "true" {
-		s.t.Errorf("the delete marker is missing: %+v", a)
+		s.T.Errorf("the delete marker is missing: %+v", a)
 	}
 	s.wantS3(http.StatusNoContent, "DELETE", s.Versions["marker"], "")
 	s.awaitBody("/history/deleted", "behind a marker")
@@ -254,6 +261,29 @@ func (s *sites) checkVersions() {
 	s.awaitBody("/history/report", "second")
 	s.wantS3(http.StatusNoContent, "DELETE", s.Versions["current"], "")
 	s.awaitBody("/history/report", string(text("first", 20_000)))
+}
+
+// websitesSince is the cluster version that brought websites, and objects with over 128 headers.
+const websitesSince = metadata.Version8
+
+// fillWebsite publishes a bucket with a redirect, a renamed object and an object with many headers.
+func (s *sites) fillWebsite(p programs) {
+	s.obey(p.partctl, "bucket create blog", "bucket website blog --error 404.html")
+	s.wantS3(http.StatusOK, "PUT", "/blog/draft", "renamed")
+	many := http.Header{}
+	for i := range 150 {
+		many.Set(fmt.Sprint("X-Amz-Meta-", i), "x")
+	}
+	for target, h := range map[string]http.Header{
+		"/blog/moved":             {"X-Amz-Website-Redirect-Location": {"/post"}},
+		"/blog/post?renameObject": {"X-Amz-Rename-Source": {"/blog/draft"}, "X-Amz-Client-Token": {"once"}},
+		"/blog/headers":           many,
+	} {
+		if a := s.s3(1, "PUT", target, h, ""); a.Status != http.StatusOK {
+			s.T.Fatalf("PUT %s: %+v", target, a)
+		}
+	}
+	s.remember(s.Main, "/blog?website", "/blog?policy", "/blog?list-type=2", "/blog/moved", "/blog/post", "/blog/headers")
 }
 
 func (s *sites) fillLocks(p programs) {
@@ -279,7 +309,7 @@ func (s *sites) checkLocks() {
 
 	// The locks caused those refusals, and not a lack of permissions.
 	if a := s.s3(1, "DELETE", s.Versions["GOVERNANCE"], bypass, ""); a.Status != http.StatusNoContent {
-		s.t.Errorf("a delete that bypasses governance mode: %+v", a)
+		s.T.Errorf("a delete that bypasses governance mode: %+v", a)
 	}
 	s.wantS3(http.StatusOK, "PUT", s.Versions["hold"]+"&legal-hold", "<LegalHold><Status>OFF</Status></LegalHold>")
 	s.wantS3(http.StatusNoContent, "DELETE", s.Versions["hold"], "")
@@ -350,7 +380,7 @@ func (s *sites) checkIdentities() {
 		{"scoped", "PUT", "/shared/notes", denied}, // the scope allows it, but alice may not
 	} {
 		if a := s.as(s.Keys[r.key]).s3(1, r.method, r.target, nil, ""); a.Status != r.want {
-			s.t.Errorf("key %s: %s %s = %d %s, want %d", r.key, r.method, r.target, a.Status, a.Body, r.want)
+			s.T.Errorf("key %s: %s %s = %d %s, want %d", r.key, r.method, r.target, a.Status, a.Body, r.want)
 		}
 	}
 	s.obey(today.partctl, "user enable carol")
@@ -371,7 +401,7 @@ func (s *sites) fillTargets(p programs) {
 func (s *sites) checkTargets() {
 	s.obey(today.partctl, "target test standby", "target test legacy", "target test hook")
 	if got, want := s.relay.authorization.Load(), "Bearer hook-secret code=query-secret"; got != want {
-		s.t.Errorf("the webhook got the credentials %q, want %q", got, want)
+		s.T.Errorf("the webhook got the credentials %q, want %q", got, want)
 	}
 }
 
@@ -433,11 +463,9 @@ func (s *sites) fillMigration(p programs) {
 }
 
 func (s *sites) migration() admin.Migration {
-	s.t.Helper()
-	client, err := s.Admin(1)
-	s.must(err)
-	m, err := client.Migration(s.t.Context(), "legacy", 10)
-	s.must(err)
+	s.T.Helper()
+	m, err := s.Admin(1).Migration(s.T.Context(), "legacy", 10)
+	s.Must(err)
 	return m
 }
 
@@ -446,7 +474,7 @@ func (s *sites) checkUnfinished() {
 	s.second.sameResponses(s.Second)
 	s.second.wantS3(http.StatusNotFound, "GET", "/standby/pending", "")
 	if m := s.migration(); m.Ended() || m.Copied.Versions != 1 || m.Left.Versions != 2 || m.DeleteMarkers != 1 {
-		s.t.Errorf("the migration is %+v, want 1 version copied, 2 left and 1 delete marker", m)
+		s.T.Errorf("the migration is %+v, want 1 version copied, 2 left and 1 delete marker", m)
 	}
 }
 
@@ -455,7 +483,7 @@ func (s *sites) checkUnfinished() {
 func (s *sites) checkMigration() {
 	s.obey(today.partctl, "migrate status --bucket legacy --wait 2m", "migrate finish --bucket legacy", "target remove legacy")
 	if m := s.migration(); m.State != admin.MigrationFinished || m.Copied.Versions != 3 {
-		s.t.Errorf("the migration is %+v, want it finished with 3 versions", m)
+		s.T.Errorf("the migration is %+v, want it finished with 3 versions", m)
 	}
 	s.wantS3(http.StatusNotFound, "GET", "/legacy/copied", "")
 	for target, was := range s.Second {
@@ -464,11 +492,11 @@ func (s *sites) checkMigration() {
 		}
 		is := s.wantS3(http.StatusOK, "GET", target, "")
 		if is.Body != was.Body {
-			s.t.Errorf("%s is %.100q, but %.100q at the source", target, is.Body, was.Body)
+			s.T.Errorf("%s is %.100q, but %.100q at the source", target, is.Body, was.Body)
 		}
 		for _, name := range []string{"ETag", "Last-Modified", "X-Amz-Version-Id", "X-Amz-Meta-Colour"} {
 			if is.Header.Get(name) != was.Header.Get(name) {
-				s.t.Errorf("%s of %s is %q, but %q at the source", name, target, is.Header.Get(name), was.Header.Get(name))
+				s.T.Errorf("%s of %s is %q, but %q at the source", name, target, is.Header.Get(name), was.Header.Get(name))
 			}
 		}
 	}

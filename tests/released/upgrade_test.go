@@ -15,10 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -42,29 +43,30 @@ type upgrade struct {
 // try has an operation done by a client that turns to the next node once when it
 // fails, and no oftener unless it is patient.
 func (u *upgrade) try(rnd *rand.Rand, what string, op func(ctx context.Context, node int) error) bool {
-	at := 1 + rnd.IntN(u.Count)
+	at := 1 + rnd.IntN(u.Count())
 	once := func(node int) error {
-		ctx, cancel := context.WithTimeout(u.t.Context(), requestPatience)
+		ctx, cancel := context.WithTimeout(u.T.Context(), requestPatience)
 		defer cancel()
 		if err := op(ctx, node); err != nil {
 			return fmt.Errorf("at node %d: %w", node, err)
 		}
 		return nil
 	}
-	errs := once(at)
-	last, deadline := errs, time.Now().Add(patience)
-	for tries := 1; last != nil && !errors.Is(last, errOther) && (tries < 2 || u.patient && time.Now().Before(deadline)); tries++ {
-		if tries == 1 {
+	var last, errs error
+	tries := 0
+	timedOut := testwait.Poll(testwait.Timeout, func() error {
+		if tries++; tries == 2 {
 			u.retried.Add(1)
-		} else {
-			time.Sleep(100 * time.Millisecond)
 		}
-		at = at%u.Count + 1
 		last = once(at)
-		errs = errors.Join(errs, last)
-	}
+		errs, at = errors.Join(errs, last), at%u.Count()+1
+		if errors.Is(last, errOther) || tries == 2 && !u.patient {
+			return nil // no further attempt
+		}
+		return last
+	})
 	if last != nil {
-		u.t.Errorf("%s failed: %v", what, errs)
+		u.T.Errorf("%s failed: %v", what, errors.Join(errs, timedOut))
 		return false
 	}
 	u.done.Add(1)
@@ -90,7 +92,7 @@ func (u *upgrade) run(ctx context.Context, rnd *rand.Rand, name string) {
 		default:
 			key := keys[rnd.IntN(len(keys))]
 			o := u.all()[key]
-			ok = u.try(rnd, "read "+key, func(ctx context.Context, node int) error { return o.check(ctx, u.client(node), key) })
+			ok = u.try(rnd, "read "+key, func(ctx context.Context, node int) error { return o.check(ctx, u.Client(node), key) })
 		}
 		u.calm.RUnlock()
 		pause := time.Duration(rnd.IntN(40)) * time.Millisecond
@@ -114,13 +116,13 @@ func (u *upgrade) upload(rnd *rand.Rand, key string) bool {
 	body := text(key, 70_000+rnd.IntN(200_000))
 	var id string
 	ok := u.try(rnd, "initiate "+key, func(ctx context.Context, node int) (err error) {
-		id, err = u.client(node).Initiate(ctx, bucket, key)
+		id, err = u.Client(node).Initiate(ctx, bucket, key)
 		return err
 	}) && u.try(rnd, "part of "+key, func(ctx context.Context, node int) error {
-		_, err := u.client(node).PutPart(ctx, bucket, key, id, 0, bytes.NewReader(body), int64(len(body)))
+		_, err := u.Client(node).PutPart(ctx, bucket, key, id, 0, bytes.NewReader(body), int64(len(body)))
 		return err
 	}) && u.try(rnd, "complete "+key, func(ctx context.Context, node int) error {
-		return u.client(node).Complete(ctx, bucket, key, id, []qsclient.Part{{Number: 0}})
+		return u.Client(node).Complete(ctx, bucket, key, id, []qsclient.Part{{Number: 0}})
 	})
 	if ok {
 		u.note(key, objectOf(body))
@@ -135,7 +137,7 @@ func (u *upgrade) put(rnd *rand.Rand, key string, version int) bool {
 		if byS3 {
 			return u.putByS3(ctx, node, key, string(body))
 		}
-		return u.client(node).PutObject(ctx, bucket, key, bytes.NewReader(body), int64(len(body)))
+		return u.Client(node).PutObject(ctx, bucket, key, bytes.NewReader(body), int64(len(body)))
 	})
 	if ok {
 		u.note(key, objectOf(body))
@@ -155,7 +157,7 @@ func (u *upgrade) putByS3(ctx context.Context, node int, key, body string) error
 }
 
 func (u *upgrade) remove(rnd *rand.Rand, key string) bool {
-	ok := u.try(rnd, "delete "+key, func(ctx context.Context, node int) error { return u.client(node).DeleteObject(ctx, bucket, key) })
+	ok := u.try(rnd, "delete "+key, func(ctx context.Context, node int) error { return u.Client(node).DeleteObject(ctx, bucket, key) })
 	if ok {
 		u.note(key, object{Gone: true})
 	}
@@ -164,58 +166,58 @@ func (u *upgrade) remove(rnd *rand.Rand, key string) bool {
 
 // progress waits until clients have done so many operations more.
 func (u *upgrade) progress(n int64) {
-	u.t.Helper()
+	u.T.Helper()
 	target := u.done.Load() + n
 	u.Await("clients get on", func() error {
-		if !u.t.Failed() && u.done.Load() < target {
+		if !u.T.Failed() && u.done.Load() < target {
 			return fmt.Errorf("%d of %d operations", u.done.Load(), target)
 		}
 		return nil
 	})
-	if u.t.Failed() {
-		u.t.Fatal(u.Describe())
+	if u.T.Failed() {
+		u.T.Fatal(u.Describe())
 	}
 }
 
 // checkAll reads everything back, each object through another node, while clients
 // change nothing.
 func (u *upgrade) checkAll(rnd *rand.Rand) {
-	u.t.Helper()
+	u.T.Helper()
 	u.calm.Lock()
 	defer u.calm.Unlock()
 	objects := u.all()
 	for key, o := range objects {
-		u.try(rnd, "check "+key, func(ctx context.Context, node int) error { return o.check(ctx, u.client(node), key) })
+		u.try(rnd, "check "+key, func(ctx context.Context, node int) error { return o.check(ctx, u.Client(node), key) })
 	}
-	if u.t.Failed() {
-		u.t.Fatal(u.Describe())
+	if u.T.Failed() {
+		u.T.Fatal(u.Describe())
 	}
 }
 
 // give stops a node as the manual says, and starts it with another program, which may be
 // killed while it starts.
 func (u *upgrade) give(rnd *rand.Rand, node int, partd string) {
-	u.t.Helper()
-	u.healthy(node%u.Count + 1)
+	u.T.Helper()
+	u.healthy(node%u.Count() + 1)
 	for old := range u.waiting {
 		u.healthy(old) // the releases refuse writes until gossip tells them that a node is back
 	}
-	u.must(u.Stop(node))
+	u.Must(u.Stop(node))
 	u.progress(10)
 	if u.far {
 		u.shortenLogs(node)
 	}
 	u.Use(node, partd)
-	u.must(u.Start(node))
+	u.Must(u.Start(node))
 	if rnd.IntN(3) == 0 {
 		time.Sleep(time.Duration(rnd.IntN(1000)) * time.Millisecond) // any moment of its start
-		u.t.Logf("node %d is killed while it starts", node)
-		u.must(u.Kill(node))
-		u.must(u.Start(node))
+		u.T.Logf("node %d is killed while it starts", node)
+		u.Must(u.Kill(node))
+		u.Must(u.Start(node))
 	}
-	u.ready()
+	u.AwaitReady()
 	if u.far && u.said(node, "Installed remote snapshot") == 0 {
-		u.t.Errorf("no snapshot brought node %d up", node)
+		u.T.Errorf("no snapshot brought node %d up", node)
 	}
 	u.far = false
 }
@@ -223,10 +225,10 @@ func (u *upgrade) give(rnd *rand.Rand, node int, partd string) {
 // shortenLogs waits until the others have no entries any more that a node needs which
 // was just stopped.
 func (u *upgrade) shortenLogs(without int) {
-	u.t.Helper()
+	u.T.Helper()
 	u.progress(200)
 	before := map[int]int{}
-	for i := 1; i <= u.Count; i++ {
+	for i := 1; i <= u.Count(); i++ {
 		before[i] = u.said(i, "compacting logs")
 	}
 	u.Await("shorter logs", func() error {
@@ -241,13 +243,13 @@ func (u *upgrade) shortenLogs(without int) {
 
 // said counts a message in the log of a node.
 func (u *upgrade) said(node int, message string) int {
-	u.t.Helper()
+	u.T.Helper()
 	return strings.Count(u.log(node), message)
 }
 
 // under runs clients while f does its part, and checks everything at the end.
 func (u *upgrade) under(rnd *rand.Rand, f func()) {
-	ctx, cancel := context.WithCancel(u.t.Context())
+	ctx, cancel := context.WithCancel(u.T.Context())
 	var clients sync.WaitGroup
 	defer func() {
 		cancel()
@@ -264,7 +266,7 @@ func (u *upgrade) under(rnd *rand.Rand, f func()) {
 	cancel()
 	clients.Wait()
 	u.checkAll(rnd)
-	u.t.Logf("%d operations, %d of them at a second node, %d objects", u.done.Load(), u.retried.Load(), len(u.all()))
+	u.T.Logf("%d operations, %d of them at a second node, %d objects", u.done.Load(), u.retried.Load(), len(u.all()))
 }
 
 // Nodes of a release that get today's program one after the other, under load and as
@@ -287,6 +289,9 @@ const fullUpgradeSince = metadata.Version6
 
 func upgradeFrom(t *testing.T, r released.Release) {
 	t.Run(r.String()+", leader first, one taken back", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("not with -short: upgrades six nodes")
+		}
 		t.Parallel()
 		u, rnd := startUpgrade(t, programsOf(t, r), 6), testrand.New(t)
 		u.under(rnd, func() {
@@ -302,7 +307,13 @@ func upgradeFrom(t *testing.T, r released.Release) {
 					u.giveBack(rnd, next)
 				}
 			}
-			u.refuses(1 + rnd.IntN(u.Count))
+			node := 1 + rnd.IntN(u.Count())
+			if u.raisesVersion() {
+				u.refuses(node)
+			} else { // without a new format, a downgrade needs no hold
+				u.giveBack(rnd, node)
+				u.step(rnd, node)
+			}
 		})
 	})
 	t.Run(r.String()+", leader last, and taken back", func(t *testing.T) {
@@ -322,12 +333,17 @@ func upgradeFrom(t *testing.T, r released.Release) {
 
 // A node of today's program works beside nodes of every earlier release, in a cluster of
 // that release's version, and beside two releases at once: the other two nodes of three go
-// through them all. They leave out the newest, so the version also rises by more than one.
+// through them all. They stop two versions below the current one, so the version also rises by more
+// than one.
 func besideEarlierReleases(t *testing.T) {
-	all := runnableReleases(t)
+	if testing.Short() {
+		t.Skip("not with -short: builds the earlier releases")
+	}
 	var earlier []programs
-	for _, r := range all[:len(all)-1] {
-		earlier = append(earlier, programsOf(t, r))
+	for _, r := range runnableReleases(t) {
+		if r.Version < int(today.knows)-1 {
+			earlier = append(earlier, programsOf(t, r))
+		}
 	}
 	t.Parallel() // after the builds, which would starve the other clusters
 	u, rnd := startUpgrade(t, earlier[0], 3), testrand.New(t)
@@ -355,7 +371,7 @@ func besideEarlierReleases(t *testing.T) {
 // lastAndBack upgrades the last node that waits, and takes it back, for which an upgraded
 // one has the cluster hold its version.
 func (u *upgrade) lastAndBack(rnd *rand.Rand, upgraded int) {
-	u.t.Helper()
+	u.T.Helper()
 	u.operate(upgraded, "upgrade", "--hold")
 	last := u.follower(rnd)
 	u.step(rnd, last)
@@ -372,12 +388,12 @@ func startUpgrade(t *testing.T, old programs, nodes int) *upgrade {
 		scheme = "1+2"
 	}
 	// Who was away for a moment is brought up by a snapshot.
-	c := start(t, processes.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: nodes, Env: []string{
+	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: nodes, Env: []string{
 		"PARTSTORE_SCHEME=" + scheme, "PARTSTORE_HEAL_INTERVAL=1s", "PARTSTORE_REGISTRY_SNAPSHOT_ENTRIES=24", "PARTSTORE_LOG_LEVEL=debug",
 	}})
-	c.must(c.client(1).CreateBucket(t.Context(), bucket))
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	u := &upgrade{cluster: c, ledger: &ledger{Objects: map[string]object{}}, old: old, waiting: map[int]bool{}}
-	for i := 1; i <= c.Count; i++ {
+	for i := 1; i <= c.Count(); i++ {
 		u.waiting[i] = true
 	}
 	if old.knows > metadata.Version1 { // the first release has no other, and does not say so
@@ -389,8 +405,8 @@ func startUpgrade(t *testing.T, old programs, nodes int) *upgrade {
 // step upgrades one of the nodes that wait for it, tries everything, and looks at all
 // that was stored.
 func (u *upgrade) step(rnd *rand.Rand, node int) {
-	u.t.Helper()
-	u.t.Logf("node %d is upgraded while node %d leads; %d wait", node, u.leader(), len(u.waiting))
+	u.T.Helper()
+	u.T.Logf("node %d is upgraded while node %d leads; %d wait", node, u.leader(), len(u.waiting))
 	u.give(rnd, node, today.partd)
 	delete(u.waiting, node)
 	u.tryFeatures(node)
@@ -402,8 +418,8 @@ func (u *upgrade) step(rnd *rand.Rand, node int) {
 
 // giveBack has an upgraded node run the release again.
 func (u *upgrade) giveBack(rnd *rand.Rand, node int) {
-	u.t.Helper()
-	u.t.Logf("node %d is taken back", node)
+	u.T.Helper()
+	u.T.Logf("node %d is taken back", node)
 	u.give(rnd, node, u.old.partd)
 	u.waiting[node] = true
 	u.tryFeatures(node)
@@ -411,9 +427,9 @@ func (u *upgrade) giveBack(rnd *rand.Rand, node int) {
 
 // follower chooses one of the nodes that wait, the leader only if there is no other.
 func (u *upgrade) follower(rnd *rand.Rand) int {
-	u.t.Helper()
+	u.T.Helper()
 	leader := u.leader()
-	for _, i := range rnd.Perm(u.Count) {
+	for _, i := range rnd.Perm(u.Count()) {
 		if u.waiting[i+1] && (i+1 != leader || len(u.waiting) == 1) {
 			return i + 1
 		}

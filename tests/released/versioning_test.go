@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -23,46 +23,46 @@ const enableVersioning = "<VersioningConfiguration><Status>Enabled</Status></Ver
 
 // wantS3 sends an S3 request through node 1, and expects the given status.
 func (c *cluster) wantS3(status int, method, target, body string) answer {
-	c.t.Helper()
+	c.T.Helper()
 	a := c.s3(1, method, target, nil, body)
 	if a.Status != status {
-		c.t.Fatalf("%s %s = %d %.300s, want %d", method, target, a.Status, a.Body, status)
+		c.T.Fatalf("%s %s = %d %.300s, want %d", method, target, a.Status, a.Body, status)
 	}
 	return a
 }
 
 // setQingStorVersioning returns the status of the response.
 func (c *cluster) setQingStorVersioning(node int, state string) int {
-	c.t.Helper()
+	c.T.Helper()
 	document := fmt.Sprintf(`{"status":%q}`, state)
-	resp, err := c.client(node).Do(c.t.Context(), qsclient.Request{
+	resp, err := c.Client(node).Do(c.T.Context(), qsclient.Request{
 		Method: http.MethodPut, Bucket: bucket, Query: url.Values{"versioning": {""}}, Body: strings.NewReader(document), Size: int64(len(document)),
 	})
-	c.must(err)
-	c.must(resp.Body.Close())
+	c.Must(err)
+	c.Must(resp.Body.Close())
 	return resp.StatusCode
 }
 
 // versionsOldObjects enables versioning on the bucket that a release filled. Its objects must
 // become null versions, which survive a delete and are current again once the marker is removed.
 func (s *shelf) versionsOldObjects() {
-	s.t.Helper()
+	s.T.Helper()
 	s.rises(metadata.Known)
 	s.wantS3(http.StatusOK, "PUT", "/"+bucket+"?versioning", enableVersioning)
 	const key = "dir/large"
 	const target = "/" + bucket + "/" + key
 	before := s.wantS3(http.StatusOK, "GET", target, "")
 	if id := before.Header.Get("X-Amz-Version-Id"); id != "null" {
-		s.t.Errorf("an object of the release has version ID %q, want null", id)
+		s.T.Errorf("an object of the release has version ID %q, want null", id)
 	}
 	newer := s.wantS3(http.StatusOK, "PUT", target, "newer").Header.Get("X-Amz-Version-Id")
 	marker := s.wantS3(http.StatusNoContent, "DELETE", target, "").Header.Get("X-Amz-Version-Id")
 	s.wantS3(http.StatusNotFound, "GET", target, "")
 	s.obey(today.partctl, "gc run")
 	if null := s.wantS3(http.StatusOK, "GET", target+"?versionId=null", ""); null.Body != before.Body || null.Header.Get("Last-Modified") != before.Header.Get("Last-Modified") {
-		s.t.Errorf("the null version has %d bytes and %v; the object had %d bytes and %v", len(null.Body), null.Header, len(before.Body), before.Header)
+		s.T.Errorf("the null version has %d bytes and %v; the object had %d bytes and %v", len(null.Body), null.Header, len(before.Body), before.Header)
 	}
-	backup := filepath.Join(s.t.TempDir(), "backup")
+	backup := filepath.Join(s.T.TempDir(), "backup")
 	s.obey(today.partctl, "registry backup "+backup) // fails if the rows are inconsistent
 	for _, id := range []string{marker, newer} {
 		s.wantS3(http.StatusNoContent, "DELETE", target+"?versionId="+id, "")
@@ -73,7 +73,7 @@ func (s *shelf) versionsOldObjects() {
 // refusesVersioning checks that an upgraded node accepts nothing that a node of the release would
 // ignore, and stores nothing of such a request.
 func (u *upgrade) refusesVersioning(upgraded int) {
-	u.t.Helper()
+	u.T.Helper()
 	const object, created = "/" + bucket + "/locked", "/lock-bucket"
 	retention := http.Header{
 		"X-Amz-Object-Lock-Mode": {"COMPLIANCE"}, "X-Amz-Object-Lock-Retain-Until-Date": {time.Now().Add(time.Hour).UTC().Format(time.RFC3339)},
@@ -93,9 +93,9 @@ func (u *upgrade) refusesVersioning(upgraded int) {
 		{"POST", object + "?uploads", retention, ""},
 	} {
 		u.Await(fmt.Sprintf("a clear refusal of %s %s %v", r.method, r.target, r.header), func() error {
-			a, err := u.sendS3(u.t.Context(), upgraded, r.method, r.target, r.header, r.body)
+			a, err := u.sendS3(u.T.Context(), upgraded, r.method, r.target, r.header, r.body)
 			if err == nil && (a.Status < 400 || a.Status == http.StatusInternalServerError) {
-				u.t.Fatalf("%s %s %v in a mixed cluster: %+v", r.method, r.target, r.header, a)
+				u.T.Fatalf("%s %s %v in a mixed cluster: %+v", r.method, r.target, r.header, a)
 			}
 			if err == nil && a.Status >= 500 && !strings.Contains(strings.ToLower(a.Body), "upgrade") { // perhaps an election
 				err = fmt.Errorf("%+v", a)
@@ -105,24 +105,24 @@ func (u *upgrade) refusesVersioning(upgraded int) {
 	}
 	for _, target := range []string{object, created} {
 		if a := u.s3(upgraded, "GET", target, nil, ""); a.Status != http.StatusNotFound {
-			u.t.Errorf("a refused request created %s: %+v", target, a)
+			u.T.Errorf("a refused request created %s: %+v", target, a)
 		}
 	}
 	if status := u.setQingStorVersioning(upgraded, "ENABLED"); status < 400 || status == http.StatusInternalServerError {
-		u.t.Errorf("enabling versioning through the QingStor API in a mixed cluster: %d", status)
+		u.T.Errorf("enabling versioning through the QingStor API in a mixed cluster: %d", status)
 	}
 	quota := []string{"quota", "set", "--bucket", bucket, "--objects", "1"}
 	u.notYet(upgraded, quota...)
 	u.notYet(upgraded, "quota", "set", "--user", "usr-root", "--objects", "1")
 	old := slices.Min(slices.Collect(maps.Keys(u.waiting)))
 	if out, status := u.ctl(today.partctl, old, quota...); status == 0 {
-		u.t.Errorf("node %d of the release accepted %v: %s", old, quota, out)
+		u.T.Errorf("node %d of the release accepted %v: %s", old, quota, out)
 	}
 	// A node of the release ignores the version ID, so partctl must notice that.
 	for key, o := range u.all() {
 		if !o.Gone {
 			if out, status := u.ctl(today.partctl, old, "object", "inspect", bucket, key, "--version-id", strings.Repeat("0", 32)); status == 0 {
-				u.t.Errorf("node %d of the release inspected a version that does not exist: %s", old, out)
+				u.T.Errorf("node %d of the release inspected a version that does not exist: %s", old, out)
 			}
 			break
 		}
@@ -132,19 +132,22 @@ func (u *upgrade) refusesVersioning(upgraded int) {
 // Releases stored SUSPENDED, through the QingStor API only, as a document without effect. After the
 // upgrade, a delete in such a bucket must still leave nothing behind.
 func TestStoredVersioningDocumentMakesNoBucketVersioned(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.2")
+	}
 	t.Parallel()
 	old := programsOf(t, releases(t)[5]) // 5c8c48c, the last release without versioning
-	c := start(t, processes.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1})
+	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1})
 	const b = "/" + bucket
 	c.wantS3(http.StatusOK, "PUT", b, "")
 	c.wantS3(http.StatusOK, "PUT", b+"/old", "old")
 	if status := c.setQingStorVersioning(1, "SUSPENDED"); status != http.StatusOK {
 		t.Fatalf("the release responds with %d", status)
 	}
-	c.must(c.Stop(1))
+	c.Must(c.Stop(1))
 	c.Use(1, today.partd)
-	c.must(c.Start(1))
-	c.ready()
+	c.Must(c.Start(1))
+	c.AwaitReady()
 	c.rises(metadata.Known)
 
 	c.wantS3(http.StatusOK, "PUT", b+"/new", "new")
