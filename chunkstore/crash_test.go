@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -141,7 +142,7 @@ func (h history) check(t *testing.T, fsys vfs.FS) {
 
 func TestPowerLossAnywhere(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	rng := testrand.New(t)
@@ -173,15 +174,24 @@ func TestPowerLossAnywhere(t *testing.T) {
 // the next process shows must survive the power loss after that.
 func TestVisibleIsDurable(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
+	t.Run("with free space", func(t *testing.T) { checkVisibleIsDurable(t, nil) })
+	// Sealing a segment syncs it too, but a full drive has no space for the footer.
+	t.Run("full drive", func(t *testing.T) { checkVisibleIsDurable(t, &failure{vfs.OpWrite, "/segments/", syscall.ENOSPC}) })
+}
+
+func checkVisibleIsDurable(t *testing.T, afterRestart *failure) {
 	for n := 0; n < 400; n++ {
 		mem := vfs.NewMem()
 		fsys := cutAfter(mem, n)
 		h, finished := workload(t, fsys)
 		visible := history{store: h.store, content: h.content, committed: map[layout.ChunkID]bool{}}
-		d, err := chunkstore.OpenDisk(crashConfig(mem, layout.StoreID{}))
+		restarted := newFaulty()
+		restarted.FS = mem
+		restarted.fail.Store(afterRestart)
+		d, err := chunkstore.OpenDisk(crashConfig(restarted, layout.StoreID{}))
 		if err != nil {
 			t.Fatalf("open after %d changes: %v", n, err)
 		}

@@ -1,6 +1,7 @@
 package chunkstore_test
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"slices"
@@ -367,5 +368,36 @@ func TestAFullDriveTakesNoNewStore(t *testing.T) {
 	}
 	if err := d.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// Compaction on a full drive cannot copy the live chunks of a segment, so their old copies must stay.
+func TestAFailedCompactionKeepsTheChunks(t *testing.T) {
+	const chunks, size = 100, 60_000
+	fsys := newFaulty()
+	fsys.FS = noHoles{vfs.NewMem()}
+	cfg := crashConfig(fsys, layout.StoreID{})
+	d := openDisk(t, cfg)
+	ids := writeChunks(t, d, 0, chunks, size)
+	d.Settle()
+	fsys.fail.Store(&failure{vfs.OpWrite, "/segments/", syscall.ENOSPC})
+	var kept []layout.ChunkID
+	for n, id := range ids {
+		if n%10 == 0 {
+			kept = append(kept, id)
+		} else if err := d.Delete(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.Settle()
+	fsys.fail.Store(nil)
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	d = openDisk(t, cfg)
+	for _, id := range kept {
+		if got, err := chunkstoretest.Read(t.Context(), d, id, 0, -1); err != nil || !bytes.Equal(got, chunkstoretest.Content(id, size)) {
+			t.Errorf("chunk %s after a restart: %d bytes, %v", id, len(got), err)
+		}
 	}
 }

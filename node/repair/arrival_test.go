@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -170,7 +170,10 @@ func TestFormerHolderLetsGoOfItsChunks(t *testing.T) {
 	b.stores[2].away.Store(true)
 	letGo(0, "when the holder cannot be asked")
 	b.stores[2].away.Store(false)
-	former.letGo = true
+	held := true
+	h.cfg.KeepsChunks = func() bool { return held }
+	letGo(0, "while a backup or restore holds the chunks")
+	held, former.letGo = false, true
 	letGo(4, "after the grace period")
 	letGo(0, "when they are gone")
 	b.checkWhole(r)
@@ -197,7 +200,7 @@ func TestLostPartDoesNotKeepItsSlotUnsettled(t *testing.T) {
 // parts lack a chunk.
 func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		b := newHealBench(t)
 		for range 5 {
 			b.put(r, 1000)

@@ -1,12 +1,14 @@
-// Command mutants injects known bugs into package metadata and its subpackages, one at a time, and
-// runs the tests that should detect them. It prints which test caught each bug and how quickly. It
-// fails if a bug is not detected or no longer applies to the code.
+// Command mutants injects known bugs into the code that keeps data safe, one at a time, and runs the
+// tests that should detect them. It prints which test caught each bug and how quickly. It fails if a
+// bug is not detected or no longer applies to the code. An argument selects the mutant with that name,
+// or a group: chunks, raft, storage, objects or catalog.
 //
-//	go run ./tests/mutants [name ...]
+//	go run ./tests/mutants [NAME | GROUP]...
 package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,17 +28,51 @@ const patience = 2 * time.Minute
 // A mutant is one change of one file. Old must be there exactly once.
 type mutant struct {
 	name     string
-	file     string // below metadata
+	file     string // from the root of the repository
 	old, new string
 	tests    string // what is run; those that explore go on until they notice
-	in       string // the package of the tests, below metadata; "": that itself
+	in       string // the package of the tests; default metadata
 }
 
 const (
 	virtual = "TestRegistryInVirtualTime"
 	model   = "TestStateMachineFollowsTheModel"
-	catalog = "internal/catalog"
+	catalog = "metadata/internal/catalog"
 )
+
+var mutants = slices.Concat(registryMutants, chunkMutants)
+
+// selected returns the mutants that the arguments select, or all if there are none.
+func selected(args []string) (list []mutant, _ error) {
+	if len(args) == 0 {
+		return mutants, nil
+	}
+	for _, arg := range args {
+		matches := slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool { return m.name != arg && m.group() != arg })
+		if len(matches) == 0 {
+			return nil, fmt.Errorf("%q is not a mutant or a group", arg)
+		}
+		list = append(list, matches...)
+	}
+	return list, nil
+}
+
+// group names the section of scripts/slow that runs the mutant.
+func (m mutant) group() string {
+	switch {
+	case strings.HasPrefix(m.file, catalog+"/objects/"):
+		return "objects"
+	case strings.HasPrefix(m.file, catalog):
+		return "catalog"
+	case strings.HasPrefix(m.file, "metadata/internal/"):
+		return "storage"
+	case strings.HasPrefix(m.file, "metadata/"):
+		return "raft"
+	}
+	return "chunks"
+}
+
+func (m mutant) testPackage() string { return cmp.Or(m.in, "metadata") }
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -45,7 +81,11 @@ func main() {
 	}
 }
 
-func run(only []string) (err error) {
+func run(args []string) (err error) {
+	list, err := selected(args)
+	if err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
@@ -54,10 +94,7 @@ func run(only []string) (err error) {
 	var escaped []string
 	var broken []error
 	fmt.Printf("%-52s %-9s %s\n", "mutant", "after", "caught by")
-	for _, m := range mutants {
-		if len(only) > 0 && !slices.Contains(only, m.name) {
-			continue
-		}
+	for _, m := range list {
 		begun := time.Now()
 		by, err := m.hunt(dir, &begun)
 		switch {
@@ -91,7 +128,7 @@ func (m mutant) hunt(dir string, begun *time.Time) (string, error) {
 		args = append(args, "-for", (patience - 15*time.Second).String())
 	}
 	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Dir = filepath.Join("metadata", m.in)
+	cmd.Dir = m.testPackage()
 	out, err := cmd.CombinedOutput()
 	var failed *exec.ExitError
 	switch {
@@ -103,7 +140,7 @@ func (m mutant) hunt(dir string, begun *time.Time) (string, error) {
 	return culprit(out), nil
 }
 
-// plant returns the mutant's file, of the package in dir, with the bug in it.
+// plant returns the mutant's file, of the repository in dir, with the bug in it.
 func (m mutant) plant(dir string) ([]byte, error) {
 	code, err := os.ReadFile(filepath.Join(dir, m.file))
 	if err != nil {
@@ -116,11 +153,11 @@ func (m mutant) plant(dir string) ([]byte, error) {
 }
 
 func (m mutant) build(dir, binary string) error {
-	path, err := filepath.Abs(filepath.Join("metadata", m.file))
+	path, err := filepath.Abs(m.file)
 	if err != nil {
 		return err
 	}
-	code, err := m.plant("metadata")
+	code, err := m.plant(".")
 	if err != nil {
 		return err
 	}
@@ -136,7 +173,7 @@ func (m mutant) build(dir, binary string) error {
 	if err != nil {
 		return err
 	}
-	out, err := exec.Command("go", "test", "-c", "-o", binary, "-overlay", filepath.Join(dir, "overlay.json"), "./"+filepath.Join("metadata", m.in)).CombinedOutput()
+	out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", binary, "-overlay", filepath.Join(dir, "overlay.json"), "./"+m.testPackage()).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build: %w\n%s", err, out)
 	}
