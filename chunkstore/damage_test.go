@@ -134,7 +134,7 @@ func overwrite(t *testing.T, fsys vfs.FS, name string, content []byte) {
 // says so, and chunks out of reach must not suffer.
 func TestDamageIsNeverServed(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	rng := testrand.New(t)
@@ -227,7 +227,7 @@ func readFrames(t *testing.T, s chunkstore.Store, id layout.ChunkID) error {
 // that is touched is corrupt, and no other.
 func TestEveryBitOfABlockCounts(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	const blocks = 10

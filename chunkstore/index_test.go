@@ -16,7 +16,7 @@ import (
 // TestIndexFollowsTheModel does random things to an index and to a map.
 func TestIndexFollowsTheModel(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	rng := testrand.New(t)
 	var x index

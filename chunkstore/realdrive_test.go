@@ -41,7 +41,7 @@ func workerSize(n int) int { return []int{100, 66_000, 600_000, 65_536, 1_400_00
 func TestWorker(t *testing.T) {
 	dir := os.Getenv(workerDir)
 	if dir == "" {
-		t.Skip("runs as a process of other tests")
+		t.Skip("helper: runs as a process of other tests")
 	}
 	first, _ := strconv.Atoi(os.Getenv(workerDir + "_FIRST"))
 	d, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: testCluster, SegmentBytes: 4 << 20})
@@ -133,7 +133,7 @@ func (w told) check(t *testing.T, dir string) {
 // its n-th system call of those that change files, by strace.
 func TestKilledAtAnySystemCall(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	strace, err := exec.LookPath("strace")
 	if err != nil {
@@ -207,7 +207,7 @@ func runAlone(t *testing.T) {
 	case err != nil:
 		t.Fatalf("%v\n%s", err, out)
 	case bytes.Contains(out, []byte("--- SKIP")):
-		t.Skipf("%s", out)
+		t.Skipf("SKIPPED: %s", out)
 	}
 }
 
@@ -215,7 +215,7 @@ func runAlone(t *testing.T) {
 // process works on a store in it, mounts it again and looks.
 func TestPowerCutOfARealDrive(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	if !withMounts(t) {
 		return

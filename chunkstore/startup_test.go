@@ -96,7 +96,7 @@ func openCost(tb testing.TB, cfg DiskConfig, chunks int) (cpu time.Duration, all
 
 func TestOpeningAllocatesLittleMoreThanTheIndex(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	const chunks = 600_000
 	if _, allocated := openCost(t, sparseDrive(t, chunks, true), chunks); allocated > 100*chunks {

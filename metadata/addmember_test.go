@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -13,7 +14,7 @@ import (
 // A leader that was cut off in the middle of adding a member does not take it
 // for one: the next leader need not know of it.
 func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })
@@ -43,7 +44,7 @@ func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
 
 // A change of the members that is being decided on is made before another begins.
 func TestServersAreChangedOneAfterTheOther(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })

@@ -7,12 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // Once a second voter is in the log, committed or not, the leader must ask it.
 func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		defer w.close()
 		w.form(2)
@@ -52,7 +53,7 @@ func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
 // Every node sees each acknowledged write while one voter becomes three, and after the first is cut off.
 func TestReadsAreCurrentWhileVotersAreAdded(t *testing.T) {
 	for seed := range uint64(5) {
-		inBubble(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			w := newWorld(t, seed+1, 1)
 			defer w.close()
 			w.form(2)

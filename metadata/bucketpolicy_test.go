@@ -3,12 +3,14 @@ package metadata
 import (
 	"errors"
 	"testing"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // Below Version7 the bucket and its policy take two commands. The result must be the same.
 func TestCreateBucketWithPolicyInEachVersion(t *testing.T) {
 	for _, version := range []Version{Version6, Version7} {
-		inBubble(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			w := newWorld(t, 1, 1)
 			promisesOf(w)
 			w.form(1)

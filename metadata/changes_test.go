@@ -3,10 +3,12 @@ package metadata
 import (
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestCommandsAreChangesAndTimeIsNone(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		p := w.theLeader()
 		time.Sleep(time.Second)

@@ -11,10 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestIdleSingleNodeWritesOnlyItsDailyAudit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.DigestInterval, c.SpaceInterval = 10*time.Minute, time.Hour }
 		w.form(1)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -289,30 +290,7 @@ func (c *cluster) follower() *testNode {
 
 func (c *cluster) eventually(what string, ok func() bool) {
 	c.t.Helper()
-	poll(c.t, what, ok)
-}
-
-// poll waits for a condition that nothing announces, and gives up before the
-// time-out of all tests hides what it waited for.
-func poll(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(2 * time.Minute)
-	if t, ok := t.(*testing.T); ok {
-		if all, set := t.Deadline(); set && all.Add(-15*time.Second).Before(end) {
-			end = all.Add(-15 * time.Second)
-		}
-	}
-	ctx, cancel := context.WithDeadline(context.Background(), end)
-	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("gave up waiting for %s", what)
-		}
-	}
+	testwait.Until(c.t, what, ok)
 }
 
 // report says what there is to know after a failure.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // termCounter counts the questions for terms to each node.
@@ -26,7 +27,7 @@ func (c termCounter) Term(ctx context.Context, to layout.NodeID, request []byte)
 // A leader asks a majority for its term, and the rest only if one of those does
 // not answer; who does not is not waited for again.
 func TestAReadAsksNoMoreVotersThanItNeeds(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		var mu sync.Mutex
 		asked := map[layout.NodeID]int{}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // firewall drops the connections that nodes open in some directions, calls and streams
@@ -131,7 +132,7 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 		"two nodes":                   {nodes: 2, blocked: [][2]int{{1, 0}}, out: []int{1}, stays: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				w, wall, all := newWalledWorld(t, tc.nodes)
 				var ways []way
 				for _, b := range tc.blocked {
@@ -174,7 +175,7 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 
 // A slow leader does not hand over to a voter that would hand leadership back.
 func TestASlowLeaderKeepsLeadingIfNobodyIsAsWellConnected(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w, wall, all := newWalledWorld(t, 3)
 		for range 2 * paceAppends {
 			newUpload(t, all[0], "b", "k") // so that the paces are known

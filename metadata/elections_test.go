@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // newQuietWorld is a cluster with the time-outs of production on a fast network.
@@ -26,7 +27,7 @@ func newQuietWorld(t *testing.T, nodes int) *world {
 // Machines that stand still for up to two seconds, again and again, elect a few
 // times an hour. With fixed time-outs it was each time that it hit the leader.
 func TestElectionsFollowBusyMachines(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		w := newQuietWorld(t, 3)
 		before := w.leaders()[0].raft.CurrentTerm()
@@ -47,7 +48,7 @@ func TestElectionsFollowBusyMachines(t *testing.T) {
 // On quiet machines a leader that dies costs what the configured time-out has it
 // cost.
 func TestADeadLeaderCostsLittleOnQuietMachines(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 5)
 		var pauses []time.Duration
 		for range 30 {
@@ -84,7 +85,7 @@ func TestTheLibraryGetsAShorterTimeout(t *testing.T) {
 
 // Heartbeats come no more often than an idle leader can afford, and never count as late.
 func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(3 * time.Minute) // delays during the formation are forgotten
 		lead := w.theLeader()
@@ -111,7 +112,7 @@ func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 
 // The only voter waits for nobody, when it is new and when it starts again.
 func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		begun := time.Now()
 		w := newQuietWorld(t, 1)
 		for range 3 {
@@ -131,7 +132,7 @@ func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
 // A leader that has stepped down for want of answers, and that the others still
 // follow, does not wait for anybody's time to be up.
 func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(10 * time.Second)
 		lead := w.leaders()[0]
@@ -168,7 +169,7 @@ func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 
 func TestPatience(t *testing.T) {
 	const least = 400 * time.Millisecond
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p := newPatience(least)
 		sleep := func(d time.Duration) { // awake
 			for end := time.Now().Add(d); time.Now().Before(end); p.beat() {
@@ -211,7 +212,7 @@ func TestPatience(t *testing.T) {
 }
 
 func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p := newPatience(400 * time.Millisecond)
 		for i, took := range []time.Duration{1000, 700, 900, 1200, 2000} {
 			time.Sleep(took * time.Millisecond)
@@ -230,7 +231,7 @@ func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
 
 // A node that is slow leaves leadership to another.
 func TestASlowNodeDoesNotLead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 2 * paceAppends {
 			newUpload(t, w.running()[0], "b", "k") // so that the paces are known
@@ -281,7 +282,7 @@ func (c delayedConn) Write(b []byte) (int, error) {
 // A leader can learn of its successor's term from the response to a heartbeat, before any voter has
 // been asked. It then looks like a leader that nobody has replaced.
 func TestATransferIsNotUndoneByTheOldLeader(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var slow atomic.Pointer[process]
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) {

@@ -83,7 +83,7 @@ func describe(seats []seat) string {
 // one more vote would lose that majority.
 func TestEveryStepKeepsAMajorityAndLeadsToAnOddNumber(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	const others = 5
@@ -198,7 +198,7 @@ func TestAVoterIsReplacedNotOnlyRemoved(t *testing.T) {
 // A voter that is away keeps its vote until it is decided that it leaves.
 func TestNothingTakesAVoteByItself(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	const others = 5

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -66,7 +67,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 	rng := testrand.New(t)
 	for range 8 {
 		seed := rng.Uint64()
-		inBubble(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			w, voter, other := pair(t, seed)
 			w.net.setWeather(weather{delay: time.Duration(1+rng.IntN(5)) * time.Millisecond})
@@ -130,7 +131,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 	for _, way := range []string{"back", "removed", "given up"} {
 		t.Run(way, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				w, voter, other := pair(t, 1)
 				ref := newUpload(t, voter, "b", "k")
 				w.crash(other, 0, 0, 0)
@@ -205,7 +206,7 @@ func TestWithAMirrorTheOtherCopyMayBeAway(t *testing.T) {
 
 // A node that joins has no drives yet, and nobody waits for it.
 func TestNobodyWaitsForANewcomer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(1)
 		lone := w.theLeader()

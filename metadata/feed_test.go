@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/partstore/partstore/metadata/internal/catalog"
@@ -32,7 +34,7 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 // An entry that only the voter of two nodes has would be lost with its drive, and its change number
 // used again. After such a loss, the recovered registry has paused its consumers.
 func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w, voter, other := pair(t, 1)
 		raiseUnasked(t, voter.Raft, Version7)
 		w.within(time.Minute, "version", func() bool { return other.Knows(Version7) })
@@ -81,7 +83,7 @@ func TestASnapshotClosesListeners(t *testing.T) {
 	})
 	leader := c.nodes[0]
 	stock(t, leader)
-	poll(t, "a truncated log", func() bool {
+	testwait.Until(t, "a truncated log", func() bool {
 		abortOne(t, leader.Raft, Origin{})
 		return leader.journal.Log.First() > 10
 	})
@@ -93,7 +95,7 @@ func TestASnapshotClosesListeners(t *testing.T) {
 	if e, open := <-listener.C; open {
 		t.Fatalf("got %+v, want the listener to be closed", e)
 	}
-	poll(t, "the member has caught up, which may take a second snapshot", func() bool {
+	testwait.Until(t, "the member has caught up, which may take a second snapshot", func() bool {
 		_, err := behind.Bucket(t.Context(), "b")
 		return err == nil
 	})

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // newForgetfulWorld is a cluster whose marks are never collected, and its nodes, the leader first.
@@ -49,7 +51,7 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 		"three of five, and one is gone": {nodes: 5, copied: []int{1, 2, 3}, gone: []int{0}, serves: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				w, all := newForgetfulWorld(t, tc.nodes)
 				old := map[int]*virtualDisk{}
 				for _, i := range tc.copied {
@@ -99,7 +101,7 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 // and comes back as a copy of before. The one log that has the entry is enough.
 func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
 	for _, nodes := range []int{2, 3, 3, 3, 3} { // who stands for election first is chance
-		inBubble(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			w, all := newForgetfulWorld(t, nodes)
 			lead, heal := all[0], func() {}
 			if nodes == 3 {
@@ -134,7 +136,7 @@ func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
 // An only voter is elected without sending a message. It must still wait for the other node, which
 // may know that it is a stale copy, and it must be possible to close it meanwhile.
 func TestAnOnlyVoterStoresNoTermBeforeAdmission(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 2)
 		voter := w.theLeader()
 		term := voter.raft.CurrentTerm()

@@ -13,11 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
 func TestPaceIgnoresASlowAppendNowAndThen(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var p pace
 		appends := func(n int, took time.Duration, err error) {
 			for range n {

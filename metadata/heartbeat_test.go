@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/journal"
 	"github.com/partstore/partstore/metadata/internal/link"
@@ -42,7 +43,7 @@ func (f *slowFile) WriteAt(b []byte, at int64) (int, error) {
 // While a heartbeat makes a node store the term of its leader, the leader of the
 // term before still sends: its term is not what the node ends with.
 func TestAHeartbeatsTermIsNotTakenBack(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.fs = slowVote{c.fs} }
 		n := w.add()
@@ -72,7 +73,7 @@ func TestAHeartbeatsTermIsNotTakenBack(t *testing.T) {
 // A leader that has lost its office sends what the next one wrote into its log.
 // A node that has not heard of the next one does not store that.
 func TestEntriesOfALaterTermAreNotStored(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		n := w.add()
 		leader, header := w.outsider(n)

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -57,7 +58,7 @@ func TestMarksAreKept(t *testing.T) {
 // A voter that comes back as an earlier copy of itself is told before it has a say,
 // comes back as a generation that nobody has heard of, and is filled.
 func TestAnEarlierCopyHasNoSay(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.solid, w.forked = true, true
 		w.calm = weather{delay: time.Millisecond}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -299,7 +300,7 @@ func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 			t.Errorf("members after replace of %s by %s: %+v", old.id, next.id, m)
 		}
 		before := done.Load()
-		poll(t, "work after a replacement", func() bool { return done.Load() > before+20 || t.Failed() })
+		testwait.Until(t, "work after a replacement", func() bool { return done.Load() > before+20 || t.Failed() })
 		mu.Lock()
 		serving = append(serving, next)
 		mu.Unlock()

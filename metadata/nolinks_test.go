@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -22,7 +23,7 @@ func (f fatFS) Unwrap() vfs.FS { return f.FS }
 // Where files cannot be linked, snapshots are made, sent and started from all the
 // same.
 func TestSnapshotsWithoutLinks(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.fs = disk.LinkFS{FS: fatFS{c.fs}} }
 		w.form(3)

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -102,7 +103,7 @@ func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 // A follower hears of a commit with the next entries from its leader. On an idle
 // cluster there are none: a read after a write costs one more message, and no time-out.
 func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		const delay = time.Millisecond
 		w.net.setWeather(weather{delay: delay})
@@ -128,7 +129,7 @@ func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 
 // The first write after a quiet time may find that the leader's connections are gone.
 func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 10 {
 			time.Sleep(7 * time.Second)
@@ -148,7 +149,7 @@ func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
 // A leader that has only non-voters on its side is none, however many they are
 // and whatever they answer.
 func TestPitfallNonVotersConfirmNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		opened := 0
 		w.tune = func(c *Config) {
@@ -215,7 +216,7 @@ func (p *Raft) voterIDs() (ids []layout.NodeID) {
 // bubble shows that no goroutine waits for such a future.
 func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
 	for seed := range uint64(3) {
-		inBubble(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			w := newWorld(t, seed, 1)
 			w.net.setWeather(weather{delay: time.Millisecond})
 			w.form(3)
@@ -249,7 +250,7 @@ func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
 // A forwarded command that was held up since an earlier term must not act: its
 // sender has long asked somebody else.
 func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]
@@ -279,7 +280,7 @@ func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
 // Who comes while a round is under way gets the answer of the next one: the one
 // under way may have been asked before something that was acknowledged since.
 func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		var asked atomic.Int64
@@ -308,7 +309,7 @@ func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 // The monotonic clock of a leader goes back: registry time stands still until it
 // has caught up, and above all does not wrap around.
 func TestAClockThatGoesBackStopsRegistryTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 
@@ -104,7 +105,7 @@ func stock(t testing.TB, r interface {
 func decide(t testing.TB, what string, done error, call func() error) {
 	t.Helper()
 	repeated := false
-	poll(t, what, func() bool {
+	testwait.Until(t, what, func() bool {
 		err := call()
 		switch {
 		case errors.Is(err, ErrUnavailable):
@@ -154,11 +155,11 @@ func TestLeaderLossIsAPauseNotAnError(t *testing.T) {
 			})
 		}
 	}
-	poll(t, "work before the loss", func() bool { return after.Load() > 50 })
+	testwait.Until(t, "work before the loss", func() bool { return after.Load() > 50 })
 	c.stop(victim)
 	c.leader()
 	done := after.Load()
-	poll(t, "work after the loss", func() bool { return after.Load() > done+50 || t.Failed() })
+	testwait.Until(t, "work after the loss", func() bool { return after.Load() > done+50 || t.Failed() })
 	stop()
 	work.Wait()
 }
@@ -352,7 +353,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 	for range 60 {
 		newUpload(t, first, "b", "other")
 	}
-	poll(t, "a snapshot", func() bool { return first.Status().SnapshotIndex > 20 })
+	testwait.Until(t, "a snapshot", func() bool { return first.Status().SnapshotIndex > 20 })
 	second, third := c.add(), c.add()
 
 	// A new node has no rows, and must not mistake that for an answer.
@@ -371,7 +372,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 			t.Errorf("UploadOpen on a new member = %v", err)
 		}
 	}
-	poll(t, "three voters", func() bool {
+	testwait.Until(t, "three voters", func() bool {
 		return countVoters(first.servers()) == 3
 	})
 	fourth := c.add()
@@ -388,7 +389,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 	if err := fourth.AddMember(t.Context(), fifth.id, 1); err != nil {
 		t.Fatalf("AddMember through a non-voter: %v", err)
 	}
-	poll(t, "five voters", func() bool { return countVoters(c.leader().servers()) == 5 })
+	testwait.Until(t, "five voters", func() bool { return countVoters(c.leader().servers()) == 5 })
 	if err := c.change(fourth, MembersChange{Verb: MembersPromote, Node: layout.NewNodeID()}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("promote a stranger = %v, want ErrInvalid", err)
 	}
@@ -434,7 +435,7 @@ func TestRowsBehindTheSnapshotAreRestored(t *testing.T) {
 	n := c.nodes[0]
 	stock(t, n)
 	ref := newUpload(t, n, "b", "k")
-	poll(t, "a snapshot", func() bool {
+	testwait.Until(t, "a snapshot", func() bool {
 		newUpload(t, n, "b", "more")
 		return n.Status().SnapshotIndex > 10
 	})

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // The figures of the registry mean something next to what Raft itself does on
@@ -72,7 +74,7 @@ func newRawRaft(b *testing.B, n int) *raft.Raft {
 		b.Fatal(err)
 	}
 	var leader *raft.Raft
-	poll(b, "a leader", func() bool {
+	testwait.Until(b, "a leader", func() bool {
 		for _, r := range servers {
 			if r.State() == raft.Leader && r.Apply(nil, time.Second).Error() == nil {
 				leader = r

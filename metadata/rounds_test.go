@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestOnlySlowRoundsOverlap(t *testing.T) {
@@ -21,7 +23,7 @@ func TestOnlySlowRoundsOverlap(t *testing.T) {
 		"frozen peer": {[]time.Duration{time.Minute}, maxRounds},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var workers, callers sync.WaitGroup
 				var mu sync.Mutex

@@ -47,7 +47,7 @@ func TestManyObjects(t *testing.T) {
 		return
 	}
 	if testing.Short() {
-		t.Skip("starts two processes")
+		t.Skip("not with -short: starts two processes")
 	}
 	dir := *fillDir
 	if dir == "" {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -63,7 +64,7 @@ type scaleFigures struct {
 // docs/reference/benchmarks.md.
 func TestScale(t *testing.T) {
 	if testing.Short() {
-		t.Skip("mostly work of one goroutine")
+		t.Skip("not with -short: mostly work of one goroutine")
 	}
 	dir := t.TempDir()
 	began := time.Now()
@@ -183,7 +184,7 @@ func median(n int, f func()) float64 {
 // TestScaleProbe is the second process of TestScale.
 func TestScaleProbe(t *testing.T) {
 	if *scaleDir == "" {
-		t.Skip("TestScale runs this in a process of its own")
+		t.Skip("helper: TestScale runs this in a process of its own")
 	}
 	r := testrand.New(t)
 	f := scaleFigures{Parts: *scale}
@@ -244,7 +245,7 @@ func TestScaleProbe(t *testing.T) {
 	if err := n.AddMember(t.Context(), follower.id, 1); err != nil {
 		t.Fatal(err)
 	}
-	poll(t, "the rows on the new member", func() bool { return follower.Status().AppliedIndex > 1 })
+	testwait.Until(t, "the rows on the new member", func() bool { return follower.Status().AppliedIndex > 1 })
 	f.CatchUpMiBps = float64(f.DiskMiB) / time.Since(began).Seconds()
 	if _, err := follower.Upload(t.Context(), scaleRef(uploads-1)); err != nil && uploads > 1 {
 		t.Fatal(err)
@@ -323,7 +324,7 @@ func statusMiB(t *testing.T, field string) int {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/status")
 	if err != nil {
-		t.Skip("no /proc here")
+		t.Skip("SKIPPED: no /proc here")
 	}
 	for line := range strings.Lines(string(b)) {
 		if rest, ok := strings.CutPrefix(line, field); ok {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // flipIn flips a bit in the middle of every file that matches.
@@ -126,7 +128,7 @@ func TestDamagedSnapshotIsReplacedByAFreshOne(t *testing.T) {
 	n := c.nodes[0]
 	stock(t, n)
 	ref := newUpload(t, n, "b", "k")
-	poll(t, "a snapshot", func() bool {
+	testwait.Until(t, "a snapshot", func() bool {
 		newUpload(t, n, "b", "more")
 		return n.Status().SnapshotIndex > 20
 	})
@@ -190,7 +192,7 @@ func TestFullDiskInTheMiddleOfASnapshot(t *testing.T) {
 	}
 	c.stop(second)
 	since := lead.Status().LastIndex
-	poll(t, "a log that begins later", func() bool {
+	testwait.Until(t, "a log that begins later", func() bool {
 		newUpload(t, lead, "b", "more")
 		return lead.journal.Log.First() > since+1
 	})
@@ -198,7 +200,7 @@ func TestFullDiskInTheMiddleOfASnapshot(t *testing.T) {
 	last := lead.Status().LastIndex
 	fs.broken.Store(true)
 	c.start(second)
-	poll(t, "failed transfers", func() bool { return fs.failed.Load() >= 2 })
+	testwait.Until(t, "failed transfers", func() bool { return fs.failed.Load() >= 2 })
 	if s := second.Status(); s.Failed != nil || s.AppliedIndex >= last {
 		t.Errorf("with a full disk: applied %d of %d; failed: %v", s.AppliedIndex, last, s.Failed)
 	}

@@ -202,7 +202,7 @@ func mountSmall(t *testing.T, size int) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size)); err != nil {
-		t.Skipf("mount: %v", err)
+		t.Skipf("SKIPPED: mount: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := unix.Unmount(dir, 0); err != nil {
@@ -363,7 +363,7 @@ func TestAFullDiskCanBeLeftAtAnySize(t *testing.T) {
 	for _, parts := range []int{0, 60_000} {
 		t.Run(fmt.Sprintf("parts=%d", parts), func(t *testing.T) {
 			if parts > 0 && testing.Short() {
-				t.Skip("mostly work of one goroutine")
+				t.Skip("not with -short: mostly work of one goroutine")
 			}
 			t.Parallel()
 			dir := mountSmall(t, 512<<20)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/hashicorp/raft"
@@ -35,12 +36,12 @@ func TestTheLogIsKeptWhileASnapshotIsSent(t *testing.T) {
 	if length := compact(1); length < 30 || length > 55 {
 		t.Errorf("the log has %d entries after one more snapshot, want about 20 fewer", length)
 	}
-	poll(t, "the usual log", func() bool { return compact(1) < 10 && trailing() == 2 })
+	testwait.Until(t, "the usual log", func() bool { return compact(1) < 10 && trailing() == 2 })
 
 	if err := n.AddMember(t.Context(), c.add().id, 1); err != nil {
 		t.Fatal(err)
 	}
-	poll(t, "time for a new member to catch up", func() bool {
+	testwait.Until(t, "time for a new member to catch up", func() bool {
 		n.resyncs.mu.Lock()
 		defer n.resyncs.mu.Unlock()
 		return !n.resyncs.until.IsZero()

@@ -3,12 +3,14 @@ package metadata
 import (
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // A node that was away gets all that it missed, though that is more than fits into
 // a message.
 func TestTrimmedEntriesFollow(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]

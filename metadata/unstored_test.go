@@ -14,13 +14,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
 // Raft's library adopts a configuration that it could not store. If this fails,
 // it is mended: then Log need not break down for one any more.
 func TestPitfallAnUnstoredConfigurationIsAdopted(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		log := crampedLog{raft.NewInmemStore(), &atomic.Bool{}}
 		address, transport := raft.NewInmemTransport("a")
 		cfg := raft.DefaultConfig()
@@ -83,7 +84,7 @@ func TestAVoteThatWasNotStoredCountsNowhere(t *testing.T) {
 		{"full disk", func(_ *process, full *atomic.Bool) { full.Store(true) }, 1},
 	} {
 		t.Run(run.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				w := newWorld(t, 1, 1)
 				heal := w.loseAVote(run.fill)
 				names := w.createOnAll()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -103,7 +104,7 @@ func (w *world) allHave(v Version) {
 }
 
 func TestTheVersionWaitsForTheLastMember(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(4)
@@ -145,7 +146,7 @@ func TestTheVersionWaitsForTheLastMember(t *testing.T) {
 // The leader is lost when all have pledged and before the entry. From then on no old
 // node may become a member, whoever leads, or the next entry would end it.
 func TestALeaderLostBetweenPledgesAndEntry(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(3)
@@ -177,7 +178,7 @@ func TestALeaderLostBetweenPledgesAndEntry(t *testing.T) {
 
 // An old node gets in while the others are asked.
 func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(3)
@@ -201,7 +202,7 @@ func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
 // A leader that is adding a member has asked of it what it had pledged itself, so it
 // pledges no more until the member is in.
 func TestNobodyPledgesWhileAddingAMember(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(1)
@@ -227,7 +228,7 @@ func TestNobodyPledgesWhileAddingAMember(t *testing.T) {
 // However a command that needs a later version gets to the leader, it does not get
 // into the log.
 func TestNothingNewerThanTheClusterReachesTheLog(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.theLeader()
@@ -267,7 +268,7 @@ func TestTheVersionInVirtualTime(t *testing.T) {
 	rng, more := testrand.New(t), testrand.More(t)
 	for again := true; again; again = more() {
 		seed := rng.Uint64()
-		inBubble(t, func(t *testing.T) { upgradeThrough(t, seed) })
+		testbubble.Run(t, func(t *testing.T) { upgradeThrough(t, seed) })
 	}
 }
 

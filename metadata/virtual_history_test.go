@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -83,7 +84,7 @@ type ledger struct {
 
 func goBack(t *testing.T, seed uint64) *ledger {
 	l := &ledger{}
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w := newWorld(t, seed, 1)
 		w.solid = true

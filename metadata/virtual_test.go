@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/history"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -86,7 +87,7 @@ func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[stri
 	hits = map[string]int{}
 	var operations []history.Operation
 	asked := 0
-	inBubble(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(t, seed, []time.Duration{1, 10, 60, 60}[rng.IntN(4)])
 		w.calm = weather{delay: w.pace * time.Millisecond}

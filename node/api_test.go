@@ -6,9 +6,9 @@ import (
 	"net"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testpipe"
 	"github.com/partstore/partstore/node/front"
 )
@@ -39,7 +39,7 @@ func TestRequestsAreQuiet(t *testing.T) {
 
 // A client that the node waits for keeps it from nothing.
 func TestSlowClientsLeaveANodeQuiet(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var q requests
 		client, conn := net.Pipe()
 		server := &http.Server{ConnContext: front.ConnContext, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -4,14 +4,14 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/node/dialect"
 )
 
 func TestClientsCannotPushOutOtherEvents(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		n := &Node{log: slog.New(slog.NewTextHandler(&log, nil)), untold: make(chan untoldEvent, maxUntold)}
 		for range 120 {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // clocks are the clocks of nodes, by how far they are ahead; a node without one does
@@ -54,7 +54,7 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				c := clock{nodes: tc.clocks.nodes, ask: tc.clocks.ask}
 				c.compare(t.Context())
 				shown := time.Now().Add(tc.clocks[0])
@@ -72,7 +72,7 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 // TestAClockThatJumps is noticed before the others are asked again, also while they
 // cannot be.
 func TestAClockThatJumps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		all := clocks{0, 0, 0}
 		c := clock{nodes: all.nodes, ask: all.ask}
 		c.compare(t.Context())
@@ -98,7 +98,7 @@ func TestAClockThatJumps(t *testing.T) {
 func TestASlowResponseIsNotClockSkew(t *testing.T) {
 	const delay = 100 * time.Millisecond
 	for _, tc := range []struct{ skew, tolerance time.Duration }{{0, 0}, {time.Second, delay}, {-time.Second, delay}} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			c := clock{
 				nodes: func() []layout.NodeID { return []layout.NodeID{{1}} },
 				ask: func(context.Context, layout.NodeID) (time.Time, error) {

@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
@@ -122,7 +122,7 @@ func (w *formWorld) clusters() map[layout.ClusterID]int {
 // last, all nodes must end up in one.
 func TestFormationMakesOneCluster(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	rnd := testrand.New(t)
 	for run := range 2000 {
@@ -202,7 +202,7 @@ func TestWatchForeignRefusesAnotherClustersDirectory(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				self := layout.NewNodeID()
 				f := &formation{
 					self: self, log: slog.New(slog.DiscardHandler), gossip: &formNode{seen: tc.seen},

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -111,7 +111,7 @@ func TestOthersFoundWhatANodeJoins(t *testing.T) {
 }
 
 func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := calmWorld(t)
 		n := w.add("node1", 1, "")
 		n.f.seeds = nil
@@ -129,7 +129,7 @@ func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
 
 // An emptied node of a name that is missed may be one without its drive.
 func TestAKnownNameWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		w := calmWorld(t)
 		member := w.add("node1", 1, "")
 		w.steps(t, 3)
@@ -193,7 +193,7 @@ func TestTwoClustersAreToldApart(t *testing.T) {
 // stops some, before, while and after a cluster is founded. There must never be two.
 func TestAnyOrderMakesOneCluster(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	rnd := testrand.New(t)
 	founded := 0
@@ -248,7 +248,7 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 }
 
 func TestAnotherClusterIsTold(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		self := layout.NewNodeID()
 		stranger := cluster.Member{ID: layout.NewNodeID(), Name: "stranger", Cluster: layout.NewClusterID(), Formed: true}

@@ -40,8 +40,7 @@ func TestExpiredVersionsAreFreed(t *testing.T) {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			ctx, c := t.Context(), startVersioned(t, nodes, markers)
 			registry := c.Node(1).RegistryForClients()
-			operator, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-			c.Must(err)
+			operator := c.Admin(1)
 			for _, body := range []string{"first", "second", "current"} {
 				c.Must(c.Client(1).PutObject(ctx, "bucket", "key", strings.NewReader(body), int64(len(body))))
 			}
@@ -58,7 +57,7 @@ func TestExpiredVersionsAreFreed(t *testing.T) {
 				t.Error("the finding is reported although a rule removes the markers")
 			}
 
-			_, err = c.Node(nodes).PassLifecycleAt(ctx, time.Now().Add(48*time.Hour))
+			_, err := c.Node(nodes).PassLifecycleAt(ctx, time.Now().Add(48*time.Hour))
 			c.Must(err)
 			if u, err := registry.Usage(ctx, "bucket"); err != nil || u != (metadata.Usage{Objects: 1, Bytes: int64(len("current"))}) {
 				t.Errorf("usage after the pass: %+v, %v", u, err)

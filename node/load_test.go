@@ -6,10 +6,10 @@ import (
 	"net"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testpipe"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
@@ -23,7 +23,7 @@ func checkLoad(t *testing.T, m *loadMeter, when string, want float64) {
 }
 
 func TestLoadIsTheShareOfTimeSpentOnRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var m loadMeter
 		checkLoad(t, &m, "before the first request", 0)
 		for _, busy := range []time.Duration{2 * time.Millisecond, 100 * time.Millisecond} {
@@ -46,7 +46,7 @@ func TestLoadIsTheShareOfTimeSpentOnRequests(t *testing.T) {
 }
 
 func TestASlowClientIsNoLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var m loadMeter
 		client, conn := net.Pipe()
 		server := &http.Server{ConnContext: front.ConnContext, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -73,7 +73,7 @@ func TestASlowClientIsNoLoad(t *testing.T) {
 }
 
 func TestEstimatesIncludeTheLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		n := &Node{cfg: Config{HealBandwidth: assumedSpeed}}
 		n.view.Store(&layout.View{})
 		estimate := func(hurries bool) int64 {

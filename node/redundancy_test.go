@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/admin"
 )
 
 // A second node arrives while the commit of one part is under way, and its slots settle without
@@ -20,8 +19,7 @@ func TestNoPartKeepsOneCopyUnnoticed(t *testing.T) {
 	ctx, c := t.Context(), testcluster.Start(t, 1, layout.Scheme{})
 	n := c.Node(1)
 	registry := n.RegistryForClients()
-	operator, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
+	operator := c.Admin(1)
 	c.Must(c.Client(1).CreateBucket(ctx, "bucket"))
 	for _, key := range []string{"racing", "left"} {
 		c.Must(c.Client(1).PutObject(ctx, "bucket", key, strings.NewReader(key), int64(len(key))))

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"testing/synctest"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
@@ -177,7 +177,7 @@ func TestServeOutlastsFaultsOfDisks(t *testing.T) {
 		{"somebody else took the directory", []error{metadata.ErrDiskFault}, []error{fault(syscall.EIO), net.ErrClosed}, net.ErrClosed, 2},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				ran, opened := 0, 0
 				run := func(context.Context) error { ran++; return tc.runs[ran-1] }
 				err := serve(t.Context(), slog.New(slog.DiscardHandler), run, func(context.Context) (func(context.Context) error, error) {

@@ -38,9 +38,8 @@ func TestLifecycleWaitsForReplication(t *testing.T) {
 	registry := c.Node(1).RegistryForClients()
 	c.Must(c.Client(1).CreateBucket(ctx, "bucket"))
 	c.Must(registry.ConfigureBucket(ctx, metadata.BucketChange{Bucket: "bucket", Versioning: metadata.VersioningEnabled}))
-	operator, err := admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
-	_, err = operator.AddTarget(ctx, admin.TargetRequest{Name: "copies", Type: "s3", URL: &destination.URL, Bucket: new("copies"), AccessKeyID: new("id"), Secret: new("secret")})
+	operator := c.Admin(1)
+	_, err := operator.AddTarget(ctx, admin.TargetRequest{Name: "copies", Type: "s3", URL: &destination.URL, Bucket: new("copies"), AccessKeyID: new("id"), Secret: new("secret")})
 	c.Must(err)
 	const rules = `{"rules":[{"filters":{"prefix":"gone/copied"},"destination":{"bucket":"copies"}}]}`
 	resp, err := c.Client(1).Do(ctx, qsclient.Request{Method: "PUT", Bucket: "bucket", Query: url.Values{"replication": {""}}, Body: strings.NewReader(rules), Size: int64(len(rules))})

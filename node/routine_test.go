@@ -25,7 +25,7 @@ var routineObjects = flag.Int("routine-objects", 100_000, "objects in the larger
 // longer garbage queue. With -v, the test prints the rows and the time of each task.
 func TestRoutineWorkDoesNotGrow(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	r := newRoutineRegistry(t)

@@ -2,13 +2,14 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/cluster"
 )
 
@@ -44,14 +45,7 @@ func TestANodeThatSeemsDeadIsFoundWhereItWas(t *testing.T) {
 	n := &Node{gossip: own}
 	await := func(alive bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-			if _, seen := own.Member(id); seen == alive {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("the other node does not become alive: %t", alive)
-			}
-		}
+		testwait.Until(t, fmt.Sprint("the other node is alive: ", alive), func() bool { _, seen := own.Member(id); return seen == alive })
 		if addr, known := n.resolvePeer(id); addr != "127.0.0.1:4711" || !known {
 			t.Errorf("alive: %t, the node is found at %q, %t", alive, addr, known)
 		}

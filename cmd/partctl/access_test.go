@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,7 +13,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // realNode runs partctl and S3 requests against one real node.
@@ -86,20 +83,11 @@ func (n realNode) file(text string) string {
 func (n realNode) s3(k admin.NewKey, request, body string) int {
 	n.t.Helper()
 	method, target, _ := strings.Cut(request, " ")
-	r, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.cluster.Addrs(1).S3+target, strings.NewReader(body))
+	r, err := n.cluster.S3(1).As(k.ID, k.Secret).Do(n.t.Context(), method, target, body)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	if k.ID != "" {
-		signature.Signer{AccessKeyID: k.ID, Secret: k.Secret, Region: "us-east-1"}.Sign(r, "UNSIGNED-PAYLOAD", time.Now())
-	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	io.Copy(io.Discard, resp.Body)
-	return resp.StatusCode
+	return r.Status
 }
 
 func (n realNode) wantS3(status int, k admin.NewKey, request, body string) {

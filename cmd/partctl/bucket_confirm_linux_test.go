@@ -56,7 +56,6 @@ func TestTransferCommandsAskOnATerminal(t *testing.T) {
 	shows := func(line, text string) func() bool {
 		return func() bool { _, out, _ := n.run(line); return strings.Contains(out, text) }
 	}
-	n.cluster.Eventually("version 8", shows("upgrade status -o json", `"version": 8`))
 	addTarget := func(bucket, flags string) {
 		n.must(fmt.Sprintf("target add %s --type s3 --bucket %[1]s --url http://%s --access-key-id %s %s", bucket, n.cluster.Addrs(1).S3, rootKey.ID, flags),
 			"--secret-file", n.file(rootKey.Secret))

@@ -9,28 +9,20 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/hostile"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // get returns the headers and the body of a GET that root sends to the S3 API.
 func (n realNode) get(target string) string {
 	n.t.Helper()
-	r, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, "http://"+n.cluster.Addrs(1).S3+target, nil)
+	r, err := n.cluster.S3(1).Do(n.t.Context(), http.MethodGet, target, "")
 	n.cluster.Must(err)
-	signature.Signer{AccessKeyID: rootKey.ID, Secret: rootKey.Secret, Region: "us-east-1"}.Sign(r, "UNSIGNED-PAYLOAD", time.Now())
-	resp, err := http.DefaultClient.Do(r)
-	n.cluster.Must(err)
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	n.cluster.Must(err)
-	return fmt.Sprintf("%v %s", resp.Header, body)
+	return fmt.Sprintf("%v %s", r.Header, r.Body)
 }
 
 // wantGet checks that a response has each part, or lacks it if it starts with "!".

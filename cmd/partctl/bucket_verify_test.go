@@ -15,7 +15,7 @@ import (
 func TestBucketVerifyCommand(t *testing.T) {
 	t.Parallel()
 	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{})}
-	n.cluster.Eventually("version 7", func() bool { status, _, _ := n.run("bucket create old --versioning"); return status == 0 })
+	n.must("bucket create old --versioning")
 	n.must("target add old --type s3 --access-key-id test-key --bucket old --url http://"+n.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))
 	n.must("target add hook --type webhook --url http://127.0.0.1:1")
 	n.wantS3(200, rootKey, "PUT /old/kept", "data")

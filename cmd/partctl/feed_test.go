@@ -31,8 +31,7 @@ func TestFeedCommands(t *testing.T) {
 	}))
 	defer destination.Close()
 	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.FeedInterval = 20 * time.Millisecond })}
-	client, err := admin.NewClient("http://"+n.cluster.Addrs(1).Admin, "")
-	n.cluster.Must(err)
+	client := n.cluster.Admin(1)
 	n.want(0, "No bucket has", "feed status")
 	n.want(0, `"consumers": []`, "feed status -o json")
 	n.cluster.Await("a target", func() error {

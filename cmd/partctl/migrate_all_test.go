@@ -15,10 +15,6 @@ import (
 func twoStores(t *testing.T) (old, n realNode) {
 	start := func() realNode {
 		n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
-		n.cluster.Eventually("version 8", func() bool {
-			_, out, _ := n.run("upgrade status -o json")
-			return strings.Contains(out, `"version": 8`)
-		})
 		return n
 	}
 	old, n = start(), start()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,10 +14,6 @@ import (
 // The source is another bucket of the same node.
 func TestMigrateCommands(t *testing.T) {
 	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
-	n.cluster.Eventually("version 8", func() bool {
-		_, out, _ := n.run("upgrade status -o json")
-		return strings.Contains(out, `"version": 8`)
-	})
 	n.must("bucket create old --versioning --download")
 	add := func(name, bucket string) {
 		n.must("target add "+name+" --type s3 --bandwidth 1B/s --access-key-id test-key --bucket "+bucket+" --url http://"+n.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))

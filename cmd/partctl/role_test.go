@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"encoding/base64"
 	"fmt"
-	"strings"
 )
 
 func testProvidersAndRoles(n realNode) {
@@ -28,10 +27,6 @@ func testProvidersAndRoles(n realNode) {
 	n.want(1, "no usable signing key", provider+" --jwks", n.file(`{"keys": []}`))
 	n.want(1, "must use HTTPS", "provider put plain --issuer http://sso.invalid --audience partstore")
 	n.want(1, `"sso"`, "provider put twin --issuer https://sso.invalid --audience partstore")
-	n.cluster.Eventually("version 8", func() bool {
-		_, out, _ := n.run("upgrade status -o json")
-		return strings.Contains(out, `"version": 8`)
-	})
 	n.want(0, "Created provider twin.", "provider put twin --issuer https://sso.invalid --audience partstore --internal-url https://twin.invalid")
 	n.want(0, "internal_url https://twin.invalid", "provider show twin")
 	n.must("provider delete twin --yes")

@@ -54,7 +54,7 @@ func TestConfigCheckObeysNobody(t *testing.T) {
 // A cluster gets hostile texts wherever clients put text; then everything it says is read.
 func TestNothingThatAClusterSaysObeysAClient(t *testing.T) {
 	if testing.Short() {
-		t.Skip("starts a cluster")
+		t.Skip("not with -short: starts a cluster")
 	}
 	d, ready := startDev(t, t.TempDir(), "--nodes", "2", "--scheme", "1+1", "--log-level", "debug")
 	client := &qsclient.Client{Endpoint: ready.Nodes[0].Endpoint, AccessKeyID: ready.AccessKeyID, SecretAccessKey: ready.Secret, HTTP: http.DefaultClient}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -70,12 +71,10 @@ func expectS3(t *testing.T, key, method, url string, status int) (region, body s
 
 func awaitGreeted(t *testing.T, dir string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if stored, err := datadir.LoadSecrets(dir); err == nil && stored.Told {
-			return
-		}
-	}
-	t.Fatal(`"partd serve" would announce a new cluster in this directory`)
+	testwait.Until(t, `"partd serve" would not announce a new cluster in this directory`, func() bool {
+		stored, err := datadir.LoadSecrets(dir)
+		return err == nil && stored.Told
+	})
 }
 
 func TestServerAcrossRestarts(t *testing.T) {

@@ -2,12 +2,13 @@ package nodebackup
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestAHoldLastsWhileItIsRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var h Holds
 		renewed, _ := h.Begin()
 		abandoned, _ := h.Begin()
@@ -27,7 +28,7 @@ func TestAHoldLastsWhileItIsRenewed(t *testing.T) {
 }
 
 func TestAbandonedHoldsDoNotBlockBackupsForever(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var h Holds
 		for i := range maxHolds + 1 {
 			if _, err := h.Begin(); (err != nil) != (i == maxHolds) {

@@ -7,8 +7,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // logger returns a logger behind a Handler, and what it logs.
@@ -20,7 +21,7 @@ func logger(level slog.Level) (*slog.Logger, *bytes.Buffer) {
 // TestAFailureIsLoggedWhenItBeginsAndEnds has a dead peer for an hour, as Raft tells
 // of one.
 func TestAFailureIsLoggedWhenItBeginsAndEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		log, out := logger(slog.LevelInfo)
 		log = log.With("component", "raft")
 		fail := func(try int) {
@@ -99,7 +100,7 @@ func TestWhatDiffersIsLogged(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				log, out := logger(slog.LevelInfo)
 				tc.first(log)
 				tc.second(log)
@@ -118,7 +119,7 @@ func TestWhatDiffersIsLogged(t *testing.T) {
 
 // TestTextThatDiffersEachTimeIsBounded: nobody can fill the log with names.
 func TestTextThatDiffersEachTimeIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		log, out := logger(slog.LevelInfo)
 		for i := range 10_000 {
 			log.Warn("ignore member", "peer", fmt.Sprint("x", i))
@@ -157,7 +158,7 @@ func TestMessagesToKeepAreNeverLeftOut(t *testing.T) {
 }
 
 func TestACallerIsTheSameFromEveryPort(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var out strings.Builder
 		log := slog.New(NewHandler(slog.NewTextHandler(&out, nil)))
 		for port := 40000; port < 40100; port++ {

@@ -11,7 +11,7 @@ import (
 func TestAWordOfTheShell(t *testing.T) {
 	shell, err := exec.LookPath("bash")
 	if err != nil {
-		t.Skip("no bash here")
+		t.Skip("SKIPPED: no bash here")
 	}
 	for text, want := range map[string]string{
 		"photos/2026/a b.jpg": `'photos/2026/a b.jpg'`,

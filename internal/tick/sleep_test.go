@@ -7,10 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestSleep(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		for _, step := range []struct {
@@ -31,7 +33,7 @@ func TestSleep(t *testing.T) {
 }
 
 func TestWhileLeadingFollowsLeadership(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var leads, running atomic.Bool
 		var starts atomic.Int32
 		go WhileLeading(t.Context(), time.Second, leads.Load, func(ctx context.Context) {
@@ -55,7 +57,7 @@ func TestWhileLeadingFollowsLeadership(t *testing.T) {
 }
 
 func TestWhileLeadingRepeatsWorkThatReturns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		<-EndOf(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()

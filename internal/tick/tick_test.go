@@ -2,12 +2,13 @@ package tick
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestIntervalsEndTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		began := <-EndOf(2 * time.Second)
 		long := EndOf(2 * time.Second)
 		time.Sleep(1300 * time.Millisecond)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/node/dialect"
 )
 
@@ -81,7 +82,7 @@ func TestAFullFileGivesWay(t *testing.T) {
 
 func TestWhatCameBeforeTheEndIsWritten(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		l := New(Choice{Every: 1}, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)

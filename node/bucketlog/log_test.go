@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"
@@ -107,7 +108,7 @@ func TestLine(t *testing.T) {
 }
 
 func TestFilesAreWrittenByTimeAndSize(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		s := newStore("photos")
 		go s.Run(t.Context())
 		nextHour := request("photos")
@@ -186,7 +187,7 @@ func TestWritesThatFail(t *testing.T) {
 		"different owner": {func(s *store) { s.buckets["logs"].Owner = "usr-2" }, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				s := newStore("photos")
 				s.Add(request("photos"))
 				c.spoil(s)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // machine is what a node finds on its machine: names, and the ways that lead
@@ -124,7 +125,7 @@ func TestANodeWaitsForNames(t *testing.T) {
 			return net.IPv4(127, 0, 0, 1), nil
 		},
 	}, a)
-	eventually(t, "the log names the host", func() bool { return strings.Contains(log.String(), "late.example") })
+	testwait.Until(t, "the log names the host", func() bool { return strings.Contains(log.String(), "late.example") })
 	if err := late.Update(func(self *Member) { self.PeerPort = 4711 }); err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +134,7 @@ func TestANodeWaitsForNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testwait.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := conn.Read(make([]byte, 1)); n != 0 || err == nil || errors.Is(err, context.DeadlineExceeded) {
@@ -142,7 +143,7 @@ func TestANodeWaitsForNames(t *testing.T) {
 	mu.Lock()
 	known = true
 	mu.Unlock()
-	eventually(t, "it is a member, and told what changed meanwhile", func() bool {
+	testwait.Until(t, "it is a member, and told what changed meanwhile", func() bool {
 		m, ok := a.Member(late.id)
 		return ok && m.Host == "late.example" && m.PeerPort == 4711
 	})

@@ -14,19 +14,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 )
-
-// patience bounds every wait; it is not a claim about speed.
-const patience = 30 * time.Second
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %s: %s", patience, what)
-		}
-	}
-}
 
 // join starts a member on a port of its own that knows the given seeds.
 func join(t *testing.T, secret string, id layout.NodeID, listen string, seeds ...*Cluster) *Cluster {
@@ -67,12 +56,12 @@ func sees(c *Cluster, id layout.NodeID) bool {
 func TestMembersSeeEachOtherAndTheirChanges(t *testing.T) {
 	a := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
 	b := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0", a)
-	eventually(t, "both see both", func() bool { return sees(a, b.id) && sees(b, a.id) })
+	testwait.Until(t, "both see both", func() bool { return sees(a, b.id) && sees(b, a.id) })
 	want := layout.NewClusterID()
 	if err := b.Update(func(self *Member) { self.Cluster, self.Formed = want, true }); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "a hears of b's cluster", func() bool {
+	testwait.Until(t, "a hears of b's cluster", func() bool {
 		m, ok := a.Member(b.id)
 		return ok && m.Formed && m.Cluster == want
 	})
@@ -107,7 +96,7 @@ func TestAWrongSecretStaysOutside(t *testing.T) {
 	a := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
 	stranger := join(t, "another", layout.NewNodeID(), "127.0.0.1:0", a)
 	friend := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0", a)
-	eventually(t, "a friend gets in", func() bool { return sees(a, friend.id) })
+	testwait.Until(t, "a friend gets in", func() bool { return sees(a, friend.id) })
 	if sees(a, stranger.id) || sees(stranger, a.id) {
 		t.Error("a node with another secret is a member")
 	}
@@ -123,9 +112,9 @@ func TestANodeThatDiffersInTLSIsNoMember(t *testing.T) {
 		Self:   Member{ID: layout.NewNodeID(), Name: "n", Zone: "z", Host: "127.0.0.1", TLS: true},
 		Listen: "127.0.0.1:0", Secret: "secret", Logger: logger,
 	}, a)
-	eventually(t, "the log says why", func() bool { return strings.Contains(log.String(), "peer_tls") })
+	testwait.Until(t, "the log says why", func() bool { return strings.Contains(log.String(), "peer_tls") })
 	friend := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0", a)
-	eventually(t, "a friend gets in", func() bool { return sees(a, friend.id) })
+	testwait.Until(t, "a friend gets in", func() bool { return sees(a, friend.id) })
 	if sees(a, other.id) || sees(other, a.id) {
 		t.Error("a node that differs in TLS is a member")
 	}
@@ -138,7 +127,7 @@ func TestANodeThatNobodyLetsInSaysSo(t *testing.T) {
 		Self:   Member{ID: layout.NewNodeID(), Name: "n", Zone: "z", Host: "127.0.0.1"},
 		Listen: "127.0.0.1:0", Secret: "another", Logger: slog.New(slog.NewTextHandler(&log, nil)), rejoin: 10 * time.Millisecond,
 	}, a)
-	eventually(t, "the log names the secret", func() bool { return strings.Contains(log.String(), "cluster_secret") })
+	testwait.Until(t, "the log names the secret", func() bool { return strings.Contains(log.String(), "cluster_secret") })
 }
 
 type lockedBuffer struct {
@@ -161,18 +150,18 @@ func (l *lockedBuffer) String() string {
 func TestACrashedNodeReturnsAtAnotherAddress(t *testing.T) {
 	a := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
 	b := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0", a)
-	eventually(t, "b is in", func() bool { return sees(a, b.id) })
+	testwait.Until(t, "b is in", func() bool { return sees(a, b.id) })
 	if err := b.Close(); err != nil { // no goodbye
 		t.Fatal(err)
 	}
 	back := join(t, "secret", b.id, "127.0.0.1:0", a)
 	if back.Port() == b.Port() {
-		t.Skip("got the old port again")
+		t.Skip("SKIPPED: got the old port again")
 	}
 	if err := back.Update(func(self *Member) { self.PeerPort = 4711 }); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "a knows b at its new address", func() bool {
+	testwait.Until(t, "a knows b at its new address", func() bool {
 		m, ok := a.Member(b.id)
 		return ok && m.PeerPort == 4711
 	})
@@ -181,7 +170,7 @@ func TestACrashedNodeReturnsAtAnotherAddress(t *testing.T) {
 // At start, several goroutines update the announcement while memberlist refutes old rumours.
 func TestConcurrentUpdatesAllReachMemberlist(t *testing.T) {
 	c := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
-	eventually(t, "gossip starts", func() bool { return c.list.Load() != nil })
+	testwait.Until(t, "gossip starts", func() bool { return c.list.Load() != nil })
 	for round := range 3000 {
 		var updates sync.WaitGroup
 		for range 8 {

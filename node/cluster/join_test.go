@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // hangingDNS never answers.
@@ -30,7 +31,7 @@ func TestStoredAddressesAreJoinedWhileDNSHangs(t *testing.T) {
 		Seeds: []string{"a.example:7072"}, names: hangingDNS{}, lookup: hangingDNS{}.lookup,
 		Known: func() []string { return []string{"127.0.0.1:" + strconv.Itoa(a.Port())} }, LastAddr: "127.0.0.1:" + strconv.Itoa(a.Port()),
 	})
-	eventually(t, "both see both", func() bool { return sees(a, b.id) && sees(b, a.id) })
+	testwait.Until(t, "both see both", func() bool { return sees(a, b.id) && sees(b, a.id) })
 	if got := a.Numeric("b.example:7071"); got != "127.0.0.1:7071" {
 		t.Errorf("the advertised name leads to %q", got)
 	}

@@ -4,12 +4,12 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // lossyLoop drops some packets, then returns the rest to their sender.
@@ -37,7 +37,7 @@ func TestPingsAreRepeatedUntilAcknowledged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		loop := &lossyLoop{Transport: c.network, packets: make(chan *memberlist.Packet, 64)}
 		c.pings.Transport = loop
 		addr := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: c.port}

@@ -31,9 +31,7 @@ func start(t *testing.T, nodes int, configure ...func(*node.Config)) *fixture {
 	c := testcluster.Start(t, nodes, layout.Scheme{}, configure...)
 	f := &fixture{Cluster: c, http: &http.Client{Transport: &http.Transport{DisableCompression: true}}}
 	t.Cleanup(f.http.CloseIdleConnections)
-	var err error
-	f.admin, err = admin.NewClient("http://"+c.Addrs(1).Admin, "")
-	c.Must(err)
+	f.admin = c.Admin(1)
 	f.use("http", 1)
 	return f
 }

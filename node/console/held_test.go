@@ -55,9 +55,7 @@ func onOneNodeAndThree(t *testing.T, test func(t *testing.T, f *fixture, other *
 			f := start(t, nodes)
 			other := *f
 			other.use("http", nodes)
-			var err error
-			other.admin, err = admin.NewClient("http://"+f.Addrs(nodes).Admin, "")
-			f.Must(err)
+			other.admin = f.Admin(nodes)
 			test(t, f, &other)
 		})
 	}
@@ -119,7 +117,7 @@ func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
 // The bodies of /api/s3 are covered by the test of the S3 API.
 func TestHeldRequestsStayWithinTheMemoryBudget(t *testing.T) {
 	if testing.Short() {
-		t.Skip("opens thousands of connections")
+		t.Skip("not with -short: opens thousands of connections")
 	}
 	const budget, requests, perConnection = 8 << 20, 100, 128 << 10
 	f := &fixture{Cluster: testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.PayloadMemory = budget >> 20 }), http: &http.Client{}}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -41,7 +41,7 @@ func (f *fakeCluster) wantEvent(t *testing.T, id layout.StoreID, says ...string)
 // All moves with one reason are one event, with who gets how many slots; another
 // decision about the store is another event.
 func TestABurstOfMovesIsOneEvent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		decide := func(state metadata.DutyState) {
 			t.Helper()
@@ -73,7 +73,7 @@ func TestABurstOfMovesIsOneEvent(t *testing.T) {
 
 // What a new leader finds left to do is an event again, and says how much it is.
 func TestANewLeaderTellsWhatIsLeft(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		had := f.held(4)
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
@@ -92,7 +92,7 @@ func TestANewLeaderTellsWhatIsLeft(t *testing.T) {
 
 // A move of which the registry takes no event is not made.
 func TestNoMoveWithoutItsEvent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.deaf = true
 		f.fenced[store(4)] = true

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -184,7 +184,7 @@ func (f *fakeCluster) run(t *testing.T, d time.Duration) {
 }
 
 func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.silent[node(2)] = true
 		f.run(t, 9*time.Minute)
@@ -207,7 +207,7 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 // A drive that is missing is a store that is absent: it is out after the grace
 // period, its slots go to the node's other drive too, and it comes back as a node does.
 func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6) // no spare node
 		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(7), Node: node(2), Zone: f.t.Stores[1].Zone})
 		f.run(t, time.Minute) // the second drive of node 2 gets its share
@@ -239,7 +239,7 @@ func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 
 // A node that came back with an empty directory may find its drive again.
 func TestANodeThatWasReplacedMayComeBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.silent[node(2)] = true
 		f.add(10, f.t.Stores[1].Zone, f.t.Members[1].Name)
@@ -260,7 +260,7 @@ func TestANodeThatWasReplacedMayComeBack(t *testing.T) {
 }
 
 func TestFlappingMovesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.flaps = true
 		f.run(t, 29*time.Minute)
@@ -271,7 +271,7 @@ func TestFlappingMovesNothing(t *testing.T) {
 }
 
 func TestSureLossesAreOutAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.fenced[store(3)] = true
 		f.add(10, f.t.Stores[1].Zone, "node10")
@@ -292,7 +292,7 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 		"no nodes for all slots are left": {1, 2, 3, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				f := newFakeCluster(t, 9)
 				for _, i := range silent {
 					f.silent[node(i)] = true
@@ -307,7 +307,7 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 }
 
 func TestOperatorsWordStands(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining, Reason: "by hand"}); err != nil {
 			t.Fatal(err)
@@ -324,7 +324,7 @@ func TestOperatorsWordStands(t *testing.T) {
 // each node that comes. It says what it survives then, and goes on saying it when it lost
 // that again.
 func TestAClusterGrowsFromOneDrive(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := &fakeCluster{free: map[layout.StoreID]int64{}}
 		f.add(1, "a", "A")
 		f.found(t, layout.Scheme{Data: 1, Parity: 1})

@@ -2,17 +2,17 @@ package control
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
 // One slot moves when the first of three nodes has a slot in every group and goes silent, and
 // nothing else is decided within the grace period.
 func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores, f.unsettled = f.t.Members[:3], f.t.Stores[:3], true
 		f.found(t, layout.Scheme{Data: 1, Parity: 1})
@@ -33,7 +33,7 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 
 // A new drive takes the place of the only one, which is missing, and does not become its mirror.
 func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores = f.t.Members[:1], f.t.Stores[:1]
 		f.found(t, layout.Scheme{Data: 1, Parity: 1})

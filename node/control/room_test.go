@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -36,7 +36,7 @@ func (f *fakeCluster) toldOf(id layout.StoreID, kind string) (events []metadata.
 // The slots of a lost store stay with it while nobody has room for them: it is told
 // once, and they go by themselves once there is room.
 func TestSlotsWaitForRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.fill(2, 99)
@@ -61,7 +61,7 @@ func TestSlotsWaitForRoom(t *testing.T) {
 // Room for a few slots is used for the groups that lost most, and no store is given
 // more than it has room for.
 func TestLittleRoomIsForGroupsThatLostMost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.unsettled = true
@@ -92,7 +92,7 @@ func TestLittleRoomIsForGroupsThatLostMost(t *testing.T) {
 // While slots wait because only full stores may have them, slots go from those to
 // stores with room, which makes some.
 func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.add(10, f.t.Stores[0].Zone, "spacious")

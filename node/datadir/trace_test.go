@@ -78,7 +78,7 @@ func TestATraceIsFoundWithoutTheDrive(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := unix.Mount("none", mount, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("no mounts here: %v", err)
+		t.Skipf("SKIPPED: no mounts here: %v", err)
 	}
 	mounted := true
 	t.Cleanup(func() {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -49,7 +50,7 @@ func TestWriteSurvivesOneBadStoreAtEveryStripe(t *testing.T) {
 	} {
 		for block := -1; block < 12; block++ {
 			t.Run(fmt.Sprintf("%s from block %d", tc.name, block), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				testbubble.Run(t, func(t *testing.T) {
 					rng := testrand.New(t)
 					e := newEngine(t, Config{})
 					body := randomBytes(rng, 11*s.StripeSize()+5)
@@ -96,7 +97,7 @@ func TestWriteBelowQuorumFailsAndAborts(t *testing.T) {
 	} {
 		for _, block := range []int{-1, 0, 1, 5} {
 			t.Run(fmt.Sprintf("%s from block %d", tc.name, block), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				testbubble.Run(t, func(t *testing.T) {
 					e := newEngine(t, Config{})
 					body := randomBytes(testrand.New(t), 9*s.StripeSize())
 					m := newMemory()
@@ -204,7 +205,7 @@ func TestCommitReturnsAtQuorumWhenTheRestIsFrozen(t *testing.T) {
 		{"two failing", broken, []int{0, 1}, 0b111100, ErrWriteQuorum}, // what is durable is known in part
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				e := newEngine(t, Config{})
 				m := newMemory()
 				m.onCommit = func(ctx context.Context, i int) error {
@@ -224,7 +225,7 @@ func TestCommitReturnsAtQuorumWhenTheRestIsFrozen(t *testing.T) {
 }
 
 func TestContextEndsAWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{Stall: time.Hour})
 		m := newMemory()
 		m.onWrite = faults(1, frozen, 0, 1, 2)
@@ -241,7 +242,7 @@ func TestContextEndsAWrite(t *testing.T) {
 // A store that hangs in the kernel does not hear its context. It must neither
 // hold the write nor ever see its shard change.
 func TestDeafStoreKeepsItsBufferAndNothingElse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
 		s := mustParse(t, "4+2")
 		rng := testrand.New(t)
@@ -300,7 +301,7 @@ func TestMemoryOfAWriteIsAFewBatches(t *testing.T) {
 // testMemoryOfAWrite expects batches of so many stripes from a client that pauses after each stripe,
 // while others hold some of the memory.
 func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		memory := shares.New(1 << 30)
 		memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(others)
 		all := memory.Free()
@@ -353,7 +354,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 
 // What queued up while a chunk was written is written at once.
 func TestChunksAreWrittenInRuns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
 		s := mustParse(t, "4+2")
 		m := newMemory()

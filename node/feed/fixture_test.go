@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 )
@@ -48,7 +49,7 @@ type fixture struct {
 
 func test(t *testing.T, limits Limits, body func(f *fixture)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		f := &fixture{
 			T: t, Registry: metadatatest.New(t, metadata.Version7),
 			blocking: map[string]bool{}, busy: map[[2]string]bool{}, source: map[string]int{}, replica: map[string]int{},

@@ -8,13 +8,14 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // The client pauses within buffers for longer than a write deadline, and reuses the connection.
 func TestBuffersArriveInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		body := bytes.Repeat([]byte("0123456"), 10_000)
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 			a := NewAnswer(w, r)
@@ -52,7 +53,7 @@ func TestBuffersArriveInOrder(t *testing.T) {
 }
 
 func TestBuffersThatNobodyTakesFail(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		abandoned := make(chan bool, 1)
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 			a := NewAnswer(w, r)

@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testpipe"
 
 	"github.com/partstore/partstore/node/shares"
@@ -61,7 +61,7 @@ func TestStalledBodyIsGivenUp(t *testing.T) {
 		"in the midst of two": "PUT / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				began, after := time.Now(), time.Duration(0)
 				client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 					_, err := io.Copy(io.Discard, r.Body)
@@ -91,7 +91,7 @@ func TestStalledBodyIsGivenUp(t *testing.T) {
 // A client may be as slow as it likes, and as silent as it likes once its body is
 // there.
 func TestSlowClientsAreWaitedFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 			body, err := io.ReadAll(r.Body)
 			time.Sleep(time.Hour)
@@ -127,7 +127,7 @@ func (s slowReader) Read(p []byte) (int, error) {
 }
 
 func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		ended := make(chan error, 1)
 		client := serveOne(t, func(w http.ResponseWriter, _ *http.Request) {
 			_, err := w.Write(make([]byte, 1<<20))

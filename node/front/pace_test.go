@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testpipe"
 )
 
@@ -22,7 +23,7 @@ func TestWhoIsSlow(t *testing.T) {
 		"a slow reader": {leastSpeed / 4, true, true}, "a quick reader": {2 * leastSpeed, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				const seconds = 20
 				ours, theirs := net.Pipe()
 				conns := make(testpipe.Listener, 1)

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestAStreamIsNoLoadAndEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		server, client := net.Pipe()
 		defer client.Close()
 		c := &conn{Conn: server, stall: time.Hour}

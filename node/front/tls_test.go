@@ -11,9 +11,9 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testcert"
 	"github.com/partstore/partstore/internal/testpipe"
 )
@@ -83,7 +83,7 @@ func (c *trickle) Write(p []byte) (n int, err error) {
 
 // One TLS record takes this client far longer than the stall timeout, both ways.
 func TestSlowTLSClientsAreWaitedFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		raw, trust := serveOneByTLS(t, func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			w.Write(body)
@@ -104,7 +104,7 @@ func TestStalledTLSClientsAreGivenUp(t *testing.T) {
 		"takes nothing": "GET / HTTP/1.1\r\nHost: h\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				began, ended := time.Now(), make(chan error, 1)
 				client := tls.Client(serveOneByTLS(t, func(w http.ResponseWriter, r *http.Request) {
 					_, err := io.ReadAll(r.Body)
@@ -124,7 +124,7 @@ func TestStalledTLSClientsAreGivenUp(t *testing.T) {
 
 func TestAnUnfinishedHandshakeIsGivenUp(t *testing.T) {
 	for _, sent := range []string{"", "\x16\x03\x01"} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			began := time.Now()
 			raw, _ := serveOneByTLS(t, nil)
 			io.WriteString(raw, sent)

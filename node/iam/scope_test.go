@@ -103,7 +103,7 @@ func FuzzPrefixIsLiteral(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, prefix, key string) {
 		if !utf8.ValidString(prefix) || !utf8.ValidString(key) || max(len(prefix), len(key)) > 1024 || key == "" {
-			t.Skip()
+			return
 		}
 		doc, err := iam.KeySpec{Bucket: "media", Prefix: prefix}.ScopeDocument()
 		must(t, err)

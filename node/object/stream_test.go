@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -44,7 +45,7 @@ func (b *driveBench) newObject(t *testing.T, rnd *rand.Rand, key *CustomerKey, s
 // hold a block each, apart from the first few, which hold batches; and another client is read
 // ahead for without a wait.
 func TestSlowClientsHoldABlock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const all, clients = 32 << 20, 100
 		memory := shares.New(all)
 		b := newDriveBench(t)
@@ -99,7 +100,7 @@ func TestPausesSpoilNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	for name, key := range map[string]*CustomerKey{"plain": nil, "sealed": &testCustomerKey} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				b := newDriveBench(t)
 				memory := shares.New(32 << 20)
 				memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(17 << 20) // or nobody needs to save
@@ -162,7 +163,7 @@ func (p pausing) Write(b []byte) (int, error) {
 // Memory becomes scarce while the client takes a batch. The blocks stay intact, the download then
 // holds no more than that batch, and the rest follows.
 func TestAStalledBatchStaysIntact(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const all, others = 32 << 20, 17 << 20
 		b, memory := newDriveBench(t), shares.New(all)
 		b.cfg.Engine = erasure.New(erasure.Config{Memory: memory, Hedge: time.Hour, Stall: time.Hour})
@@ -205,7 +206,7 @@ func (s *stalling) WriteBuffers(blocks [][]byte) (int, error) {
 // Whoever copies holds what it reads and what it writes. Very many copies of one client
 // must not wait for each other.
 func TestCopiesDoNotWaitForEachOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		memory := shares.New(8 << 20)
 		b := newDriveBench(t)
 		b.cfg.Engine = erasure.New(erasure.Config{Memory: memory, Hedge: time.Hour, Stall: time.Hour})

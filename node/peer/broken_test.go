@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/peer"
 )
 
@@ -32,7 +33,7 @@ func TestCutConnectionCommitsNothing(t *testing.T) {
 				t.Errorf("%d blocks, cut after %d bytes: %v, want %v", blocks, limit, err, chunkstore.ErrUnavailable)
 			}
 			// Whoever was told must have let go, without committing.
-			waitFor(t, func() bool { return store.created.Load() == store.aborted.Load() })
+			testwait.Until(t, "every chunk is aborted", func() bool { return store.created.Load() == store.aborted.Load() })
 			if n := store.committed.Load(); n != 0 {
 				t.Errorf("%d blocks, cut after %d of %d bytes: %d committed", blocks, limit, total, n)
 			}

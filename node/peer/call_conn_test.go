@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // callRig is a client and a server that counts its HTTP requests.
@@ -86,11 +87,7 @@ func (r *callRig) echo(request string) (posted bool) {
 
 func (r *callRig) echoUntil(what string, done func(posted bool) bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !done(r.echo("ping")); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
+	testwait.Until(r.t, what, func() bool { return done(r.echo("ping")) })
 }
 
 func (r *callRig) connect() {

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/peer"
 )
 
@@ -58,7 +59,7 @@ func TestShutdownFinishesChunkUnderWay(t *testing.T) {
 			<-began
 			down := make(chan error, 1)
 			go func() { down <- server.Shutdown(t.Context()) }()
-			waitFor(t, func() bool {
+			testwait.Until(t, "the drive is unavailable", func() bool {
 				_, err := remote.Stat(t.Context(), id)
 				return errors.Is(err, chunkstore.ErrUnavailable)
 			})
@@ -141,7 +142,7 @@ func TestPeerRestartsInMidStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	waitFor(t, func() bool {
+	testwait.Until(t, "the address is free", func() bool {
 		ln, err = net.Listen("tcp", addr)
 		return err == nil
 	})

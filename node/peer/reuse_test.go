@@ -5,11 +5,11 @@ import (
 	"errors"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/peer"
 )
 
@@ -88,7 +88,7 @@ func TestRestartedPeer(t *testing.T) {
 			t.Errorf("write after %d restarts: %v", n, err)
 		}
 		stop()
-		waitFor(t, func() bool {
+		testwait.Until(t, "the address is free", func() bool {
 			ln, err = net.Listen("tcp", addr)
 			return err == nil
 		})
@@ -98,21 +98,6 @@ func TestRestartedPeer(t *testing.T) {
 		}
 		if _, err := chunkstoretest.Read(t.Context(), s, id, 0, -1); err != nil {
 			t.Errorf("Read after %d restarts: %v", n+1, err)
-		}
-	}
-}
-
-// waitFor polls ok, for a minute at most.
-func waitFor(t *testing.T, ok func() bool) {
-	t.Helper()
-	deadline := time.After(time.Minute)
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("it never happened")
 		}
 	}
 }
@@ -144,7 +129,7 @@ func TestShutdownFinishesWhatIsUnderWay(t *testing.T) {
 	<-began
 	down := make(chan error, 1)
 	go func() { down <- s.Shutdown(t.Context()) }()
-	waitFor(t, func() bool {
+	testwait.Until(t, "the server is unreachable", func() bool {
 		_, err := c.Call(t.Context(), serverID, "other", nil)
 		return errors.Is(err, peer.ErrUnreachable)
 	})

@@ -159,7 +159,7 @@ func (r *request) setBody(body string) {
 // not, and they cost little. See TestStepsOfLargestRequests too.
 func TestLargestRequests(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	largest, large, bodies, sent := largeSettings(120_000), largeSettings(30_000), largestBodies(), 0
 	for _, r := range routes {
@@ -215,7 +215,7 @@ func (s *server) costs(t *testing.T, what string, v request) int {
 // The compiler counts how often each statement runs during TestLargestRequests.
 func TestStepsOfLargestRequests(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compiles the package")
+		t.Skip("not with -short: compiles the package")
 	}
 	profile := filepath.Join(t.TempDir(), "steps")
 	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", "-run=^TestLargestRequests$", "-covermode=count",

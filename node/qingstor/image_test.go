@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"image"
 	"image/png"
 	"net"
@@ -16,6 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -198,11 +201,7 @@ func TestPicturesWait(t *testing.T) {
 	}()
 	waiting := func(want int64) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); maxPicturesQueued-d.queue.Free() != want; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d pictures wait, want %d", maxPicturesQueued-d.queue.Free(), want)
-			}
-		}
+		testwait.Until(t, fmt.Sprint(want, " pictures wait"), func() bool { return maxPicturesQueued-d.queue.Free() == want })
 	}
 	waiting(1)
 	conn, err := net.Dial("tcp", s.addr)
@@ -248,7 +247,7 @@ func TestPicturesTakeAMinute(t *testing.T) {
 }
 
 func TestPicturePatience(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		d := newDarkroom()
 		for range maxPictures {
 			if _, err := d.enter(t.Context()); err != nil {
@@ -269,7 +268,7 @@ func TestPicturePatience(t *testing.T) {
 
 // A client that does not take its pictures, and asks for ever more, costs others no turn.
 func TestPicturesAreShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		d := newDarkroom()
 		client := func(host byte) context.Context {
 			return shares.With(t.Context(), shares.Client{Address: netip.AddrFrom4([4]byte{192, 0, 2, host})}, nil)

@@ -216,7 +216,7 @@ func TestCompleteRefuses(t *testing.T) {
 
 func TestCompleteTakesEveryPart(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	s := newServer(t)
 	id := s.initiate(t, "key")

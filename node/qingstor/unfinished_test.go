@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testpipe"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
@@ -83,7 +84,7 @@ func bodies(size int) map[string]request {
 func TestUnfinishedBodiesAreCounted(t *testing.T) {
 	for name, r := range bodies(15 << 10) {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
 				const all, sent = 1 << 20, 10 << 10
 				s := newPiped(t, all)
 				text := r.with(func(r *request) { r.unsigned = false }).text()
@@ -112,7 +113,7 @@ func TestUnfinishedBodiesAreCounted(t *testing.T) {
 // Clients that do not end their bodies are left alone until another wants what they hold.
 // Then as many as it takes hear that they may come back, and one line says so.
 func TestUnfinishedBodiesGiveWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		s := newPiped(t, 4<<20)
 		long := bodies(400 << 10)["a multi-delete"]
 		text := long.text()

@@ -8,8 +8,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func serve(t *testing.T, stall time.Duration, h http.HandlerFunc) *Client {
@@ -78,7 +79,7 @@ func TestStalledStore(t *testing.T) {
 }
 
 func TestPacerKeepsTheRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p, start := newPacer(1000), time.Now()
 		for range 100 {
 			p.wait(t.Context(), 50)

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -166,7 +166,7 @@ func TestOrphansAreFreedPastTheirFence(t *testing.T) {
 // come and go meanwhile, all orphans go and nothing else.
 func TestAllOrphansGoAndNothingElse(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	r := testrand.New(t)
 	b := newOrphanBench(t)
@@ -229,7 +229,7 @@ func TestALookForOrphansGoesOnAfterARestart(t *testing.T) {
 // Only a store that brings chunks into a cluster is looked at again soon.
 func TestANewStoreWaitsForTheInterval(t *testing.T) {
 	for _, brings := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			b := newOrphanBench(t)
 			b.cfg.Cluster, b.cfg.Interval = layout.ClusterID{1}, time.Hour
 			if brings {

@@ -4,18 +4,18 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
 // However many stores are healed at the same time, together they keep to the
 // bandwidth; one that comes later pays for nothing that is over.
 func TestPacerIsForAllStoresTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p, began := &Pacer{}, time.Now()
 		ended := make(chan time.Duration, 3)
 		for range 3 {
@@ -47,7 +47,7 @@ func TestPacerIsForAllStoresTogether(t *testing.T) {
 // A large chunk is moved at the bandwidth all the way, not at full speed with a
 // pause after it.
 func TestEachBlockIsPaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		b := &healBench{}
 		h := NewHealer(HealerConfig{Records: b, Bandwidth: 5 * layout.BlockSize})
 		w, err := chunkstore.NewMemory().Create(t.Context(), layout.ChunkID{}, nil)
@@ -72,7 +72,7 @@ func TestEachBlockIsPaced(t *testing.T) {
 func TestEveryWayToMakeAChunkIsPaced(t *testing.T) {
 	r := testrand.New(t)
 	for how, former := range map[outcome]bool{copied: true, rebuilt: false} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			b := newHealBench(t)
 			for range 5 {
 				b.put(r, 1000)
@@ -106,7 +106,7 @@ func TestNoMoreIsMadeAtOnceThanMayBe(t *testing.T) {
 		{1, 1, 24 * time.Second}, // one at least
 		{6, 0, 3 * time.Second},  // noticed after a second
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			b := newHealBench(t)
 			for i := range 12 {
 				b.lose(b.put(r, 1000), 3+i%2, false)
@@ -138,7 +138,7 @@ func TestNoMoreIsMadeAtOnceThanMayBe(t *testing.T) {
 
 // Time in which several chunks are rebuilt counts once.
 func TestTimeSpentCountsOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var s stopwatch
 		first := s.start()
 		time.Sleep(time.Second)

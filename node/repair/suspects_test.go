@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -21,7 +22,7 @@ func suspect(n int) Suspect {
 // what was looked at comes again only after a while. Adding never waits, not
 // even while nobody takes anything out.
 func TestSuspectsAreQueuedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		s := NewSuspects(3, time.Minute)
 		for range 3 {
 			for n := range 4 {

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
@@ -441,7 +441,7 @@ func TestWalksArePacedByTheirWorkingTime(t *testing.T) {
 		1000:    {m, 11 * m, 21 * m, 25 * m, 25*m + 2*time.Second, 31 * m, 41 * m},
 		600_000: {m, 21 * m, 25 * m}, // 6 s of work
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			records := &slowRecords{parts: parts, start: time.Now()}
 			view := &layout.View{}
 			w := NewWalker(WalkerConfig{
@@ -468,7 +468,7 @@ func TestWalksArePacedByTheirWorkingTime(t *testing.T) {
 
 func TestMarksHideFewChunksAndNoneTwice(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	const chunks = 100_000
 	filters := []marks{newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks)}

@@ -3,10 +3,10 @@ package repair
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -22,7 +22,7 @@ func TestMovesYieldToClients(t *testing.T) {
 		{true, true, 3 * 2 * yieldShare * time.Second},
 		{true, false, time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			b := newHealBench(t)
 			for range 3 {
 				b.put(r, 1000)
@@ -46,7 +46,7 @@ func TestMovesYieldToClients(t *testing.T) {
 
 func TestReencodingYieldsToClients(t *testing.T) {
 	r := testrand.New(t)
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		took := func(served, hurries bool) time.Duration {
 			b := newSchemeBench(t, r, 1)
 			b.policy.Hurries = hurries
@@ -98,7 +98,7 @@ func TestYieldingFollowsTheLoad(t *testing.T) {
 		}
 	}
 	for name, work := range map[string]func(*testing.T, func(context.Context) float64, bool){"move": move, "re-encode": reencode} {
-		synctest.Test(t, func(t *testing.T) {
+		testbubble.Run(t, func(t *testing.T) {
 			took := func(load float64, hurries bool) time.Duration {
 				began := time.Now()
 				work(t, func(context.Context) float64 { return load }, hurries)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3"
 )
@@ -64,7 +65,7 @@ func (d *dialogue) send(op operation, byS3 bool) {
 		return a.status == e.want && strings.Contains(text, fill(e.says))
 	}
 	if op.late {
-		d.Eventually(fmt.Sprintf("%s %s = %d %s", r.method, r.target, e.want, e.says), right)
+		testwait.Until(d.T, fmt.Sprintf("%s %s = %d %s", r.method, r.target, e.want, e.says), right)
 	} else if !right() {
 		d.T.Fatalf("%s %s = %s, want %d %s", r.method, r.target, text, e.want, e.says)
 	}

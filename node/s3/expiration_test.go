@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 func lifecycleOf(rules ...string) request {
@@ -51,7 +53,7 @@ func TestExpirationHeader(t *testing.T) {
 	), 200)
 	const late = `expiry-date="Wed, 01 Jan 2200 00:00:00 GMT", rule-id="late"`
 	put := request{method: "PUT", target: "/mybucket/tmp/a", body: "x"}
-	s.Eventually("the node knows the rules", func() bool { return s.must(put, 200).header.Get(header) == late })
+	testwait.Until(s.T, "the node knows the rules", func() bool { return s.must(put, 200).header.Get(header) == late })
 
 	upload := "/mybucket/tmp/b?uploadId=" + decode[struct {
 		ID string `xml:"UploadId"`
@@ -88,7 +90,7 @@ func TestMinIOsRuleWithoutFilterCoversTheBucket(t *testing.T) {
 	if shown := s.must(call("GET", "?lifecycle", ""), 200).body; !strings.HasSuffix(shown, exported+"</LifecycleConfiguration>") {
 		t.Errorf("the rule is shown as %s", shown)
 	}
-	s.Eventually("the rule applies to any key", func() bool {
+	testwait.Until(s.T, "the rule applies to any key", func() bool {
 		return strings.Contains(s.must(call("PUT", "/any/key", "x"), 200).header.Get("X-Amz-Expiration"), `rule-id="all"`)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/testhold"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -134,17 +135,13 @@ func finishAll(t *testing.T, all []*heldRequest, statuses ...int) {
 
 func onOneNodeAndThree(t *testing.T, test func(*testing.T, *permissionLab)) {
 	if testing.Short() {
-		t.Skip("takes thousands of requests")
+		t.Skip("not with -short: takes thousands of requests")
 	}
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			t.Parallel()
-			l := newPermissionLabOf(t, nodes, func(c *node.Config) { c.StallTimeout, c.ElectionTimeout = patience, 2*time.Second })
-			l.Eventually("cluster version 8", func() bool {
-				u, err := l.admin.Upgrade(t.Context())
-				return err == nil && u.Version >= 8
-			})
+			l := newPermissionLabOf(t, nodes, func(c *node.Config) { c.StallTimeout = testwait.Timeout })
 			test(t, l)
 		})
 	}
@@ -256,7 +253,7 @@ func (l *permissionLab) holdSTS(by signature.Signer) (all []*testhold.Request) {
 
 func TestHeldRequestsStayWithinTheMemoryBudget(t *testing.T) {
 	if testing.Short() {
-		t.Skip("opens thousands of connections")
+		t.Skip("not with -short: opens thousands of connections")
 	}
 	const budget, requests, perConnection = 16 << 20, 100, 128 << 10
 	l := newPermissionLabOf(t, 1, func(c *node.Config) { c.PayloadMemory = budget >> 20 })
@@ -328,7 +325,7 @@ func TestLargestHeadersAreStored(t *testing.T) {
 	for i := range 480 {
 		header = append(header, fmt.Sprintf("X-Amz-Meta-%d: v", i))
 	}
-	l.Eventually("cluster version 8", func() bool { return l.send(root, viaS3, call("PUT", "/large", "payload", header...)).status == 200 })
+	testwait.Until(l.T, "cluster version 8", func() bool { return l.send(root, viaS3, call("PUT", "/large", "payload", header...)).status == 200 })
 	l.beginUpload(call("POST", "/upload?uploads", "", header...))
 	if got := l.prepare(viaS3, call("HEAD", "/large", "")).header; got.Get("Expires") != long || got.Get("X-Amz-Meta-479") != "v" {
 		t.Errorf("stored %.200v", got)

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // Requests that are large or odd are answered, and cost little; no answer is a bug's.
@@ -63,15 +65,15 @@ func TestStrangers(t *testing.T) {
 		s.refuses(anonymous(r), 403, "AccessDenied")
 	}
 	s.setByQingStor("mybucket", "acl", `{"acl":[{"grantee":{"type":"group","name":"QS_ALL_USERS"},"permission":"READ"}]}`)
-	s.Eventually("everybody reads", func() bool { return s.do(anonymous(request{target: "/mybucket/object"})).status == 200 })
+	testwait.Until(s.T, "everybody reads", func() bool { return s.do(anonymous(request{target: "/mybucket/object"})).status == 200 })
 	s.refuses(anonymous(request{target: "/mybucket/object?response-content-type=text%2Fhtml"}), 400, "InvalidRequest")
 	if acl := s.must(request{target: "/mybucket?acl"}, 200).body; !strings.Contains(acl, "AllUsers</URI></Grantee><Permission>READ<") {
 		t.Error(acl)
 	}
 	s.must(request{method: "PUT", target: "/mybucket?acl", header: []string{"X-Amz-Acl: private"}}, 200)
-	s.Eventually("nobody reads", func() bool { return s.do(anonymous(request{target: "/mybucket/object"})).status == 403 })
+	testwait.Until(s.T, "nobody reads", func() bool { return s.do(anonymous(request{target: "/mybucket/object"})).status == 403 })
 
 	s.setByQingStor("mybucket", "cors", `{"cors_rules":[{"allowed_origin":"http://a","allowed_methods":["PUT"]}]}`)
 	preflight := request{method: "OPTIONS", target: "/mybucket/object", header: []string{"Origin: http://a", "Access-Control-Request-Method: PUT"}}
-	s.Eventually("browsers may write", func() bool { return s.do(anonymous(preflight)).status == 200 })
+	testwait.Until(s.T, "browsers may write", func() bool { return s.do(anonymous(preflight)).status == 200 })
 }

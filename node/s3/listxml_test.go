@@ -92,7 +92,7 @@ func (m userMetadata) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 
 func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	r := testrand.New(t)
 	for range 1000 {
@@ -112,7 +112,7 @@ func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
 
 func TestEveryPairOfBytesIsEscapedAsByEncodingXML(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	for pair := range 1 << 16 {
 		text := []byte{'a', byte(pair >> 8), byte(pair), 'z'}

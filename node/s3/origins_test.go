@@ -1,12 +1,12 @@
 package s3_test
 
 import (
-	"context"
 	"net/http"
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/embedded"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/s3"
 )
@@ -64,20 +64,7 @@ func TestErrorsHaveCORSHeaders(t *testing.T) {
 // newSingleNode starts a node with its own settings, and creates mybucket.
 func newSingleNode(t *testing.T, configure func(*node.Config)) *server {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	one, err := embedded.Start(ctx, embedded.Config{
-		Nodes: 1, Dir: t.TempDir(), AccessKeyID: testKey, SecretAccessKey: testSecret, ClusterSecret: "secret of the tests",
-		Configure: func(_ int, cfg *node.Config) {
-			cfg.RegistryTimeout = time.Minute
-			configure(cfg)
-		},
-	})
-	s := &server{T: t}
-	s.Must(err)
-	t.Cleanup(func() { s.Must(one.Close()) })
-	s.Must(one.WaitReady(ctx))
-	s.endpoint = "http://" + one.Addrs(1).S3
+	s := &server{T: t, endpoint: testcluster.Start(t, 1, layout.Scheme{}, configure).S3(1).URL}
 	s.must(request{method: "PUT", target: "/mybucket"}, 200)
 	return s
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -13,8 +13,7 @@ import (
 func TestOwners(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
-	operator, err := admin.NewClient("http://"+cluster.Addrs(1).Admin, testSecret)
-	s.Must(err)
+	operator := cluster.Admin(1)
 	user, err := operator.CreateUser(t.Context(), "", "William")
 	s.Must(err)
 	key, err := operator.CreateKey(t.Context(), user.ID)
@@ -22,12 +21,12 @@ func TestOwners(t *testing.T) {
 	s.setByQingStor("bucket", "acl", fmt.Sprintf(`{"acl":[{"grantee":{"type":"user","id":%q},"permission":"WRITE"}]}`, user.ID))
 
 	his := &signature.Signer{AccessKeyID: key.ID, Secret: key.Secret, Region: "x"}
-	s.Eventually("the user may write", func() bool {
+	testwait.Until(s.T, "the user may write", func() bool {
 		return s.do(request{method: "PUT", target: "/bucket/his", body: "hello", signer: his}).status == 200
 	})
 	s.must(request{method: "PUT", target: "/bucket/mine", body: "hello"}, 200)
 	s.qingstor.AccessKeyID, s.qingstor.SecretAccessKey = key.ID, key.Secret
-	s.Eventually("the user may write by QingStor", func() bool {
+	testwait.Until(s.T, "the user may write by QingStor", func() bool {
 		return s.qingstor.PutObject(t.Context(), "bucket", "qingstor", strings.NewReader("hello"), 5) == nil
 	})
 	if a := s.askQingStor(request{method: "POST", target: "/bucket/appended?append&position=0", body: "hello"}); a.status != 200 {

@@ -2,7 +2,6 @@ package s3_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -18,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/embedded"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -51,40 +50,22 @@ func newPermissionLab(t *testing.T) *permissionLab {
 // newPermissionLabOf sends its requests to the first of several nodes.
 func newPermissionLabOf(t *testing.T, nodes int, configure func(*node.Config)) *permissionLab {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := t.Context()
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/" { // mirrors find nothing
 			http.NotFound(w, r)
 		}
 	}))
 	t.Cleanup(source.Close)
-	one, err := embedded.Start(ctx, embedded.Config{
-		Nodes: nodes, Dir: t.TempDir(), AccessKeyID: testKey, SecretAccessKey: testSecret, ClusterSecret: "secret of the tests",
-		SealingKeys: "c2VhbGluZyBrZXkgb2YgdGhlIHRlc3QgY2x1c3Rlci4=",
-		Configure: func(_ int, cfg *node.Config) {
-			cfg.RegistryTimeout, cfg.CustomDomains = time.Minute, []string{"sites.test"}
-			cfg.FetchHosts, cfg.FetchPublic = []string{source.Listener.Addr().String()}, netip.Addr.IsLoopback
-			cfg.BucketLogInterval = time.Hour // a log would change the state
-			configure(cfg)
-		},
-	})
-	l := &permissionLab{server: &server{T: t}, source: source.Listener.Addr().String()}
-	l.Must(err)
-	t.Cleanup(func() {
-		if err := one.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	l.Must(one.WaitReady(ctx))
-	l.last = one.Node(nodes).Addrs()
-	l.endpoint = "http://" + one.Addrs(1).S3
-	l.qingstor = &qsclient.Client{Endpoint: "http://" + one.Addrs(1).Client, AccessKeyID: testKey, SecretAccessKey: testSecret, HTTP: http.DefaultClient}
+	c := testcluster.Start(t, nodes, layout.Scheme{}, func(cfg *node.Config) {
+		cfg.CustomDomains = []string{"sites.test"}
+		cfg.FetchHosts, cfg.FetchPublic = []string{source.Listener.Addr().String()}, netip.Addr.IsLoopback
+		cfg.BucketLogInterval = time.Hour // a log would change the state
+	}, configure)
+	l := &permissionLab{
+		server: &server{t, c.S3(1).URL, c.Client(1)}, admin: c.Admin(1), last: c.Node(nodes).Addrs(), source: source.Listener.Addr().String(),
+	}
 	l.must(request{method: "PUT", target: "/first"}, 200)
-	l.answers("the cluster has version 7", request{method: "POST", target: "/first/a?uploads", header: []string{"X-Amz-Checksum-Algorithm: SHA512"}}, 200)
-
-	l.admin, err = admin.NewClient("http://"+one.Addrs(1).Admin, testSecret)
-	l.Must(err)
 	l.Must(addUnusedWebhook(ctx, l.admin))
 	user, err := l.admin.CreateUser(ctx, "", "app")
 	l.Must(err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -330,7 +331,7 @@ func checkDecidingLayer(l *permissionLab) {
 		want = append(want, "200 ownership", "403 key_scope", "200 identity_policy", "403 default")
 	}
 	// A request is recorded after its response is sent.
-	for deadline := time.Now().Add(patience); len(got) < len(want) && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	testwait.Until(l.T, "all requests are traced", func() bool {
 		trace, err := l.admin.Trace(l.T.Context(), "layers", nil, false)
 		l.Must(err)
 		for _, r := range trace.Requests {
@@ -338,7 +339,8 @@ func checkDecidingLayer(l *permissionLab) {
 				got = append(got, fmt.Sprint(r.Status, " ", r.DecidedBy))
 			}
 		}
-	}
+		return len(got) >= len(want)
+	})
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		l.T.Errorf("the trace has %q, want %q", got, want)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 // grant lets everybody do something to objects if a condition holds.
@@ -55,7 +57,7 @@ func TestPoliciesAskForTags(t *testing.T) {
 	// What one API forbids, the other does too.
 	s.must(request{method: "PUT", target: "/bucket?policy", body: `{"Statement":` +
 		strings.Replace(grant("s3:GetObject", `"StringEquals":{"s3:ExistingObjectTag/public":"yes"}`), "Allow", "Deny", 1) + `}`}, 204)
-	s.Eventually("the QingStor API denies it too", func() bool {
+	testwait.Until(s.T, "the QingStor API denies it too", func() bool {
 		return s.askQingStor(request{method: "GET", target: "/bucket/open"}).status == 403
 	})
 	if a := s.askQingStor(request{method: "GET", target: "/bucket/plain"}); a.status != 200 {

@@ -7,18 +7,9 @@ import (
 	"testing"
 )
 
-// awaitConditions waits until the cluster has the version that knows them.
-func (s *server) awaitConditions() {
-	s.T.Helper()
-	s.must(request{method: "PUT", target: "/conditions"}, 200)
-	s.Eventually("conditional writes", func() bool {
-		return s.do(request{method: "PUT", target: "/conditions/first", header: []string{"If-None-Match: *"}}).status != 503
-	})
-}
-
 func TestConditionalWrites(t *testing.T) {
 	s := newServer(t)
-	s.awaitConditions()
+	s.must(request{method: "PUT", target: "/conditions"}, 200)
 	const one, two = `"c4ca4238a0b923820dcc509a6f75849b"`, `"c81e728d9d4c2f636f067f89cc14862c"` // of the bodies 1 and 2
 	const key = "/conditions/key"
 	s.must(request{method: "PUT", target: "/conditions/source", body: "2"}, 200)
@@ -57,7 +48,7 @@ func TestConditionalWrites(t *testing.T) {
 
 func TestConditionalComplete(t *testing.T) {
 	s := newServer(t)
-	s.awaitConditions()
+	s.must(request{method: "PUT", target: "/conditions"}, 200)
 	const key = "/conditions/key"
 	id := decode[struct {
 		ID string `xml:"UploadId"`
@@ -98,7 +89,7 @@ func TestConditionalDeleteOfMany(t *testing.T) {
 // Of clients that want nothing to be there, at whatever node, one wins.
 func TestALockHasOneOwner(t *testing.T) {
 	s := newServer(t)
-	s.awaitConditions()
+	s.must(request{method: "PUT", target: "/conditions"}, 200)
 	for round := range 20 {
 		var won, lost atomic.Int32
 		var clients sync.WaitGroup

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/s3"
 )
 
@@ -21,7 +22,7 @@ func anonymous(r request) request {
 // answers waits until nodes have heard of a setting.
 func (s *server) answers(what string, r request, status int) {
 	s.T.Helper()
-	s.Eventually(what, func() bool { return s.do(r).status == status })
+	testwait.Until(s.T, what, func() bool { return s.do(r).status == status })
 }
 
 func newBucket(t *testing.T) *server {
@@ -56,7 +57,7 @@ func TestBucketPolicy(t *testing.T) {
 
 	// It holds for the other dialect too.
 	s.must(setting("policy", strings.Replace(publicPolicy, "Allow", "Deny", 1)), 204)
-	s.Eventually("QingStor's clients are denied", func() bool {
+	testwait.Until(s.T, "QingStor's clients are denied", func() bool {
 		body, err := s.qingstor.GetObject(t.Context(), "mybucket", "object", "")
 		if err == nil {
 			body.Close()

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 )
 
@@ -78,18 +78,17 @@ func TestWebsite(t *testing.T) {
 
 func siteAccessLog(l *permissionLab, path string) {
 	id := l.visit(page("/missing"), 404, "[404.html]").Get("X-Amz-Request-Id")
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	var line string
+	testwait.Until(l.T, "the request is logged", func() (complete bool) {
 		text, err := os.ReadFile(path)
 		l.Must(err)
 		_, rest, _ := strings.Cut(string(text), id)
-		if line, _, complete := strings.Cut(rest, "\n"); complete {
-			if !strings.Contains(line, `"code":"NoSuchKey"`) || !strings.Contains(line, `"key":"missing"`) {
-				l.T.Errorf("logged %s", line)
-			}
-			return
-		}
+		line, _, complete = strings.Cut(rest, "\n")
+		return complete
+	})
+	if !strings.Contains(line, `"code":"NoSuchKey"`) || !strings.Contains(line, `"key":"missing"`) {
+		l.T.Errorf("logged %s", line)
 	}
-	l.T.Error("the request was not logged")
 }
 
 func siteConfiguration(l *permissionLab) {

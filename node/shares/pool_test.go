@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 )
 
@@ -57,7 +58,7 @@ func TestAHostIsOneClientWithAllItsAddresses(t *testing.T) {
 }
 
 func TestWhoHoldsLeastIsServedFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p := New(100)
 		hog := p.leaseOf(t, client("", 1))
 		if err := hog.Wait(t.Context(), 1000, Patience); err != nil { // all there is
@@ -112,7 +113,7 @@ func (l *line) Cut()       { l.cut++; l.Release() }
 // Slow clients are cut off while others wait: the greediest first, as many as it takes,
 // and never one who has less than those who wait.
 func TestSlowClientsAreCutOffForOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p := New(100)
 		hold := func(c Client, n int64, slow bool) *line {
 			l := &line{slow: slow}
@@ -147,7 +148,7 @@ func TestSlowClientsAreCutOffForOthers(t *testing.T) {
 }
 
 func TestWaitingEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		p := New(10)
 		hog := p.leaseOf(t, client("", 1))
 		hog.Try(10)
@@ -175,7 +176,7 @@ func TestWaitingEnds(t *testing.T) {
 // nothing is lost, and who can have what he wants does not wait.
 func TestNothingIsLost(t *testing.T) {
 	rnd := testrand.New(t)
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const all = 1000
 		p := New(all)
 		for range 40 {

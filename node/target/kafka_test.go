@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/testwait"
 )
 
 func startKafka(t *testing.T, options ...kfake.Opt) (*kfake.Cluster, *string) {
@@ -77,7 +78,7 @@ func TestKafkaRestart(t *testing.T) {
 	cluster.Close()
 	failsWith(t, send(t, d, "k", "2"), "refused")
 	cluster, _ = startKafka(t, data, kfake.ListenFn(func(network, _ string) (net.Listener, error) { return net.Listen(network, *url) }))
-	eventually(t, func() error { return send(t, d, "k", "2") })
+	testwait.For(t, "delivery resumes", func() error { return send(t, d, "k", "2") })
 	if got := strings.Join(consume(t, cluster, "2"), " "); got != "bucket/key=1 bucket/key=2" {
 		t.Error(got)
 	}

@@ -17,20 +17,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/testwait"
 )
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
 
 // natsServer is a real nats-server on a loopback port.
 type natsServer struct {
@@ -62,7 +50,7 @@ func (s *natsServer) start(config string) {
 	check(s.t, cmd.Start())
 	s.kill = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
 	s.t.Cleanup(s.kill)
-	eventually(s.t, func() error {
+	testwait.For(s.t, "the server listens", func() error {
 		text, _ := os.ReadFile(log)
 		if !bytes.Contains(text, []byte("Server is ready")) {
 			return fmt.Errorf("nats-server is not ready:\n%s", text)
@@ -159,7 +147,7 @@ func TestJetStreamKeepsMessagesAcrossRestart(t *testing.T) {
 	failsWith(t, send(t, d, "n", "lost"), "")
 	failsWith(t, send(t, d, "n", "lost"), server.address)
 	server.start(config)
-	eventually(t, func() error { return send(t, d, "n", "2") })
+	testwait.For(t, "delivery resumes", func() error { return send(t, d, "n", "2") })
 
 	js, err = jetstream.New(server.connect())
 	check(t, err)

@@ -5,13 +5,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // metered is a run of one client whose requests take as long as took says at that second.
 func metered(t *testing.T, length time.Duration, took func(second int) time.Duration) (r *Report) {
-	synctest.Test(t, func(*testing.T) {
+	testbubble.Run(t, func(*testing.T) {
 		m := NewMeter()
 		for now := time.Now(); now.Sub(m.began) < length; now = time.Now() {
 			time.Sleep(took(int(now.Sub(m.began).Seconds())))

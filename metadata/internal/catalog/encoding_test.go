@@ -306,7 +306,7 @@ func TestOversizedValuesAreInvalid(t *testing.T) {
 
 func TestCompleteOfAllPartsFitsAnEntry(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	c := objects.CompleteUpload{UploadRef: objects.UploadRef{Bucket: "b", Key: string(bytes.Repeat([]byte("k"), 1024))}}
 	for n := range txn.MaxParts {

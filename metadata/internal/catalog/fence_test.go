@@ -51,7 +51,7 @@ func (x *try) command() txn.Command {
 // end, registry time passes, snapshots are taken over and chunks are judged.
 func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	const steps = 4000

@@ -179,7 +179,7 @@ func TestCompleteByRowIsWhatItWas(t *testing.T) {
 // Sets of part numbers are what a map is.
 func TestPartSetIsASet(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	r := testrand.New(t)
@@ -289,7 +289,7 @@ func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
 // every upload and object keeps its parts, and in the end nothing else is left.
 func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	r := testrand.New(t)

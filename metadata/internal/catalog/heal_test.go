@@ -98,7 +98,7 @@ func TestAllPartsAreListedOnce(t *testing.T) {
 // and nothing but which chunks are durable.
 func TestHealingMinglesWithEverythingElse(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	r := testrand.New(t)
 	plain, healed := newStockedBench(t), newStockedBench(t)

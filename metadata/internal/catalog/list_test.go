@@ -54,7 +54,7 @@ func (b *bench) plantTrees(trees, leaves int) {
 // it begins, and so does not come past most of a hundred thousand keys.
 func TestListingSkipsSubTrees(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	const trees, leaves, limit = 2000, 50, 1000

@@ -283,7 +283,7 @@ func (m *identityModel) compare(t *testing.T) {
 // Earlier commands arrive again at random. They must get their first result and change nothing.
 func TestAccessRowsFollowTheModel(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	random := testrand.New(t)
 	for round := range 6 {

@@ -715,7 +715,7 @@ var modelCommands = flag.Int("model.commands", 20_000, "number of commands in Te
 // batches: to the last byte of its rows.
 func TestStateMachineFollowsTheModel(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	r, more := testrand.New(t), testrand.More(t)

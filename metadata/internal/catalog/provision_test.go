@@ -18,7 +18,7 @@ import (
 // deleted at random. Earlier commands arrive again, and must get their first result.
 func TestProvisioningFollowsTheModel(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	random, ctx := testrand.New(t), t.Context()
 	c, r := newCatalog(t, txn.Version7)

@@ -254,7 +254,7 @@ func TestRestoreRefusals(t *testing.T) {
 
 func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	x, ctx := newRestoreBench(t), t.Context()
 	x.versioning(objects.VersioningEnabled)

@@ -267,7 +267,7 @@ func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 // chunk that was placed before its slot moved, and the rows agree with each other.
 func TestMovesMingleWithEverythingElse(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	r := testrand.New(t)
 	b := newSpareBench(t)

@@ -138,7 +138,7 @@ func memoryMetric(name string) int64 {
 // Not parallel: it measures the heap of the process.
 func TestVerifyKeepsNothingForAnObject(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	live := func(f *os.File, n int, stream bool) (most int64) {
 		runtime.GC()

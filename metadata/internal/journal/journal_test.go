@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -258,7 +259,7 @@ func livePlaces(t testing.TB, path string) (at []int64) {
 // is found, before a wrong entry is seen, without a panic.
 func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	rnd := testrand.New(t)
@@ -466,7 +467,7 @@ func (s *slowRemoval) DeleteRange(first, last uint64) error {
 
 // An entry that is read while it is being removed is gone, not damaged.
 func TestAnEntryBeingRemovedIsNotDamaged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		dir, who := newDir(t)
 		want := fillDir(t, testrand.New(t), dir, who)
 		o, err := openDir(dir, who)

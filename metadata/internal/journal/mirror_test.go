@@ -3,13 +3,14 @@ package journal
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // A mirror whose disk does not answer holds a write up once, and then no more.
 func TestAMirrorThatDoesNotAnswerIsLeft(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var lost []error
 		const mirrorPatience = 5 * time.Second
 		m := &mirror{timeout: func(time.Duration) time.Duration { return mirrorPatience }, lost: func(err error) { lost = append(lost, err) }}

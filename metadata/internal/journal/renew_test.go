@@ -81,7 +81,7 @@ func TestRenewMakesDurableWhatCanBeRead(t *testing.T) {
 // be read on a disk that takes writes is. Neither changes what can be read.
 func TestRenewOnADiskThatStillFails(t *testing.T) {
 	if testing.Short() {
-		t.Skip("shares no memory")
+		t.Skip("not with -short: shares no memory")
 	}
 	inject := func(fault func(op errorfs.Op) bool) errorfs.Injector {
 		return errorfs.InjectorFunc(func(op errorfs.Op) error {

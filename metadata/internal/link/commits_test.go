@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // follower takes every append unless it is away, and notes what it was told.
@@ -26,7 +28,7 @@ func (f *follower) AppendEntries(id raft.ServerID, address raft.ServerAddress, a
 // A member hears of a commit once, as soon as it has the entry. If it was away, it hears with
 // the first append that reaches it.
 func TestAMemberHearsOfACommitOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		f, leads := &follower{}, &atomic.Bool{}
 		leads.Store(true)

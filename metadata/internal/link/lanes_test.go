@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // lossyLane is a connection that responds, fails at once, or times out.
@@ -29,7 +31,7 @@ func (l *lossyLane) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft
 }
 
 func TestALateHeartbeatIsRepeatedOnOpenConnections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var first, second, third lossyLane
 		var stuck atomic.Bool
 		cfg := quiet()

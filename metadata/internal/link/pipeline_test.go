@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -66,7 +67,7 @@ func (e end) Dial(node layout.NodeID, _ time.Duration) (net.Conn, error) {
 // after the answer that made Raft stop to listen. The leader then never sends
 // that follower another entry, although its heartbeats go on.
 func TestAnEndedPipelineBlocksNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		network := wires{{1}: make(chan net.Conn), {2}: make(chan net.Conn)}
 		open := func(node layout.NodeID) *Transport {
 			cfg := quiet()

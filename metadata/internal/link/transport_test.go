@@ -5,10 +5,11 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // remoteMember is a transport to members that are away or not.
@@ -34,7 +35,7 @@ func (m *remoteMember) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args
 // reaches it: Raft hears of no failure however long it was away, so that it makes
 // no pause before the next attempt.
 func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const member, away = raft.ServerID("member"), 10 * time.Minute
 		inner := &remoteMember{}
 		inner.away.Store(true)
@@ -66,7 +67,7 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 
 // Patience ends with the leadership, or the membership, it was for.
 func TestPatienceEndsWithTheLeadership(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		var leads atomic.Bool
 		inner := &remoteMember{}
 		inner.away.Store(true)
@@ -86,7 +87,7 @@ func TestPatienceEndsWithTheLeadership(t *testing.T) {
 // A voter that is so far behind that it has yet to hear that it once had no vote hears
 // it of a leader that knows of no commit yet, and may need its vote for the first.
 func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		with := func(s raft.ServerSuffrage) raft.Configuration {
 			return raft.Configuration{Servers: []raft.Server{{ID: member, Address: "member", Suffrage: s}}}

@@ -3,10 +3,11 @@ package snapshot
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 // waiting is a database with compactions that wait.
@@ -28,7 +29,7 @@ func (w *waiting) Schedule(h pebble.CompactionGrantHandle) bool {
 
 // A compaction that has to wait begins once another ends, or once more are allowed.
 func TestCompactionsThatWaitBegin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		s, db := &compactionGate{}, &waiting{begun: make(chan pebble.CompactionGrantHandle, 3)}
 		s.Register(1, db)
 		db.allowed.Store(1)
@@ -62,7 +63,7 @@ func TestCompactionsThatWaitBegin(t *testing.T) {
 }
 
 func TestNoCompactionBeginsBeforeTheDatabaseIsOpen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		s, db := &compactionGate{}, &waiting{begun: make(chan pebble.CompactionGrantHandle, 1)}
 		s.Register(1, db)
 		db.allowed.Store(1)

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -478,7 +478,7 @@ func FuzzManifest(f *testing.F) {
 // While a node takes a snapshot over, it cannot vote. A sender that stops in
 // the middle must not keep it so.
 func TestStalledSnapshotIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
 		stalled := make(chan time.Duration, 1)
 		start := time.Now()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
 	"github.com/partstore/partstore/internal/testlink"
 	"github.com/partstore/partstore/internal/testpipe"
 	"github.com/partstore/partstore/node/erasure"
@@ -34,7 +35,7 @@ type network struct {
 func nodeID(i int) layout.NodeID { return layout.NodeID{1, byte(i)} }
 
 func simulate(t *testing.T, data, parity uint8, test func(*network)) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		n := &network{t: t, scheme: layout.Scheme{Data: data, Parity: parity}, engine: erasure.New(erasure.Config{})}
 		self := n.scheme.Total() - 1
 		n.links = make([]testlink.Link, self+1)

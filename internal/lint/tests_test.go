@@ -1,0 +1,65 @@
+package lint
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/types"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestTestsFollowTheRules(t *testing.T) {
+	for _, s := range sources(t) {
+		if s.dir == "internal/testbubble" {
+			continue
+		}
+		for _, mistake := range testMistakes(s.file) {
+			t.Errorf("%s: %s", s.path, mistake)
+		}
+	}
+}
+
+func TestMistakesInTestsAreRecognized(t *testing.T) {
+	for code, want := range map[string]int{
+		`t.Skip("no strace")`:               1,
+		`b.Skipf("%s", out)`:                1,
+		`c.T.SkipNow()`:                     1,
+		`t.Skip()`:                          1,
+		`synctest.Test(t, f)`:               1,
+		`t.Skipf("SKIPPED: mount: %v", e)`:  0,
+		`t.Skip("not with -short: slow")`:   0,
+		`t.Skip("opt-in: run make alerts")`: 0,
+		`schedule.Skip()`:                   0,
+	} {
+		call, err := parser.ParseExpr(code)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := testMistakes(call); len(got) != want {
+			t.Errorf("%s: found %q, want %d", code, got, want)
+		}
+	}
+}
+
+var (
+	skipCall   = regexp.MustCompile(`(^|\.)([tTbf]|tb)\.Skip(f|Now)?$`)
+	skipReason = regexp.MustCompile("^[\"`](SKIPPED|not with -short|opt-in|helper):")
+)
+
+// testMistakes finds skips that CI would hide, and bubbles that can crash the race detector.
+func testMistakes(code ast.Node) (mistakes []string) {
+	for n := range ast.Preorder(code) {
+		call, ok := n.(*ast.CallExpr)
+		if !ok {
+			continue
+		}
+		switch name := types.ExprString(call.Fun); {
+		case strings.HasSuffix(name, "synctest.Test"):
+			mistakes = append(mistakes, "use testbubble.Run instead of synctest.Test")
+		case skipCall.MatchString(name) && (len(call.Args) == 0 || !skipReason.MatchString(types.ExprString(call.Args[0]))):
+			mistakes = append(mistakes, types.ExprString(call)+` must start with "SKIPPED: ", "not with -short: ", "opt-in: " or "helper: "`)
+		}
+	}
+	return mistakes
+}
