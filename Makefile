@@ -27,7 +27,7 @@ campaign:
 
 ## recovery: every case of the fault table for one to three nodes; RECOVERY="-seed N -run PATTERN" repeats some
 recovery:
-	@go test ./tests/recovery -count=1 -timeout 0 -parallel 8 -run TestFaults -all $(RECOVERY)
+	@scripts/go test ./tests/recovery -count=1 -timeout 0 -parallel 8 -run TestFaults -all $(RECOVERY)
 
 ## proof: twenty faults under three loads on a compose cluster, half an hour; the report goes to bin/proof
 proof:
@@ -43,17 +43,17 @@ fuzz:
 
 ## slowdisk: build the model of a spinning drive that bench uses
 slowdisk:
-	@go -C tests/slowdisk build -o ../../bin/ .
+	@scripts/go -C tests/slowdisk build -o ../../bin/ .
 
 ## bench: measure S3 workloads on one node and on six. BENCHFLAGS='-only PUT' does less, and -s3 compares another store
 bench: build slowdisk
-	@go run ./tests/bench $(BENCHFLAGS)
+	@scripts/go run ./tests/bench $(BENCHFLAGS)
 
 ## bench-report: run bench and write the results into docs/reference/benchmarks.md
 bench-report: build slowdisk
-	@go run ./tests/bench -report docs/reference/benchmarks.md $(BENCHFLAGS)
+	@scripts/go run ./tests/bench -report docs/reference/benchmarks.md $(BENCHFLAGS)
 
-## mutants: plant known bugs in package metadata; the tests must catch each
+## mutants: plant known bugs in metadata, chunkstore and repair; the tests must catch each
 mutants:
 	@scripts/mutants
 
@@ -88,22 +88,22 @@ smoke:
 
 ## screenshot: retake the README's screenshot on six nodes, after TRAFFIC (default 10m) of uploads and downloads
 screenshot:
-	@go test ./tests/console -count=1 -timeout 0 -run TestReadmeScreenshot -readme-traffic $(or $(TRAFFIC),10m)
+	@scripts/go test ./tests/console -count=1 -timeout 0 -run TestReadmeScreenshot -readme-traffic $(or $(TRAFFIC),10m)
 
 ## generate: everything in the repository that is generated
 generate:
-	@go test ./cmd/partctl ./cmd/partd -run ReferenceIsCurrent -update
-	@go test ./node/qingstor -run 'Documented(Operations|Errors)' -update
-	@go test ./node/s3 -run DocumentedOperations -update
-	@go test ./node/admin -run 'TheManualHasTheCodes|TheAlerts' -update
-	@go test ./tests/monitoring -run 'TheBoards|TheMetricsReference' -update
-	@go -C tests/deploy test -run GeneratedFilesAreCurrent -update
+	@scripts/go test ./cmd/partctl ./cmd/partd -run ReferenceIsCurrent -update
+	@scripts/go test ./node/qingstor -run 'Documented(Operations|Errors)' -update
+	@scripts/go test ./node/s3 -run DocumentedOperations -update
+	@scripts/go test ./node/admin -run 'TheManualHasTheCodes|TheAlerts' -update
+	@scripts/go test ./tests/monitoring -run 'TheBoards|TheMetricsReference' -update
+	@scripts/go -C tests/deploy test -run GeneratedFilesAreCurrent -update
 
 ## ci: exactly what CI runs
 ci:
 	@.ci/run
 
-## slow: everything that is too slow for CI; SLOW="fuzz mutants" selects checks
+## slow: everything that is too slow for CI; SLOW="clusters guides" selects sections, and SLOW=--list lists them
 slow:
 	@scripts/slow $(SLOW)
 

@@ -16,7 +16,7 @@ import (
 
 var allFaults = flag.Bool("all", false, "run every case of TestFaults instead of a sample")
 
-// The sample of each topology.
+// The sample of each topology. With -short, it is a third of this.
 const (
 	sampledFileFaults     = 10
 	sampledHardwareFaults = 3
@@ -64,6 +64,9 @@ func generator(seed uint64, t *testing.T) *rand.Rand {
 func sample(faults []fault, n int, rnd *rand.Rand) []fault {
 	if *allFaults {
 		return faults
+	}
+	if testing.Short() {
+		n /= 3
 	}
 	rnd.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
 	return faults[:min(n, len(faults))]

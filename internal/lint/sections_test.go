@@ -1,0 +1,35 @@
+package lint
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// sectionScripts returns the scripts that decide which tests run, without their comments.
+func sectionScripts(t *testing.T) string {
+	t.Helper()
+	scripts := textFiles(t, `^(\.ci/run|scripts/(test|slow|lib-sections|smoke|clients))$`)
+	return regexp.MustCompile(`(?m)(^|\s)#.*$`).ReplaceAllString(strings.Join(slices.Collect(maps.Values(scripts)), "\n"), "")
+}
+
+func TestEverySuiteIsInASection(t *testing.T) {
+	scripts := sectionScripts(t)
+	for name := range textFiles(t, `^tests/.*_test\.go$`) {
+		if suite := strings.Split(name, "/")[1]; !regexp.MustCompile(`tests/` + suite + `\b`).MatchString(scripts) {
+			t.Errorf("neither .ci/run nor scripts/slow runs %s", name)
+		}
+	}
+}
+
+// A renamed test would silently drop out of its section.
+func TestSectionsNameTestsThatExist(t *testing.T) {
+	tests := slices.Collect(maps.Values(textFiles(t, `_test\.go$`)))
+	for _, name := range regexp.MustCompile(`\bTest[A-Z]\w*`).FindAllString(sectionScripts(t), -1) {
+		if !slices.ContainsFunc(tests, func(text string) bool { return strings.Contains(text, "\nfunc "+name+"(") }) {
+			t.Errorf("a section names %s, which does not exist", name)
+		}
+	}
+}
