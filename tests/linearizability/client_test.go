@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testnodes"
 )
 
 // errWrong reports an answer that is wrong whatever happened before.
@@ -71,24 +71,20 @@ func (c *cluster) perform(ctx context.Context, i int, in history.Input, body []b
 		return c.perform(ctx, i%nodes+1, in, body)
 	}
 	if err != nil {
-		return history.Output{}, nil // no answer
+		return history.Output{}, nil // no response, or only part of one
 	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return history.Output{}, nil // half an answer
-	}
+	text := []byte(resp.Body)
 	var out history.Output
-	if resp.StatusCode == want {
+	if resp.Status == want {
 		out, err = d.understand(in.Kind, resp, text)
 	} else {
 		var why answer
 		_ = d.unmarshal(text, &why) // answers to HEAD have no body
-		if comesAtOnce(in, resp.StatusCode, why.Code) {
+		if comesAtOnce(in, resp.Status, why.Code) {
 			// Whoever asked again at once would leave more open than can be decided.
 			pause(ctx, time.Second)
 		}
-		out, err = d.refusal(in, resp.StatusCode, why)
+		out, err = d.refusal(in, resp.Status, why)
 	}
 	if err == nil && in.Bucket != "" && out.Outcome != history.Unknown {
 		err = d.readVersioning(&out, in, resp.Header, text)
@@ -114,7 +110,7 @@ func comesAtOnce(in history.Input, status int, code string) bool {
 }
 
 // understand reads the answer of an operation that succeeded.
-func (d *dialect) understand(k history.Kind, resp *http.Response, text []byte) (out history.Output, err error) {
+func (d *dialect) understand(k history.Kind, resp testnodes.Response, text []byte) (out history.Output, err error) {
 	out = history.Output{Outcome: history.OK, ETag: unquoted(resp.Header.Get("ETag"))}
 	var a answer
 	switch k {
@@ -137,7 +133,7 @@ func (d *dialect) understand(k history.Kind, resp *http.Response, text []byte) (
 	case history.GetObject:
 		out.Parts, err = splitBodies(text)
 	case history.HeadObject:
-		out.Size = resp.ContentLength
+		out.Size, err = strconv.ParseInt(resp.Header.Get("Content-Length"), 10, 64)
 	}
 	if err != nil {
 		err = fmt.Errorf("%w to %s: %w", errWrong, k, err)

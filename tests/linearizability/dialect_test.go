@@ -4,19 +4,19 @@ import (
 	"context"
 	"encoding/json"
 	"encoding/xml"
-	"maps"
+	"io"
 	"math/rand/v2"
 	"net/http"
-	"time"
+	"strings"
 
 	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/testnodes"
 )
 
 // dialect is what differs between two ways to ask for the same.
 type dialect struct {
-	send func(c *cluster, ctx context.Context, node int, r qsclient.Request) (*http.Response, error)
+	send func(c *cluster, ctx context.Context, node int, r qsclient.Request) (testnodes.Response, error)
 
 	uploadID, partNumber string // parameters
 	created              int    // status of who made a part or an object
@@ -66,18 +66,28 @@ func anyDialect(rnd *rand.Rand) string {
 	return s3
 }
 
-func (c *cluster) sendQingStor(ctx context.Context, node int, r qsclient.Request) (*http.Response, error) {
-	return c.client(node).Do(ctx, r)
+func (c *cluster) sendQingStor(ctx context.Context, node int, r qsclient.Request) (testnodes.Response, error) {
+	resp, err := c.Client(node).Do(ctx, r)
+	if err != nil {
+		return testnodes.Response{}, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	return testnodes.Response{Status: resp.StatusCode, Header: resp.Header, Body: string(body)}, err
 }
 
-func (c *cluster) sendS3(ctx context.Context, node int, r qsclient.Request) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, r.Method, c.S3(node)+"/"+r.Bucket+"/"+r.Key+"?"+r.Query.Encode(), r.Body)
-	if err != nil {
-		return nil, err
+func (c *cluster) sendS3(ctx context.Context, node int, r qsclient.Request) (testnodes.Response, error) {
+	var body strings.Builder
+	if r.Body != nil {
+		_, _ = io.Copy(&body, r.Body) // from memory
 	}
-	maps.Copy(req.Header, r.Header)
-	signature.Signer{AccessKeyID: c.AccessKeyID, Secret: c.SecretAccessKey, Region: "any"}.Sign(req, signature.UnsignedPayload, time.Now())
-	return c.http.Do(req)
+	var header []string
+	for name, values := range r.Header {
+		header = append(header, name, strings.Join(values, ","))
+	}
+	client := c.S3(node)
+	client.Key.Region = "any"
+	return client.Do(ctx, r.Method, "/"+r.Bucket+"/"+r.Key+"?"+r.Query.Encode(), body.String(), header...)
 }
 
 // answer is whatever a body may tell, in either dialect.

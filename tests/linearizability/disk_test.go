@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -80,10 +81,8 @@ func (s *strike) fillDisks() (hit bool, err error) {
 			if err := hog(hogs[i], int64(s.rnd.IntN(64<<10))); err != nil {
 				return hit, err
 			}
-			if c, err := s.c.Admin(victim); err == nil {
-				status, _ := c.Status(s.ctx) // without a leader, it is not whole
-				hit = hit || status.Room == "none"
-			}
+			status, _ := s.c.Admin(victim).Status(s.ctx) // without a leader, it is not whole
+			hit = hit || status.Room == "none"
 		}
 	}
 	return hit, nil
@@ -229,13 +228,13 @@ func (s *strike) fallBehind() (bool, error) {
 	if err := s.c.Start(i); err != nil {
 		return false, err
 	}
-	for deadline := time.Now().Add(verbTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if after, err := s.told(i, snapshotReceived); err != nil || after > before {
-			s.say("node %d was brought up by a snapshot", i)
-			return err == nil, err
-		}
-	}
-	return false, nil
+	hit := testwait.Poll(verbTimeout, testwait.True(func() bool {
+		var after int
+		after, err = s.told(i, snapshotReceived)
+		return after > before
+	})) == nil
+	s.say("node %d caught up from a snapshot: %v", i, hit)
+	return hit, err
 }
 
 const snapshotReceived = "received a registry snapshot"

@@ -62,9 +62,9 @@ func (w *watch) write(ctx context.Context, rnd *rand.Rand, name string) {
 		w.mu.Unlock()
 		var err error
 		if id == "" || n%8 == 0 {
-			id, err = w.c.client(node).Initiate(ctx, bucket, name)
+			id, err = w.c.Client(node).Initiate(ctx, bucket, name)
 		} else {
-			_, err = w.c.client(node).PutPart(ctx, bucket, name, id, n%1000, bytes.NewReader(body), partSize)
+			_, err = w.c.Client(node).PutPart(ctx, bucket, name, id, n%1000, bytes.NewReader(body), partSize)
 		}
 		now := time.Now()
 		w.mu.Lock()
@@ -108,11 +108,8 @@ func (w *watch) longest(from time.Time) (gap time.Duration) {
 // measurePauses stops the leader a number of times under load.
 func measurePauses(t *testing.T, timeout string, stops int, stop func(c *cluster, i int) error) *pauses {
 	t.Helper()
-	c, err := start(t.Context(), "PARTSTORE_ELECTION_TIMEOUT="+timeout)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.end(t, "pauses")
+	c := start(t, "pauses", "PARTSTORE_ELECTION_TIMEOUT="+timeout)
+	defer c.end()
 	w := &watch{c: c, result: &pauses{errs: map[string]int{}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
@@ -135,22 +132,12 @@ func measurePauses(t *testing.T, timeout string, stops int, stop func(c *cluster
 		if err := stop(c, leader); err != nil {
 			t.Fatal(err)
 		}
-		for _, after := c.leader(ctx); after == term; _, after = c.leader(ctx) {
-			if time.Since(from) > patience {
-				t.Fatal("no election")
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
+		c.Eventually("an election", func() bool { _, after := c.leader(ctx); return after != term })
 		time.Sleep(time.Second) // so that the pause is over, or counts in full
 		if err := c.Start(leader); err != nil {
 			t.Fatal(err)
 		}
-		ready, cancel := context.WithTimeout(ctx, patience)
-		err := c.WaitReady(ready)
-		cancel()
-		if err != nil {
-			t.Fatal(err)
-		}
+		c.AwaitReady()
 		w.result.gaps = append(w.result.gaps, w.longest(from))
 		w.mu.Lock()
 		w.down = 0
@@ -182,7 +169,7 @@ func (p *pauses) String() string {
 // of the leader and around its graceful stop. It asserts no time.
 func TestMeasurePauses(t *testing.T) {
 	if *leaderKills+*leaderStops == 0 {
-		t.Skip("a measurement: -kills, -stops")
+		t.Skip("opt-in: a measurement; run it with -kills 20 or -stops 20")
 	}
 	for timeout := range strings.SplitSeq(*elections, ",") {
 		if *leaderKills > 0 {
@@ -206,13 +193,10 @@ func (c *cluster) stopNow(i int) error { return c.Stop(i) }
 // TestMeasureCalm prints how many elections there are although nothing fails.
 func TestMeasureCalm(t *testing.T) {
 	if *calm == 0 {
-		t.Skip("a measurement: -calm")
+		t.Skip("opt-in: a measurement; run it with -calm 5m")
 	}
 	for timeout := range strings.SplitSeq(*elections, ",") {
-		c, err := start(t.Context(), "PARTSTORE_ELECTION_TIMEOUT="+timeout)
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := start(t, "calm", "PARTSTORE_ELECTION_TIMEOUT="+timeout)
 		w := &watch{c: c, result: &pauses{errs: map[string]int{}}}
 		ctx, cancel := context.WithTimeout(t.Context(), *calm)
 		_, before := c.leader(ctx)
@@ -227,6 +211,6 @@ func TestMeasureCalm(t *testing.T) {
 		gap := w.longest(from)
 		loudly("election timeout %s, %s of %d writers: %d elections; %d acknowledged writes, longest pause %s; errors %v",
 			timeout, *calm, *writers, after-before, w.result.acked, gap.Round(time.Millisecond), w.result.errs)
-		c.end(t, "calm")
+		c.end()
 	}
 }

@@ -63,7 +63,7 @@ type tally struct {
 
 func TestHistoriesAreLinearizable(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes minutes")
+		t.Skip("not with -short: takes minutes")
 	}
 	seed, more := testrand.Seed(t), testrand.More(t)
 	available := slices.Clone(kinds)
@@ -137,7 +137,7 @@ func (r *campaign) stop() {
 	if r.c == nil {
 		return
 	}
-	r.c.end(r.t, fmt.Sprintf("seed-%d", r.seed))
+	r.c.end()
 	r.c = nil
 	if r.t.Failed() {
 		r.t.Logf("the last round:\n%s", strings.Join(r.story, "\n"))
@@ -149,10 +149,7 @@ func (r *campaign) round(n int) {
 	t := r.t
 	r.story = nil
 	if r.c == nil {
-		c, err := start(t.Context(), "PARTSTORE_REGISTRY_SNAPSHOT_ENTRIES=200")
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := start(t, fmt.Sprintf("seed-%d", r.seed), "PARTSTORE_REGISTRY_SNAPSHOT_ENTRIES=200")
 		r.c, r.n = c, &nemesis{c: c, say: r.say, busy: map[int]bool{}}
 	}
 	r.rounds++

@@ -22,7 +22,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -30,9 +29,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/testprocess"
 )
 
 var (
@@ -92,76 +91,57 @@ func sweep() {
 
 // cluster is the processes under test and what this program knows of them.
 type cluster struct {
-	*processes.Cluster
-	network *lan.Network // nil: all share loopback
-	http    *http.Client
-	dir     string
-
-	ownDisks bool // every registry has one
+	*testprocess.Cluster
+	network  *lan.Network // nil: all share loopback
+	ownDisks bool         // every registry has one
+	end      func()       // stops the nodes and removes their data
 }
 
-// start starts a cluster with a bucket. Where nodes can have no machines of
-// their own, they share loopback.
-func start(ctx context.Context, env ...string) (_ *cluster, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	c := &cluster{http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	defer func() {
-		if err != nil {
-			c.close()
-		}
-	}()
-	if c.dir, err = newDir(); err != nil {
-		return nil, err
+// scope collects cleanups, so that a long run can end each cluster before it starts the next.
+type scope struct {
+	testing.TB
+	cleanups []func()
+}
+
+func (s *scope) Cleanup(f func()) { s.cleanups = append(s.cleanups, f) }
+
+func (s *scope) end() {
+	for _, f := range s.cleanups {
+		defer f()
 	}
-	c.ownDisks = noDisks() == nil
-	cfg := processes.Config{Partd: partd, Dir: c.dir, Nodes: nodes, Env: env}
+	s.cleanups = nil
+}
+
+// start starts a cluster with a bucket. Where nodes can have no machines of their own, they share
+// loopback. If the test fails, the logs are saved under name.
+func start(test *testing.T, name string, env ...string) *cluster {
+	test.Helper()
+	t := &scope{TB: test}
+	test.Cleanup(t.end)
+	must := testnodes.Observer{T: t}.Must
+	dir, err := newDir()
+	must(err)
+	t.Cleanup(func() { must(os.RemoveAll(dir)) })
+	c := &cluster{ownDisks: noDisks() == nil, end: t.end}
+	cfg := testprocess.Config{Partd: partd, Dir: dir, Nodes: nodes, Env: env}
 	for i := 1; c.ownDisks && i <= nodes; i++ {
-		if err := mountRegistry(cfg.DataDir(i)); err != nil {
-			return nil, err
-		}
+		must(mountRegistry(cfg.DataDir(i)))
+		t.Cleanup(func() { must(unmountRegistry(cfg.DataDir(i))) })
 	}
 	if noNetwork == nil {
-		if c.network, err = lan.New(nodes); err != nil {
-			return nil, err
-		}
+		c.network, err = lan.New(nodes)
+		must(err)
+		t.Cleanup(c.network.Close)
 		cfg.Network = c.network
 	}
-	if c.Cluster, err = processes.Start(ctx, cfg); err != nil {
-		return nil, err
-	}
-	return c, c.client(1).CreateBucket(ctx, bucket)
-}
-
-// end closes the cluster. It keeps the logs if the test failed, or fails now
-// because a node did not stop well.
-func (c *cluster) end(t *testing.T, name string) {
-	t.Helper()
-	c.http.CloseIdleConnections()
-	if err := c.Close(); err != nil {
-		t.Errorf("nodes did not stop with status 0: %v", err)
-	}
-	if t.Failed() {
-		c.saveLogs(t, name)
-	}
-	if err := c.close(); err != nil {
-		t.Error(err)
-	}
-}
-
-// close ends the cluster and removes its data.
-func (c *cluster) close() (err error) {
-	c.http.CloseIdleConnections()
-	if c.Cluster != nil {
-		err = c.Close()
-	}
-	if c.network != nil {
-		c.network.Close()
-	}
-	for i := 1; c.ownDisks && c.dir != "" && i <= nodes; i++ {
-		err = errors.Join(err, unmountRegistry((processes.Config{Dir: c.dir}).DataDir(i)))
-	}
-	return errors.Join(err, os.RemoveAll(c.dir))
+	t.Cleanup(func() {
+		if t.Failed() && c.Cluster != nil {
+			c.saveLogs(test, name)
+		}
+	})
+	c.Cluster = testprocess.StartWithDefaultProbe(t, cfg) // short faults must be detected too
+	must(c.Client(1).CreateBucket(t.Context(), bucket))
+	return c
 }
 
 // emptyDir leaves nothing of a node that does not run.
@@ -171,10 +151,6 @@ func (c *cluster) emptyDir(i int) error {
 		return os.RemoveAll(dir)
 	}
 	return errors.Join(unmountRegistry(dir), os.RemoveAll(dir), mountRegistry(dir))
-}
-
-func (c *cluster) client(i int) *qsclient.Client {
-	return &qsclient.Client{Endpoint: c.Endpoint(i), AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, HTTP: c.http}
 }
 
 // saveLogs keeps the logs of all nodes for a look, and says where.
@@ -209,12 +185,10 @@ func (c *cluster) leader(ctx context.Context) (node int, term uint64) {
 			ctx, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
 			var a answer
-			if admin, err := c.Admin(i); err == nil {
-				if s, err := admin.Status(ctx); err == nil {
-					a.term = s.Term
-					if s.Leader != nil {
-						fmt.Sscanf(s.Leader.Name, "node%d", &a.leader)
-					}
+			if s, err := c.Admin(i).Status(ctx); err == nil {
+				a.term = s.Term
+				if s.Leader != nil {
+					fmt.Sscanf(s.Leader.Name, "node%d", &a.leader)
 				}
 			}
 			answers <- a

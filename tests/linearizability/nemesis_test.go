@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/faults"
+	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -143,7 +144,7 @@ func (s *strike) killSome(n int) (bool, error) {
 
 // hurt does one of the faults that plans have too.
 func (s *strike) hurt(do faults.Kind, victims ...int) (mend func() error, err error) {
-	return faults.Over(s.c.Cluster).Hurt(s.ctx, faults.Fault{Do: do}, victims...)
+	return faults.Over(s.c.Cluster.Cluster).Hurt(s.ctx, faults.Fault{Do: do}, victims...)
 }
 
 func (s *strike) terminate() (bool, error) {
@@ -201,13 +202,7 @@ func (s *strike) pause() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	stopped := false
-	for range 200 {
-		if stopped = stoppedByKernel(s.c.PID(i)); stopped {
-			break
-		}
-		time.Sleep(time.Millisecond)
-	}
+	stopped := testwait.Poll(verbTimeout, testwait.True(func() bool { return stoppedByKernel(s.c.PID(i)) })) == nil
 	s.say("froze node %d for %s", i, s.lasts)
 	s.wait()
 	s.beforeThaw(i)
@@ -277,16 +272,17 @@ func (s *strike) comeBackNew() (before, after layout.NodeID, err error) {
 	if err := s.c.Start(i); err != nil {
 		return before, before, err
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		if after, err = s.nodeID(i); err == nil {
-			s.say("node %d is now %s", i, after)
-			return before, after, nil
+	err = testwait.Poll(patience, func() (err error) {
+		if after, err = s.nodeID(i); err != nil {
+			s.giveUpStores(before)
 		}
-		s.giveUpStores(before)
-		if time.Now().After(deadline) {
-			return before, before, fmt.Errorf("wiped node %d has no new identity: %w", i, err)
-		}
+		return err
+	})
+	if err != nil {
+		return before, before, fmt.Errorf("wiped node %d has no new identity: %w", i, err)
 	}
+	s.say("node %d is now %s", i, after)
+	return before, after, nil
 }
 
 // giveUpStores asks any node to give up the stores of another for good. It may not
@@ -294,10 +290,7 @@ func (s *strike) comeBackNew() (before, after layout.NodeID, err error) {
 func (s *strike) giveUpStores(of layout.NodeID) {
 	ctx, cancel := context.WithTimeout(s.ctx, 2*time.Second)
 	defer cancel()
-	c, err := s.c.Admin(1 + s.rnd.IntN(nodes))
-	if err != nil {
-		return
-	}
+	c := s.c.Admin(1 + s.rnd.IntN(nodes))
 	list, err := c.Nodes(ctx)
 	for _, n := range list.Nodes {
 		for _, store := range n.Stores {
@@ -364,32 +357,21 @@ func (s *strike) demote() (hit bool, err error) {
 
 // untilMembers shows look the members, as any node tells, until it is content.
 func (s *strike) untilMembers(ctx context.Context, look func(admin.MemberList) bool) bool {
-	for ctx.Err() == nil {
-		if c, err := s.c.Admin(1 + s.rnd.IntN(nodes)); err == nil {
-			asking, cancel := context.WithTimeout(ctx, 2*time.Second)
-			l, err := c.Members(asking)
-			cancel()
-			if err == nil && look(l) {
-				return true
-			}
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-	return false
+	deadline, _ := ctx.Deadline()
+	return testwait.Poll(time.Until(deadline), testwait.True(func() bool {
+		asking, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		l, err := s.c.Admin(1 + s.rnd.IntN(nodes)).Members(asking)
+		return err == nil && look(l)
+	})) == nil
 }
 
 // decide asks any node for a change. A refusal is no failure: the membership
 // may be another by now, or too few answer.
 func (s *strike) decide(ctx context.Context, change metadata.MembersChange) {
-	c, err := s.c.Admin(1 + s.rnd.IntN(nodes))
-	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		defer cancel()
-		err = c.ChangeMembers(ctx, change)
-	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	err := s.c.Admin(1+s.rnd.IntN(nodes)).ChangeMembers(ctx, change)
 	s.say("%s %s: %v", change.Verb, change.Node, err)
 }
 

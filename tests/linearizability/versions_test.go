@@ -8,7 +8,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -25,22 +25,19 @@ func newVersionedWork(ctx context.Context, c *cluster, name string, seed uint64)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	r := qsclient.Request{Method: http.MethodPut, Bucket: name, Header: http.Header{"X-Amz-Bucket-Object-Lock-Enabled": {"true"}}}
-	for { // a new cluster answers 503 until it has raised its version
-		resp, err := c.sendS3(ctx, 1, r)
-		if err != nil {
-			return nil, fmt.Errorf("create bucket %s: %w", name, err)
-		}
-		text, _ := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		switch resp.StatusCode {
-		case http.StatusOK, http.StatusConflict:
-			return &work{c: c, rec: history.NewRecorder(), name: name, seed: seed, versioned: history.NewWorkload(name, maxSmallPart/2)}, nil
-		case http.StatusServiceUnavailable:
-			time.Sleep(100 * time.Millisecond)
-		default:
-			return nil, fmt.Errorf("create bucket %s: status %d: %s", name, resp.StatusCode, text)
-		}
+	var resp testnodes.Response
+	var err error
+	c.Eventually("a new cluster raises its version", func() bool {
+		resp, err = c.sendS3(ctx, 1, r)
+		return resp.Status != http.StatusServiceUnavailable
+	})
+	if err != nil {
+		return nil, fmt.Errorf("create bucket %s: %w", name, err)
 	}
+	if resp.Status != http.StatusOK && resp.Status != http.StatusConflict {
+		return nil, fmt.Errorf("create bucket %s: status %d: %s", name, resp.Status, resp.Body)
+	}
+	return &work{c: c, rec: history.NewRecorder(), name: name, seed: seed, versioned: history.NewWorkload(name, maxSmallPart/2)}, nil
 }
 
 // chooseVersioned picks the next operation on a versioned bucket. The caller holds w.mu.
@@ -62,10 +59,7 @@ func (w *work) chooseVersioned(rnd *rand.Rand, speaks string) (in history.Input,
 
 // setQuota uses the admin API, and treats any failure as an unknown outcome.
 func (c *cluster) setQuota(ctx context.Context, node int, in history.Input) (history.Output, error) {
-	client, err := c.Admin(node)
-	if err != nil {
-		return history.Output{}, err
-	}
+	client := c.Admin(node)
 	change := admin.QuotaChange{QuotaSubject: admin.QuotaSubject{Bucket: in.Bucket}, Bytes: &in.Quota.Bytes, Objects: &in.Quota.Objects}
 	if _, err := client.SetQuota(ctx, change); err != nil {
 		pause(ctx, time.Second)
