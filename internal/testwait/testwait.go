@@ -14,8 +14,9 @@ const Timeout = 3 * time.Minute
 
 // The pause between checks grows, so that short waits end promptly and long ones cost little CPU.
 const (
-	firstPause   = time.Millisecond
-	longestPause = 100 * time.Millisecond
+	firstPause     = time.Millisecond
+	longestPause   = 100 * time.Millisecond
+	slowCheckPause = 500 * time.Millisecond // the longest pause after an expensive check, such as running a program
 )
 
 // Poll calls check until it returns nil. After the timeout, it returns the last error.
@@ -31,7 +32,8 @@ func Poll(timeout time.Duration, check func() error) error {
 		if waited >= timeout {
 			return fmt.Errorf("timed out after %s: %w", timeout, err)
 		}
-		time.Sleep(min(max(firstPause, waited/10, time.Since(began)), longestPause, timeout-waited))
+		pause := max(firstPause, min(waited/10, longestPause), min(2*time.Since(began), slowCheckPause))
+		time.Sleep(min(pause, timeout-waited))
 	}
 }
 
