@@ -31,7 +31,7 @@ type Reader struct {
 func Beside(t *testing.T, test func(*testing.T, *Reader)) {
 	t.Helper()
 	if *readers == "" {
-		t.Skip("only beside earlier releases; see tests/released")
+		t.Skip("helper: only beside earlier releases; see tests/released")
 	}
 	for entry := range strings.SplitSeq(*readers, ",") {
 		number, program, found := strings.Cut(entry, "=")

@@ -55,7 +55,7 @@ func TestRcloneSuites(t *testing.T) {
 	} {
 		t.Run(s.pkg, func(t *testing.T) {
 			if s.slow && testing.Short() {
-				t.Skip("left out with -short")
+				t.Skip("not with -short: takes minutes")
 			}
 			suite{
 				dir: dir, pkg: s.pkg, env: env, skip: s.skip, least: s.least,

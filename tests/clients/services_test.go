@@ -23,7 +23,7 @@ const servicesModule = "services"
 // build.
 func TestS3Services(t *testing.T) {
 	if testing.Short() {
-		t.Skip("left out with -short")
+		t.Skip("not with -short: takes minutes")
 	}
 	download := exec.CommandContext(t.Context(), "go", "mod", "download")
 	download.Dir = servicesModule

@@ -79,7 +79,7 @@ func TestTheInstallGuide(t *testing.T) {
 
 func TestLintianHasNoWarning(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes a quarter of a minute")
+		t.Skip("not with -short: takes a quarter of a minute")
 	}
 	need(t, "lintian", "--version")
 	run(t, "lintian", "--fail-on", "error,warning", packaged(t, ".deb"))
@@ -87,7 +87,7 @@ func TestLintianHasNoWarning(t *testing.T) {
 
 func TestTheImageIsThatOfTheDockerfile(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a second image")
+		t.Skip("not with -short: builds a second image")
 	}
 	image, context := loaded(t), t.TempDir()
 	must(t, os.MkdirAll(filepath.Join(context, "bin/image/empty"), 0o755))

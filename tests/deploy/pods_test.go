@@ -164,7 +164,7 @@ func upgradeThreeNodes(t *testing.T, from, to string) {
 
 func upgradeReleasedManifest(t *testing.T, from, to string) {
 	if testing.Short() {
-		t.Skip("six nodes are too slow for -short")
+		t.Skip("not with -short: six nodes take minutes")
 	}
 	k := newKubelet(t)
 	apply := func(file, image string) {

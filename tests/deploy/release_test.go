@@ -26,7 +26,7 @@ func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
 
 func TestRelease(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds everything twice, for two architectures")
+		t.Skip("not with -short: builds everything twice, for two architectures")
 	}
 	need(t, "apt-get", "--version")
 	t.Setenv("PACKAGE_VERSION", version)
