@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // Timeout ends a wait that would never succeed. It is far longer than a busy machine needs.
@@ -61,14 +63,14 @@ func True(ok func() bool) func() error {
 	}
 }
 
-// By tests a promise of the form "a request sent after the deadline succeeds". It returns nil as soon
-// as check does. Checks that start earlier are cancelled at the deadline; one more then decides the
-// result, however long it takes.
-func By(ctx context.Context, deadline time.Time, check func(context.Context) error) error {
+// At tests a promise of the form "a request sent after the deadline succeeds". Until then it repeats
+// check like a busy client, so that caches and connections stay in use, and ignores the results. It
+// returns the result of one check that starts at the deadline, however long that takes.
+func At(ctx context.Context, deadline time.Time, check func(context.Context) error) error {
 	early, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if Poll(time.Until(deadline), func() error { return check(early) }) == nil {
-		return nil
+	for tick.Sleep(early, longestPause) == nil {
+		_ = check(early)
 	}
 	return check(ctx)
 }

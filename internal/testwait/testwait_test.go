@@ -18,7 +18,7 @@ func TestPollReturnsTheLastErrorAtItsTimeout(t *testing.T) {
 	})
 }
 
-func TestByKeepsItsDeadline(t *testing.T) {
+func TestAtKeepsItsDeadline(t *testing.T) {
 	const limit = 10 * time.Second
 	for _, tc := range []struct {
 		worksAfter time.Duration
@@ -26,7 +26,7 @@ func TestByKeepsItsDeadline(t *testing.T) {
 	}{{time.Second, false}, {limit, false}, {limit + 1, false}, {limit, true}, {limit + 1, true}} {
 		testbubble.Run(t, func(t *testing.T) {
 			start := time.Now()
-			err := By(t.Context(), start.Add(limit), func(ctx context.Context) error {
+			err := At(t.Context(), start.Add(limit), func(ctx context.Context) error {
 				if time.Since(start) >= tc.worksAfter {
 					return ctx.Err()
 				}
@@ -37,7 +37,7 @@ func TestByKeepsItsDeadline(t *testing.T) {
 				}
 				return errors.New("unavailable")
 			})
-			if (err == nil) != (tc.worksAfter <= limit) || err == nil && time.Since(start) > tc.worksAfter+longestPause {
+			if (err == nil) != (tc.worksAfter <= limit) || err == nil && time.Since(start) != limit {
 				t.Errorf("%+v: %v after %s", tc, err, time.Since(start))
 			}
 		})

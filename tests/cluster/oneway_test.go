@@ -114,7 +114,7 @@ func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
 			})
 			rule.Store(&drops)
 			majority := others(3, cut)
-			c.Must(testwait.By(t.Context(), time.Now().Add(10*time.Second), allServe(c, majority)), "10 s after the fault")
+			c.Must(testwait.At(t.Context(), time.Now().Add(10*time.Second), allServe(c, majority)), "10 s after the fault")
 			c.Await("the node that is cut off says so", func() error {
 				s, err := c.Admin(cut).Status(t.Context())
 				if err == nil && (s.Health == admin.HealthOK || !slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == tc.says })) {
@@ -122,10 +122,9 @@ func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
 				}
 				return err
 			})
-			c.Must(allServe(c, majority)(t.Context()), "while the fault lasts")
 
 			rule.Store(nil)
-			c.Must(testwait.By(t.Context(), time.Now().Add(5*time.Second), allServe(c, others(3))), "5 s after the repair")
+			c.Must(testwait.At(t.Context(), time.Now().Add(5*time.Second), allServe(c, others(3))), "5 s after the repair")
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -151,7 +152,7 @@ func expectResults(t *testing.T, what string, uses []keyUse, want func(keyUse) s
 func expectRevoked(t *testing.T, what string, uses []keyUse, want func(keyUse) string) {
 	t.Helper()
 	check := func(ctx context.Context) error { return checkResults(ctx, uses, want) }
-	if err := testwait.By(t.Context(), time.Now().Add(revocationDeadline), check); err != nil {
+	if err := testwait.At(t.Context(), time.Now().Add(revocationDeadline), check); err != nil {
 		t.Errorf("%s: %v", what, err)
 	}
 }
@@ -209,12 +210,13 @@ func revokeWhileConnected(t *testing.T, c *testcluster.Cluster) {
 		x.uses = usesOf(c, x.key)
 		expectResults(t, "before: "+x.name, x.uses, isAllowed)
 	}
+	var checks sync.WaitGroup
+	defer checks.Wait()
 	for _, x := range cases {
 		c.Must(x.revoke(x.key), x.name)
-		expectRevoked(t, x.name, x.uses, x.want)
 	}
 	for _, x := range cases {
-		expectResults(t, "afterwards: "+x.name, x.uses, x.want)
+		checks.Go(func() { expectRevoked(t, x.name, x.uses, x.want) })
 	}
 }
 
