@@ -107,3 +107,13 @@ func TestTheImageIsThatOfTheDockerfile(t *testing.T) {
 		t.Errorf("scripts/package makes\n%s\nand the Dockerfile\n%s", got, want)
 	}
 }
+
+func TestAReleaseUpgradesItsDevelopmentPackages(t *testing.T) {
+	need(t, "dpkg", "--version")
+	previous := "0"
+	for _, v := range []string{"v1.1.0", "v1.2.0+20260102150405.ffffffffffff", "v1.2.0+20260103150405.0123456789ab", "v1.2.0-rc1", "v1.2.0"} {
+		next := run(t, "bash", "-ec", `source "$0/scripts/lib-package"; debian_version "$1"`, root, v)
+		run(t, "dpkg", "--compare-versions", previous, "lt", next)
+		previous = next
+	}
+}
