@@ -79,9 +79,9 @@ func (k *kubelet) checkStatus(scheme string) {
 	}
 }
 
-// previousImage builds the image of release 0.3. With -short, it gives the current image another tag.
+// previousImage builds the image of release 0.4. With -short, it gives the current image another tag.
 func previousImage(t *testing.T, current string) string {
-	const commit = "130f66e8"
+	const commit = "69d3fa33"
 	tag := strings.Replace(version, "test", "previous", 1)
 	if testing.Short() {
 		run(t, "docker", "tag", current, "partstore:"+tag)

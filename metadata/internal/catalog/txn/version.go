@@ -26,7 +26,7 @@ const (
 	Version5 Version = 5 // AccessKey.Configured
 	Version6 Version = 6 // RepairHurry
 	Version7 Version = 7 // the archive
-	Version8 Version = 8 // open for new formats
+	Version8 Version = 8 // replica checkpoints
 
 	// Known is the newest version that this program knows.
 	Known = Version8
