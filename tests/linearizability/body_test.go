@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"testing"
 
@@ -15,22 +16,19 @@ import (
 // Bodies say what they are, so that a reader of an object can tell which parts
 // it is made of, and that each of their bytes is right:
 //
-//	0  4  magic "PSLB"
+//	0  4  CRC-32 of the size and the token
 //	4  4  size of the body, little-endian
 //	8  8  token, unique to the body; the rest follows from it
-const (
-	bodyMagic  = "PSLB"
-	bodyHeader = 16
-)
+const bodyHeader = 16
 
 func newBody(token uint64, size int) []byte {
 	b := make([]byte, size)
-	copy(b, bodyMagic)
 	binary.LittleEndian.PutUint32(b[4:], uint32(size))
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], token)
 	_, _ = rand.NewChaCha8(seed).Read(b[bodyHeader:]) // never fails
 	binary.LittleEndian.PutUint64(b[8:], token)
+	binary.LittleEndian.PutUint32(b, crc32.ChecksumIEEE(b[4:bodyHeader]))
 	return b
 }
 
@@ -46,7 +44,7 @@ var errDamaged = errors.New("bytes that were never sent")
 func splitBodies(b []byte) (parts []history.Part, err error) {
 	for at := 0; at < len(b); {
 		rest := b[at:]
-		if len(rest) < bodyHeader || string(rest[:4]) != bodyMagic {
+		if len(rest) < bodyHeader {
 			return nil, fmt.Errorf("at %d of %d: %w", at, len(b), errDamaged)
 		}
 		size := int(binary.LittleEndian.Uint32(rest[4:]))
