@@ -3,6 +3,7 @@ package qingstor
 import (
 	"bufio"
 	"encoding/base64"
+	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -212,10 +213,12 @@ func (s *server) costs(t *testing.T, what string, v request) int {
 	return len(text)
 }
 
+var countSteps = flag.Bool("steps", false, "run TestStepsOfLargestRequests")
+
 // The compiler counts how often each statement runs during TestLargestRequests.
 func TestStepsOfLargestRequests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: compiles the package")
+	if !*countSteps {
+		t.Skip("opt-in: compiles the package again; run scripts/slow costs")
 	}
 	profile := filepath.Join(t.TempDir(), "steps")
 	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", "-run=^TestLargestRequests$", "-covermode=count",
