@@ -29,28 +29,21 @@ type narrowParts struct {
 	etags   map[string]string
 }
 
-// do sends a request through a node that is there, and comes back on 503.
+// do sends a request through a node that is there.
 func (s *narrowParts) do(r qsclient.Request, body []byte, want int) (answer []byte, h http.Header) {
 	s.T.Helper()
-	s.Await(r.Method+" "+r.Key, func() error {
-		if body != nil {
-			r.Body, r.Size = bytes.NewReader(body), int64(len(body))
-		}
-		resp, err := s.Client(s.here[len(s.objects)%len(s.here)]).Do(s.T.Context(), r)
-		s.Must(err)
-		defer resp.Body.Close()
-		answer, err = io.ReadAll(resp.Body)
-		s.Must(err)
-		if resp.StatusCode == http.StatusServiceUnavailable {
-			return fmt.Errorf("503: %s", answer)
-		}
-		if resp.StatusCode != want {
-			s.T.Fatalf("%s %s = %d %s, want %d", r.Method, r.Key, resp.StatusCode, answer, want)
-		}
-		h = resp.Header
-		return nil
-	})
-	return answer, h
+	if body != nil {
+		r.Body, r.Size = bytes.NewReader(body), int64(len(body))
+	}
+	resp, err := s.Client(s.here[len(s.objects)%len(s.here)]).Do(s.T.Context(), r)
+	s.Must(err)
+	defer resp.Body.Close()
+	answer, err = io.ReadAll(resp.Body)
+	s.Must(err)
+	if resp.StatusCode != want {
+		s.T.Fatalf("%s %s = %d %s, want %d", r.Method, r.Key, resp.StatusCode, answer, want)
+	}
+	return answer, resp.Header
 }
 
 func (s *narrowParts) put(key string, body []byte, h http.Header) {
@@ -104,11 +97,8 @@ func (s *narrowParts) fill() (complete func()) {
 
 // upload sends the parts of an upload and returns what completes it.
 func (s *narrowParts) upload(key string) (complete func()) {
-	var id string
-	s.Await("initiate "+key, func() (err error) {
-		id, err = s.Client(s.here[0]).Initiate(s.T.Context(), bucket, key)
-		return err
-	})
+	id, err := s.Client(s.here[0]).Initiate(s.T.Context(), bucket, key)
+	s.Must(err, "initiate", key)
 	var body, list []byte
 	for n, size := range []int{4 << 20, 5<<20 + 1, 100_000} {
 		part := payload(uint64(10+n), size)
