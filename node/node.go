@@ -273,7 +273,7 @@ func (n *Node) openDir() (datadir.Identity, error) {
 	if err != nil {
 		return datadir.Identity{}, err
 	}
-	n.onClose(closeDir, lock.Close)
+	n.onClose(closeDir, vfs.LockedFile{File: lock}.Close)
 	n.lock = lock
 	if err := n.forgetDeleted(); err != nil {
 		return datadir.Identity{}, err

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -190,7 +191,7 @@ func saveInvitation(dir string, secrets datadir.Secrets) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer func() { _ = vfs.LockedFile{File: lock}.Close() }() // nothing was written to it
 	if datadir.HasCluster(dir) {
 		return nil
 	}

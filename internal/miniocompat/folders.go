@@ -97,7 +97,7 @@ func (s *Server) Prepare() error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer func() { _ = vfs.LockedFile{File: lock}.Close() }() // nothing was written to it
 	for _, name := range s.folders {
 		path := filepath.Join(s.dir(), name)
 		err := os.MkdirAll(filepath.Join(s.dir(), pendingDir, name), 0o700)

@@ -119,7 +119,9 @@ func (r *Restore) lock() (unlock func(), err error) {
 		switch {
 		case err != nil:
 		case i == 0:
-			l, err = datadir.Lock(dir)
+			var f vfs.LockedFile
+			f.File, err = datadir.Lock(dir)
+			l = f
 		default:
 			l, err = vfs.OS{}.Lock(filepath.Join(dir, "lock"))
 		}

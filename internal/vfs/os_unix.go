@@ -96,7 +96,17 @@ func (OS) Lock(name string) (io.Closer, error) {
 		}
 		return nil, errors.Join(&os.PathError{Op: "lock", Path: name, Err: err}, f.Close())
 	}
-	return f, nil
+	return LockedFile{f}, nil
+}
+
+// LockedFile is a file that was locked with flock.
+type LockedFile struct{ *os.File }
+
+// Close unlocks and closes the file. Closing alone would leave it locked while a child process has a
+// copy of the descriptor, as every child does between fork and exec.
+func (f LockedFile) Close() error {
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // if this fails, closing still releases the lock
+	return f.File.Close()
 }
 
 type osFile struct {

@@ -79,7 +79,7 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 	if err != nil {
 		return r, err
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
+	defer func() { err = errors.Join(err, vfs.LockedFile{File: lock}.Close()) }()
 	part := filepath.Join(dir, recoveringDir)
 	if id, err := read(dir); err == nil && id.Node == m.Node && (id.Damage != "" || id.Unusable != "") {
 		return m.replaceRegistry(ctx, dir, part, id)

@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -182,7 +183,7 @@ func repairFile(dir, name string) (restored bool, err error) {
 
 // lockAsOwner locks a data directory, unless another account owns its files: the node could
 // not read what this process writes.
-func lockAsOwner(dir string) (*os.File, error) {
+func lockAsOwner(dir string) (io.Closer, error) {
 	for _, name := range []string{IdentityFile, IdentityFile + copySuffix} {
 		info, err := os.Stat(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -194,7 +195,8 @@ func lockAsOwner(dir string) (*os.File, error) {
 		if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != os.Geteuid() {
 			return nil, fmt.Errorf("%s belongs to user %d; run the command as that user, for example with sudo -u '#%[2]d'", dir, owner)
 		}
-		return Lock(dir)
+		lock, err := Lock(dir)
+		return vfs.LockedFile{File: lock}, err
 	}
 	return nil, fmt.Errorf("%s has neither %s nor a copy of it; check the path, and that the drive is mounted", dir, IdentityFile)
 }

@@ -149,7 +149,7 @@ func fresh(path, name string) (Identity, error) {
 // Close lets others in. If this process is root, it first gives the files that it created to
 // the owner of the directory.
 func (d *Directory) Close() error {
-	err := errors.Join(d.owner.Take(d.path), d.lock.Close())
+	err := errors.Join(d.owner.Take(d.path), vfs.LockedFile{File: d.lock}.Close())
 	if d.client != nil {
 		err = errors.Join(err, d.client.Close())
 	}

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // ErrDamaged reports a file that no death of its writer explains.
@@ -139,5 +141,5 @@ func (f *File) Close() (err error) {
 	if !f.began.IsZero() {
 		err = f.file.Sync()
 	}
-	return errors.Join(err, f.file.Close())
+	return errors.Join(err, vfs.LockedFile{File: f.file}.Close())
 }

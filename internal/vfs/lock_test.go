@@ -1,0 +1,26 @@
+package vfs
+
+import (
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func TestALockEndsAlthoughAChildHasItsDescriptor(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "lock")
+	for range 2 {
+		lock, err := OS{}.Lock(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		inherited, err := unix.Dup(int(lock.(interface{ Fd() uintptr }).Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer unix.Close(inherited)
+		if err := lock.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
