@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -78,12 +79,14 @@ type migration struct {
 	fault   atomic.Pointer[fault]
 	held    atomic.Int64
 	started atomic.Bool
+	gateway *httptest.Server
+	conns   atomic.Int64 // that the gateway still serves
 }
 
 // newMigration adds the target name, for the bucket from of a store. Its bucket is name too.
 func (s site) newMigration(name string, store http.Handler, from string) *migration {
 	m := &migration{site: s, name: name}
-	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	gateway := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			s.T.Errorf("the source got %s %s", r.Method, r.URL)
 		}
@@ -93,6 +96,16 @@ func (s site) newMigration(name string, store http.Handler, from string) *migrat
 			store.ServeHTTP(w, r)
 		}
 	}))
+	gateway.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			m.conns.Add(1)
+		case http.StateClosed, http.StateHijacked:
+			m.conns.Add(-1)
+		}
+	}
+	gateway.Start()
+	m.gateway = gateway
 	m.inject(nil)
 	s.T.Cleanup(func() {
 		gateway.CloseClientConnections()
@@ -231,6 +244,23 @@ func (m *migration) pause() {
 	_, err := m.operator().PauseMigration(m.T.Context(), m.name)
 	m.Must(err)
 	m.Eventually("the end of the copies", func() bool { return m.held.Load() == 0 })
+	m.drainGateway()
+}
+
+// drainGateway waits until no request that was sent earlier can reach the next injected fault.
+func (m *migration) drainGateway() {
+	m.T.Helper()
+	// Connections are accepted in order, so all earlier ones are counted once the gateway has closed this one.
+	last, err := net.Dial("tcp", m.gateway.Listener.Addr().String())
+	m.Must(err)
+	defer last.Close()
+	m.Must(last.(*net.TCPConn).CloseWrite())
+	_, err = io.Copy(io.Discard, last)
+	m.Must(err)
+	m.Eventually("the gateway is idle", func() bool {
+		m.gateway.CloseClientConnections()
+		return m.conns.Load() == 0
+	})
 }
 
 func (m *migration) wantFinding() {
