@@ -70,16 +70,22 @@ func (s segment) read(fs vfs.FS, dir string) ([]byte, error) {
 }
 
 // scan visits every intact record, including those that follow a damaged one, and returns the
-// size of the file.
+// size up to which records may be added. That is 0 after a torn record: a later write that is torn
+// too could complete it, if their data is similar.
 func (s segment) scan(fs vfs.FS, dir string, visit func(r record, offset int)) (size int, err error) {
 	b, err := s.read(fs, dir)
+	end := 0
 	for offset := 0; offset < len(b); {
 		if r, ok := decodeRecord(b[offset:], s.salt); ok {
 			visit(r, offset)
 			offset += r.size()
+			end = min(offset, len(b))
 		} else {
 			offset += blockSize
 		}
+	}
+	if bytes.HasPrefix(b[end:], []byte(recordMagic)) {
+		return 0, err
 	}
 	return len(b), err
 }

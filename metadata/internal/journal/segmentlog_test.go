@@ -183,6 +183,33 @@ func TestATornRecordCannotSmuggleAnother(t *testing.T) {
 	}
 }
 
+// The first power loss keeps only the start of a record, and the second only the end of a similar one.
+func TestTwoTornRecordsDoNotMakeAWholeOne(t *testing.T) {
+	cfg := segmentsConfig(vfs.NewMem(), "/mirror")
+	j := mustOpen(t, cfg)
+	mustSucceed(t, appendEntry(j, 10))
+	want := extent(j)
+	// tear appends a record of two blocks, and puts back what one of them held before.
+	tear := func(size, block int) {
+		log := j.log.(*segmentLog)
+		old := log.tail.segment
+		before, err := old.read(log.fs, log.dir)
+		mustSucceed(t, err, log.StoreLog(&raft.Log{Index: 2, Term: 2, Extensions: make([]byte, envelopeSize), Data: bytes.Repeat([]byte{1}, size)}))
+		if log.tail.segment != old {
+			clear(before)
+		}
+		at := log.tail.offset - (2-block)*blockSize
+		_, err = log.tail.file.WriteAt(before[at:at+blockSize], int64(at))
+		mustSucceed(t, err)
+		j = mustOpen(t, cfg)
+	}
+	tear(5000, 1)
+	tear(6000, 0)
+	if got := extent(j); got != want {
+		t.Errorf("the log is %v, want %v", got, want)
+	}
+}
+
 // Whichever step of a conversion fails, no entry is lost, and the next attempt completes it.
 func TestAnInterruptedConversionLosesNothing(t *testing.T) {
 	for step, done := 1, false; !done; step++ {
