@@ -12,6 +12,8 @@ const (
 	lanes = 8
 	// minLanes is the number of streams from which lanes are faster than hashing one after another.
 	minLanes = 3
+	// minPairLanes is that number for streams whose SHA-256 then takes time of its own.
+	minPairLanes = 4
 	// minShared is the fewest bytes for which waiting for other streams is worthwhile.
 	minShared = 32 << 10
 )
@@ -28,7 +30,7 @@ func (h *laned) Add(p []byte) {
 		var whole []byte
 		whole, p = h.in.cut(p)
 		for len(whole) >= minShared {
-			n := share(&h.md5, whole)
+			n := share(&h.md5, whole, minLanes)
 			if n == 0 {
 				break
 			}
@@ -74,7 +76,7 @@ var forming struct {
 //
 // The first stream does not wait for a timer. It only yields its processor: on a busy node the other
 // uploads run and join in the meantime, and on an idle one it continues at once, without lanes.
-func share(md5 *[4]uint32, blocks []byte) int {
+func share(md5 *[4]uint32, blocks []byte, least int) int {
 	forming.Lock()
 	g := forming.group
 	first := g == nil
@@ -100,7 +102,7 @@ func share(md5 *[4]uint32, blocks []byte) int {
 		forming.group = nil
 	}
 	forming.Unlock()
-	if g.count >= minLanes {
+	if g.count >= least {
 		g.hash()
 	}
 	return g.hashed

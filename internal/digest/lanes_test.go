@@ -2,6 +2,7 @@ package digest
 
 import (
 	"crypto/md5"
+	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -50,14 +51,17 @@ func TestConcurrentStreamsKeepTheirOwnSums(t *testing.T) {
 	rnd := testrand.New(t)
 	payload := randomBytes(rnd, 2<<20)
 	var streams sync.WaitGroup
-	for range 3 * lanes {
+	for i := range 3 * lanes {
 		own := rand.New(rand.NewPCG(rnd.Uint64(), 0))
 		streams.Go(func() {
-			h, p := New(false), payload[own.IntN(len(payload)):]
+			h, p := New(i%2 == 0), payload[own.IntN(len(payload)):]
 			for rest := p; len(rest) > 0; {
 				n := min(len(rest), own.IntN(4*minShared))
 				h.Add(rest[:n])
 				rest = rest[n:]
+			}
+			if got, want := h.Sums().SHA256, sha256.Sum256(p); i%2 == 0 && got != want {
+				t.Errorf("%d bytes: got SHA-256 %x, want %x", len(p), got, want)
 			}
 			if got, want := h.Sums().MD5, md5.Sum(p); got != want {
 				t.Errorf("%d bytes: got %x, want %x", len(p), got, want)

@@ -1,6 +1,9 @@
 package digest
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 const blockSize = 64 // of both digests
 
@@ -33,6 +36,7 @@ func (h *pair) Next() { h.sha256, h.ofSHA256 = begin.sha256, input{} }
 
 func (h *pair) Add(p []byte) {
 	var m, s []byte
+	shared := hasLanes
 	h.ofMD5.size += uint64(len(p))
 	h.ofSHA256.size += uint64(len(p))
 	for restM, restS := p, p; ; {
@@ -41,6 +45,11 @@ func (h *pair) Add(p []byte) {
 		}
 		if len(s) == 0 {
 			s, restS = h.ofSHA256.cut(restS)
+		}
+		if n := min(len(m), len(s)); shared && n >= minShared {
+			n = h.addShared(m[:n], s[:n])
+			m, s, shared = m[n:], s[n:], n > 0
+			continue
 		}
 		switch n := min(len(m), len(s), atOnce); {
 		case n > 0:
@@ -58,16 +67,23 @@ func (h *pair) Add(p []byte) {
 	}
 }
 
+// addShared computes the MD5 in lanes, if enough other streams are ready, and returns how many bytes
+// it has added to both digests.
+func (h *pair) addShared(m, s []byte) int {
+	n := share(&h.md5, m, minPairLanes)
+	for piece := range slices.Chunk(s[:n], atOnce) {
+		h.addSHA256(piece)
+	}
+	return n
+}
+
 // addMD5 adds a few blocks to the MD5 alone.
 func (s *state) addMD5(p []byte) {
 	var unused [8]uint32
 	blocks(&s.md5, &unused, p, p)
 }
 
-func (s *state) addSHA256(p []byte) {
-	var unused [4]uint32
-	blocks(&unused, &s.sha256, p, p)
-}
+func (s *state) addSHA256(p []byte) { sha256Blocks(&s.sha256, p) }
 
 // Sums ends a copy of each digest. They differ in how the length is written.
 func (h *pair) Sums() (sums Sums) {

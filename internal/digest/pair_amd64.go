@@ -10,6 +10,11 @@ var fast = cpuid.CPU.Supports(cpuid.SHA, cpuid.AVX, cpuid.BMI1)
 //go:noescape
 func blocks(md5 *[4]uint32, sha256 *[8]uint32, m, s []byte)
 
+// sha256Blocks is blocks without the MD5.
+//
+//go:noescape
+func sha256Blocks(sha256 *[8]uint32, s []byte)
+
 // bigEndian shuffles the bytes of a block into the words of SHA-256.
 var bigEndian = [16]byte{3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12} //nolint:unused // but by blocks
 
