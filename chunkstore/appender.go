@@ -65,6 +65,7 @@ func (a *appender) zeroAhead() {
 func (a *appender) write() error {
 	for _, r := range a.runs[a.written:] {
 		a.written++
+		a.lane.noteWritten(r.end - r.unit)
 		if err := r.segment.writer.WriteBuffers(r.buffers, int64(r.unit)*unitSize); err != nil {
 			return a.lane.disk.writeError(err)
 		}

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// unitTime is how long a fast spinning drive takes to write a unit, at 250 MB/s.
-	unitTime = 16 * time.Microsecond
+	// measureEvery is how often a batch is closed at once, which shows whether the drive is faster than estimated.
+	measureEvery = 16
 	// maxGather limits how long a batch stays open.
 	maxGather = 250 * time.Millisecond
 )
@@ -36,9 +36,11 @@ func (l *lane) commit(b *batch[*record]) error {
 		l.shared = time.Now()
 	}
 	l.unsynced.Store(0)
+	units, since := l.takeWritten()
 	if err := l.disk.syncAll(c.segments); err != nil {
 		return err
 	}
+	l.disk.medium.noteDurable(units, time.Since(since))
 	l.disk.show(c.runs)
 	return nil
 }
@@ -47,7 +49,10 @@ func (l *lane) commit(b *batch[*record]) error {
 // its cache. The sync would have to wait for that anyway.
 func (c *commit) gather(b *batch[*record]) error {
 	l := c.lane
-	if l.disk.medium == vfs.Fast || time.Since(l.shared) > time.Second {
+	if l.disk.medium.get() == vfs.Fast || time.Since(l.shared) > time.Second {
+		return nil
+	}
+	if l.gathers++; l.gathers%measureEvery == 0 {
 		return nil
 	}
 	for end := time.Now().Add(maxGather); time.Now().Before(end); {
@@ -85,7 +90,7 @@ func (c *commit) append(records []*record) error {
 			return err
 		}
 	}
-	if l == &d.short && d.medium == vfs.Spinning {
+	if l == &d.short && d.medium.get() == vfs.Spinning {
 		c.zeroAhead()
 	}
 	if err := c.write(); err != nil {
@@ -131,4 +136,24 @@ func (l *lane) backlog() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Until(l.drained)
+}
+
+// takeWritten returns how many units have been appended since its last call, and when the first was.
+func (l *lane) takeWritten() (units int64, since time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	units, l.written = l.written, 0
+	return units, l.writtenSince
+}
+
+// noteWritten counts units that are about to be written.
+func (l *lane) noteWritten(units uint32) {
+	each := l.disk.medium.unitTime()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.written == 0 {
+		l.writtenSince = time.Now()
+	}
+	l.written += int64(units)
+	l.drained = time.Now().Add(min(max(time.Until(l.drained), 0)+time.Duration(units)*each, maxGather))
 }

@@ -76,8 +76,12 @@ type DiskConfig struct {
 	OpenSegments int
 
 	// Budget, if set, lends the memory in which concurrent writers to a slow drive collect up to
-	// 8 MiB each. Without it, their chunks are interleaved and take more seeks to read.
+	// 8 MiB each. Without it, their chunks are interleaved and take more seeks to read. It also lends the
+	// buffers of slow writers, which are otherwise unlimited.
 	Budget Budget
+
+	// Type says how to access the drive. Default: DriveAuto.
+	Type DriveType
 
 	// OnFence, if set, is called once, with the reason, when the store fences
 	// itself; it must not block. It is not called for a store that was already
@@ -117,6 +121,9 @@ func (c DiskConfig) validate() error {
 	if c.Cluster.IsZero() {
 		errs = append(errs, errors.New("field Cluster is required"))
 	}
+	if !c.Type.Valid() {
+		errs = append(errs, fmt.Errorf("unknown drive type %q", c.Type))
+	}
 	if c.ReserveBytes < 0 {
 		errs = append(errs, fmt.Errorf("ReserveBytes %d is negative", c.ReserveBytes))
 	}
@@ -129,13 +136,15 @@ func (c DiskConfig) validate() error {
 // Disk is a Store in a directory of a file system: chunks in segments, an index
 // of them in memory.
 type Disk struct {
-	cfg    DiskConfig
-	fs     vfs.FS
-	log    *slog.Logger
-	id     layout.StoreID
-	lock   io.Closer
-	can    abilities
-	medium vfs.Medium
+	cfg      DiskConfig
+	fs       vfs.FS
+	log      *slog.Logger
+	id       layout.StoreID
+	lock     io.Closer
+	can      abilities
+	medium   medium
+	spills   chan struct{} // has a value for each writer that is spilling
+	borrowed atomic.Int64  // by slow writers
 
 	segmentUnits uint32 // where a lane begins another segment
 	sequence     atomic.Uint64
@@ -177,7 +186,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 		ghosts: map[layout.ChunkID][]tombstone{},
 	}
 	d.unclaimed = sync.NewCond(&d.mu)
-	d.ahead.turn = make(chan struct{}, 1)
+	d.ahead.turn, d.spills = make(chan struct{}, 1), make(chan struct{}, maxSpills)
 	d.files.limit = int64(cfg.OpenSegments)
 	d.closing, d.stop = context.WithCancel(context.Background())
 	for _, l := range []*lane{&d.short, &d.long} {

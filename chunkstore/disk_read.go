@@ -159,7 +159,7 @@ func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) 
 		end = first + count
 	}
 	r := &diskReader{disk: d, ctx: ctx, chunk: c, seal: NewSeal(id), next: first, end: end, requested: first}
-	if d.medium != vfs.Fast {
+	if d.medium.get() != vfs.Fast {
 		r.beginReadAhead()
 	}
 	return r, nil

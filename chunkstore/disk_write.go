@@ -6,13 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
 
 // Create implements Store. Nothing touches the drive before the first piece is
-// full or the chunk is committed.
+// full or spilled, or the chunk is committed.
 func (d *Disk) Create(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && d.has(id) {
@@ -67,6 +68,8 @@ type diskWriter struct {
 	seal  Seal
 	seq   Sequence
 
+	mu      sync.Mutex // guards the rest against checkSlow
+	spill   spill
 	staging *staging // nil once the writer has ended
 	filled  int      // frames
 	pieces  pieceWriter
@@ -79,6 +82,8 @@ var errEnded = errors.New("writer has ended")
 
 // WriteBlock implements Writer.
 func (w *diskWriter) WriteBlock(block []byte) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	number, err := w.begin(len(block))
 	if err != nil {
 		return err
@@ -91,6 +96,8 @@ func (w *diskWriter) WriteBlock(block []byte) error {
 
 // WriteFrame implements FrameWriter. The frame is read to where it is staged.
 func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	number, err := w.begin(size - ChecksumSize)
 	if err != nil {
 		return err
@@ -137,6 +144,9 @@ func (w *diskWriter) begin(size int) (int64, error) {
 		}
 	}
 	w.staging = w.staging.grow(w.filled+size+ChecksumSize+FrameSpare, w.filled)
+	if size == layout.BlockSize { // otherwise the commit follows
+		w.watch()
+	}
 	return number, nil
 }
 
@@ -159,9 +169,17 @@ func (w *diskWriter) flush() (err error) {
 	if w.pieces.count == maxPieces {
 		return fmt.Errorf("longer than %d bytes", int64(maxPieces+1)*pieceBlocks*layout.BlockSize)
 	}
-	clear(w.staging.bytes[w.filled:pieceBytes])
-	w.filled = 0
-	w.staging, err = w.pieces.add(w.staging)
+	w.unwatch()
+	if w.spill.written > 0 {
+		err = w.finishSpill()
+	} else {
+		clear(w.staging.bytes[w.filled:pieceBytes])
+		w.staging, err = w.pieces.add(w.staging)
+	}
+	if w.filled = 0; w.spill.slow {
+		w.staging.free()
+		w.staging, w.spill.slow = newStaging(0), false
+	}
 	return err
 }
 
@@ -176,14 +194,16 @@ func (w *diskWriter) QueueMoved() time.Time {
 
 // Commit implements Writer.
 func (w *diskWriter) Commit() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if w.staging == nil {
 		return w.fail(errEnded)
 	}
-	defer w.Abort() // drops what a failure leaves; nothing after success
+	defer w.abort() // drops what a failure leaves; nothing after success
 	if w.err != nil {
 		return w.err
 	}
-	if err := cmp.Or(w.pieces.stop(), w.ctx.Err()); err != nil {
+	if err := cmp.Or(w.pieces.stop(), w.ctx.Err(), w.unspill()); err != nil {
 		return w.fail(err)
 	}
 	if !w.moving {
@@ -215,6 +235,12 @@ func (w *diskWriter) record() *record {
 
 // Abort implements Writer.
 func (w *diskWriter) Abort() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.abort()
+}
+
+func (w *diskWriter) abort() {
 	if w.staging == nil {
 		return
 	}
@@ -223,5 +249,7 @@ func (w *diskWriter) Abort() {
 	if w.err == nil {
 		w.err = errEnded
 	}
+	w.unwatch()
+	w.dropSpill()
 	w.pieces.close()
 }

@@ -20,10 +20,14 @@ type lane struct {
 	turn     sync.Mutex                // see takeTurn
 	turned   atomic.Pointer[time.Time] // when the last turn ended
 	shared   time.Time                 // when a commit last met another writer; guarded by commits.running
+	gathers  int                       // batches that could have stayed open; guarded likewise
 
 	mu      sync.Mutex // guards reservations
 	segment *segment   // nil until the first
 	drained time.Time  // see backlog
+
+	written      int64 // see takeWritten
+	writtenSince time.Time
 }
 
 // record is a chunk about to be committed.
@@ -40,7 +44,7 @@ type record struct {
 // takeTurn lets one writer at a time append to a slow drive, so that the data arrives in the
 // order of its positions. It returns the function that ends the turn.
 func (l *lane) takeTurn() (end func()) {
-	if l.disk.medium == vfs.Fast {
+	if l.disk.medium.get() == vfs.Fast {
 		return func() {}
 	}
 	l.turn.Lock()
@@ -79,7 +83,6 @@ func (l *lane) take(units uint32) error {
 		return l.disk.writeError(err)
 	}
 	s.next += units
-	l.drained = time.Now().Add(min(max(time.Until(l.drained), 0)+time.Duration(units)*unitTime, maxGather))
 	s.users.Add(1)
 	return nil
 }
@@ -151,17 +154,24 @@ func (l *lane) close() {
 // earlySyncUnits is how much is written to a lane before it is synced even though nothing commits.
 const earlySyncUnits = 16 << 20 / unitSize
 
+// loneSyncUnits is that amount for a single writer, whose commit nothing else overlaps with.
+const loneSyncUnits = 2 << 20 / unitSize
+
 // syncEarly notes that a piece was written to a segment, and now and then starts a sync. A drive
 // with a large write cache then empties it while the upload is being received and hashed, instead of
 // during the commit, when the processors would wait. The caller keeps its use of the segment until
 // syncs is done.
 func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
-	if l.disk.medium != vfs.Fast {
+	if l.disk.medium.get() != vfs.Fast {
 		return // its cache is small, and each sync costs seeks
+	}
+	due := int64(earlySyncUnits)
+	if l.writers.Load() == 1 {
+		due = loneSyncUnits
 	}
 	// The kernel reports a write error to only one sync. A commit's sync must therefore not run
 	// beside this one, or it could succeed before this one has fenced the drive.
-	if l.unsynced.Add(pieceUnits) < earlySyncUnits || !l.commits.running.TryLock() {
+	if l.unsynced.Add(pieceUnits) < due || !l.commits.running.TryLock() {
 		return
 	}
 	l.unsynced.Store(0)
@@ -184,6 +194,9 @@ func (d *Disk) syncAll(segments []*segment) error {
 		d.observe("sync", began)
 		if err != nil {
 			return d.raiseFence(err)
+		}
+		if d.medium.noteSync(time.Since(began)) {
+			d.log.Info("the sync time of a drive has changed", "dir", d.cfg.Dir, "medium", d.medium.get())
 		}
 	}
 	return d.checkNames(segments)

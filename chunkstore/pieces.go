@@ -57,7 +57,7 @@ func (p *pieceWriter) add(piece *staging) (*staging, error) {
 	if p.count++; p.count == 1 {
 		d.long.writers.Add(1)
 	}
-	collect := d.medium != vfs.Fast && d.cfg.Budget != nil && d.long.writers.Load() > 1
+	collect := d.medium.get() != vfs.Fast && d.cfg.Budget != nil && d.long.writers.Load() > 1
 	if !collect || len(p.held)+1 == maxCollected || !d.cfg.Budget.Borrow(pieceBytes) {
 		return piece, p.write(append(p.buffers(), piece.bytes[:pieceBytes]))
 	}
@@ -66,6 +66,24 @@ func (p *pieceWriter) add(piece *staging) (*staging, error) {
 		p.timer = time.AfterFunc(holdCheck, p.checkHeld)
 	}
 	return newStaging(pieceBytes), nil
+}
+
+// addWritten takes a piece that is on the drive already.
+func (p *pieceWriter) addWritten(s *segment, at place) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err == nil && len(p.held) > 0 { // they precede it in the table
+		p.err = p.write(p.buffers())
+	}
+	if p.err != nil {
+		return p.err
+	}
+	if p.count++; p.count == 1 {
+		p.disk.long.writers.Add(1)
+	}
+	p.enter(s, at)
+	p.disk.long.syncEarly(s, &p.syncs)
+	return nil
 }
 
 // checkHeld writes the held pieces if their memory is needed, or the client has stalled.
@@ -117,13 +135,18 @@ func (p *pieceWriter) place(out *appender, pieces [][]byte) error {
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(p.segments, r.segment) {
-			r.segment.users.Add(1)
-			p.segments = append(p.segments, r.segment)
-		}
-		p.table = append(p.table, at)
+		p.enter(r.segment, at)
 	}
 	return nil
+}
+
+// enter adds a piece to the table, and has the commit sync its segment.
+func (p *pieceWriter) enter(s *segment, at place) {
+	if !slices.Contains(p.segments, s) {
+		s.users.Add(1)
+		p.segments = append(p.segments, s)
+	}
+	p.table = append(p.table, at)
 }
 
 func (p *pieceWriter) freeHeld() {

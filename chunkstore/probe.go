@@ -28,8 +28,8 @@ func (d *Disk) probe() error {
 	}
 	d.can = can
 	d.log.Debug("file system capabilities", "direct", can.direct, "allocate", can.allocate, "punch", can.punch)
-	if d.medium != vfs.Fast {
-		d.log.Info("drive syncs slowly; using long writes and read-ahead", "dir", d.cfg.Dir, "medium", d.medium)
+	if d.medium.get() != vfs.Fast {
+		d.log.Info("drive syncs slowly; using long writes and read-ahead", "dir", d.cfg.Dir, "medium", d.medium.get())
 	}
 	return nil
 }
@@ -50,13 +50,15 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can abilities, err error) {
 	can.direct = f.Direct()
 	can.allocate = can.direct && (full || f.Allocate(0, 4*unitSize) == nil)
 	can.punch = f.Punch(0, unitSize) == nil
+	var measured vfs.Medium
 	if err == nil && !full {
-		if d.medium, err = vfs.MediumOf(f); vfs.IsFull(err) {
+		if measured, err = vfs.MediumOf(f); vfs.IsFull(err) {
 			err = nil // nothing but the probe was lost
 		} else if err != nil {
 			err = d.raiseFence(err)
 		}
 	}
+	d.medium.open(d.cfg.Type, measured)
 	return can, errors.Join(err, f.Close(), d.fs.Remove(name))
 }
 

@@ -3,14 +3,15 @@ package chunkstore
 import (
 	"sync"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
 // pieceBytes is the size of a piece on the drive.
 const pieceBytes = pieceUnits * unitSize
 
-// stagingSizes are the sizes of write buffers: for a tiny chunk, one frame, a piece and any record.
-var stagingSizes = [...]int{2 * unitSize, (MaxFrameSize/unitSize + 2) * unitSize, pieceBytes, maxRecordUnits * unitSize}
+// stagingSizes are the sizes of write buffers: for a tiny chunk, one, two and four frames, a piece and any record.
+var stagingSizes = [...]int{2 * unitSize, layout.BlockSize + 2*unitSize, 2*layout.BlockSize + 2*unitSize, 4*layout.BlockSize + 2*unitSize, pieceBytes, maxRecordUnits * unitSize}
 
 var stagingPools [len(stagingSizes)]sync.Pool
 

@@ -1,5 +1,10 @@
 package vfs
 
+import "time"
+
+// SlowSync is less than one rotation of the fastest spinning drives.
+const SlowSync = 3 * time.Millisecond
+
 // Medium is the kind of drive under a directory, as far as it decides how to access it.
 type Medium uint8
 

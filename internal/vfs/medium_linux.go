@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// slowSync is less than one rotation of the fastest spinning drives.
-	slowSync = 3 * time.Millisecond
 	// syncSamples is how many syncs must all be slow, because a busy SSD has slow ones too.
 	syncSamples = 6
 	// adviceBytes is Linux's default read-ahead size. It may cut a longer request short.
@@ -28,7 +26,7 @@ func (f *osFile) Medium() (Medium, error) {
 		if n, _ := f.WriteAt(block, (i+1)<<16); n < len(block) {
 			break // the drive is full, so its claim stands
 		}
-		if err := f.Sync(); err != nil || time.Since(began) < slowSync {
+		if err := f.Sync(); err != nil || time.Since(began) < SlowSync {
 			return Fast, err
 		}
 	}
