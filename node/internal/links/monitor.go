@@ -61,6 +61,7 @@ type peer struct {
 	progress [2]map[layout.StoreID]time.Time // of each drive on any stream, by direction
 	rates    [2]rate
 	window   window
+	probe    probe
 }
 
 // NewMonitor returns a Monitor that ends a stream after timeout without progress. ping reports
@@ -108,7 +109,7 @@ func (m *Monitor) sample(now time.Time) {
 		s.sample(now)
 	}
 	for _, p := range m.peers {
-		p.window.adjust(p.rtt)
+		p.adjustWindow(now)
 	}
 	m.updateRates(Send, now, elapsed)
 	m.updateRates(Receive, now, elapsed)

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"crypto/tls"
 	"net"
 	"syscall"
 	"time"
@@ -23,8 +22,8 @@ type socketState struct {
 
 // Socket returns the socket below a connection, or nil if the connection hides it.
 func Socket(conn net.Conn) syscall.RawConn {
-	if secured, ok := conn.(*tls.Conn); ok {
-		conn = secured.NetConn()
+	if layer, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return Socket(layer.NetConn())
 	}
 	if s, ok := conn.(syscall.Conn); ok {
 		if raw, err := s.SyscallConn(); err == nil {
@@ -40,14 +39,14 @@ func (m *Monitor) Connected(node layout.NodeID, conn net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peer(node)
-	if p.loopback = IsLoopback(conn); p.rtt == 0 || state.minRTT < p.rtt {
-		p.rtt = state.minRTT
-	}
+	p.loopback = IsLoopback(conn)
+	p.noteHandshake(state.minRTT, time.Now())
 }
 
-// IsLoopback reports whether both ends of a connection are on one host.
+// IsLoopback reports whether both ends of a connection are on one host. A connection from a loopback
+// address to another address of the host is not: that is how a service mesh passes on a remote one.
 func IsLoopback(conn net.Conn) bool {
 	local, _ := conn.LocalAddr().(*net.TCPAddr)
 	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
-	return local != nil && remote != nil && (remote.IP.IsLoopback() || remote.IP.Equal(local.IP))
+	return local != nil && remote != nil && (remote.IP.IsLoopback() && local.IP.IsLoopback() || remote.IP.Equal(local.IP))
 }
