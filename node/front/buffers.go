@@ -3,6 +3,8 @@ package front
 import (
 	"io"
 	"net"
+
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // net/http has no vectored write, but it passes the argument of a response's ReadFrom on to the
@@ -27,6 +29,9 @@ func (a *Answer) WriteBuffers(buffers [][]byte) (int, error) {
 // ReadFrom implements io.ReaderFrom.
 func (c *framedConn) ReadFrom(r io.Reader) (int64, error) {
 	list, ok := r.(*net.Buffers)
+	if secured, is := c.Conn.(*tlsConn); is && ok && c.gathered == nil && secured.stream() == secured.session {
+		return tlsbatch.Write(secured.session, *list...)
+	}
 	// Nothing may bypass TLS, or overtake a gathered header.
 	if !ok || c.Conn != net.Conn(c.paced) || c.gathered != nil {
 		return io.Copy(struct{ io.Writer }{c}, r)

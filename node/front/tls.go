@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // handshakeTimeout bounds the time from a new connection to the end of its handshake.
@@ -48,7 +50,7 @@ type tlsConn struct {
 
 func newTLSConn(below net.Conn, cert *Certificate) *tlsConn {
 	c := &tlsConn{peekConn: &peekConn{Conn: below}}
-	c.session, c.stream = tls.Server(c.peekConn, cert.config), sync.OnceValue(c.negotiate)
+	c.session, c.stream = tls.Server(&tlsbatch.Conn{Conn: c.peekConn}, cert.config), sync.OnceValue(c.negotiate)
 	return c
 }
 
@@ -68,9 +70,16 @@ func (c *tlsConn) ConnectionState() tls.ConnectionState {
 	return c.session.ConnectionState()
 }
 
-func (c *tlsConn) Read(p []byte) (int, error)  { return c.stream().Read(p) }
-func (c *tlsConn) Write(p []byte) (int, error) { return c.stream().Write(p) }
-func (c *tlsConn) Close() error                { return c.session.Close() }
+func (c *tlsConn) Read(p []byte) (int, error) { return c.stream().Read(p) }
+func (c *tlsConn) Write(p []byte) (int, error) {
+	if c.stream() != c.session {
+		return c.peekConn.Write(p)
+	}
+	n, err := tlsbatch.Write(c.session, p)
+	return int(n), err
+}
+
+func (c *tlsConn) Close() error { return c.session.Close() }
 
 // CloseWrite lets the server end an answer before it closes.
 func (c *tlsConn) CloseWrite() error {

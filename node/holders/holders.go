@@ -45,6 +45,8 @@ type Lookup struct {
 	View  func() *layout.View
 	Store func(layout.StoreID) (chunkstore.Store, error) // of this node or another
 	Links *links.Monitor                                 // nil: Prefer has no preference
+	// Encrypted says that nodes use TLS. Fetching a chunk then costs more than decoding it, even on one host.
+	Encrypted bool
 }
 
 // ID returns which store holds chunk i, zero if its slot has none yet; known is false if

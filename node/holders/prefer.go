@@ -55,7 +55,7 @@ func (f *Lookup) Prefer(l layout.Layout) (p erasure.Preference) {
 			p.Slow |= 1 << i
 		}
 	}
-	p.KeepData = loopback && !network && l.Scheme.Data > 1
+	p.KeepData = loopback && !network && (!f.Encrypted || l.Size < int64(l.Scheme.StripeSize())) && l.Scheme.Data > 1
 	distance, slots, drives := p.Distance, l.Slots, group.Slots
 	p.Better = func(spare, current int) bool {
 		node := func(i int) layout.NodeID { return view.Stores[drives[slots[i]]].Node }

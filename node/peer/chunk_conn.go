@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // chunkConn is a connection for chunks, as its asker sees it: one exchange at
@@ -62,7 +63,7 @@ func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, f
 	}
 	conn.stream = stream
 	stream.Use(conn.conn, conn.raw)
-	conn.release = context.AfterFunc(ctx, func() { _ = conn.conn.Close() })
+	conn.release = context.AfterFunc(ctx, func() { _ = tlsbatch.Abort(conn.conn) })
 	return conn, nil
 }
 
@@ -80,7 +81,7 @@ func (c *chunkConn) keep() {
 func (c *chunkConn) drop() {
 	c.stream.End(false)
 	c.release()
-	_ = c.conn.Close() // what was sent is worthless, or answered
+	_ = tlsbatch.Abort(c.conn) // what was sent is worthless, or answered
 }
 
 // send writes all of bufs, in one system call if the connection can.
@@ -93,19 +94,16 @@ func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
 		return err
 	}
 	c.vector = append(c.vector[:0], bufs...)
-	kept := c.vector
 	err := c.gather()
-	c.vector = kept
 	clear(c.vector)
 	return markDead(err)
 }
 
-// gather writes c.vector. A connection that takes one buffer at a time, as one that
-// encrypts does, gets them joined, about a block at a time.
+// gather writes c.vector. A connection that hides its socket gets the buffers joined, about a block at a time.
 func (c *chunkConn) gather() error {
-	if _, ok := c.conn.(*net.TCPConn); ok {
+	if c.raw != nil {
 		c.stream.Wait(true)
-		n, err := c.vector.WriteTo(c.conn)
+		n, err := tlsbatch.Write(c.conn, c.vector...)
 		c.stream.Done(n)
 		return err
 	}

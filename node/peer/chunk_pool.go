@@ -6,7 +6,7 @@ import (
 )
 
 // maxIdleConns is how many connections for chunks to one node are kept idle.
-const maxIdleConns = 64
+const maxIdleConns = 128
 
 // connPool keeps idle connections for chunks. One that has died meanwhile is
 // not handed out, so a peer that restarted costs nobody an error.

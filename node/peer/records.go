@@ -57,17 +57,20 @@ func (r *records) next() (int, error) {
 }
 
 // frame reads the frame of a block of size payload bytes to the begin of room. It
-// takes the head of the next record along, which always exists, and so saves a
-// read.
+// takes the head of the next record along if that has arrived, which saves a read. It does not wait
+// for it, because the drive cannot free its buffer meanwhile.
 func (r *records) frame(room []byte, size int) error {
 	const _ = uint(chunkstore.FrameSpare - headSize)
 	n := size + chunkstore.ChecksumSize
-	if err := r.fill(room[:n+headSize]); err != nil {
-		return err
+	got, err := io.ReadAtLeast(r.r, room[:n+headSize], n)
+	if err != nil {
+		return noEOF(err)
 	}
-	copy(r.head[:], room[n:])
 	r.blocks++
-	return nil
+	if r.started = got > n; !r.started {
+		return nil
+	}
+	return r.fill(r.head[copy(r.head[:], room[n:got]):])
 }
 
 // payload reads a block of size payload bytes straight into buf and verifies it.

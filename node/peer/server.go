@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 const (
@@ -141,7 +142,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 // Serve answers what comes in on ln until Shutdown or Close, then returns nil.
 func (s *Server) Serve(ln net.Listener) error {
 	if s.tls != nil {
-		ln = tls.NewListener(ln, s.tls)
+		ln = tls.NewListener(tlsbatch.Listener{Listener: ln}, s.tls)
 	}
 	if err := s.http.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve peers: %w", err)

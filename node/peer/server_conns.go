@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"sync"
+
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // chunkConns are a Server's connections for chunks. They have left the HTTP
@@ -75,7 +77,7 @@ func (c *chunkConns) end(all bool) {
 	for conn, state := range c.open {
 		if all || !state.busy {
 			state.cancel()
-			_ = conn.Close()
+			_ = tlsbatch.Abort(conn)
 		}
 	}
 	c.settle()

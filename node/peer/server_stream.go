@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // upgradeStream turns a request into a connection for chunks and serves it.
@@ -98,7 +99,7 @@ func (c *serverConn) send(b []byte) error {
 	if err := c.conn.SetWriteDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return err
 	}
-	_, err := c.conn.Write(b)
+	_, err := tlsbatch.Write(c.conn, b)
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // tlsName is the one name in every certificate of a node. It says nothing about the node,
@@ -221,7 +222,7 @@ func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID
 	if err != nil {
 		return nil, err
 	}
-	secured := tls.Client(conn, config)
+	secured := tls.Client(&tlsbatch.Conn{Conn: conn}, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		return nil, explainHandshake(err)
 	}

@@ -121,9 +121,10 @@ func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 	w.edges = slices.Grow(w.edges[:0], len(blocks)*size)
 	for i, block := range blocks {
 		w.edges = w.seal.AppendChecksum(appendHead(w.edges, len(block)), number+int64(i), block)
-		edge := w.edges[i*size:]
-		w.pieces = append(w.pieces, edge[:headSize], block, edge[headSize:])
+		// A head goes with the checksum before it, because each piece is a TLS record.
+		w.pieces = append(w.pieces, w.edges[max(i*size-chunkstore.ChecksumSize, 0):i*size+headSize], block)
 	}
+	w.pieces = append(w.pieces, w.edges[len(w.edges)-chunkstore.ChecksumSize:])
 	err := w.conn.send(w.ctx, w.pieces...)
 	clear(w.pieces)
 	w.pieces = w.pieces[:0]
