@@ -22,6 +22,19 @@ const (
 	defaultGCPercent = 100
 )
 
+// A large heap consists mostly of buffers and the index of chunks. They have no pointers, so they cost a
+// collection nothing, and are no reason to let the heap double.
+const (
+	minGrowth    = 96 << 20
+	minGCPercent = 20
+)
+
+// largeHeapPercent returns the GOGC value that lets the heap grow by twice what a collection must scan.
+func largeHeapPercent(live, scanned uint64) int {
+	percent := int(100 * max(minGrowth, 2*scanned) / max(live, 1))
+	return min(max(percent-percent%10, minGCPercent), defaultGCPercent)
+}
+
 // floorFor returns the floor for a process that has allocated so many bytes in so much time.
 func floorFor(allocated uint64, elapsed time.Duration) uint64 {
 	return uint64(min(float64(allocated)*float64(floorInterval)/float64(max(elapsed, 1)), heapFloor))
@@ -43,7 +56,7 @@ func keepHeapFloor(ctx context.Context, environ []string) {
 	if hasVariable(environ, "GOGC") {
 		return
 	}
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/total:bytes"}}
 	allocated, since := uint64(0), time.Now()
 	collected := make(chan struct{}, 1)
 	defer debug.SetGCPercent(defaultGCPercent)
@@ -59,7 +72,12 @@ func keepHeapFloor(ctx context.Context, environ []string) {
 		metrics.Read(samples)
 		floor := floorFor(samples[3].Value.Uint64()-allocated, time.Since(since))
 		allocated, since = samples[3].Value.Uint64(), time.Now()
-		if next := gcPercent(floor, samples[0].Value.Uint64(), samples[1].Value.Uint64()+samples[2].Value.Uint64()); next != current {
+		live := samples[0].Value.Uint64()
+		next := gcPercent(floor, live, samples[1].Value.Uint64()+samples[2].Value.Uint64())
+		if live > minGrowth {
+			next = largeHeapPercent(live, samples[4].Value.Uint64())
+		}
+		if next != current {
 			debug.SetGCPercent(next)
 			current = next
 		}

@@ -76,3 +76,14 @@ func TestHeapFloorFollowsTheLiveHeap(t *testing.T) {
 	debug.SetMemoryLimit(heapFloor / 2)
 	await("/gc/heap/goal:bytes", func(goal uint64) bool { return goal < heapFloor/2 })
 }
+
+func TestAHeapOfBuffersDoesNotDouble(t *testing.T) {
+	for _, c := range []struct {
+		live, scanned uint64 // MiB
+		want          int
+	}{{192, 10, 50}, {1000, 10, 20}, {1000, 200, 40}, {1000, 900, 100}} {
+		if got := largeHeapPercent(c.live<<20, c.scanned<<20); got != c.want {
+			t.Errorf("%+v: GOGC is %d", c, got)
+		}
+	}
+}
