@@ -24,6 +24,7 @@ import (
 // serveClients lets clients in; before, they are answered 503. Both dialects speak over
 // the same objects.
 func (n *Node) serveClients() {
+	n.serving = time.Now()
 	objects := object.New(object.Config{
 		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
 		Avoid: n.avoid.Add, GiveUp: n.giveUpDrive, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
@@ -31,7 +32,7 @@ func (n *Node) serveClients() {
 	})
 	n.migrator = n.newMigrator(objects)
 	n.bucketLog.Attach(n.registry, objects)
-	fetcher := fetch.New(fetch.Config{Hosts: n.cfg.FetchHosts, Public: n.cfg.FetchPublic, Lifetime: n.requests.ctx})
+	fetcher := fetch.New(fetch.Config{Hosts: n.cfg.FetchHosts, Public: n.cfg.FetchPublic, Lifetime: n.requests.ctx, QueueTimeout: n.cfg.QueueTimeout})
 	replication := &replicate.Settings{Registry: n.registry, Targets: n.targets}
 	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
 	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{

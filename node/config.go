@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/netip"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -26,6 +28,7 @@ import (
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/support"
 )
 
@@ -245,9 +248,14 @@ type Config struct {
 	OrphanInterval time.Duration
 
 	// PayloadMemory bounds the payload this node holds in memory for its own clients, in
-	// MiB. A request that finds no room for two seconds is answered 503. Default: 128, or a quarter
-	// of the memory of the machine or container if that is less.
+	// MiB. Requests wait for it in a queue. Default: it grows with the memory of the machine or container.
 	PayloadMemory int
+
+	// QueueTimeout is how long a queue may stand still before its requests get 503. Default: 50s.
+	QueueTimeout time.Duration
+
+	// DriveType is how the drives are accessed: "auto", "ssd" or "hdd". Default: "auto".
+	DriveType string
 
 	// HealInterval is the pause between two passes over the part records that look for
 	// chunks missing on the node's stores.
@@ -373,6 +381,8 @@ func (c Config) WithDefaults() Config {
 	c.AccessLog = cmp.Or(c.AccessLog, "off")
 	c.AccessLogPath = cmp.Or(c.AccessLogPath, "-")
 	c.StallTimeout = cmp.Or(c.StallTimeout, time.Minute)
+	c.QueueTimeout = cmp.Or(c.QueueTimeout, 50*time.Second)
+	c.DriveType = cmp.Or(c.DriveType, string(chunkstore.DriveAuto))
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 20*time.Second)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
@@ -386,7 +396,13 @@ func (c Config) WithDefaults() Config {
 func MemoryLimit() int64 { return doctor.Memory() }
 
 // defaultPayloadMemory is in MiB, for a process that may use so many bytes.
-func defaultPayloadMemory(memory int64) int { return int(min(max(memory>>20/4, 16), 128)) }
+func defaultPayloadMemory(memory int64) int {
+	if memory == math.MaxInt64 {
+		return 128
+	}
+	mib := memory >> 20
+	return int(max(16, min(mib/4, 128), min(mib/8, 768), min(mib/32, 8<<10)))
+}
 
 func (c Config) checkProbeTimeout() error {
 	if d := c.GossipProbeTimeout; d < cluster.MinProbeTimeout || d > cluster.MaxProbeTimeout {
@@ -471,6 +487,12 @@ func (c Config) Validate() error {
 	}
 	if !regionName.MatchString(c.S3Region) {
 		errs = append(errs, fmt.Errorf("invalid s3_region %.100q: use up to 64 letters, digits, hyphens and underscores, such as eu-west-1", c.S3Region))
+	}
+	if !chunkstore.DriveType(c.DriveType).Valid() {
+		errs = append(errs, fmt.Errorf("drive_type must be auto, ssd or hdd, not %q", c.DriveType))
+	}
+	if c.QueueTimeout < 0 || c.QueueTimeout > shares.MaxQueued {
+		errs = append(errs, fmt.Errorf("queue_timeout %s must be above 0 and at most %s", c.QueueTimeout, shares.MaxQueued))
 	}
 	if c.Rebalance != "on" && c.Rebalance != "off" {
 		errs = append(errs, fmt.Errorf("rebalance must be on or off, not %q", c.Rebalance))

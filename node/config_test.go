@@ -74,7 +74,7 @@ func TestShortSecretsAreNamed(t *testing.T) {
 }
 
 func TestPayloadMemoryFollowsMemory(t *testing.T) {
-	for memory, want := range map[int64]int{32 << 20: 16, 256 << 20: 64, 512 << 20: 128, 1<<63 - 1: 128} {
+	for memory, want := range map[int64]int{32 << 20: 16, 256 << 20: 64, 512 << 20: 128, 4 << 30: 512, 24 << 30: 768, 128 << 30: 4096, 1 << 40: 8192, 1<<63 - 1: 128} {
 		if got := defaultPayloadMemory(memory); got != want {
 			t.Errorf("the default with %d bytes of memory is %d MiB, want %d", memory, got, want)
 		}

@@ -190,6 +190,7 @@ func newMetrics(n *Node) *metrics {
 	})
 	m.upkeep(n)
 	m.payloadMemory(n)
+	m.queues(n)
 	m.latencies = newLatencies(m.registry)
 	return m
 }

@@ -65,6 +65,7 @@ type Node struct {
 	gossip     *cluster.Cluster
 	peers      *peer.Client
 	server     *peer.Server
+	serving    time.Time    // since when clients are let in
 	memory     *shares.Pool // for what clients send and are sent, in bytes
 	engine     *erasure.Engine
 	avoid      *object.Avoidance // stores that failed a write
@@ -168,7 +169,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("node config: %w", err)
 	}
-	memory := shares.New(int64(cfg.PayloadMemory) << 20)
+	memory := shares.NewQueue(int64(cfg.PayloadMemory)<<20, cfg.QueueTimeout)
 	n := &Node{
 		cfg:       cfg,
 		log:       cfg.Logger,
@@ -187,7 +188,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		fail:      func(error) {},
 	}
 	n.view.Store(&layout.View{})
-	n.holders = holders.Lookup{View: n.currentView, Store: n.storeByID}
+	n.holders = holders.Lookup{View: n.currentView, Store: n.storeByID, Encrypted: cfg.peerTLS()}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.Close())

@@ -37,7 +37,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	if own := o.cfg.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
 		s.Setting = &own
 	}
-	s.Margins = o.margins(view)
+	s.Margins, s.Queue = o.margins(view), new(admin.Queue)
 	s.Digest, s.Audit, s.Room = o.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
 	if !reg.Leader.IsZero() {
 		leader := o.ref(reg.Leader)
@@ -75,6 +75,9 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 		}
 		s.Stores.Add(node.Stores)
 		s.Upkeep.Add(node)
+		if node.Queue != nil {
+			s.Queue.Add(*node.Queue)
+		}
 		s.Stores.NoDrives += len(node.Refused)
 		for _, store := range node.Stores {
 			switch ref := (admin.StoreRef{ID: store.ID, Node: node.Ref(), Dir: store.Dir}); {

@@ -3,25 +3,38 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
 )
 
-// rescuePatience bounds how long an upload waits for the leader to reassign a slot.
-const rescuePatience = 8 * time.Second
+const (
+	// rescuePatience bounds how long an upload waits for the leader to reassign a slot, or for this
+	// node to finish its start.
+	rescuePatience = 8 * time.Second
+	// busyPatience bounds how long it waits for drives that are only slow.
+	busyPatience = 20 * time.Second
+	// startPoll is how often it checks on a start.
+	startPoll = 20 * time.Millisecond
+)
 
-// awaitPlacement is called before an upload is refused. It tries the avoided stores again. If
-// no group accepts parts although enough drives are healthy, it waits for the leader to
-// reassign a slot to them, so that the client sees a delay instead of an error.
+// awaitPlacement is called before an upload is refused, so that the client sees a delay instead of an
+// error. It waits for a node that has just started, and tries the avoided stores again. It then waits
+// for drives that are only slow, and for the leader to reassign a slot if no group accepts parts
+// although enough drives are healthy.
 func (n *Node) awaitPlacement(ctx context.Context) {
+	n.awaitStart(ctx)
 	n.recheckStores(ctx)
-	ctx, cancel := context.WithTimeout(ctx, rescuePatience)
-	defer cancel()
-	for ctx.Err() == nil {
+	for began := time.Now(); ctx.Err() == nil; {
 		t, version := n.registry.LocalTopology()
-		if !rescuable(t, n.currentView()) {
+		switch view, waited := n.currentView(), time.Since(began); {
+		case waited < busyPatience && n.needsSlowDrives(view):
+			n.avoid.AllowSlow()
+		case waited >= rescuePatience || !rescuable(t, view):
 			return
 		}
 		select {
@@ -30,6 +43,34 @@ func (n *Node) awaitPlacement(ctx context.Context) {
 		case <-time.After(viewInterval / 4):
 		}
 	}
+}
+
+// awaitStart waits until a node that has just started is registered, has placement groups, and has
+// looked at its drives.
+func (n *Node) awaitStart(ctx context.Context) {
+	for time.Since(n.serving) < rescuePatience {
+		self, _ := n.gossip.Member(n.id)
+		if t, _ := n.registry.LocalTopology(); n.attempts.Begun() && len(t.Groups) > 0 && len(self.Stores) > 0 || tick.Sleep(ctx, startPoll) != nil {
+			return
+		}
+	}
+}
+
+// needsSlowDrives reports whether uploads are refused only because drives of online nodes were too slow.
+func (n *Node) needsSlowDrives(view *layout.View) bool {
+	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil {
+		return false
+	}
+	with := *view
+	with.Stores = maps.Clone(view.Stores)
+	for id, s := range with.Stores {
+		if why := n.avoid.Why(id); view.Nodes[s.Node].Alive && (errors.Is(why, erasure.ErrSlow) || errors.Is(why, context.DeadlineExceeded)) {
+			s.Alive, s.Writable = true, true
+			with.Stores[id] = s
+		}
+	}
+	_, err := layout.Place(&with, layout.AttemptID{}, -1)
+	return err == nil
 }
 
 // rescuable reports whether uploads are refused only because the healthy drives share no group.

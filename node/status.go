@@ -62,6 +62,8 @@ type nodeStatus struct {
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
 
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
+
+	Queue *admin.Queue `json:"queue,omitempty"`
 }
 
 // storeStatus is what a node tells of a store, or of a directory for one.
@@ -95,7 +97,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		node.SlowPeers = append(node.SlowPeers, n.ref(id))
 	}
 	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
-	node.Outdated = s.Outdated
+	node.Outdated, node.Queue = s.Outdated, s.Queue
 	node.OverdueTasks = s.OverdueTasks
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
@@ -161,7 +163,7 @@ func (n *Node) ownStatus() nodeStatus {
 	reg, freed := n.registryStatus(), n.freed()
 	s := nodeStatus{AppliedIndex: reg.AppliedIndex, Version: version.String(), GossipPort: n.gossip.Port(), Clock: n.cfg.Now(), Damage: n.formation.identity().Damage}
 	s.Knows, s.Pledged, s.Holds = metadata.Known, pledges{n}.Own(), n.formation.identity().Held
-	s.S3Listen = n.Addrs().S3
+	s.S3Listen, s.Queue = n.Addrs().S3, new(n.queueStatus())
 	s.SlowPeers = n.peers.Links().SlowPeers()
 	s.Seals, s.MissingKeys = n.ring.First(), n.missingKeys()
 	id := n.formation.identity()

@@ -50,7 +50,7 @@ func (n *Node) openStores(id datadir.Identity) error {
 			n.tell(metadata.EventStoreFenced, store, reason.Error())
 			tick.Wake(n.fenced)
 		},
-		Observer: n.storeObserver, Budget: n.memory.Spare(), FS: n.cfg.StoreFS, Logger: n.log,
+		Observer: n.storeObserver, Budget: n.memory.Spare(), Type: chunkstore.DriveType(n.cfg.DriveType), FS: n.cfg.StoreFS, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("open drives: %w", err)

@@ -84,6 +84,9 @@ func printStatus(w io.Writer, s admin.Status) {
 	t.AppendRow(row("groups", fmt.Sprintf("%d: %d healthy, %d degraded, %d without redundancy, %d unreadable", s.Groups.Total,
 		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable)))
 	t.AppendRow(row("parts at risk", atRisk(s.Groups)))
+	if s.Queue != nil {
+		t.AppendRow(row("queued requests", s.Queue.String()))
+	}
 	t.Render()
 }
 

@@ -61,6 +61,12 @@
     - title: Payload memory
       unit: bytes
       lines: {"{{instance}} {{of}}": 'partstore_payload_memory_bytes{job="$job"}'}
+    - title: Queued requests
+      unit: short
+      lines: {"{{instance}} {{for}}": 'partstore_queue_requests{job="$job"}'}
+    - title: Longest wait in the queue
+      unit: s
+      lines: {"{{instance}} {{for}}": 'partstore_queue_longest_wait_seconds{job="$job"}'}
 - title: Partstore drives
   panels:
     - title: Drive usage

@@ -79,6 +79,9 @@ type Node struct {
 	// CutOff says that the node hears from the registry leader but cannot connect to it.
 	CutOff bool `json:"cut_off,omitempty"`
 
+	// Queue is absent if the node could not be asked, or runs an earlier release.
+	Queue *Queue `json:"queue,omitempty"`
+
 	// SlowPeers are the nodes with which this one has recently transferred chunks much more slowly than with the others.
 	SlowPeers []NodeRef `json:"slow_peers,omitempty"`
 

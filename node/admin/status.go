@@ -42,6 +42,9 @@ type Status struct {
 	// Audit is absent before the first audit, and in the responses of earlier releases.
 	Audit *RegistryAudit `json:"registry_audit,omitempty"`
 
+	// Queue is the sum over the nodes that report theirs. It is absent in the responses of earlier releases.
+	Queue *Queue `json:"queue,omitempty"`
+
 	// IndexBuild is set while the registry's index is being built.
 	IndexBuild *IndexBuild `json:"registry_index_build,omitempty"`
 

@@ -83,6 +83,8 @@ type StoresConfig struct {
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
 	// Budget, if set, is the chunkstore.DiskConfig.Budget of every store.
 	Budget chunkstore.Budget
+	// Type is the chunkstore.DiskConfig.Type of every store.
+	Type chunkstore.DriveType
 	// FS holds the chunks. Default: vfs.OS.
 	FS     vfs.FS
 	Logger *slog.Logger
@@ -321,6 +323,7 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 		Dir: dir, ID: id, Make: makeIt, Cluster: o.Identity.Cluster, FS: o.FS, Logger: o.Logger,
 		ReserveBytes: reserve(dir),
 		Budget:       o.Budget,
+		Type:         o.Type,
 		OpenSegments: min(openSegmentsPerDrive, openSegmentsPerNode/(1+len(o.Dirs))),
 		OnFence:      func(err error) { o.OnFence(id, err) },
 	}

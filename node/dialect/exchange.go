@@ -47,6 +47,7 @@ type Refusal struct {
 	Status int
 	Code   string
 	Answer func() // with it
+	InBody bool   // Answer ends a response that has begun
 }
 
 // Serve runs a call and answers its error. A panic is a 500 like any other
@@ -97,7 +98,11 @@ func (x *Exchange) fail(c Call, err error) {
 	x.code = refusal.Code
 	x.LogFailure(c, err, refusal.Status)
 	if x.Answer.Status != 0 {
-		x.Answer.Status = refusal.Status // for the Observer; the client sees a reset
+		x.Answer.Status = refusal.Status // for the Observer
+		if refusal.InBody {
+			refusal.Answer()
+			return
+		}
 		panic(http.ErrAbortHandler)
 	}
 	if refusal.Status == http.StatusServiceUnavailable {

@@ -8,29 +8,30 @@ import (
 )
 
 // batch is one or more consecutive stripes of a write, which are read, hashed and written together.
-// Its buffer has the payload of all stripes, then their parity. Each goroutine that works on it holds
+// It gets the buffer for parity only when its payload has arrived. Each goroutine that works on it holds
 // a reference, and the last one frees it.
 type batch struct {
 	shape
-	buf    []byte
-	n      int      // payload bytes
-	shards [][]byte // of the first stripe, then of the second, and so on
-	refs   atomic.Int32
-	of     *write
+	buf      []byte
+	computed *[]byte  // the parity
+	n        int      // payload bytes
+	shards   [][]byte // of the first stripe, then of the second, and so on
+	refs     atomic.Int32
+	of       *write
 }
 
 // shape is the capacity of a batch: its stripes, and the blocks of each.
-type shape struct{ stripes, blocks int }
+type shape struct{ stripes, data, parity int }
 
 // shapeOf returns the shape for stripes of a scheme. Copies share one block.
 func shapeOf(s layout.Scheme, stripes int) shape {
 	if s.Data == 1 {
-		return shape{stripes, 1}
+		return shape{stripes, 1, 0}
 	}
-	return shape{stripes, s.Total()}
+	return shape{stripes, int(s.Data), int(s.Parity)}
 }
 
-func (s shape) bytes() int64 { return int64(s.stripes*s.blocks) * layout.BlockSize }
+func (s shape) bytes() int64 { return int64(s.stripes*(s.data+s.parity)) * layout.BlockSize }
 
 const (
 	// inFlight is how many batches of one write are in progress at once.
@@ -71,20 +72,25 @@ func (w *write) newBatch(wide bool) (*batch, error) {
 	w.batches.Add(1)
 	b, ok := w.engine.batchPool(s).Get().(*batch)
 	if !ok {
-		b = &batch{shape: s, buf: make([]byte, s.bytes())}
+		b = &batch{buf: make([]byte, s.stripes*s.data*layout.BlockSize)}
 	}
-	b.of = w
+	b.of, b.shape = w, s
 	b.refs.Store(1)
 	return b, nil
 }
 
-func (e *Engine) batchPool(s shape) *sync.Pool { return &e.batches[s.stripes-1][s.blocks] }
+func (e *Engine) batchPool(s shape) *sync.Pool { return &e.batches[s.stripes-1][s.data] }
+
+func (e *Engine) parityPool(s shape) *sync.Pool { return &e.parities[s.stripes-1][s.parity] }
 
 // cut divides the buffer into shards for n payload bytes, which are in place already: data shards
 // follow each other without a gap. Padding is zeroed.
 func (b *batch) cut(s layout.Scheme, n int) {
 	b.n, b.shards = n, b.shards[:0]
-	parity := b.buf[b.stripes*s.StripeSize():]
+	if b.computed, _ = b.of.engine.parityPool(b.shape).Get().(*[]byte); b.computed == nil {
+		b.computed = new(make([]byte, b.stripes*b.parity*layout.BlockSize))
+	}
+	parity := *b.computed
 	for at := 0; at < n; at += s.StripeSize() {
 		data, filled := b.buf[at:], min(n-at, s.StripeSize())
 		size := s.ShardSize(filled)
@@ -109,7 +115,11 @@ func (b *batch) release() {
 		return
 	}
 	w, s := b.of, b.shape
-	b.of = nil
+	if b.computed != nil {
+		w.engine.parityPool(s).Put(b.computed)
+	}
+	b.of, b.computed = nil, nil
+	clear(b.shards[:cap(b.shards)])
 	w.engine.batchPool(s).Put(b)
 	w.memory.give(s.bytes())
 	w.batches.Add(-1)

@@ -3,35 +3,77 @@ package erasure
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/shares"
 )
 
-// midPatience is how long a stream waits for memory whose client has had a part of the
-// answer, and would have to begin anew.
-const midPatience = time.Minute
+// idleChunk is the memory of a chunk's writer that waits for more: its goroutine, and a connection or
+// a nearly empty buffer.
+const idleChunk = 16 << 10
+
+// Origin says where the body of a write comes from. The zero value is a client.
+type Origin struct {
+	Memory  int64 // that reading the body takes
+	Cluster bool  // all of it is read from this cluster
+}
+
+// Copy returns the Origin of length bytes from parts of a scheme. Without a scheme, they are in another store.
+func Copy(s layout.Scheme, length int64) Origin {
+	return Origin{Memory: readRoom(s, readRun, length), Cluster: s.Data > 0}
+}
+
+// Reserve waits until a write of size bytes may begin, -1 if the size is unknown. It takes all the
+// memory that the write cannot do without at once. The caller calls release when the write has been
+// committed or aborted. The error wraps shares.ErrBusy or is that of ctx.
+func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, from Origin) (release func(), err error) {
+	e, need := enc.engine, writeMemory(s, size)+from.Memory
+	enc.room = e.memory.LeaseFor(ctx, shares.Writing)
+	if size < 0 || size > layout.SmallPartSize {
+		enc.turn = e.newTurn(ctx, s, size)
+		enc.turn.copy = from.Cluster
+	}
+	release = func() {
+		enc.room.Release()
+		enc.turn.end()
+	}
+	// The turn comes first, so that the writes that wait for one hold no memory.
+	if err = enc.turn.take(ctx); err == nil && !enc.room.Try(need) {
+		enc.turn.end()
+		if err = enc.room.Queue(ctx, need); err == nil {
+			err = enc.turn.take(ctx)
+		}
+	}
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// writeMemory is for the start of the body, a stripe, and the first block that each chunk's writer keeps.
+func writeMemory(s layout.Scheme, size int64) int64 {
+	start, first := int64(s.StripeSize()+1), int64(layout.BlockSize)
+	if size >= 0 {
+		start, first = min(start, size), min(first, s.ChunkSize(size))
+	}
+	return start + shapeOf(s, 1).bytes() + int64(s.Total())*(first+idleChunk)
+}
 
 // ReserveWrite waits for the memory that a write of size bytes needs to go on
 // whatever the others do, -1 if the size is unknown. A write must not begin without:
 // it gets it by Encoder.Within, and while there is more it takes more. The caller
 // releases it. The error wraps shares.ErrBusy or is that of ctx.
 func (e *Engine) ReserveWrite(ctx context.Context, s layout.Scheme, size int64) (*shares.Lease, error) {
-	start, collected := int64(s.StripeSize()+1), int64(2*layout.BlockSize)
-	if size >= 0 {
-		start, collected = min(start, size), min(collected, s.ChunkSize(size))
-	}
-	// The body's start, a stripe, and what each chunk's writer collects: as a rule, for
-	// the longest collect more. Most of them are on other nodes, whose clients cost us
-	// as much.
-	return e.reserve(ctx, start+int64(s.Total())*(layout.BlockSize+collected), shares.Patience)
+	return e.reserve(ctx, shares.Writing, writeMemory(s, size))
 }
 
 // batchMemory accounts for the batches of one write. One stripe is reserved from the start, and the
 // rest is leased while it is in use.
 type batchMemory struct {
+	engine   *Engine
 	lease    *shares.Lease
+	turn     *turn
 	reserved int64
 
 	mu           sync.Mutex
@@ -43,13 +85,20 @@ func (m *batchMemory) take(n int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if more := min(n, m.used+n-m.reserved-m.leased); more > 0 {
-		if !m.lease.Try(more) {
+		if !m.turn.held() || !m.engine.mayPipeline(more) || !m.lease.Try(more) {
 			return false
 		}
+		m.engine.pipelined.Add(more)
 		m.leased += more
 	}
 	m.used += n
 	return true
+}
+
+// mayPipeline reports whether writes may lease n more bytes for further batches. More than a few for
+// each processor would gain nothing.
+func (e *Engine) mayPipeline(n int64) bool {
+	return e.pipelined.Load()+n <= max(e.turns.Total()/2, minTurns)
 }
 
 // force accounts for n more bytes without leasing them.
@@ -66,6 +115,7 @@ func (m *batchMemory) give(n int64) {
 	m.used -= n
 	if surplus := m.leased - max(0, m.used-m.reserved); surplus > 0 {
 		m.leased -= surplus
+		m.engine.pipelined.Add(-surplus)
 		m.lease.Return(surplus)
 	}
 }
@@ -73,12 +123,12 @@ func (m *batchMemory) give(n int64) {
 // ReserveRead waits for the memory that reading length bytes takes at most, of
 // parts of a scheme.
 func (e *Engine) ReserveRead(ctx context.Context, s layout.Scheme, length int64) (*shares.Lease, error) {
-	return e.reserve(ctx, readRoom(s, readRun, length), shares.Patience)
+	return e.reserve(ctx, shares.Reading, readRoom(s, readRun, length))
 }
 
 // TryRead is ReserveRead for who does not wait; nil if there is not enough now.
 func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
-	if l := e.memory.Lease(ctx); l.Try(readRoom(s, readRun, length)) {
+	if l := e.memory.LeaseFor(ctx, shares.Reading); l.Try(readRoom(s, readRun, length)) {
 		return l
 	}
 	return nil
@@ -87,7 +137,7 @@ func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *sh
 // TryWideRead is TryRead for a read that uses WideRun and Reader.More. It returns nil unless memory
 // is ample, because a client that stalls then holds HeldByBatch instead of HeldByPiece.
 func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
-	if l := e.memory.Lease(ctx); e.Ample() && l.Try(readRoom(s, WideRun(s), length)) {
+	if l := e.memory.LeaseFor(ctx, shares.Reading); e.Ample() && l.Try(readRoom(s, WideRun(s), length)) {
 		return l
 	}
 	return nil
@@ -119,14 +169,13 @@ func StepSize(s layout.Scheme, size, offset int64) int64 {
 }
 
 // ReserveStep waits for the memory of reading one step, rebuilding it included. Once
-// it is there HeldByPiece is enough. Patience is short if the client has had nothing
-// yet.
+// it is there HeldByPiece is enough. A client that has had a part of the response also waits in a
+// queue that stands still, because it would have to begin again.
 func (e *Engine) ReserveStep(ctx context.Context, s layout.Scheme, first bool) (*shares.Lease, error) {
-	patience := midPatience
-	if first {
-		patience = shares.Patience
+	if !first {
+		ctx = shares.Patient(ctx)
 	}
-	return e.reserve(ctx, int64(s.Data+2)*layout.BlockSize, patience)
+	return e.reserve(ctx, shares.Reading, int64(s.Data+2)*layout.BlockSize)
 }
 
 // Ample reports whether there is so much memory that a slow client may be read ahead for.
@@ -135,9 +184,9 @@ func (e *Engine) Ample() bool { return e.memory.Ample() }
 // HeldByPiece is the memory behind what Reader.Next returned, at most.
 const HeldByPiece = readRun * layout.BlockSize
 
-func (e *Engine) reserve(ctx context.Context, n int64, patience time.Duration) (*shares.Lease, error) {
-	l := e.memory.Lease(ctx)
-	if err := l.Wait(ctx, n, patience); err != nil {
+func (e *Engine) reserve(ctx context.Context, use shares.Use, n int64) (*shares.Lease, error) {
+	l := e.memory.LeaseFor(ctx, use)
+	if err := l.Queue(ctx, n); err != nil {
 		return nil, err
 	}
 	return l, nil

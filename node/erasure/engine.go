@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -88,13 +89,16 @@ type Config struct {
 
 // Engine runs write and read streams. It is safe for concurrent use.
 type Engine struct {
-	cfg     Config
-	batches [batchBlocks][layout.MaxShards + 1]sync.Pool // *batch, by shape
-	buffers [maxRun + 1]sync.Pool                        // *buffer, by number of blocks
-	starts  sync.Pool                                    // *[]byte, of bodies
+	cfg      Config
+	batches  [batchBlocks][layout.MaxShards + 1]sync.Pool // *batch, by shape
+	parities [batchBlocks][layout.MaxShards + 1]sync.Pool // *[]byte, likewise
+	buffers  [maxRun + 1]sync.Pool                        // *buffer, by number of blocks
+	starts   sync.Pool                                    // *[]byte, of bodies
 
 	memory        *shares.Pool
-	writes, reads pace // of the slowest chunk of a write, and of a stripe
+	turns         *shares.Pool
+	pipelined     atomic.Int64 // bytes that writes have leased for further batches
+	writes, reads pace         // of the slowest chunk of a write, and of a stripe
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder
@@ -117,7 +121,7 @@ func New(cfg Config) *Engine {
 		cfg.NewCoder = NewReedSolomon
 	}
 	return &Engine{
-		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory,
+		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory, turns: newTurns(cfg.Memory.Total()),
 		// A chunk that is not written must be healed; a chunk that is read
 		// needlessly costs a little work.
 		writes: pace{factor: 8, least: 2}, reads: pace{factor: 4, least: 10},

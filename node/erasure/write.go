@@ -20,6 +20,7 @@ import (
 type Encoder struct {
 	engine *Engine
 	room   *shares.Lease
+	turn   *turn
 	body   io.Reader
 	hash   func() digest.Hash
 	start  []byte // of the body, kept until a write quorum accepted it
@@ -75,7 +76,10 @@ func (enc *Encoder) Write(ctx context.Context, sink Sink) (*Pending, error) {
 	if err := enc.keep(sink.Scheme.StripeSize() + 1); err != nil {
 		return nil, err
 	}
-	w := enc.engine.startWrite(ctx, sink, coder, enc.room, enc.hash())
+	if err := enc.turn.take(ctx); err != nil {
+		return nil, err
+	}
+	w := enc.startWrite(ctx, sink, coder)
 	size, err := enc.copyTo(w)
 	sums := w.endBatches()
 	if err == nil {
@@ -105,10 +109,11 @@ type write struct {
 	sums     chan digest.Sums
 }
 
-func (e *Engine) startWrite(ctx context.Context, sink Sink, coder Coder, room *shares.Lease, h digest.Hash) *write {
+func (enc *Encoder) startWrite(ctx context.Context, sink Sink, coder Coder) *write {
+	e, h := enc.engine, enc.hash()
 	w := &write{
 		ctx: ctx, engine: e, scheme: sink.Scheme, coder: coder,
-		memory:   batchMemory{lease: room, reserved: shapeOf(sink.Scheme, 1).bytes()},
+		memory:   batchMemory{engine: e, lease: enc.room, turn: enc.turn, reserved: shapeOf(sink.Scheme, 1).bytes()},
 		chunks:   e.startChunks(ctx, sink),
 		unhashed: make(chan *batch, maxBatches(sink.Scheme)),
 		sums:     make(chan digest.Sums, 1),
@@ -116,10 +121,6 @@ func (e *Engine) startWrite(ctx context.Context, sink Sink, coder Coder, room *s
 	e.chunks.Go(func() { w.hash(h) })
 	return w
 }
-
-// fastClient is the longest that a client may take to fill a batch if the next one is to be wide.
-// A slow client would hold more memory, and gain nothing.
-const fastClient = 50 * time.Millisecond
 
 // copyTo moves the body through the batches of w and returns its length.
 func (enc *Encoder) copyTo(w *write) (size int64, err error) {
@@ -133,14 +134,15 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 		n := copy(payload, rest)
 		rest = rest[n:]
 		if n < len(payload) && enc.end == nil {
-			began := time.Now()
-			read, err := enc.readOn(w, payload[n:])
+			read, fast, err := enc.readOn(w, payload[n:])
+			if err == nil && fast {
+				err = enc.turn.renew(w.ctx)
+			}
 			if err != nil {
 				b.release()
 				return size, err
 			}
-			n += read
-			wide = time.Since(began) < fastClient
+			n, wide = n+read, fast // a slow client would hold more memory, and gain nothing
 		}
 		whole = enc.end != nil && len(rest) == 0
 		size += int64(n)
@@ -153,18 +155,18 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 
 // readOn reads behind the start. From then on the body cannot be written again, so
 // a write quorum must have taken everything before.
-func (enc *Encoder) readOn(w *write, buf []byte) (n int, err error) {
+func (enc *Encoder) readOn(w *write, buf []byte) (n int, fast bool, err error) {
 	if !enc.spent {
 		w.chunks.confirm()
 		if err := w.chunks.await(w.ctx, w.chunks.quorumDone); err != nil {
-			return 0, err
+			return 0, false, err
 		}
-		kept := len(enc.start)
+		kept := len(enc.start) + w.scheme.Total()*layout.BlockSize // see writeMemory
 		enc.Close()
 		enc.room.Return(int64(kept))
 	}
-	n, enc.end = readFull(enc.body, buf)
-	return n, enc.failure()
+	n, fast, enc.end = enc.turn.read(enc.body, buf)
+	return n, fast, enc.failure()
 }
 
 // encode computes the parity of a batch of n payload bytes and has all of it written.
@@ -223,6 +225,10 @@ func (p *Pending) Commit() (durable uint32, err error) {
 	if p.ended {
 		return 0, errors.New("commit: the write has ended")
 	}
+	if err := p.write.memory.turn.takeLast(p.write.ctx); err != nil {
+		p.Abort()
+		return 0, err
+	}
 	chunks := p.write.chunks
 	chunks.commit()
 	err = chunks.await(p.write.ctx, chunks.allDone)
@@ -272,7 +278,7 @@ func (enc *Encoder) keep(n int) error {
 		grown := enc.engine.getStart(n)
 		copy(grown, enc.start)
 		enc.engine.putStart(enc.start)
-		got, err := readFull(enc.body, grown[have:])
+		got, _, err := enc.turn.read(enc.body, grown[have:])
 		enc.start, enc.end = grown[:have+got], err
 	}
 	return enc.failure()

@@ -291,10 +291,10 @@ func (w hookWriter) WriteBlock(b []byte) error {
 }
 
 // A write that goes well has a few batches under way. While its client sends nothing
-// it holds the batch that is being filled, and what the chunks' writers collect.
+// it holds the batch that is being filled, and little for each chunk's writer.
 func TestMemoryOfAWriteIsAFewBatches(t *testing.T) {
 	t.Run("fast client", func(t *testing.T) { testMemoryOfAWrite(t, 0, 0, 2) })
-	t.Run("slow client", func(t *testing.T) { testMemoryOfAWrite(t, 2*fastClient, 0, 1) })
+	t.Run("slow client", func(t *testing.T) { testMemoryOfAWrite(t, 2*clientWait, 0, 1) })
 	t.Run("little memory", func(t *testing.T) { testMemoryOfAWrite(t, 0, 600<<20, 1) })
 }
 
@@ -335,7 +335,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 		}
 		client.Write([]byte{0})
 		synctest.Wait()
-		if got, want := all-memory.Free(), (2+stripes)*stripe; got != want {
+		if got, want := all-memory.Free(), stripes*stripe+6*idleChunk; got != want {
 			t.Errorf("a write whose client sends nothing holds %d bytes, want %d", got, want)
 		}
 		if most.Load() > (inFlight*stripes+3)*stripe {

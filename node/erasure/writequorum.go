@@ -32,12 +32,13 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 		quorum: cmp.Or(sink.Quorum, sink.Scheme.WriteQuorum()),
 		hedge:  e.writes.late(e.cfg.Hedge),
 		stall:  e.cfg.Stall,
-		report: sink.Report,
 		giveUp: sink.GiveUp,
 		wake:   make(chan struct{}, 1),
 	}
-	if ws.report == nil {
-		ws.report = func(int, error) {}
+	ws.report = func(i int, err error) {
+		if sink.Report != nil && ctx.Err() == nil { // a client that leaves says nothing about the drive
+			sink.Report(i, err)
+		}
 	}
 	for i := range sink.Scheme.Total() {
 		ctx, cancel := context.WithCancel(ctx)
@@ -98,6 +99,9 @@ func (ws *chunkWriters) end() {
 func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 	var tick *time.Ticker
 	for {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		if err := ws.check(); err != nil {
 			return err
 		}

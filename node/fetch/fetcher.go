@@ -3,6 +3,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -70,6 +71,8 @@ type Config struct {
 	Transport http.RoundTripper
 	// Lifetime ends the downloads for mirrors, which outlast their clients. Default: it never ends.
 	Lifetime context.Context
+	// QueueTimeout is how long the queue of fetches may stand still. Default: 10s.
+	QueueTimeout time.Duration
 }
 
 // New returns nil if no host is named: then nothing is fetched.
@@ -83,7 +86,7 @@ func New(cfg Config) *Fetcher {
 	if cfg.Lifetime == nil {
 		cfg.Lifetime = context.Background()
 	}
-	f := &Fetcher{public: cfg.Public, lifetime: cfg.Lifetime, slots: shares.New(maxFetches), busy: map[string]bool{}, fills: map[fillKey]*fill{}}
+	f := &Fetcher{public: cfg.Public, lifetime: cfg.Lifetime, slots: shares.NewQueue(maxFetches, cmp.Or(cfg.QueueTimeout, 10*time.Second)), busy: map[string]bool{}, fills: map[fillKey]*fill{}}
 	for _, host := range cfg.Hosts {
 		f.hosts = append(f.hosts, strings.ToLower(host))
 	}
@@ -152,24 +155,27 @@ func isPublic(a netip.Addr) bool {
 		!slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// begin counts a client's fetch of a source; end is called when it is over.
+// begin waits until a client may fetch a source; end is called when it is over.
 func (f *Fetcher) begin(ctx context.Context, source string) (end func(), err error) {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	slot := f.slots.Lease(ctx)
-	switch {
-	case f.busy[source]:
-		return nil, ErrInProcess
-	case !slot.Try(1):
-		return nil, ErrThrottled
-	}
+	busy := f.busy[source]
 	f.busy[source] = true
-	return func() {
+	f.mu.Unlock()
+	if busy {
+		return nil, ErrInProcess
+	}
+	slot := f.slots.Lease(ctx)
+	end = func() {
 		slot.Release()
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		delete(f.busy, source)
-	}, nil
+	}
+	if err := slot.Queue(ctx, 1); err != nil {
+		end()
+		return nil, cmp.Or(ctx.Err(), ErrThrottled)
+	}
+	return end, nil
 }
 
 // Download is the answer of a source, until Close.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
@@ -17,10 +16,8 @@ import (
 // that point at themselves or at each other cannot loop.
 const MirrorHeader = "X-Partstore-Mirror"
 
-const (
-	maxAttribute = 2048             // bytes of each header of the source that is stored with the object
-	slotPatience = 10 * time.Second // one web page can miss many objects at once
-)
+// maxAttribute limits each header of the source that is stored with the object, in bytes.
+const maxAttribute = 2048
 
 // Read is an authorized request for the bytes of an object.
 type Read struct {
@@ -112,7 +109,7 @@ func (f *Fetcher) store(ctx context.Context, objects *object.Service, r Read, so
 
 	slot := f.slots.Lease(ctx)
 	defer slot.Release()
-	if err := slot.Wait(ctx, 1, slotPatience); err != nil {
+	if err := slot.Queue(ctx, 1); err != nil {
 		return err
 	}
 	body, err := f.get(ctx, source, http.Header{MirrorHeader: {"1"}}, func() {})

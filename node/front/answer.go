@@ -16,9 +16,10 @@ type Answer struct {
 	Began  time.Time // when it did
 	Sent   int64     // bytes of its body
 
-	ctx    context.Context // of the request
-	method string
-	gone   bool // the client no longer takes it
+	ctx       context.Context // of the request
+	method    string
+	gone      bool // the client no longer takes it
+	delivered bool // all of it was sent while the client was there
 }
 
 // NewAnswer returns the answer to a request, of which nothing is written yet.
@@ -46,7 +47,7 @@ func (a *Answer) Write(p []byte) (int, error) {
 func (a *Answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // Abandoned reports whether nobody waits for the answer any more.
-func (a *Answer) Abandoned() bool { return a.gone || a.ctx.Err() != nil }
+func (a *Answer) Abandoned() bool { return !a.delivered && (a.gone || a.ctx.Err() != nil) }
 
 // Outcome is the status for those who watch.
 func (a *Answer) Outcome() int {

@@ -7,19 +7,9 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/node/shares"
-)
-
-// Bounds of what is read and thrown away after an error, so that a client that
-// sends everything before it listens still hears the answer.
-const (
-	lingerBytes = 64 << 20
-	lingerTime  = 5 * time.Second
-	// smallRest is what net/http throws away by itself.
-	smallRest = 128 << 10
 )
 
 // Errors of a body.
@@ -44,6 +34,8 @@ type Body struct {
 	last      time.Time // when that was
 	room      *shares.Lease
 	timed     time.Time // when the document that is being read began; zero for a payload
+
+	authenticated bool
 }
 
 // NewBody returns the body of a request, which may have so many bytes.
@@ -84,7 +76,7 @@ func (b *Body) Announced() int64 { return b.announced }
 func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.Pool, log *slog.Logger) context.Context {
 	ctx = shares.With(ctx, client, lineOf(ctx, client, log))
 	b.room.Release()
-	b.room = memory.Lease(ctx)
+	b.room, b.authenticated = memory.Lease(ctx), client.User != ""
 	return ctx
 }
 
@@ -92,7 +84,12 @@ func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.P
 func (b *Body) Release() { b.room.Release() }
 
 // Hold waits for memory for so many bytes of what the client sends.
-func (b *Body) Hold(n int64) error { return b.room.Wait(b.r.Context(), n, shares.Patience) }
+func (b *Body) Hold(n int64) error {
+	if !b.timed.IsZero() { // the wait is not the client's time
+		defer func(began time.Time) { b.timed = b.timed.Add(time.Since(began)) }(time.Now())
+	}
+	return b.room.Queue(b.r.Context(), n)
+}
 
 // documentTime is how long a document may take, in addition to its transfer at leastSpeed.
 const documentTime = time.Minute
@@ -140,31 +137,3 @@ func (b *Body) Unwrapped(r io.Reader, limit int64) ([]byte, error) {
 
 // smallBody is the memory that reading a body begins with.
 const smallBody = 2 << 10
-
-// Leave answers a request whose body will not be used. A rest too long for
-// net/http to swallow is read on after the answer, for a while: closing the
-// connection under a client that is still sending would cost it the answer.
-func (b *Body) Leave(w http.ResponseWriter, answer func()) {
-	if !b.lingers() {
-		answer()
-		return
-	}
-	rc := http.NewResponseController(w)
-	if rc.EnableFullDuplex() != nil {
-		answer()
-		return
-	}
-	w.Header().Set("Connection", "close")
-	answer()
-	if rc.Flush() == nil && rc.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
-		_, _ = io.CopyN(io.Discard, b.r.Body, lingerBytes)
-	}
-}
-
-// lingers reports whether the client is still sending a long body. One that
-// waits for "100 Continue" and never got it is not.
-func (b *Body) lingers() bool {
-	waiting := b.read == 0 && strings.EqualFold(b.r.Header.Get("Expect"), "100-continue")
-	small := b.announced >= 0 && b.announced-b.read <= smallRest
-	return b.r.ProtoMajor == 1 && !b.ended && !waiting && !small
-}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -22,6 +23,7 @@ type Avoidance struct {
 	log     *slog.Logger
 
 	poke chan struct{} // asks for a round now
+	slow atomic.Bool   // see AllowSlow
 	due  *time.Timer   // the next round; runs while any store is avoided
 
 	mu     sync.Mutex
@@ -50,6 +52,8 @@ const (
 	trialTimeout = 500 * time.Millisecond
 	// lastTrialTimeout bounds a trial without which a request is refused.
 	lastTrialTimeout = 2 * time.Second
+	// slowTrialTimeout bounds a trial after AllowSlow.
+	slowTrialTimeout = 10 * time.Second
 )
 
 // Add avoids a store.
@@ -88,11 +92,15 @@ func (a *Avoidance) Run(ctx context.Context) error {
 		case <-a.poke:
 			timeout = lastTrialTimeout
 		}
+		if a.slow.Swap(false) {
+			timeout = slowTrialTimeout
+		}
 		a.due.Reset(trialInterval)
 		a.retry(ctx, timeout)
 		a.mu.Lock()
 		if len(a.stores) == 0 {
 			a.due.Stop()
+			a.slow.Store(false)
 		}
 		close(a.round)
 		a.round = make(chan struct{})
@@ -112,6 +120,9 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 	case <-ctx.Done():
 	}
 }
+
+// AllowSlow lets slow stores pass the next trial, because requests cannot do without them.
+func (a *Avoidance) AllowSlow() { a.slow.Store(true) }
 
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	a.mu.Lock()

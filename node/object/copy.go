@@ -197,12 +197,9 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	if err := opened.Unlock(c.SourceKey); err != nil {
 		return metadata.Object{}, err
 	}
-	body, err := opened.Range(ctx, 0, source.Size)
-	if err != nil {
-		return metadata.Object{}, err
-	}
-	defer body.Close()
-	p := Payload{Body: body, Size: source.Size, Key: c.Encryption}
+	p, done := opened.payload(ctx, Span{0, source.Size})
+	defer done()
+	p.Key = c.Encryption
 	// The copy has no parts: one that was of the parts' own has to be computed anyway.
 	if err := p.sum(cmp.Or(c.Checksum, source.Checksum.Algorithm)); err != nil {
 		return metadata.Object{}, err
@@ -236,12 +233,10 @@ func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number 
 	if copied.Length > metadata.MaxPartSize {
 		return metadata.Part{}, copied, Refuse(front.ErrBodyTooLarge, "A part cannot be larger than 5 GiB")
 	}
-	body, err := source.Range(ctx, copied.Offset, copied.Length)
-	if err != nil {
-		return metadata.Part{}, copied, err
-	}
-	defer body.Close()
-	part, err := s.storePart(ctx, u, number, Payload{Body: body, Size: copied.Length, Key: key})
+	p, done := source.payload(ctx, copied)
+	defer done()
+	p.Key = key
+	part, err := s.storePart(ctx, u, number, p)
 	return part, copied, err
 }
 

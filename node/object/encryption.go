@@ -83,7 +83,8 @@ func (s *Service) storeSealed(ctx context.Context, p Payload, l label) (stored, 
 		return stored{}, err
 	}
 	plain := &sealingReader{p: p, cipher: c, digest: p.hash()}
-	sealed := Payload{Body: plain, Sums: plain.digest.Sums, Size: p.Size}
+	sealed := Payload{Body: plain, Sums: plain.digest.Sums, Size: p.Size, source: p.source}
+	sealed.source.Memory += 2 * layout.SealedBlock
 	if p.Size >= 0 {
 		sealed.Size = layout.SealedSize(p.Size)
 	}
@@ -109,10 +110,10 @@ type sealingReader struct {
 	digest digest.Hash // of the payload
 	size   int64       // of the payload, as far as it was read
 
-	plain [layout.SealedBlock + 1]byte // the block to come, and a byte that shows whether it is the last
+	plain []byte // the block to come, and a byte that shows whether it is the last
 	have  int
 	block int64
-	buf   [layout.SealedBlock + layout.SealOverhead]byte
+	buf   []byte
 	out   []byte // sealed, not yet read
 	err   error  // after out
 }
@@ -131,6 +132,9 @@ func (s *sealingReader) Read(b []byte) (int, error) {
 
 // next seals one block.
 func (s *sealingReader) next() {
+	if s.plain == nil { // not before its memory is reserved
+		s.plain, s.buf = make([]byte, layout.SealedBlock+1), make([]byte, layout.SealedBlock+layout.SealOverhead)
+	}
 	for s.have < len(s.plain) && s.err == nil {
 		var n int
 		n, s.err = s.p.Body.Read(s.plain[s.have:])
@@ -153,7 +157,7 @@ func (s *sealingReader) next() {
 	n := min(s.have, layout.SealedBlock)
 	s.out = s.cipher.aead.Seal(s.buf[:0], blockNonce(s.block, last), s.plain[:n], nil)
 	s.block++
-	s.have = copy(s.plain[:], s.plain[n:s.have])
+	s.have = copy(s.plain, s.plain[n:s.have])
 	if !last && s.err != nil {
 		// The end came with the byte that follows: it is a block of its own.
 		s.p.Body, s.err = ended{}, nil
@@ -164,6 +168,9 @@ func (s *sealingReader) next() {
 type ended struct{}
 
 func (ended) Read([]byte) (int, error) { return 0, io.EOF }
+
+// openedBlocks is how many blocks a long read decrypts and sends at a time while memory is ample.
+const openedBlocks = 8
 
 // openSealed returns the payload bytes of a piece of a sealed part, whose stored
 // bytes open gives.
@@ -178,7 +185,7 @@ func openSealed(p piece, open func(piece) (io.ReadCloser, error)) (payload, erro
 	const sealedBlock = layout.SealedBlock + layout.SealOverhead
 	first := p.offset / layout.SealedBlock
 	end := min((p.offset+p.length+layout.SealedBlock-1)/layout.SealedBlock*sealedBlock, p.part.Layout.Size)
-	sealed, err := open(piece{upload: p.upload, part: p.part, offset: first * sealedBlock, length: end - first*sealedBlock})
+	sealed, err := open(piece{upload: p.upload, part: p.part, offset: first * sealedBlock, length: end - first*sealedBlock, run: p.run})
 	if err != nil {
 		return nil, err
 	}
@@ -186,6 +193,11 @@ func openSealed(p piece, open func(piece) (io.ReadCloser, error)) (payload, erro
 		sealed: sealed, cipher: c, block: first, last: (p.part.Size - 1) / layout.SealedBlock,
 		skip: int(p.offset % layout.SealedBlock), length: p.length,
 	}
+	blocks := int64(1)
+	if p.run > 0 && p.length >= 8*openedBlocks*layout.SealedBlock {
+		blocks = openedBlocks
+	}
+	o.buf = make([]byte, blocks*layout.SealedBlock+layout.SealOverhead)
 	// A key that does not fit shows here, while there can still be a status.
 	if o.next(); o.err != nil {
 		return nil, errors.Join(o.err, sealed.Close())
@@ -201,7 +213,7 @@ type openingReader struct {
 	last   int64 // number of the part's last block
 	skip   int   // payload bytes before the first one wanted
 	length int64 // payload bytes still wanted
-	buf    [layout.SealedBlock + layout.SealOverhead]byte
+	buf    []byte
 	out    []byte
 	err    error
 }
@@ -225,24 +237,23 @@ func (o *openingReader) Next() ([]byte, error) {
 	return piece, nil
 }
 
-// next opens one block.
+// next opens as many blocks as the buffer holds. Each one overwrites the tag of the one before.
 func (o *openingReader) next() {
-	n, err := io.ReadFull(o.sealed, o.buf[:])
-	if errors.Is(err, io.ErrUnexpectedEOF) && o.block == o.last {
-		err = nil // the last block may be short
+	filled, end := 0, int(min(int64(o.skip)+o.length, int64(len(o.buf)-layout.SealOverhead)))
+	for ; filled < end; o.block++ {
+		block := o.buf[filled:][:layout.SealedBlock+layout.SealOverhead]
+		n, err := io.ReadFull(o.sealed, block)
+		if err != nil && (err != io.ErrUnexpectedEOF || o.block != o.last) { //nolint:errorlint // only ReadFull's own error means a short last block
+			o.err = fmt.Errorf("block %d of an encrypted part: %w", o.block, err)
+			return
+		}
+		plain, err := o.cipher.aead.Open(block[:0], blockNonce(o.block, o.block == o.last), block[:n], nil)
+		if filled += len(plain); err != nil || len(plain) < layout.SealedBlock && filled < end {
+			o.err = fmt.Errorf("block %d: %w", o.block, errUnsealable)
+			return
+		}
 	}
-	if err != nil {
-		o.err = fmt.Errorf("block %d of an encrypted part: %w", o.block, err)
-		return
-	}
-	plain, err := o.cipher.aead.Open(o.buf[:0], blockNonce(o.block, o.block == o.last), o.buf[:n], nil)
-	if err != nil || len(plain) <= o.skip {
-		o.err = fmt.Errorf("block %d: %w", o.block, errUnsealable)
-		return
-	}
-	o.out = plain[o.skip:]
-	o.out = o.out[:min(int64(len(o.out)), o.length)]
-	o.block, o.skip = o.block+1, 0
+	o.out, o.skip = o.buf[o.skip:end], 0
 }
 
 func (o *openingReader) Close() error { return o.sealed.Close() }

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
 )
 
 // Errors of Extend.
@@ -131,11 +132,12 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 	if o.Size+max(p.Size, 1) > metadata.MaxPartSize {
 		return o, tooLarge
 	}
-	old, err := s.openUnchanged(ctx, o, p.Key)
+	opened, err := s.openUnchanged(ctx, o, p.Key)
 	if err != nil {
 		return o, err
 	}
-	defer old.Close()
+	old, done := opened.payload(ctx, Span{0, o.Size})
+	defer done()
 	tail := &verifyingReader{payload: p, hash: p.hash(), atEnd: func(size int64) error {
 		if o.Size+size > metadata.MaxPartSize {
 			return tooLarge
@@ -143,7 +145,7 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // the commit compares only the ETag
 		return cmp.Or(err, checkUnchanged(o, now))
 	}}
-	whole := Payload{Body: io.MultiReader(old, tail), Size: -1, Key: p.Key}
+	whole := Payload{Body: io.MultiReader(old.Body, tail), Size: -1, Key: p.Key, source: erasure.Origin{Memory: old.source.Memory}}
 	if p.Size >= 0 {
 		whole.Size = o.Size + p.Size
 	}
@@ -153,16 +155,13 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 	return s.putGuarded(ctx, d, metadata.Condition{Kind: metadata.IfETag, ETag: o.ETag}, whole)
 }
 
-// openUnchanged returns the bytes of o if it is still the current object.
-func (s *Service) openUnchanged(ctx context.Context, o metadata.Object, key *CustomerKey) (io.ReadCloser, error) {
+// openUnchanged opens o if it is still the current object.
+func (s *Service) openUnchanged(ctx context.Context, o metadata.Object, key *CustomerKey) (*Reader, error) {
 	opened, err := s.Read(ctx, Target{Bucket: o.Bucket, Key: o.Key, Judge: s.NewJudge(ctx)})
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(checkUnchanged(o, opened.Info()), opened.Unlock(key)); err != nil {
-		return nil, err
-	}
-	return opened.Range(ctx, 0, o.Size)
+	return opened, cmp.Or(checkUnchanged(o, opened.Info()), opened.Unlock(key))
 }
 
 func checkUnchanged(before, now metadata.Object) error {

@@ -55,7 +55,7 @@ func (s *Service) openRun(info metadata.Object, run metadata.PartRun, count int)
 	offset := run.Offset
 	for i, p := range run.Parts {
 		o.starts[i] = offset
-		o.widest = layout.Scheme{Data: max(o.widest.Data, p.Layout.Scheme.Data), Parity: max(o.widest.Parity, p.Layout.Scheme.Parity)}
+		o.widest = wider(o.widest, p.Layout.Scheme)
 		offset += p.Size
 	}
 	return o, nil

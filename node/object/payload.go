@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
 )
 
@@ -31,6 +32,8 @@ type Payload struct {
 	Checksum *metadata.Checksum
 	// Key is the customer's key that the payload is to be encrypted with, or nil.
 	Key *CustomerKey
+
+	source erasure.Origin
 }
 
 // hash returns what computes the digests that are wanted of the payload.

@@ -13,7 +13,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/sealing"
-	"github.com/partstore/partstore/node/shares"
 )
 
 // maxPlacements bounds how often one payload is placed anew because stores
@@ -143,6 +142,9 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 			return part, err
 		}
 	}
+	if !s.cfg.Attempts.Begun() { // the node has just started
+		s.cfg.Recheck(ctx)
+	}
 	if p.Key != nil {
 		part, err = s.storeSealed(ctx, p, l)
 	} else {
@@ -156,20 +158,20 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 
 // storePlain stores the bytes of a payload as they are.
 func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, error) {
+	body := s.cfg.Engine.NewEncoder(p.Body).Hash(p.hash)
+	defer body.Close()
 	// A payload nobody can place, or hold, is refused before its body is asked for.
-	var room *shares.Lease
 	if p.Size != 0 {
 		place, err := s.place(ctx, layout.AttemptID{}, p.Size)
 		if err != nil {
 			return stored{}, err
 		}
-		if room, err = s.cfg.Engine.ReserveWrite(ctx, place.Scheme, p.Size); err != nil {
+		release, err := body.Reserve(ctx, place.Scheme, p.Size, p.source)
+		if err != nil {
 			return stored{}, err
 		}
-		defer room.Release()
+		defer release()
 	}
-	body := s.cfg.Engine.NewEncoder(p.Body).Within(room).Hash(p.hash)
-	defer body.Close()
 	if p.Size < 0 {
 		n, whole, err := body.Peek(layout.SmallPartSize)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -53,18 +54,13 @@ func sameOwner(*label) error { return nil }
 // storeAgain stores a part as a fresh attempt, by what its chunks hold: of a sealed part its
 // sealed form.
 func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
-	l := p.Layout
-	room, err := s.cfg.Engine.ReserveRead(ctx, l.Scheme, l.Size)
-	if err != nil {
-		return p, err
-	}
-	defer room.Release()
-	body, err := s.cfg.Engine.Open(ctx, erasure.Source{
+	l, place := p.Layout, p.place // the readers of chunks may outlast the change of p below
+	chunks := erasure.Source{
 		Scheme: l.Scheme,
 		Size:   l.Size,
 		Last:   (1<<len(l.Slots) - 1) &^ l.Durable,
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			store, err := s.cfg.Holders.Store(p.place.Store(i)) // whoever has the slot now has nothing of it
+			store, err := s.cfg.Holders.Store(place.Store(i)) // whoever has the slot now has nothing of it
 			if err != nil {
 				return nil, err
 			}
@@ -73,12 +69,10 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 		Report: func(i int, err error) {
 			s.logUnreadable(ctx, l.Chunk(i), err)
 		},
-	}, 0, l.Size)
-	if err != nil {
-		return p, err
 	}
-	defer func() { _ = body.Close() }() // what was read is verified
-	again, err := s.storePlain(ctx, Payload{Body: body, Size: l.Size}, p.label)
+	body := &lazyBody{open: func() (io.ReadCloser, error) { return s.cfg.Engine.Open(ctx, chunks, 0, l.Size) }}
+	defer body.close()
+	again, err := s.storePlain(ctx, Payload{Body: body, Size: l.Size, source: erasure.Copy(l.Scheme, l.Size)}, p.label)
 	if err == nil && !p.Sealed() && again.ETag != p.ETag {
 		err = fmt.Errorf("the chunks of %s differ from the uploaded data", l.Attempt)
 	}

@@ -28,6 +28,11 @@ const (
 // It returns only when the first stripe is in hand, so an error here can still become a
 // status. The reader yields exactly those bytes or an error, never a short clean end.
 func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
+	return o.openRange(ctx, offset, length, false)
+}
+
+// openRange is Range. If reserved is set, the caller holds the memory that erasure.Copy asks for.
+func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved bool) (io.ReadCloser, error) {
 	if length == 0 {
 		return http.NoBody, nil
 	}
@@ -38,8 +43,12 @@ func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser
 		return nil, fmt.Errorf("%d bytes at offset %d are outside the parts that were opened", length, offset)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, taken: quickAgain}
-	if err := r.advance(); err != nil {
+	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, taken: quickAgain, widest: o.widest, reserved: reserved}
+	err := r.advance()
+	if r.relocate(err) {
+		err = r.advance()
+	}
+	if err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
@@ -60,9 +69,10 @@ type payload interface {
 // use, one that does not holds the block it is taking and no more, however long: all
 // else is read again when it is wanted. So does one that comes when there is little.
 type rangeReader struct {
-	ctx    context.Context // of the request: bounds every piece
-	cancel context.CancelFunc
-	object *Reader
+	ctx      context.Context // of the request: bounds every piece
+	cancel   context.CancelFunc
+	object   *Reader
+	reserved bool // see openRange
 
 	mu          sync.Mutex // held by who reads, but while the client takes a block
 	offset, end int64      // of the object, not yet handed out
@@ -80,6 +90,10 @@ type rangeReader struct {
 	next        chan opened // nil if nothing is being opened
 	forget      context.CancelFunc
 	forgotten   sync.WaitGroup
+
+	widest      layout.Scheme // of the parts
+	relocated   bool          // part records have changed since the object was opened
+	relocatedAt int64         // the offset at which that last happened
 }
 
 type opened struct {
@@ -90,7 +104,11 @@ type opened struct {
 // plan finds memory for what comes and decides what is read with it: all that is
 // left, or a step.
 func (r *rangeReader) plan() error {
-	engine, scheme, left := r.object.service.cfg.Engine, r.object.widest, r.end-r.offset
+	engine, scheme, left := r.object.service.cfg.Engine, r.widest, r.end-r.offset
+	if r.reserved {
+		r.pieces = r.object.pieces(r.offset, left)
+		return nil
+	}
 	if r.steps && r.roomy {
 		r.pieces = r.step(left)
 		return nil
@@ -117,7 +135,7 @@ func (r *rangeReader) plan() error {
 
 // step is the piece that is read next if it is only a few bytes.
 func (r *rangeReader) step(left int64) []piece {
-	p := r.object.pieces(r.offset, 1)[0]
+	p := r.located(r.object.pieces(r.offset, 1)[0])
 	p.length = min(p.step(), left)
 	return []piece{p}
 }
@@ -156,10 +174,10 @@ func (r *rangeReader) advance() error {
 
 // nextPiece removes the first of the pieces that are not opened yet.
 func (r *rangeReader) nextPiece() piece {
-	p := r.pieces[0]
+	p := r.located(r.pieces[0])
 	r.pieces = r.pieces[1:]
 	if r.wide {
-		p.run = erasure.WideRun(r.object.widest)
+		p.run = erasure.WideRun(r.widest)
 	}
 	return p
 }
@@ -182,7 +200,9 @@ func (r *rangeReader) prefetch() {
 func (r *rangeReader) take() ([]byte, error) {
 	for {
 		if r.now == nil {
-			if err := r.advance(); err != nil {
+			if err := r.advance(); r.relocate(err) {
+				continue
+			} else if err != nil {
 				return nil, err
 			}
 		}
@@ -193,6 +213,9 @@ func (r *rangeReader) take() ([]byte, error) {
 			if err == nil {
 				continue
 			}
+		}
+		if r.relocate(err) {
+			continue
 		}
 		if err != nil {
 			return nil, err
@@ -264,14 +287,12 @@ func writeBlocks(w io.Writer, blocks [][]byte) (int, error) {
 // held is the most memory behind the blocks that the client is taking.
 func (r *rangeReader) held() int64 {
 	if r.wide {
-		return erasure.HeldByBatch(r.object.widest)
+		return erasure.HeldByBatch(r.widest)
 	}
 	return erasure.HeldByPiece
 }
 
-// hand gives the client blocks, and what is not needed for that to others. Who calls
-// Read instead, as a copy does, holds other memory too: if he gave any back he might wait
-// for others like him, and they for him.
+// hand gives the client blocks, and what is not needed for that to others.
 func (r *rangeReader) hand(w io.Writer, blocks [][]byte) (int, error) {
 	if r.steps || r.offset == r.end {
 		r.room.Keep(r.held())

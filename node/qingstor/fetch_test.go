@@ -27,8 +27,9 @@ func fetching(t *testing.T, source http.HandlerFunc) (s *server, f *fetch.Fetche
 	_, port, _ := net.SplitHostPort(host)
 	s = newServer(t)
 	f = fetch.New(fetch.Config{
-		Hosts:  []string{host, "127.0.0.2:" + port, "LocalHost:" + port},
-		Public: func(a netip.Addr) bool { return a == netip.MustParseAddr("127.0.0.1") },
+		QueueTimeout: 100 * time.Millisecond,
+		Hosts:        []string{host, "127.0.0.2:" + port, "LocalHost:" + port},
+		Public:       func(a netip.Addr) bool { return a == netip.MustParseAddr("127.0.0.1") },
 	})
 	s.handler.Fetcher = f
 	return s, f, host

@@ -109,7 +109,7 @@ func NewHandler(cfg Config) http.Handler {
 		cfg.OwnNames = func() []string { return nil }
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newDarkroom()}
+	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newDarkroom(cfg.Memory.Timeout())}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

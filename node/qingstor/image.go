@@ -22,18 +22,15 @@ import (
 // Bounds of image processing. Together they hold what it takes of a node's
 // memory below 1 GiB, whatever pictures are asked for.
 const (
-	maxPictures       = 2        // at a time
-	maxPicturesQueued = 64       // that wait for it
-	maxPictureSource  = 10 << 20 // bytes, as documented
-	maxPicturesSent   = 64 << 20 // bytes of results on their way to clients
+	maxPictures      = 2        // at a time
+	maxPictureSource = 10 << 20 // bytes, as documented
+	maxPicturesSent  = 64 << 20 // bytes of results on their way to clients
 )
 
 var pictureLimits = picture.Limits{Decoded: 128 << 20, Pixels: 16 << 20, Result: 16 << 20}
 
-const (
-	picturePatience = 10 * time.Second // how long a picture waits for its turn
-	pictureTime     = time.Minute      // how long one takes: a JPEG may have scans without end
-)
+// pictureTime is how long one picture may take: a JPEG may have scans without end.
+const pictureTime = time.Minute
 
 // errPicturesBusy reports that others are having pictures processed.
 var errPicturesBusy = errors.New("too many images")
@@ -41,33 +38,24 @@ var errPicturesBusy = errors.New("too many images")
 // darkroom bounds the pictures in work and those on their way, and divides them among
 // clients.
 type darkroom struct {
-	queue *shares.Pool // places
-	work  *shares.Pool // pictures
-	sent  *shares.Pool // bytes
+	work *shares.Pool // pictures
+	sent *shares.Pool // bytes
 
-	patience, longest time.Duration
+	longest time.Duration
 }
 
-func newDarkroom() *darkroom {
-	return &darkroom{
-		queue: shares.New(maxPicturesQueued), work: shares.New(maxPictures), sent: shares.New(maxPicturesSent),
-		patience: picturePatience, longest: pictureTime,
-	}
+func newDarkroom(queueTimeout time.Duration) *darkroom {
+	return &darkroom{work: shares.NewQueue(maxPictures, queueTimeout), sent: shares.NewQueue(maxPicturesSent, queueTimeout), longest: pictureTime}
 }
 
 // enter waits for a turn.
 func (d *darkroom) enter(ctx context.Context) (leave func(), err error) {
-	place := d.queue.Lease(ctx)
-	if !place.Try(1) {
-		return nil, errPicturesBusy
-	}
-	defer place.Release()
 	return d.acquire(ctx, d.work, 1)
 }
 
 func (d *darkroom) acquire(ctx context.Context, of *shares.Pool, n int64) (release func(), err error) {
 	l := of.Lease(ctx)
-	if err := l.Wait(ctx, n, d.patience); errors.Is(err, shares.ErrBusy) {
+	if err := l.Queue(ctx, n); errors.Is(err, shares.ErrBusy) {
 		return nil, errPicturesBusy
 	} else if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -186,11 +187,11 @@ func TestProcessImageStamps(t *testing.T) {
 	s.must(t, open.presigned(testNow.Add(time.Hour)), 200)
 }
 
-// Pictures are processed a few at a time. Others wait, no more than so many.
+// Pictures are processed a few at a time. Others wait.
 func TestPicturesWait(t *testing.T) {
 	s := pictureServer(t)
-	d := s.handler.pictures
-	d.patience = time.Hour
+	d := newDarkroom(time.Hour)
+	s.handler.pictures = d
 	others := shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)
 	inWork := d.work.Lease(others)
 	inWork.Try(maxPictures)
@@ -199,9 +200,9 @@ func TestPicturesWait(t *testing.T) {
 		a, _ := s.exchange(processing("info").with(func(r *request) { r.header = []string{"Connection: close"} }).text(), "GET")
 		status <- a.status
 	}()
-	waiting := func(want int64) {
+	waiting := func(want int) {
 		t.Helper()
-		testwait.Until(t, fmt.Sprint(want, " pictures wait"), func() bool { return maxPicturesQueued-d.queue.Free() == want })
+		testwait.Until(t, fmt.Sprint(want, " pictures wait"), func() bool { return d.work.Waiting() == want })
 	}
 	waiting(1)
 	conn, err := net.Dial("tcp", s.addr)
@@ -214,10 +215,6 @@ func TestPicturesWait(t *testing.T) {
 	waiting(2)
 	conn.Close()
 	waiting(1) // who has left does not
-	queued := d.queue.Lease(others)
-	queued.Try(maxPicturesQueued - 1)
-	s.refuses(t, processing("info"), 503, "service_unavailable")
-	queued.Release()
 	select {
 	case got := <-status:
 		t.Fatalf("a picture that had to wait is answered %d", got)
@@ -227,7 +224,7 @@ func TestPicturesWait(t *testing.T) {
 	if got := <-status; got != 200 {
 		t.Errorf("after it has waited a picture is answered %d", got)
 	}
-	if d.queue.Free() != maxPicturesQueued || d.work.Free() != maxPictures || d.sent.Free() != maxPicturesSent {
+	if d.work.Waiting() > 0 || d.work.Free() != maxPictures || d.sent.Free() != maxPicturesSent {
 		t.Error("something is not given back")
 	}
 }
@@ -246,9 +243,30 @@ func TestPicturesTakeAMinute(t *testing.T) {
 	}
 }
 
+const picturePatience = 10 * time.Second
+
+func TestAnyNumberOfPicturesIsProcessed(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		d := newDarkroom(picturePatience)
+		var pictures sync.WaitGroup
+		for range 200 {
+			pictures.Go(func() {
+				leave, err := d.enter(t.Context())
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				time.Sleep(time.Second)
+				leave()
+			})
+		}
+		pictures.Wait()
+	})
+}
+
 func TestPicturePatience(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		d := newDarkroom()
+		d := newDarkroom(picturePatience)
 		for range maxPictures {
 			if _, err := d.enter(t.Context()); err != nil {
 				t.Fatal(err)
@@ -269,11 +287,11 @@ func TestPicturePatience(t *testing.T) {
 // A client that does not take its pictures, and asks for ever more, costs others no turn.
 func TestPicturesAreShared(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		d := newDarkroom()
+		d := newDarkroom(picturePatience)
 		client := func(host byte) context.Context {
 			return shares.With(t.Context(), shares.Client{Address: netip.AddrFrom4([4]byte{192, 0, 2, host})}, nil)
 		}
-		for range maxPicturesQueued {
+		for range 64 {
 			go func() { _, _ = d.enter(client(1)) }()
 			go func() { _, _ = d.acquire(client(1), d.sent, int64(pictureLimits.Result)) }()
 		}
@@ -289,10 +307,6 @@ func TestPicturesAreShared(t *testing.T) {
 		synctest.Wait()
 		if first := len(served); first > 0 {
 			t.Error("more pictures are in work than may be")
-		}
-		d.queue.Lease(client(3)).Try(1)
-		if d.queue.Free() == 0 {
-			t.Error("a greedy client has all places")
 		}
 		<-served
 	})

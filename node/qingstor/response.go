@@ -65,25 +65,21 @@ func (c *call) answerError(row errorRow, err error) {
 
 // ServeStarting answers clients of a node that has not found its cluster yet:
 // it cannot know anything, so it admits just that.
-func ServeStarting(w http.ResponseWriter, _ *http.Request) {
+func ServeStarting(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Retry-After", "1")
-	turnAway(w, http.StatusServiceUnavailable, "service_unavailable", "The node is starting.")
+	turnAway(w, r, http.StatusServiceUnavailable, "service_unavailable", "The node is starting.")
 }
 
 // ServeUnencrypted answers a plain request that should have come by TLS.
-func ServeUnencrypted(w http.ResponseWriter, _ *http.Request) {
-	turnAway(w, http.StatusBadRequest, "invalid_request", front.TLSRequired)
+func ServeUnencrypted(w http.ResponseWriter, r *http.Request) {
+	turnAway(w, r, http.StatusBadRequest, "invalid_request", front.TLSRequired)
 }
 
 // turnAway answers a request that no handler has seen, and ends its connection.
-func turnAway(w http.ResponseWriter, status int, code, message string) {
-	w.Header().Set("Content-Type", "application/json")
+func turnAway(w http.ResponseWriter, r *http.Request, status int, code, message string) {
 	w.Header().Set("Connection", "close")
-	w.WriteHeader(status)
-	// A client that is gone does not read its answer.
-	_ = json.NewEncoder(w).Encode(map[string]string{
-		"code": code, "message": message, "request_id": "", "url": "",
-	})
+	text, _ := json.Marshal(map[string]string{"code": code, "message": message, "request_id": "", "url": ""}) // strings never fail
+	front.NewBody(r, 0).Leave(w, func() { _ = dialect.Document(w, status, "application/json", text) })
 }
 
 func jsonTime(t time.Time) string { return t.UTC().Format(timeMillis) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -84,16 +85,14 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from origin
 		return 0, err
 	}
 	defer w.cfg.Pacer.leave()
-	read, err := w.cfg.Engine.ReserveRead(ctx, from.Scheme, from.Size)
+	var source struct{ io.Reader } // opened once its memory is reserved
+	body := w.cfg.Engine.NewEncoder(&source)
+	defer body.Close()
+	release, err := body.Reserve(ctx, wide.Scheme, wide.Size, erasure.Copy(from.Scheme, from.Size))
 	if err != nil {
 		return 0, err
 	}
-	defer read.Release()
-	written, err := w.cfg.Engine.ReserveWrite(ctx, wide.Scheme, wide.Size)
-	if err != nil {
-		return 0, err
-	}
-	defer written.Release()
+	defer release()
 	label, err := from.label(ctx)
 	if err == nil {
 		label, err = w.cfg.Relabel(label, wide)
@@ -106,8 +105,7 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from origin
 		return 0, err
 	}
 	defer func() { _ = r.Close() }() // what was read is verified; nothing else can be lost
-	body := w.cfg.Engine.NewEncoder(r).Within(written)
-	defer body.Close()
+	source.Reader = r
 	chunks, err := body.Write(ctx, w.sink(wide, label))
 	if err != nil {
 		return 0, err

@@ -45,7 +45,8 @@ type call struct {
 	acl       *sentACL // of PutBucketAcl or PutObjectAcl, once it is read
 	publishes bool     // the object that is written gets the ACL public-read
 
-	streams bool // the response is an event stream, and has begun
+	streams   bool // the response is an event stream, and has begun
+	keptAlive bool // the response has begun before its result is known
 
 	lock *sentLock // of PutObjectRetention or PutObjectLegalHold, once it is read
 }

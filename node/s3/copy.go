@@ -3,10 +3,12 @@ package s3
 import (
 	"context"
 	"encoding/xml"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -83,9 +85,11 @@ func (c *call) copyObject(ctx context.Context) error {
 	wanted.SourceByID = version != ""
 	wanted.ShareAnySize = c.console != nil // S3 clients expect Amazon's limit
 	var sourceVersion metadata.VersionID
+	var early atomic.Pointer[http.Header] // what is known once the source is
 	wanted.Source = func(ctx context.Context) (metadata.Object, error) {
 		o, bucket, err := findSource(ctx, c, c.Objects.Stat)
 		sourceVersion = shownVersion(bucket, o)
+		early.Store(new(earlyCopyHeaders(wanted, o, sourceVersion)))
 		if err == nil && wanted.Tags == nil {
 			err = c.authoriseKeptTags(ctx, o)
 		}
@@ -101,7 +105,15 @@ func (c *call) copyObject(ctx context.Context) error {
 		}
 		return o, sourceHolds(c.r.Header, o)
 	}
-	o, err := c.Objects.Copy(ctx, wanted)
+	silent := 1
+	if c.bucket.Versioning != metadata.Unversioned {
+		silent = versionedIntervals
+	}
+	var o metadata.Object
+	err = c.keepAlive(ctx, silent, func(h http.Header) { maps.Copy(h, orZero(early.Load())) }, func(ctx context.Context) (err error) {
+		o, err = c.Objects.Copy(ctx, wanted)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -110,6 +122,17 @@ func (c *call) copyObject(ctx context.Context) error {
 	c.tellVersion(o)
 	setVersion(c.w.Header(), sourceVersionHeader, sourceVersion)
 	return c.copied("CopyObjectResult", o.ETag, o.Modified, sumOfObject(o))
+}
+
+// earlyCopyHeaders returns the response headers that are known before a copy has been made.
+func earlyCopyHeaders(wanted object.Copy, source metadata.Object, version metadata.VersionID) http.Header {
+	h := http.Header{}
+	if wanted.Encryption == nil && (wanted.Encrypt || len(source.DataKey) > 0) {
+		h.Set(encryption, object.KeyAlgorithm)
+	}
+	tellKey(h, wanted.Encryption.MD5())
+	setVersion(h, sourceVersionHeader, version)
+	return h
 }
 
 // changesNothing reports whether a request copies an object to itself as it is.
@@ -144,12 +167,19 @@ func (c *call) copyPart(ctx context.Context) error {
 	if err := checkCopyRange(wanted, info.Size); err != nil {
 		return err
 	}
-	part, _, err := c.Objects.UploadPartCopy(ctx, u, number, source, wanted, key)
+	headers := func(h http.Header) {
+		tellKey(h, key.MD5())
+		setVersion(h, sourceVersionHeader, shownVersion(bucket, info))
+	}
+	var part metadata.Part
+	err = c.keepAlive(ctx, 1, headers, func(ctx context.Context) (err error) {
+		part, _, err = c.Objects.UploadPartCopy(ctx, u, number, source, wanted, key)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	tellKey(c.w.Header(), key.MD5())
-	setVersion(c.w.Header(), sourceVersionHeader, shownVersion(bucket, info))
+	headers(c.w.Header())
 	return c.copied("CopyPartResult", hexETag(part.ETag), part.Modified, sumOf(part.Checksum))
 }
 

@@ -166,7 +166,7 @@ func turnAway(w http.ResponseWriter, r *http.Request, status int, code signature
 	introduce(w.Header(), id)
 	w.Header().Set("Connection", "close")
 	path, _ := front.SplitTarget(r.RequestURI)
-	_ = writeXML(w, status, errorAnswer{
-		Code: code, Message: message, Resource: path, RequestID: id, HostID: id,
+	front.NewBody(r, 0).Leave(w, func() {
+		_ = writeXML(w, status, errorAnswer{Code: code, Message: message, Resource: path, RequestID: id, HostID: id})
 	})
 }

@@ -22,6 +22,9 @@ func (c *call) empty(status int) error { return dialect.Empty(c.w, status, nil) 
 
 // xml answers 200 with a document.
 func (c *call) xml(v any) error {
+	if c.keptAlive {
+		return c.finishKeptAlive(v)
+	}
 	text, err := encodeXML(v)
 	if err == nil {
 		err = dialect.HoldResponse(c.r, c.body.Body, cap(text))
@@ -72,7 +75,7 @@ type detail struct {
 // Refuse implements dialect.Call.
 func (c *call) Refuse(err error) dialect.Refusal {
 	row := rowOf(err)
-	return dialect.Refusal{Status: row.status, Code: string(row.code), Answer: func() { c.answerError(err, row) }}
+	return dialect.Refusal{Status: row.status, Code: string(row.code), Answer: func() { c.answerError(err, row) }, InBody: c.keptAlive}
 }
 
 func (c *call) answerError(err error, row errorRow) {
@@ -90,6 +93,10 @@ func (c *call) answerError(err error, row errorRow) {
 	}
 	for _, d := range more {
 		answer.Details = append(answer.Details, detail{xml.Name{Local: d.Name}, d.Value})
+	}
+	if c.keptAlive {
+		_ = c.finishKeptAlive(answer) // front.Answer records a failure
+		return
 	}
 	_ = writeXML(c.w, row.status, answer)
 }

@@ -23,6 +23,28 @@ type Client struct {
 	Address netip.Addr // none for the node itself
 }
 
+// Use is what a lease is for. Each use of a client has its own share and its own place in the queue.
+// So a download does not wait behind the client's uploads, and the form of a request cannot take
+// the memory that its upload waits for.
+type Use uint8
+
+// The uses.
+const (
+	General Use = iota
+	Reading
+	Writing
+	uses
+)
+
+// account is a client in one use.
+type account struct {
+	Client
+	use Use
+}
+
+func (a account) user() account    { return account{Client{User: a.User}, a.use} }
+func (a account) address() account { return account{Client{Address: a.Address}, a.use} }
+
 // Line is how a client is connected. It decides how long the client holds what it has.
 type Line interface {
 	// Slow reports whether the node waits for a client that is slower than one may be
@@ -48,6 +70,12 @@ func With(ctx context.Context, c Client, line Line) context.Context {
 	return context.WithValue(ctx, partyKey{}, party{c, line})
 }
 
+// WithoutLine returns a context for leases whose client is never cut off.
+func WithoutLine(ctx context.Context) context.Context {
+	who, _ := ctx.Value(partyKey{}).(party)
+	return context.WithValue(ctx, partyKey{}, party{client: who.client})
+}
+
 // Pool is so much of something, in whatever unit. It is safe for concurrent use.
 //
 // Everybody may have of the first three quarters what is free. Who has a quarter of what
@@ -57,32 +85,49 @@ func With(ctx context.Context, c Client, line Line) context.Context {
 // him: one who wants much does not starve. If nothing comes back, those are cut off
 // whose lines are slow and who hold as much or more, the greediest first, and no more of
 // them than it takes.
+//
+// Leases that grow could wait for each other forever. So they go before their client's new leases, and
+// one of them at a time may use the last quarter.
 type Pool struct {
-	total int64
+	total   int64
+	timeout time.Duration // see Lease.Queue
 
 	mu        sync.Mutex
 	free      int64
-	users     map[string]int64 // what each holds
-	addresses map[netip.Addr]int64
-	waiting   map[Client][]*wait // in the order they came
-	came      int64              // how many ever waited
-	lines     map[*Lease]bool    // leases with a line, and something; true once it is cut
-	relieving bool               // a timer will call relieve
+	users     map[account]int64 // what each holds
+	addresses map[account]int64
+	waiting   map[account][]*wait // in the order they are served
+	growing   *Lease              // the one that may use the last quarter, or nil
+	moved     [uses]time.Time     // when a lease that waited was last served
+	totals    QueueStats          // without Longest
+	came      int64               // how many ever waited
+	lines     map[*Lease]bool     // leases with a line, and something; true once it is cut
+	relieving bool                // a timer will call relieve
 }
 
 // wait is somebody who waits. The fields are guarded by the pool's lock.
 type wait struct {
-	lease  *Lease
-	n      int64
-	number int64
-	since  time.Time
-	served chan struct{}
+	lease   *Lease
+	n       int64
+	number  int64
+	since   time.Time
+	served  chan struct{}
+	granted bool
 }
 
 // New returns a Pool of which all is free.
 func New(total int64) *Pool {
-	return &Pool{total: total, free: total, users: map[string]int64{}, addresses: map[netip.Addr]int64{}, waiting: map[Client][]*wait{}, lines: map[*Lease]bool{}}
+	return &Pool{
+		total: total, timeout: Patience, free: total,
+		users: map[account]int64{}, addresses: map[account]int64{}, waiting: map[account][]*wait{}, lines: map[*Lease]bool{},
+	}
 }
+
+// Timeout is how long the queue may stand still.
+func (p *Pool) Timeout() time.Duration { return p.timeout }
+
+// Total is the size of the pool.
+func (p *Pool) Total() int64 { return p.total }
 
 // Free is how much nobody has.
 func (p *Pool) Free() int64 {
@@ -94,20 +139,28 @@ func (p *Pool) Free() int64 {
 // Ample reports whether half is free: then nobody need give back what helps him.
 func (p *Pool) Ample() bool { return p.Free() >= p.total/2 }
 
-func (p *Pool) holds(c Client) int64 { return min(p.users[c.User], p.addresses[c.Address]) }
+func (p *Pool) holds(c account) int64 { return min(p.users[c.user()], p.addresses[c.address()]) }
 
 // allows reports whether a client may have n more now.
-func (p *Pool) allows(c Client, n int64) bool {
+func (p *Pool) allows(c account, n int64) bool {
 	held := p.holds(c)
 	return n <= p.free && (held == 0 || p.free-n >= p.total/4 || held+n <= p.free/4)
+}
+
+// admits is allows, but keeps the last eighth from leases that grow, for the one that nextGrowing picks.
+func (p *Pool) admits(l *Lease, n int64) bool {
+	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8)
 }
 
 // move gives a lease n more, or takes it back if n is negative.
 func (p *Pool) move(l *Lease, n int64) {
 	l.held += n
 	p.free -= n
-	add(p.users, l.client.User, n)
-	add(p.addresses, l.client.Address, n)
+	add(p.users, l.client.user(), n)
+	add(p.addresses, l.client.address(), n)
+	if l.held == 0 && p.growing == l {
+		p.growing = nil
+	}
 	if l.held == 0 {
 		delete(p.lines, l)
 	} else if l.line != nil && l.held == n { // the first
@@ -121,17 +174,54 @@ func add[K comparable](m map[K]int64, k K, n int64) {
 	}
 }
 
+// enqueue adds a lease to the queue, and serves it if its client holds less than those that wait.
+func (p *Pool) enqueue(l *Lease, n int64) *wait {
+	p.came++
+	w := &wait{lease: l, n: n, number: p.came, since: time.Now(), served: make(chan struct{})}
+	queue := p.waiting[l.client]
+	at := len(queue)
+	if l == p.growing {
+		at = 0
+	} else if l.held > 0 {
+		for at > 0 && queue[at-1].lease.held == 0 {
+			at--
+		}
+	}
+	p.waiting[l.client] = slices.Insert(queue, at, w)
+	p.totals.Waiting++
+	p.serve()
+	p.relieveLater()
+	return w
+}
+
 // serve gives those who wait what they may have.
 func (p *Pool) serve() {
 	for len(p.waiting) > 0 {
 		w := p.first()
-		if !p.allows(w.lease.client, w.n) {
-			return
+		if !p.admits(w.lease, w.n) {
+			if w = p.nextGrowing(); w == nil {
+				return
+			}
+			p.growing = w.lease
 		}
 		p.move(w.lease, w.n)
 		p.leave(w)
+		w.granted, p.moved[w.lease.client.use] = true, time.Now()
 		close(w.served)
 	}
+}
+
+// nextGrowing returns the wait that may use the last quarter now, or nil. Only a lease that stays
+// small may, so that other clients keep most of it.
+func (p *Pool) nextGrowing() (next *wait) {
+	for _, queue := range p.waiting {
+		w := queue[0]
+		l := w.lease
+		if l.held > 0 && l.held+w.n <= p.total/8 && w.n <= p.free && (p.growing == nil || p.growing == l) && (next == nil || w.number < next.number) {
+			next = w
+		}
+	}
+	return next
 }
 
 // first is who is to be served next.
@@ -147,6 +237,7 @@ func (p *Pool) first() (first *wait) {
 }
 
 func (p *Pool) leave(w *wait) {
+	p.totals.Waiting--
 	client := w.lease.client
 	queue := p.waiting[client]
 	for i := range queue {
@@ -187,10 +278,15 @@ func (p *Pool) relieve() {
 	}
 }
 
+// standstill is for how long the queue has not moved during a wait.
+func (p *Pool) standstill(w *wait) time.Duration {
+	return min(time.Since(w.since), time.Since(p.moved[w.lease.client.use]))
+}
+
 // slowLines picks whom to cut off for the next one in line.
 func (p *Pool) slowLines() (lines []Line) {
 	w := p.first()
-	if w == nil || time.Since(w.since) < stuckAfter {
+	if w == nil || p.standstill(w) < stuckAfter {
 		return nil
 	}
 	var slow []*Lease
@@ -199,6 +295,7 @@ func (p *Pool) slowLines() (lines []Line) {
 		switch {
 		case cut:
 			coming += l.held
+		case l.client == w.lease.client && p.standstill(w) < p.timeout/ownShare:
 		case l != w.lease && p.holds(l.client) >= p.holds(w.lease.client) && l.line.Slow():
 			slow = append(slow, l)
 		}

@@ -218,7 +218,7 @@ func TestNothingIsLost(t *testing.T) {
 			if p.free < 0 || sum != p.free {
 				t.Fatalf("%d are free, users have %v, addresses %v", p.free, p.users, p.addresses)
 			}
-			if w := p.first(); w != nil && p.allows(w.lease.client, w.n) {
+			if w := p.first(); w != nil && p.admits(w.lease, w.n) {
 				t.Fatalf("one waits for %d while %d are free", w.n, p.free)
 			}
 			p.mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/node"
@@ -13,7 +14,7 @@ import (
 // TestFullMemoryIsAnswered503 lets one client hold all the memory a node has for
 // payloads: others are told to come back, and are served once it has gone.
 func TestFullMemoryIsAnswered503(t *testing.T) {
-	c := start(t, func(cfg *node.Config) { cfg.PayloadMemory = 1 })
+	c := start(t, func(cfg *node.Config) { cfg.PayloadMemory, cfg.QueueTimeout = 1, time.Second })
 	client := c.Client(1)
 	id, err := client.Initiate(t.Context(), bucket, "key")
 	c.Must(err, "initiate")

@@ -201,10 +201,11 @@ function answerTimes(name, {requests, p50, p99, p99_by_minute: minutes}) {
     peak > 0 && [graphic('chart busy', minutes.length, minutes.map(column)), el('p.aside', `p99 over the last hour, peak ${latency(peak)}`)]);
 }
 
-function answers({answers: {reads, writes, failed, minutes}, throughput}) {
+function answers({answers: {reads, writes, failed, minutes}, throughput, status: {queue}}) {
   return el('ul.rows',
     el('li', pair('Throughput', [el('strong', `${size(throughput.bytes_in)}/s`), ' in · ', el('strong', `${size(throughput.bytes_out)}/s`), ' out'])),
     answerTimes('Reads', reads), answerTimes('Writes', writes),
+    queue?.waiting > 0 && el('li', pair('Queued requests', [el('strong', number(queue.waiting)), `, for up to ${latency(queue.longest_seconds)}`])),
     el('li', `Last ${minutes} min: ${number(reads.requests + writes.requests)} served, `, el(failed ? 'strong.bad' : 'span', `${number(failed)} failed`)));
 }
 

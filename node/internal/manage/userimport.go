@@ -3,7 +3,6 @@ package manage
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/minioiam"
@@ -14,7 +13,7 @@ func (o *Operator) ImportUsersEndpoint() admin.Binding {
 	return admin.ImportUsers.Handle(func(ctx context.Context, q admin.UserImport) (admin.ImportedUsers, error) {
 		lease := o.Memory.Lease(ctx)
 		defer lease.Release()
-		if err := lease.Wait(ctx, minioiam.Memory(q.Archive), 10*time.Second); err != nil {
+		if err := lease.Queue(ctx, minioiam.Memory(q.Archive)); err != nil {
 			return admin.ImportedUsers{}, fmt.Errorf("%w: no memory is free for the archive; try again: %w", admin.ErrUnavailable, err)
 		}
 		result, err := minioiam.Import(ctx, o.IAM, q)

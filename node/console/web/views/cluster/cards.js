@@ -16,6 +16,9 @@ export function spaceMeter(label, space) {
   return meter(label, share, share >= 0.9 ? 'bad' : share >= 0.8 ? 'warn' : 'info');
 }
 
+const queueNote = ({waiting, longest_seconds: seconds, refused}) =>
+  (waiting > 0 ? `For up to ${seconds.toFixed(1)} s` : 'Nothing is waiting') + (refused > 0 ? `, ${number(refused)} refused` : '');
+
 export function headline({stored, status, space, nodes}) {
   const usable = status.usable ?? space; // usable is absent while the cluster forms
   const active = nodes.filter(node => node.state !== 'retired');
@@ -27,6 +30,7 @@ export function headline({stored, status, space, nodes}) {
     stored ? stat('Data stored', size(stored.bytes + stored.noncurrent_bytes), el('p.hint', 'Before redundancy')) : unknown('Data stored'),
     stat('Usable capacity', size(usable.capacity_bytes), el('p.hint', `${size(usable.free_bytes)} free`)),
     stat('Nodes up', `${up(active)} of ${number(active.length)}`, el('p.hint', `${up(drives)} of ${count(drives.length, 'drive')} up`)),
+    status.queue && stat('Queued requests', number(status.queue.waiting), el('p.hint', queueNote(status.queue))),
   ];
 }
 
