@@ -31,7 +31,7 @@ Workloads:
   range           download random ranges of --range-size from such objects
   initiate-abort  start multipart uploads and abort them immediately
   list-parts      list all parts of one upload with --parts parts
-  backup, registry, logs, lake, or a FILE
+  backup, registry, logs, lake, crowd, or a FILE
                   run a mix of operations on shared keys; "partload mix logs"
                   prints one. Combine mixes with weights: backup:1,logs:20
 
@@ -125,7 +125,7 @@ func newMix(e env) *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			file, err := mix.Named(args[0])
 			if err != nil {
-				return fmt.Errorf("%w: unknown mix %q; use backup, registry, logs or lake", errUsage, args[0])
+				return fmt.Errorf("%w: unknown mix %q; use backup, registry, logs, lake or crowd", errUsage, args[0])
 			}
 			_, err = e.out.Write(file)
 			return err

@@ -58,7 +58,7 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	f.StringVar(&o.only, "only", "", "run only the rows whose name or table heading contains `text`")
 	f.BoolVar(&o.summary, "summary", false, "run only the README's rows and the spinning drive")
 	f.Float64Var(&o.maxGB, "max-gb", 60, "most `GB` of payload and parity to write to all stores together")
-	f.BoolVar(&o.tls, "tls", false, "mutual TLS between the nodes in all rows")
+	f.BoolVar(&o.tls, "tls", true, "mutual TLS between the nodes in all rows, as on separate hosts")
 	f.StringVar(&o.report, "report", "", "write the results section of this Markdown `file`")
 	f.StringVar(&o.setting, "setting", "", "measure only what this `NAME=VALUE` of partd costs, as a ratio to the default")
 	f.BoolVar(&o.partload, "partload", false, "run the partload matrix and Go's benchmarks instead of the S3 rows")
@@ -74,6 +74,9 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
+	chosen := false
+	f.Visit(func(set *flag.Flag) { chosen = chosen || set.Name == "tls" })
+	o.tls = o.tls && (chosen || !o.partload) // that matrix has its own rows with TLS
 	o.single.name, o.spinning.name = o.other.name, o.other.name
 	switch {
 	case f.NArg() > 0:

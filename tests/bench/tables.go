@@ -39,7 +39,7 @@ func (c comparison) markdown() string {
 	}
 	fmt.Fprintf(&b, "- **Method:** medians of %d rounds. A turn lasts %s, unless a note below its table says otherwise.\n", o.repeats, o.duration)
 	if o.tls {
-		b.WriteString("  All rows use TLS between Partstore's nodes.\n")
+		b.WriteString("  Partstore's nodes use TLS among themselves, which is their default on separate hosts.\n")
 	}
 	for _, t := range c.tables {
 		head := t.head()

@@ -175,7 +175,7 @@ func plan(o options) ([]section, error) {
 		{title: "Signatures, TLS and failures on six nodes", nodes: nodes, own: true, workloads: ownWorkloads()},
 	} {
 		s.workloads = slices.DeleteFunc(s.workloads, func(w workload) bool {
-			return o.summary && !w.summary && !s.spinning || !strings.Contains(s.title+": "+w.String(), o.only)
+			return o.summary && !w.summary && !s.spinning || o.tls && w.tls || !strings.Contains(s.title+": "+w.String(), o.only)
 		})
 		if len(s.workloads) > 0 {
 			sections = append(sections, s)
