@@ -14,6 +14,8 @@ func (n *Node) drain() {
 	n.log.Info("shutting down; finishing requests in progress")
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.DrainTimeout) // Run's context is over
 	defer cancel()
+	// Requests that are still queued near the end get an error response instead of a closed connection.
+	defer time.AfterFunc(n.cfg.DrainTimeout*4/5, n.engine.CloseQueues).Stop()
 	transfer, done := context.WithTimeout(ctx, handOverTimeout)
 	if err := n.registry.TransferLeadership(transfer); err != nil {
 		n.log.Info("cannot transfer leadership before shutdown", "err", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/shares"
 )
 
 // This file keeps a request within its permissions and its memory for as long as it is open.
@@ -36,12 +37,25 @@ func GuardWrites(ctx context.Context, j *object.Judge, reauthorize func(context.
 	return object.WithCommitCheck(ctx, reauthorize)
 }
 
+// listingMemory is for building a page of 1,000 typical entries.
+const listingMemory = 1 << 20
+
+// ReserveListing waits for memory before a listing is built, or each request in the queue would hold a
+// page. It does nothing for other actions.
+func ReserveListing(ctx context.Context, action object.Action, body *front.Body, memory *shares.Pool) error {
+	if action != object.ListObjects && action != object.ListVersions && action != object.ListUploads && action != object.ListParts {
+		return nil
+	}
+	return body.Reserve(ctx, memory, listingMemory)
+}
+
 // freeResponse is the size of a response document that does not count against the memory budget.
 const freeResponse = 32 << 10
 
 // HoldResponse takes memory for the response to a read, which a client can leave unread. The
 // response to a write is covered by its request: it must not fail once the write is done.
 func HoldResponse(r *http.Request, body *front.Body, size int) error {
+	defer body.Unreserve()
 	if size <= freeResponse || r.Method != http.MethodGet {
 		return nil
 	}

@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -42,6 +43,8 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 		enc.turn.end()
 		if err = enc.room.Queue(ctx, need); err == nil {
 			err = enc.turn.take(ctx)
+		} else {
+			err = fmt.Errorf("reserve bytes of payload_memory: %w", err)
 		}
 	}
 	if err != nil {

@@ -131,3 +131,9 @@ func (t *turn) read(body io.Reader, buf []byte) (n int, fast bool, err error) {
 
 // TurnStats describes the queue of the writes that wait for a turn.
 func (e *Engine) TurnStats() shares.QueueStats { return e.turns.Stats() }
+
+// CloseQueues fails the streams that wait for memory or for a turn, now and later.
+func (e *Engine) CloseQueues() {
+	e.memory.CloseQueue()
+	e.turns.CloseQueue()
+}

@@ -68,7 +68,7 @@ func TestSlowSendersHoldAStripeAndNoTurn(t *testing.T) {
 			all.Go(func() { writeReserved(t, e, mustParse(t, "4+2"), &pacedBody{left: 1 << 20, pause: time.Minute}, 0) })
 		}
 		time.Sleep(150 * time.Second)
-		if held := memory.Total() - memory.Free(); held != senders*480<<10 || e.turns.Free() != e.turns.Total() {
+		if held := memory.Total() - memory.Free(); held != senders*352<<10 || e.turns.Free() != e.turns.Total() {
 			t.Errorf("each sender holds %d KiB, and %d bytes of turns are taken", held/senders>>10, e.turns.Total()-e.turns.Free())
 		}
 		if all.Wait(); memory.Free() != memory.Total() {

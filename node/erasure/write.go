@@ -161,7 +161,8 @@ func (enc *Encoder) readOn(w *write, buf []byte) (n int, fast bool, err error) {
 		if err := w.chunks.await(w.ctx, w.chunks.quorumDone); err != nil {
 			return 0, false, err
 		}
-		kept := len(enc.start) + w.scheme.Total()*layout.BlockSize // see writeMemory
+		// See writeMemory. The stripe's parity exists only while it is being written, like a drive's buffer.
+		kept := len(enc.start) + (w.scheme.Total()+shapeOf(w.scheme, 1).parity)*layout.BlockSize
 		enc.Close()
 		enc.room.Return(int64(kept))
 	}

@@ -335,7 +335,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 		}
 		client.Write([]byte{0})
 		synctest.Wait()
-		if got, want := all-memory.Free(), stripes*stripe+6*idleChunk; got != want {
+		if got, want := all-memory.Free(), stripes*stripe-2*layout.BlockSize+6*idleChunk; got != want {
 			t.Errorf("a write whose client sends nothing holds %d bytes, want %d", got, want)
 		}
 		if most.Load() > (inFlight*stripes+3)*stripe {

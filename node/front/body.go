@@ -36,6 +36,7 @@ type Body struct {
 	timed     time.Time // when the document that is being read began; zero for a payload
 
 	authenticated bool
+	reserved      int64 // see Reserve
 }
 
 // NewBody returns the body of a request, which may have so many bytes.
@@ -85,10 +86,28 @@ func (b *Body) Release() { b.room.Release() }
 
 // Hold waits for memory for so many bytes of what the client sends.
 func (b *Body) Hold(n int64) error {
+	covered := min(n, b.reserved)
+	if b.reserved, n = b.reserved-covered, n-covered; n == 0 {
+		return nil
+	}
 	if !b.timed.IsZero() { // the wait is not the client's time
 		defer func(began time.Time) { b.timed = b.timed.Add(time.Since(began)) }(time.Now())
 	}
 	return b.room.Queue(b.r.Context(), n)
+}
+
+// Reserve waits for n bytes for the response to a request without a body. Hold uses them first, and
+// Unreserve returns the rest.
+func (b *Body) Reserve(ctx context.Context, memory *shares.Pool, n int64) error {
+	b.room.Release()
+	b.room, b.reserved = memory.LeaseFor(ctx, shares.Reading), min(n, memory.Total())
+	return b.room.Queue(ctx, n)
+}
+
+// Unreserve returns what is left of Reserve.
+func (b *Body) Unreserve() {
+	b.room.Return(b.reserved)
+	b.reserved = 0
 }
 
 // documentTime is how long a document may take, in addition to its transfer at leastSpeed.

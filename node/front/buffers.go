@@ -4,7 +4,7 @@ import (
 	"io"
 	"net"
 
-	"github.com/partstore/partstore/node/internal/tlsbatch"
+	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
 // net/http has no vectored write, but it passes the argument of a response's ReadFrom on to the

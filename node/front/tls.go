@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/node/internal/tlsbatch"
+	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
 // handshakeTimeout bounds the time from a new connection to the end of its handshake.

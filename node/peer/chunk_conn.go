@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/partstore/partstore/internal/tlsbatch"
 	"github.com/partstore/partstore/node/internal/links"
-	"github.com/partstore/partstore/node/internal/tlsbatch"
 )
 
 // chunkConn is a connection for chunks, as its asker sees it: one exchange at

@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/partstore/partstore/node/internal/tlsbatch"
+	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
 // chunkConns are a Server's connections for chunks. They have left the HTTP

@@ -13,7 +13,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/tlsbatch"
+	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
 // upgradeStream turns a request into a connection for chunks and serves it.

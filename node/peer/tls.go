@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/tlsbatch"
+	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
 // tlsName is the one name in every certificate of a node. It says nothing about the node,

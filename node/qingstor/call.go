@@ -55,6 +55,9 @@ func (c *call) run(ctx context.Context) error {
 	if err := dialect.InOrder(ctx, c.authorise, c.validate); err != nil {
 		return err
 	}
+	if err := dialect.ReserveListing(ctx, c.route.action, c.body, c.Memory); err != nil {
+		return err
+	}
 	return c.route.serve(c, ctx)
 }
 

@@ -72,6 +72,9 @@ func (c *call) run(ctx context.Context) error {
 	if err := dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums, c.afterDocument); err != nil {
 		return err
 	}
+	if err := dialect.ReserveListing(ctx, c.route.action, c.body.Body, c.Memory); err != nil {
+		return err
+	}
 	return c.hideKey(c.route.serve(c, ctx))
 }
 

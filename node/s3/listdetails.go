@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -119,7 +118,7 @@ func (c *call) readDetails(ctx context.Context, read func() ([]metadata.ListedVe
 			return nil, err
 		}
 		if len(page.stubs) == 0 || attempt > 0 && len(page.details) > 0 {
-			return page.details, dialect.HoldResponse(c.r, c.body.Body, 2*page.size) // the details and their encoding
+			return page.details, c.body.Hold(int64(page.size))
 		}
 		if err := c.Objects.DescribeStubs(ctx, page.stubs); err != nil {
 			return nil, err

@@ -27,7 +27,10 @@ func (c *call) list(l listing) error {
 	b.Reset()
 	b.WriteString(xml.Header)
 	l.encode(b)
-	err := dialect.Document(c.w, http.StatusOK, "application/xml", b.Bytes())
+	err := dialect.HoldResponse(c.r, c.body.Body, b.Cap())
+	if err == nil {
+		err = dialect.Document(c.w, http.StatusOK, "application/xml", b.Bytes())
+	}
 	if b.Cap() <= maxPooledListing {
 		listingBuffers.Put(b)
 	}

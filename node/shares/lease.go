@@ -11,6 +11,9 @@ const Patience = 2 * time.Second
 // stuckAfter is how long the next one in line waits before others are cut off for him.
 const stuckAfter = 100 * time.Millisecond
 
+// growthPause is after how long a lease that has stopped growing, and is still held, lets another one grow.
+const growthPause = time.Second
+
 // ownShare is the fraction of the pool's timeout for which the queue stands still before a client's
 // own slow requests are cut off for it. They may be slow only because they share its link.
 const ownShare = 3

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrBusy reports that others have what was asked for.
-var ErrBusy = errors.New("in use by other clients")
+var ErrBusy = errors.New("the node is busy")
 
 // Client is whom a share is for. What counts against it is what its user holds or
 // what its address holds, whichever is less: who shares only a key or only an
@@ -98,11 +98,14 @@ type Pool struct {
 	addresses map[account]int64
 	waiting   map[account][]*wait // in the order they are served
 	growing   *Lease              // the one that may use the last quarter, or nil
+	grown     time.Time           // when it last grew
+	general   int64               // what clients hold for General use
 	moved     [uses]time.Time     // when a lease that waited was last served
 	totals    QueueStats          // without Longest
 	came      int64               // how many ever waited
 	lines     map[*Lease]bool     // leases with a line, and something; true once it is cut
 	relieving bool                // a timer will call relieve
+	closed    bool                // see CloseQueue
 }
 
 // wait is somebody who waits. The fields are guarded by the pool's lock.
@@ -147,15 +150,17 @@ func (p *Pool) allows(c account, n int64) bool {
 	return n <= p.free && (held == 0 || p.free-n >= p.total/4 || held+n <= p.free/4)
 }
 
-// admits is allows, but keeps the last eighth from leases that grow, for the one that nextGrowing picks.
+// admits is allows, but stops the growth of leases early, so that the one that nextGrowing picks can finish.
 func (p *Pool) admits(l *Lease, n int64) bool {
-	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8)
+	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8 && p.general+n <= p.total/2)
 }
 
 // move gives a lease n more, or takes it back if n is negative.
 func (p *Pool) move(l *Lease, n int64) {
 	l.held += n
-	p.free -= n
+	if p.free -= n; l.client.use == General {
+		p.general += n
+	}
 	add(p.users, l.client.user(), n)
 	add(p.addresses, l.client.address(), n)
 	if l.held == 0 && p.growing == l {
@@ -177,7 +182,7 @@ func add[K comparable](m map[K]int64, k K, n int64) {
 // enqueue adds a lease to the queue, and serves it if its client holds less than those that wait.
 func (p *Pool) enqueue(l *Lease, n int64) *wait {
 	p.came++
-	w := &wait{lease: l, n: n, number: p.came, since: time.Now(), served: make(chan struct{})}
+	w := &wait{lease: l, n: n, number: p.came, since: time.Now(), served: make(chan struct{}, 1)}
 	queue := p.waiting[l.client]
 	at := len(queue)
 	if l == p.growing {
@@ -202,7 +207,7 @@ func (p *Pool) serve() {
 			if w = p.nextGrowing(); w == nil {
 				return
 			}
-			p.growing = w.lease
+			p.growing, p.grown = w.lease, time.Now()
 		}
 		p.move(w.lease, w.n)
 		p.leave(w)
@@ -211,13 +216,16 @@ func (p *Pool) serve() {
 	}
 }
 
-// nextGrowing returns the wait that may use the last quarter now, or nil. Only a lease that stays
-// small may, so that other clients keep most of it.
+// nextGrowing returns the wait of the lease that may grow further than admits allows, or nil.
 func (p *Pool) nextGrowing() (next *wait) {
+	vacant := p.growing == nil || time.Since(p.grown) >= growthPause && p.free >= p.total/4
 	for _, queue := range p.waiting {
 		w := queue[0]
-		l := w.lease
-		if l.held > 0 && l.held+w.n <= p.total/8 && w.n <= p.free && (p.growing == nil || p.growing == l) && (next == nil || w.number < next.number) {
+		switch l := w.lease; {
+		case l.held == 0 || w.n > p.free || l.held+w.n > p.total/2 && !p.allows(l.client, w.n):
+		case l == p.growing:
+			return w
+		case vacant && (next == nil || w.number < next.number):
 			next = w
 		}
 	}
@@ -270,6 +278,7 @@ func (p *Pool) relieveLater() {
 func (p *Pool) relieve() {
 	p.mu.Lock()
 	p.relieving = false
+	p.serve() // see growthPause
 	lines := p.slowLines()
 	p.relieveLater()
 	p.mu.Unlock()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // MaxQueued ends a wait although the queue moves. A client that has left cannot be noticed behind the
@@ -51,13 +53,13 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duratio
 	if n = min(n, p.total); p.admits(l, n) && l.try(n) {
 		return nil
 	}
-	if l.held+n > p.total { // it would wait for itself
+	if l.held > 0 && l.held+n > p.total-p.total/4 { // it would wait for itself
 		return p.refuse(n)
 	}
 	w := p.enqueue(l, n)
 	for !w.granted && ctx.Err() == nil {
 		d := left(w)
-		if d <= 0 {
+		if d <= 0 || p.closed {
 			break
 		}
 		p.mu.Unlock()
@@ -81,9 +83,21 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duratio
 	return p.refuse(n)
 }
 
+// CloseQueue refuses all that wait, now and later.
+func (p *Pool) CloseQueue() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	for _, queue := range p.waiting {
+		for _, w := range queue {
+			tick.Wake(w.served)
+		}
+	}
+}
+
 func (p *Pool) refuse(n int64) error {
 	p.totals.Refused++
-	return fmt.Errorf("%w: %d of %d requested, %d free", ErrBusy, n, p.total, p.free)
+	return fmt.Errorf("%w: waited for %d more, with %d of %d in use", ErrBusy, n, p.total-p.free, p.total)
 }
 
 // QueueStats describes the queue of a pool.

@@ -62,7 +62,7 @@ func TestRequestsThatNeedMoreDoNotBlockEachOther(t *testing.T) {
 					defer document.Release()
 					defer upload.Release()
 					for step, l := range []*Lease{document, document, document, upload} {
-						if err := l.Queue(ctx, []int64{2, 5, 20, 10}[step]); err != nil {
+						if err := l.Queue(ctx, []int64{1, 20, 250, 10}[step]); err != nil {
 							t.Errorf("%d clients, step %d: %v", clients, step, err)
 							return
 						}
@@ -83,6 +83,19 @@ func TestOwnSlowRequestsAreCutOffLate(t *testing.T) {
 		began := time.Now()
 		if err := p.leaseOf(t, client("", 1)).Queue(t.Context(), 1); err != nil || time.Since(began) != 20*time.Second {
 			t.Errorf("Queue = %v after %s, want success after 20s", err, time.Since(began))
+		}
+	})
+}
+
+func TestAClosedQueueRefuses(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		p, began := NewQueue(1, time.Minute), time.Now()
+		p.Lease(t.Context()).Try(1)
+		time.AfterFunc(time.Second, p.CloseQueue)
+		for range 2 {
+			if err := p.Lease(t.Context()).Queue(t.Context(), 1); !errors.Is(err, ErrBusy) || time.Since(began) != time.Second {
+				t.Errorf("Queue = %v after %s", err, time.Since(began))
+			}
 		}
 	})
 }

@@ -5,7 +5,7 @@ type Spare struct{ lease Lease }
 
 // Spare returns a lender for buffers that only make the node faster.
 func (p *Pool) Spare() *Spare {
-	return &Spare{Lease{pool: p, client: account{Client: Client{User: "(spare)"}}}}
+	return &Spare{Lease{pool: p, client: account{Client: Client{User: "(spare)"}, use: Writing}}}
 }
 
 // Borrow takes n if nobody is waiting and a third of the pool stays free.

@@ -26,13 +26,13 @@ func smallWindow(ctx context.Context, network, addr string) (net.Conn, error) {
 }
 
 func TestADownloadOutlivesReencodingButNotAnOverwrite(t *testing.T) {
-	c := startNodes(t, 3, layout.Scheme{Data: 1, Parity: 1}, eagerly, func(cfg *node.Config) {
+	c := startWithBucket(t, 3, layout.Scheme{Data: 1, Parity: 1}, eagerly, func(cfg *node.Config) {
 		cfg.SealingKeys = base64.StdEncoding.EncodeToString(payload(1, 32))
 	})
 	ctx, client := t.Context(), *c.Client(2)
 	client.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: smallWindow}}
 	body := uploadWhole(t, c, []int{1}, "parts", 1, 8<<20, 5<<20, 1<<20)
-	_, err := c.S3(1).OK(ctx, "PUT", "/"+bucket+"/encrypted", string(body), "X-Amz-Server-Side-Encryption: AES256")
+	_, err := c.S3(1).OK(ctx, "PUT", "/"+bucket+"/encrypted", string(body), "X-Amz-Server-Side-Encryption", "AES256")
 	c.Must(errors.Join(err, client.PutObject(ctx, bucket, "replaced", bytes.NewReader(body), int64(len(body)))))
 	downloads := map[string]io.Reader{}
 	for _, key := range []string{"parts", "encrypted", "replaced"} {

@@ -31,7 +31,7 @@ func TestFullMemoryIsAnswered503(t *testing.T) {
 	if _, err := feed.Write(content[:first]); err != nil {
 		t.Fatal(err)
 	}
-	_, err = client.PutPart(t.Context(), bucket, "key", id, 1, bytes.NewReader(content[:100]), 100)
+	_, err = client.PutPart(t.Context(), bucket, "key", id, 1, bytes.NewReader(content), size)
 	var answer *qsclient.Error
 	if !errors.As(err, &answer) || answer.Status != 503 {
 		t.Errorf("PUT without memory = %v, want status 503", err)

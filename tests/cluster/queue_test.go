@@ -29,8 +29,14 @@ import (
 
 var twoPlusOne = layout.Scheme{Data: 2, Parity: 1}
 
-// atOnce runs n requests, none of which may fail.
-func atOnce(t *testing.T, n int, do func(i int) error) {
+func startWithBucket(t *testing.T, nodes int, scheme layout.Scheme, configure ...func(*node.Config)) *testcluster.Cluster {
+	c := startNodes(t, nodes, scheme, configure...)
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+	return c
+}
+
+// concurrently runs n requests, none of which may fail.
+func concurrently(t *testing.T, n int, do func(i int) error) {
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() {
@@ -48,17 +54,17 @@ type pause time.Duration
 func (p pause) Read([]byte) (int, error) { time.Sleep(time.Duration(p)); return 0, io.EOF }
 
 func TestPartsAndCopiesQueueForMemory(t *testing.T) {
-	const count = 60 // about ten fit in the memory
-	c := startNodes(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.PayloadMemory = 4 })
+	const count = 60 // fewer than twenty fit in the memory
+	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.PayloadMemory = 4 })
 	ctx, client, body := t.Context(), c.Client(1), payload(1, 1200_000)
-	atOnce(t, count, func(i int) error {
+	concurrently(t, count, func(i int) error {
 		slow := io.MultiReader(bytes.NewReader(body[:700_000]), pause(3*time.Second), bytes.NewReader(body[700_000:]))
 		return client.PutObject(ctx, bucket, strconv.Itoa(i), slow, int64(len(body)))
 	})
 	id, err := client.Initiate(ctx, bucket, "copy")
 	c.Must(err)
-	atOnce(t, count, func(i int) error {
-		r, err := c.S3(1).OK(ctx, "PUT", fmt.Sprintf("/%s/copy?partNumber=%d&uploadId=%s", bucket, i+1, id), "", fmt.Sprintf("X-Amz-Copy-Source: /%s/%d", bucket, i))
+	concurrently(t, count, func(i int) error {
+		r, err := c.S3(1).OK(ctx, "PUT", fmt.Sprintf("/%s/copy?partNumber=%d&uploadId=%s", bucket, i+1, id), "", "X-Amz-Copy-Source", fmt.Sprintf("/%s/%d", bucket, i))
 		if err == nil && !strings.Contains(r.Body, fmt.Sprintf("%x", md5.Sum(body))) {
 			err = fmt.Errorf("the copy has another ETag: %s", r.Body)
 		}
@@ -85,8 +91,8 @@ func holdMemory(c *testcluster.Cluster) (release func()) {
 }
 
 func TestAQueuedCopyIsKeptAliveAndShown(t *testing.T) {
-	c := startNodes(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.PayloadMemory, cfg.QueueTimeout = 1, time.Second })
-	ctx, source := t.Context(), "X-Amz-Copy-Source: /"+bucket+"/source"
+	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.PayloadMemory, cfg.QueueTimeout = 1, time.Second })
+	ctx, source := t.Context(), "/"+bucket+"/source"
 	_, err := c.S3(2).OK(ctx, "PUT", "/"+bucket+"/source", string(payload(1, 1<<20)))
 	c.Must(err)
 	open, err1 := c.Client(1).Initiate(ctx, bucket, "copy")
@@ -99,9 +105,9 @@ func TestAQueuedCopyIsKeptAliveAndShown(t *testing.T) {
 	defer release()
 	for query, want := range map[string]string{"": "CopyObjectResult", "?partNumber=1&uploadId=" + open: "CopyPartResult", "?partNumber=1&uploadId=" + aborted: "Error"} {
 		copies.Go(func() {
-			header := []string{source}
+			header := []string{"X-Amz-Copy-Source", source}
 			if query == "" {
-				header = append(header, "X-Amz-Checksum-Algorithm: SHA256") // or it would share the source's data
+				header = append(header, "X-Amz-Checksum-Algorithm", "SHA256") // or it would share the source's data
 			}
 			r, err := c.S3(1).OK(ctx, "PUT", "/"+bucket+"/copy"+query, "", header...)
 			var result struct{ XMLName xml.Name }
@@ -118,13 +124,16 @@ func TestAQueuedCopyIsKeptAliveAndShown(t *testing.T) {
 	if err != nil || r.Status != http.StatusServiceUnavailable || r.Header.Get("Retry-After") == "" {
 		t.Errorf("an upload behind them = %+v, %v", r, err)
 	}
-	c.AwaitStatus(2, "they wait on", func(s admin.Status) bool { return s.Queue.LongestSeconds > 5 && s.Queue.Refused == 1 })
+	if r, err := c.S3(1).Do(ctx, "GET", "/"+bucket, ""); err != nil || r.Status != http.StatusServiceUnavailable {
+		t.Errorf("a listing without memory = %+v, %v", r, err)
+	}
+	c.AwaitStatus(2, "they wait on", func(s admin.Status) bool { return s.Queue.LongestSeconds > 5 && s.Queue.Refused == 2 })
 	_, err = c.S3(2).OK(ctx, "DELETE", "/"+bucket+"/copy?uploadId="+aborted, "")
 	c.Must(err)
 }
 
 func TestARefusalReachesAClientThatDoesNotWaitForContinue(t *testing.T) {
-	c := startNodes(t, 1, layout.Scheme{})
+	c := startWithBucket(t, 1, layout.Scheme{})
 	for _, addr := range []string{c.Addrs(1).S3, c.Addrs(1).Client} {
 		conn, err := net.Dial("tcp", addr)
 		c.Must(err)
@@ -154,7 +163,7 @@ func TestTheFirstUploadFollowsTheFirstBucket(t *testing.T) {
 // After one failed write, the only drive is too slow for the usual trials.
 func TestUploadsWaitForADriveThatIsOnlySlow(t *testing.T) {
 	var failing, slow atomic.Bool
-	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) {
+	c := startWithBucket(t, 1, layout.Scheme{}, func(cfg *node.Config) {
 		cfg.StoreFS = &vfs.Fault{FS: cfg.StoreFS, Before: func(op vfs.Op) error {
 			if op.Kind == vfs.OpSync && slow.Load() && strings.Contains(op.Name, "/segments/") {
 				time.Sleep(2100 * time.Millisecond)
