@@ -3,6 +3,7 @@ package erasure
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -18,6 +19,7 @@ type batch struct {
 	shards   [][]byte // of the first stripe, then of the second, and so on
 	refs     atomic.Int32
 	of       *write
+	filled   time.Time
 }
 
 // shape is the capacity of a batch: its stripes, and the blocks of each.
@@ -86,7 +88,7 @@ func (e *Engine) parityPool(s shape) *sync.Pool { return &e.parities[s.stripes-1
 // cut divides the buffer into shards for n payload bytes, which are in place already: data shards
 // follow each other without a gap. Padding is zeroed.
 func (b *batch) cut(s layout.Scheme, n int) {
-	b.n, b.shards = n, b.shards[:0]
+	b.n, b.shards, b.filled = n, b.shards[:0], time.Now()
 	if b.computed, _ = b.of.engine.parityPool(b.shape).Get().(*[]byte); b.computed == nil {
 		b.computed = new(make([]byte, b.stripes*b.parity*layout.BlockSize))
 	}
@@ -116,6 +118,7 @@ func (b *batch) release() {
 	}
 	w, s := b.of, b.shape
 	if b.computed != nil {
+		w.memory.flowing.Store(time.Since(b.filled) < clientWait)
 		w.engine.parityPool(s).Put(b.computed)
 	}
 	b.of, b.computed = nil, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/shares"
@@ -34,7 +35,9 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 		enc.turn = e.newTurn(ctx, s, size)
 		enc.turn.copy = from.Cluster
 	}
+	e.open.Add(1)
 	release = func() {
+		e.open.Add(-1)
 		enc.room.Release()
 		enc.turn.end()
 	}
@@ -78,6 +81,7 @@ type batchMemory struct {
 	lease    *shares.Lease
 	turn     *turn
 	reserved int64
+	flowing  atomic.Bool // the last batch was written quickly
 
 	mu           sync.Mutex
 	used, leased int64
@@ -88,7 +92,7 @@ func (m *batchMemory) take(n int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if more := min(n, m.used+n-m.reserved-m.leased); more > 0 {
-		if !m.turn.held() || !m.engine.mayPipeline(more) || !m.lease.Try(more) {
+		if !m.mayPipeline(more) || !m.lease.Try(more) {
 			return false
 		}
 		m.engine.pipelined.Add(more)
@@ -98,10 +102,15 @@ func (m *batchMemory) take(n int64) bool {
 	return true
 }
 
-// mayPipeline reports whether writes may lease n more bytes for further batches. More than a few for
-// each processor would gain nothing.
-func (e *Engine) mayPipeline(n int64) bool {
-	return e.pipelined.Load()+n <= max(e.turns.Total()/2, minTurns)
+// manyWrites is how many writes keep drives and links busy with one stripe each.
+const manyWrites = 24
+
+// mayPipeline reports whether the write may lease n more bytes for further batches. More than a few
+// for each processor would gain nothing. Nor would they for many writes that wait for a full link:
+// reading in bursts makes TCP open their windows, and the clients then flood this node's link.
+func (m *batchMemory) mayPipeline(n int64) bool {
+	e := m.engine
+	return m.turn.held() && (m.flowing.Load() || e.open.Load() <= manyWrites) && e.pipelined.Load()+n <= max(e.turns.Total()/2, minTurns)
 }
 
 // force accounts for n more bytes without leasing them.

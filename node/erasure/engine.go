@@ -98,6 +98,7 @@ type Engine struct {
 	memory        *shares.Pool
 	turns         *shares.Pool
 	pipelined     atomic.Int64 // bytes that writes have leased for further batches
+	open          atomic.Int64 // writes, including those that wait
 	writes, reads pace         // of the slowest chunk of a write, and of a stripe
 
 	mu     sync.Mutex

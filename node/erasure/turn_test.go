@@ -118,3 +118,22 @@ func TestAClientThatLeavesCostsNoDrive(t *testing.T) {
 		}
 	})
 }
+
+func TestManyWritesToSlowDrivesHoldAStripeEach(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		memory := shares.New(1 << 30)
+		e := newEngine(t, Config{Memory: memory})
+		e.turns = shares.New(1 << 30)
+		var all sync.WaitGroup
+		for range 2 * manyWrites {
+			all.Go(func() {
+				writeReserved(t, e, mustParse(t, "1+1"), &pacedBody{left: 1 << 20, pause: time.Millisecond}, discardWriter(time.Second))
+			})
+		}
+		time.Sleep(4500 * time.Millisecond)
+		if each := (memory.Total() - memory.Free()) / (2 * manyWrites); each != layout.BlockSize+2*idleChunk {
+			t.Errorf("each write holds %d KiB", each>>10)
+		}
+		all.Wait()
+	})
+}

@@ -108,8 +108,11 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	if err := w.hearRefusal(); err != nil {
 		return w.fail(err)
 	}
-	if err := w.send(number, blocks); err != nil {
-		return w.fail(w.refusal(err))
+	for run := range slices.Chunk(blocks, max(1, int(w.conn.stream.MaxWrite()/layout.BlockSize))) {
+		if err := w.send(number, run); err != nil {
+			return w.fail(w.refusal(err))
+		}
+		number += int64(len(run))
 	}
 	return nil
 }

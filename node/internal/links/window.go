@@ -47,6 +47,17 @@ type admission struct {
 	admitted chan struct{}
 }
 
+// MaxWrite returns how many bytes the stream should ask for at a time. Admit lets any write exceed the
+// window, so large ones would overflow the queue of a slow link.
+func (s *Stream) MaxWrite() int64 {
+	if !s.windowed {
+		return maxWindow
+	}
+	s.monitor.mu.Lock()
+	defer s.monitor.mu.Unlock()
+	return s.peer.window.size / 2
+}
+
 // Admit waits until the stream may write n bytes, or ctx ends.
 func (s *Stream) Admit(ctx context.Context, n int64) error {
 	if n <= smallWrite || !s.windowed {
