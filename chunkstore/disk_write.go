@@ -143,7 +143,11 @@ func (w *diskWriter) begin(size int) (int64, error) {
 			return 0, w.fail(err)
 		}
 	}
-	w.staging = w.staging.grow(w.filled+size+ChecksumSize+FrameSpare, w.filled)
+	need := w.filled + size + ChecksumSize + FrameSpare
+	if size == layout.BlockSize && need > len(w.staging.bytes) {
+		w.disk.awaitSpills()
+	}
+	w.staging = w.staging.grow(need, w.filled)
 	if size == layout.BlockSize { // otherwise the commit follows
 		w.watch()
 	}

@@ -49,6 +49,13 @@ func (d *Disk) borrow(n int64) bool {
 	return true
 }
 
+// awaitSpills waits behind the writers that want to spill, so that buffers are not filled faster than
+// the drive frees them.
+func (d *Disk) awaitSpills() {
+	d.spills <- struct{}{}
+	<-d.spills
+}
+
 // watch has the writer checked unless its piece is full soon.
 func (w *diskWriter) watch() {
 	s := &w.spill
