@@ -14,6 +14,7 @@
 //     closed Reader holds the blocks that it returned last.
 //   - While memory is ample, stripes are read, hashed, written and sent in batches. Otherwise a
 //     batch is one stripe.
+//   - A write that has called Encoder.Reserve takes turns with others (turn.go).
 //   - A buffer is reused only after every goroutine has released it. A slow or frozen drive
 //     therefore costs one hedge delay and one buffer, and cannot fail the request or corrupt data.
 //
