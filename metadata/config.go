@@ -87,6 +87,10 @@ type Config struct {
 	// elections. Default DefaultTimeout.
 	Timeout time.Duration
 
+	// Busy, if set, reports whether the node has more work than it can do at once. An operation that times
+	// out then starts its Timeout again, up to six times in all. It must not block.
+	Busy func() bool
+
 	// HeartbeatTimeout is how long a follower waits for its leader and a leader for a
 	// majority, roughly (patience.go, libraryTimeout), and an election's own patience.
 	// Default DefaultHeartbeatTimeout.

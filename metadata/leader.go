@@ -198,6 +198,10 @@ func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc,
 	case r.self:
 		return codec.Server{}, nil, nil, errNotLeader // we lead; the caller looks again
 	}
-	ctx, cancel := context.WithTimeout(known.ctx, r.stretch(callTimeout, commitAppends))
+	timeout := r.stretch(callTimeout, commitAppends)
+	if r.busy() {
+		timeout = max(timeout, r.cfg.Timeout)
+	}
+	ctx, cancel := context.WithTimeout(known.ctx, timeout)
 	return known.server, ctx, cancel, nil
 }

@@ -56,7 +56,7 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	began := time.Now()
 	defer r.observe("commit", began)
 	var last error
-	for {
+	for first := began; ; {
 		to := r.remote
 		if r.raft.State() == raft.Leader {
 			to = r.local
@@ -81,7 +81,9 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 		retry, cancel := context.WithDeadline(ctx, began.Add(timeout))
 		err := r.pause(retry, last)
 		cancel()
-		if err != nil {
+		if err != nil && r.getsMoreTime(ctx, first) {
+			began = time.Now()
+		} else if err != nil {
 			return nil, err
 		}
 	}

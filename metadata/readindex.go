@@ -16,7 +16,16 @@ var errNoQuorum = errors.New("no majority of voters confirmed the term")
 // sync waits until this node's rows include everything that was acknowledged
 // anywhere before the call. Only after it may a row's absence be believed.
 func (r *Raft) sync(ctx context.Context) error {
-	defer r.observe("read", time.Now())
+	began := time.Now()
+	defer r.observe("read", began)
+	for {
+		if err := r.syncOnce(ctx); !errors.Is(err, context.DeadlineExceeded) || !r.getsMoreTime(ctx, began) {
+			return err
+		}
+	}
+}
+
+func (r *Raft) syncOnce(ctx context.Context) error {
 	began, had := r.cfg.elapsed(), r.fsm.applied.load()
 	if index, ok := r.readIndexAlone(); ok && index == had && ctx.Err() == nil {
 		r.noteSync(began) // there is nothing to wait for, so the read needs no deadline either

@@ -1,6 +1,9 @@
 package metadata
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 const (
 	// maxStretch is the largest factor by which a slow drive extends a timeout.
@@ -26,4 +29,13 @@ func (r *Raft) driveTimeout() time.Duration {
 		return maxStretch * r.cfg.Timeout
 	}
 	return r.stretch(r.cfg.Timeout, commitAppends)
+}
+
+func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() }
+
+// getsMoreTime reports whether an operation that began then and has timed out should go on, because
+// load may be the only cause.
+func (r *Raft) getsMoreTime(ctx context.Context, began time.Time) bool {
+	took := time.Since(began)
+	return ctx.Err() == nil && r.ctx.Err() == nil && took >= r.cfg.Timeout && took < maxStretch*r.cfg.Timeout && r.busy()
 }

@@ -12,6 +12,12 @@ func (n *Node) queues() map[string]func() shares.QueueStats {
 	return map[string]func() shares.QueueStats{"memory": n.memory.Stats, "turn": n.engine.TurnStats}
 }
 
+// busyTransfers is how many transfers can keep a node's CPUs or drives from serving the registry in time.
+const busyTransfers = 24
+
+// busy counts no request that waits for the registry, so that the loss of quorum does not look like load.
+func (n *Node) busy() bool { return n.engine.Writes()+n.server.Transfers() >= busyTransfers }
+
 // queueStatus describes the requests that wait on this node.
 func (n *Node) queueStatus() (q admin.Queue) {
 	for _, stats := range n.queues() {

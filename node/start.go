@@ -38,7 +38,7 @@ func (n *Node) openCore(ctx context.Context) (err error) {
 		CacheBytes: n.cfg.registryCache(doctor.Memory()),
 		Observe:    observer(n.metrics.latencies.registry), Displaced: n.displaced, Now: n.clusterTime,
 	}
-	cfg.TrustClock = n.cfg.TrustClock
+	cfg.TrustClock, cfg.Busy = n.cfg.TrustClock, n.busy
 	if err := n.makeRegistry(cfg, n.firstStore()); err != nil {
 		return err
 	}

@@ -129,6 +129,9 @@ func (t *turn) read(body io.Reader, buf []byte) (n int, fast bool, err error) {
 	return n, fast, err
 }
 
+// Writes returns how many writes have called Encoder.Reserve and have not ended.
+func (e *Engine) Writes() int { return int(e.open.Load()) }
+
 // TurnStats describes the queue of the writes that wait for a turn.
 func (e *Engine) TurnStats() shares.QueueStats { return e.turns.Stats() }
 

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -101,8 +102,9 @@ type Server struct {
 	http  *http.Server
 	raft  *raftListener
 
-	chunks *chunkConns
-	links  *links.Monitor // for the send windows of read responses
+	transfers atomic.Int64
+	chunks    *chunkConns
+	links     *links.Monitor // for the send windows of read responses
 }
 
 // NewServer returns a Server that does not listen yet.
@@ -161,6 +163,9 @@ func (s *Server) Close() error {
 	s.chunks.end(true)
 	return errors.Join(s.raft.Close(), s.http.Close(), s.raft.dropAll())
 }
+
+// Transfers returns how many chunks other nodes are reading or writing here.
+func (s *Server) Transfers() int { return int(s.transfers.Load()) }
 
 // RaftListener accepts the connections that peers open with Client.DialRaft.
 func (s *Server) RaftListener() net.Listener { return s.raft }

@@ -64,6 +64,8 @@ func (c *serverConn) exchange(ctx context.Context) bool {
 	if !c.server.chunks.setBusy(c.conn, true) {
 		return false
 	}
+	c.server.transfers.Add(1)
+	defer c.server.transfers.Add(-1)
 	return c.serve(ctx, &b) && c.server.chunks.setBusy(c.conn, false)
 }
 

@@ -185,3 +185,30 @@ func TestUploadsWaitForADriveThatIsOnlySlow(t *testing.T) {
 	failing.Store(false)
 	c.Must(put())
 }
+
+func TestABusyNodeWaitsLongerForTheRegistry(t *testing.T) {
+	const timeout, uploads = 2 * time.Second, 30
+	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.RegistryTimeout = timeout })
+	ctx, leave := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer leave()
+	for range uploads {
+		running.Go(func() {
+			_ = c.Client(1).PutObject(ctx, bucket, "unended", io.MultiReader(strings.NewReader(strings.Repeat("x", 64<<10)), until{ctx}), 1<<20)
+		})
+	}
+	c.Eventually("the uploads have begun", func() bool {
+		used, _ := metric(c, 1, `partstore_payload_memory_bytes{of="used"}`)
+		return used >= uploads*512<<10
+	})
+	c.Isolate(1)
+	concurrently(t, 2, func(i int) error {
+		began := time.Now()
+		r, err := c.S3(1).Do(ctx, []string{"GET", "DELETE"}[i], "/"+bucket+"/absent", "")
+		if took := time.Since(began); err == nil && (r.Status != http.StatusServiceUnavailable || took < 6*timeout) {
+			err = fmt.Errorf("status %d after %s", r.Status, took)
+		}
+		return err
+	})
+}
