@@ -18,6 +18,8 @@ const (
 	rescuePatience = 8 * time.Second
 	// busyPatience bounds how long it waits for drives that are only slow.
 	busyPatience = 20 * time.Second
+	// startPeriod is for how long a node counts as starting, if it cannot finish its start.
+	startPeriod = time.Minute
 	// startPoll is how often it checks on a start.
 	startPoll = 20 * time.Millisecond
 )
@@ -45,15 +47,21 @@ func (n *Node) awaitPlacement(ctx context.Context) {
 	}
 }
 
-// awaitStart waits until a node that has just started is registered, has placement groups, and has
-// looked at its drives.
+// awaitStart waits until a node that has just started can place parts.
 func (n *Node) awaitStart(ctx context.Context) {
-	for time.Since(n.serving) < rescuePatience {
-		self, _ := n.gossip.Member(n.id)
-		if t, _ := n.registry.LocalTopology(); n.attempts.Begun() && len(t.Groups) > 0 && len(self.Stores) > 0 || tick.Sleep(ctx, startPoll) != nil {
+	for began := time.Now(); time.Since(began) < rescuePatience && time.Since(n.serving) < startPeriod; {
+		if n.hasStarted() || tick.Sleep(ctx, startPoll) != nil {
 			return
 		}
 	}
+}
+
+// hasStarted reports whether the node is registered and has announced its drives, and the cluster has a
+// scheme. The groups of a new cluster exist earlier, but accept no parts until the scheme is set.
+func (n *Node) hasStarted() bool {
+	self, _ := n.gossip.Member(n.id)
+	t, _ := n.registry.LocalTopology()
+	return n.attempts.Begun() && len(self.Stores) > 0 && t.Scheme() != (layout.Scheme{})
 }
 
 // needsSlowDrives reports whether uploads are refused only because drives of online nodes were too slow.

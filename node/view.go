@@ -43,6 +43,8 @@ func (n *Node) staleView() {
 // refreshView makes a View of what the registry's local copy, gossip and this
 // node's own experience say, and returns the version of the topology in it.
 func (n *Node) refreshView() uint64 {
+	n.viewMu.Lock()
+	defer n.viewMu.Unlock()
 	topology, version := n.registry.LocalTopology()
 	v := &layout.View{
 		Self:   n.id,
