@@ -16,13 +16,17 @@ import (
 func (n *Node) makeGroups(ctx context.Context) error {
 	tick := time.NewTicker(groupsInterval)
 	defer tick.Stop()
+	var complete time.Time // since when all expected nodes have been there
 	for {
 		topology, version := n.registry.LocalTopology()
 		if topology.Scheme() != (layout.Scheme{}) {
 			return nil
 		}
+		if complete.IsZero() || len(topology.Members) < max(n.cfg.BootstrapExpect, 1) {
+			complete = time.Now()
+		}
 		if n.Leading() {
-			if err := n.createGroups(ctx, topology); err != nil && !errors.Is(err, metadata.ErrGroupsExist) {
+			if err := n.createGroups(ctx, topology, time.Since(complete) < startPeriod); err != nil && !errors.Is(err, metadata.ErrGroupsExist) {
 				n.log.Warn("cannot create placement groups; will retry", "err", err)
 			}
 		}
@@ -40,8 +44,8 @@ const groupsInterval = 250 * time.Millisecond
 
 // createGroups makes the groups once all nodes that form the cluster have
 // registered their stores, and there are enough for the scheme. Where nobody named one,
-// the stores there are decide.
-func (n *Node) createGroups(ctx context.Context, t metadata.Topology) error {
+// the stores there are decide. If patient, it also waits for slow nodes to accept the newest version.
+func (n *Node) createGroups(ctx context.Context, t metadata.Topology, patient bool) error {
 	nodes, stores := map[layout.NodeID]bool{}, candidates(t)
 	for _, c := range stores {
 		nodes[c.Node] = true
@@ -57,7 +61,7 @@ func (n *Node) createGroups(ctx context.Context, t metadata.Topology) error {
 		return nil
 	}
 	// Nodes are ready once there are groups, and their first client may need the newest version.
-	if again := n.raiseNow(ctx); again {
+	if again := n.raiseNow(ctx); again && patient {
 		return nil
 	}
 	// Only a new cluster has no groups, so an upgrade never gives the root key more permissions.

@@ -26,22 +26,29 @@ func (n *Node) raiseVersion(ctx context.Context) error {
 }
 
 // raiseNow raises the version of the cluster if this node leads and every member knows the
-// next one. It reports whether only a change of members came in between.
+// next one. It reports whether another try may succeed soon: the members have changed, or one
+// that is online was too slow.
 func (n *Node) raiseNow(ctx context.Context) (again bool) {
-	if !n.Leading() || n.registry.Knows(metadata.Known) {
+	if n.registry.Knows(metadata.Known) {
 		return false
 	}
+	if !n.Leading() {
+		return true
+	}
 	u := n.upgrade(ctx)
-	waits := u.Waits
+	waits, slow := u.Waits, slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return m.Knows == 0 })
 	if next := min(u.Common(), metadata.Known); next > u.Version && !u.Held() {
 		if err := n.registry.RaiseVersion(ctx, next); err != nil {
-			waits, again = err.Error(), errors.Is(err, metadata.ErrMembersChanged)
+			waits, slow, again = err.Error(), true, errors.Is(err, metadata.ErrMembersChanged)
 		}
 	}
 	if waits != "" {
 		n.log.Info("the cluster version is not raised yet", "version", u.Version, "reason", waits)
 	}
-	return again
+	return again || slow && !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool {
+		_, online := n.gossip.Member(m.ID)
+		return !online
+	})
 }
 
 // upgrade asks every member which version it knows.
