@@ -265,6 +265,7 @@ const (
 	Version6             = txn.Version6
 	Version7             = txn.Version7
 	Version8             = txn.Version8
+	Version9             = txn.Version9
 	VersioningEnabled    = objects.VersioningEnabled
 	VersioningSuspended  = objects.VersioningSuspended
 	WishGone             = topology.WishGone

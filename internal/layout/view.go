@@ -101,11 +101,25 @@ func (g Group) Formers(slot uint8) []StoreID {
 	}
 	formers := []StoreID{g.Move(slot).Former}
 	for _, p := range g.Past {
-		if p.Slot == slot {
+		if p.Slot == slot && p.Store != g.Slots[slot] && p.Store != formers[0] {
 			formers = append(formers, p.Store)
 		}
 	}
 	return formers
+}
+
+// Origin returns the store that held a slot when it was last settled. If it is intact, it has all the
+// chunks from before the move. It is the holder if the slot is settled, or has returned to it.
+func (g Group) Origin(slot uint8) StoreID {
+	if !g.Unsettled(slot) {
+		return g.Slots[slot]
+	}
+	for _, p := range g.Past {
+		if p.Slot == slot {
+			return p.Store
+		}
+	}
+	return g.Moves[slot].Former
 }
 
 // NodeState is what one node believes about another at one moment. It is a

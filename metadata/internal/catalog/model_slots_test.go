@@ -19,6 +19,7 @@ import (
 // healing, and the events of all that, as maps and a list without an end.
 type slotsModel struct {
 	now    layout.RegistryTime // of the command
+	knows  txn.Version
 	stores map[layout.StoreID]layout.NodeID
 	holder map[modelSlot]layout.StoreID
 	moves  map[modelSlot]layout.Move      // the last of each
@@ -74,6 +75,7 @@ func (s *slotsModel) note(e topology.Event) {
 
 func (m *model) applySlots(cmd txn.Command) error {
 	s := m.slots
+	s.knows = m.version
 	switch x := cmd.(type) {
 	case *topology.SetDuty:
 		return m.once(x.Request, func() error { return s.setDuty(x.Duty) })
@@ -159,12 +161,18 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 }
 
 // remember keeps the former holder of a slot that gets another one, and all before it,
-// but for those that are dead, and one that is something else now.
+// but for those that are dead, and one that is something else now. From Version9 on, the first stays.
 func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 	if former := s.moves[at].Former; !former.IsZero() && former != s.holder[at] {
 		s.past[at] = append(s.past[at], former)
 	}
-	s.past[at] = slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool { return store == now || s.duties[store].State == topology.DutyDead })
+	var first []layout.StoreID
+	if s.knows >= txn.Version9 && len(s.past[at]) > 0 {
+		first = []layout.StoreID{s.past[at][0]}
+	}
+	s.past[at] = append(first, slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool {
+		return store == now || s.duties[store].State == topology.DutyDead || slices.Contains(first, store)
+	})...)
 }
 
 func (s *slotsModel) settle(x topology.SettledSlot) error {
@@ -200,7 +208,7 @@ func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 		return txn.ErrSlotChanged
 	}
 	for _, former := range append(slices.Clone(s.past[at]), move.Former) {
-		if state := s.duties[former].State; !former.IsZero() && (state == topology.DutyIn || state == topology.DutyDraining) {
+		if state := s.duties[former].State; !former.IsZero() && former != holder && (state == topology.DutyIn || state == topology.DutyDraining) {
 			return txn.ErrSlotChanged
 		}
 	}
@@ -256,8 +264,9 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 		if g := fresh.Groups[at.group]; g.Slots[at.slot] != holder || g.Move(at.slot) != s.moves[at] || g.Epoch != s.epoch[at.group] {
 			t.Fatalf("slot %+v = %+v; want %s since %+v, epoch %d", at, g, holder, s.moves[at], s.epoch[at.group])
 		}
-		if formers := fresh.Groups[at.group].Formers(at.slot); len(formers) > 0 && !slices.Equal(formers[1:], s.past[at]) {
-			t.Fatalf("slot %+v was held by %v; want %v before the last", at, formers, s.past[at])
+		earlier := slices.DeleteFunc(slices.Clone(s.past[at]), func(id layout.StoreID) bool { return id == holder || id == s.moves[at].Former })
+		if formers := fresh.Groups[at.group].Formers(at.slot); len(formers) > 0 && !slices.Equal(formers[1:], earlier) {
+			t.Fatalf("slot %+v was held by %v; want %v before the last", at, formers, earlier)
 		}
 	}
 	s.compareGrowth(t, b, fresh)

@@ -129,6 +129,32 @@ func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 	}
 }
 
+func TestAMovingSlotKeepsItsOrigin(t *testing.T) {
+	b := newSpareBench(t)
+	b.must(&RaiseVersion{To: txn.Version9})
+	origin := layout.StoreID{1, 3}
+	for i, step := range []struct {
+		to      byte
+		formers []byte
+	}{{7, []byte{3}}, {3, []byte{7}}, {8, []byte{3, 7}}, {7, []byte{8, 3}}, {8, []byte{7, 3}}} {
+		if i == 4 {
+			b.must(&topology.SetDuty{Request: testRequest(70), Duty: topology.Duty{Store: origin, State: topology.DutyDead}})
+		}
+		b.must(b.move(uint64(60+i), 2, uint32(1+i), step.to))
+		var formers []byte
+		for _, s := range b.Groups[0].Formers(2) {
+			formers = append(formers, s[1])
+		}
+		if got := b.Groups[0].Origin(2); got != origin || !slices.Equal(formers, step.formers) {
+			t.Errorf("after move %d: origin %s and former holders %v, want %s and %v", i, got, formers, origin, step.formers)
+		}
+	}
+	b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2, Epoch: 6}})
+	if g := b.Groups[0]; g.Origin(2) != g.Slots[2] || g.Past != nil {
+		t.Errorf("settled, with origin %s and past holders %v", g.Origin(2), g.Past)
+	}
+}
+
 // What earlier builds know is what they get, as long as it comes to the same.
 func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 	b := newSpareBench(t)

@@ -153,13 +153,24 @@ const MaxPast = 64
 // first moved are with the first holder, later ones with whoever held it then. A store
 // that is out may come back with them, one that is dead does not; and one that is
 // something else now is no past holder.
+//
+// From Version9 on, the first holder always stays the first entry, so that Group.Origin is right
+// even after the slot has returned to it.
 func (m *Machine) past(g layout.Group, slot uint8, now layout.StoreID) (past []layout.Past) {
 	held := slices.Clone(g.Past)
 	if !g.Filling(slot) {
 		held = append(held, layout.Past{Slot: slot, Store: g.Moves[slot].Former})
 	}
+	var origin layout.StoreID
 	for _, p := range held {
 		gone := p.Store.IsZero() || p.Store == now || m.Duties[p.Store].State == DutyDead
+		if p.Slot == slot && !p.Store.IsZero() && m.Meta.Version() >= txn.Version9 {
+			if origin.IsZero() {
+				origin, gone = p.Store, false
+			} else if p.Store == origin {
+				gone = true
+			}
+		}
 		if (p.Slot != slot || !gone) && len(past) < MaxPast {
 			past = append(past, p)
 		}

@@ -27,9 +27,10 @@ const (
 	Version6 Version = 6 // RepairHurry
 	Version7 Version = 7 // the archive
 	Version8 Version = 8 // replica checkpoints
+	Version9 Version = 9 // a moving slot keeps its first holder
 
 	// Known is the newest version that this program knows.
-	Known = Version8
+	Known = Version9
 
 	// Never is what a command needs whose kind nobody gave a version.
 	Never Version = 255
