@@ -3,207 +3,35 @@ package metadatatest
 
 import (
 	"context"
-	"errors"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
-
-	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/metadata/internal/catalog"
-	"github.com/partstore/partstore/metadata/internal/snapshot"
+	"github.com/partstore/partstore/metadata/internal/memory"
 )
 
 // Registry has the commands and queries of [metadata.Raft], and is safe for concurrent use. It
 // starts empty: call StartNode and CreateGroups before you commit a part that has chunks.
 type Registry struct {
-	*catalog.Catalog
+	*metadata.Memory
 
-	mu      sync.Mutex
-	db      *pebble.DB
-	machine *catalog.Machine
-	hook    func(write bool) error
-	clock   func() time.Time
-	closed  bool
-	readers sync.WaitGroup
-
-	generations txn.Generations
-	rowsRead    *atomic.Int64 // nil: rows are not counted
+	db *pebble.DB
 }
 
 // New returns a registry of a cluster at version v. It is closed when the test ends.
 func New(t testing.TB, v metadata.Version) *Registry {
 	t.Helper()
-	db, err := pebble.Open("", snapshot.Options(vfs.NewMem()))
+	r, err := metadata.OpenMemory(t.Context(), v)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Registry{db: db, clock: time.Now}
-	r.Catalog = catalog.New(replica{r})
 	t.Cleanup(func() {
-		r.mu.Lock()
-		r.closed = true
-		r.mu.Unlock()
-		catalog.HubOf(r.Catalog).Close()
-		r.readers.Wait()
-		if err := db.Close(); err != nil {
+		if err := r.Close(); err != nil {
 			t.Error(err)
 		}
 	})
-	if r.machine, err = catalog.OpenMachine(db); err == nil && v > metadata.Version1 {
-		_, err = replica{r}.Propose(t.Context(), &catalog.RaiseVersion{To: v})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	catalog.HubOf(r.Catalog).Attach(r.machine.Machine)
-	return r
-}
-
-// SetHook installs a function that runs before each command (write is true) and each query. If it
-// returns an error, the operation fails with it and changes nothing. A nil hook removes it.
-func (r *Registry) SetHook(hook func(write bool) error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.hook = hook
-}
-
-// SetClock replaces the wall clock that commands carry from Version7 on. The default is time.Now.
-func (r *Registry) SetClock(now func() time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.clock = now
-}
-
-// SetTime moves registry time forward. It starts at zero and does not advance otherwise.
-func (r *Registry) SetTime(now layout.RegistryTime) error {
-	_, err := r.apply(txn.Pack{Time: now})
-	return err
-}
-
-// Now returns the registry time.
-func (r *Registry) Now() layout.RegistryTime { return r.position().Time }
-
-// Knows reports whether the cluster has reached version v.
-func (r *Registry) Knows(v metadata.Version) bool { return r.position().Version >= v }
-
-// Require returns ErrNotYet unless the cluster has reached version v.
-func (r *Registry) Require(v metadata.Version) error { return txn.Require(r.position().Version, v) }
-
-// Topology returns the nodes, stores and groups.
-func (r *Registry) Topology(context.Context) (metadata.Topology, error) {
-	t, _ := r.LocalTopology()
-	return t, r.callHook(false)
-}
-
-// LocalTopology returns the topology and a version that grows with every change.
-func (r *Registry) LocalTopology() (metadata.Topology, uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.machine.Topology(layout.ClusterID{}), r.machine.TopologyVersion()
-}
-
-func (r *Registry) position() txn.Position {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.machine.Position()
-}
-
-// callHook holds no lock during the call, so the hook may use the registry.
-func (r *Registry) callHook(write bool) error {
-	r.mu.Lock()
-	hook := r.hook
-	r.mu.Unlock()
-	if hook == nil {
-		return nil
-	}
-	return hook(write)
-}
-
-func (r *Registry) apply(p txn.Pack) ([]txn.Result, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closed {
-		return nil, metadata.ErrUnavailable
-	}
-	r.machine.Begin()
-	results, err := r.machine.ApplyPack(txn.EncodePack(p))
-	if err != nil {
-		return nil, errors.Join(err, r.machine.Abandon())
-	}
-	r.generations.BeginChange()
-	defer r.machine.Publish(&r.generations)
-	return results, r.machine.Commit(r.machine.Position().Index+1, 1)
-}
-
-// replica implements catalog.Replica for a single copy, which is never behind.
-type replica struct{ *Registry }
-
-func (replica) Sync(context.Context) error     { return nil }
-func (replica) Recent() bool                   { return false }
-func (replica) InService() error               { return nil }
-func (replica) Freeable(context.Context) error { return nil }
-func (replica) ReadFailed(err error) error     { return err }
-
-func (replica) AwaitCopy(context.Context, uint64) error { return nil }
-
-func (r replica) Release(txn.Database) { r.readers.Done() }
-
-// Generations invalidates the caches while a hook is set, so that the hook sees every query.
-func (r replica) Generations() *txn.Generations {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.hook != nil || r.closed {
-		r.generations.Invalidate()
-	}
-	return &r.generations
-}
-
-func (r replica) Acquire() (txn.Database, error) {
-	if err := r.callHook(false); err != nil {
-		return nil, err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closed {
-		return nil, metadata.ErrUnavailable
-	}
-	r.readers.Add(1)
-	if r.rowsRead != nil {
-		return countedDB{r.db, r.rowsRead}, nil
-	}
-	return r.db, nil
-}
-
-func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
-	_, raises := cmd.(*catalog.RaiseVersion)
-	if r.Knows(metadata.Version7) {
-		r.mu.Lock()
-		clock := r.clock
-		r.mu.Unlock()
-		cmd = txn.Envelope(ctx, cmd, clock())
-	}
-	p, err := catalog.EncodeCommand(cmd)
-	if err == nil && !raises {
-		err = r.Require(p.Needs)
-	}
-	if err == nil {
-		err = r.callHook(true)
-	}
-	if err != nil {
-		return nil, err
-	}
-	results, err := r.apply(txn.Pack{Commands: [][]byte{p.Command}})
-	if err != nil {
-		return nil, err
-	}
-	return results[0].Payload, results[0].Err()
+	return &Registry{Memory: r, db: memory.Database(r)}
 }
 
 // CommitContent implements object.ContentCommitter. It has no drives whose redundancy it could check.

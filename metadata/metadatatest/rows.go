@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/memory"
 )
 
 // RowsRead runs task and returns how many rows all queries read meanwhile. It counts in Pebble's
@@ -14,13 +16,8 @@ import (
 // keys that have not been compacted yet. Commands are not counted.
 func (r *Registry) RowsRead(task func()) int64 {
 	var rows atomic.Int64
-	count := func(rows *atomic.Int64) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.rowsRead = rows
-	}
-	count(&rows)
-	defer count(nil)
+	memory.ReadThrough(r.Memory, countedDB{r.db, &rows})
+	defer memory.ReadThrough(r.Memory, r.db)
 	task()
 	return rows.Load()
 }

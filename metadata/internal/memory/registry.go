@@ -1,0 +1,210 @@
+// Package memory runs the registry's real state machine in memory, without Raft.
+package memory
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/snapshot"
+)
+
+// Registry has the commands and queries of metadata.Raft, and is safe for concurrent use. It
+// starts empty: call StartNode and CreateGroups before you commit a part that has chunks.
+type Registry struct {
+	*catalog.Catalog
+
+	mu      sync.Mutex
+	db      *pebble.DB
+	machine *catalog.Machine
+	hook    func(write bool) error
+	clock   func() time.Time
+	closed  bool
+	readers sync.WaitGroup
+
+	generations txn.Generations
+	reader      txn.Database // that queries use
+}
+
+// Open returns a registry of a cluster at version v. The caller must close it.
+func Open(ctx context.Context, v txn.Version) (*Registry, error) {
+	db, err := pebble.Open("", snapshot.Options(vfs.NewMem()))
+	if err != nil {
+		return nil, err
+	}
+	r := &Registry{db: db, reader: db, clock: time.Now}
+	r.Catalog = catalog.New(replica{r})
+	if r.machine, err = catalog.OpenMachine(db); err == nil && v > txn.Version1 {
+		_, err = replica{r}.Propose(ctx, &catalog.RaiseVersion{To: v})
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	catalog.HubOf(r.Catalog).Attach(r.machine.Machine)
+	return r, nil
+}
+
+// Close waits for the queries that are running, and frees the memory.
+func (r *Registry) Close() error {
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	catalog.HubOf(r.Catalog).Close()
+	r.readers.Wait()
+	return r.db.Close()
+}
+
+// Database returns the rows of a registry.
+func Database(r *Registry) *pebble.DB { return r.db }
+
+// ReadThrough has the queries of a registry use a wrapper of its Database.
+func ReadThrough(r *Registry, reader txn.Database) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reader = reader
+}
+
+// SetHook installs a function that runs before each command (write is true) and each query. If it
+// returns an error, the operation fails with it and changes nothing. A nil hook removes it.
+func (r *Registry) SetHook(hook func(write bool) error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.hook = hook
+}
+
+// SetClock replaces the wall clock that commands carry from Version7 on. The default is time.Now.
+func (r *Registry) SetClock(now func() time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.clock = now
+}
+
+// SetTime moves registry time forward. It starts at zero and does not advance otherwise.
+func (r *Registry) SetTime(now layout.RegistryTime) error {
+	_, err := r.apply(txn.Pack{Time: now})
+	return err
+}
+
+// Now returns the registry time.
+func (r *Registry) Now() layout.RegistryTime { return r.position().Time }
+
+// Knows reports whether the cluster has reached version v.
+func (r *Registry) Knows(v txn.Version) bool { return r.position().Version >= v }
+
+// Require returns ErrNotYet unless the cluster has reached version v.
+func (r *Registry) Require(v txn.Version) error { return txn.Require(r.position().Version, v) }
+
+// Topology returns the nodes, stores and groups.
+func (r *Registry) Topology(context.Context) (topology.Topology, error) {
+	t, _ := r.LocalTopology()
+	return t, r.callHook(false)
+}
+
+// LocalTopology returns the topology and a version that grows with every change.
+func (r *Registry) LocalTopology() (topology.Topology, uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.machine.Topology(layout.ClusterID{}), r.machine.TopologyVersion()
+}
+
+func (r *Registry) position() txn.Position {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.machine.Position()
+}
+
+// callHook holds no lock during the call, so the hook may use the registry.
+func (r *Registry) callHook(write bool) error {
+	r.mu.Lock()
+	hook := r.hook
+	r.mu.Unlock()
+	if hook == nil {
+		return nil
+	}
+	return hook(write)
+}
+
+func (r *Registry) apply(p txn.Pack) ([]txn.Result, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return nil, txn.ErrUnavailable
+	}
+	r.machine.Begin()
+	results, err := r.machine.ApplyPack(txn.EncodePack(p))
+	if err != nil {
+		return nil, errors.Join(err, r.machine.Abandon())
+	}
+	r.generations.BeginChange()
+	defer r.machine.Publish(&r.generations)
+	return results, r.machine.Commit(r.machine.Position().Index+1, 1)
+}
+
+// replica implements catalog.Replica for a single copy, which is never behind.
+type replica struct{ *Registry }
+
+func (replica) Sync(context.Context) error     { return nil }
+func (replica) Recent() bool                   { return false }
+func (replica) InService() error               { return nil }
+func (replica) Freeable(context.Context) error { return nil }
+func (replica) ReadFailed(err error) error     { return err }
+
+func (replica) AwaitCopy(context.Context, uint64) error { return nil }
+
+func (r replica) Release(txn.Database) { r.readers.Done() }
+
+// Generations invalidates the caches while a hook is set, so that the hook sees every query.
+func (r replica) Generations() *txn.Generations {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.hook != nil || r.closed {
+		r.generations.Invalidate()
+	}
+	return &r.generations
+}
+
+func (r replica) Acquire() (txn.Database, error) {
+	if err := r.callHook(false); err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return nil, txn.ErrUnavailable
+	}
+	r.readers.Add(1)
+	return r.reader, nil
+}
+
+func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
+	_, raises := cmd.(*catalog.RaiseVersion)
+	if r.Knows(txn.Version7) {
+		r.mu.Lock()
+		clock := r.clock
+		r.mu.Unlock()
+		cmd = txn.Envelope(ctx, cmd, clock())
+	}
+	p, err := catalog.EncodeCommand(cmd)
+	if err == nil && !raises {
+		err = r.Require(p.Needs)
+	}
+	if err == nil {
+		err = r.callHook(true)
+	}
+	if err != nil {
+		return nil, err
+	}
+	results, err := r.apply(txn.Pack{Commands: [][]byte{p.Command}})
+	if err != nil {
+		return nil, err
+	}
+	return results[0].Payload, results[0].Err()
+}

@@ -1,0 +1,13 @@
+package metadata
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/metadata/internal/memory"
+)
+
+// Memory is a registry without Raft or files, for simulations. It has the same state machine.
+type Memory = memory.Registry
+
+// OpenMemory returns an empty registry of a cluster at version v. The caller must close it.
+func OpenMemory(ctx context.Context, v Version) (*Memory, error) { return memory.Open(ctx, v) }
