@@ -43,7 +43,7 @@ func (d *Disk) admit(ctx context.Context, label []byte) error {
 	if len(label) > MaxLabelSize {
 		return fmt.Errorf("label of %d bytes; at most %d are kept", len(label), MaxLabelSize)
 	}
-	if err := d.room(); err != nil {
+	if err := d.room(ctx); err != nil {
 		return err
 	}
 	// Here, not only at Commit: a refused chunk can still be placed elsewhere.
@@ -166,7 +166,7 @@ func (w *diskWriter) stage(b []byte) { w.filled += copy(w.staging.bytes[w.filled
 // flush hands on a full piece.
 func (w *diskWriter) flush() (err error) {
 	if !w.moving {
-		if err := w.disk.room(); err != nil { // there was some when the chunk began
+		if err := w.disk.room(w.ctx); err != nil { // there was some when the chunk began
 			return err
 		}
 	}

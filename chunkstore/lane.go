@@ -89,10 +89,12 @@ func (l *lane) take(units uint32) error {
 
 // Room is taken from the drive ahead of what is written: as much as the store or the
 // segment has already, within these bounds. An empty store takes little, and one in
-// use has few steps.
+// use has few steps. On a small drive, a step is at most 1/aheadShare of it, so that it does not take the
+// space that is kept free.
 const (
-	minAhead = 1 << 20 / unitSize
-	maxAhead = 16 << 20 / unitSize
+	minAhead   = 1 << 20 / unitSize
+	maxAhead   = 16 << 20 / unitSize
+	aheadShare = 1024
 )
 
 // allocate makes sure that a segment has room up to a unit, where that pays.
@@ -103,6 +105,9 @@ func (d *Disk) allocate(s *segment, end uint32) error {
 	d.mu.RLock()
 	ahead := uint32(min(max(d.liveUnits, int64(s.allocated), minAhead), maxAhead))
 	d.mu.RUnlock()
+	if capacity := d.free.capacity.Load(); capacity > 0 {
+		ahead = uint32(min(int64(ahead), capacity/aheadShare/unitSize))
+	}
 	to := min(max(end, s.allocated+ahead), max(end, d.segmentUnits))
 	if err := s.writer.Allocate(int64(s.allocated)*unitSize, int64(to)*unitSize); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -24,8 +25,24 @@ func (d *Disk) Space() (Space, error) {
 // freeRoom remembers how much room there was a moment ago, so that not every
 // chunk asks the file system.
 type freeRoom struct {
-	asked atomic.Int64 // when, in nanoseconds since the epoch
-	bytes atomic.Int64
+	asked    atomic.Int64 // when, in nanoseconds since the epoch
+	bytes    atomic.Int64
+	capacity atomic.Int64
+	kept     atomic.Int64 // see KeepFree
+}
+
+// KeepFree makes Create and Replace return ErrFull once no more than so many bytes are free, except for
+// a context from ForHealing. It replaces the previous amount.
+func (d *Disk) KeepFree(bytes int64) { d.free.kept.Store(bytes) }
+
+// KeptFree returns the amount of KeepFree.
+func (d *Disk) KeptFree() int64 { return d.free.kept.Load() }
+
+type healingKey struct{}
+
+// ForHealing returns a context whose chunks may take the space that KeepFree has set aside.
+func ForHealing(ctx context.Context) context.Context {
+	return context.WithValue(ctx, healingKey{}, true)
 }
 
 // roomInterval is how old an answer of the file system may be. What is written
@@ -33,7 +50,7 @@ type freeRoom struct {
 const roomInterval = 100 * time.Millisecond
 
 // room returns nil if there is room for a chunk.
-func (d *Disk) room() error {
+func (d *Disk) room(ctx context.Context) error {
 	now := time.Now().UnixNano()
 	if asked := d.free.asked.Load(); now-asked > int64(roomInterval) || now < asked {
 		space, err := d.Space()
@@ -41,9 +58,10 @@ func (d *Disk) room() error {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
 		d.free.bytes.Store(space.FreeBytes)
+		d.free.capacity.Store(space.CapacityBytes)
 		d.free.asked.Store(now)
 	}
-	if d.free.bytes.Load() == 0 {
+	if free := d.free.bytes.Load(); free == 0 || free <= d.KeptFree() && ctx.Value(healingKey{}) == nil {
 		return ErrFull
 	}
 	return nil
