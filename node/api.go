@@ -252,5 +252,6 @@ func (n *Node) openOperator() {
 	n.planner = plan.Planner{
 		Self: n.id, Registry: n.registry, HealBandwidth: int64(n.cfg.HealBandwidth), GCGrace: n.cfg.GCGrace,
 		View: n.view.Load, Nodes: n.operator().nodes, Members: n.operator().membersAndNodes, Seconds: n.yieldingSeconds,
+		Speed: n.speed,
 	}
 }

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"math"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -22,6 +24,8 @@ type progress struct {
 	Left    int64   `json:"left"`
 	Done    int64   `json:"done"`
 	Seconds float64 `json:"seconds"` // that it took
+	// Rate is what was recently done in a second, if the work has lasted long enough to tell.
+	Rate float64 `json:"rate,omitempty"`
 }
 
 // pace is what is done in a second.
@@ -133,11 +137,18 @@ func (c *backlogCounter) end(b backlog) backlog {
 	return b
 }
 
+// rateMemory is about how long a progress remembers an earlier rate.
+const rateMemory = 20 * time.Second
+
 // follow goes on from earlier progress. A time in which nothing was done, as in a pause, says
 // nothing of the pace.
 func (p *progress) follow(before progress, done int64, seconds float64) {
 	p.Done, p.Seconds = before.Done+done, before.Seconds
 	if done > 0 {
 		p.Seconds += seconds
+	}
+	if p.Rate = before.Rate; done > 0 && before.Left > 0 && p.Left > 0 { // the work went on all the time
+		rate := float64(done) / seconds
+		p.Rate = rate + (cmp.Or(before.Rate, rate)-rate)*math.Exp(-seconds/rateMemory.Seconds())
 	}
 }

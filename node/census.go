@@ -19,6 +19,7 @@ import (
 // census is what the part records said at a time.
 type census struct {
 	parts   layout.Census
+	tallies []layout.Tally
 	exposed bool // some part is; see redundancy.Exposed
 	backlog backlog
 	began   time.Time
@@ -81,7 +82,7 @@ func (n *Node) renewCensus() bool {
 	if last == nil || last.of != n.censusBasis() || last.backlog != (backlog{}) || last.exposed {
 		return false
 	}
-	n.census.Store(&census{parts: last.parts, began: now, of: last.of})
+	n.census.Store(&census{parts: last.parts, tallies: last.tallies, began: now, of: last.of})
 	return true
 }
 
@@ -118,7 +119,7 @@ func readCensus(ctx context.Context, records censusRecords, scan *backlogScan) (
 		return c, nil, err
 	}
 	view, total := scan.view, int64(0)
-	c.parts = layout.Census{}
+	c.parts, c.tallies = layout.Census{}, tallies
 	for _, t := range tallies {
 		c.parts.Add(t)
 		total += t.Parts

@@ -107,6 +107,8 @@ type Node struct {
 	servesClients atomic.Bool       // the client ports no longer answer that the node is starting
 	trialPassed   atomic.Bool       // the last trial write of Ready
 
+	usableCache usableCache
+
 	viewMu    sync.Mutex // keeps a slow refreshView from replacing a newer View
 	view      atomic.Pointer[layout.View]
 	viewStale chan struct{}

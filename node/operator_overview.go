@@ -4,16 +4,20 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/traffic"
 )
 
 // nodeFigures is what a node adds to an overview, besides its status. Nodes ask each other for
 // that all the time, and for this only while somebody looks.
 type nodeFigures struct {
+	Node    layout.NodeID   `json:"node"` // earlier releases omit it
 	Minutes traffic.Minutes `json:"minutes"`
 	Heal    progress        `json:"heal"`
 	Chunks  int64           `json:"chunk_bytes"` // on its stores
@@ -21,7 +25,7 @@ type nodeFigures struct {
 
 func (n *Node) handleFigures(context.Context, layout.NodeID, struct{}) (nodeFigures, error) {
 	n.lookedAt.Store(true)
-	f := nodeFigures{Minutes: n.hour.Minutes(), Heal: n.backlog().heal}
+	f := nodeFigures{Node: n.id, Minutes: n.hour.Minutes(), Heal: n.backlog().heal}
 	for _, s := range n.ownStores() {
 		f.Chunks += s.Usage().LiveBytes
 	}
@@ -56,7 +60,7 @@ func (o operator) Look(ctx context.Context) (look admin.Look, err error) {
 		}
 	}
 	look.Growth = o.growth(look.Status.Scheme, chunks)
-	for _, w := range []admin.Work{o.healing(look.Status, figures), o.reencoding(look.Status.Scheme)} {
+	for _, w := range []admin.Work{o.healing(ctx, topology, look.Nodes, figures), o.reencoding(look.Status.Scheme)} {
 		if w.Left > 0 || w.Kind == "move" {
 			look.Work = append(look.Work, w)
 		}
@@ -112,17 +116,35 @@ func (n *Node) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
 	return u.growth(min(max(overhead, 1), float64(scheme.Parity+1)))
 }
 
-// healing is what the healers of all nodes have to do.
-func (n *Node) healing(s admin.Status, figures []nodeFigures) admin.Work {
-	w := admin.Work{Kind: "heal", What: "healing", Unit: "bytes", Left: n.backlog().queued, Paused: n.healingPaused()}
-	if w.Left > 0 || s.Groups.Moving > 0 {
+// healing is what the healers of all nodes have to do, including the moves that have not begun.
+func (n *Node) healing(ctx context.Context, t metadata.Topology, nodes []admin.Node, figures []nodeFigures) admin.Work {
+	policy, _ := n.registry.RepairPolicy() // without it, the settings apply
+	w := admin.Work{Kind: "heal", What: "healing", Unit: "bytes", Paused: policy.Paused}
+	fleet, measured := plan.Fleet(t, nodes, n.tallies()), map[layout.NodeID]float64{}
+	for _, f := range figures {
+		w.Done, measured[f.Node] = w.Done+f.Heal.Done, f.Heal.Rate
+		// A node to which nothing is moving knows better what it lacks. Any of its drives can stand for it.
+		i := slices.IndexFunc(nodes, func(node admin.Node) bool { return node.ID == f.Node && len(node.Stores) > 0 })
+		if i < 0 {
+			w.Left += f.Heal.Left
+		} else if stores := nodes[i].Stores; !slices.ContainsFunc(stores, func(s admin.Store) bool { return s.Arriving > 0 }) && f.Heal.Left > 0 {
+			fleet.Pending[stores[0].ID] = f.Heal.Left
+		}
+	}
+	forecast := n.forecast(fleet, t)
+	w.Left += forecast.Bytes()
+	for _, s := range forecast.Waiting {
+		w.Left += fleet.Bytes[s.Group][s.Slot]
+	}
+	if len(forecast.Steps)+len(forecast.Waiting) > 0 || slices.ContainsFunc(plan.NeededGroups(t), layout.Group.AnyUnsettled) {
 		w.Kind, w.What = "move", "moving slots to other drives"
 	}
-	pace := 0.0
-	for _, f := range figures {
-		w.Done, w.Left, pace = w.Done+f.Heal.Done, w.Left+f.Heal.Left, pace+f.Heal.pace()
+	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // slots that fit nowhere have no end
+		speed := n.speed(ctx, policy, max(n.currentView().Holding(), 1))
+		speed.Measured = measured
+		w.SecondsLeft = new(forecast.Seconds(speed))
 	}
-	return withEnd(w, pace)
+	return w
 }
 
 // reencoding is what a change of scheme has to do.

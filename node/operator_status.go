@@ -131,7 +131,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 		s.CutOff = append(s.CutOff, s.Node)
 	}
 	s.MeasureOutage(nodes, time.Now(), o.uptime(), o.cfg.OutGrace)
-	s.EstimateUsable(nodes)
+	s.Usable = o.usable(topology, nodes)
 	s.CountTolerance(view)
 	o.AddToStatus(&s)
 	s.ClocksDiffer = o.clock.undecided()

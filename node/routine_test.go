@@ -201,7 +201,8 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 		"check before a drain":     change(metadata.DutyDraining),
 		"check before marking out": change(metadata.DutyOut),
 		"check before a scheme change": func() error {
-			_, _, err := plan.CountReencoding(ctx, r.PartTallies, topology.Groups, &admin.SchemePlan{To: layout.Scheme{Data: 2, Parity: 2}})
+			tallies, err := r.PartTallies(ctx)
+			plan.CountReencoding(tallies, topology.Groups, &admin.SchemePlan{To: layout.Scheme{Data: 2, Parity: 2}})
 			return err
 		},
 		"healer pass": func() error { return r.healerPass(ctx, view, drive) },

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -61,13 +62,16 @@ const assumedSpeed = 64 << 20
 // bandwidth, plus the rests that the current client load calls for. Each piece of the work keeps
 // so many stores busy.
 func (n *Node) yieldingSeconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, stores int) int64 {
-	each := float64(bytes) / float64(nodes)
+	return int64(math.Round(float64(bytes) / float64(nodes) / n.yieldingRate(ctx, policy, nodes, stores)))
+}
+
+// yieldingRate is how many bytes a second each of those nodes moves.
+func (n *Node) yieldingRate(ctx context.Context, policy metadata.RepairPolicy, nodes, stores int) float64 {
 	bandwidth := float64(policy.BandwidthOr(int64(n.cfg.HealBandwidth), nodes)) // if all are configured like this one
-	seconds := each / bandwidth
-	if !policy.Hurries {
-		seconds += (repair.Slowdown(n.clientLoad(ctx), stores) - 1) * each / max(bandwidth, assumedSpeed)
+	if policy.Hurries {
+		return bandwidth
 	}
-	return int64(seconds)
+	return 1 / (1/bandwidth + (repair.Slowdown(n.clientLoad(ctx), stores)-1)/max(bandwidth, assumedSpeed))
 }
 
 // someOthers is a random sample of the other nodes that are alive.

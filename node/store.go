@@ -84,6 +84,7 @@ func (n *Node) firstStore() layout.StoreID {
 func (n *Node) watchStores(ctx context.Context) error {
 	var last, announced []cluster.StoreInfo
 	for {
+		n.keepFree()
 		infos := make([]cluster.StoreInfo, len(n.stores))
 		for i, s := range n.stores {
 			before := s.room
@@ -128,6 +129,7 @@ func (s *localStore) state() cluster.StoreState {
 		return cluster.StoreFenced
 	}
 	if space, err := s.lastSpace(); err == nil {
+		space.FreeBytes -= s.KeptFree()
 		s.room = s.room.next(space)
 	}
 	if s.room == roomNone {

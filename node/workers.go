@@ -102,7 +102,7 @@ func (n *Node) newController() *control.Controller {
 		Registry: n.registry, Leads: n.Leading,
 		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
 			s, err := n.statusOf(ctx, node)
-			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}}
+			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
 			for _, x := range s.Stores {
 				r.Free[x.ID] = x.FreeBytes
 			}
@@ -114,7 +114,7 @@ func (n *Node) newController() *control.Controller {
 		Split:   n.registry.SplitGroups,
 		Gossips: func(node layout.NodeID) bool { _, there := n.gossip.Member(node); return there },
 		View:    n.currentView,
-		Grace:   n.cfg.OutGrace, Pace: controlPace, Moves: controlMoves, Rebalance: n.cfg.Rebalance == "on",
+		Grace:   n.cfg.OutGrace, Pace: controlPace, Moves: layout.LeastMoves, Rebalance: n.cfg.Rebalance == "on",
 		Logger: n.log.With("component", "controller"),
 	})
 }
@@ -122,14 +122,11 @@ func (n *Node) newController() *control.Controller {
 // countSlotBytes returns what the chunks in each slot take up now.
 func countSlotBytes(ctx context.Context, count plan.PartCounter, t metadata.Topology) (layout.SlotBytes, error) {
 	tallies, err := count(ctx)
-	return plan.SlotBytes(tallies, t.Groups), err
+	return layout.Footprints(t.Groups, tallies), err
 }
 
-// Bounds of the controller.
-const (
-	controlPace  = 20 * time.Millisecond // between two decisions
-	controlMoves = 16                    // slots under way from stores that still serve
-)
+// controlPace is the time between two decisions of the controller.
+const controlPace = 20 * time.Millisecond
 
 // runFeeds delivers the buckets' changes while this node leads.
 func (n *Node) runFeeds(ctx context.Context) error {

@@ -51,7 +51,7 @@ func printOverview(w io.Writer, o admin.Overview) {
 	t.AppendRow(row("space", fmt.Sprintf("%s of %s free", size(o.Space.FreeBytes), size(o.Space.CapacityBytes))))
 	t.AppendRow(row("forecast", o.Space.Forecast()))
 	if o.Status.Usable != nil {
-		t.AppendRow(row("usable", usable(o.Status.Usable)))
+		appendUsable(t, o.Status.Usable)
 	}
 	for _, work := range o.Work {
 		t.AppendRow(row("work", howFar(work)))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/node/admin"
@@ -79,7 +80,7 @@ func printStatus(w io.Writer, s admin.Status) {
 	t.AppendRow(row("drives", fmt.Sprintf("%d up, %d down, %d fenced; %s of %s free", s.Stores.Up, s.Stores.Down,
 		s.Stores.Fenced, size(s.Stores.FreeBytes), size(s.Stores.CapacityBytes))))
 	if s.Usable != nil {
-		t.AppendRow(row("usable", usable(s.Usable)))
+		appendUsable(t, s.Usable)
 	}
 	t.AppendRow(row("groups", fmt.Sprintf("%d: %d healthy, %d degraded, %d without redundancy, %d unreadable", s.Groups.Total,
 		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable)))
@@ -90,8 +91,11 @@ func printStatus(w io.Writer, s admin.Status) {
 	t.Render()
 }
 
-func usable(u *admin.Usable) string {
-	return fmt.Sprintf("%s of %s free for objects", size(u.FreeBytes), size(u.CapacityBytes))
+func appendUsable(t table.Writer, u *admin.Usable) {
+	t.AppendRow(row("usable", fmt.Sprintf("%s of %s free for objects", size(u.FreeBytes), size(u.CapacityBytes))))
+	if limits := u.RebuildLimits(); limits != "" {
+		t.AppendRow(row("can rebuild", limits))
+	}
 }
 
 func digest(d *admin.Digest) string {

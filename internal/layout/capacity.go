@@ -1,74 +1,157 @@
 package layout
 
 import (
-	"cmp"
+	"math"
 	"slices"
 )
 
-// Usable is what a scheme can make of the space on a set of drives. It is an estimate for
-// large objects: small ones are stored as copies.
+// Usable is what uploads can make of the space on a set of drives. It is an estimate for large objects:
+// small ones are stored as copies.
 type Usable struct {
 	// Payload is how many bytes of objects fit before uploads are refused, including those
-	// that are stored with a narrower scheme after the smallest drives have filled up.
+	// that are stored with a narrower scheme after the first drives have filled up.
 	Payload int64
-	// Raw is how many bytes of the drives that takes.
-	Raw int64
+	// Raw is how many bytes of the drives that takes, and FullSchemeRaw how many of them get the full scheme.
+	Raw, FullSchemeRaw int64
 	// Stranded is how many bytes are still free when no part can get the full scheme any more.
 	Stranded int64
-	// Smallest is the smallest drive of those that are full by then; zero if none is.
-	Smallest StoreID
+	// FillsFirst is the drive that is full first; zero if nothing fits.
+	FillsFirst StoreID
 }
 
-// Usable estimates how much fits on the drives, given how many bytes each has. The chunks
-// of a part go to different nodes if there are enough nodes, and otherwise to different drives.
-func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) (u Usable) {
-	if s.Data == 0 || len(drives) == 0 {
-		return u
+// UsableIn estimates how much fits in the groups, given how many bytes uploads may use on each drive.
+func UsableIn(groups []Group, space map[StoreID]int64) Usable {
+	return fillGroups(groups, space, math.Inf(1)).Usable
+}
+
+// Capacity is what would fit if the takers were empty.
+func (v Forecast) Capacity() Usable { return v.usable(v.emptySpace(), NewSlotBytes(v.Groups)) }
+
+// Remaining is what fits in addition to the stored data, on the takers that are online.
+func (v Forecast) Remaining() Usable {
+	space := map[StoreID]int64{}
+	for _, c := range v.fleet.Takers {
+		space[c.Store] = 0
+		if free := v.Free[c.Store]; !c.Refuses || free > c.FreeBytes {
+			space[c.Store] = free - v.healReserve(c)
+		}
 	}
-	drives = slices.SortedStableFunc(slices.Values(drives), func(a, b Candidate) int { return cmp.Compare(bytes(a), bytes(b)) })
-	nodes, domain := map[NodeID]int32{}, make([]int32, len(drives))
-	for i, c := range drives {
-		domain[i] = number(nodes, c.Node)
-	}
-	left := make([]int64, len(drives)) // by node, or by drive
-	for i, c := range drives {
-		if len(nodes) < s.Total() {
-			domain[i] = int32(i)
+	return v.usable(space, v.fleet.Bytes)
+}
+
+// maxRescues bounds how often usable opens a group. Each time adds less than the one before.
+const maxRescues = 64
+
+// usable is UsableIn, and what fits after the controller has moved slots off the full drives to keep a
+// group open. stored is what the slots hold already.
+func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
+	filled := fillGroups(v.Groups, space, math.Inf(1))
+	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}
+	f.Bytes.addAll(stored)
+	for range maxRescues {
+		f.Bytes.addAll(filled.bytes)
+		space, f.Takers = map[StoreID]int64{}, nil
+		for _, c := range v.fleet.Takers {
+			space[c.Store] = int64(filled.left[filled.index[c.Store]])
+			c.FreeBytes, c.Refuses = space[c.Store]+v.healReserve(c), space[c.Store] == 0
+			f.Takers = append(f.Takers, c)
 		}
-		left[domain[i]] += max(bytes(c), 0)
-	}
-	for width := s.Total(); width >= s.FewestStores(); width-- {
-		scheme, _ := narrow(s, width, false)
-		depth := stripeDepth(left, width)
-		u.Payload, u.Raw = u.Payload+depth*int64(scheme.Data), u.Raw+depth*int64(width)
-		for i := range left {
-			left[i] -= min(left[i], depth)
+		use := func(s StoreID) StoreUse {
+			if space[s] > 0 {
+				return UseWritable
+			}
+			return UseFull
 		}
-		if width < s.Total() {
-			continue
+		p, moved := f.Plan(groups), map[StoreID]int64{}
+		for Blocked(p.Groups, use) {
+			c, ok := p.Rescue(use)
+			if !ok {
+				return u
+			}
+			moved[c.Group.Slots[c.Slot]] += f.Bytes[c.Group.ID][c.Slot]
+			moved[c.To] -= f.Bytes[c.Group.ID][c.Slot]
+			p.Apply(c)
 		}
-		for _, rest := range left {
-			u.Stranded += rest
+		if len(moved) == 0 {
+			break
 		}
-		if i := slices.IndexFunc(domain, func(d int32) bool { return left[d] == 0 }); i >= 0 {
-			u.Smallest = drives[i].Store
+		for s := range space {
+			space[s] += moved[s]
 		}
+		groups = p.Groups
+		filled = fillGroups(groups, space, math.Inf(1))
+		u.Payload, u.Raw = u.Payload+filled.Payload, u.Raw+filled.Raw
 	}
 	return u
 }
 
-// stripeDepth is how many stripes of width one-byte shards fit if no two shards of a stripe
-// share a domain. A domain larger than that takes one shard of every stripe, and no more.
-func stripeDepth(domains []int64, width int) int64 {
-	var sum int64
-	for _, bytes := range domains {
-		sum += bytes
+func (v Forecast) emptySpace() map[StoreID]int64 {
+	space := map[StoreID]int64{}
+	for _, c := range v.fleet.Takers {
+		space[c.Store] = c.CapacityBytes - FixedReserve(c.CapacityBytes) - v.healReserve(c)
 	}
-	for _, largest := range slices.Backward(slices.Sorted(slices.Values(domains))) {
-		if largest <= sum/int64(width) {
-			break
+	return space
+}
+
+func (v Forecast) healReserve(c Candidate) int64 {
+	if !v.heals {
+		return 0
+	}
+	return HealReserve(c.CapacityBytes)
+}
+
+// RebuildLimits returns up to how many bytes of objects the other drives can rebuild everything that is
+// on the drive with the most slots, and on the node with the most. capacity is the Payload of Capacity.
+func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
+	byDrive, byNode := map[StoreID]int{}, map[NodeID]int{}
+	for _, g := range v.Groups {
+		for _, s := range g.Slots {
+			if !g.Old {
+				byDrive[s]++
+				byNode[v.fleet.Places[s].Node]++
+			}
 		}
-		sum, width = sum-largest, width-1
 	}
-	return sum / int64(width)
+	var worstDrive, worstNode Candidate
+	for _, c := range v.fleet.Takers {
+		if worstDrive.Store.IsZero() || byDrive[c.Store] > byDrive[worstDrive.Store] {
+			worstDrive = c
+		}
+		if worstNode.Store.IsZero() || byNode[c.Node] > byNode[worstNode.Node] {
+			worstNode = c
+		}
+	}
+	return v.rebuildLimit(capacity, func(c Candidate) bool { return c.Store == worstDrive.Store }),
+		v.rebuildLimit(capacity, func(c Candidate) bool { return c.Node == worstNode.Node })
+}
+
+// rebuildLimit searches for the limit to within 1% of the capacity.
+func (v Forecast) rebuildLimit(capacity int64, lost func(Candidate) bool) (limit int64) {
+	for step := capacity / 2; step > capacity/256; step /= 2 {
+		if v.rebuilds(limit+step, lost) {
+			limit += step
+		}
+	}
+	return limit
+}
+
+// rebuilds reports whether all slots of the lost drives can be rebuilt if so many bytes are stored.
+func (v Forecast) rebuilds(payload int64, lost func(Candidate) bool) bool {
+	filled := fillGroups(v.Groups, v.emptySpace(), float64(payload))
+	f := Fleet{Places: v.fleet.Places, Bytes: filled.bytes, Departures: map[StoreID]Departure{}}
+	for _, c := range v.fleet.Takers {
+		if lost(c) {
+			f.Departures[c.Store] = Departure{Lost: true, Since: math.MaxUint64}
+			continue
+		}
+		c.FreeBytes, c.Refuses = int64(filled.left[filled.index[c.Store]])+v.healReserve(c), false
+		f.Takers = append(f.Takers, c)
+	}
+	for _, g := range v.Groups {
+		left := slices.DeleteFunc(slices.Clone(g.Slots), func(s StoreID) bool { return s.IsZero() || f.Departures[s].Lost })
+		if !g.Old && len(left) < int(g.Scheme.Data) {
+			return false
+		}
+	}
+	return len(f.Plan(v.Groups).ScheduleDepartures().Waiting) == 0
 }

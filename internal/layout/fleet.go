@@ -11,6 +11,18 @@ type Fleet struct {
 	Bytes SlotBytes
 	// Offline are the stores that cannot be read now.
 	Offline map[StoreID]bool
+	// Departures are the stores that are to give up all their slots.
+	Departures map[StoreID]Departure
+	// Pending is how many bytes of its slots each store still lacks. If it is nil, a store is assumed
+	// to lack all of each unsettled slot.
+	Pending map[StoreID]int64
+}
+
+// Departure says why a store gives up its slots. The zero value is a drain.
+type Departure struct {
+	Lost      bool // its slots go wherever they can, all at once
+	MayReturn bool // it is lost, but not marked dead
+	Since     RegistryTime
 }
 
 // Change gives a slot of a group to another store.

@@ -1,7 +1,7 @@
 package layout
 
 import (
-	"cmp"
+	"math"
 	"slices"
 )
 
@@ -11,25 +11,30 @@ import (
 type Plan struct {
 	Groups []Group // as changed so far; ascending ID, dense from 0
 
+	fleet     *Fleet
+	before    []Group // without the changes
 	takers    []Candidate
-	offline   map[StoreID]bool
 	places    []place // takers first, in their order, then the other stores
 	index     map[StoreID]int32
 	where     places
-	slots     [][]int32 // of each group, the places of its holders
-	held      []int     // slots of groups that are not old, by taker
-	bytes     SlotBytes // nil: room does not matter
-	room      []int64   // by taker; nil without bytes
-	groups    [][]int32 // by taker, in no order; nil until Balance needs them
-	successor ranking   // made when Successor needs it
-	richest   ranking   // these two with groups
+	slots     [][]int32      // of each group, the places of its holders
+	held      []int          // slots of groups that are not old, by taker
+	bytes     SlotBytes      // nil: room does not matter
+	room      []int64        // by taker; nil without bytes
+	firstSlot []RegistryTime // by taker; nil until it is needed
+	groups    [][]int32      // by taker, in no order; nil until Balance needs them
+	successor ranking        // made when Successor needs it
+	richest   ranking        // these two with groups
 	poorest   ranking
+
+	schedule *Schedule       // nil unless one is being made; unsettled slots then count as settled
+	lastStep map[GroupID]int // of each group in the schedule
 }
 
 // Plan begins a plan.
 func (f *Fleet) Plan(groups []Group) *Plan {
 	p := &Plan{
-		Groups: slices.Clone(groups), takers: f.Takers, offline: f.Offline,
+		Groups: slices.Clone(groups), fleet: f, before: groups, takers: f.Takers,
 		held: make([]int, len(f.Takers)), bytes: f.Bytes,
 		where: newPlaces(), index: map[StoreID]int32{{}: nobody},
 	}
@@ -87,8 +92,14 @@ func (p *Plan) Held(s StoreID) int {
 	return 0
 }
 
-// load is what a taker would have for its capacity with one slot more.
-func (p *Plan) load(i int32) float64 { return float64(p.held[i]+1) / weight(p.takers[i]) }
+// load is what a taker would have for its capacity with one slot more. It is infinite for one that
+// refuses chunks.
+func (p *Plan) load(i int32) float64 {
+	if p.takers[i].Refuses {
+		return math.Inf(1)
+	}
+	return float64(p.held[i]+1) / weight(p.takers[i])
+}
 
 // gives and takes are how much the sum of slots² / capacity falls by one slot
 // less, and rises by one more, halved.
@@ -148,11 +159,16 @@ func (p *Plan) Successor(group GroupID, slot uint8) (to StoreID, ok bool) {
 }
 
 func (p *Plan) successorOf(group GroupID, slot uint8) (to int32, ok bool) {
+	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
+}
+
+// bestTaker is Successor among the takers that accept approves, whatever their free space.
+func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
 	if p.successor.order == nil {
 		p.successor = newRanking(len(p.takers), p.load)
 	}
 	if p.Groups[group].Scheme == SingleCopy {
-		if to, ok := p.homeSuccessor(group); ok {
+		if to, ok := p.homeSuccessor(group, accept); ok {
 			return to, true
 		}
 	}
@@ -178,7 +194,7 @@ func (p *Plan) successorOf(group GroupID, slot uint8) (to int32, ok bool) {
 					to, ok = p.successor.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
 						at := p.places[i]
 						return u.zones[at.zone] == z && u.racks[at.rack] == r && u.nodes[at.node] == n && formers[at.node] == f &&
-							!slices.Contains(p.slots[group], i) && p.fits(group, slot, i)
+							!slices.Contains(p.slots[group], i) && accept(i)
 					})
 					if ok {
 						return to, true
@@ -228,30 +244,12 @@ func (p *Plan) others(group GroupID, slot int, store int32) (c crowd) {
 	return c
 }
 
-// Keeps reports whether a group would go on to survive what it is said to, as far as it does,
-// were a slot another store's.
-func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
-	var is, would []place
-	for i, s := range p.slots[group] {
-		if s == nobody {
-			continue
-		}
-		is, would = append(is, p.places[s]), append(would, p.places[s])
-		if i == int(slot) {
-			would[len(would)-1] = p.places[p.index[to]]
-		}
-	}
-	g := p.Groups[group]
-	mayLose := int(g.Scheme.Parity)
-	return level(would, mayLose) >= min(g.Survives, level(is, mayLose))
-}
-
 // Fill returns one change that gives a store a slot that nobody has; ok is false if there is
 // none. It skips groups whose only copy is offline: there is nothing to copy, and the store may
 // be needed to replace that holder.
 func (p *Plan) Fill() (c Change, ok bool) {
 	for _, g := range p.Groups {
-		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.offline[s] }) {
+		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.fleet.Offline[s] }) {
 			continue
 		}
 		for slot, s := range p.slots[g.ID] {
@@ -270,46 +268,47 @@ func (p *Plan) Fill() (c Change, ok bool) {
 // fewer of the group, or a rack or a zone that has more than may be lost for one that then
 // has no more; ok is false if there is none. It leaves groups alone that have an unsettled
 // slot.
-func (p *Plan) Widen() (c Change, ok bool) { return p.widen(func(Group) bool { return true }) }
-
-// Restore is Widen for only those groups that survive less than they once did.
-func (p *Plan) Restore() (c Change, ok bool) {
-	return p.widen(func(g Group) bool {
-		var places []place
-		for _, s := range p.slots[g.ID] {
-			if s != nobody {
-				places = append(places, p.places[s])
-			}
-		}
-		return level(places, int(g.Scheme.Parity)) < g.Survives
-	})
-}
-
-// widen takes the slot from the fullest of the stores that qualify, or Balance would have to
-// move more slots afterwards.
-func (p *Plan) widen(wanted func(Group) bool) (c Change, ok bool) {
-	for _, g := range p.Groups {
-		if g.AnyUnsettled() || !wanted(g) {
-			continue
-		}
-		most := 0.0
-		for slot, s := range p.slots[g.ID] {
-			load := 0.0
-			if int(s) < len(p.takers) {
-				load = p.gives(s)
-			}
-			if s == nobody || ok && load <= most || !p.isCrowded(g, slot, s) {
-				continue
-			}
-			if to, found := p.successorOf(g.ID, uint8(slot)); found && p.isWider(g, slot, s, to) {
-				c, ok, most = Change{Group: g, Slot: uint8(slot), To: p.takers[to].Store}, true, load
-			}
-		}
-		if ok {
+func (p *Plan) Widen() (c Change, ok bool) {
+	for id := range p.Groups {
+		if c, ok := p.widen(GroupID(id)); ok {
 			return c, true
 		}
 	}
 	return Change{}, false
+}
+
+// widen takes the slot from the fullest of the stores that qualify, or Balance would have to
+// move more slots afterwards.
+func (p *Plan) widen(id GroupID) (c Change, ok bool) {
+	g, most := p.Groups[id], 0.0
+	if !p.mayImprove(g) {
+		return c, false
+	}
+	for i, s := range p.slots[id] {
+		slot, load := uint8(i), 0.0
+		if int(s) < len(p.takers) {
+			load = p.gives(s)
+		}
+		if s == nobody || ok && load <= most || !p.isCrowded(g, i, s) {
+			continue
+		}
+		to, found := p.bestTaker(id, slot, func(to int32) bool { return p.fits(id, slot, to) && p.levelWith(id, slot, to) >= p.level(id) })
+		if found && p.isWider(g, i, s, to) {
+			c, ok, most = Change{Group: g, Slot: slot, To: p.takers[to].Store}, true, load
+		}
+	}
+	return c, ok
+}
+
+// mayImprove reports whether a group may be spread wider or balanced now. A plan made without a store
+// that is only offline would have to be corrected when it returns.
+func (p *Plan) mayImprove(g Group) bool {
+	for slot, at := range p.slots[g.ID] {
+		if s := g.Slots[slot]; int(at) >= len(p.takers) && p.fleet.Offline[s] && !p.fleet.Departures[s].Lost {
+			return false
+		}
+	}
+	return p.schedule != nil || !g.AnyUnsettled()
 }
 
 // isCrowded reports whether a slot may be better off elsewhere.
@@ -416,21 +415,27 @@ func (p *Plan) ready() {
 	p.poorest = newRanking(len(p.takers), p.takes)
 }
 
-// change finds a slot that one store can give to another: of the groups where
-// that is possible, the one whose draw favours the receiver most.
+// change finds a slot that one store can give to another: of the groups where that is possible, one
+// whose slot has not arrived yet, and then the one whose draw favours the receiver most.
 func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	receiver, most := p.takers[to].Store, uint64(0)
 	for _, id := range p.groups[from] {
-		if ok && draw(GroupID(id), receiver) <= most { // asked first, as it needs nothing of the group
+		g, slot := &p.Groups[id], slices.Index(p.slots[id], from)
+		score := draw(g.ID, receiver)
+		if p.schedule != nil {
+			score = score>>2 | p.saving(g, uint8(slot), receiver)<<62
+		}
+		if ok && score <= most {
 			continue
 		}
-		g := p.Groups[id]
 		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
 			continue // a node that joins never gets the only copy of anything
 		}
-		slot := slices.Index(p.slots[id], from)
-		if !slices.Contains(p.slots[id], to) && p.fits(g.ID, uint8(slot), to) && !p.crowds(g.ID, slot, from, to) && !g.AnyUnsettled() {
-			best, most, ok = Change{Group: g, Slot: uint8(slot), To: receiver}, draw(g.ID, receiver), true
+		if slices.Contains(p.slots[id], to) || !p.fits(g.ID, uint8(slot), to) || !p.mayImprove(*g) {
+			continue
+		}
+		if !p.crowds(g.ID, slot, from, to) || p.mustMove(g.ID, uint8(slot)) && p.keepsTolerance(g.ID, uint8(slot), to) {
+			best, most, ok = Change{Group: *g, Slot: uint8(slot), To: receiver}, score, true
 		}
 	}
 	return best, ok
@@ -441,62 +446,4 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 func (p *Plan) crowds(group GroupID, slot int, from, to int32) bool {
 	is, would := p.others(group, slot, from), p.others(group, slot, to)
 	return would.node > is.node || would.rack > is.rack || would.zone > is.zone
-}
-
-// ranking keeps numbers in the order of their keys, equal ones in their own.
-type ranking struct {
-	order []int32
-	key   []float64
-}
-
-func newRanking(n int, key func(int32) float64) ranking {
-	r := ranking{order: make([]int32, n), key: make([]float64, n)}
-	for i := range r.order {
-		r.order[i], r.key[i] = int32(i), key(int32(i))
-	}
-	slices.SortFunc(r.order, r.compare)
-	return r
-}
-
-func (r *ranking) compare(a, b int32) int {
-	return cmp.Or(cmp.Compare(r.key[a], r.key[b]), cmp.Compare(a, b))
-}
-
-// set gives a number another key.
-func (r *ranking) set(i int32, key float64) {
-	from, _ := slices.BinarySearchFunc(r.order, i, r.compare)
-	before := r.key[i] > key
-	r.key[i] = key
-	if before {
-		to, _ := slices.BinarySearchFunc(r.order[:from], i, r.compare)
-		copy(r.order[to+1:from+1], r.order[to:from])
-		r.order[to] = i
-		return
-	}
-	to, _ := slices.BinarySearchFunc(r.order[from+1:], i, r.compare)
-	copy(r.order[from:from+to], r.order[from+1:])
-	r.order[from+to] = i
-}
-
-// first is a number with the lowest key that will do. The seed says where to
-// begin among those with the same key.
-func (r *ranking) first(seed uint64, will func(int32) bool) (int32, bool) {
-	for low := 0; low < len(r.order); {
-		key := r.key[r.order[low]]
-		n, _ := slices.BinarySearchFunc(r.order[low:], key, func(i int32, key float64) int {
-			if r.key[i] <= key {
-				return -1
-			}
-			return 1
-		})
-		same := r.order[low : low+n]
-		start := int(seed % uint64(n))
-		for k := range same {
-			if i := same[(start+k)%n]; will(i) {
-				return i, true
-			}
-		}
-		low += n
-	}
-	return 0, false
 }

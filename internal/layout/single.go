@@ -60,7 +60,7 @@ func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 
 // homeSuccessor chooses the successor for a group of SingleCopy among the stores of the nodes
 // that already hold such groups. Each further node would be one more whose loss loses data.
-func (p *Plan) homeSuccessor(group GroupID) (to int32, ok bool) {
+func (p *Plan) homeSuccessor(group GroupID, accept func(int32) bool) (to int32, ok bool) {
 	holder := p.slots[group][0]
 	homes := map[int32]bool{p.places[holder].node: true}
 	for i, held := range p.held {
@@ -69,6 +69,6 @@ func (p *Plan) homeSuccessor(group GroupID) (to int32, ok bool) {
 		}
 	}
 	return p.successor.first(uint64(group), func(i int32) bool {
-		return homes[p.places[i].node] && i != holder && p.fits(group, 0, i)
+		return homes[p.places[i].node] && i != holder && accept(i)
 	})
 }

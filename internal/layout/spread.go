@@ -56,14 +56,20 @@ func level(slots []place, mayLose int) Level {
 		}
 		most = crowd{max(most.node, c.node), max(most.rack, c.rack), max(most.zone, c.zone)}
 	}
-	switch {
-	case mayLose < 1 && len(slots) > 0:
+	if mayLose < 1 && len(slots) > 0 {
 		return LevelNone
-	case most.node > mayLose:
+	}
+	return most.level(mayLose)
+}
+
+// level is the widest level at which c has no more slots than may be lost.
+func (c crowd) level(mayLose int) Level {
+	switch {
+	case c.node > mayLose:
 		return LevelDrive
-	case most.rack > mayLose:
+	case c.rack > mayLose:
 		return LevelNode
-	case most.zone > mayLose:
+	case c.zone > mayLose:
 		return LevelRack
 	}
 	return LevelZone

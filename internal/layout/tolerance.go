@@ -22,17 +22,24 @@ func (v *View) Tolerance(limit int) (drives, nodes int) {
 			}
 		}
 		spare := max(0, min(up-int(g.Scheme.Data), limit))
-		failed, lost := 0, 0
-		for _, slots := range slices.Backward(slices.Sorted(maps.Values(byNode))) {
-			if lost += slots; lost > spare {
-				break
-			}
-			failed++
-		}
+		failed := nodesTolerated(slices.Collect(maps.Values(byNode)), spare)
 		if !counted {
 			drives, nodes, counted = spare, failed, true
 		}
 		drives, nodes = min(drives, spare), min(nodes, failed)
 	}
 	return drives, nodes
+}
+
+// nodesTolerated returns how many nodes can fail, whichever they are, if so many slots may be lost.
+// It sorts slotsByNode.
+func nodesTolerated(slotsByNode []int, spare int) (nodes int) {
+	slices.Sort(slotsByNode)
+	for _, slots := range slices.Backward(slotsByNode) {
+		if spare -= slots; spare < 0 {
+			break
+		}
+		nodes++
+	}
+	return nodes
 }

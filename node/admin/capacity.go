@@ -3,19 +3,29 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"math"
 
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Usable estimates how many bytes of objects fit under the current scheme. It accounts for
-// redundancy and for drives of unequal size.
+// Usable estimates how many bytes of objects fit in the placement groups, once the slots that are to
+// move have arrived.
 type Usable struct {
 	CapacityBytes int64 `json:"capacity_bytes"` // if the drives that are in were empty
 	FreeBytes     int64 `json:"free_bytes"`     // now, on the drives that are up and in
 	// RawFreeBytes is how much of the drives' free space those objects would take.
 	RawFreeBytes int64 `json:"raw_free_bytes"`
+	// Rebuildable is absent in the responses of earlier releases.
+	Rebuildable *Rebuildable `json:"rebuildable,omitempty"`
 	// Limit is set if a small drive keeps a large share of the others from being used.
 	Limit *CapacityLimit `json:"limit,omitempty"`
+}
+
+// Rebuildable is how many bytes of objects the cluster may hold, so that the other drives can still
+// rebuild all that one drive or one node has. It is 0 if they never can.
+type Rebuildable struct {
+	DriveBytes int64 `json:"drive_bytes"`
+	NodeBytes  int64 `json:"node_bytes"`
 }
 
 // CapacityLimit names the drive that fills first.
@@ -29,48 +39,70 @@ type CapacityLimit struct {
 // strandedShare is the share of all space, 20%, from which on stranded space is a finding.
 const strandedShare = 5
 
-// EstimateUsable sets s.Usable from the drives of the nodes, s.Scheme and s.Groups.
+// EstimateUsable sets s.Usable for new placement groups of s.Scheme on the drives of the nodes. A node
+// knows the real groups, and uses UsableOf.
 func (s *Status) EstimateUsable(nodes []Node) {
-	switch {
-	case s.Scheme.Data == 0: // the cluster is still forming
-	case s.Groups.Empty > 0 && s.Stores.Up == 1: // the second slot of each group has no drive yet
-		s.Usable = usable(layout.SingleCopy, nodes)
-	default:
-		s.Usable = usable(s.Scheme, nodes)
+	if s.Scheme.Data == 0 { // the cluster is still forming
+		return
 	}
+	f := FleetOf(nodes, s.Scheme)
+	groups, _ := layout.NewGroups(s.Scheme, f.Takers, layout.GroupCount(len(f.Takers), s.Scheme.Total())) // with too few drives, nothing fits
+	f.Bytes = layout.NewSlotBytes(groups)
+	s.Usable = UsableOf(f.Forecast(layout.Balanced(groups, f.Takers), true), nodes)
 }
 
-func usable(scheme layout.Scheme, nodes []Node) *Usable {
-	var in, up []layout.Candidate
-	var total int64
-	limits := map[layout.StoreID]CapacityLimit{}
+// FleetOf returns the drives of the nodes. Its takers are those that new objects can use, or could if
+// they were online.
+func FleetOf(nodes []Node, scheme layout.Scheme) *layout.Fleet {
+	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
 	for _, n := range nodes {
-		if scheme == layout.SingleCopy && n.Needed() == 0 { // 1+0 uses the drives of one node
-			continue
-		}
 		for _, s := range n.Stores {
-			if s.Duty != "in" || scheme == layout.SingleCopy && s.State == StoreDown && s.Slots == 0 {
-				continue
+			c := layout.Candidate{Store: s.ID, Node: n.ID, Zone: n.Zone, CapacityBytes: s.CapacityBytes, Refuses: s.Full || s.State != StoreUp}
+			if s.State == StoreUp {
+				c.FreeBytes = max(s.FreeBytes, 0)
 			}
-			c := layout.Candidate{Store: s.ID, Node: n.ID, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes}
-			if s.Full {
-				c.FreeBytes = 0
+			f.Places[s.ID], f.Offline[s.ID] = c, s.State == StoreDown
+			unused := s.State == StoreDown && s.Slots == 0 || scheme == layout.SingleCopy && n.Needed() == 0 // 1+0 uses the drives of one node
+			if s.Duty == "in" && !unused {
+				f.Takers = append(f.Takers, c)
 			}
-			if in = append(in, c); s.State == StoreUp {
-				up = append(up, c)
-			}
-			total += s.CapacityBytes
-			limits[s.ID] = CapacityLimit{Store: StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, StoreBytes: s.CapacityBytes}
 		}
 	}
-	empty := scheme.Usable(in, func(c layout.Candidate) int64 { return c.CapacityBytes })
-	now := scheme.Usable(up, func(c layout.Candidate) int64 { return c.FreeBytes })
-	u := &Usable{CapacityBytes: empty.Payload, FreeBytes: now.Payload, RawFreeBytes: now.Raw}
-	if limit, found := limits[empty.Smallest]; found && len(in) >= scheme.Total() && empty.Stranded > total/strandedShare {
-		limit.StrandedBytes = empty.Stranded
-		u.Limit = &limit
+	return f
+}
+
+// UsableOf returns the space of a forecast for the drives of the nodes.
+func UsableOf(f layout.Forecast, nodes []Node) *Usable {
+	empty, now := f.Capacity(), f.Remaining()
+	u := &Usable{CapacityBytes: max(empty.Payload, now.Payload), FreeBytes: now.Payload, RawFreeBytes: now.Raw, Rebuildable: &Rebuildable{}}
+	u.Rebuildable.DriveBytes, u.Rebuildable.NodeBytes = f.RebuildLimits(u.CapacityBytes)
+	// Without any group that is whole, drives are missing, which other findings report.
+	if empty.FullSchemeRaw == 0 || empty.Stranded <= (empty.FullSchemeRaw+empty.Stranded)/strandedShare {
+		return u
+	}
+	for _, n := range nodes {
+		for _, s := range n.Stores {
+			if s.ID == empty.FillsFirst {
+				u.Limit = &CapacityLimit{Store: StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, StoreBytes: s.CapacityBytes, StrandedBytes: empty.Stranded}
+			}
+		}
 	}
 	return u
+}
+
+// RebuildLimits says how full the cluster may be and still rebuild a lost drive or node. It returns ""
+// if that is not known.
+func (u *Usable) RebuildLimits() string {
+	if u.Rebuildable == nil || u.CapacityBytes == 0 {
+		return ""
+	}
+	limit := func(what string, bytes int64) string {
+		if bytes == 0 {
+			return "a lost " + what + " only after it is replaced"
+		}
+		return fmt.Sprintf("a lost %s up to %.0f%% full", what, math.Floor(100*float64(bytes)/float64(u.CapacityBytes)))
+	}
+	return limit("drive", u.Rebuildable.DriveBytes) + ", " + limit("node", u.Rebuildable.NodeBytes)
 }
 
 func (s *Status) capacityLimit() string {

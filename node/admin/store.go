@@ -99,7 +99,7 @@ type StorePlan struct {
 	Targets int    `json:"targets"` // nodes with a store that may take them
 	Room    int64  `json:"room"`    // free bytes of those
 	Margin  int    `json:"margin"`  // losses the worst group or part survives, once the store gives nothing any more
-	Seconds int64  `json:"seconds"` // that it takes at least, at the current repair bandwidth and client load
+	Seconds int64  `json:"seconds"` // that it takes, at the current repair bandwidth and client load
 	Problem string `json:"problem,omitempty"`
 }
 

@@ -18,6 +18,8 @@ const (
 	reasonWiden     = "improving fault tolerance"
 	reasonRebalance = "rebalance"
 	reasonRescue    = "no group accepts uploads"
+	reasonReturn    = "returning to the drive that has the data"
+	reasonStuck     = "the receiving drive is full"
 )
 
 // burst is moves with one reason, of which one event tells: the slots of a store that
@@ -44,42 +46,37 @@ type occasion struct {
 	decisions uint64
 }
 
-// clearance is the burst that takes all slots off the store of a wish; nil if an
-// event tells of it already. It applies the burst to the plan.
-func (c *Controller) clearance(t metadata.Topology, plan *layout.Plan, first wish, wishes []wish) *burst {
-	store := first.holder()
-	b := &burst{subject: subject{store: store, kind: metadata.EventSlotsMove}, occasion: occasion{decisions: t.Duty(store).Version}}
+// clearance is the burst that takes all slots off a store; nil if an event tells of it already.
+func (c *Controller) clearance(t metadata.Topology, store layout.StoreID, steps []layout.Step) *burst {
+	duty := t.Duty(store)
+	b := &burst{subject: subject{store: store, kind: metadata.EventSlotsMove}, occasion: occasion{decisions: duty.Version}}
 	if c.told[b.subject] == b.occasion {
 		return nil
 	}
 	to := map[layout.StoreID]int{}
-	for _, w := range wishes {
-		if w.holder() != store {
-			continue
-		}
-		if taker, ok := successor(plan, w); ok {
-			plan.Apply(layout.Change{Group: w.group, Slot: w.slot, To: taker})
-			to[taker]++
+	for _, s := range steps {
+		if s.From == store {
+			to[s.To]++
 		}
 	}
-	b.say(t, fmt.Sprintf("%s: %s to %s", first.state, slots(sum(to)), shares(to)))
+	b.say(t, fmt.Sprintf("%s: %s to %s", duty.State, slots(sum(to)), shares(to)))
 	return b
 }
 
 // waiting tells of a store whose slots no other may have now, or has room for; nil if
 // events tell of all such stores already.
-func (c *Controller) waiting(t metadata.Topology, plan *layout.Plan, wishes []wish) *burst {
+func (c *Controller) waiting(t metadata.Topology, s *schedule) *burst {
 	count, bytes := map[layout.StoreID]int{}, map[layout.StoreID]int64{}
-	for _, w := range wishes {
-		count[w.holder()]++
-		bytes[w.holder()] += c.bytes[w.group.ID][w.slot]
+	for _, w := range s.Waiting {
+		count[w.From]++
+		bytes[w.From] += s.bytes[w.Group][w.Slot]
 	}
-	for _, w := range wishes {
-		store := w.holder()
-		b := &burst{subject: subject{store: store, kind: metadata.EventSlotsWait}, occasion: occasion{decisions: t.Duty(store).Version}}
+	for _, w := range s.Waiting {
+		duty := t.Duty(w.From)
+		b := &burst{subject: subject{store: w.From, kind: metadata.EventSlotsWait}, occasion: occasion{decisions: duty.Version}}
 		if c.told[b.subject] != b.occasion {
 			b.say(t, fmt.Sprintf("%s: no eligible drive for %s with %d bytes; free space is %d bytes",
-				w.state, slots(count[store]), bytes[store], plan.Room()))
+				duty.State, slots(count[w.From]), bytes[w.From], s.room))
 			return b
 		}
 	}
@@ -92,9 +89,8 @@ func (b *burst) say(t metadata.Topology, reason string) {
 	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
 }
 
-// series is the burst of changes that a plan wants for one reason, one after the other; nil
-// if an event tells of it already. It applies the burst to the plan.
-func (c *Controller) series(t metadata.Topology, plan *layout.Plan, reason string, next func() (layout.Change, bool)) *burst {
+// series is the burst of steps with one reason; nil if an event tells of it already.
+func (c *Controller) series(t metadata.Topology, reason string, steps func() []layout.Step) *burst {
 	b := &burst{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, occasion: occasion{stores: len(t.Stores)}}
 	for _, d := range t.Duties {
 		b.occasion.decisions += d.Version
@@ -103,17 +99,21 @@ func (c *Controller) series(t metadata.Topology, plan *layout.Plan, reason strin
 		return nil
 	}
 	from, to := map[layout.StoreID]int{}, map[layout.StoreID]int{}
-	fresh := 0
-	for change, ok := next(); ok; change, ok = next() {
-		if plan.Held(change.To) == 0 {
-			fresh++
+	for _, s := range steps() {
+		if !s.From.IsZero() {
+			from[s.From]++
 		}
-		if former := change.Group.Slots[change.Slot]; !former.IsZero() {
-			from[former]++
-		}
-		to[change.To]++
-		plan.Apply(change)
+		to[s.To]++
 	}
+	empty := maps.Clone(to)
+	for _, g := range t.Groups {
+		for _, s := range g.Slots {
+			if !g.Old {
+				delete(empty, s)
+			}
+		}
+	}
+	fresh := len(empty)
 	if fresh > 0 {
 		reason += fmt.Sprintf(", new drives: %d", fresh)
 	}

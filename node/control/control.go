@@ -1,8 +1,8 @@
 // Package control manages drive states and slot assignments on the registry leader. It marks drives
 // out after a long absence, reassigns the slots of drives that are out, dead or draining, and gives
 // slots to drives that have too few, after splitting the groups if the cluster has outgrown them. It
-// makes one decision at a time, and records each as a registry command with a reason and an event.
-// Package node/repair then moves the data.
+// undoes a move whose reason is gone or that cannot finish. It makes one decision at a time, and records
+// each as a registry command with a reason and an event. Package node/repair then moves the data.
 //
 // A wrong decision can move data unnecessarily but cannot lose it, because a drive keeps its chunks
 // until the new holder has them. So the controller may lose leadership at any time, and two may run
@@ -38,9 +38,11 @@ type Report struct {
 	Fenced  []layout.StoreID         // its stores that take no writes any more
 	Missing []layout.StoreID         // its stores that it has not found, or could not open
 	Free    map[layout.StoreID]int64 // bytes, of its stores that are open
+	// Starting says that the node has not looked at its stores yet, so Missing may be incomplete.
+	Starting bool
 }
 
-// Config says how to decide. All fields but View and Split are required.
+// Config says how to decide. All fields but View, Split and Now are required.
 type Config struct {
 	Registry Registry
 	// Leads reports whether this node is to decide.
@@ -61,36 +63,60 @@ type Config struct {
 	Grace time.Duration
 	// Pace is the least time between two decisions.
 	Pace time.Duration
-	// Moves bounds the slots that are under way from stores that still serve.
+	// Moves bounds the slots that are under way from stores that still serve. A large cluster moves
+	// more; see layout.MaxMoves.
 	Moves int
 	// Rebalance fills up stores that have fewer slots than others.
 	Rebalance bool
 	Logger    *slog.Logger
+	// Now replaces the clock for a caller of Step.
+	Now func() time.Time
 }
 
 // Controller decides while its node leads.
 type Controller struct {
-	cfg  Config
-	seen map[layout.NodeID]*sighting
+	cfg Config
+	experience
 
-	unwritable map[layout.StoreID]refusal
-
-	filled   state     // of which it is known that no empty slot can be given to a store
-	looked   time.Time // when that was found
-	balanced state     // of which it is known that nothing is to be spread wider or evened out
-	measured uint64    // topology of which the groups say what they survive
+	measured uint64 // topology of which the groups say what they survive
 
 	bytes   layout.SlotBytes // what slots held
-	counted time.Time        // when they did
+	recount time.Time        // when that is too old
+}
+
+// experience is what a leader has seen and done. The next leader starts without it.
+type experience struct {
+	seen   map[layout.NodeID]*sighting
+	asked  time.Time // when the nodes were last asked
+	stores int       // how many there were then
+
+	unwritable map[layout.StoreID]refusal
+	arrivals   map[slotID]arrival
+	rescued    map[slotID]uint32 // the epochs of moves away from a store that was down, but in
+
+	filled  state     // of which it is known that no empty slot can be given to a store
+	looked  time.Time // when that was found
+	planned *schedule // nil: a new one is needed
 
 	told map[subject]occasion // of which an event tells already
 }
 
-// state is what a look for balance depends on.
+func newExperience() experience {
+	return experience{
+		seen: map[layout.NodeID]*sighting{}, unwritable: map[layout.StoreID]refusal{}, arrivals: map[slotID]arrival{},
+		rescued: map[slotID]uint32{}, told: map[subject]occasion{},
+	}
+}
+
+type slotID struct {
+	group layout.GroupID
+	slot  uint8
+}
+
+// state is what a look for empty slots depends on.
 type state struct {
 	topology uint64
 	takers   int
-	maySplit bool // the cluster version allows it
 }
 
 // sighting is what this leader knows of a node by its own experience. A new
@@ -99,14 +125,17 @@ type sighting struct {
 	asked   time.Time // first, since the node began to be as it is
 	answers bool
 	report  Report
+	at      time.Time                    // of the report
 	missing map[layout.StoreID]time.Time // since when it has been without a store
+	full    map[layout.StoreID]time.Time // since when a store has had no space even for healing
 }
 
 // New returns a Controller that decides nothing before Run.
 func New(cfg Config) *Controller {
-	return &Controller{
-		cfg: cfg, seen: map[layout.NodeID]*sighting{}, unwritable: map[layout.StoreID]refusal{}, told: map[subject]occasion{},
+	if cfg.Now == nil {
+		cfg.Now = time.Now
 	}
+	return &Controller{cfg: cfg, experience: newExperience()}
 }
 
 // A controller that found nothing to decide looks again idlePaces after the topology changes, or
@@ -131,18 +160,12 @@ func (c *Controller) Run(ctx context.Context) error {
 
 // lead decides while this node leads a cluster that has groups, and then forgets what it saw.
 func (c *Controller) lead(ctx context.Context, look time.Duration) {
-	asked, pause, stores := time.Time{}, c.cfg.Pace, 0 // stores: how many there were when the nodes were asked
-	for tick.Sleep(ctx, pause) == nil {
+	for pause := c.cfg.Pace; tick.Sleep(ctx, pause) == nil; {
 		topology, version := c.cfg.Registry.LocalTopology()
 		if !c.cfg.Leads() || len(topology.Groups) == 0 {
 			break
 		}
-		if time.Since(asked) > min(c.cfg.Grace/8, askInterval) || len(topology.Stores) != stores {
-			c.ask(ctx, topology)
-			asked, stores = time.Now(), len(topology.Stores)
-		}
-		c.noteUnwritable(topology, time.Now())
-		decided, err := c.decide(ctx, topology, version)
+		decided, err := c.step(ctx, topology, version)
 		if err != nil && ctx.Err() == nil &&
 			!errors.Is(err, metadata.ErrSlotChanged) && !errors.Is(err, metadata.ErrDutyChanged) && !errors.Is(err, metadata.ErrGroupsExist) {
 			c.cfg.Logger.Info("cannot apply a placement decision; will retry", "err", err)
@@ -157,14 +180,31 @@ func (c *Controller) lead(ctx context.Context, look time.Duration) {
 			}
 		}
 	}
-	clear(c.seen)
-	clear(c.unwritable)
-	clear(c.told)
+	c.experience = newExperience()
 }
+
+// Step makes the most urgent decision, and reports whether there was one. It lets a simulation drive
+// the controller in its own time, instead of Run.
+func (c *Controller) Step(ctx context.Context) (decided bool, err error) {
+	topology, version := c.cfg.Registry.LocalTopology()
+	return c.step(ctx, topology, version)
+}
+
+func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
+	if c.since(c.asked) > min(c.cfg.Grace/8, askInterval) || len(t.Stores) != c.stores {
+		c.ask(ctx, t)
+		c.asked, c.stores = c.cfg.Now(), len(t.Stores)
+	}
+	c.noteUnwritable(t, c.cfg.Now())
+	c.noteArrivals(t)
+	return c.decide(ctx, t, version)
+}
+
+func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t) }
 
 // decide makes the most urgent decision there is, or none.
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
-	if d, ok := c.duty(t, time.Now()); ok {
+	if d, ok := c.duty(t, c.cfg.Now()); ok {
 		if d.State == metadata.DutyOut {
 			c.cfg.Logger.Warn("marking a drive out; its data will be rebuilt on other drives", "store", d.Store, "reason", d.Reason)
 		} else {
@@ -177,11 +217,18 @@ func (c *Controller) decide(ctx context.Context, t metadata.Topology, version ui
 		return true, c.cfg.Registry.ChangeGroups(ctx, changes)
 	}
 	move, news, err := c.move(ctx, t, version)
-	if err = errors.Join(err, c.tell(ctx, news)); err != nil || move == nil {
+	if err = errors.Join(err, c.tell(ctx, news)); err != nil {
+		c.planned = nil
+	}
+	if err != nil || move == nil {
 		return false, err
 	}
 	c.cfg.Logger.Info("moving a slot", "group", move.Group, "slot", move.Slot, "to", move.To, "reason", move.Reason)
-	return true, c.cfg.Registry.MoveSlot(ctx, *move)
+	c.arrivals[slotID{move.Group, move.Slot}] = arrival{store: move.To}
+	if err = c.cfg.Registry.MoveSlot(ctx, *move); err != nil {
+		c.planned = nil
+	}
+	return true, err
 }
 
 // ask asks every node at the same time.
@@ -195,7 +242,7 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 	defer cancel()
 	answers := fanout.Map(t.Members, func(m metadata.Member) answer {
 		report, err := c.cfg.Ask(ctx, m.ID)
-		return answer{report, err == nil, time.Now()}
+		return answer{report, err == nil, c.cfg.Now()}
 	})
 	for i, a := range answers {
 		s := c.seen[t.Members[i].ID]
@@ -209,16 +256,24 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 
 // note takes in what the node said. A node that does not answer says nothing.
 func (s *sighting) note(r Report, now time.Time) {
-	s.report = r
-	missing := make(map[layout.StoreID]time.Time, len(r.Missing))
-	for _, id := range r.Missing {
-		since, known := s.missing[id]
-		if !known {
-			since = now
+	var full []layout.StoreID
+	for id, free := range r.Free {
+		if free == 0 {
+			full = append(full, id)
 		}
-		missing[id] = since
 	}
-	s.missing = missing
+	s.report, s.at, s.missing, s.full = r, now, firstSeen(r.Missing, s.missing, now), firstSeen(full, s.full, now)
+}
+
+// firstSeen returns since when each of the stores has been listed, given the previous result.
+func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now time.Time) map[layout.StoreID]time.Time {
+	since := make(map[layout.StoreID]time.Time, len(stores))
+	for _, id := range stores {
+		if since[id] = before[id]; since[id].IsZero() {
+			since[id] = now
+		}
+	}
+	return since
 }
 
 // lacks reports whether the node said that a store of its takes nothing.

@@ -45,8 +45,8 @@ func (c *Controller) judge(t metadata.Topology, s metadata.Store, d metadata.Dut
 		return metadata.DutyOut, fmt.Sprintf("the drive has been missing for %s", c.cfg.Grace)
 	case absent && now.Sub(node.asked) >= c.cfg.Grace:
 		return metadata.DutyOut, fmt.Sprintf("the node has been offline for %s", c.cfg.Grace)
-	case node.answers && d.State == metadata.DutyOut && now.Sub(node.asked) >= c.cfg.Grace:
-		return metadata.DutyIn, fmt.Sprintf("the node has been back online for %s", c.cfg.Grace)
+	case node.answers && d.State == metadata.DutyOut && !node.report.Starting:
+		return metadata.DutyIn, "the drive is back online"
 	}
 	return d.State, ""
 }

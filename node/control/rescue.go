@@ -11,7 +11,7 @@ import (
 
 // A store that is down keeps its slots for the grace period. If that leaves no group that
 // accepts uploads while other stores could take them, the controller reassigns slots of one
-// group at once. The store stays in, and balancing gives it its share back when it returns.
+// group at once. The store stays in, and gets its slots back when it returns.
 
 // unwritablePatience is how long a store on a node that answers must refuse chunks before the
 // controller believes it. One slow write moves nothing.
@@ -53,7 +53,7 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 		return layout.UseWritable
 	case !node.answers || node.lacks(s.ID):
 		return layout.UseDown
-	case !refuses || time.Since(r.since) < unwritablePatience:
+	case !refuses || c.since(r.since) < unwritablePatience:
 		return layout.UseWritable
 	case r.full:
 		return layout.UseFull
@@ -74,14 +74,16 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 	fleet.Bytes = layout.NewSlotBytes(t.Groups)
 	change, ok := fleet.Plan(t.Groups).Rescue(use)
 	if ok { // only then is a scan of all records worth its time
-		var err error
-		if fleet.Bytes, err = c.slotBytes(ctx, t); err != nil {
+		if err := c.measure(ctx, t, &fleet); err != nil {
 			return nil, nil, err
 		}
 		change, ok = fleet.Plan(t.Groups).Rescue(use)
 	}
 	if !ok {
 		return nil, nil, nil
+	}
+	if use(change.Group.Slots[change.Slot]) == layout.UseDown {
+		c.rescued[slotID{change.Group.ID, change.Slot}] = change.Group.Epoch + 1
 	}
 	b := &burst{
 		subject:  subject{store: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},

@@ -33,6 +33,9 @@ func splitting(u upgrading, rebalance bool) *Controller {
 			u.version++
 			return nil
 		},
+		SlotBytes: func(_ context.Context, t metadata.Topology) (layout.SlotBytes, error) {
+			return layout.NewSlotBytes(t.Groups), nil
+		},
 		Grace: 10 * time.Minute, Pace: 100 * time.Millisecond, Moves: 4, Rebalance: rebalance, Logger: slog.New(slog.DiscardHandler),
 	})
 }

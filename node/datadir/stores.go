@@ -346,7 +346,7 @@ func reserve(dir string) int64 {
 		dir = up
 		space, err = vfs.OS{}.Space(dir)
 	}
-	return min(384<<20, space.Capacity/10) // zero if nobody says; then opening the store will
+	return layout.FixedReserve(space.Capacity) // zero if nobody says; then opening the store will
 }
 
 // addMissing adds a store that was not found, to the directory it was in if that

@@ -159,7 +159,7 @@ func (h *Healer) write(ctx context.Context, l layout.Layout, i int, start starte
 		}
 	}()
 	err := fill(func(label []byte) (erasure.BlockWriter, error) {
-		begun, err := start(ctx, l.Chunk(i), label)
+		begun, err := start(chunkstore.ForHealing(ctx), l.Chunk(i), label)
 		if err != nil {
 			return nil, err
 		}

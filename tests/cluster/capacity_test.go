@@ -41,12 +41,13 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 				strings.Contains(r.Do, "mirror") && strings.Contains(fmt.Sprint(r.Commands), "scheme set 1+0")
 		})
 	}
-	if s, limited := status(); !limited || s.Usable.CapacityBytes != 100<<30 || s.Usable.FreeBytes>>30 != 99 {
+	// Each drive keeps 384 MiB free, and 1% for healing if there is a second copy.
+	if s, limited := status(); !limited || s.Usable.CapacityBytes != 99<<30-384<<20 || s.Usable.FreeBytes>>30 != 98 {
 		t.Errorf("mirrored: %+v, %+v", s.Usable, s.Reasons)
 	}
 	_, err := c.Admin(1).ChangeScheme(t.Context(), admin.SchemeChange{To: layout.SingleCopy, NoMargin: true})
 	c.Must(err)
-	if s, limited := status(); limited || s.Usable.CapacityBytes != 2148<<30 || s.Usable.FreeBytes != s.Stores.FreeBytes {
+	if s, limited := status(); limited || (s.Usable.CapacityBytes+1<<19)>>20 != 2148<<10-2*384 || (s.Usable.FreeBytes-s.Stores.FreeBytes)/(1<<20) != 0 {
 		t.Errorf("1+0: %+v, %+v", s.Usable, s.Reasons)
 	}
 	small, err := secondStore(c, 1)

@@ -341,7 +341,7 @@ func TestUseAllDrivesOfANode(t *testing.T) {
 	s, drive := startTwoDrives(t)
 	s.do(steps[0]...)
 	s.AwaitStatus(s.at, "all space is usable", func(st admin.Status) bool {
-		return st.Scheme == layout.SingleCopy && st.Usable.CapacityBytes == st.Stores.CapacityBytes
+		return st.Scheme == layout.SingleCopy && st.Usable.CapacityBytes > st.Stores.CapacityBytes/100*99 // without the reserves
 	})
 	s.do(steps[1]...)
 	for range 40 {

@@ -25,4 +25,6 @@ type Planner struct {
 
 	// Seconds estimates how long nodes take to move bytes, if each step keeps that many drives busy.
 	Seconds func(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, drives int) int64
+	// Speed is how fast each of so many nodes rebuilds and copies chunks.
+	Speed func(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed
 }

@@ -33,7 +33,7 @@ func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 		}
 		s.Groups[in[g.Scheme]].Groups++
 	}
-	places := fleetWithout(p.Nodes(ctx), nil).Places
+	places := onlineFleet(p.Nodes(ctx)).Places
 	for i := range s.Groups {
 		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, places)
 	}
@@ -107,7 +107,7 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 		return admin.SchemePlan{}, err
 	}
 	class := t.Class(layout.StandardClass)
-	fleet := fleetWithout(p.Nodes(ctx), nil)
+	fleet := onlineFleet(p.Nodes(ctx))
 	if c.To == layout.SingleCopy {
 		fleet.Takers = p.homeDrives(fleet.Takers)
 	}
@@ -183,10 +183,11 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 	for _, s := range fleet.Takers {
 		plan.Free += max(0, s.FreeBytes)
 	}
-	written, growth, err := CountReencoding(ctx, p.Registry.PartTallies, t.Groups, &plan)
+	tallies, err := p.Registry.PartTallies(ctx)
 	if err != nil {
 		return plan, err
 	}
+	written, growth := CountReencoding(tallies, t.Groups, &plan)
 	policy, err := p.Registry.RepairPolicy()
 	if err != nil {
 		return plan, err
@@ -201,14 +202,41 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 		plan.Problem = fmt.Sprintf("the failure domain that data survives would be reduced to %s from %s", plan.Survives, plan.Before)
 	case plan.Room > plan.Free:
 		plan.Problem = fmt.Sprintf("re-encoding needs %d bytes of free space, but only %d are free", plan.Room, plan.Free)
+	case written > 0:
+		if fits := spaceUnder(to, t.Groups, groups, tallies, fleet); written > fits {
+			plan.Problem = fmt.Sprintf("the data needs %d bytes as %s, but its placement groups can hold only %d before the smallest drives are full", written, to, fits)
+		}
 	}
 	return plan, nil
 }
 
+// spaceUnder returns how many bytes of chunks the groups of a scheme can take once those of other schemes
+// are freed, if each drive keeps the clients' share. Free space on large drives does not help a group
+// whose small drive is full.
+func spaceUnder(to layout.Scheme, groups, added []layout.Group, tallies []layout.Tally, fleet *layout.Fleet) int64 {
+	space, bytes := map[layout.StoreID]int64{}, layout.Footprints(groups, tallies)
+	for _, c := range fleet.Takers {
+		space[c.Store] = c.FreeBytes - layout.ClientShare(c.CapacityBytes)
+	}
+	var target []layout.Group
+	for _, g := range slices.Concat(groups, added) {
+		if g.Scheme == to && !g.Ended {
+			g.ID, g.Old = layout.GroupID(len(target)), false
+			target = append(target, g)
+			continue
+		}
+		for slot, s := range g.Slots {
+			if _, takes := space[s]; takes {
+				space[s] += bytes[g.ID][slot]
+			}
+		}
+	}
+	return layout.UsableIn(target, space).FullSchemeRaw
+}
+
 // CountReencoding adds the parts that are not in plan.To yet to the plan. It returns how many bytes
 // their new chunks take, and how much more that is than the old ones.
-func CountReencoding(ctx context.Context, count PartCounter, groups []layout.Group, plan *admin.SchemePlan) (written, growth int64, err error) {
-	tallies, err := count(ctx)
+func CountReencoding(tallies []layout.Tally, groups []layout.Group, plan *admin.SchemePlan) (written, growth int64) {
 	for _, t := range tallies {
 		l := t.Layout
 		if int(l.Group) >= len(groups) || groups[l.Group].Scheme == plan.To { // a split group keeps its scheme
@@ -220,7 +248,7 @@ func CountReencoding(ctx context.Context, count PartCounter, groups []layout.Gro
 		written += write
 		growth += write - int64(l.Scheme.Total())*t.ChunkBytes
 	}
-	return written, growth, err
+	return written, growth
 }
 
 // PauseScheme implements admin.Service.

@@ -1,15 +1,16 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/repair"
 )
 
 // DecideStore implements admin.Service.
@@ -49,7 +50,7 @@ var dutyStates = map[string]metadata.DutyState{
 
 // planStore says what follows if a store gives up its slots, and others with it.
 func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (admin.StorePlan, error) {
-	plan, moved, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, duty), t, nodes, d, duty)
+	plan, fleet, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, duty), t, nodes, d, duty)
 	if err != nil {
 		return plan, err
 	}
@@ -57,8 +58,7 @@ func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []ad
 	if err != nil {
 		return plan, err
 	}
-	policy.Hurries = policy.Hurries || !p.View().Stores[d.Store].Alive // rebuilding does not yield to clients
-	plan.Seconds = p.Seconds(ctx, policy, moved, max(plan.Targets, 1), repair.CopyStores)
+	plan.Seconds = int64(math.Round(fleet.Forecast(t.Groups, false).Seconds(p.Speed(ctx, policy, max(plan.Targets, 1)))))
 	return plan, nil
 }
 
@@ -77,16 +77,17 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, dut
 	return records.PartTallies
 }
 
-// JudgeStore is planStore without the time it takes; moved is how many bytes are,
-// as repair.Moved counts them. Parts that lack a chunk are no reason to keep a store
+// JudgeStore is planStore without the time it takes; fleet is the drives after the decision,
+// for a forecast. Parts that lack a chunk are no reason to keep a store
 // that serves while it drains, nor one that is down, unless they need it.
-func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, moved int64, err error) {
+func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	tallies, err := count(ctx)
 	if err != nil {
-		return plan, 0, err
+		return plan, nil, err
 	}
 	id := d.Store
 	gone := append([]layout.StoreID{id}, d.Besides...)
+	fleet = Fleet(t, nodes, tallies)
 	t.Groups = NeededGroups(t, gone...)
 	now, left := ViewWithout(t, nodes, nil), ViewWithout(t, nodes, gone)
 	slots, gives := CountSlots(t)[id], now.Stores[id].Alive
@@ -96,14 +97,7 @@ func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nod
 		least = 1
 	}
 	plan.Margin, thin = ThinParts(left, tallies, plan.Margin, least)
-	EachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
-		for _, slot := range share.Layout.Slots {
-			if g.Slots[slot] == id {
-				moved += repair.Moved(layout.Layout{Scheme: share.Layout.Scheme, Size: 1}, gives) * share.ChunkBytes // per byte of a chunk
-			}
-		}
-	})
-	stores, homeless, narrow := planSlots(&plan, t.Groups, nodes, gone, SlotBytes(tallies, t.Groups), drains)
+	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(tallies, t.Groups), drains)
 	missing := unhealed(left, nodes)
 	switch {
 	case slots.Held == 0 && (slots.Leaving == 0 || !gives): // nobody needs it
@@ -125,7 +119,7 @@ func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nod
 	case len(missing) > 0 && gives && !drains:
 		plan.Problem = strings.Join(missing, "; ")
 	}
-	return plan, moved, nil
+	return plan, fleet, nil
 }
 
 // ViewWithout has the stores alive that are up, but for some.
@@ -147,50 +141,48 @@ func widest(groups []layout.Group) (stores int) {
 	return stores
 }
 
-// planSlots gives the slots of the stores that are gone, the first of which the plan
-// is about, to others, as the controller would. It counts the stores that may have some, the
-// slots that none has room for, and those that stay with a store that drains because their
-// group would survive less.
-func planSlots(plan *admin.StorePlan, groups []layout.Group, nodes []admin.Node, gone []layout.StoreID, bytes layout.SlotBytes, drains bool) (stores, homeless, narrow int) {
-	f := fleetWithout(nodes, gone)
-	f.Bytes = bytes
+// planSlots has the stores that are gone, the first of which the plan is about, depart from a fleet, and
+// gives their slots to others as the controller would. It counts the stores that may have some, the
+// slots that none has room for, and those that stay with a store that drains because their group would
+// survive less.
+func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, gone []layout.StoreID, bytes layout.SlotBytes, drains bool) (stores, homeless, narrow int) {
+	f.Takers = slices.DeleteFunc(f.Takers, func(c layout.Candidate) bool { return slices.Contains(gone, c.Store) || f.Offline[c.Store] })
 	takers := map[layout.NodeID]bool{}
 	for _, c := range f.Takers {
 		takers[c.Node] = true
 	}
+	for _, id := range gone {
+		f.Departures[id] = layout.Departure{Lost: !drains, Since: cmp.Or(f.Departures[id].Since, math.MaxUint64)}
+		delete(f.Pending, id)
+	}
+	for _, g := range groups {
+		if slot := slices.Index(g.Slots, gone[0]); slot >= 0 {
+			plan.Slots++
+			plan.Bytes += bytes[g.ID][slot]
+		}
+	}
 	p := f.Plan(groups)
 	plan.Targets, plan.Room = len(takers), p.Room()
-	for _, g := range groups {
-		for slot, s := range g.Slots {
-			if s == gone[0] {
-				plan.Slots++
-				plan.Bytes += bytes[g.ID][slot]
-			}
-			if !slices.Contains(gone, s) {
-				continue
-			}
-			switch to, ok := p.Successor(g.ID, uint8(slot)); {
-			case !ok:
-				homeless++
-			case drains && !p.Keeps(g.ID, uint8(slot), to):
-				narrow++
-			default:
-				p.Apply(layout.Change{Group: g, Slot: uint8(slot), To: to})
-			}
+	for _, w := range p.ScheduleDepartures().Waiting {
+		switch _, fits := p.Successor(w.Group, w.Slot); {
+		case !slices.Contains(gone, w.From):
+		case fits:
+			narrow++
+		default:
+			homeless++
 		}
 	}
 	return len(f.Takers), homeless, narrow
 }
 
-// fleetWithout is the stores of nodes, and those that may be given slots when some
-// are gone.
-func fleetWithout(nodes []admin.Node, gone []layout.StoreID) *layout.Fleet {
+// onlineFleet is the stores of nodes, and those that may be given slots now.
+func onlineFleet(nodes []admin.Node) *layout.Fleet {
 	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
 			c := layout.Candidate{Store: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes}
 			f.Places[s.ID] = c
-			if s.State == admin.StoreUp && s.Duty == "in" && !slices.Contains(gone, s.ID) {
+			if s.State == admin.StoreUp && s.Duty == "in" {
 				f.Takers = append(f.Takers, c)
 			}
 		}

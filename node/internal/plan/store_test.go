@@ -38,7 +38,9 @@ func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
 		{"room for one slot beside what clients need", 24, []layout.StoreID{{1}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 2, Room: 2 * 19}, 1},
 	} {
 		var plan admin.StorePlan
-		if _, homeless, _ := planSlots(&plan, groups, fiveStores(tc.free), tc.gone, bytes, false); plan != tc.want || homeless != tc.homeless {
+		fleet := Fleet(metadata.Topology{}, fiveStores(tc.free), nil)
+		fleet.Bytes = bytes
+		if _, homeless, _ := planSlots(&plan, groups, fleet, tc.gone, bytes, false); plan != tc.want || homeless != tc.homeless {
 			t.Errorf("%s: %+v, %d slots without a taker; want %+v, %d", tc.name, plan, homeless, tc.want, tc.homeless)
 		}
 	}

@@ -128,3 +128,14 @@ func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
 }
 
 func dutyKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDuty, id[:]) }
+
+// Departures returns the stores that are not in, and so are to give up their slots.
+func (t Topology) Departures() map[layout.StoreID]layout.Departure {
+	departures := map[layout.StoreID]layout.Departure{}
+	for _, d := range t.Duties {
+		if d.State != DutyIn {
+			departures[d.Store] = layout.Departure{Lost: d.State >= DutyOut, MayReturn: d.State == DutyOut, Since: d.Since}
+		}
+	}
+	return departures
+}

@@ -34,6 +34,9 @@ export function headline({stored, status, space, nodes}) {
   ];
 }
 
+const rebuildLimit = (bytes, usable) =>
+  bytes > 0 ? `Up to ${Math.floor(100 * bytes / usable.capacity_bytes)}% full` : 'Only after it is replaced';
+
 export function capacity({space, status, stored, forecast}) {
   const usable = status.usable ?? space, [data, parity] = status.scheme.split('+').map(Number);
   const oneCopy = status.reasons.some(reason => reason.code === 'no_redundancy') && status.stores.total === 1;
@@ -45,6 +48,8 @@ export function capacity({space, status, stored, forecast}) {
     facts([
       data > 0 && ['Scheme', oneCopy ? 'One copy, until you add a drive' : `${status.scheme} (${data} data, ${parity} parity)`],
       ['Raw space', `${size(space.free_bytes)} free of ${size(space.capacity_bytes)}`],
+      usable.rebuildable && ['Can rebuild a lost drive', rebuildLimit(usable.rebuildable.drive_bytes, usable)],
+      usable.rebuildable && ['Can rebuild a lost node', rebuildLimit(usable.rebuildable.node_bytes, usable)],
       space.fullest && ['Fullest drive', [`${space.fullest_percent}%, on `, userText(space.fullest.node.name)]],
       stored && ['Older versions', size(stored.noncurrent_bytes)],
       stored && ['Incomplete uploads', size(stored.upload_bytes)],

@@ -1,0 +1,147 @@
+package layout
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+)
+
+// filling follows how Place fills the drives. The groups with the most writable slots get all uploads
+// until one of their drives is full, and then the best of the others do.
+type filling struct {
+	Usable
+	bytes SlotBytes // what was added
+	index map[StoreID]int32
+	left  []float64 // bytes, by index
+
+	stores []StoreID
+	groups []fillingGroup // that accept new parts
+}
+
+type fillingGroup struct {
+	*Group
+	drives []int32 // by slot; nobody for an empty one
+	share  float64 // of the uploads in this phase
+}
+
+// fillPrecision is the share of its space, 0.2%, below which a drive counts as full. Drives that fill at
+// almost the same time then end one phase together.
+const fillPrecision = 500
+
+// fillGroups adds up to limit bytes of objects to the groups.
+func fillGroups(groups []Group, space map[StoreID]int64, limit float64) *filling {
+	f := newFilling(groups, space)
+	for payload := 0.0; payload < limit; {
+		scheme, full, ok := f.share()
+		if !ok {
+			break
+		}
+		rates := f.rates(scheme)
+		added, first := limit-payload, -1
+		for i, rate := range rates {
+			if rate > 0 && f.left[i]/rate < added {
+				added, first = f.left[i]/rate, i
+			}
+		}
+		if first >= 0 && f.FillsFirst.IsZero() {
+			f.FillsFirst = f.stores[first]
+		}
+		f.record(added / float64(scheme.Data))
+		for i, rate := range rates {
+			f.Raw += int64(added * rate)
+			if f.left[i] -= added * rate; rate > 0 && (i == first || f.left[i] < float64(space[f.stores[i]])/fillPrecision) {
+				f.left[i] = 0
+			}
+		}
+		if payload += added; full {
+			f.FullSchemeRaw = f.Raw
+		}
+		f.Payload = int64(payload)
+	}
+	f.Stranded = max(f.Stranded-f.FullSchemeRaw, 0)
+	return f
+}
+
+func newFilling(groups []Group, space map[StoreID]int64) *filling {
+	f := &filling{bytes: NewSlotBytes(groups), index: map[StoreID]int32{{}: nobody}}
+	add := func(s StoreID) int32 {
+		if _, known := f.index[s]; !known {
+			f.index[s] = int32(len(f.stores))
+			f.stores, f.left = append(f.stores, s), append(f.left, float64(max(space[s], 0)))
+			f.Stranded += max(space[s], 0)
+		}
+		return f.index[s]
+	}
+	for _, s := range slices.SortedFunc(maps.Keys(space), func(a, b StoreID) int { return bytes.Compare(a[:], b[:]) }) {
+		add(s)
+	}
+	for i, g := range groups {
+		if g.Old {
+			continue
+		}
+		drives := make([]int32, len(g.Slots))
+		for slot, s := range g.Slots {
+			drives[slot] = add(s)
+		}
+		f.groups = append(f.groups, fillingGroup{Group: &groups[i], drives: drives})
+	}
+	return f
+}
+
+// share divides the uploads among the groups, and returns their scheme and whether it is the full one.
+// As in Place, a group also gets the uploads that begin their search at the worse groups before it.
+func (f *filling) share() (scheme Scheme, full, ok bool) {
+	counts, most, last := make([]int, len(f.groups)), 0, 0
+	for i, g := range f.groups {
+		drives := 0
+		for _, d := range g.drives {
+			if d == nobody {
+				counts[i]++
+			} else if f.left[d] > 0 {
+				counts[i]++
+				drives++
+			}
+		}
+		if drives == 0 {
+			counts[i] = 0
+		}
+		if counts[i] >= most {
+			most, last = counts[i], i
+		}
+	}
+	if most == 0 {
+		return scheme, false, false
+	}
+	previous := last - len(f.groups)
+	for i := range f.groups {
+		if f.groups[i].share = 0; counts[i] == most {
+			f.groups[i].share, previous = float64(i-previous)/float64(len(f.groups)), i
+		}
+	}
+	scheme, ok = schemeFor(f.groups[last].Scheme, most, false)
+	return scheme, most == len(f.groups[last].drives), ok
+}
+
+// rates returns how many bytes each drive gets for one byte of objects.
+func (f *filling) rates(scheme Scheme) []float64 {
+	rates := make([]float64, len(f.left))
+	f.eachSlot(func(g *fillingGroup, slot int) { rates[g.drives[slot]] += g.share / float64(scheme.Data) })
+	return rates
+}
+
+// record divides so many bytes per slot among the groups.
+func (f *filling) record(chunkBytes float64) {
+	f.eachSlot(func(g *fillingGroup, slot int) { f.bytes[g.ID][slot] += int64(g.share * chunkBytes) })
+}
+
+// eachSlot visits the slots that get uploads in this phase.
+func (f *filling) eachSlot(visit func(g *fillingGroup, slot int)) {
+	for i := range f.groups {
+		g := &f.groups[i]
+		for slot, d := range g.drives {
+			if g.share > 0 && d != nobody && f.left[d] > 0 {
+				visit(g, slot)
+			}
+		}
+	}
+}

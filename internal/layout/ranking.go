@@ -1,0 +1,65 @@
+package layout
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// ranking keeps numbers in the order of their keys, equal ones in their own.
+type ranking struct {
+	order []int32
+	key   []float64
+}
+
+func newRanking(n int, key func(int32) float64) ranking {
+	r := ranking{order: make([]int32, n), key: make([]float64, n)}
+	for i := range r.order {
+		r.order[i], r.key[i] = int32(i), key(int32(i))
+	}
+	slices.SortFunc(r.order, r.compare)
+	return r
+}
+
+func (r *ranking) compare(a, b int32) int {
+	return cmp.Or(cmp.Compare(r.key[a], r.key[b]), cmp.Compare(a, b))
+}
+
+// set gives a number another key.
+func (r *ranking) set(i int32, key float64) {
+	from, _ := slices.BinarySearchFunc(r.order, i, r.compare)
+	before := r.key[i] > key
+	r.key[i] = key
+	if before {
+		to, _ := slices.BinarySearchFunc(r.order[:from], i, r.compare)
+		copy(r.order[to+1:from+1], r.order[to:from])
+		r.order[to] = i
+		return
+	}
+	to, _ := slices.BinarySearchFunc(r.order[from+1:], i, r.compare)
+	copy(r.order[from:from+to], r.order[from+1:])
+	r.order[from+to] = i
+}
+
+// first is a number with the lowest finite key that will do. The seed says where to
+// begin among those with the same key.
+func (r *ranking) first(seed uint64, will func(int32) bool) (int32, bool) {
+	for low := 0; low < len(r.order) && !math.IsInf(r.key[r.order[low]], 1); {
+		key := r.key[r.order[low]]
+		n, _ := slices.BinarySearchFunc(r.order[low:], key, func(i int32, key float64) int {
+			if r.key[i] <= key {
+				return -1
+			}
+			return 1
+		})
+		same := r.order[low : low+n]
+		start := int(seed % uint64(n))
+		for k := range same {
+			if i := same[(start+k)%n]; will(i) {
+				return i, true
+			}
+		}
+		low += n
+	}
+	return 0, false
+}

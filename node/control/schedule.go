@@ -1,0 +1,127 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// schedule is the moves that are left of a plan, and what that plan was based on.
+type schedule struct {
+	layout.Schedule
+	fleet  layout.Fleet // as the nodes reported it
+	groups int
+	scheme layout.Scheme
+
+	topology uint64
+	arrivals int // that its free space allowed for
+	// bytes is nil if no slot would move whatever the free space. room is the space that the steps leave.
+	bytes layout.SlotBytes
+	room  int64
+	rest  time.Time // until then, a change of free space causes no new plan
+}
+
+// outdated reports whether a new plan may be different, in a way that matters.
+func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint64) bool {
+	s := c.planned
+	sameStore := func(a, b layout.Candidate) bool {
+		a.FreeBytes = b.FreeBytes
+		return a == b
+	}
+	if s == nil || s.groups != len(t.Groups) || s.scheme != t.Scheme() || !slices.EqualFunc(s.fleet.Takers, f.Takers, sameStore) ||
+		!maps.Equal(s.fleet.Offline, f.Offline) || !maps.Equal(s.fleet.Departures, f.Departures) {
+		return true
+	}
+	if len(s.Steps) > 0 && len(s.Waiting) == 0 {
+		return false
+	}
+	spaceChanged := s.arrivals != len(c.arrivals) || !slices.Equal(s.fleet.Takers, f.Takers)
+	return len(s.Steps) == 0 && s.topology != version || s.bytes != nil && spaceChanged && c.since(s.rest) >= 0
+}
+
+// plan makes a new schedule. It counts the sizes of the slots only if any would move.
+func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) error {
+	began := c.cfg.Now()
+	s := &schedule{Schedule: f.Plan(t.Groups).Schedule(c.cfg.Rebalance), fleet: f, groups: len(t.Groups), scheme: t.Scheme(), topology: version, arrivals: len(c.arrivals)}
+	if len(s.Steps)+len(s.Waiting) > 0 {
+		if err := c.measure(ctx, t, &f); err != nil {
+			return err
+		}
+		p := f.Plan(t.Groups)
+		s.Schedule, s.bytes = p.Schedule(c.cfg.Rebalance), f.Bytes
+		s.room = p.Room()
+	}
+	s.rest = c.cfg.Now().Add(min(restFactor*c.since(began), maxCountAge))
+	c.planned = s
+	return nil
+}
+
+// scheduled returns the first move of the schedule that may begin now. A move that lets uploads resume
+// comes right after those of lost slots, whose space it could take. Groups that are too coarse to even
+// out are split before they are balanced.
+func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *burst, error) {
+	fresh := c.outdated(t, f, version)
+	if fresh {
+		if err := c.plan(ctx, t, f, version); err != nil {
+			return nil, nil, err
+		}
+	}
+	s, measured := c.planned, f
+	if len(s.Steps) > 0 {
+		if err := c.measure(ctx, t, &measured); err != nil {
+			return nil, nil, err
+		}
+	}
+	moving := c.inTransit(t, &measured)
+	next := moving.next(s.Steps)
+	if next < 0 || s.Steps[next].Cause != layout.CauseLost {
+		if move, news, err := c.rescue(ctx, t, f, version); move != nil || err != nil {
+			c.planned = nil
+			return move, news, err
+		}
+	}
+	if next < 0 || s.Steps[next].Cause >= layout.CauseSpread {
+		if b := c.waiting(t, s); b != nil {
+			return nil, b, nil
+		}
+		if moving.count < moving.limit && c.maySplit() && f.NeedsSplit(t.Groups) { // first, so that balancing moves no more than it must
+			return nil, nil, c.split(ctx, t, len(f.Takers))
+		}
+	}
+	if next < 0 {
+		if len(s.Steps) == 0 && moving.count == 0 {
+			delete(c.told, subject{kind: metadata.EventSlotsMove, reason: reasonWiden})
+			delete(c.told, subject{kind: metadata.EventSlotsMove, reason: reasonRebalance})
+		}
+		return nil, nil, nil
+	}
+	step := s.Steps[next]
+	if !moving.plan().Allows(step) {
+		if c.planned = nil; fresh {
+			return nil, nil, nil
+		}
+		return c.scheduled(ctx, t, f, version)
+	}
+	reason, news := c.announce(t, step, s.Steps)
+	s.Steps = slices.Delete(s.Steps, next, next+1)
+	return moveOf(layout.Change{Group: t.Groups[step.Group], Slot: step.Slot, To: step.To}, reason), news, nil
+}
+
+// announce returns the reason for a step, and the event about all like it if none was recorded yet.
+func (c *Controller) announce(t metadata.Topology, step layout.Step, all []layout.Step) (reason string, news *burst) {
+	switch step.Cause {
+	case layout.CauseSpread:
+		reason = reasonWiden
+	case layout.CauseBalance:
+		reason = reasonRebalance
+	default:
+		return t.Duty(step.From).State.String(), c.clearance(t, step.From, all)
+	}
+	return reason, c.series(t, reason, func() []layout.Step {
+		return slices.DeleteFunc(slices.Clone(all), func(s layout.Step) bool { return s.Cause != step.Cause })
+	})
+}
