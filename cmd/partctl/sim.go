@@ -19,6 +19,7 @@ func newSim(e *env) *cobra.Command {
 	in := simulation.Input{}
 	var scheme, capacity, stored, bandwidth string
 	var growTo int
+	var events fleetFlags
 	var cmd *cobra.Command
 	cmd = &cobra.Command{
 		Use:   "sim",
@@ -36,8 +37,24 @@ nodes in one zone. A real cluster has at most 4096 placement groups.
 With --grow-to, the cluster instead starts with one drive and grows one node at a
 time, splitting its placement groups as a real cluster does. It uses 1+1 until it
 has enough drives for --scheme. The report shows how evenly the drives are loaded,
-and compares the bytes moved with the new drives' share of the data.`,
-		Example: "  partctl sim --nodes 60 --zones 3 --drives 12 --groups 4096 --scheme 8+3\n  partctl sim --grow-to 1000 --drives 12",
+and compares the bytes moved with the new drives' share of the data.
+
+With --event or --years, the real controller runs a cluster of up to 2000 drives
+in virtual time, and the report shows how much each event moves, how long that
+takes, and how much space is left. Each event begins when the previous one has
+ended, and affects a node or drive that is chosen at random:
+
+  fail-drive, fail-node    it is lost and not replaced
+  replace-drive            it fails, and is replaced a day later
+  outage:DURATION          a node is offline, and returns with its data
+  add-node[:DRIVESxSIZE]   by default, a node like the others
+  drain-drive, drain-node
+  fill                     clients upload until the cluster is full
+
+The defaults are then those of a small cluster: 3 nodes in 1 zone, half full, the
+automatic scheme, and a heal_bandwidth of 64MiB/s.`,
+		Example: "  partctl sim --nodes 60 --zones 3 --drives 12 --groups 4096 --scheme 8+3\n  partctl sim --grow-to 1000 --drives 12\n" +
+			"  partctl sim --nodes 4 --drives 12 --capacity 18TiB --stored 12TiB --event fail-drive --event add-node",
 		Args:    exactly(),
 		RunE: e.offline(func(ctx context.Context, _ []string) (err error) {
 			if in.Scheme, err = layout.ParseScheme(scheme); err != nil {
@@ -52,6 +69,9 @@ and compares the bytes moved with the new drives' share of the data.`,
 				}
 			}
 			in.Seed = cmp.Or(in.Seed, rand.Uint64())
+			if cmd.Flags().Changed("event") || cmd.Flags().Changed("years") {
+				return e.simFleet(ctx, cmd, in, events)
+			}
 			if cmd.Flags().Changed("grow-to") {
 				return e.simGrowth(ctx, cmd, simulation.GrowthInput{
 					Scheme: in.Scheme, Zones: in.Zones, StoresPerNode: in.StoresPerNode, Stores: growTo, StoreBytes: in.StoreBytes, Seed: in.Seed,
@@ -69,6 +89,8 @@ and compares the bytes moved with the new drives' share of the data.`,
 	f.IntVar(&in.RackNodes, "rack", 20, "`number` of nodes per rack")
 	f.IntVar(&in.Draws, "draws", 3, "`number` of failures to simulate of each kind: a zone, a rack, and 1% of the nodes")
 	f.IntVar(&growTo, "grow-to", 0, "simulate growth from one drive to this `number` of drives, at most 10000")
+	f.StringArrayVar(&events.events, "event", nil, "simulate this `event` with the real controller; repeat it for a sequence")
+	f.IntVar(&events.years, "years", 0, "simulate this `number` of years of random failures, growth and drains with the real controller, at most 20")
 	f.Uint64Var(&in.Seed, "seed", 0, "random `seed`, to repeat an earlier run; 0 picks one")
 	f.StringVar(&scheme, "scheme", "4+2", "erasure coding scheme, as `DATA+PARITY`")
 	f.StringVar(&capacity, "capacity", "16TiB", "`size` of each drive")

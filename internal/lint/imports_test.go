@@ -21,7 +21,7 @@ var layers = []struct{ name, prefixes string }{
 	{"client APIs", "node/s3 node/qingstor"},
 	{"management", "node/console node/provision node/internal/manage node/internal/publish node/internal/bucketsettings"},
 	{"node", "node$"},
-	{"programs", "cmd/ internal/embedded internal/load internal/miniocompat"},
+	{"programs", "cmd/ internal/embedded internal/fleetsim internal/load internal/miniocompat"},
 	{"test support", "tests/ internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest"},
 }
 
