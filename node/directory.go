@@ -31,16 +31,18 @@ func (n *Node) whoWasHere() string {
 	case found:
 		return fmt.Sprintf("node %s of cluster %s was here before", t.Name, t.Cluster)
 	}
+	if drives := n.formation.drives; len(drives) > 0 {
+		return fmt.Sprintf("a node of cluster %s has stored data in %s", drives[0].Cluster, drives[0].Dir)
+	}
 	if !n.secluded {
 		return "" // somebody wrote settings for it
 	}
 	if at := datadir.Unmounted(n.cfg.DataDir); at != "" {
 		return fmt.Sprintf("/etc/fstab lists %s as a mount point", at)
 	}
-	for _, dir := range append([]string{filepath.Join(n.cfg.DataDir, datadir.StoreDir)}, n.cfg.StoreDirs...) {
-		if _, cluster, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
-			return fmt.Sprintf("a node of cluster %s has stored data in %s", cluster, dir)
-		}
+	dir := filepath.Join(n.cfg.DataDir, datadir.StoreDir)
+	if _, cluster, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
+		return fmt.Sprintf("a node of cluster %s has stored data in %s", cluster, dir)
 	}
 	return ""
 }

@@ -52,6 +52,11 @@ type formation struct {
 	call      func(ctx context.Context, addr string, req formRequest) (formReply, error)
 	log       *slog.Logger
 
+	// Of a node that has lost its data directory; see reclaim.go.
+	dataDir   string
+	drives    []datadir.UsedDrive
+	nameIsSet bool // by the setting "name"
+
 	// Of run alone:
 	began     time.Time
 	turns     int       // since enough nodes are there, without a proposal
@@ -89,6 +94,9 @@ type formRequest struct {
 	// say it, and ask for both at once.
 	New bool `json:"new,omitempty"`
 
+	// Drives are those whose owner the asking node wants to know.
+	Drives []layout.StoreID `json:"drives,omitempty"`
+
 	// Version is what the node that is asked shall pledge, and Raises says that the
 	// cluster does not have it yet. Hold is whether it shall hold the version.
 	Version metadata.Version `json:"version,omitempty"`
@@ -105,6 +113,7 @@ const (
 	formPledge  formKind = "pledge"  // run no program again that does not know a version
 	formHold    formKind = "hold"    // pledge no later version, or do again
 	formTwin    formKind = "twin"    // are you the same node as I am?
+	formOwners  formKind = "owners"  // which nodes do these drives belong to?
 )
 
 // formReply answers a formRequest. When Accepted is false, the other fields
@@ -120,6 +129,7 @@ type formReply struct {
 	Known    layout.NodeID      `json:"known,omitzero"`     // the node of that name, whose data is still needed
 	Taken    bool               `json:"taken,omitempty"`    // another node has or had that name
 	Twin     *twinReply         `json:"twin,omitempty"`
+	Owners   *ownersReply       `json:"owners,omitempty"`
 	Because  string             `json:"because,omitempty"` // why a node that is bound to nothing does not promise
 }
 
@@ -201,6 +211,8 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 		}
 	}
 	switch twin := f.namesake(members); {
+	case len(f.drives) > 0 && len(formed) > 0: // a namesake is probably this node before it failed
+		return f.joinOne(ctx, formed)
 	case twin != nil && f.hostNamed:
 		return f.rename()
 	case twin != nil:
@@ -248,6 +260,8 @@ func (f *formation) mayPropose(members []cluster.Member) bool {
 // unwilling says why this node founds no cluster unless an operator says so; "" if it does.
 func (f *formation) unwilling() string {
 	switch {
+	case len(f.drives) > 0 && f.secluded:
+		return f.before + ": is its drive mounted? If the cluster has other nodes, rejoin it with \"partd join\", which keeps the drives. To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.before != "":
 		return f.before + ": is its drive mounted? To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.expect == 0:

@@ -29,6 +29,9 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 			return nil
 		}
 	}
+	if len(f.drives) > 0 {
+		return f.reclaim(ctx, formed)
+	}
 	var trouble []string
 	for _, m := range formed {
 		reply, err := f.askIn(ctx, m)

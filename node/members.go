@@ -34,7 +34,7 @@ func (n *Node) joinAs(ctx context.Context, generation metadata.Generation, added
 			return true
 		case errors.Is(err, metadata.ErrRemoved) && !removed:
 			removed = true
-			n.log.Warn("an operator removed this node from the cluster; to add it again as a new node, empty its data directory")
+			n.log.Warn("an operator removed this node from the cluster; to add it again as a new node, empty its data directory and store_dirs")
 		case err != nil:
 			n.log.Debug("cannot join the registry yet", "err", err)
 		}

@@ -197,6 +197,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 			err = errors.Join(err, n.Close())
 		}
 	}()
+	nameIsSet := cfg.Name != ""
 	id, err := n.openDir()
 	if err != nil {
 		return nil, err
@@ -247,12 +248,13 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 	n.formation = &formation{
 		self: n.id, name: cfg.Name, expect: cfg.BootstrapExpect, seeds: cfg.Seeds, grace: cfg.OutGrace, id: id, log: n.log,
 		save: n.saveIdentity, call: n.callFormation,
-		secluded: n.secluded, hostNamed: n.hostNamed,
+		secluded: n.secluded, hostNamed: n.hostNamed, nameIsSet: nameIsSet, dataDir: cfg.DataDir,
 	}
 	if len(cfg.Seeds) == 0 && cfg.BootstrapExpect == 0 {
 		n.formation.expect = 1 // there is nobody to wait for
 	}
 	if id.Cluster.IsZero() {
+		n.formation.drives = datadir.FindUsedDrives(cfg.DataDir, cfg.StoreDirs)
 		n.formation.before = n.whoWasHere()
 	}
 	if err := n.openGossip(id); err != nil {

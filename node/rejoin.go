@@ -189,7 +189,7 @@ func serve(ctx context.Context, log *slog.Logger, run func(context.Context) erro
 		if !givenUp(err) {
 			pause = min(pause, maxFaultPause)
 		}
-		if !errors.Is(err, errRenamed) {
+		if !errors.Is(err, errRenamed) && !errors.Is(err, errReclaimed) {
 			log.Error("restarting the node after an error", "in", pause, "err", err)
 		}
 		if tick.Sleep(ctx, pause) != nil {
@@ -204,9 +204,9 @@ func serve(ctx context.Context, log *slog.Logger, run func(context.Context) erro
 
 // passes reports whether what ended a node that ran may pass by itself: damage
 // that it gave up, a fault of the disk under any of its files, a drive that was
-// mounted in the place of its directory, another address, or another name.
+// mounted in the place of its directory, another address, another name, or a recovered identity.
 func passes(err error) bool {
-	if givenUp(err) || errors.Is(err, metadata.ErrDiskFault) || errors.Is(err, datadir.ErrCovered) || errors.Is(err, errMoved) || errors.Is(err, errRenamed) {
+	if givenUp(err) || errors.Is(err, metadata.ErrDiskFault) || errors.Is(err, datadir.ErrCovered) || errors.Is(err, errMoved) || errors.Is(err, errRenamed) || errors.Is(err, errReclaimed) {
 		return true
 	}
 	faults := []error{syscall.EIO, syscall.EROFS, syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE}

@@ -95,6 +95,9 @@ func (n *Node) saveIdentity(id datadir.Identity) error {
 		return err
 	}
 	n.mirrorFiles()
+	if id.Node != n.id {
+		return nil // it is announced when the node is opened again
+	}
 	return n.gossip.Update(func(self *cluster.Member) { self.Cluster, self.Formed = id.Cluster, id.Formed })
 }
 
@@ -155,10 +158,13 @@ func (n *Node) handleFormation(ctx context.Context, from layout.NodeID, req form
 	case req.Kind == formPledge, req.Kind == formHold:
 		err := n.pledge(ctx, req)
 		return formReply{Accepted: err == nil}, err
-	case req.Kind != formJoin:
+	case req.Kind != formJoin && req.Kind != formOwners:
 		return formReply{}, fmt.Errorf("formation request of unknown kind %q", req.Kind)
 	case !n.isOpen():
 		return formReply{}, nil // not yet
+	case req.Kind == formOwners:
+		owners, err := n.findOwners(ctx, req.Drives)
+		return formReply{Owners: owners}, err
 	case req.Name != "":
 		return n.judgeName(ctx, req.Name, req.Node)
 	case req.New:

@@ -25,7 +25,8 @@ func newJoin(environ []string) *cobra.Command {
 		Short: "Add this machine to a cluster",
 		Long: `Get the cluster's secrets and seeds from the node at ADDRESS (its peer address),
 and save them in the data directory. The other nodes need no changes. Create the
-token with "partctl node invite".
+token with "partctl node invite". A node that has lost its data directory rejoins
+with the drives in store_dirs, and keeps their data.
 
 As root on a machine with the systemd unit, the command enables and starts the
 service, and waits until the node has joined. Change the node's settings first,

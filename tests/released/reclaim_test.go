@@ -1,0 +1,56 @@
+package released
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/metadata"
+)
+
+// A node of release 0.4 loses its data directory. Today's release rejoins with its disk, although
+// only one other node has been upgraded.
+func TestANodeRejoinsWithTheDiskOfRelease04(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.4")
+	}
+	t.Parallel()
+	disks := t.TempDir()
+	disk := func(i int) string { return filepath.Join(disks, fmt.Sprint(i)) }
+	for i := 1; i <= 3; i++ {
+		if err := os.Mkdir(disk(i), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := start(t, testprocess.Config{
+		Partd: programsOf(t, releases(t)[metadata.Version8-1]).partd, Dir: t.TempDir(), Nodes: 3,
+		Env: []string{"PARTSTORE_SCHEME=2+1", "PARTSTORE_CHUNKS_IN_DATA_DIR=false"},
+		Own: func(i int) []string { return []string{"PARTSTORE_STORE_DIRS=" + disk(i)} },
+	})
+	c.healthy(1)
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+	body := text("kept", 1<<20)
+	c.Must(c.Client(1).PutObject(t.Context(), bucket, "kept", bytes.NewReader(body), int64(len(body))))
+	c.Must(c.Stop(2))
+	c.Use(2, today.partd)
+	c.Must(c.Start(2))
+	c.AwaitReady()
+	c.healthy(2)
+	was, err := c.Status(3)
+	c.Must(err)
+
+	c.Must(c.Kill(3))
+	c.Must(os.RemoveAll(c.DataDir(3)))
+	c.Use(3, today.partd)
+	c.Must(c.Start(3))
+	c.AwaitReady()
+	c.healthy(3)
+	if now, err := c.Status(3); err != nil || now.Node != was.Node || now.Stores.Up != 3 {
+		t.Fatalf("node %+v came back as %+v, %v", was.Node, now, err)
+	}
+	c.Must(c.Stop(1))
+	c.Await("the object is read from the disks of nodes 2 and 3", func() error { return objectOf(body).check(t.Context(), c.Client(3), "kept") })
+}
