@@ -55,9 +55,9 @@ its drives dead, which starts the rebuild of its data. This cannot be undone.
 Add NEW first, with "partctl node invite". If OLD still works, drain and
 decommission it instead.
 
-If there is too little redundancy or free space, nothing is changed and the exit
-status is 4. --override allow-data-loss skips this check; you need it if the data
-has no redundancy without OLD. If the command is interrupted, run it again.`,
+If some data cannot be rebuilt without OLD, nothing is changed and the exit status
+is 4. --override allow-data-loss skips this check. If the command is interrupted,
+run it again.`,
 		Example: "  partctl node replace node3 node7",
 		Args:    exactly("OLD", "NEW"),
 	}

@@ -49,6 +49,9 @@ func recoverDir(cmd *cobra.Command, dir string, stores []string, confirmed strin
 	if errors.Is(err, datadir.ErrNoMirror) && datadir.HasCluster(dir) {
 		return fmt.Errorf("%w; to recover a damaged registry without a mirror, run: partctl registry recover --data-dir %s", err, terminal.Word(dir))
 	}
+	if errors.Is(err, datadir.ErrNoMirror) && len(datadir.FindUsedDrives(dir, stores)) > 0 {
+		return fmt.Errorf("%w. A node of a larger cluster needs no mirror: start it, or run \"partd join\", and it rejoins with its drives", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -76,7 +79,7 @@ Nothing was done. To proceed, add --confirm %s
 		return nil
 	}
 	fmt.Fprintf(w, ` The chunks of the lost drive are rebuilt after out_grace. To start immediately, run:
-  partctl drive replace %s --override allow-data-loss
+  partctl drive replace %s
 `, done.Lost)
 	return nil
 }

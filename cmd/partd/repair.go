@@ -68,7 +68,7 @@ func replaceStore(w io.Writer, cfg node.Config) error {
 		return err
 	}
 	_, err = fmt.Fprintf(w, `Created an empty drive. Start the node, then mark the lost drive dead:
-  partctl drive replace %s --override allow-data-loss
+  partctl drive replace %s
 `, lost)
 	return err
 }

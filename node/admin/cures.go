@@ -45,9 +45,9 @@ func endAlone(s *Status) [][]string {
 }
 
 // replaceLost marks the lost drives dead, so that others take over their slots at once.
-func replaceLost(s *Status) (all [][]string) {
+func replaceLost(s *Status, flags ...string) (all [][]string) {
 	for _, l := range s.Lost {
-		all = append(all, []string{"partctl", "drive", "replace", l.ID.String(), "--override", "allow-data-loss"})
+		all = append(all, append([]string{"partctl", "drive", "replace", l.ID.String()}, flags...))
 	}
 	return all
 }
@@ -73,7 +73,7 @@ func replaceDown(s *Status) [][]string {
 func goOnWithoutData(s *Status) [][]string {
 	switch {
 	case (s.Scheme == layout.SingleCopy || s.Groups.Empty > 0) && s.Stores.Up > 0:
-		return append(askDoctor(s), replaceLost(s)...)
+		return append(askDoctor(s), replaceLost(s, "--override", "allow-data-loss")...)
 	case s.Groups.Refusing:
 		return append(askDoctor(s), resumeUploads(s)...)
 	}

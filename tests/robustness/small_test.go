@@ -278,8 +278,7 @@ func TestReplaceADeadNode(t *testing.T) {
 	s.Must(s.Kill(3))
 	s.Must(s.Start(4)) // its seeds take the place of the join command
 	s.Must(s.WaitReady(t.Context()))
-	s.awaitAdvice(admin.ReasonWithoutMargin, "partctl drive replace DRIVE --override allow-data-loss")
-	s.partctl(4, "node", "replace", "node3", "node4", "--yes", "--admin", s.AdminURL(1))
+	s.awaitAdvice(admin.ReasonWithoutMargin, "partctl drive replace DRIVE")
 	s.do(steps[1][0]+" --yes", steps[2][0], steps[1][0]+" --yes") // it can be repeated
 	s.awaitOK("node")
 	s.uploadsResume()

@@ -170,7 +170,7 @@ func TestSSDOutlivesTheOnlyDisk(t *testing.T) {
 	s.offline(0, "drive replace "+s.words["DRIVE"], "repair", "--new-drive")
 	s.Must(s.Start(1))
 	s.AwaitReady()
-	s.operate(s.fill("partctl drive replace DRIVE --override allow-data-loss")...)
+	s.operate(s.fill("partctl drive replace DRIVE")...)
 	s.awaitOK("node")
 	s.verify()
 }

@@ -54,6 +54,14 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 		g.Moves = make([]layout.Move, len(g.Slots))
 		g.Moves[slot].Former = layout.StoreID{1, 6}
 	}
+	failed := func(state admin.StoreState, down ...int) func([]admin.Node, *stopRecords, *layout.Group) { // store 1, and others
+		return func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) {
+			nodes[1].Stores[0].State = state
+			for _, i := range down {
+				nodes[i].Stores[0].State = admin.StoreDown
+			}
+		}
+	}
 	for _, tc := range []struct {
 		name    string
 		durable uint32 // chunks of the one part, in slot i of store i
@@ -69,6 +77,13 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 		{"one waits, and the store drains", all &^ 1, 1, metadata.DutyDraining, nil, 0, size / 4, ""},
 		{"one waits, and the store is down", all &^ 1, 1, metadata.DutyDead, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[1].Stores[0].State = admin.StoreDown }, 0, size / 4, ""},
 		{"three wait, and the store is down", all &^ 0b11100, 1, metadata.DutyDead, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[1].Stores[0].State = admin.StoreDown }, -2, size / 4, "1 parts"},
+		{"it and another are down", all, 1, metadata.DutyDead, failed(admin.StoreDown, 5), 0, size / 4, ""},
+		{"it and two others are down", all, 1, metadata.DutyDead, failed(admin.StoreDown, 4, 5), -1, size / 4, "4 would be left"},
+		{"it is fenced, and another is down", all, 1, metadata.DutyDead, failed(admin.StoreFenced, 5), 0, size / 4, "5 would be left"},
+		{"it and another are down, and a node misses chunks", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
+			failed(admin.StoreDown, 5)(nodes, r, g)
+			nodes[2].Heal = &admin.Heal{Left: 3}
+		}, 0, size / 4, "5 would be left"},
 		{"one waits, of the store", all &^ 2, 1, metadata.DutyOut, nil, 1, size / 4, ""},
 		{"one waits, and the store holds nothing", all &^ 1, 6, metadata.DutyOut, nil, 1, 0, ""},
 		{"one waits, of garbage", all &^ 1, 1, metadata.DutyOut, func(_ []admin.Node, r *stopRecords, _ *layout.Group) {
