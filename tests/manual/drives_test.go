@@ -92,13 +92,20 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	m.follow(remove, 2)
 	m.follow(remove, 3)
 
-	const rejoin = "guides/drives.md#rejoin-a-cluster-of-three-or-more-nodes"
+	const rejoin = "guides/drives.md#rejoin-a-cluster"
+	m.mount("/mnt/drive2", "4g")
+	m.follow("guides/drives.md#add-a-drive")
+	kept := m.driveIn("/mnt/drive2")
+	m.awaitSlots(kept, `[1-9][0-9]* 0 0`)
 	m.set("DRIVE", m.driveIn(data))
 	m.run("systemctl stop partstore")
 	first.until("partctl health | grep ^degraded")
 	m.set("ADDRESS", "10.0.0.1")
-	m.set("TOKEN", m.find(tokenFlag, first.follow(rejoin, 2)))
+	m.set("TOKEN", m.find(tokenFlag, first.follow(rejoin, 1)))
 	m.mount(data, "4g")
-	m.follow(rejoin, 3)
+	m.follow(rejoin, 2, 3, 4)
+	if now := m.driveIn("/mnt/drive2"); now != kept {
+		t.Errorf("drive %s came back as %s", kept, now)
+	}
 	m.checkSamples()
 }
