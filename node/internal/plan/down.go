@@ -15,3 +15,23 @@ func allDown(nodes []admin.Node, drives []layout.StoreID) bool {
 		})
 	})
 }
+
+// rebuildable reports whether every part can be read from the drives that are left. Unlike the
+// margin, it counts a slot that is moving between such drives, because one of them has each chunk.
+func rebuildable(left *layout.View, tallies []layout.Tally) bool {
+	lost := func(id layout.StoreID) bool { return !left.Stores[id].Alive }
+	v := &layout.View{Stores: left.Stores}
+	for _, g := range left.Groups {
+		moves := slices.Clone(g.Moves)
+		for slot := range moves {
+			if formers := g.Formers(uint8(slot)); len(formers) > 0 && !slices.ContainsFunc(formers, lost) {
+				moves[slot].Former = layout.StoreID{}
+			}
+		}
+		g.Moves = moves
+		v.Groups = append(v.Groups, g)
+	}
+	spare, _ := margin(v)
+	spare, _ = ThinParts(v, tallies, spare, 0)
+	return spare >= 0
+}

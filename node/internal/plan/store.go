@@ -101,7 +101,7 @@ func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nod
 	missing := unhealed(left, nodes)
 	switch {
 	case slots.Held == 0 && (slots.Leaving == 0 || !gives): // nobody needs it
-	case !drains && plan.Margin >= 0 && len(missing) == 0 && allDown(nodes, gone): // no fault tolerance is lost, and all can be rebuilt
+	case !drains && len(missing) == 0 && allDown(nodes, gone) && rebuildable(left, tallies): // no fault tolerance is lost
 	case slots.Held > 0 && stores < widest(t.Groups):
 		plan.Problem = fmt.Sprintf("a placement group needs %d drives, and %d would be left", widest(t.Groups), stores)
 		if stores >= t.Scheme().Total() {

@@ -79,6 +79,14 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 		{"three wait, and the store is down", all &^ 0b11100, 1, metadata.DutyDead, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[1].Stores[0].State = admin.StoreDown }, -2, size / 4, "1 parts"},
 		{"it and another are down", all, 1, metadata.DutyDead, failed(admin.StoreDown, 5), 0, size / 4, ""},
 		{"it and two others are down", all, 1, metadata.DutyDead, failed(admin.StoreDown, 4, 5), -1, size / 4, "4 would be left"},
+		{"it and another are down, and a slot moves", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
+			failed(admin.StoreDown, 5)(nodes, r, g)
+			leave(g, 2)
+		}, -1, size / 4, ""},
+		{"it and another are down, and a slot moves from a third", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
+			failed(admin.StoreDown, 5, 6)(nodes, r, g)
+			leave(g, 2)
+		}, -1, size / 4, "4 would be left"},
 		{"it is fenced, and another is down", all, 1, metadata.DutyDead, failed(admin.StoreFenced, 5), 0, size / 4, "5 would be left"},
 		{"it and another are down, and a node misses chunks", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
 			failed(admin.StoreDown, 5)(nodes, r, g)
