@@ -51,6 +51,7 @@ type (
 	DurableChunk       = maintenance.DurableChunk
 	Duty               = topology.Duty
 	DutyState          = topology.DutyState
+	Maintenance        = topology.Maintenance
 	ETag               = objects.ETag
 	Epoch              = access.Epoch
 	Event              = topology.Event
@@ -154,6 +155,7 @@ const (
 	EventBucketClock     = topology.EventBucketClock
 	EventBucketRestore   = transfer.EventBucketRestore
 	EventDuty            = topology.EventDuty
+	MaxMaintenance       = topology.MaxMaintenance
 	EventFindingBegins   = topology.EventFindingBegins
 	EventFindingEnds     = topology.EventFindingEnds
 	EventGarbageNamed    = topology.EventGarbageNamed

@@ -88,6 +88,8 @@ var kinds = [256]struct {
 
 	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, mends: true},
 
+	txn.KindSetMaintenance: {empty: func() txn.Command { return &topology.SetMaintenance{} }, since: txn.Version9, mends: true},
+
 	txn.KindSetReplica:   {empty: func() txn.Command { return &transfer.SetReplica{} }, since: txn.Version7, mends: true},
 	txn.KindWriteReplica: {empty: func() txn.Command { return &transfer.WriteReplica{} }, since: txn.Version7, grows: true},
 

@@ -26,6 +26,7 @@ type slotsModel struct {
 	past   map[modelSlot][]layout.StoreID // who held an unsettled slot before its former holder
 	epoch  map[layout.GroupID]uint32
 	duties map[layout.StoreID]topology.Duty
+	until  map[layout.NodeID]time.Time // the end of each member's maintenance
 	growthModel
 	policy topology.RepairPolicy
 	events []topology.Event
@@ -41,6 +42,10 @@ func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
 		stores: map[layout.StoreID]layout.NodeID{}, holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
 		epoch: map[layout.GroupID]uint32{}, duties: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
+	}
+	s.until = map[layout.NodeID]time.Time{}
+	for id := range b.Members {
+		s.until[id] = time.Time{}
 	}
 	for id, store := range b.Stores {
 		s.stores[id] = store.Node
@@ -79,6 +84,8 @@ func (m *model) applySlots(cmd txn.Command) error {
 	switch x := cmd.(type) {
 	case *topology.SetDuty:
 		return m.once(x.Request, func() error { return s.setDuty(x.Duty) })
+	case *topology.SetMaintenance:
+		return m.once(x.Request, func() error { return s.setMaintenance(x.Maintenance) })
 	case *topology.MoveSlotCommand:
 		return m.once(x.Request, func() error { return s.move(x.MoveSlot) })
 	case *topology.SettleSlot:
@@ -112,6 +119,19 @@ func (m *model) applySlots(cmd txn.Command) error {
 		})
 	}
 	return m.applyAccess(cmd)
+}
+
+func (s *slotsModel) setMaintenance(x topology.Maintenance) error {
+	if _, known := s.until[x.Node]; !known || !x.Until.IsZero() && !x.Until.After(x.Now) {
+		return txn.ErrInvalid
+	}
+	for id, until := range s.until {
+		if !x.Until.IsZero() && id != x.Node && until.After(x.Now) && !slices.Contains(x.Others, id) {
+			return txn.ErrMembersChanged
+		}
+	}
+	s.until[x.Node] = x.Until
+	return nil
 }
 
 func (s *slotsModel) setDuty(d topology.Duty) error {
@@ -270,6 +290,11 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 		}
 	}
 	s.compareGrowth(t, b, fresh)
+	for id, until := range s.until {
+		if got := fresh.Members[id].MaintenanceUntil; !got.Equal(until) {
+			t.Fatalf("maintenance of %s until %v, want %v", id, got, until)
+		}
+	}
 	if !maps.Equal(fresh.Duties, s.duties) {
 		t.Fatalf("duties %+v, want %+v", fresh.Duties, s.duties)
 	}
@@ -315,6 +340,14 @@ func (g *generator) slotChange(id uint64) txn.Command {
 		}
 		return &topology.ChangeRepair{Request: request, Change: topology.RepairChange{Verb: topology.RepairVerb(1 + g.IntN(int(verbs))), Limit: uint64(g.IntN(3)), Node: testNodeID(1)}}
 	case 6:
+		if g.version >= txn.Version9 && g.IntN(2) == 0 {
+			hour := func() time.Time { return time.Unix(1700000000+3600*g.Int64N(4), 0).UTC() }
+			x := topology.Maintenance{Node: testNodeID(byte(g.IntN(4))), Now: hour(), Others: []layout.NodeID{testNodeID(byte(g.IntN(4)))}}
+			if g.IntN(4) > 0 {
+				x.Until = hour()
+			}
+			return &topology.SetMaintenance{Request: request, Maintenance: x}
+		}
 		return &topology.RecordEvents{Request: request, Events: []topology.Event{{Kind: topology.EventSlotsMove, Store: store, Reason: "test"}, {Kind: topology.EventRebuilt}}}
 	}
 	if len(g.rows) == 0 {

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"context"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -14,6 +15,9 @@ type Member struct {
 	Name        string
 	Zone        string
 	Incarnation layout.Incarnation // of its latest start
+
+	// MaintenanceUntil is the end of the node's last maintenance, which may have passed. Use InMaintenance.
+	MaintenanceUntil time.Time
 }
 
 // Store is a registered store.
@@ -30,6 +34,7 @@ func (m *Member) Code(c *codec.Coder) {
 	c.String(&m.Name, txn.MaxNameSize)
 	c.String(&m.Zone, txn.MaxNameSize)
 	c.Uint32((*uint32)(&m.Incarnation))
+	txn.CodeEnd(c, &m.MaintenanceUntil, codeMaintenanceEnd)
 }
 
 func (s *Store) Code(c *codec.Coder) {
@@ -91,7 +96,7 @@ func (x *StartNodeCommand) start(m *Machine) (txn.Result, error) {
 	inc := m.Meta.Incarnation
 	delete(m.Live, m.Members[x.Node].Incarnation)
 	m.Live[inc] = true
-	member := Member{ID: x.Node, Name: x.Name, Zone: x.Zone, Incarnation: inc}
+	member := Member{ID: x.Node, Name: x.Name, Zone: x.Zone, Incarnation: inc, MaintenanceUntil: m.Members[x.Node].MaintenanceUntil}
 	m.Members[x.Node] = member
 	if err := m.Put(memberKey(x.Node), member.Code); err != nil {
 		return txn.Result{}, err

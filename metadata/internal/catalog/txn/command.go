@@ -145,6 +145,8 @@ const (
 	KindRecount     Kind = 119
 
 	KindRecordComparison Kind = 160
+
+	KindSetMaintenance Kind = 170
 )
 
 // Bounds of what a coder accepts. They keep a command decodable by everybody,

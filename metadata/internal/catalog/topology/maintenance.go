@@ -1,0 +1,86 @@
+package topology
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// MaxMaintenance is the longest maintenance that one request can announce.
+const MaxMaintenance = 72 * time.Hour
+
+// maintenanceSkew is how far the clock that set the end of a maintenance may have been ahead.
+const maintenanceSkew = time.Hour
+
+// InMaintenance reports whether the node is in maintenance at a wall-clock time. An end that is too
+// far ahead comes from a wrong clock and is ignored, so that it cannot delay a rebuild for years.
+func (m Member) InMaintenance(now time.Time) bool {
+	return now.Before(m.MaintenanceUntil) && m.MaintenanceUntil.Sub(now) <= MaxMaintenance+maintenanceSkew
+}
+
+// NodesInMaintenance returns the nodes that are in maintenance at a wall-clock time.
+func (t Topology) NodesInMaintenance(now time.Time) (nodes []layout.NodeID) {
+	for _, m := range t.Members {
+		if m.InMaintenance(now) {
+			nodes = append(nodes, m.ID)
+		}
+	}
+	return nodes
+}
+
+// Maintenance starts, changes or ends the maintenance of a node.
+type Maintenance struct {
+	Node   layout.NodeID
+	Now    time.Time       // the proposer's wall clock
+	Others []layout.NodeID // the nodes that the proposer counted as stopped too
+	Until  time.Time       // zero ends the maintenance
+}
+
+// SetMaintenance records x. It returns ErrMembersChanged if x starts or changes a maintenance while a
+// node that is not in x.Others is in maintenance, so two concurrent requests cannot overlook each other.
+func (r *Catalog) SetMaintenance(ctx context.Context, x Maintenance) error {
+	return r.db.Do(ctx, &SetMaintenance{Request: layout.NewRequestID(), Maintenance: x})
+}
+
+// SetMaintenance is the command for a Maintenance.
+type SetMaintenance struct {
+	Request layout.RequestID
+	Maintenance
+}
+
+func (*SetMaintenance) CommandKind() txn.Kind { return txn.KindSetMaintenance }
+func (x *SetMaintenance) Code(c *codec.Coder) {
+	c.Fixed(x.Request[:])
+	c.Fixed(x.Node[:])
+	c.Time(&x.Now)
+	codec.List(c, &x.Others, txn.MaxStores, func(id *layout.NodeID, c *codec.Coder) { c.Fixed(id[:]) })
+	txn.CodeEnd(c, &x.Until, codeMaintenanceEnd)
+}
+
+func codeMaintenanceEnd(until *time.Time, c *codec.Coder) {
+	txn.Needs(c, txn.Version9)
+	c.Time(until)
+}
+
+func (x *SetMaintenance) Apply(m *Machine) (txn.Result, error) {
+	return m.Once(x.Request, func() (txn.Result, error) {
+		member, known := m.Members[x.Node]
+		member.MaintenanceUntil = x.Until
+		starts := !x.Until.IsZero()
+		if !known || starts && !member.InMaintenance(x.Now) {
+			return txn.Refuse(txn.ErrInvalid), nil
+		}
+		for id, other := range m.Members {
+			if starts && id != x.Node && other.InMaintenance(x.Now) && !slices.Contains(x.Others, id) {
+				return txn.Refuse(txn.ErrMembersChanged), nil
+			}
+		}
+		m.Members[x.Node] = member
+		m.Meta.TopologyVersion++
+		return txn.Result{}, m.Put(memberKey(x.Node), member.Code)
+	})
+}
