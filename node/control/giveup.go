@@ -39,6 +39,8 @@ func (c *Controller) judge(t metadata.Topology, s metadata.Store, d metadata.Dut
 		return d.State, ""
 	case fenced:
 		return metadata.DutyOut, "the drive failed and was fenced"
+	case (missing || absent) && inMaintenance(t, s.Node, now):
+		return d.State, ""
 	case missing && now.Sub(since) < c.cfg.Grace:
 		return d.State, ""
 	case missing:
@@ -49,6 +51,12 @@ func (c *Controller) judge(t metadata.Topology, s metadata.Store, d metadata.Dut
 		return metadata.DutyIn, "the drive is back online"
 	}
 	return d.State, ""
+}
+
+// inMaintenance reports whether an operator has announced that a node may be offline now. The grace
+// period runs meanwhile, so a node that stays offline is marked out as soon as that ends.
+func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool {
+	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
 }
 
 // mayLose reports whether a store may be given up without an operator: so many
