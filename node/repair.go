@@ -28,6 +28,10 @@ func (n *Node) openRepair() {
 	n.walker = repair.NewWalker(repair.WalkerConfig{
 		Records: orphanRecords{n.registry, n.split}, Garbage: n.registry, View: n.currentView, Now: n.registry.Now,
 		Owner: object.Owner, Interval: n.cfg.HealInterval, Logger: n.log,
+		CatchUp: func(ctx context.Context) error {
+			_, err := n.registry.Topology(ctx)
+			return err
+		},
 	})
 	for _, s := range n.stores {
 		tell := func(kind, reason string) { n.tell(kind, s.ID(), reason) }

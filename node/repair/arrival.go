@@ -25,10 +25,10 @@ type slotID struct {
 // arrivalCheck is how often a healer looks, at most, whether a slot waits for its store.
 const arrivalCheck = 250 * time.Millisecond
 
-// await returns when the next pass is due: after the interval, or, if a slot
+// await returns when the next pass is due: after wait, or, if a slot
 // waits for this store or there are new notes, as soon as the pause is over.
-func (h *Healer) await(ctx context.Context, pause time.Duration) error {
-	due, done := context.WithTimeout(ctx, h.cfg.Interval)
+func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
+	due, done := context.WithTimeout(ctx, wait)
 	defer done()
 	for pause = max(pause, arrivalCheck); tick.Sleep(due, pause) == nil; pause = arrivalCheck {
 		view := h.cfg.View()

@@ -160,8 +160,9 @@ func (h *Healer) Written() int64 { return h.written.Load() }
 func (h *Healer) Run(ctx context.Context) error {
 	pause := time.Duration(0) // after a pass for slots that wait, before the next
 	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
+	wait, retry := h.cfg.Interval, time.Duration(0)
 	for {
-		if h.await(ctx, pause) != nil {
+		if h.await(ctx, pause, wait) != nil {
 			return nil
 		}
 		began := time.Now()
@@ -175,6 +176,7 @@ func (h *Healer) Run(ctx context.Context) error {
 				"copied", healed.Copied, "settled", healed.Settled, "let_go", healed.LetGo, "narrow", healed.Narrow, "widened", healed.Widened)
 		}
 		pause = healed.pause(pause, time.Since(began))
+		wait, retry = h.untilNextPass(retry)
 	}
 }
 
@@ -209,6 +211,7 @@ func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 		return p.healed, err
 	}
 	h.finished(p.healed, p.arrivals.made)
+	h.notes.healed(taken, p.healed.Left)
 	return p.healed, nil
 }
 

@@ -19,6 +19,7 @@ type partID struct {
 // findings is what a walk found for the healer of one drive. A list that is longer than maxNotes
 // is incomplete.
 type findings struct {
+	returns  uint64           // of the drive, when the walk began
 	chunks   int              // that the records place on the drive
 	lost     []partID         // with a chunk that is recorded as durable, but missing
 	pending  []partID         // with work that the index should list
@@ -30,7 +31,8 @@ type findings struct {
 type notes struct {
 	wake chan struct{}
 
-	mu sync.Mutex
+	mu    sync.Mutex
+	check checkState
 	noted
 }
 
@@ -41,6 +43,8 @@ type noted struct {
 	sweep    bool // only a scan of all records finds the work
 	fresh    bool // there is something that no pass has seen
 	unlisted int  // chunks that the last Sweep could not heal, and that did not fit in parts
+
+	serial uint64 // of the check, when a pass took the notes
 }
 
 func (n *noted) add(id partID, limit int) bool {
@@ -62,6 +66,10 @@ func (h *Healer) receive(f findings) {
 	n := &h.notes
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.check.checked = f.returns; len(f.lost) > 0 {
+		n.check.missing = max(n.check.missing, len(f.lost))
+		n.check.serial++
+	}
 	for _, id := range f.lost {
 		n.sweep = !n.add(id, maxNotes) || n.sweep
 	}
@@ -107,7 +115,7 @@ func (n *notes) take(all bool) noted {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	taken := n.noted
-	n.noted = noted{}
+	n.noted, taken.serial = noted{}, n.check.serial
 	if !all {
 		n.sweep, n.unlisted = taken.sweep, taken.unlisted
 	}

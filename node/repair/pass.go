@@ -94,6 +94,9 @@ func (p *pass) finish(ctx context.Context) error {
 	if err := p.work(ctx); err != nil {
 		return err
 	}
+	if len(p.arrivals.waiting) > 0 { // a slot can settle without chunks that no former holder has
+		p.notes.lacks(p.healed.Left)
+	}
 	p.arrivals.settle(ctx, &p.healed)
 	return p.widening.widenAll(ctx, &p.healed) // last: nothing is missing of a narrow part
 }

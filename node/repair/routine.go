@@ -131,6 +131,9 @@ func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err
 	last, _ := h.Last()
 	p.healed.Chunks, p.healed.Left = max(last.Chunks, p.healed.Chunks), p.healed.Left+taken.unlisted
 	h.finished(p.healed, p.arrivals.made)
+	if !taken.sweep { // else only a Sweep finds all that is missing
+		h.notes.healed(taken, p.healed.Left)
+	}
 	return p, nil
 }
 

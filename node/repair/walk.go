@@ -20,7 +20,6 @@ const (
 type walk struct {
 	*Walker
 	heals    bool // the healers get what it finds
-	first    bool // of those that heal
 	began    layout.RegistryTime
 	checks   map[layout.StoreID]*driveCheck
 	discards *DiscardFilter
@@ -41,16 +40,16 @@ type driveCheck struct {
 // newWalk takes the waiting requests.
 func (w *Walker) newWalk(heals bool) *walk {
 	w.mu.Lock()
-	requests, first := w.requests, heals && w.last.Began.IsZero()
+	requests := w.requests
 	w.requests = map[*drive]*orphanRequest{}
 	w.mu.Unlock()
 	k := &walk{
-		Walker: w, heals: heals, first: first, began: w.cfg.Now(),
+		Walker: w, heals: heals, began: w.cfg.Now(),
 		checks: map[layout.StoreID]*driveCheck{}, discards: NewDiscardFilter(w.cfg.Garbage),
 	}
 	for _, d := range w.drives {
 		if r := requests[d]; heals || r != nil {
-			k.checks[d.healer.cfg.Self] = &driveCheck{drive: d, request: r, marks: newMarks(d.chunks())}
+			k.checks[d.healer.cfg.Self] = &driveCheck{drive: d, request: r, marks: newMarks(d.chunks()), found: findings{returns: d.healer.notes.returns()}}
 		}
 	}
 	return k
@@ -91,13 +90,17 @@ func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
 }
 
 func (k *walk) hurried() bool {
-	_, urgent := k.asked()
+	if _, urgent := k.asked(); urgent || k.unchecked() {
+		return true
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, c := range k.checks {
-		urgent = urgent || c.request != nil && c.request.urgent
+		if c.request != nil && c.request.urgent {
+			return true
+		}
 	}
-	return urgent || k.first
+	return false
 }
 
 func (k *walk) readRecords(ctx context.Context) error {

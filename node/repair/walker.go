@@ -18,12 +18,15 @@ type WalkRecords interface {
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
 }
 
-// WalkerConfig configures a Walker. All fields are required.
+// WalkerConfig configures a Walker. All fields but CatchUp are required.
 type WalkerConfig struct {
 	Records WalkRecords
 	Garbage GarbageLister
 	View    func() *layout.View
 	Now     func() layout.RegistryTime
+	// CatchUp returns nil once Records has everything that was committed before the call. Without it,
+	// Records must always be current.
+	CatchUp func(context.Context) error
 	// Owner reads the part from the label of a chunk.
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	// Interval is the shortest time between two walks for the healers.
@@ -73,9 +76,8 @@ const (
 	// maxRowTime bounds the working time that counts for a row or chunk. Without it, a stall of the
 	// machine during a short scan would delay the next by 200 times the stall.
 	maxRowTime = 20 * time.Microsecond
-	// firstWalk is how long after the start the first walk begins at the latest. It gives the
-	// registry time to catch up, and the other nodes time to start.
-	firstWalk = time.Minute
+	// catchUpRetry is the pause between attempts to catch up with the registry.
+	catchUpRetry = 100 * time.Millisecond
 	// walkRetry is the longest pause after a failed walk.
 	walkRetry = 10 * time.Second
 )
@@ -96,6 +98,7 @@ func (w *Walker) Add(h *Healer, o *Orphans, chunks func() int) {
 	d := &drive{healer: h, chunks: chunks}
 	w.drives = append(w.drives, d)
 	h.walker, o.walker, o.drive = w, w, d
+	h.Recheck()
 }
 
 // Last describes the last complete walk for the healers.
@@ -105,14 +108,18 @@ func (w *Walker) Last() Walked {
 	return w.last
 }
 
-// Run walks until ctx ends: for the healers once per interval, and when a drive asks for its
-// orphans. Only the first walk and urgent requests are not paced by idleFactor.
+// Run walks until ctx ends: for the healers once per interval, when a drive is unchecked, and when
+// a drive asks for its orphans. Checks and urgent requests are not paced by idleFactor.
 func (w *Walker) Run(ctx context.Context) error {
-	healAt := time.Now().Add(min(w.cfg.Interval, firstWalk))
-	var pacedAt time.Time
-	for w.await(ctx, healAt, pacedAt) == nil {
+	healAt := time.Now()
+	var pacedAt, checkAt time.Time // checkAt: the end of the pause after a failed walk
+	for w.await(ctx, healAt, pacedAt, checkAt) == nil {
+		checks := w.unchecked()
+		if checks && w.catchUp(ctx) != nil {
+			break
+		}
 		began := time.Now()
-		heals := !began.Before(healAt)
+		heals := checks || !began.Before(healAt)
 		k := w.newWalk(heals)
 		err := k.run(ctx)
 		pacedAt = began.Add(idleFactor * counted(k.worked, k.rows+k.chunks))
@@ -121,7 +128,7 @@ func (w *Walker) Run(ctx context.Context) error {
 		case err != nil:
 			w.cfg.Logger.Log(ctx, levelOf(err), "drive audit failed; will retry", "err", err)
 			pacedAt = time.Now().Add(min(w.cfg.Interval, walkRetry))
-			if heals {
+			if checkAt = pacedAt; heals {
 				healAt = pacedAt
 			}
 		case heals:
@@ -134,9 +141,20 @@ func (w *Walker) Run(ctx context.Context) error {
 	return nil
 }
 
+// catchUp waits for the registry, because a copy that lags does not know the newest chunks. It fails
+// only if ctx ends.
+func (w *Walker) catchUp(ctx context.Context) error {
+	for w.cfg.CatchUp != nil && w.cfg.CatchUp(ctx) != nil {
+		if err := tick.Sleep(ctx, catchUpRetry); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // await returns when the next walk is due.
-func (w *Walker) await(ctx context.Context, healAt, pacedAt time.Time) error {
-	if !w.Last().Began.IsZero() && healAt.Before(pacedAt) {
+func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) error {
+	if healAt.Before(pacedAt) {
 		healAt = pacedAt
 	}
 	for ctx.Err() == nil {
@@ -144,6 +162,8 @@ func (w *Walker) await(ctx context.Context, healAt, pacedAt time.Time) error {
 		switch asked, urgent := w.asked(); {
 		case urgent:
 			return nil
+		case w.unchecked():
+			due = checkAt
 		case asked && pacedAt.Before(due):
 			due = pacedAt
 		}

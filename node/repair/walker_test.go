@@ -438,8 +438,8 @@ func (s *slowRecords) ReadLayouts(after *metadata.OwnedPart, page []metadata.Own
 func TestWalksArePacedByTheirWorkingTime(t *testing.T) {
 	const m = time.Minute
 	for parts, want := range map[int][]time.Duration{
-		1000:    {m, 11 * m, 21 * m, 25 * m, 25*m + 2*time.Second, 31 * m, 41 * m},
-		600_000: {m, 21 * m, 25 * m}, // 6 s of work
+		1000:    {0, 10 * m, 20 * m, 25 * m, 25*m + 2*time.Second, 30 * m, 40 * m},
+		600_000: {0, 20 * m, 25 * m}, // 6 s of work
 	} {
 		testbubble.Run(t, func(t *testing.T) {
 			records := &slowRecords{parts: parts, start: time.Now()}
