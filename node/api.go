@@ -250,7 +250,7 @@ func (n *Node) openOperator() {
 		Memory: n.memory, WebsiteURL: n.websiteURL,
 	}
 	n.planner = plan.Planner{
-		Self: n.id, Registry: n.registry, HealBandwidth: int64(n.cfg.HealBandwidth), GCGrace: n.cfg.GCGrace,
+		Self: n.id, Registry: n.registry, HealBandwidth: int64(n.cfg.HealBandwidth), GCGrace: n.cfg.GCGrace, Now: n.clusterTime,
 		View: n.view.Load, Nodes: n.operator().nodes, Members: n.operator().membersAndNodes, Seconds: n.yieldingSeconds,
 		Speed: n.speed,
 	}

@@ -60,7 +60,7 @@ var expectedWhileStopped = []string{admin.ReasonNodeDown, admin.ReasonGroupDegra
 // were all shut down gracefully.
 func findingLevel(r admin.Reason, plannedStop bool) slog.Level {
 	switch {
-	case r.Severity == admin.SeverityInfo, plannedStop && slices.Contains(expectedWhileStopped, r.Code):
+	case r.Severity == admin.SeverityInfo, r.Code == admin.ReasonDriveUnchecked, plannedStop && slices.Contains(expectedWhileStopped, r.Code):
 		return slog.LevelInfo
 	case r.Severity == admin.SeverityCritical:
 		return slog.LevelError

@@ -36,10 +36,13 @@ func (s *localStore) lastSpace() (chunkstore.Space, error) {
 
 // absence is Missing, or probe.ErrPending once that has blocked for offlineTimeout.
 func (s *localStore) absence() error {
-	call := s.probes.missing.Start(func() (bool, error) { return s.Missing() != nil, nil })
+	call := s.probes.missing.Start(func() (bool, error) { return s.isMissing(), nil })
 	missing, err := call.Result()
 	if missing {
 		err = chunkstore.ErrMissing
+		if why := s.replaced.Load(); why != nil {
+			err = *why
+		}
 	} else if call.Age() <= offlineTimeout {
 		err = nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -132,11 +133,26 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	}
 	s.MeasureOutage(nodes, time.Now(), o.uptime(), o.cfg.OutGrace)
 	s.Usable = o.usable(topology, nodes)
-	s.CountTolerance(view)
+	s.CountTolerance(withoutIncomplete(view, nodes))
 	o.AddToStatus(&s)
 	s.ClocksDiffer = o.clock.undecided()
 	s.Recovery = o.recovery(s, nodes)
 	return s
+}
+
+// withoutIncomplete returns a view in which the drives that lack chunks have failed, as they have for
+// the worst part.
+func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
+	left := *view
+	left.Stores = maps.Clone(view.Stores)
+	for _, node := range nodes {
+		for _, s := range node.Stores {
+			if s.LacksChunks() {
+				delete(left.Stores, s.ID)
+			}
+		}
+	}
+	return &left
 }
 
 // backsRegistry reports whether the only voter waits for this node's copy of the registry. The
@@ -155,13 +171,16 @@ func (o operator) nodes(ctx context.Context) []admin.Node {
 
 func (o operator) nodesIn(ctx context.Context, topology metadata.Topology) []admin.Node {
 	reg := o.registry.Status()
-	slots := plan.CountSlots(topology)
+	slots, now := plan.CountSlots(topology), o.clusterTime()
 	var lastSeen map[layout.NodeID]datadir.Peer
 	var asked sync.WaitGroup
 	asked.Go(func() { lastSeen = o.lastSeen(ctx) })
 	nodes := fanout.Map(topology.Members, func(m metadata.Member) admin.Node {
 		member, alive := o.gossip.Member(m.ID)
 		node := admin.Node{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive, Role: role(reg, m.ID), Stores: []admin.Store{}}
+		if m.InMaintenance(now) {
+			node.MaintenanceUntil = m.MaintenanceUntil
+		}
 		for _, s := range topology.Stores {
 			if s.Node == m.ID {
 				store := describeStore(topology, s, slots[s.ID], storeState(alive, member, s.ID))

@@ -77,6 +77,10 @@ type storeStatus struct {
 	Chunks    int            `json:"chunks,omitempty"`
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
+
+	// Releases before 0.5 report neither, so their drives count as checked.
+	Unchecked     bool `json:"unchecked,omitempty"`
+	MissingChunks int  `json:"missing_chunks,omitempty"`
 }
 
 // statusTimeout bounds the question to one node behind a status page.
@@ -86,6 +90,9 @@ const statusTimeout = time.Second
 // answer leaves the gaps.
 func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	s := n.tryStatus(ctx, node.ID)
+	for i := range node.Stores { // gossip can still call the drives of a hung or restarting node up
+		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Stores) == 0 && s.FreeBytes == 0)
+	}
 	if s == nil {
 		return
 	}
@@ -126,6 +133,8 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
 		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
+		// Gossip may not know yet that the drive is missing.
+		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (told.Unchecked || told.MissingSeconds > 0), told.MissingChunks
 	}
 }
 
@@ -196,9 +205,11 @@ func (n *Node) ownStatus() nodeStatus {
 		if err := x.absence(); err != nil {
 			told.Fault, told.MissingSeconds = err.Error(), x.absentFor().Seconds()
 		}
+		check := x.healer.Check() // after absence, which notices that the drive is back
+		told.Unchecked, told.MissingChunks = check.Unchecked, check.Missing
 		s.Stores = append(s.Stores, told)
 	}
-	if n.isOpen() {
+	if len(s.Stores) > 0 { // the node is open
 		s.FreeBytes, s.Missing = s.Stores[0].FreeBytes, n.missingStores()
 		s.OverdueTasks = n.overdueTasks()
 		for _, x := range n.lost {

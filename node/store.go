@@ -38,6 +38,8 @@ type localStore struct {
 	heldBack  atomic.Bool // not registered, because the cluster version allows too few drives
 
 	absentSince atomic.Pointer[time.Time] // nil while the drive is there
+	wasMissing  bool                      // belongs to isMissing
+	replaced    atomic.Pointer[error]     // why the drive that came back is not the one that was opened
 }
 
 // openStores opens the stores of this node. One that cannot be opened is lost to

@@ -650,6 +650,42 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
         exp_samples: [{value: 0}]
+  - name: drive_incomplete, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="drive_incomplete",severity="warning",job="partstore",instance="node1"}'
+        values: '1x31'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDriveIncomplete",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 31m
+        exp_samples: [{value: 1}]
+  - name: drive_incomplete, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="drive_incomplete",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x31'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDriveIncomplete",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 31m
+        exp_samples: [{value: 0}]
+  - name: drive_unchecked, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="drive_unchecked",severity="warning",job="partstore",instance="node1"}'
+        values: '1x31'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 31m
+        exp_samples: [{value: 1}]
+  - name: drive_unchecked, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="drive_unchecked",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x31'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 31m
+        exp_samples: [{value: 0}]
   - name: feed_paused, warning, lasts
     interval: 1m
     input_series:

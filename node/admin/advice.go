@@ -97,6 +97,9 @@ func (s *Status) MeasureOutage(nodes []Node, now time.Time, uptime, grace time.D
 	}
 	for _, n := range nodes {
 		for _, drive := range n.Stores {
+			if drive.State == StoreDown && !n.MaintenanceUntil.IsZero() { // it is expected back
+				shortest = 0
+			}
 			if n.Alive && slices.ContainsFunc(s.Lost, func(l LostStore) bool { return l.ID == drive.ID }) {
 				shortest = min(shortest, time.Duration(drive.MissingSeconds*float64(time.Second)))
 			}

@@ -67,6 +67,10 @@ const (
 	ReasonChunksMissing = "chunks_missing"
 	ReasonObjectsLost   = "objects_lost"
 
+	ReasonDriveUnchecked  = "drive_unchecked"
+	ReasonDriveIncomplete = "drive_incomplete"
+	ReasonMaintenance     = "node_maintenance"
+
 	ReasonInconsistent    = "registry_inconsistent"
 	ReasonCutOff          = "node_cut_off"
 	ReasonUploadsRefused  = "uploads_refused"
@@ -499,6 +503,26 @@ var findings = []finding{
 		cure: inviteNode,
 	},
 	{
+		code: ReasonDriveIncomplete, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		means: "drives of the named nodes lack chunks that they had stored, for example because a drive came back in an older state. The chunks are being rebuilt",
+		risk:  "the affected objects have less redundancy, so stopping another node can make them unreadable",
+		do:    "wait, and do not stop other nodes. `partctl repair status` shows the progress, and whether healing is paused",
+		found: func(s *Status) string {
+			return s.Upkeep.DrivesIncomplete.message("chunks are missing and not healed yet")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.DrivesIncomplete.nodes() },
+		cure:  func(*Status) [][]string { return commands("partctl", "repair", "status") },
+	},
+	{
+		code: ReasonDriveUnchecked, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		means: "drives of the named nodes have not been [compared with the registry](background-work.md#healing) since they came back, or their node is not responding. This is normal right after a restart",
+		risk:  "the drives may lack chunks, so stopping another node can make objects unreadable",
+		do:    "wait, and do not stop other nodes. If this lasts, check that the node responds and can reach the registry leader",
+		found: func(s *Status) string { return s.Upkeep.DrivesUnchecked.message("drives are not checked yet") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.DrivesUnchecked.nodes() },
+		cure:  askDoctor,
+	},
+	{
 		code: ReasonChunksMissing, health: HealthOK, severity: SeverityWarning, // its alert is in figures.yml
 		means: "all drives are online, but the last healing pass on the named nodes found missing or damaged chunks that it could not rebuild. The nodes retry every `heal_interval`",
 		risk:  "the affected objects have less redundancy, or cannot be read",
@@ -566,6 +590,14 @@ var findings = []finding{
 		risk:  "clients get 503 for the objects of this bucket until the restore ends",
 		do:    "wait. `partctl bucket restore BUCKET --status` shows the progress",
 		found: func(s *Status) string { return s.restoring(false) },
+	},
+	{
+		code: ReasonMaintenance, health: HealthOK, severity: SeverityInfo,
+		means: "an operator announced [maintenance](../guides/nodes.md#take-a-node-offline-for-maintenance) of the named nodes. Until it ends, their drives are not marked out for being offline or missing",
+		risk:  "while such a node is offline, redundancy stays reduced, because its data is not rebuilt",
+		do:    "when the work is done, or if the node will not come back, run `partctl node maintenance NODE --end`",
+		found: func(s *Status) string { return s.Upkeep.Maintenance.message("in maintenance") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.Maintenance.nodes() },
 	},
 	{
 		code: ReasonGCPaused, health: HealthOK, severity: SeverityInfo,

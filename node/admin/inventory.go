@@ -53,6 +53,8 @@ type NodeSummary struct {
 	LastSeen time.Time      `json:"last_seen,omitzero"` // only if it is down
 	Version  string         `json:"version"`            // "" if it could not be asked
 	Drives   []DriveSummary `json:"drives"`
+
+	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 }
 
 // DriveSummary is a drive's state and size.
@@ -66,7 +68,7 @@ type DriveSummary struct {
 func (n Node) summary(finding string) NodeSummary {
 	sum := NodeSummary{
 		NodeBrief: n.brief(finding), Zone: n.Zone, Address: cmp.Or(n.Addresses.Peer, n.LastAddress),
-		LastSeen: n.LastSeen, Version: n.Version, Drives: []DriveSummary{},
+		LastSeen: n.LastSeen, Version: n.Version, Drives: []DriveSummary{}, MaintenanceUntil: n.MaintenanceUntil,
 	}
 	for _, s := range n.Stores {
 		state := cmp.Or(

@@ -46,6 +46,8 @@ type Node struct {
 	// absent if no node that was asked remembers it.
 	LastAddress string    `json:"last_address,omitempty"`
 	LastSeen    time.Time `json:"last_seen,omitzero"`
+	// MaintenanceUntil is absent unless the node is in maintenance.
+	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 	// Lifecycle is null if the node could not be asked.
 	Lifecycle *Lifecycle `json:"lifecycle"`
 	// ClockAheadSeconds is how far the node's clock is ahead of what most agree on, if

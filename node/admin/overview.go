@@ -145,6 +145,10 @@ func (s *Status) consequence() string {
 		return "some objects are lost"
 	case len(s.Unhealed) > 0: // the count of parts goes by their records, which do not know
 		return "some chunks are missing and could not be healed"
+	case len(s.Upkeep.DrivesIncomplete) > 0:
+		return "some chunks are missing and are being healed"
+	case len(s.Upkeep.DrivesUnchecked) > 0:
+		return "some drives are not checked yet"
 	}
 	return "all data can be read"
 }

@@ -37,6 +37,12 @@ type Store struct {
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 
+	// Unchecked says that the drive has not been compared with the registry since it came back, or that
+	// its node does not respond. It may lack any of its chunks.
+	Unchecked bool `json:"unchecked,omitempty"`
+	// MissingChunks is at least how many chunks the drive was found to lack, and has not healed yet.
+	MissingChunks int `json:"missing_chunks,omitempty"`
+
 	Duty     string `json:"duty"`             // in, draining, out or dead
 	Reason   string `json:"reason,omitempty"` // for that, if it was decided
 	Version  uint64 `json:"version"`          // of the decision
@@ -62,6 +68,12 @@ func (s Store) percentTaken() int {
 	}
 	return int(100 - 100*float64(s.FreeBytes)/float64(s.CapacityBytes))
 }
+
+// AwaitsCheck reports whether the cluster relies on the drive, and does not know what is on it.
+func (s Store) AwaitsCheck() bool { return s.Unchecked && s.Slots+s.Leaving > 0 }
+
+// LacksChunks reports whether the cluster relies on the drive for chunks that are not there.
+func (s Store) LacksChunks() bool { return s.MissingChunks > 0 && s.Slots > 0 && s.State != StoreDown }
 
 // Retired reports whether nobody misses the store.
 func (s Store) Retired() bool {

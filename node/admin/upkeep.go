@@ -18,6 +18,9 @@ type Upkeep struct {
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
 	PartsLost            Lapses `json:"parts_lost,omitempty"`
 	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
+	DrivesUnchecked      Lapses `json:"drives_unchecked,omitempty"`
+	DrivesIncomplete     Lapses `json:"drives_incomplete,omitempty"`
+	Maintenance          Lapses `json:"maintenance,omitempty"`
 }
 
 // Lapse is one such node, with the time or the error.
@@ -42,6 +45,18 @@ func (u *Upkeep) Add(n Node) {
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
+	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, "until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))
+	unchecked, missing := 0, 0
+	for _, s := range n.Stores {
+		if s.AwaitsCheck() {
+			unchecked++
+		}
+		if s.LacksChunks() {
+			missing += s.MissingChunks
+		}
+	}
+	u.DrivesUnchecked.addIf(unchecked > 0, n, count(unchecked, "drive")+when(n.AppliedIndex == nil, "; the node is not responding"))
+	u.DrivesIncomplete.addIf(missing > 0, n, "at least "+count(missing, "chunk"))
 	if h := n.Heal; h != nil {
 		u.PartsLost.addIf(h.LostParts > 0, n, count(h.LostParts, "part"))
 	}

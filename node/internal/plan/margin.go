@@ -68,12 +68,30 @@ func spareChunks(left *layout.View, group layout.Group, l layout.Layout) int {
 	return spare
 }
 
-// unhealed names the nodes that are left and lack chunks, whatever the records say.
+// unhealed names the nodes that are left and lack chunks, or may lack them, whatever the records say.
 func unhealed(left *layout.View, nodes []admin.Node) (problems []string) {
 	for _, node := range nodes {
-		stays := slices.ContainsFunc(node.Stores, func(s admin.Store) bool { return left.Stores[s.ID].Alive })
-		if stays && node.Heal != nil && node.Heal.Left > 0 {
-			problems = append(problems, fmt.Sprintf("%d chunks on node %s are missing and not healed yet", node.Heal.Left, node.Name))
+		stays, unchecked, missing := false, false, 0
+		for _, s := range node.Stores {
+			if !left.Stores[s.ID].Alive {
+				continue
+			}
+			s.Unchecked = s.Unchecked || s.State == admin.StoreDown // the view is older or newer than nodes
+			stays, unchecked = true, unchecked || s.AwaitsCheck()
+			if s.LacksChunks() {
+				missing += s.MissingChunks
+			}
+		}
+		if stays && node.Heal != nil {
+			missing = max(missing, node.Heal.Left)
+		}
+		switch {
+		case missing > 0:
+			problems = append(problems, fmt.Sprintf("%d chunks on node %s are missing and not healed yet", missing, node.Name))
+		case unchecked && node.AppliedIndex == nil:
+			problems = append(problems, fmt.Sprintf("node %s is not responding, so the state of its drives is unknown", node.Name))
+		case unchecked:
+			problems = append(problems, fmt.Sprintf("drives of node %s have not been compared with the registry since they came back", node.Name))
 		}
 	}
 	return problems

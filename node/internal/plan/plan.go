@@ -19,6 +19,7 @@ type Planner struct {
 	HealBandwidth int64 // bytes per second
 	GCGrace       time.Duration
 
+	Now     func() time.Time
 	View    func() *layout.View
 	Nodes   func(context.Context) []admin.Node
 	Members func(context.Context) (admin.MemberList, []admin.Node, error) // also returns what Nodes does

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -12,14 +14,25 @@ import (
 )
 
 // JudgeStop implements admin.Service.
-func (p *Planner) JudgeStop(ctx context.Context, stop []layout.NodeID) (v admin.StopVerdict, err error) {
+func (p *Planner) JudgeStop(ctx context.Context, stop []layout.NodeID) (admin.StopVerdict, error) {
 	topology, err := p.Registry.Topology(ctx)
 	if err != nil {
-		return v, err
+		return admin.StopVerdict{}, err
 	}
+	return p.checkStop(ctx, topology, stop, p.Now())
+}
+
+// checkStop also counts the nodes in maintenance as stopped, because they may stop at any time.
+func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, stop []layout.NodeID, now time.Time) (v admin.StopVerdict, err error) {
 	for _, id := range stop {
-		if !slices.ContainsFunc(topology.Members, func(m metadata.Member) bool { return m.ID == id }) {
+		if !isMember(topology, id) {
 			return v, fmt.Errorf("%w: node %s", admin.ErrNotFound, id)
+		}
+	}
+	var others []string
+	for _, m := range topology.Members {
+		if m.InMaintenance(now) && !slices.Contains(stop, m.ID) {
+			stop, others = append(slices.Clip(stop), m.ID), append(others, m.Name)
 		}
 	}
 	members, nodes, err := p.Members(ctx)
@@ -33,7 +46,14 @@ func (p *Planner) JudgeStop(ctx context.Context, stop []layout.NodeID) (v admin.
 	}
 	err = JudgeParts(ctx, left, p.Registry.PartTallies, &v)
 	v.Problems = append(v.Problems, unhealed(left, nodes)...)
+	if len(v.Problems) > 0 && len(others) > 0 {
+		v.Problems = append(v.Problems, "nodes in maintenance count as stopped until it ends: "+strings.Join(others, ", "))
+	}
 	return v, err
+}
+
+func isMember(t metadata.Topology, id layout.NodeID) bool {
+	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == id })
 }
 
 // judgeStop says what is left of a cluster without some nodes.

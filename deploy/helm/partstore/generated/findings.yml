@@ -327,6 +327,24 @@ groups:
           summary: "Some drives are full. New data goes to the other drives."
           description: "Impact: uploads will be refused when too many drives are full. Fix: delete objects or add drives; see Drives are full."
           runbook: docs/reference/health-codes.md#drives_full
+      - alert: PartstoreDriveIncomplete
+        expr: max by (job) (max_over_time(partstore_finding{code="drive_incomplete",severity="warning"}[2m])) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Drives of the named nodes lack chunks that they had stored, for example because a drive came back in an older state. The chunks are being rebuilt."
+          description: "Impact: the affected objects have less redundancy, so stopping another node can make them unreadable. Fix: wait, and do not stop other nodes. partctl repair status shows the progress, and whether healing is paused."
+          runbook: docs/reference/health-codes.md#drive_incomplete
+      - alert: PartstoreDriveUnchecked
+        expr: max by (job) (max_over_time(partstore_finding{code="drive_unchecked",severity="warning"}[2m])) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Drives of the named nodes have not been compared with the registry since they came back, or their node is not responding. This is normal right after a restart."
+          description: "Impact: the drives may lack chunks, so stopping another node can make objects unreadable. Fix: wait, and do not stop other nodes. If this lasts, check that the node responds and can reach the registry leader."
+          runbook: docs/reference/health-codes.md#drive_unchecked
       - alert: PartstoreFeedPaused
         expr: max by (job) (max_over_time(partstore_finding{code="feed_paused",severity="warning"}[2m])) > 0
         for: 15m

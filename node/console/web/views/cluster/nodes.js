@@ -44,6 +44,7 @@ const columns = (now, manyZones, manyVersions) => [
   {title: 'Status', cell: node => [
     badge(words(node.trouble ?? node.state), nodeTones[node.state]),
     node.leads && [' ', badge('Leader')],
+    node.maintenance_until && [' ', badge('Maintenance', 'info'), el('p.hint', `Until ${dateTime(node.maintenance_until)}`)],
     node.last_seen && el('p.hint', {title: dateTime(node.last_seen)}, `Seen ${duration((now - new Date(node.last_seen)) / 1000)} ago`),
   ]},
   {title: 'Address', cell: node => node.address ? el('code', userText(node.address)) : el('span.muted', 'Unknown')},
