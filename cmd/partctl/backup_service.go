@@ -80,7 +80,7 @@ func (r *nodeRestore) currentHealth(ctx context.Context, node admin.BackupNode, 
 	if addr.Addr().IsUnspecified() {
 		addr = netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), addr.Port())
 	}
-	health, err := ask(clientOf(ctx, "http://"+addr.String(), cmp.Or(node.TokenSetting, node.AdminToken), nil))
+	health, err := ask(clientOf(ctx, "http://"+addr.String(), cmp.Or(node.TokenSetting, node.AdminToken), nil, nil))
 	if err != nil {
 		if health, failed := ask(r.client(ctx)); failed == nil {
 			return health, nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -36,9 +37,13 @@ func (e *env) client(ctx context.Context) (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	pinned, err := e.pinnedCertificate()
+	if err != nil {
+		return nil, err
+	}
 	var all *admin.Client
 	for address := range strings.SplitSeq(cmp.Or(e.address, e.getenv(addressEnv), miniocompat.ThisContainer().AdminURL()), ",") {
-		one, err := clientOf(ctx, strings.TrimSpace(address), token, authorities)
+		one, err := clientOf(ctx, strings.TrimSpace(address), token, authorities, pinned)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errUsage, err)
 		}
@@ -53,19 +58,21 @@ func (e *env) client(ctx context.Context) (*admin.Client, error) {
 
 // clientOf returns a client of one node. Without a token, that which the node made for
 // itself is looked for.
-func clientOf(ctx context.Context, address, token string, authorities *x509.CertPool) (*admin.Client, error) {
+func clientOf(ctx context.Context, address, token string, authorities *x509.CertPool, pinned *x509.Certificate) (*admin.Client, error) {
 	client, err := admin.NewClient(address, token)
 	if err != nil {
 		return nil, err
 	}
-	client.Trust(authorities)
+	if client.Trust(authorities); pinned != nil {
+		client.Pin(pinned)
+	}
 	if token != "" || !isHere(address) {
 		return client, nil
 	}
 	if token = tokenOf(ctx, client); token == "" {
 		return client, nil
 	}
-	return clientOf(ctx, address, token, authorities)
+	return clientOf(ctx, address, token, authorities, pinned)
 }
 
 // isHere reports whether an address is of this machine, by its looks.
@@ -106,6 +113,26 @@ func (e *env) authorities() (*x509.CertPool, error) {
 		return nil, fmt.Errorf("%w: --ca-file: %s contains no PEM certificate", errUsage, file)
 	}
 	return pool, nil
+}
+
+const pinEnv = "PARTSTORE_ADMIN_PINNED_CERT"
+
+// pinnedCertificate returns the first certificate of the file that the flags or the environment name, or nil.
+func (e *env) pinnedCertificate() (*x509.Certificate, error) {
+	file := cmp.Or(e.pinFile, e.getenv(pinEnv))
+	if file == "" {
+		return nil, nil
+	}
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, fmt.Errorf("%w: --pinned-cert: %w", errUsage, err)
+	}
+	if block, _ := pem.Decode([]byte(text)); block != nil {
+		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
+			return certificate, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: --pinned-cert: %s does not begin with a PEM certificate", errUsage, file)
 }
 
 // withTrustHint adds the cure to the error of a certificate that nobody vouches for.

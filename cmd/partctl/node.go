@@ -16,12 +16,13 @@ import (
 )
 
 func newNode(e *env) *cobra.Command {
-	cmd := group("node", "List, add, remove and replace nodes", newNodeList(e), newNodeInvite(e), newNodeOKToStop(e),
-		newNodeDrain(e), newNodeDecommission(e), newNodeReplace(e), newPromote(e, "node"), newDemote(e, "node"))
+	cmd := group("node", "List, add, remove and replace nodes", newNodeList(e), newNodeInvite(e), newNodeOKToStop(e), newNodeMaintenance(e),
+		newNodeDrain(e), newNodeDecommission(e), newNodeOKToRemove(e), newNodeReplace(e), newPromote(e, "node"), newDemote(e, "node"))
 	cmd.Long = `List, add, remove and replace nodes.
 
   To add a node:             invite
   Before you restart one:    ok-to-stop
+  Before longer work on one: maintenance
   To remove a working node:  drain, then decommission
   To replace a dead node:    invite, then replace
 
@@ -84,6 +85,10 @@ They can if the registry keeps its quorum, all data stays readable, writes still
 succeed, and no missing chunks are waiting to be healed. Otherwise the exit
 status is 4. The command changes nothing.
 
+The check also fails while another node does not respond, or has drives that were
+not compared with the registry since they came back. Nodes in maintenance count
+as stopped.
+
 A chunk that was skipped during a write counts as missing until it is healed.
 The check takes the same time with any number of parts. It reads every part
 record only while the registry's index is being built or is damaged.`,
@@ -110,19 +115,21 @@ func (e *env) okToStop(ctx context.Context, c *admin.Client, names []string) err
 	if err != nil {
 		return err
 	}
-	err = e.print(v, func(w io.Writer) {
-		if len(v.Problems) == 0 {
-			fmt.Fprintln(w, "Safe to stop.")
-		}
-		fmt.Fprintf(w, "Fault tolerance while stopped: %s. Voters left: %d (%d needed).\n", driveTolerance(v.Margin), v.Voters, v.Majority)
-		for _, p := range v.Problems {
-			fmt.Fprintln(w, "Problem:", p)
-		}
-	})
+	err = e.print(v, func(w io.Writer) { printStopVerdict(w, v) })
 	if err == nil && len(v.Problems) > 0 {
 		return admin.ErrMargin
 	}
 	return err
+}
+
+func printStopVerdict(w io.Writer, v admin.StopVerdict) {
+	if len(v.Problems) == 0 {
+		fmt.Fprintln(w, "Safe to stop.")
+	}
+	fmt.Fprintf(w, "Fault tolerance while stopped: %s. Voters left: %d (%d needed).\n", driveTolerance(v.Margin), v.Voters, v.Majority)
+	for _, p := range v.Problems {
+		fmt.Fprintln(w, "Problem:", p)
+	}
 }
 
 func newNodeDrain(e *env) *cobra.Command {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -20,8 +21,8 @@ func newNodeList(e *env) *cobra.Command {
 		Short: "List the nodes and their drives",
 		Long: `List the nodes with their roles and addresses, then their drives. For a node that
 is down, PEER and DIRECTORY show the last known values, and LAST SEEN shows when
-it was last online. A note below the nodes names each one that its peers have
-found much slower than the others in the last 5 minutes.
+it was last online. Notes below the nodes name each one that is in maintenance, or
+that its peers have found much slower than the others in the last 5 minutes.
 
 S3 is "-" if the node is down, has its S3 API off, or runs an older release.`,
 		Example: `  partctl node list
@@ -40,6 +41,7 @@ func (e *env) nodeList(ctx context.Context, nodes func(context.Context) (admin.N
 	}
 	return e.print(l, func(w io.Writer) {
 		printNodes(w, l.Nodes)
+		printMaintenance(w, l.Nodes)
 		printSlowLinks(w, l.Nodes)
 		io.WriteString(w, "\n")
 		printStores(w, l.Nodes)
@@ -63,6 +65,14 @@ func printNodes(w io.Writer, nodes []admin.Node) {
 			or(a.S3), or(a.Client), or(cmp.Or(a.Peer, n.LastAddress)), or(a.Gossip), or(a.Admin), or(n.Version), or(seen)))
 	}
 	t.Render()
+}
+
+func printMaintenance(w io.Writer, nodes []admin.Node) {
+	for _, n := range nodes {
+		if !n.MaintenanceUntil.IsZero() {
+			fmt.Fprintf(w, "\nMaintenance: %s, until %s.\n", terminal.Word(n.Name), timestamp(n.MaintenanceUntil))
+		}
+	}
 }
 
 func printSlowLinks(w io.Writer, nodes []admin.Node) {

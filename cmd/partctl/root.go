@@ -55,6 +55,7 @@ type env struct {
 	address   string
 	tokenFile string
 	caFile    string
+	pinFile   string
 	output    string
 	watching  bool // prints the same again and again
 }
@@ -101,6 +102,7 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVar(&e.address, "admin", "", "`URL` of a node's admin API, or a comma-separated list to try in order (env: "+addressEnv+") (default "+defaultAddress+")")
 	flags.StringVar(&e.tokenFile, "token-file", "", "`path` of a file with the admin token (env: "+tokenFileEnv+", or the token itself in "+tokenEnv+")")
 	flags.StringVar(&e.caFile, "ca-file", "", "`path` of a PEM file with the CA certificates to trust instead of the system's (env: "+caEnv+")")
+	flags.StringVar(&e.pinFile, "pinned-cert", "", "`path` of a PEM file with the only certificate to accept, under any host name (env: "+pinEnv+")")
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
 	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
