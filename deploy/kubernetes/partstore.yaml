@@ -29,6 +29,8 @@ spec:
     app.kubernetes.io/name: "partstore"
   ports:
     - {name: peer, port: 7071, targetPort: peer}
+    - {name: gossip, port: 7072, targetPort: gossip}
+    - {name: gossip-udp, port: 7072, targetPort: gossip-udp, protocol: UDP}
     - {name: admin, port: 7073, targetPort: admin}
 ---
 # For clients and browsers.

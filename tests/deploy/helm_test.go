@@ -15,6 +15,7 @@ import (
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/engine"
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -43,6 +44,11 @@ func mergeValues(t *testing.T, files ...string) map[string]any {
 
 // helmTemplate checks the values against the schema, and renders the chart's resources.
 func helmTemplate(release common.ReleaseOptions, values map[string]any) (string, error) {
+	return renderChart(release, values, installed{})
+}
+
+// renderChart is helmTemplate for a Kubernetes cluster in which the chart can look up resources.
+func renderChart(release common.ReleaseOptions, values map[string]any, cluster engine.ClientProvider) (string, error) {
 	chart, err := loader.Load(chartDir)
 	if err != nil {
 		return "", err
@@ -51,7 +57,7 @@ func helmTemplate(release common.ReleaseOptions, values map[string]any) (string,
 	if err != nil {
 		return "", err
 	}
-	files, err := engine.Render(chart, scope)
+	files, err := engine.RenderWithClientProvider(chart, scope, cluster)
 	var documents []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if text := strings.TrimSpace(files[name]); text != "" && path.Ext(name) == ".yaml" {
@@ -74,6 +80,7 @@ func rendered(t *testing.T, values ...string) *manifests {
 // manifests holds the resources of one release. Those that it lacks are zero.
 type manifests struct {
 	nodes          apps.StatefulSet
+	check          batch.Job
 	peers, clients core.Service
 	budget         policy.PodDisruptionBudget
 	provisioning   core.ConfigMap
@@ -141,6 +148,7 @@ func (m *manifests) field(header meta.PartialObjectMetadata) any {
 	}
 	return map[string]any{
 		"apps/v1 StatefulSet":                     &m.nodes,
+		"batch/v1 Job":                            &m.check,
 		"v1 Service":                              service,
 		"v1 ConfigMap":                            &m.provisioning,
 		"policy/v1 PodDisruptionBudget":           &m.budget,

@@ -106,7 +106,7 @@ func (k *kubelet) start(index int) runningPod {
 	as, ip := k.pod().SecurityContext, fmt.Sprint(k.subnet, 10+k.started)
 	command := []string{
 		"docker", "run", "--detach", "--pull", "never", "--no-healthcheck", "--hostname", k.podName(index),
-		"--network", k.network, "--ip", ip, "--network-alias", k.peers.Name,
+		"--network", k.network, "--ip", ip, "--network-alias", k.peers.Name, "--network-alias", k.podName(index) + "." + k.peers.Name,
 		"--user", fmt.Sprintf("%d:%d", *as.RunAsUser, *as.RunAsGroup), "--read-only", "--cap-drop", "ALL", "--security-opt", "no-new-privileges",
 	}
 	volumes := k.volumes(index)

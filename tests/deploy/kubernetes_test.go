@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,6 +55,8 @@ func TestTheManifestAppliesOverTheReleasedOne(t *testing.T) {
 	fixed := func(m *manifests) []any {
 		set := m.nodes.Spec
 		set.Template, set.UpdateStrategy = core.PodTemplateSpec{}, apps.StatefulSetUpdateStrategy{}
+		// Release 0.3 lacks the gossip ports, and Kubernetes lets a Service gain ports.
+		m.peers.Spec.Ports = slices.DeleteFunc(m.peers.Spec.Ports, func(p core.ServicePort) bool { return p.Port == 7072 })
 		return []any{
 			set, m.nodes.Name, m.nodes.Namespace, m.pod().Volumes, m.partd().VolumeMounts, m.pod().SecurityContext,
 			m.peers.Name, m.peers.Spec, m.clients.Name, m.clients.Spec.Ports, m.budget.Name, m.budget.Spec,
@@ -94,6 +97,11 @@ func checkReferences(t *testing.T, m *manifests) {
 	for _, p := range append(m.peers.Spec.Ports, m.clients.Spec.Ports...) {
 		if m.port(p.TargetPort) != p.Port {
 			t.Errorf("port %d of a service leads to %d", p.Port, m.port(p.TargetPort))
+		}
+	}
+	for _, protocol := range []core.Protocol{"", core.ProtocolUDP} { // TCP is the default
+		if !slices.ContainsFunc(m.peers.Spec.Ports, func(p core.ServicePort) bool { return p.Port == 7072 && p.Protocol == protocol }) {
+			t.Errorf("the headless Service lacks the gossip port with protocol %q", protocol)
 		}
 	}
 	// The tests that run pods assume these.

@@ -120,6 +120,14 @@ tolerations: []
 topologySpreadConstraints: []
 priorityClassName: ""
 
+# "helm upgrade" first runs a Job that checks the cluster, and changes nothing if a check fails.
+# Skip a check for one upgrade only, with --set. A NetworkPolicy must allow port 7073 from the Job.
+skipUpgradeChecks:
+  # Upgrade although health is not ok. Kubernetes may then stop a node while another is down.
+  health: false
+  # Lower replicas although the last nodes are not decommissioned. This can make objects unreadable.
+  scaleDown: false
+
 # RollingUpdate or OnDelete.
 updateStrategy: RollingUpdate
 # Time for a restarted node to catch up before the next one stops.

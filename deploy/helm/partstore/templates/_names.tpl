@@ -11,6 +11,12 @@ app.kubernetes.io/name: {{ include "partstore.name" . | quote }}
 {{- .Values.existingSecret | default (include "partstore.name" .) -}}
 {{- end }}
 
+{{- define "partstore.image" -}}
+{{- with .Values.image }}
+{{- print .repository ":" (.tag | default $.Chart.AppVersion) (empty .digest | ternary "" (print "@" .digest)) | quote }}
+{{- end }}
+{{- end }}
+
 {{/* Alerts aggregate by job, so each cluster needs its own. */}}
 {{- define "partstore.job" -}}
 {{ .Release.Namespace }}/{{ include "partstore.name" . }}

@@ -9,6 +9,8 @@ spec:
   selector: {{- include "partstore.selector" . | nindent 4 }}
   ports:
     - {name: peer, port: 7071, targetPort: peer}
+    - {name: gossip, port: 7072, targetPort: gossip}
+    - {name: gossip-udp, port: 7072, targetPort: gossip-udp, protocol: UDP}
     - {name: admin, port: 7073, targetPort: admin}
 ---
 # For clients and browsers.

@@ -44,10 +44,8 @@ spec:
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       containers:
         - name: partd
-          {{- with .Values.image }}
-          image: {{ print .repository ":" (.tag | default $.Chart.AppVersion) (empty .digest | ternary "" (print "@" .digest)) | quote }}
-          imagePullPolicy: {{ .pullPolicy }}
-          {{- end }}
+          image: {{ include "partstore.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [serve]
           env: {{- include "partstore.environment" . | nindent 12 }}
           {{- with .Values.extraEnvFrom }}
