@@ -55,7 +55,7 @@ The defaults are then those of a small cluster: 3 nodes in 1 zone, half full, th
 automatic scheme, and a heal_bandwidth of 64MiB/s.`,
 		Example: "  partctl sim --nodes 60 --zones 3 --drives 12 --groups 4096 --scheme 8+3\n  partctl sim --grow-to 1000 --drives 12\n" +
 			"  partctl sim --nodes 4 --drives 12 --capacity 18TiB --stored 12TiB --event fail-drive --event add-node",
-		Args:    exactly(),
+		Args: exactly(),
 		RunE: e.offline(func(ctx context.Context, _ []string) (err error) {
 			if in.Scheme, err = layout.ParseScheme(scheme); err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)

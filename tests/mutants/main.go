@@ -1,7 +1,7 @@
 // Command mutants injects known bugs into the code that keeps data safe, one at a time, and runs the
 // tests that should detect them. It prints which test caught each bug and how quickly. It fails if a
 // bug is not detected or no longer applies to the code. An argument selects the mutant with that name,
-// or a group: chunks, raft, storage, objects or catalog.
+// or a group: chunks, moves, raft, storage, objects or catalog.
 //
 //	go run ./tests/mutants [NAME | GROUP]...
 package main
@@ -40,7 +40,7 @@ const (
 	catalog = "metadata/internal/catalog"
 )
 
-var mutants = slices.Concat(registryMutants, chunkMutants)
+var mutants = slices.Concat(registryMutants, chunkMutants, moveMutants)
 
 // selected returns the mutants that the arguments select, or all if there are none.
 func selected(args []string) (list []mutant, _ error) {
@@ -60,6 +60,8 @@ func selected(args []string) (list []mutant, _ error) {
 // group names the section of scripts/slow that runs the mutant.
 func (m mutant) group() string {
 	switch {
+	case m.in == fleetsim:
+		return "moves"
 	case strings.HasPrefix(m.file, catalog+"/objects/"):
 		return "objects"
 	case strings.HasPrefix(m.file, catalog):
