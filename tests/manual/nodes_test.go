@@ -48,6 +48,14 @@ func TestOperateACluster(t *testing.T) {
 	added.await(restart, 1)
 	added.follow(restart, 2, 3, 4)
 
+	const maintenance = "guides/nodes.md#take-a-node-offline-for-maintenance"
+	first.await(maintenance, 1)
+	if out := first.run("partctl node list"); !strings.Contains(out, "Maintenance: "+added.nodeName()) {
+		t.Errorf("the maintenance is not listed:\n%s", out)
+	}
+	added.follow(restart, 2, 3)
+	first.follow(maintenance, 3)
+
 	const remove = "guides/nodes.md#remove-a-node"
 	first.run("partctl scheme set 2+1 --force")
 	first.until("! partctl scheme | grep '^2+2'")
