@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -104,7 +105,9 @@ func (n *Node) newController() *control.Controller {
 			s, err := n.statusOf(ctx, node)
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
 			for _, x := range s.Stores {
-				r.Free[x.ID] = x.FreeBytes
+				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // it vanished while the node ran
+					r.Missing = append(r.Missing, x.ID)
+				}
 			}
 			return r, err
 		},

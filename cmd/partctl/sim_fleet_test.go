@@ -9,7 +9,7 @@ import (
 )
 
 func TestSimShowsWhatEventsCost(t *testing.T) {
-	status, stdout, stderr := partctl(t, nil, strings.Fields("sim --nodes 4 --drives 2 --capacity 4TiB --stored 2TiB --event fail-drive --event add-node:2x8TiB -o json")...)
+	status, stdout, stderr := partctl(t, newFakeCluster(), strings.Fields("sim --nodes 4 --drives 2 --capacity 4TiB --stored 2TiB --event fail-drive --event add-node:2x8TiB -o json")...)
 	var r fleetsim.Result
 	if err := json.Unmarshal([]byte(stdout), &r); status != 0 || err != nil || len(r.Outcomes) != 2 {
 		t.Fatalf("status %d, %v\n%s%s", status, err, stdout, stderr)
@@ -33,7 +33,7 @@ func TestSimRefusesWhatItCannotSimulate(t *testing.T) {
 		"--event fill --stored 17TiB":       "must not exceed its capacity",
 		"--years 1 --drives 1 --scheme 4+2": "at least 6 drives",
 	} {
-		if status, _, stderr := partctl(t, nil, append([]string{"sim"}, strings.Fields(args)...)...); status != 2 || !strings.Contains(stderr, want) {
+		if status, _, stderr := partctl(t, newFakeCluster(), append([]string{"sim"}, strings.Fields(args)...)...); status != 2 || !strings.Contains(stderr, want) {
 			t.Errorf("partctl sim %s = %d, %q; want 2 and %q", args, status, stderr, want)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -183,6 +184,30 @@ func TestAReturningNodeTakesItsSlotsBack(t *testing.T) {
 		t.Errorf("%d bytes were healed; the node had missed %d", healed, want)
 	}
 	l.checkWithout(1, 2)
+}
+
+func TestADriveThatVanishesIsRebuiltUntilItReturns(t *testing.T) {
+	l := startFleet(t, twoPlusOne, []int64{1024, 1024, 1024})
+	l.putMany(1, 20)
+	awaitHealthy(l.Cluster, 1)
+	changeRepair(l.Cluster, 1, metadata.RepairPause)
+	drive := l.Dir(3) + "-drive1"
+	l.Must(os.Rename(drive, drive+"-away"))
+	l.awaitDrives(1, 3, "the drive is marked out", func(d admin.Store, out int) bool { return out == 1 && d.Leaving > 0 })
+	l.Must(os.Rename(drive+"-away", drive))
+	l.Await("it holds its slots again", func() error {
+		for _, s := range nodeNamed(l.Cluster, 1, 3).Stores {
+			if s.Dir == drive && s.Duty == "in" && s.Slots > 0 && s.Leaving == 0 {
+				return nil
+			}
+		}
+		return errWait
+	})
+	changeRepair(l.Cluster, 1, metadata.RepairResume)
+	l.awaitNoMoves(1)
+	if healed, err := metric(l.Cluster, 3, "partstore_heal_bytes_total"); healed != 0 || err != nil {
+		t.Errorf("%d bytes were healed although the drive had missed nothing: %v", healed, err)
+	}
 }
 
 // Another program fills the drives of a new node while slots are moving to them. The moves are undone,
