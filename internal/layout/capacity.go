@@ -15,13 +15,27 @@ type Usable struct {
 	Raw, FullSchemeRaw int64
 	// Stranded is how many bytes are still free when no part can get the full scheme any more.
 	Stranded int64
-	// FillsFirst is the drive that is full first; zero if nothing fits.
-	FillsFirst StoreID
+	// Smallest is the drive that is full first; zero if nothing fits.
+	Smallest StoreID
 }
 
 // UsableIn estimates how much fits in the groups, given how many bytes uploads may use on each drive.
 func UsableIn(groups []Group, space map[StoreID]int64) Usable {
 	return fillGroups(groups, space, math.Inf(1)).Usable
+}
+
+// Usable is UsableIn for new groups on the drives, given how many bytes each has.
+func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
+	space := map[StoreID]int64{}
+	for _, c := range drives {
+		space[c.Store] = bytes(c)
+	}
+	var groups []Group
+	if s.Data > 0 && len(drives) >= s.FewestStores() {
+		s, _ = narrow(s, min(len(drives), s.Total()), false)
+		groups, _ = NewGroups(s, drives, GroupCount(len(drives), s.Total())) // the drives suffice
+	}
+	return UsableIn(Balanced(groups, drives), space)
 }
 
 // Capacity is what would fit if the takers were empty.

@@ -43,8 +43,8 @@ func fillGroups(groups []Group, space map[StoreID]int64, limit float64) *filling
 				added, first = f.left[i]/rate, i
 			}
 		}
-		if first >= 0 && f.FillsFirst.IsZero() {
-			f.FillsFirst = f.stores[first]
+		if first >= 0 && f.Smallest.IsZero() {
+			f.Smallest = f.stores[first]
 		}
 		f.record(added / float64(scheme.Data))
 		for i, rate := range rates {

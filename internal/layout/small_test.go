@@ -31,7 +31,7 @@ func TestUsableCapacity(t *testing.T) {
 	for name, tc := range map[string]struct {
 		scheme            Scheme
 		drives            []Candidate
-		payload, stranded int64 // MiB
+		payload, stranded int64 // MiB, rounded
 	}{
 		"equal mirror":           {Scheme{1, 1}, []Candidate{drive(1, 1, 100), drive(2, 1, 100)}, 100, 0},
 		"small second drive":     {Scheme{1, 1}, []Candidate{drive(1, 1, 2048), drive(2, 1, 100)}, 100, 1948},
@@ -39,14 +39,10 @@ func TestUsableCapacity(t *testing.T) {
 		"two small match a big":  {Scheme{1, 1}, []Candidate{drive(1, 1, 200), drive(2, 1, 100), drive(3, 1, 100)}, 200, 0},
 		"copies on two nodes":    {Scheme{1, 1}, []Candidate{drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 50)}, 50, 150},
 		"2+1, and then 1+1":      {Scheme{2, 1}, []Candidate{drive(1, 1, 100), drive(2, 2, 100), drive(3, 3, 10)}, 20 + 90, 180},
-		"one drive":              {Scheme{1, 1}, []Candidate{drive(1, 1, 100)}, 100, 0},
+		"one drive of a mirror":  {Scheme{1, 1}, []Candidate{drive(1, 1, 100)}, 0, 100},
 		"the other one is full ": {Scheme{1, 1}, []Candidate{drive(1, 1, 100), drive(2, 1, 0)}, 0, 100},
 	} {
-		space := map[StoreID]int64{}
-		for _, c := range tc.drives {
-			space[c.Store] = c.FreeBytes
-		}
-		u := UsableIn(groupsOn(t, tc.scheme, tc.drives...), space)
+		u := tc.scheme.Usable(tc.drives, func(c Candidate) int64 { return c.FreeBytes })
 		if (u.Payload+1<<19)>>20 != tc.payload || (u.Stranded+1<<19)>>20 != tc.stranded {
 			t.Errorf("%s: %d MiB usable and %d stranded, want %d and %d", name, u.Payload>>20, u.Stranded>>20, tc.payload, tc.stranded)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/memory"
 )
 
@@ -15,6 +16,7 @@ import (
 // starts empty: call StartNode and CreateGroups before you commit a part that has chunks.
 type Registry struct {
 	*metadata.Memory
+	Catalog *catalog.Catalog
 
 	db *pebble.DB
 }
@@ -31,7 +33,7 @@ func New(t testing.TB, v metadata.Version) *Registry {
 			t.Error(err)
 		}
 	})
-	return &Registry{Memory: r, db: memory.Database(r)}
+	return &Registry{Memory: r, Catalog: r.Catalog, db: memory.Database(r)}
 }
 
 // CommitContent implements object.ContentCommitter. It has no drives whose redundancy it could check.

@@ -82,7 +82,7 @@ func UsableOf(f layout.Forecast, nodes []Node) *Usable {
 	}
 	for _, n := range nodes {
 		for _, s := range n.Stores {
-			if s.ID == empty.FillsFirst {
+			if s.ID == empty.Smallest {
 				u.Limit = &CapacityLimit{Store: StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, StoreBytes: s.CapacityBytes, StrandedBytes: empty.Stranded}
 			}
 		}
