@@ -28,7 +28,7 @@ func (o operator) Status(ctx context.Context) (admin.Status, error) {
 // status adds what nodes said of themselves to what this one knows. The nodes must come from the
 // same topology, or its groups could be healthy while they show a drive that is still needed.
 func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
-	view, reg := o.currentView(), o.registry.Status()
+	view, reg := plan.AsReported(o.currentView(), nodes), o.registry.Status()
 	needed := *view
 	needed.Groups = plan.NeededGroups(topology)
 	s := admin.Status{

@@ -3,6 +3,7 @@ package plan
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -134,4 +135,19 @@ func ThinParts(left *layout.View, tallies []layout.Tally, limit, least int) (few
 		}
 	}
 	return fewest, thin
+}
+
+// AsReported returns a view in which the drives that nodes lists as down are down too. A drive can come
+// back between the two, and nothing is known then about whether it has its chunks.
+func AsReported(view *layout.View, nodes []admin.Node) *layout.View {
+	v := *view
+	v.Stores = maps.Clone(view.Stores)
+	for _, node := range nodes {
+		for _, s := range node.Stores {
+			if s.State == admin.StoreDown {
+				v.Stores[s.ID] = layout.StoreState{ID: s.ID, Node: node.ID}
+			}
+		}
+	}
+	return &v
 }

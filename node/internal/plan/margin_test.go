@@ -34,3 +34,12 @@ func TestDrivesOfUnknownStateAreProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestADriveThatReturnsDuringALookStillCountsAsDown(t *testing.T) {
+	up, returned := layout.StoreID{1}, layout.StoreID{2}
+	later := &layout.View{Stores: map[layout.StoreID]layout.StoreState{up: {Alive: true}, returned: {Alive: true, Writable: true}}}
+	v := AsReported(later, []admin.Node{{Stores: []admin.Store{{ID: up, State: admin.StoreUp}, {ID: returned, State: admin.StoreDown}}}})
+	if !v.Stores[up].Alive || v.Stores[returned].Alive || v.Writable(returned) || !later.Stores[returned].Alive {
+		t.Errorf("drives %+v; the original view has %+v", v.Stores, later.Stores)
+	}
+}

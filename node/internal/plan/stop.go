@@ -39,7 +39,7 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	if err != nil {
 		return v, err
 	}
-	left := without(p.View(), stop)
+	left := without(AsReported(p.View(), nodes), stop)
 	v = judgeStop(left, members.Members, stop)
 	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
 		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
