@@ -82,6 +82,7 @@ func (l *lane) take(units uint32) error {
 	if err := l.disk.allocate(s, s.next+units); err != nil {
 		return l.disk.writeError(err)
 	}
+	l.disk.free.bytes.Add(-int64(units) * unitSize) // until the file system is asked again
 	s.next += units
 	s.users.Add(1)
 	return nil

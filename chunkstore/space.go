@@ -61,7 +61,7 @@ func (d *Disk) room(ctx context.Context) error {
 		d.free.capacity.Store(space.CapacityBytes)
 		d.free.asked.Store(now)
 	}
-	if free := d.free.bytes.Load(); free == 0 || free <= d.KeptFree() && ctx.Value(healingKey{}) == nil {
+	if free := d.free.bytes.Load(); free <= 0 || free <= d.KeptFree() && ctx.Value(healingKey{}) == nil {
 		return ErrFull
 	}
 	return nil
