@@ -26,6 +26,8 @@ type progress struct {
 	Seconds float64 `json:"seconds"` // that it took
 	// Rate is what was recently done in a second, if the work has lasted long enough to tell.
 	Rate float64 `json:"rate,omitempty"`
+
+	working bool // something was done since the previous census
 }
 
 // pace is what is done in a second.
@@ -147,7 +149,8 @@ func (p *progress) follow(before progress, done int64, seconds float64) {
 	if done > 0 {
 		p.Seconds += seconds
 	}
-	if p.Rate = before.Rate; done > 0 && before.Left > 0 && p.Left > 0 { // the work went on all the time
+	p.working = done > 0
+	if p.Rate = before.Rate; p.working && before.working && before.Left > 0 && p.Left > 0 { // the work went on all the time
 		rate := float64(done) / seconds
 		p.Rate = rate + (cmp.Or(before.Rate, rate)-rate)*math.Exp(-seconds/rateMemory.Seconds())
 	}
