@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -35,6 +36,9 @@ rebuild starts as soon as it has been offline for out_grace in total.`,
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		if *end == cmd.Flags().Changed("for") {
 			return fmt.Errorf("%w: give either --for with a duration, such as --for 4h, or --end", errUsage)
+		}
+		if !*end && (q.For <= 0 || q.For > metadata.MaxMaintenance) {
+			return fmt.Errorf("%w: --for must be more than 0 and at most 72h", errUsage)
 		}
 		node, err := findNodeOf(ctx, c, args[0])
 		if err != nil {

@@ -61,13 +61,23 @@ func fleetTable(w io.Writer, r fleetsim.Result) {
 		r.Seed, r.Start.Nodes, r.Start.Drives, r.Scheme, size(r.Start.StoredBytes), size(r.Start.FreeBytes))
 	t := newTable(w, "DAY", "EVENT", "MOVED", "TAKES", "DEGRADED FOR", "DRIVES", "STORED", "FREE", "SLOTS THAT DO NOT FIT")
 	for _, o := range r.Outcomes {
-		t.AppendRow(row(fmt.Sprintf("%.0f", o.Day), o.Event, size(o.MovedBytes), longTime(o.Seconds), longTime(o.DegradedSeconds),
+		t.AppendRow(row(fmt.Sprintf("%.0f", o.Day), o.Event, size(o.MovedBytes), longTime(o.Seconds), degradedFor(o),
 			o.After.Drives, size(o.After.StoredBytes), size(o.After.FreeBytes), o.After.WaitingSlots))
 	}
 	t.Render()
 	for _, p := range r.Problems {
 		fmt.Fprintf(w, "Unexpected: %s\n", p)
 	}
+}
+
+func degradedFor(o fleetsim.Outcome) string {
+	switch {
+	case o.After.LostGroups > 0:
+		return fmt.Sprintf("DATA LOST in %d groups", o.After.LostGroups)
+	case o.After.DegradedGroups > 0:
+		return "until replaced"
+	}
+	return longTime(o.DegradedSeconds)
 }
 
 // longTime formats a time of minutes to months.

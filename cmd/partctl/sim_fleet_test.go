@@ -38,3 +38,15 @@ func TestSimRefusesWhatItCannotSimulate(t *testing.T) {
 		}
 	}
 }
+
+func TestSimSaysWhenAClusterDoesNotRecover(t *testing.T) {
+	for args, want := range map[string]string{
+		"--nodes 3 --drives 2 --event fail-node":               "until replaced",
+		"--nodes 3 --drives 2 --event fill --event fail-drive": "until replaced",
+		"--nodes 1 --drives 6 --event fail-node":               "DATA LOST in 32 groups",
+	} {
+		if status, stdout, stderr := partctl(t, newFakeCluster(), append([]string{"sim"}, strings.Fields(args)...)...); status != 0 || !strings.Contains(stdout, want) {
+			t.Errorf("partctl sim %s = %d, want %q in:\n%s%s", args, status, want, stdout, stderr)
+		}
+	}
+}

@@ -252,11 +252,33 @@ func (c *cluster) forecast() layout.Forecast { return c.fleet().Forecast(c.topol
 func (c *cluster) state() State {
 	f := c.forecast()
 	s := State{StoredBytes: int64(c.stored), FreeBytes: f.Remaining().Payload, WaitingSlots: len(f.Waiting)}
+	inUse := map[*drive]bool{}
 	for _, n := range c.nodes {
-		if drives := len(c.working(n)); drives > 0 {
-			s.Nodes, s.Drives = s.Nodes+1, s.Drives+drives
+		for _, d := range c.working(n) {
+			inUse[d] = true
 		}
 	}
+	for _, g := range c.topology().Groups {
+		missing := 0
+		for i, id := range g.Slots {
+			if d := c.byID[id]; d.online() {
+				inUse[d] = true // also if it could not be drained
+			}
+			if !c.slots[g.ID][i].reachable() {
+				missing++
+			}
+		}
+		if missing > int(g.Scheme.Parity) {
+			s.LostGroups++
+		} else if missing > 0 {
+			s.DegradedGroups++
+		}
+	}
+	nodes := map[*node]bool{}
+	for d := range inUse {
+		nodes[d.node] = true
+	}
+	s.Nodes, s.Drives = len(nodes), len(inUse)
 	return s
 }
 

@@ -78,6 +78,8 @@ func (e Event) String() string {
 			text = text[:len(text)-len("0m")]
 		}
 		return fmt.Sprintf("%s:%s", e.Kind, text)
+	case e.Drives > 0 && e.Capacity < 1<<40:
+		return fmt.Sprintf("%s:%dx%.4gGiB", e.Kind, e.Drives, float64(e.Capacity)/(1<<30))
 	case e.Drives > 0:
 		return fmt.Sprintf("%s:%dx%.4gTiB", e.Kind, e.Drives, float64(e.Capacity)/(1<<40))
 	}

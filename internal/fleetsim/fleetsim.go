@@ -82,6 +82,9 @@ type State struct {
 	FreeBytes   int64 `json:"free_bytes"` // for objects
 	// WaitingSlots belong to drives that are lost or draining, and fit nowhere else.
 	WaitingSlots int `json:"waiting_slots"`
+	// DegradedGroups lack chunks until hardware is added, and LostGroups have too few left to be read.
+	DegradedGroups int `json:"degraded_groups"`
+	LostGroups     int `json:"lost_groups"`
 }
 
 // Outcome is one event, until all its moves have ended.

@@ -116,6 +116,7 @@ func (c *cluster) drain(ctx context.Context, drives ...*drive) {
 	c.setDuty(ctx, metadata.DutyDraining, drives...)
 	if c.in.Years > 0 && len(c.forecast().Waiting) > 0 { // partctl refuses that
 		c.setDuty(ctx, metadata.DutyIn, drives...)
+		c.event.Kind += " (refused)"
 		return
 	}
 	c.finishAsForecast(ctx)
