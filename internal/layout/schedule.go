@@ -190,10 +190,10 @@ func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	return origin.Lost && !origin.MayReturn && f.Places[g.Slots[slot]].Node == f.Places[to].Node
 }
 
-// Allows reports whether a step of an earlier plan is still possible: the slot has not moved, and its
-// receiver has the space. Use Keeps to check the fault tolerance.
+// Allows reports whether a step of an earlier plan is still possible: its group has not ended, the slot has not
+// moved, and its receiver has the space. Use Keeps to check the fault tolerance.
 func (p *Plan) Allows(s Step) bool {
 	to, known := p.index[s.To]
-	return known && int(to) < len(p.takers) && p.Groups[s.Group].Slots[s.Slot] == s.From && !slices.Contains(p.slots[s.Group], to) &&
+	return known && !p.Groups[s.Group].Ended && int(to) < len(p.takers) && p.Groups[s.Group].Slots[s.Slot] == s.From && !slices.Contains(p.slots[s.Group], to) &&
 		(p.fits(s.Group, s.Slot, to) || p.fitsReplacement(s.Group, s.Slot, to))
 }

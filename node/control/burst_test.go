@@ -90,6 +90,25 @@ func TestANewLeaderTellsWhatIsLeft(t *testing.T) {
 	})
 }
 
+// The groups of a previous scheme end once they are empty, whatever was planned for them.
+func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		f := newFakeCluster(t, 9)
+		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
+			t.Fatal(err)
+		}
+		f.afterMove = func() {
+			for i := range f.t.Groups[:16] {
+				f.t.Groups[i] = layout.Group{ID: layout.GroupID(i), Old: true, Purpose: layout.Purpose{Ended: true}}
+			}
+		}
+		f.run(t, time.Hour)
+		if f.held(4) != 0 || len(f.moves) < 2 {
+			t.Errorf("%d slots are left after %d moves", f.held(4), len(f.moves))
+		}
+	})
+}
+
 // A move of which the registry takes no event is not made.
 func TestNoMoveWithoutItsEvent(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {

@@ -27,6 +27,7 @@ type fakeCluster struct {
 	free      map[layout.StoreID]int64
 	full      int64 // bytes in each slot
 	unsettled bool  // slots that move do not settle
+	afterMove func()
 }
 
 func node(i int) layout.NodeID   { return layout.NodeID{byte(i)} }
@@ -116,7 +117,9 @@ func (f *fakeCluster) MoveSlot(_ context.Context, s metadata.MoveSlot) error {
 		g.Moves[s.Slot] = layout.Move{Former: g.Slots[s.Slot], Epoch: g.Epoch}
 	}
 	g.Slots[s.Slot] = s.To
-	f.t.Groups, f.moves = groups, append(f.moves, s)
+	if f.t.Groups, f.moves = groups, append(f.moves, s); f.afterMove != nil {
+		f.afterMove()
+	}
 	f.version++
 	return nil
 }
