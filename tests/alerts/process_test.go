@@ -57,6 +57,8 @@ var inProcess = []scenario{
 		x.must(os.Rename(drive, drive+"-away"))
 		return func() { x.must(os.Rename(drive+"-away", drive)) }
 	}},
+	{"a drive comes back in an older state, and healing is paused", "DriveIncomplete", rolledBackDrive},
+	{"a restarted node cannot compare its drive with the registry", "DriveUnchecked", uncheckedDrive},
 	{"a follower cannot connect to the others", "NodeCutOff NodeCutOff!", oneWayFirewall},
 	{"a drive fails", "StoreFenced", func(x *trial) func() { return failingDrives(x, 3) }},
 	{"two of three drives fail", "StoreFenced!", func(x *trial) func() { return failingDrives(x, 2, 3) }},
@@ -196,6 +198,36 @@ func failingDrives(x *trial, victims ...int) func() {
 			c.add()
 		}
 	}
+}
+
+func rolledBackDrive(x *trial) func() {
+	c, older := x.nodes(3), x.TempDir()
+	drive := filepath.Join(c.Dir(2), "store")
+	x.must(c.Stop(2), os.CopyFS(older, os.DirFS(drive)), c.Start(2))
+	c.WaitReady()
+	c.AwaitEachOther()
+	x.seed(c.Client(1))
+	x.partctl("repair", "pause")
+	x.must(c.Stop(2), os.RemoveAll(drive), os.CopyFS(drive, os.DirFS(older)), c.Start(2))
+	return func() { x.partctl("repair", "resume") }
+}
+
+// The node cannot ask the leader whether its copy of the registry is current.
+func uncheckedDrive(x *trial) func() {
+	var blocked atomic.Bool
+	c := x.nodes(3, func(cfg *node.Config) {
+		dial, affected := cfg.DialPeer, testcluster.Number(cfg) == 2
+		cfg.DialPeer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if affected && blocked.Load() {
+				return nil, syscall.ECONNREFUSED
+			}
+			return dial(ctx, network, addr)
+		}
+	})
+	x.must(c.Stop(2))
+	blocked.Store(true)
+	x.must(c.Start(2))
+	return func() { blocked.Store(false) }
 }
 
 func slowDrive(x *trial) func() {
