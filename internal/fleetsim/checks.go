@@ -216,9 +216,8 @@ func (c *cluster) noteAbsence(n *node) {
 func (c *cluster) checkReturn(finish func()) {
 	before := c.moved
 	finish()
-	if after := c.moved - before; after > 1.001*c.missed+maxWaste*before+c.slack() {
-		c.problem("the return moved %.3g bytes; the node had missed %.3g, and %.3g had moved before", after, c.missed, before)
-	}
+	after := c.moved - before
+	c.target(after, 1.001*c.missed+maxWaste*before+c.slack(), "the return moved %.3g bytes; the node had missed %.3g, and %.3g had moved before", after, c.missed, before)
 }
 
 // finishAsForecast runs until the moves have ended, and compares the time with that in status.
@@ -248,9 +247,10 @@ func (c *cluster) checkCapacity(forecast, fitted float64) {
 // node may not be enough.
 func (c *cluster) checkReopens(ctx context.Context) {
 	start, closed := c.moved, 0.0
+	step := 3*gcGrace + time.Duration(c.in.Capacity/100/c.in.Bandwidth)*time.Second
 	for c.err == nil && len(c.place(c.currentView())) == 0 {
 		before := c.moved
-		if c.runFor(ctx, 2*time.Hour); c.moved == before {
+		if c.runFor(ctx, step); c.moved == before {
 			break
 		}
 		closed = c.moved - start

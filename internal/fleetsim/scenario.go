@@ -24,16 +24,10 @@ func (c *cluster) happen(ctx context.Context, e Event) Outcome {
 	c.begin(e)
 	switch e.Kind {
 	case FailDrive:
-		c.destroy(d)
-		c.runFor(ctx, outGrace+3*askDelay)
-		c.finishAsForecast(ctx)
+		c.lose(ctx, d)
 	case FailNode:
-		for _, d := range n.drives {
-			c.destroy(d)
-		}
 		n.offline = true
-		c.runFor(ctx, outGrace+3*askDelay)
-		c.finishAsForecast(ctx)
+		c.lose(ctx, n.drives...)
 	case ReplaceDrive:
 		c.replace(ctx, d)
 	case Outage, failSSD:
@@ -77,6 +71,18 @@ func (c *cluster) setDuty(ctx context.Context, state metadata.DutyState, drives 
 		c.fail(c.registry.SetDuty(ctx, metadata.Duty{Store: d.id, State: state, Version: c.topology().Duty(d.id).Version, Reason: "operator"}))
 	}
 	c.changed()
+}
+
+// lose destroys drives. The operator marks them out if the controller does not, as for the last node of a zone.
+func (c *cluster) lose(ctx context.Context, drives ...*drive) {
+	for _, d := range drives {
+		c.destroy(d)
+	}
+	c.runFor(ctx, outGrace+3*askDelay)
+	c.setDuty(ctx, metadata.DutyOut, slices.DeleteFunc(slices.Clone(drives), func(d *drive) bool {
+		return c.topology().Duty(d.id).State >= metadata.DutyOut
+	})...)
+	c.finishAsForecast(ctx)
 }
 
 func (c *cluster) replace(ctx context.Context, d *drive) {
