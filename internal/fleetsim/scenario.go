@@ -222,7 +222,9 @@ func (c *cluster) randomEvent() Event {
 	}
 	state := c.state()
 	if state.Nodes > max(c.in.Nodes, 3) {
-		events = append(events, Event{Kind: DrainNode}, Event{Kind: FailNode})
+		if events = append(events, Event{Kind: DrainNode}); c.survivesANode() {
+			events = append(events, Event{Kind: FailNode})
+		}
 	}
 	if len(c.topology().Groups) <= layout.MaxGroups/2 { // placing the last uploads in more groups takes too long
 		events = append(events, Event{Kind: fillAndAdd}, Event{Kind: fillAndSwap})
@@ -231,4 +233,15 @@ func (c *cluster) randomEvent() Event {
 		return Event{Kind: AddNode}
 	}
 	return events[c.random.IntN(len(events))]
+}
+
+// survivesANode is false after a rebuild that had too little space. Nothing could repair the loss of a node then.
+func (c *cluster) survivesANode() bool {
+	return !slices.ContainsFunc(c.topology().Groups, func(g layout.Group) bool {
+		if g.Ended {
+			return false
+		}
+		_, nodes := c.tolerance(g.Slots, nil, g.Scheme)
+		return nodes == 0
+	})
 }
