@@ -222,3 +222,19 @@ func TestASlotKeepsOffTheChunksOfAnother(t *testing.T) {
 		t.Errorf("slot 1 goes to %s, %t; there is one node only", to, ok)
 	}
 }
+
+// Status lists the drives by node and the controller by ID, and both must plan the same moves.
+func TestAForecastDoesNotDependOnTheOrderOfTheDrives(t *testing.T) {
+	f := newFleet(12, 1, func() int64 { return 1 << 40 })
+	groups, err := NewGroups(Scheme{4, 2}, f.Takers, GroupCount(12, 6))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.add(12, 1, 1<<40)
+	f.Bytes = NewSlotBytes(groups)
+	want := f.Forecast(groups, true).Steps
+	slices.Reverse(f.Takers)
+	if got := f.Forecast(groups, true).Steps; len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("the steps are %v, and %v with the drives reversed", want, got)
+	}
+}

@@ -1,6 +1,9 @@
 package layout
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // Forecast is the state of a fleet once all its moves have ended, and the work until then. Status,
 // previews and the simulator take their figures for capacity and time from it.
@@ -37,6 +40,8 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	}
 	next := *f
 	next.Takers, next.Pending = slices.Clone(f.Takers), nil
+	// The order breaks ties between equally loaded stores, and the controller has them by ID.
+	slices.SortFunc(next.Takers, func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
 	for range forecastRounds {
 		for i, c := range next.Takers {
 			next.Takers[i].FreeBytes = v.Free[c.Store]
