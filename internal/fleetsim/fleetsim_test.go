@@ -130,6 +130,10 @@ func TestRoutineEventsMeetTheTargets(t *testing.T) {
 	}
 }
 
+// After several fill-ups, the slots of this fleet differ in size by a factor of 100. The forecast is then
+// right only if the controller makes exactly the moves that it predicts.
+func TestTheForecastHoldsForVeryUnequalSlots(t *testing.T) { simulate(t, randomFleet(672)) }
+
 func TestASeedGivesTheSameResult(t *testing.T) {
 	if a, b := simulate(t, randomFleet(2)), simulate(t, randomFleet(2)); !reflect.DeepEqual(a, b) {
 		t.Errorf("two runs differ:\n%+v\n%+v", a, b)

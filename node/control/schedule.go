@@ -101,6 +101,9 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 	}
 	step := s.Steps[next]
 	if !moving.plan().Allows(step) {
+		if step.Cause != layout.CauseLost && c.awaitsReport(step.To) {
+			return nil, nil, nil
+		}
 		if c.planned = nil; fresh {
 			return nil, nil, nil
 		}

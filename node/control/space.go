@@ -38,6 +38,17 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 	}
 }
 
+// awaitsReport reports whether a slot has settled on a store since its node was asked. Its free space is
+// then too low by up to that slot's size, which is no reason to give up a plan.
+func (c *Controller) awaitsReport(store layout.StoreID) bool {
+	for _, a := range c.arrivals {
+		if a.store == store && !a.settled.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
 // The sizes of the slots are counted again after restFactor times as long as that took, within these limits.
 const (
 	minCountAge, maxCountAge = time.Second, 10 * time.Minute
