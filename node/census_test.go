@@ -188,3 +188,17 @@ func TestBacklogOfALargeDriveIsEstimated(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHealingRateIgnoresTheIntervalInWhichWorkBegan(t *testing.T) {
+	last := progress{Left: 1000}
+	for _, step := range []struct {
+		done int64 // in ten seconds
+		want float64
+	}{{0, 0}, {10, 0}, {100, 10}, {0, 10}, {1, 10}} {
+		next := progress{Left: last.Left - step.done}
+		if next.follow(last, step.done, 10); next.Rate != step.want {
+			t.Errorf("with %d left, the rate is %v, want %v", next.Left, next.Rate, step.want)
+		}
+		last = next
+	}
+}

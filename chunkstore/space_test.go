@@ -1,0 +1,47 @@
+package chunkstore_test
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/chunkstore/chunkstoretest"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// countedDrive is a file system whose used space the test counts.
+type countedDrive struct {
+	vfs.FS
+	capacity int64
+	used     atomic.Int64
+}
+
+func (d *countedDrive) Space(string) (vfs.Space, error) {
+	return vfs.Space{Capacity: d.capacity, Free: d.capacity - d.used.Load()}, nil
+}
+
+// The writes are faster than the store asks for the free space, so it must count them itself.
+func TestABurstOfUploadsLeavesTheSpaceForHealing(t *testing.T) {
+	const size, kept = 64 << 10, 1 << 20
+	drive := &countedDrive{FS: vfs.NewMem(), capacity: 2 << 20}
+	cfg := crashConfig(drive, layout.StoreID{})
+	cfg.SegmentBytes = 1 << 20
+	d := openDisk(t, cfg)
+	d.KeepFree(kept)
+	id := chunkstoretest.ID(0)
+	for n := 1; ; n++ {
+		err := chunkstoretest.Write(t.Context(), d, id, nil, chunkstoretest.Content(id, size))
+		if errors.Is(err, chunkstore.ErrFull) {
+			break
+		}
+		if used := drive.used.Add(size); err != nil || used > drive.capacity-kept+size {
+			t.Fatalf("after %d bytes of uploads: %v; want ErrFull", used, err)
+		}
+		id = chunkstoretest.ID(n)
+	}
+	if err := chunkstoretest.Write(chunkstore.ForHealing(t.Context()), d, id, nil, chunkstoretest.Content(id, size)); err != nil {
+		t.Errorf("healing after %d bytes of uploads: %v", drive.used.Load(), err)
+	}
+}
