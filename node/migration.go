@@ -14,7 +14,7 @@ import (
 func (n *Node) newMigrator(objects *object.Service) *migrate.Migrator {
 	m := migrate.New(migrate.Config{
 		Registry: n.registry, Store: objects, Source: n.migrationSource, Leads: n.Leading, TellLeader: n.sendMigrationHint,
-		Interval: n.cfg.FeedInterval, Logger: n.log.With("component", "migration"),
+		Interval: n.cfg.FeedInterval, Logger: n.log.With("component", "migration"), Memory: n.memory,
 	})
 	objects.SetSource(m)
 	return m

@@ -140,7 +140,7 @@ func (n *Node) runFeeds(ctx context.Context) error {
 	}
 	w := &feed.Worker{
 		Registry: n.registry, Notifier: n.notifications, Open: n.newSyncer().Open, Started: n.started, Leads: n.Leading,
-		Limits:   n.manager.FeedLimits,
+		Limits: n.manager.FeedLimits, Memory: n.memory,
 		Interval: n.cfg.FeedInterval, ScanInterval: n.cfg.ReplicationScanInterval,
 		Now: n.clusterTime, Logger: n.log.With("component", "feed"),
 		Event: n.limitedWarnings(),

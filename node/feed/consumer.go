@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/inflight"
 )
 
 // consumer delivers one feed to one target. Its goroutine owns all fields below stop.
@@ -36,6 +37,7 @@ type consumer struct {
 	scan   scan
 
 	calls   sync.WaitGroup
+	slots   *inflight.Window
 	results chan result
 	tried   bool      // a call has ended, so the stored error is out of date
 	unsaved bool      // there may be progress to store
@@ -62,6 +64,9 @@ func newConsumer(w *Worker, s metadata.ConsumerStatus, stop context.CancelFunc) 
 		Worker: w, updates: make(chan metadata.ConsumerStatus, 1), stop: stop,
 		stored: s.Consumer, read: s.Cursor, window: newWindow(w.Interval, s.Kind), results: make(chan result, parallel),
 		scan: scan{Scan: s.Scan, pages: make(chan page, 1)}, check: check{results: make(chan error, 1)}, destination: w.destinationOf(s.Consumer),
+	}
+	if c.slots = inflight.New(nil); c.window.replicates {
+		c.slots = inflight.New(w.Memory)
 	}
 	c.update(s)
 	return c
@@ -164,11 +169,12 @@ func (c *consumer) startCalls(ctx context.Context) (next time.Time) {
 			c.readAt = time.Now().Add(c.Interval)
 		}
 	}
-	for c.Leads() {
-		k := w.start(now)
-		if k == nil {
-			break
+	for l := w.dueLane(now); l != nil && c.Leads(); l = w.dueLane(now) {
+		end := c.slots.Try()
+		if end == nil {
+			return next // the end of a call or the next save brings another try
 		}
+		k := w.start(l, now)
 		c.unsaved = true
 		stored, entry, why := c.stored, k.changes[0].FeedEntry, k.changes[0].why
 		if w.rotating || !c.rows { // it may have a row that is not in the window
@@ -177,15 +183,16 @@ func (c *consumer) startCalls(ctx context.Context) (next time.Time) {
 		c.calls.Go(func() {
 			r := result{key: k, sent: true}
 			if stored.Kind == metadata.ConsumerReplication {
-				r.err = c.destination.Sync(ctx, stored, entry.Key, why)
+				r.err = c.destination.Sync(c.slots.With(ctx), stored, entry.Key, why)
 			} else {
 				r.sent, r.err = c.Notifier.Notify(ctx, stored, entry)
 			}
-			c.results <- r
+			end()
+			select {
+			case c.results <- r:
+			case <-ctx.Done():
+			}
 		})
-	}
-	if w.running() == parallel {
-		return next
 	}
 	if len(w.again.keys) > 0 {
 		next = later(w.againDue(), now)

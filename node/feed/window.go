@@ -136,21 +136,24 @@ func (w *window) queueAgain(k *key) {
 
 // wantsMore reports whether reading more entries could start another call.
 func (w *window) wantsMore(now time.Time) bool {
-	return w.running() < parallel && !now.Before(w.first.opens()) && (len(w.first.keys) == 0 || w.first.tripped())
+	return !now.Before(w.first.opens()) && (len(w.first.keys) == 0 || w.first.tripped())
 }
 
-// start returns a key for which a call may start now, or nil.
-func (w *window) start(now time.Time) *key {
+// dueLane returns the lane whose next key may have a call now, or nil.
+func (w *window) dueLane(now time.Time) *lane {
 	first := len(w.first.keys) > 0 && !now.Before(w.first.opens())
 	again := len(w.again.keys) > 0 && !now.Before(w.againDue())
-	if w.running() >= parallel || !first && !again {
-		return nil
+	switch {
+	case again && (!first || w.again.running < parallel/2):
+		return &w.again
+	case first:
+		return &w.first
 	}
-	l := &w.first
-	if again && (!first || w.again.running < parallel/2) {
-		l = &w.again
-	}
-	var k *key
+	return nil
+}
+
+// start begins a call for the next key of the due lane.
+func (w *window) start(l *lane, now time.Time) (k *key) {
 	if last := len(l.keys) - 1; l == &w.first && l.tripped() {
 		// The newest key is the one least likely to share a fault with those that failed.
 		k, l.keys[last], l.keys = l.keys[last], nil, l.keys[:last]

@@ -15,7 +15,7 @@ func TestTheCursorStopsWhenTooManyKeysAreSetAside(t *testing.T) {
 		for range n {
 			w.add(change{FeedEntry: metadata.FeedEntry{Key: fmt.Sprint(read), Seq: read + 1}, hold: read})
 			read++
-			w.finish(w.start(now), rejected, "refused", now)
+			w.finish(w.start(w.dueLane(now), now), rejected, "refused", now)
 		}
 		w.setAsideStuck(now)
 	}
@@ -25,7 +25,7 @@ func TestTheCursorStopsWhenTooManyKeysAreSetAside(t *testing.T) {
 	}
 	now = now.Add(time.Second)
 	for range 5 {
-		w.finish(w.start(now), delivered, "", now)
+		w.finish(w.start(w.dueLane(now), now), delivered, "", now)
 	}
 	if w.setAsideStuck(now); w.cursor(read) != read {
 		t.Errorf("with free rows, the cursor may move to %d, want %d", w.cursor(read), read)

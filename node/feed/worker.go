@@ -9,15 +9,17 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/shares"
 )
 
 // Limits of one consumer.
 const (
-	parallel      = 16     // calls at once
-	readPage      = 256    // entries
-	maxWindow     = 10_000 // changes in memory, apart from those set aside
-	maxRetries    = 10_000 // Retry rows in memory
-	maxRejections = 10     // of one notification, before it may be given up
+	parallel      = inflight.Min // calls at once; replication may make more
+	readPage      = 256          // entries
+	maxWindow     = 10_000       // changes in memory, apart from those set aside
+	maxRetries    = 10_000       // Retry rows in memory
+	maxRejections = 10           // of one notification, before it may be given up
 
 	rotateAbove      = maxRetries / 2 // Retry rows, from which on they take turns in memory
 	maxStoredRetries = 1_000_000
@@ -47,7 +49,7 @@ type Registry interface {
 }
 
 // Worker runs all consumers while its node is the leader. If two nodes believe that they lead, a
-// change may be delivered twice, but none is skipped. All fields but Open and Started are required.
+// change may be delivered twice, but none is skipped. All fields but Open, Memory and Started are required.
 type Worker struct {
 	Registry Registry
 	Notifier Notifier
@@ -57,6 +59,9 @@ type Worker struct {
 
 	// Open returns the destination of a replication consumer. If it is set, Syncer is not used.
 	Open func(metadata.Consumer) Destination
+
+	// Memory pays for the transfers that replication runs beyond 16 at a time. Without it, there are none.
+	Memory *shares.Pool
 
 	// Started is when this node started. Its registry may be an old copy, which only a replica
 	// notices, so each ordinary bucket is scanned once after that time.

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -82,6 +83,14 @@ func (t *transfer) retry(ctx context.Context, step func() error) (err error) {
 			return err
 		}
 	}
+}
+
+// eachPart runs a step for each of n parts, several at a time and each with its own retries.
+func (t *transfer) eachPart(ctx context.Context, n int, step func(ctx context.Context, from source.Bucket, i int) error) error {
+	return inflight.EachPart(ctx, n, func(ctx context.Context, i int) error {
+		own := *t
+		return own.retry(ctx, func() error { return step(ctx, own.from, i) })
+	})
 }
 
 // draft keeps an object encrypted that is encrypted at the source.
@@ -165,10 +174,13 @@ func (t *transfer) inUpload(ctx context.Context, kind metadata.Checksum, copyAll
 		return err
 	}
 	verified, err := e.judge(t.stub, t.facts)
-	for i := 0; !verified && err == nil && i < len(e.pieces); i++ {
-		if p := e.pieces[i]; p.Length > 0 {
-			err = t.retry(ctx, func() error { return p.confirm(ctx, t.from, t.stub) })
-		}
+	if !verified && err == nil {
+		err = t.eachPart(ctx, len(e.pieces), func(ctx context.Context, from source.Bucket, i int) error {
+			if e.pieces[i].Length == 0 {
+				return nil
+			}
+			return e.pieces[i].confirm(ctx, from, t.stub)
+		})
 	}
 	if err != nil {
 		return err
@@ -187,31 +199,35 @@ func (t *transfer) putPart(ctx context.Context, u metadata.Upload, n int, r *che
 // copyParts keeps the source's part boundaries, without which a multipart ETag cannot be verified.
 func (t *transfer) copyParts(ctx context.Context, u metadata.Upload) (e evidence, err error) {
 	count := source.PartCount(t.stub)
-	var offset int64
-	var sums []checksum.Part
-	etag := md5.New()
-	for n := 1; n <= count; n++ {
-		err := t.retry(ctx, func() error {
-			body, span, err := t.from.OpenPart(ctx, t.stub, n)
-			if err != nil {
-				return err
-			}
-			defer body.Close()
-			if span.Offset != offset || span.Length > t.maxPart {
-				return source.ErrNoParts
-			}
-			r := newCheckedReader(body, span.Length, nil)
-			part, err := t.putPart(ctx, u, n, r)
-			if err == nil {
-				offset, sums = offset+span.Length, append(sums, checksum.Part{Sum: part.Checksum.Sum, Size: span.Length})
-				etag.Write(r.sums.MD5[:])
-				e.pieces = append(e.pieces, piece{span, r.sums.MD5})
-			}
-			return err
-		})
+	sums := make([]checksum.Part, count)
+	e.pieces = make([]piece, count)
+	err = t.eachPart(ctx, count, func(ctx context.Context, from source.Bucket, i int) error {
+		body, span, err := from.OpenPart(ctx, t.stub, i+1)
 		if err != nil {
-			return e, err
+			return err
 		}
+		defer body.Close()
+		if span.Length > t.maxPart {
+			return source.ErrNoParts
+		}
+		r := newCheckedReader(body, span.Length, nil)
+		part, err := t.putPart(ctx, u, i+1, r)
+		if err == nil {
+			sums[i], e.pieces[i] = checksum.Part{Sum: part.Checksum.Sum, Size: span.Length}, piece{span, r.sums.MD5}
+		}
+		return err
+	})
+	if err != nil {
+		return e, err
+	}
+	var offset int64
+	etag := md5.New()
+	for _, p := range e.pieces {
+		if p.Offset != offset {
+			return e, source.ErrNoParts
+		}
+		offset += p.Length
+		etag.Write(p.md5[:])
 	}
 	if offset != t.stub.Size {
 		return e, source.ErrNoParts

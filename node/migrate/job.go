@@ -163,20 +163,19 @@ func (j *job) start(ctx context.Context, at place, retry bool) {
 	if !j.await(ctx) || !j.mark(at, true) {
 		return
 	}
-	select {
-	case <-ctx.Done():
+	end := j.slots.copies.Wait(ctx)
+	if end == nil {
 		return
-	case j.slots.copies <- struct{}{}:
 	}
 	j.copies.Go(func() {
-		defer func() { <-j.slots.copies }()
+		defer end()
 		defer j.mark(at, false)
 		// The page may be old, and a copy of a stub that is gone would be wasted.
 		found, err := j.m.Registry.Stubs(ctx, j.Bucket, metadata.StubQuery{After: &metadata.Object{Key: at.key, Seq: at.seq + 1}, Limit: 1})
 		if err != nil {
 			j.note(ctx, err, false)
 		} else if len(found) == 1 && found[0].Key == at.key && found[0].Seq == at.seq && (retry || found[0].Failure == "") {
-			j.note(ctx, j.copy(ctx, found[0]), false)
+			j.note(ctx, j.copy(j.slots.copies.With(ctx), found[0]), false)
 		}
 	})
 }

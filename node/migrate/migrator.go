@@ -18,6 +18,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/shares"
 )
 
 // Registry is the part of the registry that migrations use.
@@ -62,7 +63,7 @@ type Store interface {
 	Abort(ctx context.Context, ref metadata.UploadRef) error
 }
 
-// Config says what a Migrator works with. Everything is required.
+// Config says what a Migrator works with. Everything but Memory is required.
 type Config struct {
 	Registry Registry
 	Store    Store
@@ -74,6 +75,8 @@ type Config struct {
 	// Interval is how often the jobs are read, and the unit of all retry delays.
 	Interval time.Duration
 	Logger   *slog.Logger
+	// Memory pays for the transfers from a target beyond 16 at a time. Without it, there are none.
+	Memory *shares.Pool
 }
 
 // Migrator is one node's part in all migrations.

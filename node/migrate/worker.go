@@ -7,16 +7,20 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/inflight"
 )
 
-// copiesPerTarget limits the versions that are copied from one target at the same time.
-const copiesPerTarget = 16
+// copiesPerTarget limits the versions that one command checks or copies at the same time.
+const copiesPerTarget = inflight.Min
 
 // indexesPerTarget limits the buckets of one target that are listed at the same time.
 const indexesPerTarget = 8
 
 // targetSlots are the semaphores that the jobs of one target share.
-type targetSlots struct{ copies, indexes chan struct{} }
+type targetSlots struct {
+	copies  *inflight.Window
+	indexes chan struct{}
+}
 
 // Run measures the progress of all migrations, and carries them out while this node leads. It is safe
 // for two nodes to believe that they lead, because the registry accepts each step only once.
@@ -69,7 +73,7 @@ func (m *Migrator) arrange(ctx context.Context, due map[string]metadata.Migratio
 	}
 	for bucket, row := range due {
 		if _, ok := m.slots[row.Target]; !ok {
-			m.slots[row.Target] = targetSlots{make(chan struct{}, copiesPerTarget), make(chan struct{}, indexesPerTarget)}
+			m.slots[row.Target] = targetSlots{inflight.New(m.Memory), make(chan struct{}, indexesPerTarget)}
 		}
 		if m.jobs[bucket] == nil {
 			ctx, stop := context.WithCancel(ctx)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/authorities"
+	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -114,7 +115,7 @@ func NewStore(c Config) (*Client, error) {
 			TLSClientConfig:        &tls.Config{RootCAs: c.RootCAs, MinVersion: tls.VersionTLS12},
 			TLSHandshakeTimeout:    10 * time.Second,
 			DisableCompression:     true, // an object with Content-Encoding: gzip must arrive as it is stored
-			MaxIdleConnsPerHost:    32,
+			MaxIdleConnsPerHost:    inflight.Max + inflight.Min,
 			IdleConnTimeout:        15 * time.Second, // Amazon closes idle connections after about 20 s
 			ExpectContinueTimeout:  time.Second,
 			MaxResponseHeaderBytes: maxHeaders,
@@ -210,6 +211,13 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		req.Header.Set("Expect", "100-continue")
 	}
 	resp, err := c.transport.RoundTrip(req.WithContext(x.ctx))
+	switch {
+	case ctx.Err() != nil:
+	case err != nil, resp.StatusCode == http.StatusServiceUnavailable, resp.StatusCode == http.StatusTooManyRequests:
+		x.window.Overloaded()
+	default:
+		x.window.Answered()
+	}
 	if err != nil {
 		err = x.explain(err)
 		x.end()

@@ -6,6 +6,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/node/internal/inflight"
 )
 
 // exchange is one request with its response. Its watchdog runs only while the store is being waited
@@ -15,12 +17,13 @@ type exchange struct {
 	cancel   context.CancelCauseFunc
 	watchdog *time.Timer
 	stall    time.Duration
+	window   *inflight.Window // measures the throughput; may be nil
 
 	reading sync.Mutex // held while the request's body is read
 }
 
 func newExchange(ctx context.Context, stall time.Duration) *exchange {
-	x := &exchange{stall: stall}
+	x := &exchange{stall: stall, window: inflight.Of(ctx)}
 	x.ctx, x.cancel = context.WithCancelCause(ctx)
 	x.watchdog = time.AfterFunc(stall, func() { x.cancel(ErrStalled) })
 	return x
@@ -59,6 +62,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	defer u.watchdog.Reset(u.stall)
 	n, err := u.body.Read(u.pacer.portion(p))
 	u.pacer.wait(u.ctx, n)
+	u.window.Moved(n)
 	return n, err
 }
 
@@ -74,6 +78,7 @@ func (d *download) Read(p []byte) (int, error) {
 	n, err := d.body.Read(d.pacer.portion(p))
 	d.watchdog.Stop()
 	d.pacer.wait(d.ctx, n)
+	d.window.Moved(n)
 	return n, d.explain(err)
 }
 

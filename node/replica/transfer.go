@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -54,9 +55,7 @@ func (k *keySync) putParts(ctx context.Context, v *version, was entry) error {
 	request := func() remote.Request {
 		return remote.Request{Query: url.Values{KeyParameter: {v.Key}, "upload": {upload}}, Header: http.Header{}}
 	}
-	for n := 1; n <= v.Parts && err == nil; n++ {
-		err = k.sendPart(ctx, opPart, request(), v, n)
-	}
+	err = inflight.EachPart(ctx, v.Parts, func(ctx context.Context, i int) error { return k.sendPart(ctx, opPart, request(), v, i+1) })
 	if err == nil {
 		r := change(v, was)
 		r.Query.Set("upload", upload)

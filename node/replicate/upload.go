@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -186,8 +187,9 @@ func (l link) checkKey(ctx context.Context, want goal) error {
 }
 
 func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string, finish http.Header, pieces []piece) error {
-	done := completion{Space: namespace}
-	for i, p := range pieces {
+	done := completion{Space: namespace, Parts: make([]completedPart, len(pieces))}
+	err := inflight.EachPart(ctx, len(pieces), func(ctx context.Context, i int) error {
+		p := pieces[i]
 		query := url.Values{"uploadId": {uploadID}, "partNumber": {strconv.Itoa(i + 1)}}
 		etag, err := l.put(ctx, fmt.Sprintf("write part %d", i+1), o, remote.Request{Query: query}, p)
 		if err != nil {
@@ -197,7 +199,11 @@ func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string,
 		if sum := p.checksum; sum.Algorithm != 0 {
 			part.Checksum = &checksumElement{xml.Name{Space: namespace, Local: "Checksum" + sum.Algorithm.String()}, checksum.Encode(sum.Sum)}
 		}
-		done.Parts = append(done.Parts, part)
+		done.Parts[i] = part
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	complete := remote.Request{Method: http.MethodPost, Key: o.Key, Query: url.Values{"uploadId": {uploadID}}, Header: finish}
 	return l.send(ctx, "complete the upload", complete, done)
