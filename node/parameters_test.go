@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // The routes come from the manual, so the test also finds one that the node does not serve.
-func TestEveryAdminRouteRefusesAnUnknownParameter(t *testing.T) {
+func TestEveryAdminRouteRefusesOrNamesAnUnknownParameter(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 1, layout.Scheme{})
 	page, err := os.ReadFile("../docs/reference/admin-api.md")
@@ -22,6 +23,7 @@ func TestEveryAdminRouteRefusesAnUnknownParameter(t *testing.T) {
 	if len(routes) < 100 {
 		t.Fatalf("the manual has %d routes", len(routes))
 	}
+	onlyRead := []string{"/v1/policy/explain", "/v1/feed/resume/preview", "/v1/backup/chunks"}
 	for _, route := range routes {
 		req, err := http.NewRequestWithContext(t.Context(), route[1], "http://"+c.Addrs(1).Admin+route[2]+"?unknown=1", nil)
 		c.Must(err)
@@ -29,8 +31,11 @@ func TestEveryAdminRouteRefusesAnUnknownParameter(t *testing.T) {
 		resp, err := http.DefaultClient.Do(req)
 		c.Must(err)
 		body, _ := io.ReadAll(resp.Body)
-		if resp.Body.Close(); resp.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "query parameters") {
-			t.Errorf("%s %s: status %d, %s", route[1], route[2], resp.StatusCode, body)
+		resp.Body.Close()
+		refused := resp.StatusCode == http.StatusBadRequest && strings.Contains(string(body), "query parameters")
+		named := strings.HasSuffix(resp.Header.Get("Warning"), `: unknown"`)
+		if reads := route[1] == http.MethodGet || slices.Contains(onlyRead, route[2]); refused == reads || named != reads {
+			t.Errorf("%s %s: status %d, warning %q, %.200s", route[1], route[2], resp.StatusCode, resp.Header.Get("Warning"), body)
 		}
 	}
 }

@@ -116,6 +116,9 @@ func (c *Client) sendHere(ctx context.Context, route string, params url.Values, 
 		err := parseError(resp.StatusCode, io.LimitReader(resp.Body, maxAnswer))
 		return nil, errors.Join(err, resp.Body.Close())
 	}
+	if err := checkNothingIgnored(resp.Header); err != nil {
+		return nil, errors.Join(err, resp.Body.Close())
+	}
 	return resp, nil
 }
 

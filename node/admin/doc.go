@@ -7,6 +7,7 @@
 //     reveal nothing about the cluster. guard.go defines access to a node that generated its own
 //     token.
 //   - An endpoint refuses a request with an unknown or repeated parameter before it does anything.
+//     One that changes nothing ignores unknown query parameters, and names them in a header.
 //   - 404 means that something does not exist in the cluster, and 503 that the node cannot tell.
 //   - Responses report verified state. For example, an inspected chunk is ok only after all its
 //     blocks were read and verified.

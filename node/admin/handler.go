@@ -156,7 +156,7 @@ func NewHandler(cfg Config) http.Handler {
 	}
 	mux := http.NewServeMux()
 	for _, r := range routes {
-		mux.Handle(r.pattern, h.guard(r.needs, cmp.Or(served[r], h.answer(noRoute))))
+		mux.Handle(r.pattern, h.guard(r.needs, r.withoutUnknown(cmp.Or(served[r], h.answer(noRoute)))))
 	}
 	mux.Handle("/", h.guard(RightMetrics, h.answer(noRoute)))
 	mux.Handle("GET /livez", h.answer(live))

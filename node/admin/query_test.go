@@ -51,7 +51,7 @@ func TestRequestsThatWouldBePartlyIgnoredAreRefused(t *testing.T) {
 		{"POST /v1/scheme?to=0%2B0&dry_run=false&force=true", "", "invalid"},
 		{"GET /v1/trace?watch=w&bucket=a&bucket=b", "", "more than once"},
 		{"GET /v1/nodes?all=maybe", "", "true or false"},
-		{"GET /v1/registry/backup?since=1", "", "does not take"},
+		{"GET /v1/nodes?_=1&all=%zz", "", "malformed"},
 	} {
 		method, target, _ := strings.Cut(tc.request, " ")
 		w := httptest.NewRecorder()
