@@ -2,7 +2,6 @@
 package metadatatest
 
 import (
-	"context"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -34,9 +33,4 @@ func New(t testing.TB, v metadata.Version) *Registry {
 		}
 	})
 	return &Registry{Memory: r, Catalog: r.Catalog, db: memory.Database(r)}
-}
-
-// CommitContent implements object.ContentCommitter. It has no drives whose redundancy it could check.
-func (r *Registry) CommitContent(_ context.Context, _ metadata.Content, adopt func() error) error {
-	return adopt()
 }

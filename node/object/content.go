@@ -36,6 +36,8 @@ type ContentCommitter interface {
 	CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error
 }
 
+var _ ContentCommitter = (*metadata.Raft)(nil)
+
 // maxContentIdle is how long a hidden upload may go without a new part before it is aborted. No
 // part can take longer than that.
 const maxContentIdle = 24 * time.Hour

@@ -174,6 +174,12 @@ func (r *Catalog) FillStub(ctx context.Context, stub objects.Object, f Fill) err
 	return r.db.Do(ctx, &FillStub{layout.NewRequestID(), refOfStub(&stub), f})
 }
 
+// CommitContent implements object.ContentCommitter. Like PutObject, it leaves the part's write quorum to
+// the command. A node wraps both, to check the redundancy against its drives.
+func (r *Catalog) CommitContent(_ context.Context, _ objects.Content, adopt func() error) error {
+	return adopt()
+}
+
 type FailStub struct {
 	Stub    StubRef
 	Failure string
