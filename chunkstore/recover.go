@@ -175,6 +175,7 @@ type scan struct {
 	buffer   *[]byte       // for the footer's body; reused from one segment to the next
 	unsealed bool          // there is no sound footer
 	strange  bool          // there is no sound header, and yet there is something
+	headless bool          // the header is damaged, and the footer took its place
 	loose    []foundChunk  // of an unsealed segment: headers that are sound; the rest has to be verified
 }
 
@@ -244,6 +245,9 @@ func (d *Disk) scanSegments(dead deadRecords, found *gathering) ([]*scan, error)
 			d.strange[s.segment.number] = true
 			continue
 		}
+		if s.headless {
+			d.log.Error("the header of a segment is damaged, but its chunks are readable; check the drive", "segment", segmentName(s.segment.number))
+		}
 		d.segments[s.segment.number] = s.segment
 		s.segment.sealed = !s.unsealed
 	}
@@ -256,6 +260,8 @@ func (s *scan) read() error {
 	defer s.segment.release()
 	err := s.readHeader()
 	switch {
+	case errors.Is(err, ErrCorrupt) && !errors.Is(err, errOtherSegment) && s.readWithoutHeader() == nil:
+		s.headless, err = true, nil
 	case errors.Is(err, ErrCorrupt):
 		// A header is durable before anything follows it.
 		s.unsealed = true
@@ -286,7 +292,7 @@ func (s *scan) readHeader() error {
 		return err
 	}
 	if h.number != s.segment.number || h.store != s.segment.store {
-		return fmt.Errorf("the file is segment %s of drive %s: %w", segmentName(h.number), h.store, ErrCorrupt)
+		return fmt.Errorf("%w: it is segment %s of drive %s: %w", errOtherSegment, segmentName(h.number), h.store, ErrCorrupt)
 	}
 	s.segment.segmentHeader = h
 	return nil

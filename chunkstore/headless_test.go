@@ -1,0 +1,28 @@
+package chunkstore_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+)
+
+func TestASealedSegmentSurvivesTheLossOfItsFirstSector(t *testing.T) {
+	fsys, contents, _ := damagedStore(t)
+	for _, name := range segmentFiles(t, fsys) {
+		file := readFile(t, fsys, name)
+		copy(file, bytes.Repeat([]byte{0xff}, 4096))
+		overwrite(t, fsys, name, file)
+	}
+	for range 2 { // the first opening may merge the segments
+		d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkNeverWrong(t, d, contents, "without headers")
+		if err := d.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
