@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
@@ -19,6 +20,7 @@ import (
 // pause, because a backup is copying it. Both are recorded in node.json and not in the registry:
 // each node protects its own drives, whatever the registry's version is and whichever node leads.
 // The registry has a hold of its own after a restore, which keeps the versions in lock buckets.
+// Lifecycle rules and max_upload_age delete nothing during either hold.
 
 var (
 	errRestoreHold = errors.New(`no chunk is freed after a restore until you run "partctl registry release"`)
@@ -125,6 +127,23 @@ func (n *Node) versionsHeld() bool {
 	}
 	held, err := n.registry.VersionsHeld()
 	return err == nil && held
+}
+
+// restoreHeld reports whether any node has the hold that follows a restore. The others are asked
+// because a node that has joined since has no hold of its own, and may lead.
+func (n *Node) restoreHeld(ctx context.Context) bool {
+	if n.formation.identity().RestoreHold || n.versionsHeld() {
+		return true
+	}
+	return slices.Contains(fanout.Map(n.everybody(), func(node admin.NodeRef) bool {
+		if node.ID == n.id {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(ctx, holdTimeout)
+		defer cancel()
+		s, err := n.statusOf(ctx, node.ID)
+		return err == nil && s.RestoreHold
+	}), true)
 }
 
 // PauseGarbage implements admin.HoldService.

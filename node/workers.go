@@ -36,6 +36,7 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	serve("scheme", n.followStores)
 	serve("controller", n.newController().Run)
 	n.lifecycle.Registry, n.lifecycle.Awaited = n.registry, n.replicationProgress().Awaited
+	n.lifecycle.Held = n.restoreHeld
 	restores := &rollback.Worker{Registry: n.registry, Leads: n.Leading, Ring: n.ring, Logger: n.log.With("component", "bucket-restore")}
 	serve("bucket restore", restores.Run)
 	serve("peers", n.keepPeers)

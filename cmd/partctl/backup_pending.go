@@ -24,8 +24,8 @@ func pendingCommand(what string, args ...string) pendingStep {
 }
 
 const (
-	spaceHeld       = "The space of deleted objects is not freed"
-	releaseAdvice   = ". After you have checked your objects, run"
+	spaceHeld       = "Lifecycle rules are paused. The space of deleted objects is not freed"
+	releaseAdvice   = ". After you have checked your objects and rules, run"
 	replicationRisk = ". To list the versions, tags and locks that only the replicas have, run"
 	copyBackAdvice  = "If it lists tags or locks (update), set them again here. If it lists versions, save them"
 	resumeRisk      = ", which destroys what the dry run still lists, run"

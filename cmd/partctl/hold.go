@@ -17,15 +17,17 @@ func newRegistryRelease(e *env) *cobra.Command {
 		Short: "Allow chunks to be freed again after a restore or recovery",
 		Long: `Allow every node to free chunks again. After a restore or a recovery,
 nodes free no chunks, so that you can still restore a newer backup.
-Versions in buckets with object lock cannot be deleted during this hold either.
+Versions in buckets with object lock cannot be deleted during this hold either,
+and lifecycle rules and max_upload_age delete nothing.
 
 Check first that the objects you expect are there, and apply lost retention and
 legal holds again. This command permanently deletes the data of every object
-that is not in the restored registry.`,
+that is not in the restored registry. Lifecycle rules apply again within a minute,
+so first change any rule that would expire objects that you want to keep.`,
 		Example: "  partctl registry release",
 		Args:    exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			if err := e.askFirst(ctx, yes, "This permanently deletes the data of every object that is not in the restored registry."); err != nil {
+			if err := e.askFirst(ctx, yes, "This permanently deletes the data of every object that is not in the restored registry.\nLifecycle rules apply again, also to restored objects."); err != nil {
 				return err
 			}
 			if err := c.ReleaseRegistry(ctx); err != nil {

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -37,6 +39,7 @@ type nodeLifecycle struct {
 	Node      admin.NodeRef    `json:"node"`
 	Leads     bool             `json:"leads"`
 	Lifecycle *admin.Lifecycle `json:"lifecycle"`
+	Held      bool             `json:"held,omitempty"` // by a restore, in the whole cluster
 }
 
 func (e *env) lifecycleStatus(ctx context.Context, c *admin.Client) error {
@@ -44,9 +47,10 @@ func (e *env) lifecycleStatus(ctx context.Context, c *admin.Client) error {
 	if err != nil {
 		return err
 	}
+	held := slices.ContainsFunc(list.Nodes, func(n admin.Node) bool { return n.RestoreHold })
 	nodes := make([]nodeLifecycle, len(list.Nodes))
 	for i, n := range list.Nodes {
-		nodes[i] = nodeLifecycle{n.Ref(), n.Role == admin.RoleLeader, n.Lifecycle}
+		nodes[i] = nodeLifecycle{n.Ref(), n.Role == admin.RoleLeader, n.Lifecycle, held}
 	}
 	return e.print(nodes, func(w io.Writer) {
 		t := newTable(w, "NODE", "LEADER", "SCAN STARTED", "CURRENT BUCKET", "LAST FULL SCAN", "NEXT SCAN", "FAILED BUCKETS", "LOCKED", "EXPIRED", "VERSIONS", "MARKERS", "ABORTED")
@@ -54,7 +58,7 @@ func (e *env) lifecycleStatus(ctx context.Context, c *admin.Client) error {
 			leads := yesNo(n.Leads)
 			if l := n.Lifecycle; l != nil {
 				next := "-"
-				if n.Leads && !l.Next.IsZero() {
+				if n.Leads && !held && !l.Next.IsZero() {
 					next = orNever(l.Next)
 				}
 				t.AppendRow(row(n.Node.Name, leads, orNever(l.Began), l.Bucket, orNever(l.Passed), next,
@@ -64,5 +68,8 @@ func (e *env) lifecycleStatus(ctx context.Context, c *admin.Client) error {
 			}
 		}
 		t.Render()
+		if held {
+			fmt.Fprintln(w, `Lifecycle rules are paused after a restore. "partctl registry release" resumes them.`)
+		}
 	})
 }

@@ -568,7 +568,7 @@ var findings = []finding{
 	{
 		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, patience: 12 * time.Hour,
 		means: "the registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup",
-		risk:  "deleted and overwritten objects keep using space, and drives fill up. No version in a bucket with object lock can be deleted",
+		risk:  "deleted and overwritten objects keep using space, and drives fill up. Lifecycle rules are paused. No version in a bucket with object lock can be deleted",
 		do:    "check that the objects you expect are there, then [release the hold](../guides/back-up-and-restore.md#release-the-hold), which permanently deletes the data that the restored registry does not reference",
 		found: func(s *Status) string {
 			held := s.Upkeep.RestoreHolds.nodes()

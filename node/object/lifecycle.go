@@ -64,6 +64,9 @@ type Lifecycle struct {
 	// Awaited reports whether replication has yet to deliver a version, which then stays. Optional.
 	Awaited func(*metadata.Object) (bool, error)
 
+	// Held reports whether the hold after a restore is in effect. No pass begins then. Optional.
+	Held func(context.Context) bool
+
 	// Schedule carries the time of the next pass across restarts. Optional.
 	Schedule schedule.Task
 
@@ -118,8 +121,8 @@ func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, e
 	return b.Usage.MostlyNoncurrent() && !versions || b.Usage.MostlyMarkers() && !markers, nil
 }
 
-// Run makes passes while this node leads, until ctx ends. Each begins at a random bucket, so
-// frequent changes of the leader do not starve the buckets with late names.
+// Run makes passes while this node leads and is not held, until ctx ends. Each begins at a random
+// bucket, so frequent changes of the leader do not starve the buckets with late names.
 func (w *Lifecycle) Run(ctx context.Context) error {
 	passed, pause := w.Schedule.Resume(lifecycleInterval, day)
 	w.note(func(s *LifecycleStatus) { s.Passed = passed.Truncate(time.Second) })
@@ -128,7 +131,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 		if tick.Sleep(ctx, pause) != nil {
 			return nil
 		}
-		if pause = schedule.StartDelay; !w.Leads() {
+		if pause = schedule.StartDelay; !w.Leads() || w.Held != nil && w.Held(ctx) {
 			w.Schedule.Skip()
 			continue
 		}
