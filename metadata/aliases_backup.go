@@ -14,6 +14,9 @@ func WriteBackupDelta(w io.Writer, base, backup io.Reader) error {
 	return verify.WriteBackupDelta(w, base, backup)
 }
 
+// CheckBackupDelta verifies the checksums of a delta, and that it belongs to base. It reads only the header of base.
+func CheckBackupDelta(base, delta io.Reader) error { return verify.CheckBackupDelta(base, delta) }
+
 // ApplyBackupDelta writes the backup from which WriteBackupDelta made a delta.
 func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
 	return verify.ApplyBackupDelta(w, base, delta)

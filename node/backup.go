@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -51,6 +52,11 @@ func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	if cfg.Dir == "" {
 		cfg.Dir, cfg.Shared = filepath.Join(n.cfg.DataDir, datadir.BackupsDir), true
 		cfg.Verify = metadata.CheckBackup // the audit compares the rows, and the only copy needs a backup even if they disagree
+	} else {
+		cfg.Check = func() (bool, error) {
+			to, err := nodebackup.CheckDestination(n.cfg.BackupDir, n.cfg.DataDir, n.cfg.StoreDirs)
+			return to.SharedWith != "", err
+		}
 	}
 	return backups.New(cfg)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,9 @@ Repeat the command with the same DIR to copy only what is new. Each run reads th
 whole backup to verify it, and copies damaged data again. If it is interrupted,
 earlier backups stay usable, and the next run continues the copy. The node frees
 no space while the command runs.
+
+The command fails before it copies if the drive of DIR is not mounted, or if the
+backup would fill a file system that the node uses.
 
 The exit status is 3 if the backup was written but lacks something, such as an
 object that the node cannot read.`,
@@ -126,39 +130,68 @@ func writeDamage(w io.Writer, d nodebackup.Damage, advice string) {
 
 func newBackupList(e *env) *cobra.Command {
 	return &cobra.Command{
-		Use:     "list DIR",
-		Short:   "List the backups in a directory",
-		Long:    `List the backups in DIR, oldest first. This does not check their data; "partctl backup verify" does.`,
+		Use:   "list DIR",
+		Short: "List the backups in a directory",
+		Long: `List the backups in DIR, oldest first, and check their metadata. A backup is
+DAMAGED, and the exit status is 1, if it cannot be restored. This does not check
+object data; "partctl backup verify" does.`,
 		Example: "  partctl backup list /mnt/backup/node1",
 		Args:    exactly("DIR"),
 		RunE:    e.offline(e.backupList),
 	}
 }
 
-func (e *env) backupList(_ context.Context, args []string) error {
+// listedBackup is a line of "backup list".
+type listedBackup struct {
+	nodebackup.Summary
+	Damaged bool `json:"damaged,omitempty"` // it cannot be restored
+}
+
+func (e *env) backupList(ctx context.Context, args []string) error {
 	d, err := nodebackup.Open(args[0])
 	if err != nil {
 		return err
 	}
 	numbers, unreadable := d.Numbers()
-	backups := []nodebackup.Summary{}
+	backups, copies := []listedBackup{}, []string{}
 	for _, n := range numbers {
 		m, err := d.Manifest(n)
-		if unreadable = errors.Join(unreadable, err); err == nil {
-			backups = append(backups, m.Summary)
+		if err == nil {
+			err = d.CheckRegistry(ctx, m)
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if left, failed := d.Numbers(); failed == nil && !slices.Contains(left, n) {
+			continue // a running backup has deleted it
+		}
+		if unreadable = errors.Join(unreadable, err); m != nil {
+			backups = append(backups, listedBackup{m.Summary, err != nil})
+		}
+		if err == nil {
+			copies = append(copies, d.DamagedCopies(ctx, m)...)
 		}
 	}
 	return errors.Join(unreadable, e.print(backups, func(w io.Writer) {
 		t := newTable(w, "BACKUP", "AS OF", "NODE", "OBJECTS", "SIZE", "COPIED", "LOST PARTS", "STATE")
 		for _, b := range backups {
 			state := "complete"
-			if !b.Complete() {
+			if b.Damaged {
+				state = "DAMAGED"
+			} else if !b.Complete() {
 				state = "INCOMPLETE"
 			}
 			t.AppendRow(row(b.Number, timestamp(b.Created), b.NodeName, b.Objects, size(b.Bytes), size(b.Copied), b.LostParts, state))
 		}
 		t.Render()
+		writeDamagedCopies(w, slices.Compact(copies))
 	}))
+}
+
+func writeDamagedCopies(w io.Writer, paths []string) {
+	for _, path := range paths {
+		fmt.Fprintf(w, "Warning: %s is damaged, but its copy is intact. Check that drive. \"partctl backup create\" repairs the file.\n", path)
+	}
 }
 
 // onBackup makes cmd run on one backup of the directory in its argument, which is locked meanwhile.
@@ -209,11 +242,13 @@ func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup
 	result := struct {
 		Backup nodebackup.Summary `json:"backup"`
 		Damage nodebackup.Damage  `json:"damage"`
-	}{m.Summary, damage}
-	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions) == 0
+		Files  []string           `json:"damaged_files,omitempty"` // each has an intact copy
+	}{m.Summary, damage, d.DamagedCopies(ctx, m)}
+	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions)+len(result.Files) == 0
 	err = e.print(result, func(w io.Writer) {
 		writeBackupSummary(w, m.Summary)
 		writeDamage(w, damage, `"partctl backup create" copies those again that the node still has.`)
+		writeDamagedCopies(w, result.Files)
 		if intact {
 			fmt.Fprintf(w, "Backup %d is intact.\n", m.Number)
 		} else if damage.LostParts+len(m.Omissions) > 0 {

@@ -16,8 +16,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/datadir"
 )
 
 // CreateOptions are the choices for one backup.
@@ -45,31 +45,48 @@ type creation struct {
 	manifest *Manifest
 	result   Created
 	status   Status
+
+	hasRegistry bool // that of the new backup is saved and verified
 }
 
 // Create backs up the node of c into the directory at path.
 func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) (_ Created, err error) {
+	if u, err := c.Upgrade(ctx); err == nil && u.Version > metadata.Known {
+		return Created{}, fmt.Errorf("%w: the node has cluster version %d, but this partctl reads up to %d; upgrade partctl", metadata.ErrNewer, u.Version, metadata.Known)
+	}
 	begun, err := admin.BeginBackup.Call(ctx, c, admin.None{})
 	if err != nil {
 		return Created{}, err
 	}
 	defer keepHold(ctx, c, begun)()
+	var drives []string
+	for _, drive := range begun.Node.Drives {
+		drives = append(drives, drive.Dir)
+	}
+	to, err := CheckDestination(path, begun.Node.DataDir, drives)
+	if err != nil {
+		return Created{}, err
+	}
 	d, err := Make(path)
 	if err != nil {
 		return Created{}, err
 	}
+	d.to = to
 	if err := d.Lock(); err != nil {
 		return Created{}, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	b := &creation{Dir: d, CreateOptions: o, node: c, hold: begun.Hold, manifest: &Manifest{Node: begun.Node}}
 	switch err = b.run(ctx); {
-	case errors.Is(err, chunkstore.ErrFull) || vfs.IsFull(err):
-		err = fmt.Errorf("%s is full, and needs space for the kept backups and the new data; free some space, or keep fewer backups with --keep. Earlier backups are intact: %w", d.path, err)
+	case isFull(err):
+		err = b.giveUp(ctx, err)
 	case errors.Is(err, syscall.EROFS):
 		err = fmt.Errorf("%s is on a read-only file system; mount it read-write, or check its drive if it was. Earlier backups can still be restored: %w", d.path, err)
 	case errors.Is(err, chunkstore.ErrFenced):
 		err = fmt.Errorf("a write to %s has failed, so it takes no more backups; check its drive and use a new directory. Earlier backups can still be restored: %w", d.path, err)
+	}
+	if err != nil && len(b.result.Deleted) > 0 {
+		err = fmt.Errorf("%w. The old backups %v were deleted to free space", err, b.result.Deleted)
 	}
 	return b.result, err
 }
@@ -113,12 +130,19 @@ func (b *creation) run(ctx context.Context) error {
 	if err := b.copyRegistry(ctx, last); err != nil {
 		return err
 	}
+	b.hasRegistry = true
+	if err := b.withSpace(ctx, func() error { return b.checkSharedSpace(ctx) }); err != nil {
+		return err
+	}
+	if err := b.withSpace(ctx, func() error { return b.duplicateBase(ctx, m) }); err != nil {
+		return err
+	}
 	if _, m.Bytes, err = b.measure(ctx, m); err != nil {
 		return err
 	}
 	b.status = Status{Stage: "Copying and verifying data", Total: m.Bytes}
 	b.Progress(b.status)
-	if b.result.Damage, err = b.pass(ctx, m, func(chunks batch) error { return b.copyBatch(ctx, chunks) }, nil); err != nil {
+	if b.result.Damage, err = b.pass(ctx, m, func(chunks batch) error { return b.copyBatchWithSpace(ctx, chunks) }, nil); err != nil {
 		return err
 	}
 	if b.result.Damage.MissingChunks+b.result.Damage.LostParts > 0 { // it matters only then whether the hold lasted
@@ -127,13 +151,19 @@ func (b *creation) run(ctx context.Context) error {
 		}
 	}
 	m.LostParts = b.result.Damage.LostParts
-	if err := b.commit(); err != nil {
+	if err := b.withSpace(ctx, b.commit); err != nil {
 		return err
 	}
 	b.result.Summary = m.Summary
 	b.checkCoverage()
-	if err := b.prune(ctx); err != nil {
+	kept, err := b.prune(ctx)
+	if err != nil {
 		b.warn("old backups were not cleaned up: %v", err)
+	}
+	for _, old := range slices.CompactFunc(kept.usable, func(a, b *Manifest) bool { return a.Base == b.Base }) {
+		if err := b.duplicateBase(ctx, old); err != nil {
+			b.warn("the registry file of backup %d has no second copy: %v", old.Number, err)
+		}
 	}
 	return nil
 }
@@ -157,15 +187,14 @@ func (b *creation) follow(ctx context.Context) (last *Manifest, _ error) {
 	if last != nil && last.origin() != b.manifest.origin() {
 		return nil, fmt.Errorf("%s has the backups of another cluster (node %s, cluster %s); use a new directory", b.path, last.NodeName, last.identity.Cluster)
 	}
-	if b.Keep != 0 && b.Keep != b.marker.Keep {
-		if err := b.setKeep(b.Keep); err != nil {
-			return nil, err
-		}
+	switch {
+	case b.Keep != 0 && (b.Keep != b.marker.Keep || b.markerLost):
+		b.marker.Keep = b.Keep // already for withSpace
+		err = b.withSpace(ctx, func() error { return b.setKeep(b.Keep) })
+	case b.markerLost:
+		b.warn("%s is damaged, so up to %d backups are kept; set the number again with --keep", b.file(markerName), MaxKeep)
 	}
-	if len(numbers) > b.marker.Keep { // first, because the drive may be full
-		_ = b.prune(ctx) // it runs again at the end, and reports an error then
-	}
-	return last, nil
+	return last, err
 }
 
 func (b *creation) copyRegistry(ctx context.Context, last *Manifest) error {
@@ -175,8 +204,15 @@ func (b *creation) copyRegistry(ctx context.Context, last *Manifest) error {
 	if err != nil {
 		b.warn("backup %d, and earlier ones that share its registry file, cannot be restored: %v", last.Number, err)
 	}
-	m.Base = cmp.Or(base, m.Number)
-	if m.Copied, err = b.saveRegistry(ctx, m, func(w io.Writer) error { return b.node.RegistryBackup(ctx, w) }); err != nil {
+	err = b.withSpace(ctx, func() (err error) {
+		if _, err := b.baseFile(ctx, base); err != nil { // there was none, or it was deleted to free space
+			base = 0
+		}
+		m.Base = cmp.Or(base, m.Number)
+		m.Copied, err = b.saveRegistry(ctx, m, func(w io.Writer) error { return b.node.RegistryBackup(ctx, w) })
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	report, err := b.VerifyRegistry(ctx, m, b.Progress)
@@ -194,13 +230,23 @@ func (b *creation) copyRegistry(ctx context.Context, last *Manifest) error {
 	return b.findMissingKeys(ctx, m)
 }
 
+func (b *creation) copyBatchWithSpace(ctx context.Context, chunks batch) error {
+	done, quick := b.status.Done, b.Quick
+	return b.withSpace(ctx, func() error {
+		b.status.Done = done
+		err := b.copyBatch(ctx, chunks, quick)
+		quick = false // what this attempt copied has not been read back
+		return err
+	})
+}
+
 // copyBatch copies the chunks that the directory lacks or has damaged, and reads them back.
-func (b *creation) copyBatch(ctx context.Context, chunks batch) error {
+func (b *creation) copyBatch(ctx context.Context, chunks batch, quick bool) error {
 	advance := func(bytes int64) {
 		b.status.Done += bytes
 		b.Progress(b.status)
 	}
-	if b.Quick {
+	if quick {
 		for _, c := range b.stored(chunks) {
 			c.intact = true
 			advance(c.size)
@@ -304,11 +350,8 @@ func isLocal(drive admin.BackupDrive) bool {
 // checkCoverage warns of what the backup does not protect.
 func (b *creation) checkCoverage() {
 	node := b.manifest.Node
-	for _, drive := range node.Drives {
-		if isLocal(drive) && !datadir.OnOtherDrive(drive.Dir, b.path) {
-			b.warn("%s is on the same file system as %s, so one drive failure loses both; check that the backup drive is mounted", b.path, drive.Dir)
-			break
-		}
+	if b.to.SharedWith != "" && slices.ContainsFunc(node.Drives, isLocal) {
+		b.warn("%s is on the same file system as %s, so one drive failure loses both; check that the backup drive is mounted", b.path, b.to.SharedWith)
 	}
 	if info, err := os.Stat(b.numbered(b.manifest.Number, manifestSuffix)); err == nil && info.Mode().Perm()&0o077 != 0 {
 		b.warn("the file system of %s has no permissions, so other users can read the secrets in the backup", b.path)

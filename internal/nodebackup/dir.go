@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -24,6 +25,7 @@ const (
 	chunksName     = "chunks"
 	manifestSuffix = ".json"
 	registrySuffix = ".registry"
+	copySuffix     = ".registry.copy"
 	deltaSuffix    = ".delta"
 	partialSuffix  = ".partial"
 
@@ -46,6 +48,10 @@ type Dir struct {
 	path   string
 	marker marker
 	chunks *chunkstore.Disk // nil until Lock
+
+	markerLost bool             // it is damaged, so the number of backups to keep is not known
+	to         Destination      // zero except in Create
+	checked    map[string]error // the results of checkFile
 }
 
 // Open returns an existing backup directory.
@@ -54,8 +60,11 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{path: path}
+	d := &Dir{path: path, checked: map[string]error{}}
 	b, err := os.ReadFile(d.file(markerName))
+	if isDamage(err) && d.hasBackups() {
+		b, err = nil, nil
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf(`%s is not a directory that "partctl backup create" wrote; check the path, and that its drive is mounted: %w`, path, err)
 	}
@@ -63,12 +72,17 @@ func Open(path string) (*Dir, error) {
 		return nil, err
 	}
 	if json.Unmarshal(b, &d.marker) != nil || d.marker.Keep < 1 { // a damaged marker must not block a restore, or delete backups
-		d.marker.Keep = MaxKeep
+		d.marker.Keep, d.markerLost = MaxKeep, true
 	}
 	if d.marker.Format > formatVersion {
 		return nil, fmt.Errorf("%s has backup format %d, but this release reads format %d; use a newer partctl", path, d.marker.Format, formatVersion)
 	}
 	return d, nil
+}
+
+func (d *Dir) hasBackups() bool {
+	numbers, _ := d.Numbers()
+	return len(numbers) > 0 && !chunkstore.LostSegments(vfs.OS{}, d.file(chunksName))
 }
 
 // Make is Open, but also accepts an empty directory, or a new one whose parent exists.
@@ -105,7 +119,18 @@ func (d *Dir) setKeep(keep int) error {
 // Lock opens the chunks, and keeps other processes out until Close.
 func (d *Dir) Lock() error {
 	dir := d.file(chunksName)
-	if store, _ := chunkstore.LostIdentity(vfs.OS{}, dir); !store.IsZero() {
+	for _, name := range []string{"store", "tombstones"} { // the chunks open without them, but not with a read error
+		if err := readThrough(filepath.Join(dir, name)); errors.Is(err, syscall.EIO) {
+			_ = os.Remove(filepath.Join(dir, name)) // or else opening reports it
+		}
+	}
+	store, _ := chunkstore.LostIdentity(vfs.OS{}, dir)
+	if segments, err := os.ReadDir(filepath.Join(dir, "segments")); err == nil && len(segments) == 0 {
+		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err != nil {
+			store = layout.NewStoreID() // the node had no object data
+		}
+	}
+	if !store.IsZero() {
 		if _, err := chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID()); err != nil {
 			return fmt.Errorf("repair the identity file of %s: %w", dir, err)
 		}
@@ -115,7 +140,7 @@ func (d *Dir) Lock() error {
 		cluster, err = layout.NewClusterID(), nil // the chunks may come from several restored clusters
 	}
 	if err == nil {
-		d.chunks, err = chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: reserveBytes, OpenSegments: 256})
+		d.chunks, err = chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: 256})
 	}
 	if err == nil {
 		return nil
@@ -127,8 +152,15 @@ func (d *Dir) Lock() error {
 	return err
 }
 
-// reserveBytes of the backup drive stay free for a manifest, and for deleting chunks.
-const reserveBytes = 4 << 20
+func readThrough(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(io.Discard, f)
+	return err
+}
 
 // Close releases the directory.
 func (d *Dir) Close() error {

@@ -3,7 +3,6 @@ package nodebackup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -13,41 +12,120 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// prune deletes the oldest backups beyond the number to keep, and then whatever no backup needs.
-func (b *creation) prune(ctx context.Context) error {
-	numbers, err := b.Numbers()
+// inventory has the backups of a directory, oldest first.
+type inventory struct {
+	usable  []*Manifest
+	damaged []int // their manifest or their registry
+}
+
+// survey reads the manifest and the registry of every backup.
+func (d *Dir) survey(ctx context.Context) (all inventory, _ error) {
+	numbers, err := d.Numbers()
 	if err != nil {
-		return err
+		return all, err
 	}
-	var kept []*Manifest
-	var unreadable error
-	old := numbers[:max(0, len(numbers)-b.marker.Keep)]
 	for _, n := range numbers {
-		if m, err := b.Manifest(n); err == nil {
-			kept = append(kept, m)
-		} else if !slices.Contains(old, n) {
-			unreadable = err
+		m, err := d.Manifest(n)
+		if err == nil {
+			err = d.CheckRegistry(ctx, m)
+		}
+		switch {
+		case err == nil:
+			all.usable = append(all.usable, m)
+		case isDamage(err):
+			all.damaged = append(all.damaged, n)
+		default:
+			return all, err
 		}
 	}
-	protected := lastGood(kept)
-	for _, n := range old {
-		if protected[n] {
-			continue
-		}
+	return all, nil
+}
+
+// beyond returns the backups to delete so that keep remain: damaged ones first, and then the oldest.
+// Those of lastGood stay in addition.
+func (all inventory) beyond(keep int) []int {
+	numbers := slices.Clone(all.damaged)
+	for _, m := range all.usable {
+		numbers = append(numbers, m.Number)
+	}
+	protected := lastGood(all.usable)
+	return slices.DeleteFunc(numbers[:max(0, len(numbers)-keep)], func(n int) bool { return protected[n] })
+}
+
+func (all inventory) without(numbers []int) inventory {
+	return inventory{
+		slices.DeleteFunc(slices.Clone(all.usable), func(m *Manifest) bool { return slices.Contains(numbers, m.Number) }),
+		slices.DeleteFunc(slices.Clone(all.damaged), func(n int) bool { return slices.Contains(numbers, n) }),
+	}
+}
+
+// prune deletes the backups beyond the number to keep, and then whatever no backup needs. It returns
+// the backups that stay.
+func (b *creation) prune(ctx context.Context) (inventory, error) {
+	all, err := b.survey(ctx)
+	if err != nil {
+		return all, err
+	}
+	if slices.Contains(all.damaged, b.manifest.Number) {
+		return all, fmt.Errorf("the new backup cannot be read again: %w", ErrDamaged)
+	}
+	old := all.beyond(b.marker.Keep)
+	if err := b.remove(old); err != nil {
+		return all, err
+	}
+	all = all.without(old)
+	return all, b.sweep(ctx, all, false)
+}
+
+// remove deletes backups, but not their data.
+func (b *creation) remove(numbers []int) error {
+	for _, n := range numbers {
 		if err := os.Remove(b.numbered(n, manifestSuffix)); err != nil {
 			return err
 		}
 		b.result.Deleted = append(b.result.Deleted, n)
-		kept = slices.DeleteFunc(kept, func(m *Manifest) bool { return m.Number == n })
 	}
-	if err := errors.Join(unreadable, syncDir(b.path)); err != nil {
-		return err // nothing says what an unreadable backup needs
+	return nil
+}
+
+// withNew adds the new backup to others, once it has a registry.
+func (b *creation) withNew(others []*Manifest) []*Manifest {
+	if !b.hasRegistry {
+		return others
 	}
-	b.Progress(Status{Stage: "Deleting what no backup needs"})
-	if err := b.pruneFiles(kept); err != nil {
+	return append(slices.Clip(others), b.manifest)
+}
+
+// sweep deletes whatever the backups do not need. With forNew, the new one counts too.
+func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error {
+	if len(all.damaged) > 0 { // nothing says what it needs, and the fault may pass
+		return fmt.Errorf("backup %d cannot be read: %w", all.damaged[0], ErrDamaged)
+	}
+	if err := syncDir(b.path); err != nil {
 		return err
 	}
-	return b.pruneChunks(ctx, kept)
+	kept := all.usable
+	if forNew {
+		kept = b.withNew(kept)
+	}
+	b.Progress(Status{Stage: "Deleting what no backup needs"})
+	for _, path := range b.unneededFiles(kept) {
+		delete(b.checked, path)
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+	}
+	unneeded, err := b.unneededChunks(ctx, kept)
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(unneeded, chunkPage) {
+		if err := cmp.Or(b.chunks.DeleteAll(ctx, some)...); err != nil {
+			return err
+		}
+	}
+	b.chunks.Settle()
+	return nil
 }
 
 // lastGood returns the backups that a failing node must not push out: for each kind of loss, those
@@ -77,28 +155,32 @@ func lastGood(backups []*Manifest) map[int]bool {
 	return numbers
 }
 
-func (d *Dir) pruneFiles(kept []*Manifest) (err error) {
+func (d *Dir) unneededFiles(kept []*Manifest) (paths []string) {
 	needed := map[string]bool{}
 	for _, m := range kept {
 		needed[d.numbered(m.Base, registrySuffix)] = true
+		needed[d.numbered(m.Base, copySuffix)] = true
 		needed[d.numbered(m.Number, deltaSuffix)] = m.Base != m.Number
 	}
-	for _, suffix := range []string{registrySuffix, deltaSuffix, registrySuffix + partialSuffix, deltaSuffix + partialSuffix} {
-		numbers, failed := d.numbersWith(suffix)
-		err = errors.Join(err, failed)
-		for _, n := range numbers {
-			if path := d.numbered(n, suffix); !needed[path] {
-				err = errors.Join(err, os.Remove(path))
+	for _, suffix := range []string{registrySuffix, copySuffix, deltaSuffix} {
+		for _, suffix := range []string{suffix, suffix + partialSuffix} {
+			numbers, _ := d.numbersWith(suffix) // the next run deletes what this one does not see
+			for _, n := range numbers {
+				if path := d.numbered(n, suffix); !needed[path] {
+					paths = append(paths, path)
+				}
 			}
 		}
 	}
-	return err
+	return paths
 }
 
-func (d *Dir) pruneChunks(ctx context.Context, kept []*Manifest) error {
-	const page = 4096
+// chunkPage is how many chunks are listed or deleted at a time.
+const chunkPage = 4096
+
+func (d *Dir) unneededChunks(ctx context.Context, kept []*Manifest) ([]layout.ChunkID, error) {
 	var ids []layout.ChunkID // sorted
-	for infos := d.chunks.Index(layout.ChunkID{}, page); len(infos) > 0; infos = d.chunks.Index(ids[len(ids)-1], page) {
+	for infos := d.chunks.Index(layout.ChunkID{}, chunkPage); len(infos) > 0; infos = d.chunks.Index(ids[len(ids)-1], chunkPage) {
 		for _, info := range infos {
 			ids = append(ids, info.ID)
 		}
@@ -106,7 +188,7 @@ func (d *Dir) pruneChunks(ctx context.Context, kept []*Manifest) error {
 	needed, left := make([]bool, len(ids)), len(ids)
 	for _, m := range slices.Backward(kept) {
 		if left == 0 {
-			return nil
+			return nil, nil
 		}
 		err := d.scan(ctx, m, metadata.BackupVisitor{Part: func(_ layout.UploadID, l layout.Layout, _ layout.Group) error {
 			for i := range l.Slots {
@@ -118,7 +200,7 @@ func (d *Dir) pruneChunks(ctx context.Context, kept []*Manifest) error {
 			return nil
 		}})
 		if err != nil {
-			return fmt.Errorf("read backup %d: %w", m.Number, err)
+			return nil, fmt.Errorf("read backup %d: %w", m.Number, err)
 		}
 	}
 	unneeded := ids[:0]
@@ -127,11 +209,5 @@ func (d *Dir) pruneChunks(ctx context.Context, kept []*Manifest) error {
 			unneeded = append(unneeded, id)
 		}
 	}
-	for some := range slices.Chunk(unneeded, page) {
-		if err := cmp.Or(d.chunks.DeleteAll(ctx, some)...); err != nil {
-			return err
-		}
-	}
-	d.chunks.Settle()
-	return nil
+	return unneeded, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 
 	"github.com/partstore/partstore/metadata"
@@ -41,9 +42,17 @@ func withFile(ctx context.Context, path string, use func(io.Reader) error) error
 	return context.Cause(ctx)
 }
 
+func (d *Dir) withBase(ctx context.Context, m *Manifest, use func(io.Reader) error) error {
+	path, err := d.baseFile(ctx, m.Base)
+	if err != nil {
+		return err
+	}
+	return withFile(ctx, path, use)
+}
+
 // readRegistry passes the registry of a backup to read, as "partctl registry backup" wrote it.
 func (d *Dir) readRegistry(ctx context.Context, m *Manifest, read func(io.Reader) error) error {
-	err := withFile(ctx, d.numbered(m.Base, registrySuffix), func(base io.Reader) error {
+	err := d.withBase(ctx, m, func(base io.Reader) error {
 		if m.Base == m.Number {
 			return read(base)
 		}
@@ -84,9 +93,9 @@ func (d *Dir) chooseBase(ctx context.Context, last *Manifest) (int, error) {
 	if last == nil {
 		return 0, nil
 	}
-	path := d.numbered(last.Base, registrySuffix)
-	if err := withFile(ctx, path, metadata.CheckBackup); err != nil {
-		return 0, fmt.Errorf("%s: %w", path, err)
+	path, err := d.baseFile(ctx, last.Base)
+	if err != nil {
+		return 0, err
 	}
 	if fileSize(d.numbered(last.Number, deltaSuffix)) > fileSize(path)/4 {
 		return 0, nil
@@ -99,12 +108,15 @@ func (d *Dir) saveRegistry(ctx context.Context, m *Manifest, download func(io.Wr
 	path, write := d.numbered(m.Number, registrySuffix), download
 	if m.Base != m.Number {
 		path, write = d.numbered(m.Number, deltaSuffix), func(w io.Writer) error {
-			return withFile(ctx, d.numbered(m.Base, registrySuffix), func(base io.Reader) error {
+			return d.withBase(ctx, m, func(base io.Reader) error {
 				return pipe(download, func(r io.Reader) error { return metadata.WriteBackupDelta(w, base, r) })
 			})
 		}
 	}
-	err := writeFile(path, write)
+	if err := os.Remove(d.numbered(m.Number, copySuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) { // of an interrupted run
+		return 0, err
+	}
+	err := writeFile(path, func(w io.Writer) error { return write(d.to.Limit(w)) })
 	return fileSize(path), err
 }
 

@@ -55,12 +55,12 @@ func (s *Schedule) list(now time.Time) (made []time.Time, err error) {
 }
 
 // add makes one backup.
-func (s *Schedule) add(ctx context.Context, file string) error {
+func (s *Schedule) add(ctx context.Context, file string, shared bool) error {
 	partial := path.Join(s.cfg.Dir, s.prefix()+"partial")
 	if err := s.remove(partial); err != nil { // a crash may have left one
 		return err
 	}
-	err := s.write(ctx, partial)
+	err := s.write(ctx, partial, shared)
 	if err == nil {
 		err = s.verify(ctx, partial)
 	}
@@ -73,14 +73,14 @@ func (s *Schedule) add(ctx context.Context, file string) error {
 	return s.cfg.FS.SyncDir(s.cfg.Dir)
 }
 
-func (s *Schedule) write(ctx context.Context, file string) (err error) {
+func (s *Schedule) write(ctx context.Context, file string, shared bool) (err error) {
 	f, err := s.cfg.FS.Create(file, vfs.Buffered)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	var out io.Writer = io.NewOffsetWriter(f, 0)
-	if s.cfg.Shared {
+	if shared {
 		out = sparing{out, s}
 	}
 	w := bufio.NewWriterSize(out, bufferSize)
@@ -111,8 +111,7 @@ func (s *Schedule) verify(ctx context.Context, file string) error {
 }
 
 // prune deletes the oldest backups beyond those to keep.
-func (s *Schedule) prune(made []time.Time) error {
-	keep := min(s.cfg.Keep, s.fitting(made))
+func (s *Schedule) prune(made []time.Time, keep int) error {
 	if len(made) <= keep {
 		return nil
 	}

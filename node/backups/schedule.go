@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Config says which backups to keep. Every field but Shared and Needed is required.
+// Config says which backups to keep. Every field but Shared, Check and Needed is required.
 type Config struct {
 	FS      vfs.FS
 	Dir     string // made if absent
@@ -34,6 +34,10 @@ type Config struct {
 	// all take at most 5% of the drive, or only the newest is left, and none is written into the
 	// free space that the registry needs.
 	Shared bool
+
+	// Check runs before Dir is used, and returns an error if its drive is not mounted. If it reports
+	// that the node uses that drive, no backup is written into the free space that the registry needs.
+	Check func() (shared bool, err error)
 
 	// Needed reports whether backups are to be made now. Nil: always.
 	Needed func() bool
@@ -127,20 +131,30 @@ func (s *Schedule) round(ctx context.Context) error {
 		s.began, s.fault = now, nil
 		return errNotNeeded
 	}
+	shared := s.cfg.Shared
+	if s.cfg.Check != nil {
+		used, err := s.cfg.Check()
+		if err != nil {
+			return err
+		}
+		shared = shared || used
+	}
 	made, err := s.list(now)
 	if err != nil {
 		return err
 	}
 	s.setNewest(made)
 	if len(made) == 0 || now.Sub(made[len(made)-1]) >= s.cfg.Interval {
-		if err := s.add(ctx, s.file(now)); err != nil {
+		if err := s.add(ctx, s.file(now), shared); vfs.IsFull(err) || errors.Is(err, errNoSpace) {
+			return errors.Join(err, s.freeSpace(ctx, made))
+		} else if err != nil {
 			return err
 		}
 		made = append(made, now.UTC().Truncate(MinInterval))
 		s.setNewest(made)
 		s.cfg.Logger.Info("backed up the registry", "file", s.file(now), "took", s.cfg.Now().Sub(now))
 	}
-	return s.prune(made)
+	return s.prune(made, min(s.cfg.Keep, s.fitting(made)))
 }
 
 func (s *Schedule) setNewest(made []time.Time) {

@@ -193,3 +193,30 @@ func TestBackupsAreMadeOnlyWhileNeeded(t *testing.T) {
 		}
 	})
 }
+
+func TestAFullDriveLosesOnlyBackupsThatTheNextOneReplaces(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		cfg := daily(vfs.NewMem(), 4)
+		runFor(t, cfg, 3*day)
+		time.Sleep(day)
+		intact := cfg.Verify
+		cfg.Keep, cfg.Write = 3, writes("all", syscall.ENOSPC)
+		cfg.Verify = func(io.Reader) error { return metadata.ErrDamaged }
+		runFor(t, cfg, 2*day)
+		wantFiles(t, cfg.FS, "0101T000000Z.backup", "0102T000000Z.backup", "0103T000000Z.backup", "0104T000000Z.backup")
+		cfg.Verify = intact
+		runFor(t, cfg, 2*day)
+		wantFiles(t, cfg.FS, "0103T000000Z.backup", "0104T000000Z.backup")
+	})
+}
+
+func TestABackupDirOnADriveOfTheNodeLeavesTheReserve(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		cfg := daily(&sized{vfs.NewMem(), vfs.Space{Capacity: 1 << 30, Free: 1 << 20}}, 3)
+		cfg.Check = func() (bool, error) { return true, nil }
+		if state := runFor(t, cfg, time.Minute); !errors.Is(state.Fault, errNoSpace) {
+			t.Errorf("%+v", state)
+		}
+		wantFiles(t, cfg.FS)
+	})
+}

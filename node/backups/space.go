@@ -1,10 +1,13 @@
 package backups
 
 import (
+	"context"
 	"errors"
 	"io"
 	"slices"
 	"time"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 const (
@@ -18,6 +21,11 @@ const (
 
 var errNoSpace = errors.New("the drive has too little free space for a backup; set backup_dir to another drive")
 
+// Fits reports whether so many bytes of a backup leave the registry enough space on a shared drive.
+func Fits(space vfs.Space, bytes int64) bool {
+	return space.Free-bytes >= min(space.Capacity/reservePart, maxReserve)
+}
+
 // sparing writes until the drive has only its reserve left.
 type sparing struct {
 	io.Writer
@@ -26,10 +34,23 @@ type sparing struct {
 
 func (w sparing) Write(p []byte) (int, error) {
 	space, err := w.s.cfg.FS.Space(w.s.cfg.Dir)
-	if err == nil && space.Free-int64(len(p)) < min(space.Capacity/reservePart, maxReserve) {
+	if err == nil && !Fits(space, int64(len(p))) {
 		return 0, errNoSpace
 	}
 	return w.Writer.Write(p)
+}
+
+// freeSpace deletes the backups that the next one would replace, because that one did not fit. The
+// newest stays, and must be intact.
+func (s *Schedule) freeSpace(ctx context.Context, made []time.Time) error {
+	keep := max(1, s.cfg.Keep-1)
+	if len(made) <= keep {
+		return nil
+	}
+	if err := s.verify(ctx, s.file(made[len(made)-1])); err != nil {
+		return err
+	}
+	return s.prune(made, keep)
 }
 
 // fitting returns how many of the newest backups may stay, and at least 1.

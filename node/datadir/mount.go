@@ -14,14 +14,31 @@ import (
 // Unmounted returns the mount point above a directory, which may not be there yet, or the
 // directory itself, at which the machine's table of file systems wants a drive and there
 // is none; "" if all are there.
-func Unmounted(dir string) string {
+func Unmounted(dir string) string { return unmounted(mountTables(dir)) }
+
+// AbsentMounts is like Unmounted, but returns all such mount points, including those with the
+// option noauto, which is common for backup drives.
+func AbsentMounts(dir string) (absent []string) {
+	dir, fstab, mountinfo := mountTables(dir)
+	for l := range strings.Lines(fstab) {
+		if fields := strings.Fields(l); len(fields) >= 3 {
+			if at := unmounted(dir, strings.Join(fields[:3], " "), mountinfo); at != "" { // without its options
+				absent = append(absent, at)
+			}
+		}
+	}
+	return absent
+}
+
+// mountTables resolves dir and reads both tables. They are empty if either cannot be read.
+func mountTables(dir string) (resolved, fstab, mountinfo string) {
 	dir, err := filepath.Abs(dir)
 	wanted, errWanted := os.ReadFile("/etc/fstab")
 	mounted, errMounted := os.ReadFile("/proc/self/mountinfo")
 	if err != nil || errWanted != nil || errMounted != nil {
-		return ""
+		return dir, "", ""
 	}
-	return unmounted(vfs.Resolve(dir), string(wanted), string(mounted))
+	return vfs.Resolve(dir), string(wanted), string(mounted)
 }
 
 // isMountPoint reports whether something is mounted on dir, a bind mount included. It is

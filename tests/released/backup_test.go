@@ -55,6 +55,8 @@ func TestBackupDirectoriesOfReleasesRestoreWhole(t *testing.T) {
 				for number := fullBackup; number <= incrementalBackup+1; number++ {
 					verifyBackup(t, backups, number)
 				}
+				s.Must(os.Remove(filepath.Join(backups, "1.registry"))) // the new backup has added a copy
+				onBackup(t, incrementalBackup, "restore", backups, "--data-dir", filepath.Join(t.TempDir(), "trial"))
 			})
 		})
 	}

@@ -381,17 +381,22 @@ func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
 	m.ctl(0, words("backup", "verify", dir, "--backup", "1"), "Backup 1 is intact")
 
 	flip(t, filepath.Join(dir, "1.registry"), "objects")
+	flip(t, filepath.Join(dir, "1.registry.copy"), "objects")
 	m.ctl(1, words("backup", "verify", dir), "damaged")
+	if out := m.ctl(1, words("backup", "list", dir), "DAMAGED"); strings.Contains(out, "complete") {
+		t.Errorf("backups without a registry are listed as complete:\n%s", out)
+	}
 	m.ctl(0, words("backup", "create", dir), "cannot be restored", "Backup 3 is complete and verified")
-	flip(t, filepath.Join(dir, "3.json"), "sealing_keys")
-	m.ctl(1, words("backup", "verify", dir), "3.json", "--backup")
+	m.ctl(0, words("backup", "create", dir))
+	flip(t, filepath.Join(dir, "4.json"), "sealing_keys")
+	m.ctl(1, words("backup", "verify", dir), "4.json", "--backup")
 
 	root.ok(http.MethodPut, "/objects/rotten", noise(9, size))
 	flip(t, filepath.Join(m.dir, datadir.StoreDir), noise(9, 64))
-	m.ctl(3, words("backup", "create", dir, "--keep", "1"), "objects/rotten ", "Backup 4 is INCOMPLETE")
+	m.ctl(3, words("backup", "create", dir, "--keep", "1"), "objects/rotten ", "Backup 5 is INCOMPLETE")
 	var listed []struct{ Number int }
 	must(t, json.Unmarshal([]byte(m.ctl(0, words("backup", "list", dir, "-o", "json"))), &listed))
-	if fmt.Sprint(listed) != "[{2} {4}]" { // 2 is the last one that lists no lost part
+	if fmt.Sprint(listed) != "[{3} {5}]" { // 3 is the last one that can be restored without a lost part
 		t.Errorf("the directory has the backups %v", listed)
 	}
 	p.Stop(syscall.SIGTERM)

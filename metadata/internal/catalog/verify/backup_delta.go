@@ -48,8 +48,8 @@ func WriteBackupDelta(w io.Writer, base, backup io.Reader) error {
 	})
 }
 
-// ApplyBackupDelta writes the backup from which WriteBackupDelta made a delta.
-func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
+// readDeltaStart reads the header of a base, and checks that delta begins with it.
+func readDeltaStart(base, delta io.Reader) error {
 	from, err := ReadBackupHeader(base)
 	if err != nil {
 		return err
@@ -61,6 +61,22 @@ func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
 	}
 	if !bytes.Equal(got, want) {
 		return disk.Damagef("backup", "the delta does not belong to this base")
+	}
+	return nil
+}
+
+// CheckBackupDelta verifies the checksums of a delta, and that it belongs to base. It reads only the header of base.
+func CheckBackupDelta(base, delta io.Reader) error {
+	if err := readDeltaStart(base, delta); err != nil {
+		return err
+	}
+	return CheckBackup(delta)
+}
+
+// ApplyBackupDelta writes the backup from which WriteBackupDelta made a delta.
+func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
+	if err := readDeltaStart(base, delta); err != nil {
+		return err
 	}
 	to, err := ReadBackupHeader(delta)
 	if err != nil {
