@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -85,6 +86,9 @@ appears only when it is complete and synced to disk. The backup contains only
 metadata, not object data. To back up a single node with its objects, use
 "partctl backup create".
 
+The command fails if the drive of FILE is not mounted. If the cluster is newer
+than this partctl, only the checksums of the backup are verified.
+
 If FILE is -, the backup goes to standard output and the summary to standard
 error. The output is a valid backup only if the exit status is 0.`,
 		Example: `  partctl registry backup registry.backup
@@ -95,24 +99,35 @@ error. The output is a valid backup only if the exit status is 0.`,
 }
 
 func (e *env) registryBackup(ctx context.Context, c *admin.Client, args []string) error {
-	path := args[0]
+	path, verify, show := args[0], e.verify, e.printBackup
+	if clusterIsNewer(ctx, c) {
+		verify = func(r io.Reader) (metadata.BackupReport, error) {
+			return metadata.BackupReport{}, metadata.CheckBackup(r)
+		}
+		show = e.printNewerBackup
+	}
 	if path == "-" {
 		out := &counted{to: e.raw}
-		report, err := e.receiveBackup(ctx, c, out)
+		report, err := receiveBackup(ctx, c, out, verify)
 		if err != nil {
 			return err
 		}
 		e.out = terminal.NewWriter(e.err)
-		return e.printBackup(path, out.bytes, report)
+		return show(path, out.bytes, report)
 	}
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%w: %s already exists; choose another file name", errUsage, path)
+	}
+	to, err := checkBackupFile(ctx, c, path)
+	if err != nil {
+		return err
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".partial-*")
 	if err != nil {
 		return err
 	}
-	report, err := e.saveBackup(ctx, c, f)
+	out := &counted{to: to.Limit(f)}
+	report, err := saveBackup(ctx, c, f, out, verify)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 		err = os.Link(f.Name(), path) // unlike a rename, it replaces nothing
 	}
@@ -122,7 +137,50 @@ func (e *env) registryBackup(ctx context.Context, c *admin.Client, args []string
 	if err := syncDirectory(filepath.Dir(path)); err != nil {
 		return err
 	}
-	return e.printBackupFile(path, report)
+	return show(path, out.bytes, report)
+}
+
+// askTimeout limits the questions that a backup can do without.
+const askTimeout = 10 * time.Second
+
+// clusterIsNewer reports whether the registry has rows that this release cannot read.
+func clusterIsNewer(ctx context.Context, c *admin.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	u, err := c.Upgrade(ctx)
+	return err == nil && u.Version > metadata.Known
+}
+
+func (e *env) printNewerBackup(name string, bytes int64, _ metadata.BackupReport) error {
+	b := struct {
+		File          string `json:"file"`
+		Bytes         int64  `json:"bytes"`
+		ChecksumsOnly bool   `json:"checksums_only"`
+	}{name, bytes, true}
+	return e.print(b, func(w io.Writer) {
+		fmt.Fprintf(w, "Wrote %s (%s).\nWarning: only its checksums were verified, because the cluster is newer than this partctl. Upgrade partctl to verify or restore it.\n", name, size(bytes))
+	})
+}
+
+type backupVerifier func(io.Reader) (metadata.BackupReport, error)
+
+// checkBackupFile refuses a file whose drive is not mounted. The backup matters most when the cluster is
+// unwell, so it goes on without the node's directories if the node does not tell them.
+func checkBackupFile(ctx context.Context, c *admin.Client, path string) (nodebackup.Destination, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	status, _ := c.Status(ctx)
+	list, _ := c.Nodes(ctx)
+	if !filepath.IsAbs(status.DataDir) { // it is relative to the node's working directory
+		status.DataDir = ""
+	}
+	var drives []string
+	for _, n := range list.Nodes {
+		for _, s := range n.Stores {
+			drives = append(drives, s.Dir)
+		}
+	}
+	return nodebackup.CheckDestination(filepath.Dir(path), status.DataDir, drives)
 }
 
 // counted counts what is written.
@@ -137,28 +195,26 @@ func (c *counted) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// saveBackup writes a backup to an empty file and then verifies the file. Unlike a stream, a file
-// needs no temporary copy of versioned keys, and has its bad rows named.
-func (e *env) saveBackup(ctx context.Context, c *admin.Client, f *os.File) (report metadata.BackupReport, err error) {
-	if err := c.RegistryBackup(ctx, f); err != nil {
+// saveBackup writes a backup through out to an empty file and then verifies the file. Unlike a stream,
+// a file needs no temporary copy of versioned keys, and has its bad rows named.
+func saveBackup(ctx context.Context, c *admin.Client, f *os.File, out io.Writer, verify backupVerifier) (report metadata.BackupReport, err error) {
+	if err := c.RegistryBackup(ctx, out); err != nil {
 		return report, err
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return report, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = f.Close() })() // so that Ctrl-C ends the verification
-	return e.verify(f)
+	return verify(f)
 }
 
 // receiveBackup verifies what it writes.
-func (e *env) receiveBackup(ctx context.Context, c *admin.Client, to io.Writer) (report metadata.BackupReport, err error) {
+func receiveBackup(ctx context.Context, c *admin.Client, to io.Writer, verify backupVerifier) (report metadata.BackupReport, err error) {
 	r, w := io.Pipe()
 	verified := make(chan struct{})
 	go func() {
 		defer close(verified)
-		progress := e.newProgress("backup")
-		report, err = metadata.VerifyBackup(r, progress.rows)
-		progress.end()
+		report, err = verify(r)
 		r.CloseWithError(err) // nil: nothing comes after the end
 	}()
 	received := c.RegistryBackup(ctx, io.MultiWriter(to, w))
