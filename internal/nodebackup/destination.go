@@ -36,7 +36,10 @@ func CheckDestination(dir, dataDir string, drives []string) (Destination, error)
 		return Destination{}, err
 	}
 	d, resolved := Destination{Dir: dir}, vfs.Resolve(dir)
-	for _, used := range append([]string{dataDir}, drives...) {
+	if dataDir != "" { // the registry can be a link to another drive
+		drives = append([]string{dataDir, filepath.Join(dataDir, datadir.RegistryDir)}, drives...)
+	}
+	for _, used := range drives {
 		if d.SharedWith == "" && d.shares(used) {
 			d.SharedWith = used
 		}
