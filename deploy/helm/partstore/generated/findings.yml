@@ -388,7 +388,7 @@ groups:
           severity: warning
         annotations:
           summary: "The registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup."
-          description: "Impact: deleted and overwritten objects keep using space, and drives fill up. No version in a bucket with object lock can be deleted. Fix: check that the objects you expect are there, then release the hold, which permanently deletes the data that the restored registry does not reference."
+          description: "Impact: deleted and overwritten objects keep using space, and drives fill up. Lifecycle rules are paused. No version in a bucket with object lock can be deleted. Fix: check that the objects you expect are there, then release the hold, which permanently deletes the data that the restored registry does not reference."
           runbook: docs/reference/health-codes.md#restore_hold
       - alert: PartstoreNodeSlow
         expr: max by (job) (max_over_time(partstore_finding{code="node_slow",severity="warning"}[2m])) > 0
