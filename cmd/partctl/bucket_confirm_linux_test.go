@@ -37,6 +37,44 @@ func TestBucketCommandsAskOnATerminal(t *testing.T) {
 	}
 }
 
+// A script that was started from a terminal has it as its standard input.
+func TestFailoverCommandsDoNotAskInScripts(t *testing.T) {
+	t.Parallel()
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{})}
+	script := func(redirected bool, line string) {
+		t.Helper()
+		status, screen, _ := typeAhead(t, newFakeCluster(), "n", redirected, append(strings.Fields(line), "--admin", "http://"+n.cluster.Addrs(1).Admin)...)
+		if status != 0 || strings.Contains(screen, "[y/N]") {
+			t.Errorf("%s, redirected %t: status %d:\n%s", line, redirected, status, screen)
+		}
+	}
+	for _, bucket := range []string{"asked", "json", "file", "source"} {
+		n.must("bucket create " + bucket)
+		if bucket != "source" {
+			n.must("bucket replica " + bucket)
+		}
+	}
+	n.wantQuestion("bucket promote asked", "refuse its source", 0, func() bool { return n.s3(rootKey, "PUT /asked/object", "a") == 200 })
+	script(false, "bucket promote json -o json")
+	script(true, "bucket promote file")
+	n.wantS3(200, rootKey, "PUT /json/object", "a")
+	n.wantS3(200, rootKey, "PUT /file/object", "a")
+
+	// The command asks because the preview fails.
+	n.must("target add down --type s3 --bucket down --url http://127.0.0.1:1 --access-key-id key --secret-file", n.file("secret"))
+	n.must("bucket replication set source --target down")
+	script(false, "feed resume source -o json")
+	script(true, "feed resume source")
+}
+
+func TestReadingFromATerminalIsAnnounced(t *testing.T) {
+	const endOfInput = "\x04"
+	_, screen, _ := typeAhead(t, newFakeCluster(), endOfInput, true, "apply", "-f", "-")
+	if !strings.Contains(screen, "Ctrl-D") {
+		t.Errorf("the screen does not say what the command waits for:\n%s", screen)
+	}
+}
+
 // wantQuestion runs a command on a terminal, and answers first no and then yes.
 func (n realNode) wantQuestion(line, will string, statusAfterYes int, isChanged func() bool) {
 	n.t.Helper()

@@ -65,7 +65,7 @@ first copy is complete. On a terminal, it then asks for confirmation.`,
 		Example: "  partctl bucket promote photos --dry-run\n  partctl bucket promote photos",
 		Args:    exactly("NAME"),
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the state of the replica, and change nothing")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		s, err := c.ReplicaStatus(ctx, args[0])
@@ -87,7 +87,7 @@ first copy is complete. On a terminal, it then asks for confirmation.`,
 			}
 			printReplicaStatus(out, s)
 		}
-		if s.Replica && !yes && interactive(cmd) {
+		if s.Replica && e.willAsk(yes) {
 			if err := e.confirm(cmd, fmt.Sprintf("Promote %s? It will refuse its source from now on.", terminal.Word(args[0]))); err != nil {
 				return err
 			}

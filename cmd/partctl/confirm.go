@@ -24,8 +24,10 @@ const (
 
 // attended reports whether a person runs the command and reads its output. A script that was
 // started from a terminal inherits its standard input, so redirected or JSON output also means no.
+// So does running in the background, as under timeout(1), where reading an answer would stop the process.
 func (e *env) attended() bool {
-	return e.output != formJSON && isTerminal(e.in) && isTerminal(e.raw) && isTerminal(e.err)
+	in, ok := e.in.(*os.File)
+	return ok && e.output != formJSON && isTerminal(in) && isTerminal(e.raw) && isTerminal(e.err) && !terminal.InBackground(in)
 }
 
 // asksOrPreviews ends the help of a command that calls approved.
@@ -54,7 +56,7 @@ func (e *env) approved(ctx context.Context, yes bool, will string) (bool, error)
 	return err == nil, err
 }
 
-// interactive reports whether standard input is a terminal.
+// interactive reports whether standard input is a terminal. That is not enough to ask a question; use willAsk.
 func interactive(cmd *cobra.Command) bool { return isTerminal(cmd.InOrStdin()) }
 
 func isTerminal(stream any) bool {
@@ -62,7 +64,7 @@ func isTerminal(stream any) bool {
 	return ok && terminal.IsTerminal(f)
 }
 
-// confirm asks a question, and returns errDeclined unless the answer is yes.
+// confirm asks a question, and returns errDeclined unless the answer is yes. Call it only if willAsk is true.
 func (e *env) confirm(cmd *cobra.Command, question string) error {
 	return e.ask(cmd.Context(), cmd.InOrStdin(), question)
 }

@@ -206,7 +206,7 @@ On a terminal, the command shows what it would destroy and asks for confirmation
 		Args:    optionalBucket,
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list what would be deleted or overwritten, and change nothing")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
 		bucket := append(args, "")[0]
 		if dryRun {
@@ -216,7 +216,7 @@ On a terminal, the command shows what it would destroy and asks for confirmation
 			}
 			return e.print(resumePreview{all}, func(w io.Writer) { fmt.Fprintln(w, "Nothing was done.") })
 		}
-		if !yes && interactive(cmd) {
+		if e.willAsk(yes) {
 			err = e.confirmResume(cmd, c, bucket)
 		}
 		if err == nil {

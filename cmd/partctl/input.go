@@ -21,6 +21,9 @@ func readBytes(cmd *cobra.Command, path string, limit int) ([]byte, error) {
 		data []byte
 		err  error
 	}
+	if path == stdinPath && interactive(cmd) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Reading from the terminal. Type or paste the input, then press Enter and Ctrl-D.")
+	}
 	read := make(chan result, 1)
 	go func() { // a terminal or pipe may block, and Ctrl-C only cancels the context
 		data, err := readAtMost(cmd.InOrStdin(), path, limit+1)
