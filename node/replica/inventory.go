@@ -26,10 +26,14 @@ type Listed struct {
 	VersionID metadata.VersionID
 	Latest    bool
 	content   string
+	state     string
 }
 
 // Matches reports whether the version has the size, ETag, time, checksum and metadata of o.
 func (l Listed) Matches(o *metadata.Object) bool { return l.content == entryOf(o).Content }
+
+// MatchesState reports whether the version has the tags, ACL and lock of o.
+func (l Listed) MatchesState(o *metadata.Object) bool { return l.state == entryOf(o).State }
 
 // Key yields the versions of one key, newest first.
 func (v Inventory) Key(ctx context.Context, key string) iter.Seq2[Listed, error] {
@@ -106,6 +110,6 @@ func (v Inventory) read(ctx context.Context, op string, query url.Values, visit 
 	return readListing(resp.Body, func(e entry) bool {
 		latest := e.Key != previous
 		previous = e.Key
-		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content})
+		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content, state: e.State})
 	})
 }
