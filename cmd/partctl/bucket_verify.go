@@ -25,10 +25,13 @@ has not been copied yet is a difference.
 With an exact replica or the source of a migration, all versions and delete
 markers are compared. With any other target, only current objects are. Objects
 are compared by size and ETag; --bytes reads all data on both sides instead.
-Objects that cannot be compared are listed as not_compared.
+Their metadata, tags, retention and legal holds are compared too. Objects that
+cannot be compared are listed as not_compared.
 
-The exit status is 3 if there are differences, and 1 or 4 if the comparison could
-not be completed. "partctl bucket show" displays the last result.`,
+The exit status is 0 only if the result is equal. It is 3 if there are
+differences, if some objects could not be compared, or if there were no objects.
+It is 1 or 4 if the comparison could not be completed. "partctl bucket show"
+displays the last result.`,
 		Example: `  partctl bucket verify photos --target site2
   partctl bucket verify photos --target minio --bytes --prefix 2024/`,
 		Args: exactly("NAME"),
@@ -70,6 +73,9 @@ func (e *env) verifyBucket(ctx context.Context, c *admin.Client, q admin.VerifyR
 		},
 	})
 	progress.end()
+	if report.Result == admin.VerifyEqual && !report.Attributes { // from a node of release 0.4
+		report.Result = admin.VerifyInconclusive
+	}
 	switch {
 	case err != nil:
 		if document.begun {
@@ -84,7 +90,7 @@ func (e *env) verifyBucket(ctx context.Context, c *admin.Client, q admin.VerifyR
 	default:
 		printVerifyReport(e.out, report)
 	}
-	return degradedIf(report.Differences > 0, err)
+	return degradedIf(report.Result != admin.VerifyEqual, err)
 }
 
 // verifyDocument writes one JSON document while the findings arrive, because there may be millions.
@@ -146,11 +152,20 @@ func printVerifyReport(w io.Writer, r admin.VerifyReport) {
 	t.AppendRow(row("target", fmt.Sprintf("%s (%s)", r.Target, r.Location)))
 	t.AppendRow(row("compared", verifyScope(r.Verification)))
 	t.AppendRow(row("reason", r.Reason))
+	if r.Attributes {
+		t.AppendRow(row("also compared", "metadata, tags and locks"))
+	}
 	if r.BytesRead > 0 {
 		t.AppendRow(row("data read", size(r.BytesRead)))
 	}
 	t.AppendRow(row("result", verifyOutcome(r.Verification)))
 	t.Render()
+	if !r.Attributes {
+		fmt.Fprintln(w, "Metadata, tags and locks were not compared, because the node runs an older release. Upgrade it, then compare again.")
+	}
+	if r.Equal+r.Differences+r.NotCompared == 0 {
+		fmt.Fprintln(w, "Nothing was compared, because neither side has such objects. Check the bucket, the target and the prefix.")
+	}
 	if r.NotCompared > 0 && !r.Bytes {
 		fmt.Fprintln(w, "To compare objects whose ETags cannot be compared, add --bytes.")
 	}

@@ -2,6 +2,10 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -32,8 +36,12 @@ func TestBucketVerifyCommand(t *testing.T) {
 	n.want(1, "needs an s3 target", "bucket verify new --target hook")
 	n.want(1, "bucket not found", "bucket verify typo --target old")
 
-	n.want(0, "compared all versions and delete markers, by their bytes reason the target is the source of this bucket data read 4 B result equal (1 equal,", verify+" --bytes")
+	n.want(0, "compared all versions and delete markers, by their bytes reason the target is the source of this bucket also compared metadata, tags and locks data read 4 B result equal (1 equal,", verify+" --bytes")
 	n.want(0, `"findings": [], "report": { "bucket": "new"`, verify+" -o json")
+	n.want(3, "inconclusive (0 equal, 0 different, 0 not compared) Nothing was compared", verify+" --prefix typo")
+	n.wantS3(200, rootKey, "PUT /old/kept?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>")
+	n.want(3, `attributes_differ kept (version`, verify)
+	n.wantS3(204, rootKey, "DELETE /old/kept?tagging", "")
 	n.wantS3(200, rootKey, "PUT /old/late%1B%0A", "")
 	n.wantS3(200, rootKey, "PUT /new/own", "")
 	n.want(3, `missing_at_target own missing_here $'late\033\012' bucket new`, verify+" --compare current")
@@ -57,4 +65,19 @@ func TestBucketVerifyCommand(t *testing.T) {
 	n.wantS3(200, rootKey, "PUT /new?replication", "<ReplicationConfiguration><Rule><Status>Enabled</Status><Destination><Bucket>arn:aws:s3:::old</Bucket></Destination></Rule></ReplicationConfiguration>")
 	n.want(3, "compared current objects", verify)
 	n.want(0, "Last comparison of new with old", "feed status")
+}
+
+func TestBucketVerifySucceedsOnlyIfEverythingWasCompared(t *testing.T) {
+	for report, want := range map[string]int{
+		`"result": "equal", "equal": 1, "attributes": true`:                           0,
+		`"result": "inconclusive", "equal": 1, "not_compared": 1, "attributes": true`: 3,
+		`"result": "equal", "equal": 1`:                                               3, // a node of release 0.4
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"report": {%s}}`, report) }))
+		env := map[string]string{addressEnv: server.URL, tokenEnv: "sesame"}
+		if status := run(t.Context(), strings.Fields("bucket verify b --target t"), io.Discard, t.Output(), func(name string) string { return env[name] }); status != want {
+			t.Errorf("%s: status %d, want %d", report, status, want)
+		}
+		server.Close()
+	}
 }

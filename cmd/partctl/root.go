@@ -35,7 +35,8 @@ Exit status:
   1  error
   2  invalid command line
   3  the cluster, an object or a backup is degraded, a wait timed out, "bucket
-     verify" found differences, or "policy explain" found a request denied
+     verify" did not find both sides equal, or "policy explain" found a request
+     denied
   4  unavailable or refused: no leader, unreachable node, wrong token, or too
      little redundancy or free space`
 

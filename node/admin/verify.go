@@ -16,7 +16,7 @@ const (
 const (
 	VerifyEqual        = "equal"
 	VerifyDifferent    = "different"
-	VerifyInconclusive = "inconclusive" // no difference was found, but some objects could not be compared
+	VerifyInconclusive = "inconclusive" // no difference was found, but some objects could not be compared, or there were none
 )
 
 // The values of VerifyFinding.Kind. All but the last are differences.
@@ -25,7 +25,8 @@ const (
 	FoundMissingAtTarget    = "missing_at_target"
 	FoundNotCopied          = "not_copied" // a migration has not copied its data yet
 	FoundContentDiffers     = "content_differs"
-	FoundCurrentDiffers     = "current_differs" // the version is current on one side only
+	FoundCurrentDiffers     = "current_differs"   // the version is current on one side only
+	FoundAttributesDiffer   = "attributes_differ" // metadata, tags, retention or legal hold
 	FoundUnreadableHere     = "unreadable_here"
 	FoundUnreadableAtTarget = "unreadable_at_target"
 	FoundChanged            = "changed" // a client replaced it here during the comparison
@@ -80,6 +81,9 @@ type VerifyReport struct {
 	BytesRead int64  `json:"bytes_read"` // from the target
 	Stored    bool   `json:"stored"`
 	NotStored string `json:"not_stored,omitempty"` // why not
+
+	// Attributes says that metadata, tags and locks were compared. Release 0.4 does not compare them.
+	Attributes bool `json:"attributes"`
 }
 
 // VerifyFinding is an object or version that differs, or that could not be compared.

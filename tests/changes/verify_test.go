@@ -116,6 +116,7 @@ func TestVerify(t *testing.T) {
 	s, other := startSite(t, 1), startSite(t, 1)
 	for name, test := range map[string]func(*testing.T, site, site){
 		"listings": verifyListings, "contents": verifyContents, "outages": verifyOutages, "replica": verifyReplica, "migration": verifyMigration,
+		"attributes": verifyAttributes, "destination": verifyDestination,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, s.in(t), other.in(t)) })
 	}
@@ -183,9 +184,9 @@ func verifyContents(_ *testing.T, s, other site) {
 	b.ok("PUT", "other parts", "", "aaab")
 	d.putParts("other parts", []int{4})
 
-	always := []string{"missing_here deleted here", "content_differs size", "content_differs data", "not_compared secret"}
-	s.wantVerified(q, "current: 4 equal", append(always, "not_compared parts", "not_compared other parts")...)
-	always = append(always, "content_differs other parts", "not_compared secret there")
+	always := []string{"missing_here deleted here", "content_differs size", "content_differs data", "not_compared secret", "not_compared secret there"}
+	s.wantVerified(q, "current: 3 equal", append(always, "not_compared parts", "not_compared other parts")...)
+	always = append(always, "content_differs other parts")
 	s.wantVerified(withBytes(q), "current: 4 equal", always...)
 
 	for kind, f := range map[string]fault{
@@ -197,7 +198,9 @@ func verifyContents(_ *testing.T, s, other site) {
 	}
 
 	q.Prefix = "gzip"
-	inject(only(func(r *http.Request) bool { return reads("gzip")(r) && r.Header.Get("Accept-Encoding") != "gzip" },
+	inject(only(func(r *http.Request) bool {
+		return reads("gzip")(r) && readsData(r) && r.Header.Get("Accept-Encoding") != "gzip"
+	},
 		func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { io.WriteString(w, "unpacked") }), d)
 	s.wantVerified(withBytes(q), "current: 1 equal")
 
@@ -282,13 +285,15 @@ func verifyReplica(t *testing.T, s, other site) {
 	behind := []string{"missing_here hidden", "current_differs hidden", "missing_at_target longer", "current_differs longer", "content_differs null"}
 	s.wantVerified(q, "versions: 1010 equal", behind...)
 
+	b.ok("PUT", "dir/000", "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>")
+	behind = append(behind, "attributes_differ dir/000")
 	s.restrictReplicaKey("exact", other)
-	s.wantVerified(q, "versions: 1010 equal", behind...)
+	s.wantVerified(q, "versions: 1009 equal", behind...)
 	s.wantVerifyError(withBytes(q), "s3:GetObjectVersion")
 	q.Prefix = "long"
-	s.wantVerified(q, "versions: 20 equal", behind[2:4]...)
+	s.wantVerified(q, "versions: 20 equal", "missing_at_target longer", "current_differs longer")
 	status, err := s.Admin(1).FeedStatus(t.Context())
-	if s.Must(err); status.Consumers[0].LastVerification == nil || status.Consumers[0].LastVerification.Differences != 5 {
+	if s.Must(err); status.Consumers[0].LastVerification == nil || status.Consumers[0].LastVerification.Differences != 6 {
 		t.Errorf("the feed status has %+v", status.Consumers[0].LastVerification)
 	}
 

@@ -39,7 +39,7 @@ func (o *Operator) Verify(ctx context.Context, q admin.VerifyRequest, observer a
 		Target: q.Target, Location: cfg.Target.Endpoint() + "/" + cfg.Target.Bucket(), Started: started, Finished: o.ClusterTime().UTC(),
 		Versions: result.Versions, Bytes: q.Bytes, Equal: result.Equal, Differences: result.Differences, NotCompared: result.NotCompared,
 	}
-	report = admin.VerifyReport{Bucket: q.Bucket, Prefix: q.Prefix, Verification: describeVerification(row), Reason: result.Reason, BytesRead: result.BytesRead}
+	report = admin.VerifyReport{Bucket: q.Bucket, Prefix: q.Prefix, Verification: describeVerification(row), Reason: result.Reason, BytesRead: result.BytesRead, Attributes: true}
 	if q.Prefix != "" {
 		report.NotStored = "only a prefix was compared"
 	} else if err := o.Registry.RecordComparison(ctx, cfg.Bucket, row); errors.Is(err, metadata.ErrNotYet) {
@@ -69,24 +69,31 @@ func (o *Operator) prepareVerify(ctx context.Context, q admin.VerifyRequest) (cf
 		return cfg, fromTarget(err)
 	}
 	// The old store's host name may lead to this cluster by now, and a bucket always equals itself.
-	client = source.MarkLoops(client, o.Cluster.String(), b.Name)
-	cfg = verify.Config{Registry: o.Registry, Objects: o.Objects, Bucket: b, Target: client, Request: q}
-	cfg.Origin, err = o.isOrigin(ctx, b, q.Target)
+	cfg = verify.Config{
+		Registry: o.Registry, Objects: o.Objects, Bucket: b, Request: q,
+		Target: source.MarkLoops(client, o.Cluster.String(), b.Name), Reader: source.New(client, o.Cluster.String(), b.Name),
+	}
+	cfg.Origin, cfg.Destination, err = o.roleOfTarget(ctx, b, q.Target)
 	return cfg, err
 }
 
-// isOrigin reports whether a bucket has the version IDs of a target, because it is a replica or was
-// migrated from there. That ends once the bucket replicates to the target, which assigns new IDs.
-func (o *Operator) isOrigin(ctx context.Context, b metadata.Bucket, name string) (bool, error) {
+// roleOfTarget reports whether a target is the origin of a bucket, or only its destination.
+//
+// A bucket has the version IDs of its origin, because it is a replica or was migrated from there.
+// That ends once the bucket replicates to the target, which assigns new IDs. The target is then
+// neither, since it may still have something that the bucket never got.
+func (o *Operator) roleOfTarget(ctx context.Context, b metadata.Bucket, name string) (origin, destination bool, err error) {
 	consumers, err := o.Registry.BucketConsumers(b.Name)
-	if err != nil || slices.ContainsFunc(consumers, func(c metadata.Consumer) bool { return c.Target == name }) {
-		return false, err
+	if err != nil {
+		return false, false, err
 	}
+	replicates := slices.ContainsFunc(consumers, func(c metadata.Consumer) bool { return c.Target == name })
 	m, err := o.Registry.Migration(ctx, b.Name)
+	filledFrom := m.Target == name
 	if errors.Is(err, metadata.ErrNoMigration) {
-		return b.Replica || b.Promoted(), nil
+		filledFrom, err = b.Replica || b.Promoted(), nil
 	}
-	return m.Target == name, err
+	return filledFrom && !replicates, replicates && !filledFrom, err
 }
 
 // Verifications implements admin.Config.Verifications.
@@ -119,7 +126,7 @@ func describeVerification(row metadata.Comparison) admin.Verification {
 	}
 	if row.Differences > 0 {
 		v.Result = admin.VerifyDifferent
-	} else if row.NotCompared > 0 {
+	} else if row.NotCompared > 0 || row.Equal == 0 {
 		v.Result = admin.VerifyInconclusive
 	}
 	return v

@@ -111,7 +111,7 @@ func (l s3Listing) walk(ctx context.Context, prefix string, visit func([]entry) 
 	return cmp.Or(visitErr, l.explain(err))
 }
 
-// replicaListing lists an exact replica that denies listings of versions.
+// replicaListing lists an exact replica with the replica protocol.
 type replicaListing struct{ replica.Inventory }
 
 func (l replicaListing) flat(ctx context.Context, prefix string) iter.Seq2[entry, error] {

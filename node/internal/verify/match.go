@@ -14,6 +14,8 @@ type pair struct {
 	theirs  *entry // nil until it is found
 	verdict verdict
 	read    bool // its data was read on both sides
+
+	described bool // the target has answered a request for its attributes
 }
 
 // unmatched has the pairs whose counterpart has not been found yet.

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -19,17 +20,27 @@ func (c *comparison) plan(ctx context.Context) (err error) {
 	if c.Versions, c.Reason, err = c.choose(ctx); err != nil {
 		return err
 	}
-	c.listing = s3Listing{c.Target, c.Versions}
-	if !c.Versions || !c.replica || c.Bucket.Feed == 0 {
-		return nil
-	}
-	// A replica's key may be allowed only what replication needs.
-	_, err = c.Target.Browse(ctx, remote.Query{Prefix: c.Request.Prefix, Versions: true, Limit: 1})
-	if denied(err) {
+	if c.Versions && c.replica && c.Bucket.Feed != 0 {
+		// This needs no request for each version, and no permission beyond those of replication.
 		c.listing = replicaListing{replica.Inventory{Replica: c.Target, Source: c.Bucket.Feed}}
-		return nil
+		if err := c.tryInventory(ctx); !denied(err) {
+			return failed(err)
+		}
 	}
-	return failed(err)
+	c.listing, c.Reader.Versioned = s3Listing{c.Target, c.Versions}, c.Versions
+	settings, err := c.Reader.Settings(ctx)
+	c.locking = settings.ObjectLock || err != nil // the requests for each object then tell
+	return nil
+}
+
+// tryInventory returns an error if the replica does not list its versions for this bucket.
+func (c *comparison) tryInventory(ctx context.Context) error {
+	for _, err := range (replica.Inventory{Replica: c.Target, Source: c.Bucket.Feed}).Key(ctx, cmp.Or(c.Request.Prefix, "any")) {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *comparison) choose(ctx context.Context) (versions bool, reason string, err error) {

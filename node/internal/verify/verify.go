@@ -1,10 +1,13 @@
 // Package verify compares a bucket with a bucket of another S3 store. It relies only on what both
-// sides list and serve, not on the progress of a migration or a feed, and it sends only GET requests.
+// sides list and serve, not on the progress of a migration or a feed, and it sends only GET and HEAD requests.
 //
 // The first pass reads the bucket page by page, next to a flat listing of the target. What that
 // listing does not have in the expected place is looked up by its key, so neither the target's order
 // nor an early end causes a false difference. The second pass walks the target folder by folder, and
 // looks each entry up here. Neither pass holds more than a few pages.
+//
+// A listing has no metadata, tags or locks, so the first pass asks for those of each object. The
+// listing of an exact replica has digests of them instead.
 //
 // A failure that is not about one object ends the comparison with an error.
 package verify
@@ -21,6 +24,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -29,6 +33,8 @@ const (
 	pageSize = 1000
 	// parallel limits the lookups and reads that run at a time.
 	parallel = 8
+	// parallelAttributes is the same for requests without data. The target's client keeps that many connections.
+	parallelAttributes = 32
 )
 
 // Registry is the part of the registry that a comparison reads. Unlike the object service, it never
@@ -46,10 +52,13 @@ type Config struct {
 	Objects  *object.Service
 	Bucket   metadata.Bucket
 	Target   *remote.Client
+	Reader   source.Bucket // reads tags and locks from the same bucket as Target
 	// Origin says that the bucket was filled from the target, with the target's version IDs.
-	Origin   bool
-	Request  admin.VerifyRequest
-	Observer admin.VerifyObserver // Progress may be called from any goroutine
+	Origin bool
+	// Destination says that the target is only a copy of the bucket, so it may be locked more strictly.
+	Destination bool
+	Request     admin.VerifyRequest
+	Observer    admin.VerifyObserver // Progress may be called from any goroutine
 }
 
 // Result is what a complete comparison has found.
@@ -66,6 +75,7 @@ type comparison struct {
 	Config
 	Result
 	replica bool // the target is an exact replica
+	locking bool // the target has object lock, or may have
 	listing listing
 	shared  int64 // entries that the first pass found on both sides
 	intact  *pair // the smallest object with data that was read on both sides
@@ -97,13 +107,16 @@ func (c *comparison) compareBucket(ctx context.Context) error {
 		if err := theirs.match(page); err != nil {
 			return err
 		}
-		if err := each(ctx, unmatchedByKey(page), c.lookUp); err != nil {
+		if err := each(ctx, parallel, unmatchedByKey(page), c.lookUp); err != nil {
 			return err
 		}
-		if err := each(ctx, page, c.comparePair); err != nil {
+		if err := each(ctx, parallel, page, c.comparePair); err != nil {
 			return err
 		}
 		if err := c.ruleOutOutage(ctx, page); err != nil {
+			return err
+		}
+		if err := c.compareAttributesOf(ctx, page); err != nil {
 			return err
 		}
 		for _, p := range page {
@@ -156,7 +169,7 @@ func (c *comparison) compareTarget(ctx context.Context) error {
 		for i := range entries {
 			pairs[i] = &pair{name: entries[i].name, theirs: &entries[i]}
 		}
-		if err := each(ctx, pairs, c.findHere); err != nil {
+		if err := each(ctx, parallel, pairs, c.findHere); err != nil {
 			return err
 		}
 		for _, p := range pairs {
@@ -205,10 +218,10 @@ func (c *comparison) advance(change func(*admin.VerifyProgress)) {
 	c.Observer.Progress(c.progress)
 }
 
-// each calls f for several items at a time, and returns the first error.
-func each[T any](ctx context.Context, items []T, f func(context.Context, T) error) error {
+// each calls f for up to limit items at a time, and returns the first error.
+func each[T any](ctx context.Context, limit int, items []T, f func(context.Context, T) error) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(parallel)
+	group.SetLimit(limit)
 	for _, item := range items {
 		group.Go(func() error {
 			if err := ctx.Err(); err != nil {

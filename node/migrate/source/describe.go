@@ -151,3 +151,14 @@ func (b Bucket) lock(ctx context.Context, stub metadata.Object, h http.Header) (
 	}
 	return l, nil
 }
+
+// Tags returns the tags of a version whose HEAD response had the headers h. A store without tagging has none.
+func (b Bucket) Tags(ctx context.Context, o metadata.Object, h http.Header) (metadata.Tags, error) {
+	return b.tags(ctx, o, h)
+}
+
+// Lock is Tags for the retention and the legal hold. It does not depend on Locked.
+func (b Bucket) Lock(ctx context.Context, o metadata.Object, h http.Header) (metadata.Lock, error) {
+	b.Locked = true
+	return b.lock(ctx, o, h)
+}
