@@ -153,9 +153,11 @@ func adviseOnMigration(w io.Writer, m admin.Migration) {
 		fmt.Fprintf(w, "The bucket is not a complete copy. To compare it with the source and end the migration, run:\n  %s\n", finish)
 	case admin.MigrationCanceled, admin.MigrationIncomplete, admin.MigrationUnchecked:
 		fmt.Fprintf(w, "Keep the source: the bucket may lack some of its objects. To see which, run:\n  %s\n", verifyCommandFor(m))
+		fmt.Fprintf(w, "To copy them, run:\n  %s\n", migrateCommand("catch-up", m.Bucket))
 	case admin.MigrationFinished:
 		if m.Compared.IsZero() {
 			fmt.Fprintf(w, "No comparison with the source is on record. To compare, run:\n  %s\n", verifyCommandFor(m))
+			fmt.Fprintf(w, "If objects are missing, copy them with:\n  %s\n", migrateCommand("catch-up", m.Bucket))
 		}
 	}
 }

@@ -17,6 +17,10 @@ type CatchUpOptions struct {
 	Delete   bool `query:"delete"`   // remove the versions that the source has deleted, and take its older ones
 	Undelete bool `query:"undelete"` // index the versions of kind "unknown"
 	Limit    int  `query:"limit"`    // of the differences that are named
+
+	// Reopen opens a migration that has ended, if its bucket differs from the source. So does Undelete.
+	// Without either, the catch-up of such a migration only compares.
+	Reopen bool `query:"reopen,omitzero"`
 }
 
 // EndOptions says how a migration is finished.
@@ -48,7 +52,7 @@ type MigrationComparison struct {
 
 // The endpoints that compare a bucket with its source.
 var (
-	CatchUpMigration = changes[CatchUpRequest, MigrationComparison]("POST /v1/migration/catch-up", metadata.EventMigration, "catch up with the source", "bucket", "delete", "undelete").
+	CatchUpMigration = changes[CatchUpRequest, MigrationComparison]("POST /v1/migration/catch-up", metadata.EventMigration, "catch up with the source", "bucket", "delete", "undelete", "reopen").
 				withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)
 	EndMigration = changes[EndRequest, MigrationComparison]("POST /v1/migration/end", metadata.EventMigration, "compare and finish migration", "bucket", "skip_check", "keep_settings").
 			withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)

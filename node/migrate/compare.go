@@ -85,6 +85,12 @@ func (m *Migrator) Compare(ctx context.Context, row metadata.Migration, o Option
 	return c, m.conclude(ctx, row, metadata.ConcludeCompared, c.Left)
 }
 
+// Preview compares the bucket of a finished migration with its source, and changes nothing. It names
+// the first limit differences.
+func (m *Migrator) Preview(ctx context.Context, row metadata.Migration, limit int) (Comparison, error) {
+	return m.compare(ctx, row, Options{Limit: limit})
+}
+
 // End ends a migration that has no stubs. Below cluster version 8, the reason is not recorded.
 func (m *Migrator) End(ctx context.Context, row metadata.Migration, why metadata.Conclusion) error {
 	r, ok := m.Registry.(comparingRegistry)
@@ -114,7 +120,9 @@ func (m *Migrator) compare(ctx context.Context, row metadata.Migration, o Option
 		return Comparison{}, err
 	}
 	from.Urgent = true // a comparison reads no data
-	c := &comparer{Migrator: m, Options: o, registry: r, row: row, from: from, doubt: o.Undelete}
+	// After a migration has ended once, a catch-up names all that Undelete would bring back.
+	doubt := o.Undelete || row.State == metadata.MigrationFinished || o.CatchUp && row.Reopening.Reopened
+	c := &comparer{Migrator: m, Options: o, registry: r, row: row, from: from, doubt: doubt}
 	err = c.run(ctx)
 	// If the source has as many versions as were indexed, the absent ones were indexed too.
 	if err == nil && c.unknown > 0 && c.indexed != row.Total.Versions+row.Markers-row.Added {

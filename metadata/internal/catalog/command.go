@@ -126,6 +126,7 @@ var kinds = [256]struct {
 	txn.KindCreateHiddenUpload: {empty: func() txn.Command { return &objects.CreateHiddenUpload{} }, since: txn.Version7, grows: true},
 	txn.KindCatchUp:            {empty: func() txn.Command { return &transfer.CatchUp{} }, since: txn.Version8, grows: true},
 	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, mends: true},
+	txn.KindReopenMigration:    {empty: func() txn.Command { return &transfer.ReopenMigration{} }, since: txn.Version9, grows: true},
 
 	// A full registry must still let feeds drain.
 	txn.KindSubscribe:    {empty: func() txn.Command { return &feeds.Subscribe{} }, since: txn.Version7, grows: true},

@@ -18,6 +18,7 @@ func catchUpSamples() []txn.Command {
 	return []txn.Command{
 		&transfer.CatchUp{Job: job, State: objects.MigrationCopying, Version: objects.SourceVersion{Key: "ü", VersionID: "v2", DeleteMarker: false, Size: 7, ETag: "abc", Modified: time.Unix(1700000000, 0).UTC()}, Verdict: transfer.VerdictNewer, Above: "v3"},
 		&transfer.ConcludeMigration{Request: testRequest(151), Job: job, State: objects.MigrationCopying, Conclusion: transfer.ConcludeUnchecked, Differences: 300},
+		&transfer.ReopenMigration{Request: testRequest(175), Job: job, Differences: 300},
 	}
 }
 

@@ -107,8 +107,14 @@ func (o *Operator) StartMigrationFor(ctx context.Context, start admin.MigrationS
 	row, err := o.findMigration(ctx, bucket)
 	switch {
 	case err != nil && !errors.Is(err, admin.ErrNotFound):
-	case err != nil || row.State == metadata.MigrationFinished:
+	case err != nil:
 		err = o.beginMigration(ctx, start)
+	case row.State == metadata.MigrationFinished:
+		err = o.beginMigration(ctx, start)
+		if from == "" || from == row.Target && errors.Is(err, metadata.ErrBucketNotEmpty) {
+			return admin.Migration{}, fmt.Errorf("%w. To copy what its ended migration has left out, run \"partctl migrate catch-up --bucket %s\"",
+				explainMigration(row.MigrationRequest, err), bucket)
+		}
 	case from != "" && from != row.Target:
 		err = fmt.Errorf("%w: %q is being migrated from target %q", admin.ErrRefused, bucket, row.Target)
 	default:

@@ -2,6 +2,7 @@ package manage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -16,7 +17,17 @@ func (o *Operator) CatchUpEndpoint() admin.Binding { return admin.CatchUpMigrati
 
 func (o *Operator) catchUp(ctx context.Context, q admin.CatchUpRequest) (admin.MigrationComparison, error) {
 	bucket, options := q.Bucket, q.CatchUpOptions
+	row, err := o.findMigration(ctx, bucket)
+	if err != nil {
+		return admin.MigrationComparison{}, err
+	}
 	var c migrate.Comparison
+	if row.State == metadata.MigrationFinished {
+		var reopened bool
+		if c, reopened, err = o.reopenMigration(ctx, row, options); !reopened {
+			return describeComparison(o.describeMigration(row), c), explainMigration(row.MigrationRequest, err)
+		}
+	}
 	m, err := o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
 		if row.State != metadata.MigrationCopying {
 			return fmt.Errorf("%w: the index of %q is not complete", admin.ErrRefused, bucket)
@@ -27,6 +38,25 @@ func (o *Operator) catchUp(ctx context.Context, q admin.CatchUpRequest) (admin.M
 		return err
 	})
 	return describeComparison(m, c), err
+}
+
+// reopenMigration compares the bucket of an ended migration with its source. It reopens the migration
+// if they differ and the options ask for that.
+func (o *Operator) reopenMigration(ctx context.Context, row metadata.Migration, options admin.CatchUpOptions) (c migrate.Comparison, reopened bool, err error) {
+	if options.Delete {
+		return c, false, fmt.Errorf("%w: the migration of %q has ended; run catch-up without --delete first", admin.ErrRefused, row.Bucket)
+	}
+	if err := o.Registry.Require(metadata.Version9); err != nil {
+		return c, false, err
+	}
+	if c, err = o.Migrator.Preview(ctx, row, options.Limit); err != nil || c.Left == 0 || !options.Reopen && !options.Undelete {
+		admin.AuditDryRun(ctx)
+		return c, false, err
+	}
+	if _, err = o.Registry.ReopenMigration(ctx, row, c.Left); errors.Is(err, metadata.ErrReplicaBucket) {
+		err = fmt.Errorf("%w: %q is a replica, so only replication may write to it", admin.ErrRefused, row.Bucket)
+	}
+	return c, err == nil, err
 }
 
 // EndMigrationEndpoint finishes a migration unless a comparison with its source finds differences.

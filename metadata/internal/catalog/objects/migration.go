@@ -139,6 +139,9 @@ func (s SourceVersion) Version() VersionID { return cmp.Or(s.VersionID, NullVers
 // MayHaveIndexed reports whether a migration that is not Tracked could have had a version in its
 // first index, so that a client could have deleted it without a trace.
 func (j Migration) MayHaveIndexed(s SourceVersion) bool {
+	if until := j.Reopening.IndexedUntil; !until.IsZero() {
+		return s.Modified.Before(until.Add(MaxClockStep))
+	}
 	return !j.Tracked && j.State != MigrationIndexing && s.Key <= j.Last.Key && s.Modified.Before(j.Indexed.Add(MaxClockStep))
 }
 
@@ -153,6 +156,8 @@ type MigrationOutcome struct {
 
 	Canceled  bool
 	Unchecked bool // it was finished without a comparison
+
+	Reopening Reopening // zero unless it had ended before
 }
 
 func (o *MigrationOutcome) Code(c *codec.Coder) {
@@ -164,6 +169,7 @@ func (o *MigrationOutcome) Code(c *codec.Coder) {
 	}
 	c.Bool(&o.Canceled)
 	c.Bool(&o.Unchecked)
+	txn.CodeEnd(c, &o.Reopening, (*Reopening).Code)
 }
 
 // SourceVersion is one entry in the listing of a migration's source.

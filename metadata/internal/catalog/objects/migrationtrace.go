@@ -65,6 +65,8 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 		return o.Imported()
 	case t != nil:
 		return !t.ByClient
+	case j.Reopening.Reopened: // clients may have renamed or appended to any object, so its time proves nothing
+		return false
 	}
 	return j.Tracked || o.Stub != NoStub || o.Modified.Before(j.Indexed)
 }

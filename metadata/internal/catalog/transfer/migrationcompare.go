@@ -56,9 +56,13 @@ func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.Source
 	return VerdictMissing, v, err
 }
 
-// readOpenMigration returns the present state of j, or ErrMigrationChanged if it has ended.
+// readOpenMigration returns the present state of j, or ErrMigrationChanged if it has ended since j was
+// read. One that had ended before is returned as it would be reopened.
 func readOpenMigration(rows pebble.Reader, j *objects.Migration) (now objects.Migration, err error) {
 	err = txn.Find(rows, objects.MigrationKey(j.Bucket), now.Code, txn.ErrMigrationChanged)
+	if j.State == objects.MigrationFinished && now.State == objects.MigrationFinished {
+		now = now.AsReopened()
+	}
 	if err == nil && (now.ID != j.ID || now.State == objects.MigrationFinished || now.State == objects.MigrationCanceling) {
 		err = txn.ErrMigrationChanged
 	}

@@ -127,6 +127,7 @@ const (
 	KindCreateHiddenUpload Kind = 139
 	KindCatchUp            Kind = 150
 	KindConcludeMigration  Kind = 151
+	KindReopenMigration    Kind = 175
 
 	KindBuildIndex Kind = 114
 	KindClearIndex Kind = 115
