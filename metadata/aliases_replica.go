@@ -10,12 +10,13 @@ import (
 //
 //nolint:revive // each is documented at its declaration
 type (
-	Checkpoint    = transfer.Checkpoint
-	Receipt       = objects.Receipt
-	ReplicaReport = transfer.ReplicaReport
-	ReplicaState  = transfer.ReplicaState
-	ReplicaOp     = transfer.ReplicaOp
-	ReplicaWrite  = transfer.ReplicaWrite
+	Checkpoint     = transfer.Checkpoint
+	Receipt        = objects.Receipt
+	ReplicaReport  = transfer.ReplicaReport
+	ReplicaState   = transfer.ReplicaState
+	SourceDefaults = transfer.SourceDefaults
+	ReplicaOp      = transfer.ReplicaOp
+	ReplicaWrite   = transfer.ReplicaWrite
 )
 
 // The operations on a replica.

@@ -113,7 +113,9 @@ func (x *exchange) tellStatus(ctx context.Context) (err error) {
 		return err
 	}
 	if x.w.Header().Set(modeHeader, "1"); x.guard != nil {
-		x.w.Header().Set(statusHeader, statusOf(&x.bucket, &state, x.Objects.Now()).encode())
+		status := statusOf(&x.bucket, &state, x.Objects.Now())
+		status.TakesDefaults = x.guard.Knows(metadata.Version9)
+		x.w.Header().Set(statusHeader, status.encode())
 	}
 	return nil
 }
@@ -135,7 +137,7 @@ func (x *exchange) report(ctx context.Context) error {
 	f := x.query()
 	r := metadata.ReplicaReport{
 		Bucket: x.Bucket, Source: x.source, Known: f.checkpoint("known"), To: f.checkpoint("to"),
-		NewCopy: f.Has("new-copy"), Complete: f.Has("complete"), Versioning: f.versioning(),
+		NewCopy: f.Has("new-copy"), Complete: f.Has("complete"), Versioning: f.versioning(), Defaults: f.defaults(),
 	}
 	switch {
 	case x.guard == nil || x.key != "": // a request with a key was authorized for that key only

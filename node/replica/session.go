@@ -151,13 +151,13 @@ func (s *Session) Attach(ctx context.Context, dest *remote.Client, c metadata.Co
 		s.update(func(state *sessionState) { *state = sessionState{} })
 		return status, nil
 	}
-	r := metadata.ReplicaReport{Known: known, Versioning: news.Versioning}
+	r := metadata.ReplicaReport{Known: known, Versioning: news.Versioning, Defaults: s.sender.newDefaults(ctx, c, status)}
 	r.NewCopy = accepted || status.Copy == layout.RequestID{} || status.Lacks(before.copy, before.writes) || status.Lacks(c.Receipt.Copy, c.Receipt.Writes)
 	r.Complete = news.Complete && !r.NewCopy && status.Copy == c.Receipt.Copy
 	switch {
 	case r.NewCopy:
 		status, _, err = s.announce(ctx, to, c, r)
-	case status.WantsReport, status.Refusing, r.Complete && !status.Complete, !status.Follows(r.Versioning):
+	case status.WantsReport, status.Refusing, r.Complete && !status.Complete, !status.Follows(r.Versioning), r.Defaults.Known:
 		status, err = to.report(ctx, r)
 	}
 	if err != nil {
@@ -235,6 +235,7 @@ func (c client) report(ctx context.Context, r metadata.ReplicaReport) (Status, e
 	f.flag("new-copy", r.NewCopy)
 	f.flag("complete", r.Complete)
 	f.number(versioningField, uint64(r.Versioning))
+	f.defaults(r.Defaults)
 	header, err := c.post(ctx, opReport, remote.Request{Query: url.Values(f)})
 	if err != nil {
 		return Status{}, err

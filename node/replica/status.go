@@ -37,13 +37,16 @@ type Status struct {
 	Complete        bool
 	Refusing        bool // it has refused a source since it last accepted one
 	WantsReport     bool
+
+	TakesDefaults bool // it can store the defaults of its source
+	Defaults      metadata.SourceDefaults
 }
 
 func statusOf(b *metadata.Bucket, s *metadata.ReplicaState, now time.Time) Status {
 	return Status{
 		Replica: true, Guarded: true, Source: b.Source, Checkpoint: s.Checkpoint, Copy: s.Copy, Writes: s.Writes, Damaged: s.Damaged,
 		Versioning: b.Versioning, Locked: b.ObjectLock, Complete: !s.Complete.IsZero(), Refusing: !s.Refused.IsZero(),
-		WantsReport: now.Sub(s.Heard).Abs() > reportAfter,
+		WantsReport: now.Sub(s.Heard).Abs() > reportAfter, Defaults: s.Defaults,
 	}
 }
 
@@ -99,6 +102,8 @@ func (s Status) encode() string {
 	f.flag("complete", s.Complete)
 	f.flag("refusing", s.Refusing)
 	f.flag("report", s.WantsReport)
+	f.flag("takes-defaults", s.TakesDefaults)
+	f.defaults(s.Defaults)
 	return f.encode()
 }
 
@@ -109,6 +114,7 @@ func parseStatus(h http.Header) (Status, error) {
 		Replica: h.Get(modeHeader) != "", Guarded: f.Has("guarded"), Source: metadata.FeedID(f.number("source", math.MaxUint64)),
 		Checkpoint: f.checkpoint("link"), Copy: f.id("copy"), Writes: f.number("writes", maxSeq), Damaged: f.number("damaged", maxSeq),
 		Versioning: f.versioning(), Locked: f.Has("locked"), Complete: f.Has("complete"), Refusing: f.Has("refusing"), WantsReport: f.Has("report"),
+		TakesDefaults: f.Has("takes-defaults"), Defaults: f.defaults(),
 	}
 	if f.err != nil {
 		return Status{}, fmt.Errorf("the status of the replica is not valid: %w", f.err)

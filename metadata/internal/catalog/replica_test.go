@@ -21,6 +21,7 @@ func replicaSamples() []txn.Command {
 		&transfer.SetReplica{Request: testRequest(140), Bucket: "photos", Replica: true, Reuse: true},
 		&transfer.WriteReplica{Request: testRequest(141), ReplicaWrite: transfer.ReplicaWrite{Op: transfer.ReplicaRetain, Source: testSource, Link: testRequest(1), Version: retained}},
 		&transfer.ReportToReplica{Request: testRequest(142), ReplicaReport: transfer.ReplicaReport{Bucket: "photos", Source: testSource, Known: transfer.Checkpoint{Link: testRequest(1), Number: 300}, To: transfer.Checkpoint{Link: testRequest(2), Number: 1}, NewCopy: true, Complete: true, Versioning: objects.VersioningSuspended}},
+		&transfer.ReportToReplica{Request: testRequest(142), ReplicaReport: transfer.ReplicaReport{Bucket: "photos", Source: testSource, Defaults: transfer.SourceDefaults{Known: true, Retention: objects.DefaultRetention{Mode: txn.Compliance, Days: 300}, Encryption: true}}},
 		&transfer.SaveCheckpoint{Feed: objects.FeedRef{Bucket: "photos", ID: 1 << 63}, To: transfer.HistoryLink{Target: "site-2", Checkpoint: transfer.Checkpoint{Link: testRequest(2), Number: 300}}, Keep: testRequest(1)},
 		&feeds.RestartConsumer{Request: testRequest(144), ID: consumer, Receipt: &objects.Receipt{Address: 1 << 63, Replica: true, Copy: testRequest(3), Writes: 300, Damaged: 2, Diverged: true}},
 		&transfer.MarkDamaged{Bucket: "photos", Key: "ü", Version: version.VersionID, Upload: testUpload(3)},

@@ -29,6 +29,8 @@ type ReplicaState struct {
 	Heard    time.Time // when the source last wrote or reported
 	Complete time.Time // when the source first reported that this copy has everything
 	Refused  time.Time // since when a source with another history is being refused
+
+	Defaults SourceDefaults // as the source last reported them
 }
 
 func (s *ReplicaState) Code(c *codec.Coder) {
@@ -39,6 +41,22 @@ func (s *ReplicaState) Code(c *codec.Coder) {
 	for _, t := range []*time.Time{&s.Heard, &s.Complete, &s.Refused} {
 		c.Time(t)
 	}
+	txn.CodeEnd(c, &s.Defaults, (*SourceDefaults).Code)
+}
+
+// SourceDefaults is how a source protects new objects. A replica only stores it, so that it is known
+// when the source is unreachable. It needs Version9.
+type SourceDefaults struct {
+	Known      bool // the other fields are set only then
+	Retention  objects.DefaultRetention
+	Encryption bool
+}
+
+func (d *SourceDefaults) Code(c *codec.Coder) {
+	txn.Needs(c, txn.Version9)
+	c.Bool(&d.Known)
+	d.Retention.Code(c)
+	c.Bool(&d.Encryption)
 }
 
 func ReplicaStateKey(bucket string) []byte { return txn.RowKey(txn.RowReplica, []byte(bucket)) }
@@ -66,6 +84,7 @@ type ReplicaReport struct {
 	NewCopy    bool // the source is about to compare everything; needs To
 	Complete   bool // the replica has got everything once
 	Versioning objects.VersioningState
+	Defaults   SourceDefaults // replaces the stored ones, if it is Known
 }
 
 type ReportToReplica struct {
@@ -83,6 +102,7 @@ func (x *ReportToReplica) Code(c *codec.Coder) {
 	c.Bool(&x.NewCopy)
 	c.Bool(&x.Complete)
 	codec.Uint(c, &x.Versioning, objects.VersioningSuspended)
+	txn.CodeEnd(c, &x.Defaults, (*SourceDefaults).Code)
 }
 
 func (x *ReportToReplica) Apply(m *objects.Machine) (txn.Result, error) {
@@ -114,6 +134,9 @@ func (x *ReportToReplica) report(m *objects.Machine) (txn.Result, error) {
 	}
 	if x.Complete {
 		s.Complete = cmp.Or(s.Complete, m.Now)
+	}
+	if x.Defaults.Known {
+		s.Defaults = x.Defaults
 	}
 	s.Heard, s.Refused = m.Now, time.Time{}
 	before := b.Bucket

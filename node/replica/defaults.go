@@ -1,0 +1,54 @@
+package replica
+
+import (
+	"context"
+	"errors"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// defaultsRegistry is what a Sender needs to report its bucket's default retention and encryption.
+type defaultsRegistry interface {
+	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
+	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
+}
+
+var _ defaultsRegistry = (*metadata.Raft)(nil)
+
+// newDefaults returns the defaults of a consumer's bucket, if the replica takes them and has others.
+// Replication does not depend on them, so after an error they are left to the next report.
+func (s *Sender) newDefaults(ctx context.Context, c metadata.Consumer, status Status) (none metadata.SourceDefaults) {
+	registry, ok := s.Registry.(defaultsRegistry)
+	if !ok || !status.TakesDefaults || !c.Deleted.IsZero() {
+		return none
+	}
+	encryption, settingErr := registry.Setting(ctx, c.Bucket, metadata.SettingEncryption)
+	b, err := registry.Bucket(ctx, c.Bucket)
+	d := metadata.SourceDefaults{Known: true, Retention: b.DefaultRetention, Encryption: len(encryption) > 0}
+	if err != nil || settingErr != nil || b.Feed != c.Feed || d == status.Defaults {
+		return none
+	}
+	return d
+}
+
+func (f fields) defaults(d metadata.SourceDefaults) {
+	f.flag("defaults", d.Known)
+	f.number("default-mode", uint64(d.Retention.Mode))
+	f.number("default-days", uint64(d.Retention.Days))
+	f.number("default-years", uint64(d.Retention.Years))
+	f.flag("default-encryption", d.Encryption)
+}
+
+func (f *form) defaults() metadata.SourceDefaults {
+	if !f.Has("defaults") {
+		return metadata.SourceDefaults{}
+	}
+	r := metadata.DefaultRetention{
+		Mode: metadata.LockMode(f.number("default-mode", uint64(metadata.Compliance))),
+		Days: int(f.number("default-days", metadata.MaxRetentionDays)), Years: int(f.number("default-years", metadata.MaxRetentionYears)),
+	}
+	if f.err == nil && !r.Valid() {
+		f.err = errors.New("a default retention needs a mode, and either days or years")
+	}
+	return metadata.SourceDefaults{Known: true, Retention: r, Encryption: f.Has("default-encryption")}
+}
