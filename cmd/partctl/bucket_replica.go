@@ -61,7 +61,9 @@ stay on the source. If the source is still running, first stop its writers and
 wait until "partctl feed status" there shows idle.
 
 The command shows when the replica last heard from its source, and whether its
-first copy is complete. On a terminal, it then asks for confirmation.`,
+first copy is complete. It warns if the replica lacks the default retention or
+default encryption that the source last reported. On a terminal, it then asks for
+confirmation.`,
 		Example: "  partctl bucket promote photos --dry-run\n  partctl bucket promote photos",
 		Args:    exactly("NAME"),
 	}
@@ -121,5 +123,23 @@ func printReplicaStatus(w io.Writer, s admin.ReplicaStatus) {
 	fmt.Fprintf(w, "Last heard from the source: %s.\nFirst copy: %s.\n", heard, complete)
 	if !s.Refusing.IsZero() {
 		fmt.Fprintf(w, "Warning: the replica has refused its source since %s, because their histories differ.\n", timestamp(s.Refusing))
+	}
+	printMissingDefaults(w, s.Bucket, s.SourceDefaults)
+}
+
+// printMissingDefaults warns of the protection that new objects would lack after a promotion.
+func printMissingDefaults(w io.Writer, bucket string, d *admin.SourceDefaults) {
+	if d == nil {
+		fmt.Fprintln(w, "The source has not reported its default retention and encryption. Check that this bucket has the same.")
+		return
+	}
+	if d.LacksRetention {
+		fmt.Fprintf(w, "Warning: the source has the default retention %s, but this bucket has none or a weaker one. To lock new objects as the source does, run:\n  %s\n",
+			d.Retention, terminal.Command([]string{"partctl", "bucket", "set", bucket, "--object-lock", "--default-retention", d.Retention.String()}))
+	}
+	if d.LacksEncryption {
+		const rule = `{"Rules":[{"ApplyServerSideEncryptionByDefault":{"SSEAlgorithm":"AES256"}}]}`
+		fmt.Fprintf(w, "Warning: the source has default encryption, but this bucket does not. To encrypt new objects, run against this site:\n  %s\n",
+			terminal.Command([]string{"aws", "s3api", "put-bucket-encryption", "--bucket", bucket, "--server-side-encryption-configuration", rule}))
 	}
 }

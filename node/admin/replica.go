@@ -59,3 +59,12 @@ func (h *handler) promoteReplica(ctx context.Context, req replicaRequest) error 
 	AuditDetail(ctx, "bucket", req.Bucket)
 	return h.cfg.Replicas.PromoteReplica(ctx, req.Bucket)
 }
+
+// SourceDefaults is how the source of a replica protects new objects, and what of that the replica lacks.
+type SourceDefaults struct {
+	Retention  Retention `json:"default_retention"`
+	Encryption bool      `json:"default_encryption"`
+
+	LacksRetention  bool `json:"replica_lacks_retention"` // it has none, or a shorter or weaker one
+	LacksEncryption bool `json:"replica_lacks_encryption"`
+}

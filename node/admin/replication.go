@@ -62,6 +62,9 @@ type ReplicaStatus struct {
 	LastHeard time.Time `json:"last_heard,omitzero"`
 	Complete  time.Time `json:"first_copy_complete,omitzero"`
 	Refusing  time.Time `json:"refusing_since,omitzero"` // a source whose history does not continue the replica's
+
+	// SourceDefaults is absent until a source has reported them, which needs cluster version 9 on both sites.
+	SourceDefaults *SourceDefaults `json:"source_defaults,omitempty"`
 }
 
 var (

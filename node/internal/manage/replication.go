@@ -211,8 +211,12 @@ func (o *Operator) reuseAsReplica(ctx context.Context, bucket string) error {
 
 func (o *Operator) replicaStatus(ctx context.Context, bucket string) (admin.ReplicaStatus, error) {
 	b, s, err := o.Registry.ReplicaState(ctx, bucket)
+	var defaults *admin.SourceDefaults
+	if err == nil && b.Replica && s.Defaults.Known {
+		defaults, err = o.describeSourceDefaults(ctx, b, s.Defaults)
+	}
 	return admin.ReplicaStatus{
-		Bucket: bucket, Replica: b.Replica, Reports: s.Number > 0, LastHeard: s.Heard, Complete: s.Complete, Refusing: s.Refused,
+		SourceDefaults: defaults, Bucket: bucket, Replica: b.Replica, Reports: s.Number > 0, LastHeard: s.Heard, Complete: s.Complete, Refusing: s.Refused,
 	}, namingBucket(err, bucket)
 }
 
