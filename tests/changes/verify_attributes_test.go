@@ -91,6 +91,7 @@ func verifyDestination(_ *testing.T, s, other site) {
 	b.putWith("plain")
 	b.putWith("all", append(retainedFor("COMPLIANCE", time.Now(), 1), "X-Amz-Tagging", "a=1", "X-Amz-Meta-City", "Köln", "Expires", "0")...)
 	b.replicate(ruleTo("destination"))
+	defer b.ok("DELETE", "", "replication", "") // other subtests read the feed status
 	s.Eventually("the copies", func() bool { return d.has("plain") && d.has("all") })
 	s.wantVerified(q, "current: 2 equal")
 	inject(refusing(http.StatusForbidden, "AccessDenied", asks("tagging")), d)
