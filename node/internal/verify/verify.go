@@ -33,7 +33,7 @@ const (
 	pageSize = 1000
 	// parallel limits the lookups and reads that run at a time.
 	parallel = 8
-	// parallelAttributes is the same for requests without data. The target's client keeps that many connections.
+	// parallelAttributes is the same for requests without data.
 	parallelAttributes = 32
 )
 
