@@ -28,6 +28,7 @@ type (
 	Listener        = objects.Listener
 	ObjectSync      = objects.ObjectSync
 	Origin          = txn.Origin
+	Rename          = objects.Rename
 	Retry           = objects.Retry
 	Scan            = objects.Scan
 	StubState       = objects.StubState

@@ -11,6 +11,7 @@ import (
 //nolint:revive // each is documented at its declaration
 type (
 	Checkpoint     = transfer.Checkpoint
+	LinkSource     = transfer.LinkSource
 	Receipt        = objects.Receipt
 	ReplicaReport  = transfer.ReplicaReport
 	ReplicaState   = transfer.ReplicaState
@@ -26,7 +27,19 @@ const (
 	ReplicaDelete  = transfer.ReplicaDelete
 	ReplicaRetain  = transfer.ReplicaRetain
 	ReplicaRecover = transfer.ReplicaRecover
+	ReplicaAppend  = transfer.ReplicaAppend
+	ReplicaLink    = transfer.ReplicaLink
 )
+
+// NewLinkSource names a version whose data a ReplicaLink uses.
+func NewLinkSource(o Object, dataKey []byte, remove bool) (LinkSource, error) {
+	return transfer.NewLinkSource(o, dataKey, remove)
+}
+
+// AppendedETag returns the ETag of an object after an append that has brought it to a number of parts.
+func AppendedETag(before string, part ETag, parts int) string {
+	return objects.AppendedETag(before, part, parts)
+}
 
 // Errors about buckets in replica mode.
 var (

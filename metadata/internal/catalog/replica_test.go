@@ -34,6 +34,13 @@ func replicaSamples() []txn.Command {
 			Op: transfer.ReplicaPut, Source: testSource, Version: version, Bypass: true,
 			Content: &objects.Content{ID: testUpload(3), Parts: 2}, Superseded: testClock, Versioning: objects.VersioningEnabled,
 		}},
+		&transfer.WriteReplica{Request: testRequest(141), ReplicaWrite: transfer.ReplicaWrite{
+			Op: transfer.ReplicaLink, Source: testSource, Link: testRequest(1), Version: version,
+			From: transfer.LinkSource{Key: "k", Version: objects.NullVersion, Digest: [16]byte{2}, DataKey: []byte{3}, Remove: true, Swap: true, SwappedKey: []byte{4}},
+		}},
+		&feeds.AdvanceCommand{Request: testRequest(121), Previous: testRequest(120), Advance: feeds.Advance{
+			ID: consumer, Put: []objects.Retry{{Key: "k", Since: testClock, Rename: objects.Rename{To: "ü", Seq: 1 << 50, Size: 5, ETag: "abc-2", Copied: true}}},
+		}},
 	}
 }
 

@@ -60,13 +60,25 @@ func (x *AdvanceCommand) Code(c *codec.Coder) {
 	for i := range x.Put {
 		c.Uint(&x.Put[i].Deleted)
 	}
+	if c.Decoding && len(c.Buf) > 0 || !c.Decoding && x.hasRenames() {
+		for i := range x.Put {
+			x.Put[i].Rename.Code(c)
+		}
+		if !x.hasRenames() {
+			c.Fail("the advance has an empty list of renames")
+		}
+	}
 	if !x.needsVersion8() {
 		c.Fail("the advance has an empty tail")
 	}
 }
 
+func (a *Advance) hasRenames() bool {
+	return slices.ContainsFunc(a.Put, func(r objects.Retry) bool { return r.Rename != objects.Rename{} })
+}
+
 func (a *Advance) needsVersion8() bool {
-	return a.Receipt != nil || slices.ContainsFunc(a.Put, func(r objects.Retry) bool { return r.Deleted != 0 })
+	return a.Receipt != nil || a.hasRenames() || slices.ContainsFunc(a.Put, func(r objects.Retry) bool { return r.Deleted != 0 })
 }
 
 func (x *AdvanceCommand) Apply(m *objects.Machine) (txn.Result, error) {
@@ -182,7 +194,7 @@ func eachRetry(rows pebble.Reader, id objects.ConsumerID, after string, visit fu
 // Advance moves a consumer's cursor and edits its Retry rows, all or nothing. It returns
 // ErrConsumerChanged if the consumer is gone, paused, or has another Epoch or cursor; read it again
 // then. Errors are truncated to 512 bytes, and a Retry without Since gets the current time.
-// Below Version8, the receipt and Retry.Deleted are not stored.
+// Below Version8, the receipt and Retry.Deleted are not stored, and below Version9 Retry.Rename is not.
 func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	var c ConsumerRow
 	err := r.db.Read(ctx, func(rows pebble.Reader) error {
@@ -196,6 +208,9 @@ func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	for i := range a.Put {
 		if a.Put[i].Error = txn.TruncateText(a.Put[i].Error, objects.MaxFeedError); old {
 			a.Put[i].Deleted = 0
+		}
+		if !r.db.Replica.Knows(txn.Version9) {
+			a.Put[i].Rename = objects.Rename{}
 		}
 	}
 	if old {

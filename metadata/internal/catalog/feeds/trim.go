@@ -149,6 +149,9 @@ func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id objects.FeedID
 		if err == nil {
 			x.Through, err = feed.Excess(rows, x.Feed, keepBytes)
 		}
+		if err == nil { // without its copy, the delete of a move would look like any other
+			x.Through, err = feed.EndOfMove(rows, x.Feed, x.Through)
+		}
 		x.Through = min(x.Through, notAfter)
 		return feed.Expires != 0 || max(x.Through, lowestCursor(consumers, &feed)) > feed.Trimmed, err
 	})

@@ -144,7 +144,6 @@ func (m *Machine) used(id layout.UploadID) (bool, error) {
 // extend puts the part's row, if it has chunks, and makes the object longer.
 // The ETag is one over all appends, each mixed into the one before.
 func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
-	sum := md5.Sum(append([]byte(o.ETag), x.Part.ETag[:]...))
 	if x.Part.Size > 0 {
 		if err := m.putNewPart(o.ID, &x.Part); err != nil {
 			return err
@@ -157,8 +156,14 @@ func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	if x.AnyObject {
 		o.Checksum, o.PublicRead = x.Checksum, x.PublicRead
 	}
-	o.ETag = fmt.Sprintf("%s-%d", hex.EncodeToString(sum[:]), o.Parts)
+	o.ETag = AppendedETag(o.ETag, x.Part.ETag, o.Parts)
 	return nil
+}
+
+// AppendedETag returns the ETag of an object after an append that has brought it to a number of parts.
+func AppendedETag(before string, part ETag, parts int) string {
+	sum := md5.Sum(append([]byte(before), part[:]...))
+	return fmt.Sprintf("%s-%d", hex.EncodeToString(sum[:]), parts)
 }
 
 // AppendObject adds a part to an object and returns it as it is afterwards.

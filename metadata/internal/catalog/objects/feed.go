@@ -272,6 +272,19 @@ func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, 
 	return entries, nil
 }
 
+// VersionBefore returns the newest noncurrent version of a key below a change number, from this node's
+// copy. For a delete marker's number, that is the version which the marker has hidden.
+func (r *Catalog) VersionBefore(bucket, key string, seq uint64) (o Object, found bool, err error) {
+	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+		v, err := VersionBelow(rows, &VersionRow{Object: Object{Bucket: bucket, Key: key, Seq: seq}})
+		if found = v != nil; found {
+			o = v.Object
+		}
+		return err
+	})
+	return o, found, err
+}
+
 // Excess returns the lowest change number above which the entries take at most keep bytes. It
 // bisects, so it reads at most 64 entries.
 func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, error) {
@@ -292,4 +305,17 @@ func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, e
 		}
 	}
 	return low, nil
+}
+
+// EndOfMove returns the number of a move's second entry if seq is that of its first, and otherwise seq.
+func (f *FeedRow) EndOfMove(rows pebble.Reader, ref FeedRef, seq uint64) (uint64, error) {
+	if seq == 0 {
+		return 0, nil
+	}
+	first, err := f.EntryAfter(rows, ref, seq-1)
+	second, err2 := f.EntryAfter(rows, ref, seq)
+	if first.Seq == seq && second.CompletesMove(&first.FeedEntry) {
+		seq = second.Seq
+	}
+	return seq, errors.Join(err, err2)
 }

@@ -41,6 +41,12 @@ type FeedEntry struct {
 	Origin    txn.Origin
 }
 
+// CompletesMove reports whether e and the entry before it are the two halves of one move.
+func (e FeedEntry) CompletesMove(before *FeedEntry) bool {
+	return before.Type == ChangeCopy && (e.Type == ChangeDelete || e.Type == ChangeMarker) &&
+		e.Key != before.Key && e.Time.Equal(before.Time) && e.Origin == before.Origin
+}
+
 // ConsumerKind says what a consumer does with the feed. The values are part of the formats.
 type ConsumerKind uint8
 
@@ -97,9 +103,32 @@ type Retry struct {
 	Key   string
 	Seq   uint64    // of the oldest change that is not delivered; 0 if a scan found the key
 	Since time.Time // the time of that change
-	Error string    // "" while a long transfer is running
+	Error string    // "" while a long transfer is running, or while it waits for a rename
 
 	Deleted uint64 // a client has deleted what was written before this change number, or 0; stored since Version8
+
+	Rename Rename // stored since Version9
+}
+
+// Rename is the part that a key has in renames. The destination keeps an old key until it has the new one.
+type Rename struct {
+	To  string // the key that has its former object now
+	Seq uint64 // of the entry that wrote To
+
+	// Without To, these describe that object, which may have moved to another bucket.
+	Size int64
+	ETag string
+
+	Copied bool // its present object is a copy, so it may be the new key of a rename
+}
+
+func (r *Rename) Code(c *codec.Coder) {
+	txn.Needs(c, txn.Version9)
+	c.String(&r.To, txn.MaxKeySize)
+	c.Uint(&r.Seq)
+	c.Size(&r.Size)
+	c.String(&r.ETag, txn.MaxNameSize)
+	c.Bool(&r.Copied)
 }
 
 func (id ConsumerID) FeedRef() FeedRef { return FeedRef{id.Bucket, id.Feed} }
@@ -111,7 +140,18 @@ func (id ConsumerID) RetryKey(key string) []byte {
 // Code leaves out Key, which is in the row's key.
 func (r *Retry) Code(c *codec.Coder) {
 	r.CodeBare(c)
-	txn.CodeEnd(c, &r.Deleted, func(n *uint64, c *codec.Coder) { c.Uint(n) })
+	type tail struct {
+		deleted uint64
+		rename  Rename
+	}
+	end := tail{r.Deleted, r.Rename}
+	txn.CodeEnd(c, &end, func(t *tail, c *codec.Coder) {
+		c.Uint(&t.deleted)
+		txn.CodeEnd(c, &t.rename, (*Rename).Code)
+	})
+	if c.Decoding {
+		r.Deleted, r.Rename = end.deleted, end.rename
+	}
 }
 
 func (r *Retry) CodeBare(c *codec.Coder) {

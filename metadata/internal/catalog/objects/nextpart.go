@@ -54,3 +54,20 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	}
 	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // only a last part may be empty
 }
+
+// CheckNextPart checks that a version of a replica can grow by a part, and writes nothing.
+func (m *Machine) CheckNextPart(o Object, p *Part) (txn.Result, error) {
+	o.ObjectSync = ObjectSync{}
+	next, grows, err := nextPart(m.Batch, &o)
+	switch {
+	case err != nil || !grows || next != int(p.Number):
+		return txn.Refuse(txn.ErrNotAppendable), err
+	case p.Size == 0 || !m.PartIsValid(p):
+		return txn.Refuse(txn.ErrInvalid), nil
+	case !m.AttemptMayCommit(p.Layout.Attempt):
+		return txn.Refuse(txn.ErrAttemptFenced), nil
+	case !m.ForgetMoved(&p.Layout):
+		return txn.Refuse(txn.ErrSlotsMoved), nil
+	}
+	return txn.Result{}, nil
+}

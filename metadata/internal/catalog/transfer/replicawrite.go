@@ -25,6 +25,10 @@ const (
 	// These need Version8.
 	ReplicaRetain  // notes that the source no longer has a version
 	ReplicaRecover // is a put in the source bucket, of a version that only its replica still has
+
+	// These need Version9.
+	ReplicaAppend // adds one part to the null version
+	ReplicaLink   // is a put of a version whose data the replica has under another key
 )
 
 // ReplicaWrite changes one version of a bucket in replica mode.
@@ -39,10 +43,11 @@ type ReplicaWrite struct {
 	Seen   *objects.Object
 	Bypass bool // governance retention may be shortened or ignored
 
-	// The rest is only for ReplicaPut and ReplicaRecover.
-	Content    *objects.Content        // nil for a delete marker
+	// The rest is only for the operations that write data.
+	Content    *objects.Content        // nil for a delete marker and for ReplicaLink
 	Superseded time.Time               // when the version became noncurrent at the source; zero if it is current
 	Versioning objects.VersioningState // of the source bucket, which the replica takes over
+	From       LinkSource              // only for ReplicaLink
 }
 
 type WriteReplica struct {
@@ -54,7 +59,9 @@ type WriteReplica struct {
 func (*WriteReplica) CommandKind() txn.Kind { return txn.KindWriteReplica }
 func (x *WriteReplica) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	if codec.Uint(c, &x.Op, ReplicaRecover); x.Op > ReplicaDelete {
+	if codec.Uint(c, &x.Op, ReplicaLink); x.Op > ReplicaRecover {
+		txn.Needs(c, txn.Version9)
+	} else if x.Op > ReplicaDelete {
 		txn.Needs(c, txn.Version8)
 	}
 	c.Uint((*uint64)(&x.Source))
@@ -64,6 +71,9 @@ func (x *WriteReplica) Code(c *codec.Coder) {
 	txn.CodePointer(c, &x.Content, (*objects.Content).Code)
 	c.Time(&x.Superseded)
 	codec.Uint(c, &x.Versioning, objects.VersioningSuspended)
+	if x.Op == ReplicaLink {
+		x.From.Code(c)
+	}
 	txn.CodeEnd(c, &x.Link, func(link *layout.RequestID, c *codec.Coder) {
 		txn.Needs(c, txn.Version8)
 		c.Fixed(link[:])
@@ -122,6 +132,10 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 		return x.repair(b, old)
 	case x.Op == ReplicaPut, x.Op == ReplicaRecover:
 		return x.put(b, old)
+	case x.Op == ReplicaAppend && old != nil && x.Content != nil:
+		return x.append(b, old)
+	case x.Op == ReplicaLink && x.Content == nil:
+		return x.link(b, old)
 	case x.Op == ReplicaRetain && old != nil:
 		old.Retained = txn.Later(b.M.Now, time.Unix(0, 0).UTC())
 		return txn.Result{}, b.M.PutVersion(old)
@@ -166,11 +180,11 @@ func (x *WriteReplica) update(b *objects.BucketState, v *objects.VersionRow) (tx
 func (x *WriteReplica) version() (o objects.Object, valid bool) {
 	o = x.Version
 	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL = layout.UploadID{}, 0, "", nil, ""
-	o.ObjectSync = objects.ObjectSync{Replica: x.Op == ReplicaPut}
+	o.ObjectSync = objects.ObjectSync{Replica: x.Op != ReplicaRecover}
 	o.Appendable = o.Appendable && x.Versioning == objects.Unversioned
 	seq, inID := o.VersionID.Seq()
 	switch {
-	case o.Key == "" || o.DeleteMarker != (x.Content == nil) || o.VersionID == objects.NullVersion:
+	case o.Key == "" || o.DeleteMarker != (x.Content == nil && x.Op != ReplicaLink) || o.VersionID == objects.NullVersion:
 		return o, false
 	case o.DeleteMarker && (o.Size != 0 || o.Lock != objects.Lock{}), o.HasVersion() && x.Versioning == objects.Unversioned:
 		return o, false

@@ -1,0 +1,140 @@
+package transfer
+
+import (
+	"errors"
+	"time"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// These writes reuse data that the replica has. They return ErrNotAppendable if that is not possible,
+// and the source then sends the whole version.
+
+// LinkSource is the version of the replica whose data a ReplicaLink uses.
+type LinkSource struct {
+	Key     string
+	Version objects.VersionID
+	Digest  [16]byte // of its row, as the caller has read it
+	DataKey []byte   // its data key, encrypted with the newest key-encryption key
+	Remove  bool     // it is deleted by the same command
+
+	// With Remove, Swap gives its key the object that the link replaces.
+	Swap       bool
+	SwappedKey []byte // the data key of that object, like DataKey
+}
+
+// NewLinkSource returns the LinkSource for a version.
+func NewLinkSource(o objects.Object, dataKey []byte, remove bool) (LinkSource, error) {
+	seen, err := objects.AsSeen(o)
+	return LinkSource{Key: o.Key, Version: o.Version(), Digest: seen.Digest, DataKey: dataKey, Remove: remove}, err
+}
+
+func (s *LinkSource) Code(c *codec.Coder) {
+	c.String(&s.Key, txn.MaxKeySize)
+	s.Version.Code(c)
+	c.Fixed(s.Digest[:])
+	c.Bytes(&s.DataKey, txn.MaxDataKeySize)
+	c.Bool(&s.Remove)
+	c.Bool(&s.Swap)
+	c.Bytes(&s.SwappedKey, txn.MaxDataKeySize)
+}
+
+// append adds the part in x.Content to old, which becomes x.Version.
+func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
+	o, valid := x.version()
+	part := &x.Content.Part
+	switch {
+	case b.Versioning != objects.Unversioned || x.Versioning != objects.Unversioned || old.Damaged:
+		return txn.Refuse(txn.ErrNotAppendable), nil
+	case !valid || x.Content.Parts != 0 || x.Content.ID != old.ID || o.Size != old.Size+part.Size || o.Lock != objects.Lock{}:
+		return txn.Refuse(txn.ErrInvalid), nil
+	case o.Size > txn.MaxObjectSize:
+		return txn.Refuse(txn.ErrObjectTooLarge), nil
+	case o.Appendable != old.Appendable:
+		return txn.Refuse(txn.ErrNotAppendable), nil
+	}
+	if r, err := b.M.CheckNextPart(old.Object, part); access.Refused(r, err) {
+		return r, err
+	}
+	if r, err := b.M.Admit(objects.UsageChange{Bucket: b, Delta: objects.Usage{Bytes: part.Size}}); access.Refused(r, err) {
+		return r, err
+	}
+	o.ID, o.Parts, o.DataKey = old.ID, old.Parts+1, old.DataKey
+	return txn.Result{}, errors.Join(b.AdoptContent(x.Content), b.RecordChange(objects.ChangePut, &o),
+		b.Remove(old, true), b.Insert(&objects.VersionRow{Object: o, Current: true}), b.Save())
+}
+
+// link is put with the parts of x.From. The feed gets the same entries as for a move, so that the next
+// replica in a chain renames too.
+func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
+	o, valid := x.version()
+	swappable := x.From.Remove && old != nil && b.Versioning == objects.Unversioned && x.Versioning == objects.Unversioned &&
+		(len(old.DataKey) > 0) == (len(x.From.SwappedKey) > 0)
+	if !valid || x.From.Key == o.Key && x.From.Remove || x.From.Swap && !swappable {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	from, r, err := x.linkSource(b, &o, old)
+	if access.Refused(r, err) {
+		return r, err
+	}
+	if r, err := x.checkPosition(b, &o, old); access.Refused(r, err) {
+		return r, err
+	}
+	if r := b.ImportLock(&o.Lock); r.Code != txn.CodeOK {
+		return r, nil
+	}
+	o.ID, o.Parts, o.DataKey = from.ID, from.Parts, x.From.DataKey
+	delta := (&objects.VersionRow{Object: o, Current: true}).Usage()
+	if old != nil && !x.From.Swap {
+		delta = delta.Minus(old.Usage())
+	}
+	if x.From.Remove {
+		delta = delta.Minus(from.Usage())
+	}
+	if r, err := b.M.Admit(objects.UsageChange{Bucket: b, Delta: delta}); access.Refused(r, err) {
+		return r, err
+	}
+	followVersioning(b, x.Versioning)
+	b.Source, b.Seq, b.Imported = x.Source, max(b.Seq, o.Seq), b.Imported || o.Imported()
+	if err = b.M.AddName(o.ID); x.From.Swap {
+		err = errors.Join(err, b.M.AddName(old.ID))
+	}
+	if old != nil {
+		err = errors.Join(err, b.Release(old), b.Remove(old, false))
+	}
+	if err = errors.Join(err, b.RecordChange(objects.ChangeCopy, &o), insertAtSeq(b, &o, x.Superseded)); x.From.Remove {
+		err = errors.Join(err, b.Destroy(from))
+	}
+	if x.From.Swap {
+		swapped := old.Object
+		swapped.Key, swapped.DataKey = from.Key, x.From.SwappedKey
+		err = errors.Join(err, b.RecordChange(objects.ChangeCopy, &swapped), insertAtSeq(b, &swapped, time.Time{}))
+	}
+	return txn.Result{}, errors.Join(err, b.SaveBucket())
+}
+
+// linkSource returns the version that x.From names, if o can have its parts.
+func (x *WriteReplica) linkSource(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (*objects.VersionRow, txn.Result, error) {
+	from, err := objects.FindVersion(b.M.Batch, b.Name, x.From.Key, x.From.Version)
+	if from == nil {
+		return nil, txn.Refuse(txn.ErrObjectChanged), err
+	}
+	stays := !x.From.Remove && (old == nil || from.Key != old.Key || from.VersionID != old.VersionID)
+	switch seen, err := objects.AsSeen(from.Object); {
+	case err != nil || seen.Digest != x.From.Digest:
+		return nil, txn.Refuse(txn.ErrObjectChanged), err
+	case from.DeleteMarker || from.Size != o.Size || (len(from.DataKey) > 0) != (len(x.From.DataKey) > 0):
+		return nil, txn.Refuse(txn.ErrInvalid), nil
+	case from.Damaged || from.Stub != objects.NoStub:
+		return nil, txn.Refuse(txn.ErrNotAppendable), nil
+	case o.Appendable != from.Appendable || from.Appendable && stays: // the parts of such an object are never shared
+		return nil, txn.Refuse(txn.ErrNotAppendable), nil
+	case x.From.Remove:
+		r, err := x.mayDestroy(b, from)
+		return from, r, err
+	}
+	return from, txn.Result{}, nil
+}
