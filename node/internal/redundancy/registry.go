@@ -81,6 +81,11 @@ func (r *Registry) CommitContent(ctx context.Context, c metadata.Content, adopt 
 	return r.commit(ctx, c.ID, c.Part, adopt)
 }
 
+// CommitAppended is CommitContent for a part that keeps its number.
+func (r *Registry) CommitAppended(ctx context.Context, c metadata.Content, adopt func() error) error {
+	return r.commit(ctx, c.ID, c.Part, adopt)
+}
+
 // confirm reinforces a part that was just recorded, if a slot of it got a drive before that.
 func (r *Registry) confirm(ctx context.Context, upload layout.UploadID, p metadata.Part) error {
 	if !r.Leads() { // the leader has applied the command already
