@@ -28,6 +28,7 @@ type consumer struct {
 	storedRows int64
 
 	destination Destination // of a replication consumer
+	renames     *renames    // likewise; the calls use it too
 	check       check
 	versioning  metadata.VersioningState
 
@@ -66,8 +67,9 @@ func newConsumer(w *Worker, s metadata.ConsumerStatus, stop context.CancelFunc) 
 		scan: scan{Scan: s.Scan, pages: make(chan page, 1)}, check: check{results: make(chan error, 1)}, destination: w.destinationOf(s.Consumer),
 	}
 	if c.slots = inflight.New(nil); c.window.replicates {
-		c.slots = inflight.New(w.Memory)
+		c.slots, c.renames = inflight.New(w.Memory), newRenames(w.Registry, s.Consumer)
 	}
+	c.scan.kept = s.Scan.After != "" && s.Receipt.Replica // an earlier leader may have kept objects
 	c.update(s)
 	return c
 }
@@ -180,10 +182,11 @@ func (c *consumer) startCalls(ctx context.Context) (next time.Time) {
 		if w.rotating || !c.rows { // it may have a row that is not in the window
 			why.Versions = nil
 		}
+		sync := c.syncCall(entry.Key, why)
 		c.calls.Go(func() {
 			r := result{key: k, sent: true}
 			if stored.Kind == metadata.ConsumerReplication {
-				r.err = c.destination.Sync(c.slots.With(ctx), stored, entry.Key, why)
+				r.err = sync(c.slots.With(ctx))
 			} else {
 				r.sent, r.err = c.Notifier.Notify(ctx, stored, entry)
 			}
@@ -227,7 +230,7 @@ func (c *consumer) load(ctx context.Context) error {
 		if e.Seq > c.head {
 			break // it may be newer than a change of the rules
 		}
-		c.window.add(change{FeedEntry: e, why: changesOf(&e), hold: c.read})
+		c.add(change{FeedEntry: e, why: changesOf(&e), hold: c.read})
 		c.read = e.Seq
 	}
 	if len(entries) == 0 || entries[0].Seq > c.head {
@@ -243,6 +246,8 @@ func (c *consumer) finish(ctx context.Context, r result) {
 		return
 	case errors.Is(r.err, ErrSkipped):
 		o = skipped
+	case errors.Is(r.err, ErrPostponed):
+		o = c.postponed(r.key, r.err)
 	case errors.Is(r.err, ErrRejected):
 		o, problem = rejected, r.err.Error()
 	case r.err != nil:
@@ -280,11 +285,16 @@ func (c *consumer) save(ctx context.Context) {
 	c.saveAt = now.Add(c.Interval)
 	w.setAsideStuck(now)
 	c.finishPage()
+	limit, err := c.saveRenames(ctx)
+	if err != nil {
+		c.Logger.DebugContext(ctx, "cannot read the change feed", "bucket", c.stored.Bucket, "err", err)
+		return
+	}
 	for last := false; !last; {
 		a := metadata.Advance{ID: c.stored.ConsumerID, Epoch: c.stored.Epoch, From: c.stored.Cursor, To: c.stored.Cursor, Error: c.problem()}
 		a.Put, a.Done = w.staleRows(metadata.MaxAdvanceKeys)
 		if last = len(w.stale) <= metadata.MaxAdvanceKeys; last {
-			a.To = max(a.From, w.cursor(c.read))
+			a.To = max(a.From, w.cursor(min(c.read, limit)))
 			a.Lost = w.lostUpTo(a.To)
 			if c.scan.Scan != c.stored.Scan {
 				a.Scan = &c.scan.Scan
@@ -306,7 +316,7 @@ func (c *consumer) save(ctx context.Context) {
 	}
 	c.rotateRows()
 	// A transfer may become long, and the end of a rotation may clear the error.
-	c.unsaved = w.replicates && (w.running() > 0 || c.problem() != c.stored.Error)
+	c.unsaved = w.replicates && (w.running() > 0 || limit < c.read || c.problem() != c.stored.Error)
 }
 
 func (c *consumer) saved(ctx context.Context, a metadata.Advance) {

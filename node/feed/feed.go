@@ -18,6 +18,9 @@ var ErrRejected = target.ErrRejected
 // is not a failure, but unlike a success it does not end a back-off.
 var ErrSkipped = errors.New("no rule applies to the key")
 
+// ErrPostponed marks the refusals of a Guard. They are not failures.
+var ErrPostponed = errors.New("the destination keeps the object until it has the object's new key")
+
 // Kinds of operator events.
 const (
 	EventBlocked  = "feed-blocked"  // a full feed closes its bucket to writes, or reopens it

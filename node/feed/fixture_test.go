@@ -48,10 +48,14 @@ type fixture struct {
 }
 
 func test(t *testing.T, limits Limits, body func(f *fixture)) {
+	testAt(t, metadata.Version7, limits, body)
+}
+
+func testAt(t *testing.T, version metadata.Version, limits Limits, body func(f *fixture)) {
 	t.Parallel()
 	testbubble.Run(t, func(t *testing.T) {
 		f := &fixture{
-			T: t, Registry: metadatatest.New(t, metadata.Version7),
+			T: t, Registry: metadatatest.New(t, version),
 			blocking: map[string]bool{}, busy: map[[2]string]bool{}, source: map[string]int{}, replica: map[string]int{},
 		}
 		var err error

@@ -9,6 +9,7 @@ const (
 	delivered outcome = iota
 	skipped           // no rule matched, which says nothing about the receiver
 	rejected          // the receiver works, but refuses this message or key
+	postponed         // a guard has stopped it
 	failed
 )
 

@@ -194,6 +194,16 @@ func TestKeysThatCanNeverBeCopiedDoNotStopTheOthers(t *testing.T) {
 		if s := f.status(bucket, hook); s.BacklogEntries > 0 || s.Failed != bad || f.replica["good"] != 1 || f.worker.loaded.Load() > maxRetries {
 			f.Fatalf("%d changes in memory; status: %+v", f.worker.loaded.Load(), s)
 		}
+		oldest := f.status(bucket, hook).Oldest
+		f.put(numbered("bad", 300)...) // most of their rows are not in memory
+		f.pass(3 * time.Second)
+		rows, err := f.Retries(f.status(bucket, hook).ConsumerID, "", 300)
+		f.must(err)
+		for _, r := range rows {
+			if !r.Since.Equal(oldest) {
+				f.Fatalf("another change has reset the age of %+v", r)
+			}
+		}
 		f.receive(nil)
 		f.pass(2 * time.Minute)
 		f.wantReplicated()

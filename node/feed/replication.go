@@ -20,6 +20,24 @@ type Changes struct {
 
 	// Versions has all versions that may have changed. If it is nil, any may have.
 	Versions []metadata.VersionID
+
+	// Renames returns keys from which the object was renamed, and the key that has this key's former
+	// object, if the destination still lacks these renames. Call it after reading the source. It may be nil.
+	Renames func(ctx context.Context) (oldKeys []string, newKey string, err error)
+
+	Guard Guard
+}
+
+// A Guard decides whether the destination may lose the object that it has under a key. A Sync asks it
+// after it has read the source, and returns its error. removes is false if another object takes the place.
+type Guard func(ctx context.Context, removes bool) error
+
+// Check asks the guard. A nil Guard allows everything.
+func (g Guard) Check(ctx context.Context, removes bool) error {
+	if g == nil {
+		return nil
+	}
+	return g(ctx, removes)
 }
 
 func changesOf(e *metadata.FeedEntry) (c Changes) {

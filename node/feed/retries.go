@@ -32,18 +32,40 @@ func (c *consumer) loadRows() error {
 	return nil
 }
 
-// rotateRows forgets the rejected keys whose rows are stored, if there are many.
+// rowRegistry is a Registry that finds the Retry row of one key.
+type rowRegistry interface {
+	RetryOf(id metadata.ConsumerID, key string) (metadata.Retry, bool, error)
+}
+
+var _ rowRegistry = (*metadata.Raft)(nil)
+
+// add queues a change. If its key has a row that is not loaded, it takes that too: a new row must keep
+// the time of the oldest change.
+func (c *consumer) add(next change) {
+	w := c.window
+	_, removed := w.stale[next.Key]
+	known := w.keys[next.Key] != nil
+	w.add(next)
+	if rows, ok := c.Registry.(rowRegistry); ok && w.replicates && !known && !removed && (w.rotating || !c.rows) {
+		if r, found, _ := rows.RetryOf(c.stored.ConsumerID, next.Key); found { // after an error, the next save fails too
+			w.addRow(r)
+		}
+	}
+}
+
+// rotateRows forgets the rejected and postponed keys whose rows are stored, if there are many.
 func (c *consumer) rotateRows() {
 	w := c.window
 	if w.rotating = c.storedRows >= rotateAbove || w.aside >= rotateAbove; !w.rotating || c.storedRows >= maxStoredRetries {
 		return
 	}
 	w.again.keys = slices.DeleteFunc(w.again.keys, func(k *key) bool {
-		if _, unsaved := w.stale[k.name]; unsaved || !k.aside || !k.rejected {
+		if _, unsaved := w.stale[k.name]; unsaved || !k.aside || !k.rejected && k.waits == 0 {
 			return false
 		}
 		delete(w.keys, k.name)
-		w.size, w.aside, w.failing, c.rows = w.size-len(k.changes), w.aside-1, w.failing-1, false
+		delete(w.awaited, k.name)
+		w.size, w.aside, w.failing, c.rows = w.size-len(k.changes), w.aside-1, w.failing-min(k.failures, 1), false
 		return true
 	})
 }
@@ -51,9 +73,10 @@ func (c *consumer) rotateRows() {
 // row returns the Retry row of a key that is set aside.
 func (w *window) row(k *key) metadata.Retry {
 	first := &k.changes[0]
-	r := metadata.Retry{Key: k.name, Seq: first.Seq, Since: first.Time, Error: k.err}
+	r := metadata.Retry{Key: k.name, Seq: first.Seq, Since: first.Time, Error: k.err, Rename: k.rename}
 	for _, c := range k.changes {
 		r.Deleted = max(r.Deleted, c.why.Deleted)
+		r.Since = earliest(r.Since, c.Time)
 	}
 	if w.rotating { // it may replace a row for older changes
 		r.Seq = 0

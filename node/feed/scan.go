@@ -18,10 +18,16 @@ type scan struct {
 	comparing bool  // a Compare is running
 	open      *page // its keys are in the window
 
+	// The first pass of a catch-up scan deletes nothing.
+	kept     bool // it may have left something to delete
+	deleting bool // this is the second pass
+
 	failures int
 	due      time.Time
 	problem  string
 }
+
+func (s *scan) firstPass() bool { return s.CatchUp && !s.deleting }
 
 // page is the result of a Compare.
 type page struct {
@@ -35,6 +41,7 @@ type page struct {
 // restartScan adopts a scan that the registry has requested, as after an overflow or new rules.
 func (c *consumer) restartScan(stored metadata.Scan) {
 	c.scan.Scan, c.scan.open = stored, nil
+	c.scan.kept, c.scan.deleting = stored.After != "" && (c.scan.kept || c.scan.deleting), false
 	c.scan.restarts++
 	clear(c.window.page)
 }
@@ -100,7 +107,7 @@ func (c *consumer) takePage(p page) {
 		since = s.Began
 	}
 	for _, name := range p.keys {
-		c.window.add(change{FeedEntry: metadata.FeedEntry{Key: name, Time: since}, hold: noHold, scanned: true})
+		c.add(change{FeedEntry: metadata.FeedEntry{Key: name, Time: since}, hold: noHold, scanned: true})
 	}
 	p.keys, s.open = nil, &p
 }
@@ -111,8 +118,15 @@ func (c *consumer) finishPage() {
 	if s.open == nil || len(c.window.page) > 0 {
 		return
 	}
-	if s.After = s.open.after; s.open.done {
-		s.Scan = metadata.Scan{Finished: c.Now()}
+	switch again := s.firstPass() && s.kept; {
+	case !s.open.done:
+		s.After = s.open.after
+	case again && c.window.copying():
+		return
+	case again:
+		s.After, s.Since, s.deleting = "", max(s.Since, c.stored.Cursor), true
+	default:
+		s.Scan, s.kept, s.deleting = metadata.Scan{Finished: c.Now()}, false, false
 	}
 	s.open, c.unsaved = nil, true
 }

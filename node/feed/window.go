@@ -25,6 +25,9 @@ type change struct {
 // absorb makes c stand for a later change of its key too.
 func (c *change) absorb(later change) {
 	c.hold, c.scanned, c.why = min(c.hold, later.hold), c.scanned || later.scanned, c.why.and(later.why)
+	if c.Seq = min(c.Seq, later.Seq); later.Time.Before(c.Time) { // a Retry row or a scan may come late
+		c.Time = later.Time
+	}
 }
 
 // key is an object key with undelivered changes. It is either running or in one lane.
@@ -37,6 +40,10 @@ type key struct {
 	err      string
 	rejected bool // its last call was
 	aside    bool // a Retry row covers its changes
+
+	rename metadata.Rename // as in that row
+	awaits string          // the key for which its last call was postponed
+	waits  int             // postponed calls in a row
 }
 
 // call is one attempt to deliver the first change of a key.
@@ -70,12 +77,14 @@ type window struct {
 	lost  []uint64            // numbers of the rejected entries that were given up and are not yet counted
 	stale map[string]struct{} // keys whose Retry row must be written or removed
 	page  map[string]struct{} // keys for which the scan waits
+
+	awaited map[string]struct{} // keys for which others wait
 }
 
 func newWindow(interval time.Duration, kind metadata.ConsumerKind) *window {
 	return &window{
 		interval: interval, replicates: kind == metadata.ConsumerReplication,
-		keys: map[string]*key{}, stale: map[string]struct{}{}, page: map[string]struct{}{},
+		keys: map[string]*key{}, stale: map[string]struct{}{}, page: map[string]struct{}{}, awaited: map[string]struct{}{},
 	}
 }
 
@@ -113,7 +122,7 @@ func (w *window) addRow(r metadata.Retry) {
 		}
 		return
 	}
-	k := &key{name: r.Key, changes: []change{c}, aside: true, err: r.Error}
+	k := &key{name: r.Key, changes: []change{c}, aside: true, err: r.Error, rename: r.Rename}
 	if r.Error != "" {
 		k.failures = 1
 		w.failing++
@@ -161,6 +170,7 @@ func (w *window) start(l *lane, now time.Time) (k *key) {
 		k, l.keys[0], l.keys = l.keys[0], nil, l.keys[1:]
 	}
 	w.calls++
+	k.awaits = ""
 	l.running++
 	k.call = &call{number: w.calls, lane: l, probe: l.tripped(), started: now}
 	if k.call.probe {
@@ -182,19 +192,21 @@ func (w *window) finish(k *key, o outcome, problem string, now time.Time) {
 		w.lastSuccess = max(w.lastSuccess, c.number)
 		w.first.reset()
 		w.again.reset()
-	case o == skipped && c.probe:
+	case (o == skipped || o == postponed) && c.probe:
 		l.until = now
 	case o == failed:
 		l.fail(c.probe, now, w.interval)
 	case o == rejected && l == &w.first:
 		l.reset()
-	case o == rejected: // the receiver works, so only limit the rate
+	case o == rejected, o == postponed && w.rotating && l == &w.again: // the receiver works, so only limit the rate
 		l.failures++
 		l.until = now.Add(w.interval / 10)
 	}
 	switch {
 	case o == delivered, o == skipped:
 		w.pass(k)
+	case o == postponed:
+		w.postpone(k, now)
 	case o == rejected && w.givesUp(&k.changes[0]):
 		w.lost = append(w.lost, k.changes[0].Seq)
 		w.pass(k)
@@ -223,7 +235,8 @@ func (w *window) pass(k *key) {
 	if k.aside || w.rotating {
 		w.stale[k.name] = struct{}{}
 	}
-	k.changes, k.failures, k.err = k.changes[1:], 0, ""
+	k.changes, k.failures, k.waits, k.err = k.changes[1:], 0, 0, ""
+	w.wake(k.name)
 	w.size--
 	if len(k.changes) > 0 {
 		w.first.keys = append(w.first.keys, k)
@@ -243,13 +256,17 @@ func (w *window) repeat(k *key, problem string, now time.Time) {
 	if k.aside && k.err != problem {
 		w.stale[k.name] = struct{}{}
 	}
-	k.err, w.lastError = problem, problem
+	k.err, w.lastError, k.waits = problem, problem, 0
+	w.retry(k, now.Add(backOff(w.interval, k.failures)))
+}
+
+func (w *window) retry(k *key, due time.Time) {
 	if w.replicates && len(k.changes) > 1 {
 		k.changes[0].absorb(k.changes[1])
 		k.changes = k.changes[:1]
 		w.size--
 	}
-	k.due = now.Add(backOff(w.interval, k.failures))
+	k.due = due
 	w.queueAgain(k)
 }
 
@@ -268,6 +285,9 @@ func (w *window) setAsideStuck(now time.Time) {
 	}
 	for _, k := range w.keys {
 		long := k.call != nil && now.Sub(k.call.started) >= longTransfer*w.interval
+		if other := w.keys[k.awaits]; other != nil && other.aside || k.waits > maxWaits {
+			long = true
+		}
 		if !k.aside && w.aside < maxRetries && (k.failures > 0 || long) {
 			w.setAside(k)
 		}

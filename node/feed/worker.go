@@ -20,6 +20,7 @@ const (
 	maxWindow     = 10_000       // changes in memory, apart from those set aside
 	maxRetries    = 10_000       // Retry rows in memory
 	maxRejections = 10           // of one notification, before it may be given up
+	maxWaits      = 3            // postponed calls of a key, before it gets a Retry row
 
 	rotateAbove      = maxRetries / 2 // Retry rows, from which on they take turns in memory
 	maxStoredRetries = 1_000_000
@@ -128,16 +129,23 @@ type consumerKey struct {
 // distribute gives each consumer its status. It starts new consumers and stops removed ones.
 func (w *Worker) distribute(ctx context.Context, wg *sync.WaitGroup, old map[consumerKey]*consumer, all []metadata.ConsumerStatus) map[consumerKey]*consumer {
 	current := make(map[consumerKey]*consumer, len(all))
+	var starts []func()
 	for _, s := range all {
 		id := consumerKey{s.ConsumerID, s.Kind}
 		c := old[id]
 		if c == nil {
 			ctx, stop := context.WithCancel(ctx)
 			c = newConsumer(w, s, stop)
-			wg.Go(func() { c.run(ctx) })
+			starts = append(starts, func() { c.run(ctx) })
 		}
 		c.offer(s)
 		current[id] = c
+	}
+	if len(starts) > 0 || len(current) != len(old) {
+		introduce(current)
+	}
+	for _, start := range starts {
+		wg.Go(start)
 	}
 	for id, c := range old {
 		if current[id] == nil {
