@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
@@ -26,7 +27,9 @@ type keySync struct {
 	bucket  metadata.Bucket
 	extra   map[metadata.VersionID]entry // the replica's versions that were not found at the source yet
 	bySeq   map[uint64]entry
-	refused error // the first refusal of a version
+	refused error  // the first refusal of a version
+	shows   bool   // the replica may have a current object under the key
+	newest  uint64 // the change number of the replica's current version, if that was listed
 }
 
 func (s *Session) newKeySync(dest *remote.Client, c metadata.Consumer, key string, r Rule) *keySync {
@@ -47,6 +50,9 @@ func (k *keySync) run(ctx context.Context, changed []metadata.VersionID) (err er
 	has, err := k.versions(ctx, k.key, oldest)
 	if err != nil {
 		return classify(err)
+	}
+	if k.shows = oldest > 0; len(has) > 0 {
+		k.shows, k.newest = !has[0].Marker, has[0].Seq
 	}
 	for _, e := range has {
 		k.extra[e.ID], k.bySeq[e.Seq] = e, e
@@ -117,6 +123,22 @@ func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) erro
 	if !k.rule.needs(&listed.Object, has) {
 		return nil
 	}
+	var data *object.Snapshot
+	if !listed.DeleteMarker && k.preview == nil && has.Content != entryOf(&listed.Object).Content {
+		var err error
+		switch data, err = k.Objects.Snapshot(ctx, k.target(ctx, listed.Version())); {
+		case errors.Is(err, object.ErrReplaced) && listed.VersionID != "":
+			return nil // it was deleted permanently, so the replica does not need it
+		case err != nil:
+			return err
+		case data.Object.Seq != listed.Seq:
+			listed.Superseded = time.Time{}
+		}
+		// A null version may have grown or been replaced since the listing. Starting again might never end.
+		if listed.Object = data.Object; !k.rule.needs(&listed.Object, has) {
+			return nil
+		}
+	}
 	// The listing was by name, and another user may have that name by now.
 	if _, err := feedBucket(ctx, k.Objects, k.bucket.Name, k.source); err != nil {
 		return err
@@ -127,6 +149,11 @@ func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) erro
 			return nil
 		}
 		return k.writeVersion(ctx, opUpdate, change(v, has), v)
+	}
+	if hides := v.DeleteMarker && k.shows && v.Seq >= k.newest; hides || has.ID != "" {
+		if err := k.rule.Guard.Check(ctx, hides); err != nil {
+			return err
+		}
 	}
 	mayDelete := k.rule.Deletes || k.rule.Prune
 	// After a registry restore, the source can use a change number for a second time.
@@ -148,7 +175,7 @@ func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) erro
 	if k.previewed(v.Version(), action) {
 		return nil
 	}
-	return k.put(ctx, v, has)
+	return k.put(ctx, v, data, has)
 }
 
 // previewed reports whether an action is only to be shown.
@@ -202,6 +229,11 @@ func (k *keySync) remove(ctx context.Context, e entry, op string) (err error) {
 	if op == OpDelete && k.preview != nil {
 		k.preview(Effect{Key: k.key, Version: e.ID, Action: ActionDelete, Reason: e.markerNote()})
 		return nil
+	}
+	if op == OpDelete && !e.Marker {
+		if err := k.rule.Guard.Check(ctx, true); err != nil {
+			return err
+		}
 	}
 	var change uint64
 	if k.session.snapshot().guarded {

@@ -39,6 +39,7 @@ const (
 	modeHeader    = "X-Partstore-Replica" // in every response of a replica
 	versionHeader = "X-Partstore-Replica-Version"
 	uploadHeader  = "X-Partstore-Replica-Upload"
+	partsHeader   = "X-Partstore-Replica-Parts"
 	statusHeader  = "X-Partstore-Replica-Status" // from a replica at cluster version 8
 )
 
@@ -55,9 +56,17 @@ const (
 	opBegin    = "begin"
 	opPart     = "part"
 	opAbort    = "abort"
+	opAppend   = "append" // more parts of a version, in the body
+	opLink     = "link"   // a version whose data the replica has under another key
 
 	// OpDelete removes a version permanently.
 	OpDelete = "delete"
+)
+
+// What opLink does with the old key. Without a mode, it stays as it is.
+const (
+	modeMove = "move" // it is deleted
+	modeSwap = "swap" // it gets the object that the link replaces
 )
 
 // The last line of a listing. It shows that the response was not cut short.
@@ -233,6 +242,10 @@ type entry struct {
 	Marker   bool
 	Retained bool // the replica knows that the source no longer has it
 
+	// A replica sets these in the versions of one key, if it supports opAppend and opLink.
+	Size int64
+	ETag string
+
 	settled bool // only in a comparison: it needs no Sync just to set Retained
 }
 
@@ -260,6 +273,8 @@ func (e entry) encode() string {
 	f.number("seq", e.Seq)
 	f.flag("marker", e.Marker)
 	f.flag("retained", e.Retained)
+	f.number("size", uint64(e.Size))
+	f.text("etag", e.ETag)
 	return f.encode()
 }
 
@@ -267,6 +282,7 @@ func parseEntry(line string) (entry, error) {
 	f := parseForm(line)
 	e := entry{Key: f.Get("key"), ID: metadata.VersionID(f.Get("id")), Seq: f.number("seq", maxSeq), Content: f.Get("content"), State: f.Get("state")}
 	e.Marker, e.Retained = f.Has("marker"), f.Has("retained")
+	e.Size, e.ETag = int64(f.number("size", metadata.MaxObjectSize)), f.Get("etag")
 	if f.err == nil && (e.Key == "" || e.ID == "" || e.Content == "") {
 		f.err = fmt.Errorf("the line %.80q is not a version", line)
 	}

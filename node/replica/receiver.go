@@ -54,6 +54,9 @@ type Request struct {
 	// MayRead returns the judge that has allowed the caller to read the version of the request. Without
 	// it, nothing is described.
 	MayRead func() (*object.Judge, error)
+	// MayReuse returns an error unless the caller may replicate another key too, and with remove delete
+	// it. Without it, nothing is renamed in place.
+	MayReuse func(key string, remove bool) error
 }
 
 // exchange is one request and its response.
@@ -72,6 +75,7 @@ var operations = map[[2]string]func(*exchange, context.Context) error{
 	{http.MethodPost, opPut}: (*exchange).put, {http.MethodPost, opUpdate}: (*exchange).update, {http.MethodPost, OpDelete}: (*exchange).delete,
 	{http.MethodPost, opBegin}: (*exchange).begin, {http.MethodPost, opPart}: (*exchange).part, {http.MethodPost, opAbort}: (*exchange).abort,
 	{http.MethodGet, opDescribe}: (*exchange).describe, {http.MethodPost, opReport}: (*exchange).report, {http.MethodPost, opRetain}: (*exchange).retain,
+	{http.MethodPost, opAppend}: (*exchange).append, {http.MethodPost, opLink}: (*exchange).link,
 }
 
 // Serve answers a request. Its errors are those of the object service, for the caller to report.
@@ -186,6 +190,8 @@ func explain(err error) error {
 		return object.Refuse(object.ErrInvalid, "The replica has a version that the source has lost; see partctl feed prune --help")
 	case errors.Is(err, metadata.ErrLockNotEnabled):
 		return object.Refuse(object.ErrInvalid, "The version is locked, but the replica has no object lock; enable it with partctl bucket set")
+	case errors.Is(err, metadata.ErrNotAppendable):
+		return object.Refuse(object.ErrInvalid, "The replica cannot reuse the data that it has; send the whole version")
 	case errors.Is(err, metadata.ErrInvalid):
 		return object.Refuse(object.ErrInvalid, "The description of the version is not valid")
 	}
@@ -218,7 +224,11 @@ func (x *exchange) versions(ctx context.Context) error {
 	}
 	lines := bufio.NewWriter(x.w)
 	err := eachVersion(ctx, x.Objects, x.Bucket, x.key, oldest, func(v *metadata.ListedVersion) error {
-		_, err := fmt.Fprintln(lines, listedEntry(&v.Object).encode())
+		e := listedEntry(&v.Object)
+		if x.reuses() && !v.Damaged {
+			e.Size, e.ETag = v.Size, v.ETag
+		}
+		_, err := fmt.Fprintln(lines, e.encode())
 		return err
 	})
 	if err != nil {

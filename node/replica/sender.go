@@ -23,6 +23,11 @@ type Rule struct {
 	// Prune deletes, even without Deletes, the versions that keep the source's current version from
 	// being current in the replica.
 	Prune bool
+
+	// OldKeys returns where the replica may have the key's data, because of a rename. Optional.
+	OldKeys func(context.Context) ([]OldKey, error)
+	// Guard is asked before the replica's object is replaced, hidden or deleted. Optional.
+	Guard feed.Guard
 }
 
 // needs reports whether the replica needs a request for a version. has is what it has under that ID.

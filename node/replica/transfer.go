@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -21,32 +20,30 @@ import (
 // abortTimeout limits the clean-up after a failed transfer.
 const abortTimeout = 10 * time.Second
 
-// errReplaced means that a version was deleted or replaced during its transfer. That change has
-// its own feed entry.
-var errReplaced = errors.New("the version was replaced")
-
-// put sends a version that the replica lacks.
-func (k *keySync) put(ctx context.Context, v *version, was entry) (err error) {
+// put sends a version that the replica lacks. data is nil for a delete marker.
+func (k *keySync) put(ctx context.Context, v *version, data *object.Snapshot, was entry) error {
 	switch {
 	case v.DeleteMarker:
-		err = k.writeVersion(ctx, opPut, change(v, was), v)
+		return k.writeVersion(ctx, opPut, change(v, was), v)
 	case object.Attributes(v.Headers).Encrypted():
 		return fmt.Errorf("%w: version %s is encrypted with SSE-C, so it cannot be read", feed.ErrRejected, v.Version())
 	case v.Encrypt && !k.dest.Secure():
 		return fmt.Errorf("%w: version %s is encrypted with SSE-S3, so the target's URL must use https", feed.ErrRejected, v.Version())
+	}
+	done, was, err := k.reuse(ctx, v, data, was)
+	switch {
+	case done || err != nil:
+		return err
 	case v.Parts > 1 || v.Checksum.Composite:
-		err = k.putParts(ctx, v, was)
-	default:
-		err = k.sendPart(ctx, opPut, change(v, was), v, 1)
+		return k.putParts(ctx, v, data, was)
+	case len(data.Parts) == 0:
+		return k.sendRange(ctx, opPut, change(v, was), v, data, object.Span{Length: v.Size})
 	}
-	if errors.Is(err, errReplaced) {
-		return nil
-	}
-	return err
+	return k.sendPart(ctx, opPut, change(v, was), v, data, 0, 0)
 }
 
 // putParts sends a version of several parts, with the same part boundaries.
-func (k *keySync) putParts(ctx context.Context, v *version, was entry) error {
+func (k *keySync) putParts(ctx context.Context, v *version, data *object.Snapshot, was entry) error {
 	header, err := k.post(ctx, opBegin, change(v, was))
 	if err != nil {
 		return err
@@ -55,7 +52,13 @@ func (k *keySync) putParts(ctx context.Context, v *version, was entry) error {
 	request := func() remote.Request {
 		return remote.Request{Query: url.Values{KeyParameter: {v.Key}, "upload": {upload}}, Header: http.Header{}}
 	}
-	err = inflight.EachPart(ctx, v.Parts, func(ctx context.Context, i int) error { return k.sendPart(ctx, opPart, request(), v, i+1) })
+	offsets := make([]int64, len(data.Parts))
+	for i := 1; i < len(offsets); i++ {
+		offsets[i] = offsets[i-1] + data.Parts[i-1].Size
+	}
+	err = inflight.EachPart(ctx, len(offsets), func(ctx context.Context, i int) error {
+		return k.sendPart(ctx, opPart, request(), v, data, i, offsets[i])
+	})
 	if err == nil {
 		r := change(v, was)
 		r.Query.Set("upload", upload)
@@ -70,26 +73,21 @@ func (k *keySync) putParts(ctx context.Context, v *version, was entry) error {
 	return err
 }
 
-// sendPart makes the nth part of a version the body of r. It opens the version for each part,
-// because a long transfer can outlast the chunks of a part that was re-encoded.
-func (k *keySync) sendPart(ctx context.Context, op string, r remote.Request, v *version, n int) error {
-	reader, err := k.Objects.ReadSelected(ctx, k.target(ctx, v.Version()), object.Selection{Part: n})
-	if object.IsAbsent(err) || err == nil && entryOf(new(reader.Info())).Content != entryOf(&v.Object).Content {
-		return errReplaced
+// sendPart makes the part with index i, which starts at offset, the body of r.
+func (k *keySync) sendPart(ctx context.Context, op string, r remote.Request, v *version, data *object.Snapshot, i int, offset int64) error {
+	part := &data.Parts[i]
+	r.Query.Set("part", strconv.Itoa(int(part.Number)))
+	r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(part.ETag[:]))
+	if sum := part.Checksum; len(sum.Sum) > 0 {
+		r.Header.Set("X-Amz-Checksum-"+strings.ToLower(sum.Algorithm.String()), checksum.Encode(sum.Sum))
 	}
-	if err != nil {
-		return err
-	}
-	span, _ := reader.Part(n)
-	if part, ok := reader.PartRecord(n); ok {
-		r.Query.Set("part", strconv.Itoa(int(part.Number)))
-		r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(part.ETag[:]))
-		if sum := part.Checksum; len(sum.Sum) > 0 {
-			r.Header.Set("X-Amz-Checksum-"+strings.ToLower(sum.Algorithm.String()), checksum.Encode(sum.Sum))
-		}
-	}
+	return k.sendRange(ctx, op, r, v, data, object.Span{Offset: offset, Length: part.Size})
+}
+
+// sendRange makes some bytes of a version the body of r.
+func (k *keySync) sendRange(ctx context.Context, op string, r remote.Request, v *version, data *object.Snapshot, span object.Span) error {
 	if span.Length > 0 {
-		body, err := reader.Range(ctx, span.Offset, span.Length)
+		body, err := data.Open(ctx, span.Offset, span.Length)
 		if err != nil {
 			return err
 		}

@@ -86,6 +86,15 @@ func (l link) sync(ctx context.Context, key string, why feed.Changes) (witness, 
 		}
 	}
 	made := witness{key: key, deleted: s.action == replica.ActionDelete}
+	if !made.deleted {
+		err = l.snapshot(ctx, &s.want)
+	}
+	if err == nil && s.have != nil {
+		err = why.Guard.Check(ctx, made.deleted)
+	}
+	if err != nil {
+		return witness{}, err
+	}
 	if made.deleted {
 		if why.Deleted != overrule.Deleted { // which is no real number
 			made.change = why.Deleted

@@ -1,18 +1,18 @@
 package replicate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
 
 var (
-	errReplaced     = errors.New("the object was replaced while it was being copied")
+	errReplaced     = object.ErrReplaced
 	errUnsubscribed = errors.New("the bucket or its replication configuration has been deleted")
 )
 
@@ -66,7 +66,9 @@ type goal struct {
 	absent bool  // a copy must be deleted
 	owned  bool  // deletes are replicated, so the copy needs a stamp
 
-	change uint64 // for the stamp of a new copy
+	// For a new copy:
+	change uint64 // for its stamp
+	data   *object.Snapshot
 }
 
 // goal decides about a key from its versions, newest first. It passes over delete markers that are
@@ -123,40 +125,25 @@ func (l link) target(ctx context.Context, o *metadata.Object) object.Target {
 	return object.Target{Bucket: o.Bucket, Key: o.Key, VersionID: o.Version(), Judge: l.Objects.NewJudge(ctx)}
 }
 
-// stillThere checks that a new lookup found the bytes of o. An append keeps them.
-func stillThere(o *metadata.Object, found func() metadata.Object, lookup error) error {
-	_, marker := errors.AsType[*object.MarkerError](lookup)
-	switch {
-	case marker || object.IsAbsent(lookup) || errors.Is(lookup, metadata.ErrBucketNotFound):
-		return errReplaced
-	case lookup != nil:
-		return fmt.Errorf("cannot read the source: %w", lookup)
-	case found().ID != o.ID || found().Size < o.Size:
+// snapshot opens the object of a goal. A null version may have grown or been replaced since it was
+// listed. The goal then takes the new one, because starting again might never end.
+func (l link) snapshot(ctx context.Context, want *goal) error {
+	data, err := l.Objects.Snapshot(ctx, l.target(ctx, want.object))
+	if err != nil {
+		return fmt.Errorf("cannot read the source: %w", err)
+	}
+	if from, err := l.source(ctx); err != nil || from.deleted { // the lookup was by name
+		return cmp.Or(err, errReplaced)
+	}
+	if want.object, want.data, want.rule = &data.Object, data, l.plan.ruleFor(&data.Object); want.rule == nil {
 		return errReplaced
 	}
-	return nil
+	return l.checkEncryption(want.object)
 }
 
-// parts returns the parts of a version.
-func (l link) parts(ctx context.Context, o *metadata.Object) ([]metadata.Part, error) {
-	found, parts, err := l.Objects.StatParts(ctx, l.target(ctx, o))
-	if err := stillThere(o, func() metadata.Object { return found }, err); err != nil {
-		return nil, err
-	}
-	return parts[:min(len(parts), o.Parts)], nil
-}
-
-// open returns some bytes of a version. It looks the version up again each time: a transfer can
-// take hours, and old part records may name chunks that have been re-encoded and deleted since.
-func (l link) open(ctx context.Context, o *metadata.Object, offset, size int64) (io.ReadCloser, error) {
-	if size == 0 {
-		return http.NoBody, nil
-	}
-	r, err := l.Objects.ReadSelected(ctx, l.target(ctx, o), object.Selection{Range: fmt.Sprintf("bytes=%d-%d", offset, offset+size-1)})
-	if err := stillThere(o, r.Info, err); err != nil {
-		return nil, err
-	}
-	body, err := r.Range(ctx, offset, size)
+// open returns some bytes of a version.
+func open(ctx context.Context, data *object.Snapshot, p piece) (io.ReadCloser, error) {
+	body, err := data.Open(ctx, p.offset, p.size)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the source: %w", err)
 	}

@@ -119,6 +119,17 @@ func (t *tracker) syncOnce(ctx context.Context, c metadata.Consumer, key string,
 		return err
 	}
 	rule, _ := l.replicaRule(from, key)
+	if rule.Guard = why.Guard; why.Renames != nil {
+		rule.OldKeys = func(ctx context.Context) (all []replica.OldKey, err error) {
+			oldKeys, newKey, err := why.Renames(ctx)
+			for _, old := range oldKeys {
+				if r, replicated := l.replicaRule(from, old); replicated {
+					all = append(all, replica.OldKey{Key: old, Deletes: r.Deletes, Swapped: old == newKey})
+				}
+			}
+			return all, err
+		}
+	}
 	return classify(t.session.Sync(ctx, l.dest, c, key, rule, why.Versions))
 }
 

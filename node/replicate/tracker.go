@@ -80,7 +80,7 @@ func (t *tracker) used(err error) {
 	t.locked(func() {
 		switch {
 		case errors.Is(err, feed.ErrSkipped):
-		case err == nil, errors.Is(err, feed.ErrRejected):
+		case err == nil, errors.Is(err, feed.ErrRejected), errors.Is(err, feed.ErrPostponed):
 			t.active = time.Now()
 		default:
 			t.probed = time.Time{}

@@ -43,19 +43,15 @@ func (l link) checkEncryption(o *metadata.Object) error {
 
 // upload writes a new copy. If the destination does not know the source's storage class or
 // checksum algorithm, or has no tags, the copy goes without; Content-MD5 still protects the bytes.
-func (l link) upload(ctx context.Context, want goal) error {
+func (l link) upload(ctx context.Context, want goal) (err error) {
 	o := want.object
-	parts, err := l.parts(ctx, o)
-	if err != nil {
-		return err
-	}
 	header := l.creationHeaders(want)
-	pieces, multipart := split(o, parts)
+	pieces, multipart := split(o, want.data.Parts)
 	for {
 		if multipart {
-			err = l.putMultipart(ctx, o, header, pieces)
+			err = l.putMultipart(ctx, want.data, header, pieces)
 		} else {
-			_, err = l.put(ctx, "write the copy", o, remote.Request{Header: header}, pieces[0])
+			_, err = l.put(ctx, "write the copy", want.data, remote.Request{Header: header}, pieces[0])
 		}
 		switch {
 		case remote.Code(err) == "InvalidStorageClass" && want.rule.StorageClass == "" && header.Get(classHeader) != "":
@@ -79,9 +75,9 @@ func refusesChecksum(err error) bool {
 }
 
 // put sends one piece of an object as the body of r, and returns its ETag at the destination.
-func (l link) put(ctx context.Context, what string, o *metadata.Object, r remote.Request, p piece) (etag string, err error) {
+func (l link) put(ctx context.Context, what string, data *object.Snapshot, r remote.Request, p piece) (etag string, err error) {
 	if p.md5 == nil {
-		if p.md5, err = l.digest(ctx, o, p); err != nil {
+		if p.md5, err = l.digest(ctx, data, p); err != nil {
 			return "", err
 		}
 	}
@@ -90,18 +86,18 @@ func (l link) put(ctx context.Context, what string, o *metadata.Object, r remote
 	if sum := p.checksum; sum.Algorithm != 0 {
 		header.Set(checksumPrefix+sum.Algorithm.String(), checksum.Encode(sum.Sum))
 	}
-	body, err := l.open(ctx, o, p.offset, p.size)
+	body, err := open(ctx, data, p)
 	if err != nil {
 		return "", err
 	}
 	defer body.Close()
-	r.Method, r.Key, r.Header, r.Body, r.Size = http.MethodPut, o.Key, header, body, p.size
+	r.Method, r.Key, r.Header, r.Body, r.Size = http.MethodPut, data.Object.Key, header, body, p.size
 	response, err := l.do(ctx, what, r)
 	return response.Get("Etag"), err
 }
 
-func (l link) digest(ctx context.Context, o *metadata.Object, p piece) ([]byte, error) {
-	body, err := l.open(ctx, o, p.offset, p.size)
+func (l link) digest(ctx context.Context, data *object.Snapshot, p piece) ([]byte, error) {
+	body, err := open(ctx, data, p)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +126,8 @@ type checksumElement struct {
 	Value   string `xml:",chardata"`
 }
 
-func (l link) putMultipart(ctx context.Context, o *metadata.Object, header http.Header, pieces []piece) error {
+func (l link) putMultipart(ctx context.Context, data *object.Snapshot, header http.Header, pieces []piece) error {
+	o := &data.Object
 	create := subresource(http.MethodPost, o.Key, "uploads")
 	create.Header = header.Clone()
 	finish := http.Header{}
@@ -146,7 +143,7 @@ func (l link) putMultipart(ctx context.Context, o *metadata.Object, header http.
 	if err != nil {
 		return err
 	}
-	err = l.putParts(ctx, o, created.ID, finish, pieces)
+	err = l.putParts(ctx, data, created.ID, finish, pieces)
 	if err != nil {
 		l.abort(ctx, o.Key, created.ID)
 	}
@@ -186,12 +183,12 @@ func (l link) checkKey(ctx context.Context, want goal) error {
 	return nil
 }
 
-func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string, finish http.Header, pieces []piece) error {
+func (l link) putParts(ctx context.Context, data *object.Snapshot, uploadID string, finish http.Header, pieces []piece) error {
 	done := completion{Space: namespace, Parts: make([]completedPart, len(pieces))}
 	err := inflight.EachPart(ctx, len(pieces), func(ctx context.Context, i int) error {
 		p := pieces[i]
 		query := url.Values{"uploadId": {uploadID}, "partNumber": {strconv.Itoa(i + 1)}}
-		etag, err := l.put(ctx, fmt.Sprintf("write part %d", i+1), o, remote.Request{Query: query}, p)
+		etag, err := l.put(ctx, fmt.Sprintf("write part %d", i+1), data, remote.Request{Query: query}, p)
 		if err != nil {
 			return err
 		}
@@ -205,7 +202,7 @@ func (l link) putParts(ctx context.Context, o *metadata.Object, uploadID string,
 	if err != nil {
 		return err
 	}
-	complete := remote.Request{Method: http.MethodPost, Key: o.Key, Query: url.Values{"uploadId": {uploadID}}, Header: finish}
+	complete := remote.Request{Method: http.MethodPost, Key: data.Object.Key, Query: url.Values{"uploadId": {uploadID}}, Header: finish}
 	return l.send(ctx, "complete the upload", complete, done)
 }
 

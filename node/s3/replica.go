@@ -24,6 +24,12 @@ func (c *call) serveReplica(ctx context.Context) error {
 		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: c.payload,
 		Bypass:     c.check(c, object.BypassNeed, c.bucket, key) == nil,
 		MayDestroy: func() error { return c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key) },
+		MayReuse: func(other string, remove bool) error {
+			if err := c.check(c, c.need(), c.bucket, other); err != nil || !remove {
+				return err
+			}
+			return c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, other)
+		},
 		MayRead: func() (*object.Judge, error) {
 			version := metadata.VersionID(c.query[replica.VersionParameter])
 			return c.judge, c.check(c, object.GetObject.Need().ForVersion(version), c.bucket, key)
