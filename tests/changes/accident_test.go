@@ -15,13 +15,17 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// These helpers cause accidents at a site with one node, and run the operator's commands.
+// These helpers cause accidents at a site, and run the operator's commands.
 
-// snapshot copies the data directory, and returns the path of the copy.
+// snapshot copies the data directories, and returns the path of the copy.
 func (s site) snapshot() (path string) {
 	s.T.Helper()
-	path = filepath.Join(s.T.TempDir(), "snapshot")
-	s.whileStopped(func() { s.Must(exec.Command("cp", "-a", "--sparse=always", s.Dir(1), path).Run()) })
+	path = s.T.TempDir()
+	s.whileStopped(func() {
+		for i := 1; i <= s.Nodes; i++ {
+			s.Must(exec.Command("cp", "-a", "--sparse=always", s.Dir(i), filepath.Join(path, fmt.Sprint(i))).Run())
+		}
+	})
 	return path
 }
 
@@ -29,16 +33,23 @@ func (s site) snapshot() (path string) {
 func (s site) rollBack(snapshot string) {
 	s.T.Helper()
 	s.whileStopped(func() {
-		s.Must(os.RemoveAll(s.Dir(1)))
-		s.Must(exec.Command("cp", "-a", "--sparse=always", snapshot, s.Dir(1)).Run())
+		for i := 1; i <= s.Nodes; i++ {
+			s.Must(os.RemoveAll(s.Dir(i)))
+			s.Must(exec.Command("cp", "-a", "--sparse=always", filepath.Join(snapshot, fmt.Sprint(i)), s.Dir(i)).Run())
+		}
 	})
 }
 
 func (s site) whileStopped(do func()) {
 	s.T.Helper()
-	s.Must(s.Stop(1))
+	for i := 1; i < s.Nodes; i++ {
+		s.Must(s.Kill(i)) // a stop would wait for another leader
+	}
+	s.Must(s.Stop(s.Nodes))
 	do()
-	s.Must(s.Start(1))
+	for i := 1; i <= s.Nodes; i++ {
+		s.Must(s.Start(i))
+	}
 	s.WaitReady()
 }
 

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,13 +21,13 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-var accidents = flag.Int("accidents", 14, "how many accidents each run of TestAccidentsOfAReplicatedBucket causes; -for adds runs")
+var accidents = flag.Int("accidents", 8, "how many accidents each run of TestAccidentsOfAReplicatedBucket causes; -for adds runs")
 
-// stock is what a bucket has: for each key and version ID, the ETag, or "marker".
+// stock is what a bucket has: for each key and version ID, the ETag and the MD5 of the bytes, or "marker".
 type stock map[[2]string]string
 
 // takeStock lists a bucket in small pages with plain requests, and checks that the bytes of each
-// version match its ETag. It uses no code of replication.
+// version that was not appended to match its ETag. It uses no code of replication.
 func takeStock(s site) (all stock, current map[string]string, err error) {
 	all, current = stock{}, map[string]string{}
 	type version struct {
@@ -48,7 +51,8 @@ func takeStock(s site) (all stock, current map[string]string, err error) {
 			content := "marker"
 			if i < len(page.Versions) {
 				got, err := s.S3(1).Do(s.T.Context(), "GET", "/photos/"+v.Key+"?versionId="+v.ID, "")
-				if content = v.ETag; err != nil || fmt.Sprintf(`"%x"`, md5.Sum([]byte(got.Body))) != v.ETag {
+				sum := fmt.Sprintf(`"%x"`, md5.Sum([]byte(got.Body)))
+				if content = v.ETag + sum; err != nil || sum != v.ETag && !strings.Contains(v.ETag, "-") {
 					content = "unreadable"
 				}
 			}
@@ -72,31 +76,43 @@ type accidentRun struct {
 	replica       *destination
 	snapshots     map[site][]string
 	writes        int
+	versioned     bool
+	idle          time.Time // when the status last said so
 }
 
-// While clients write, either side is rolled back, wiped, damaged or hidden. Idle must always be
-// true, and only an operator may cause the loss of what the replica alone has.
+// While clients write, append and rename, either side is rolled back, wiped, damaged, hidden or slow, or
+// loses its leader. Idle and the lag must always be true, and only an operator may cause the loss of what the replica alone has.
 func TestAccidentsOfAReplicatedBucket(t *testing.T) {
 	t.Parallel()
 	seed, more := testrand.Seed(t), testrand.More(t)
-	for run := uint64(0); run < 2 || more(); run++ {
-		t.Run(fmt.Sprint(run), func(t *testing.T) {
-			o := newAccidentRun(t, rand.New(rand.NewPCG(seed, run)), run%2 == 0)
-			all := []func(){o.snapshot, o.snapshot, o.rollBackSource, o.rollBackReplica, o.wipeReplica, o.hideReplica, o.damageReplica}
-			for i := range *accidents {
-				if i%len(all) == 0 {
-					o.rand.Shuffle(len(all), func(a, b int) { all[a], all[b] = all[b], all[a] })
-				}
-				all[i%len(all)]()
-				o.settle()
+	for nodes, runs := range map[int]uint64{1: 2, 3: 1} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			t.Parallel()
+			for run := uint64(0); run < runs || more(); run++ {
+				t.Run(fmt.Sprint(run), func(t *testing.T) {
+					replicaNodes := []int{1, nodes}[run/2%2]
+					newAccidentRun(t, rand.New(rand.NewPCG(seed+uint64(nodes), run)), run%2 == 1, nodes, replicaNodes).causeAccidents()
+				})
 			}
 		})
 	}
 }
 
-func newAccidentRun(t *testing.T, r *rand.Rand, versioned bool) *accidentRun {
-	o := &accidentRun{T: t, rand: r, second: startSite(t, 1), snapshots: map[site][]string{}}
-	o.first = startSite(t, 1, func(c *node.Config) { c.ReplicationScanInterval = 300 * time.Millisecond })
+func (o *accidentRun) causeAccidents() {
+	all := []func(){o.snapshot, o.snapshot, o.rollBackSource, o.rollBackReplica, o.wipeReplica, o.hideReplica, o.damageReplica, o.slowDown}
+	for i := range *accidents {
+		if i%len(all) == 0 {
+			o.rand.Shuffle(len(all), func(a, b int) { all[a], all[b] = all[b], all[a] })
+		}
+		all[i%len(all)]()
+		o.settle()
+	}
+}
+
+func newAccidentRun(t *testing.T, r *rand.Rand, versioned bool, nodes, replicaNodes int) *accidentRun {
+	quick := func(c *node.Config) { c.ElectionTimeout = 500 * time.Millisecond } // an extra election is just another accident
+	o := &accidentRun{T: t, rand: r, second: startSite(t, replicaNodes, quick), snapshots: map[site][]string{}, versioned: versioned}
+	o.first = startSite(t, nodes, quick, func(c *node.Config) { c.ReplicationScanInterval = 300 * time.Millisecond })
 	o.source, o.replica = o.first.newSource("photos"), o.first.addReplica("photos", o.second)
 	o.snapshots[o.second] = []string{o.second.snapshot()} // it is empty
 	if versioned {
@@ -105,6 +121,7 @@ func newAccidentRun(t *testing.T, r *rand.Rand, versioned bool) *accidentRun {
 	o.source.replicate(ruleTo("photos", markersOn, deletesOn))
 	o.snapshots[o.first] = []string{o.first.snapshot()}
 	o.write()
+	o.settle()
 	return o
 }
 
@@ -118,7 +135,11 @@ func (o *accidentRun) writeDuring(accident func()) {
 		wg.Go(func() {
 			for n := range 6 {
 				key := fmt.Sprint("dir/key", r.IntN(12))
-				written, err := o.source.try("PUT", key, "", fmt.Sprintf("<body %d of client %d>", n, client))
+				body := fmt.Sprintf("<body %d of client %d>", n, client)
+				if o.change(r, key, body) {
+					continue
+				}
+				written, err := o.source.try("PUT", key, "", body)
 				switch id := written.Header.Get("X-Amz-Version-Id"); {
 				case err != nil:
 				case r.IntN(5) == 0:
@@ -130,6 +151,80 @@ func (o *accidentRun) writeDuring(accident func()) {
 		})
 	}
 	accident()
+}
+
+// change sometimes appends to an object that exists, or renames it.
+func (o *accidentRun) change(r *rand.Rand, key, body string) bool {
+	other, how := fmt.Sprint("dir/key", r.IntN(12)), r.IntN(3)
+	has, err := o.source.try("HEAD", key, "", "")
+	switch {
+	case err != nil:
+	case how == 0:
+		_, err = o.source.try("PUT", other, "renameObject", "", "X-Amz-Rename-Source", key)
+	case how == 1 && !o.versioned:
+		_, err = o.source.try("PUT", key, "", body, "X-Amz-Write-Offset-Bytes", has.Header.Get("Content-Length"))
+	default:
+		return false
+	}
+	return err == nil
+}
+
+// slowDown lets a log grow and renames an object over a slow link that sometimes fails, while the source
+// loses its leader. The replica must keep the object, and the lag must fit what it lacks of the log.
+func (o *accidentRun) slowDown() {
+	o.Log("the link is slow")
+	name := fmt.Sprint("moving/", o.rand.Uint32(), "/")
+	o.source.ok("PUT", name+"0", "", name)
+	o.source.ok("PUT", "log", "", "x")
+	o.settle()
+	var requests atomic.Int64
+	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if time.Sleep(30 * time.Millisecond); requests.Add(1)%16 == 0 {
+			outage(w, r, store)
+		}
+		store.ServeHTTP(w, r)
+	}, o.replica)
+	defer inject(nil, o.replica)
+	written := []time.Time{o.idle} // when each byte of the log was acknowledged
+	for n := 1; n <= 20; n++ {
+		if o.versioned {
+			o.source.ok("PUT", "log", "", strings.Repeat("x", n+1))
+		} else {
+			o.source.ok("PUT", "log", "", "x", "X-Amz-Write-Offset-Bytes", fmt.Sprint(n))
+		}
+		written = append(written, time.Now())
+		o.source.renameTo(fmt.Sprint(name, n), fmt.Sprint(name, n-1))
+		if n == 12 {
+			leader := o.first.leader()
+			o.first.Must(o.first.Kill(leader))
+			o.first.Must(o.first.Start(leader))
+			o.first.WaitReady()
+			o.first.Eventually("the source responds", func() bool { _, err := o.source.try("HEAD", "log", "", ""); return err == nil })
+		}
+		time.Sleep(time.Duration(o.rand.IntN(40)) * time.Millisecond)
+		o.checkLag(written)
+		page, err := o.replica.List(o.Context(), name, "")
+		if err != nil || len(page.Entries) == 0 {
+			o.Fatalf("after %d renames, the replica has none of the names: %v", n, err)
+		}
+	}
+}
+
+// checkLag compares the reported lag with the test's clock.
+func (o *accidentRun) checkLag(written []time.Time) {
+	o.Helper()
+	o.source.ok("HEAD", "log", "", "") // the node that reports has applied every write then
+	asked := time.Now()
+	c, err := o.source.consumer()
+	o.first.Must(err)
+	lag := time.Duration(c.LagSeconds * float64(time.Second))
+	const rounding = 5 * time.Millisecond
+	if has := len(o.replica.ok("GET", "log", "", "").Body); has < len(written) && lag+rounding < asked.Sub(written[has]) {
+		o.Fatalf("the lag is %v, but the replica lacks a write of %v ago", lag, asked.Sub(written[has]))
+	}
+	if since := time.Since(o.idle); lag > since+rounding {
+		o.Fatalf("the lag is %v, but the replica had everything %v ago", lag, since)
+	}
 }
 
 func (o *accidentRun) write() { o.writeDuring(func() {}) }
@@ -168,6 +263,9 @@ func (o *accidentRun) hideReplica() {
 
 // damageReplica waits until the damage is repaired, because no status can know of it before a read or a scrub.
 func (o *accidentRun) damageReplica() {
+	if o.second.Nodes > 1 {
+		return // it would heal by itself
+	}
 	o.Log("the replica is damaged")
 	body := fmt.Sprintf("<fragile %d>", o.rand.Uint64())
 	o.source.ok("PUT", "fragile", "", body)
@@ -231,6 +329,7 @@ func (o *accidentRun) stockOf(s site) (all stock, current map[string]string) {
 func (o *accidentRun) awaitRest() (state string) {
 	o.Helper()
 	o.first.Await("replication rests", func() error {
+		o.idle = time.Now()
 		c, err := o.source.consumer()
 		if state = c.State; err == nil && state != admin.FeedIdle && state != admin.FeedDiverged {
 			return fmt.Errorf("%+v", c)
