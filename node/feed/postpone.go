@@ -93,7 +93,7 @@ func (c *consumer) saveRenames(ctx context.Context) (limit uint64, err error) {
 	if !w.replicates {
 		return noHold, nil
 	}
-	if err := c.renames.catchUp(ctx, c.read); err != nil {
+	if err := c.renames.readPast(ctx, c.read, 0); err != nil {
 		return 0, err
 	}
 	if len(w.keys) == 0 && len(w.stale) == 0 && c.storedRows == 0 && !c.scan.Running {

@@ -61,6 +61,8 @@ type move struct {
 type wait struct {
 	*move
 	hold uint64 // the cursor must not pass this until a Retry row remembers the move
+
+	overlapped bool // it was read during a Sync of the key, which may have sent a later object
 }
 
 func (m *move) present() *move {
@@ -88,15 +90,16 @@ func (r *renames) locked(do func()) {
 
 // during runs the Sync of a key, and adds the renames and a guard to its changes. read is the window's position.
 func (r *renames) during(ctx context.Context, key string, read uint64, why Changes, sync func(Changes) error) error {
-	if err := r.catchUp(ctx, read); err != nil {
+	if err := r.readPast(ctx, read, 0); err != nil {
 		return err
 	}
 	var began uint64
 	var earlier int
 	var pending *move
 	r.locked(func() {
-		if began, earlier = r.last.Seq, min(len(r.from[key]), 1); earlier > 0 {
-			r.from[key] = r.from[key][:1] // the destination never got the later objects under this key
+		began, earlier = r.last.Seq, len(r.from[key])
+		if i := slices.IndexFunc(r.from[key], func(w wait) bool { return !w.overlapped }); i >= 0 {
+			r.from[key], earlier = r.from[key][:i+1], i+1 // the destination never got the later objects under this key
 		}
 		if m := r.to[key]; m != nil {
 			began = max(began, m.Seq) // it may come from a Retry row
@@ -142,6 +145,9 @@ func (r *renames) during(ctx context.Context, key string, read uint64, why Chang
 		r.written.remove(key, began)
 		if r.from[key] = r.from[key][earlier:]; len(r.from[key]) == 0 {
 			delete(r.from, key)
+		}
+		for i := range r.from[key] {
+			r.from[key][i].overlapped = true
 		}
 	})
 	return err
@@ -227,6 +233,12 @@ func (r *renames) forget(cursor uint64) {
 
 // catchUp reads the feed to its end. With too many renames in memory, it stops after the entry atLeast.
 func (r *renames) catchUp(ctx context.Context, atLeast uint64) error {
+	return r.readPast(ctx, atLeast, maxMoves)
+}
+
+// readPast reads the feed past an entry, and further while fewer keys wait than limit. During an outage,
+// nothing reads far ahead, so the backlog takes no memory.
+func (r *renames) readPast(ctx context.Context, atLeast uint64, limit int) error {
 	r.reading.Lock()
 	defer r.reading.Unlock()
 	if !r.loaded {
@@ -238,7 +250,7 @@ func (r *renames) catchUp(ctx context.Context, atLeast uint64) error {
 	for {
 		var after uint64
 		var full bool
-		r.locked(func() { after, full = r.last.Seq, len(r.from) >= maxMoves && r.last.Seq > atLeast })
+		r.locked(func() { after, full = r.last.Seq, len(r.from) >= limit && r.last.Seq > atLeast })
 		if full {
 			return nil
 		}
@@ -333,7 +345,7 @@ func (r *renames) rename(e *metadata.FeedEntry, to metadata.Rename, guessed bool
 
 // add makes an old key wait for a move.
 func (r *renames) add(old string, m *move, hold uint64) {
-	if r.from[old], m.seen = append(r.from[old], wait{m, hold}), time.Now(); m.To == "" {
+	if r.from[old], m.seen = append(r.from[old], wait{move: m, hold: hold}), time.Now(); m.To == "" {
 		return
 	}
 	if other := r.to[m.To]; other != nil {
