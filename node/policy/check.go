@@ -7,7 +7,76 @@ import (
 	"github.com/partstore/partstore/internal/jsondoc"
 )
 
-// Check validates a new bucket policy, and returns an *Error if it is invalid. Stored policies
+// CheckNew is Check for a policy that a user has just written. It also refuses an action that applies
+// to none of the resources of its statement. A policy that is in use, here or in another store, may
+// have one, and the rest of it must keep working.
+func CheckNew(text []byte, bucket string) error {
+	if err := Check(text, bucket); err != nil {
+		return err
+	}
+	version, statements, err := decode(text, false)
+	if err != nil {
+		return err
+	}
+	p := newParser(currentFormat, version)
+	for i, written := range statements {
+		if err := p.checkActions(written, bucket); err != nil {
+			return inStatement(i, err)
+		}
+	}
+	return nil
+}
+
+// checkActions refuses an action that applies to none of the resources of its statement.
+func (p *parser) checkActions(written statement, bucket string) error {
+	var s Statement
+	if err := p.addResources(&s, written.Resource); err != nil || written.Resource == nil {
+		return err
+	}
+	var fitting S3Actions
+	for _, resource := range s.looseResources() {
+		name, _, slash := strings.Cut(resource, "/")
+		if !slash {
+			fitting = fitting.union(bucketActions).With(S3ReplicateObject) // a replica is listed with it
+		}
+		if slash || strings.Contains(name, "*") {
+			fitting = fitting.union(objectActions)
+		}
+	}
+	check := func(what string, patterns []text, not bool) error {
+		names, err := p.actions(patterns, not)
+		if names = names.without(serviceActions); err != nil || names.empty() || names.overlaps(fitting) {
+			return err
+		}
+		needed := bucketARN + bucket
+		if names.overlaps(objectActions) {
+			needed += "/*"
+		}
+		return malformed("Action does not apply to any resource(s) in statement: %.100s needs a resource such as %s", what, needed)
+	}
+	if written.NotAction != nil {
+		return check("NotAction", written.NotAction, true)
+	}
+	for _, pattern := range written.Action {
+		if err := check(string(pattern), []text{pattern}, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// looseResources returns the resources with a wildcard in place of each variable.
+func (s *Statement) looseResources() []string {
+	patterns := slices.Clone(s.Resources)
+	for i, t := range s.templates {
+		if t != nil {
+			patterns[i] = t.loosely()
+		}
+	}
+	return patterns
+}
+
+// Check validates a bucket policy, and returns an *Error if it is invalid. Stored policies
 // are only parsed, so a rule that is added here never makes one unreadable.
 func Check(text []byte, bucket string) error {
 	if err := checkSyntax(text); err != nil {
@@ -39,14 +108,10 @@ func checkSyntax(text []byte) error {
 func (s *Statement) check(bucket string) error {
 	e := NewEffort()
 	var ofBucket, ofObjects bool
-	for i, resource := range s.Resources {
-		pattern := resource
-		if t := s.templates[i]; t != nil {
-			pattern = t.loosely()
-		}
+	for i, pattern := range s.looseResources() {
 		name, _, slash := strings.Cut(pattern, "/")
 		if !e.Glob(name, bucket) {
-			return malformed("Policy has invalid resource: %.100q does not belong to this bucket", resource)
+			return malformed("Policy has invalid resource: %.100q does not belong to this bucket", s.Resources[i])
 		}
 		ofBucket, ofObjects = ofBucket || !slash, ofObjects || slash || strings.Contains(name, "*")
 	}

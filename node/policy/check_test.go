@@ -36,3 +36,28 @@ func TestPolicyErrorsNameThePositionOrField(t *testing.T) {
 		t.Errorf("a policy that an earlier release stored: %v", err)
 	}
 }
+
+func TestActionsMustApplyToAResource(t *testing.T) {
+	const bucket, objects = `"arn:aws:s3:::b"`, `"arn:aws:s3:::b/*"`
+	for _, tc := range []struct {
+		actions, resources string
+		valid              bool
+	}{
+		{`"Action":"s3:GetObject"`, bucket, false},
+		{`"Action":"s3:ListBucket"`, objects, false},
+		{`"Action":["s3:ListBucket","s3:GetObject"]`, bucket, false},
+		{`"Action":"s3:GetObject*"`, bucket, false},
+		{`"Action":["s3:ListBucket","s3:GetObject"]`, bucket + "," + objects, true},
+		{`"Action":["s3:ListBucket","s3:GetObject"]`, `"arn:aws:s3:::b*"`, true},
+		{`"Action":["s3:*","s3:Get*","s3:ReplicateObject"]`, bucket, true},
+		{`"NotAction":"s3:DeleteObject"`, objects, true},
+	} {
+		document := []byte(`{"Statement":{"Effect":"Allow","Principal":"*",` + tc.actions + `,"Resource":[` + tc.resources + `]}}`)
+		if err := policy.CheckNew(document, "b"); (err == nil) != tc.valid || err != nil && !strings.Contains(err.Error(), "Action does not apply to any resource(s)") {
+			t.Errorf("%s: %v", document, err)
+		}
+		if _, err := policy.Decode(policy.Encode(document)); errors.Join(err, policy.Check(document, "b")) != nil {
+			t.Errorf("%s is refused although it is in use", document)
+		}
+	}
+}

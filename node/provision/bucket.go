@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
 )
@@ -121,6 +122,11 @@ func (p *bucketPlan) mergePolicy(e *edit, row *metadata.BucketSettings) error {
 	want, err := p.websitePolicy(e, want, row.PublicAccess)
 	if err != nil || !e.differs(cmp.Or(p.policyField, "website"), !samePolicy(row.Policy, want)) {
 		return err
+	}
+	if p.Policy != nil && len(row.Policy) > 0 { // a mistake must not replace a working policy
+		if err := policy.CheckNew(p.Policy, p.Name); err != nil && policy.CheckNew(row.Policy[1:], p.Name) == nil {
+			return fmt.Errorf("policy: %w", err)
+		}
 	}
 	if p.public && object.ReadPublicAccess(row.PublicAccess).BlockPolicies {
 		return errors.New("the bucket has Block Public Access enabled, so a public policy is not allowed")

@@ -59,3 +59,14 @@ func TestABucketOfAnotherOwnerMustBeNamed(t *testing.T) {
 	f.apply("keys: {web: {bucket: media, secret_env: OLD}}", `key web conflict bucket "media" belongs to "usr-tenant"; to create a key for it, set user to that user`)
 	f.apply("buckets: {media: {owner: usr-tenant, public_read: true}}", "bucket media changed public_read")
 }
+
+func TestAPolicyThatGrantsNothingReplacesNoValidOne(t *testing.T) {
+	f := newFixture(t, metadata.Known)
+	with := func(resource string) string {
+		return `buckets: {media: {policy: {"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::` + resource + `"}}}}`
+	}
+	f.apply(with("media"), "bucket media created")
+	f.apply(with("media"), "")
+	f.apply(with("media/*"), "bucket media changed policy")
+	f.apply(with("media"), "bucket media conflict policy: Action does not apply to any resource(s) in statement: s3:GetObject needs a resource such as arn:aws:s3:::media/* (statement 1)")
+}

@@ -36,7 +36,7 @@ func (c *call) putPolicy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := policy.Check(document, c.bucket.Name); err != nil {
+	if err := policy.CheckNew(document, c.bucket.Name); err != nil {
 		return object.Refuse(errMalformedPolicy, "%v", err)
 	}
 	err = c.keep(ctx, policy.Encode(document), http.StatusNoContent)

@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// StoredPolicy validates a bucket policy as PutBucketPolicy does, and returns its stored form.
+// StoredPolicy validates a bucket policy with policy.Check, and returns its stored form.
 func StoredPolicy(bucket string, document []byte) ([]byte, error) {
 	if len(document) > maxPolicy {
 		return nil, fmt.Errorf("the policy has %d bytes; the limit is %d", len(document), maxPolicy)
