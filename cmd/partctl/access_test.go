@@ -30,7 +30,7 @@ func TestAccessCommands(t *testing.T) {
 		"scoped keys": testScopedKeys, "imported keys": testImportedKeys, "users, groups and policies": testUsersGroupsAndPolicies,
 		"policy files": testPolicyFiles, "explain agrees with requests": testExplainAgrees, "explain output": testExplainOutput,
 		"providers and roles": testProvidersAndRoles, "targets": testTargets,
-		"import from MinIO": testUserImport,
+		"import from MinIO": testUserImport, "keys of a disabled user": testKeysOfADisabledUser,
 	} {
 		t.Run(name, func(t *testing.T) { test(realNode{t, cluster}) })
 	}
@@ -259,4 +259,16 @@ func testPolicyFiles(n realNode) {
 	if got := n.must("policy show file"); got != shown {
 		n.t.Errorf("a refused file changed the policy:\n%s", got)
 	}
+}
+
+func testKeysOfADisabledUser(n realNode) {
+	n.must("user create leaver")
+	key := n.newKey("key create --user leaver")
+	n.must("user disable leaver")
+	for _, line := range []string{"key list --user leaver", "key show " + key.ID, "user show leaver"} {
+		n.want(0, "user-disabled", line)
+	}
+	n.want(0, `"user_disabled": true`, "-o json key list --user leaver")
+	n.must("user enable leaver")
+	n.want(0, " enabled ", "key list --user leaver")
 }

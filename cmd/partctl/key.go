@@ -32,6 +32,9 @@ func newKeyList(e *env) *cobra.Command {
 		Short: "List access keys",
 		Long: `List all access keys. The root key from the settings comes last.
 
+STATE is enabled, disabled, expired or user-disabled. A user-disabled key works
+again after "partctl user enable".
+
 SCOPE is - for a key that has all the permissions of its user. To see a custom
 scope, run "partctl key show".
 
@@ -70,8 +73,12 @@ func printKeys(w io.Writer, l admin.KeyList) {
 }
 
 func keyState(k admin.Key) string {
-	if k.Expired && !k.Disabled {
+	switch {
+	case k.Disabled:
+	case k.Expired:
 		return "expired"
+	case k.UserDisabled:
+		return "user-disabled"
 	}
 	return switchState(k.Disabled)
 }

@@ -107,6 +107,8 @@ type Key struct {
 	User     string    `json:"user"`
 	Disabled bool      `json:"disabled"`
 	Created  time.Time `json:"created"`
+	// UserDisabled is true if the key does not work because its user is disabled. Disabled is the key's own state.
+	UserDisabled bool `json:"user_disabled,omitempty"`
 	// Stale keys are not sealed with the first sealing key of the answering node.
 	Stale bool `json:"stale"`
 	// Configured keys are root keys whose secret is in the settings of nodes.

@@ -36,17 +36,31 @@ func (o *Operator) DeleteUser(ctx context.Context, id string) error {
 // Keys implements admin.Service.
 func (o *Operator) Keys(ctx context.Context) (list []admin.Key, err error) {
 	keys, err := o.IAM.Keys(ctx)
-	return describeAll(keys, o.describeKey), err
+	if err != nil {
+		return nil, err
+	}
+	users, err := o.IAM.Users(ctx)
+	disabled := map[string]bool{}
+	for _, u := range users {
+		disabled[u.ID] = u.Disabled
+	}
+	return describeAll(keys, func(k metadata.AccessKey) admin.Key { return o.describeKey(k, disabled[k.User]) }), err
 }
 
-func (o *Operator) describeKey(k metadata.AccessKey) admin.Key {
+// describeNewKey does not fail, because the key exists and its secret is shown only once.
+func (o *Operator) describeNewKey(ctx context.Context, k metadata.AccessKey, secret string) admin.NewKey {
+	u, _ := o.IAM.User(ctx, k.User)
+	return admin.NewKey{Key: o.describeKey(k, u.Disabled), Secret: secret}
+}
+
+func (o *Operator) describeKey(k metadata.AccessKey, userDisabled bool) admin.Key {
 	if k.Configured() {
 		return admin.Key{ID: k.ID, User: k.User, Disabled: k.Disabled, Configured: true}
 	}
 	now, err := o.IAM.Now()
 	one, several := summarizeScope(k.Scope)
 	return admin.Key{
-		ID: k.ID, User: k.User, Disabled: k.Disabled, Created: k.Created, Stale: !o.Ring.SealedByFirst(k.Sealed),
+		ID: k.ID, User: k.User, Disabled: k.Disabled, UserDisabled: userDisabled, Created: k.Created, Stale: !o.Ring.SealedByFirst(k.Sealed),
 		Scope: admin.Document(k.Scope), BucketScope: one, BucketScopes: several, Description: k.Description,
 		Expires: k.Expires, Expired: err == nil && !k.Expires.IsZero() && !now.Before(k.Expires),
 	}
@@ -58,7 +72,7 @@ func (o *Operator) CreateKey(ctx context.Context, user string) (admin.NewKey, er
 	if err != nil {
 		return admin.NewKey{}, fromIAM(err)
 	}
-	return admin.NewKey{Key: o.describeKey(k), Secret: secret}, nil
+	return o.describeNewKey(ctx, k, secret), nil
 }
 
 // SetKey implements admin.Service.
@@ -118,7 +132,7 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 	if r.Secret != "" {
 		secret = ""
 	}
-	made := admin.NewKey{Key: o.describeKey(k), Secret: secret}
+	made := o.describeNewKey(ctx, k, secret)
 	warnings := spec.Warnings()
 	for _, scope := range *cmp.Or(made.BucketScopes, &[]admin.BucketScope{made.BucketScope}) {
 		in := made.Key
@@ -192,7 +206,7 @@ func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, erro
 	keys, err := o.IAM.Keys(ctx)
 	for _, k := range keys {
 		if k.User == id {
-			details.Keys = append(details.Keys, o.describeKey(k))
+			details.Keys = append(details.Keys, o.describeKey(k, u.Disabled))
 		}
 	}
 	return details, err

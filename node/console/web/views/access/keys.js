@@ -9,7 +9,12 @@ import {badge, button, facts, linkButton, notice, region, snippet, time, toast} 
 import {accessLabels, createKey} from './newkey.js';
 import {confirmChange, filteredList, loadUsers, nameOf, userHref} from './shared.js';
 
-const status = key => key.disabled ? badge('Disabled', 'warn') : key.expired ? badge('Expired', 'bad') : badge('Active', 'good');
+function status(key) {
+  if (key.disabled) return badge('Disabled', 'warn');
+  if (key.expired) return badge('Expired', 'bad');
+  return key.user_disabled ? badge('User disabled', 'warn') : badge('Active', 'good');
+}
+
 const expiry = key => key.expires ? time(key.expires) : el('span.muted', 'Never');
 const description = key => key.configured ? 'From the node settings' : key.description;
 
