@@ -70,6 +70,7 @@ type (
 	ListedVersion      = objects.ListedVersion
 	Lock               = objects.Lock
 	LockMode           = txn.LockMode
+	Mentions           = access.Mentions
 	LockedError        = txn.LockedError
 	Member             = topology.Member
 	MoveSlot           = topology.MoveSlot

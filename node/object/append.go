@@ -15,11 +15,19 @@ import (
 // draft has besides the key is for an object that there is not yet. Versions never
 // change, so a versioned bucket refuses appends.
 func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload) (metadata.Object, error) {
+	return s.AppendAuthorized(ctx, d, position, p, func(metadata.Object) error { return nil })
+}
+
+// AppendAuthorized is Append for a client. authorize checks that it may append to an existing object.
+func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
 	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
 		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)
 	}
 	a := metadata.AppendObject{Bucket: d.Bucket, Key: d.Key, Position: position}
 	o, err := s.cfg.Registry.Object(ctx, d.Bucket, d.Key)
+	if err == nil {
+		ctx, err = s.guardTags(ctx, o, authorize), authorize(o)
+	}
 	switch {
 	case errors.Is(err, metadata.ErrObjectNotFound):
 		a.Create, a.ID, a.Headers, a.Optional = true, layout.NewUploadID(), metadata.Headers(d.Attributes), d.Optional

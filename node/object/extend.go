@@ -60,7 +60,7 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, 
 	case err != nil:
 		return o, err
 	default:
-		return s.extendInPlace(ctx, o, d, number, p)
+		return s.extendInPlace(s.guardTags(ctx, o, authorize), o, d, number, p)
 	}
 }
 

@@ -106,6 +106,9 @@ func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, ke
 	if err == nil {
 		err = r.To(key)
 	}
+	if err == nil && need.SetsTags() {
+		err = j.checkSetTags(who, b, key)
+	}
 	if err == nil && j.log != nil {
 		j.log.passed = append(j.log.passed, passedCheck{who, need, b, key})
 	}

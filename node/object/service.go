@@ -21,6 +21,8 @@ type Service struct {
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]
+
+	identityPolicies policyCache[Policy] // only those that tagsDecide reads
 }
 
 // New returns a Service.

@@ -2,6 +2,7 @@ package qingstor
 
 import (
 	"context"
+	"errors"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
@@ -11,13 +12,15 @@ import (
 
 // authorise checks the permissions of the route. Forms, sources, the objects of an image action
 // and the keys of a batch delete are checked when they are known.
-func (c *call) authorise(context.Context) error {
+func (c *call) authorise(ctx context.Context) error {
 	key := c.addr.key
 	switch c.route.action {
 	case object.HeadBucket:
 		return dialect.Checker(c.check).HeadBucket(c, c.bucket)
 	case object.CreateBucket:
 		return dialect.Checker(c.check).CreateBucket(c, c.need(), c.addr.bucket)
+	case object.MoveObject:
+		return c.authorizeMove(ctx)
 	case object.ListObjects, object.ListVersions:
 		key = c.query.get("prefix")
 	}
@@ -94,10 +97,10 @@ func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) erro
 	switch {
 	case c.route.action == object.UploadPart:
 		return c.check(op, need, c.bucket, c.addr.key)
-	case source.Bucket == c.bucket.Name && source.Key == c.addr.key && name.VersionID == "": // it has all that already
-		return c.check(op, need, c.bucket, c.addr.key)
 	case c.route.action == object.MoveObject:
 		op.Inherit(source.Headers, source.Optional)
+	case source.Bucket == c.bucket.Name && source.Key == c.addr.key && name.VersionID == "": // it has all that already
+		return c.check(op, need, c.bucket, c.addr.key)
 	}
 	if op.Tags = source.Tags; len(op.Tags) > 0 {
 		if err := c.authoriseSource(ctx, name, policy.S3GetObjectTagging); err != nil {
@@ -106,4 +109,31 @@ func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) erro
 		need = need.UnlessDenied(policy.S3PutObjectTagging)
 	}
 	return c.check(op, need, c.bucket, c.addr.key)
+}
+
+// authorizeAppend checks an append as if it had sent the tags of o, which its content gets.
+func (c *call) authorizeAppend(o metadata.Object) error {
+	if len(o.Tags) == 0 {
+		return nil
+	}
+	op := c.newWrite(nil)
+	op.Tags = o.Tags
+	return c.check(op, c.need().UnlessDenied(policy.S3PutObjectTagging), c.bucket, c.addr.key)
+}
+
+// authorizeMove checks the destination of a move. A condition may ask for the tags, storage class or
+// encryption that the object brings along, so a refusal is checked again with the source.
+func (c *call) authorizeMove(ctx context.Context) error {
+	refusal := c.check(c, c.need(), c.bucket, c.addr.key)
+	if !errors.Is(refusal, object.ErrDenied) || c.caller == nil {
+		return refusal
+	}
+	source, err := findSource(ctx, c, moveSource, c.Objects.Stat)
+	switch {
+	case errors.Is(err, metadata.ErrUnavailable):
+		return err
+	case err != nil:
+		return refusal
+	}
+	return c.authoriseCopyOf(ctx, source)
 }

@@ -100,7 +100,8 @@ func (c *call) describesObject() bool {
 
 // needToWrite is need for a request that describes an object. Amazon requires an Allow for its
 // tags and ACL; here they must only not be denied, because clients have always sent them without.
-// An ACL that makes the object public does need the Allow: see checkACL.
+// An ACL that makes the object public does need the Allow: see checkACL. So do tags that a policy
+// tests, which object.Judge checks.
 func (c *call) needToWrite() policy.Need {
 	need := policy.Needs(object.CreateObject, policy.S3PutObject)
 	if c.route.action == object.CreateUpload {

@@ -15,6 +15,7 @@ type Catalog struct {
 
 	keys, rootKeys, users txn.Cache[*Principal]
 	expiries              txn.Cache[[]KeyExpiry]
+	mentions              txn.Cache[*Mentions]
 	providers             txn.Cache[*ProviderRoles]
 }
 

@@ -1,0 +1,62 @@
+package access
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+// Mentions are the named policies and key scopes that may contain a word.
+type Mentions struct {
+	Policies []NamedPolicy
+	Keys     []*Principal // whose scope may contain it
+}
+
+var mentions = txn.CachedQuery[*Mentions]{Table: txn.AccessTable, Load: loadMentions}
+
+// Mentions searches all named policies and key scopes for a word in lower case. The result may be as
+// old as RightsAge. It is the same pointer until a row changes, and must not be modified.
+func (r *Catalog) Mentions(ctx context.Context, word string) (*Mentions, error) {
+	return mentions.Run(ctx, r.db, &r.mentions, word, txn.ReadRecent)
+}
+
+func loadMentions(rows pebble.Reader, word string) (*Mentions, int, error) {
+	mayContain := func(document []byte) bool { // JSON can spell any letter with \u
+		return bytes.Contains(bytes.ToLower(document), []byte(word)) || bytes.Contains(document, []byte(`\u`))
+	}
+	found, size := &Mentions{}, 0
+	var keys []AccessKey
+	err := errors.Join(
+		txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) {
+			if mayContain(k.Scope) {
+				keys = append(keys, k)
+			}
+		}),
+		eachItem(rows, func(p NamedPolicy) {
+			if mayContain(p.Document) {
+				found.Policies, size = append(found.Policies, p), size+len(p.Document)
+			}
+		}),
+	)
+	if err != nil {
+		return nil, 0, err
+	}
+	holders := map[string]*Principal{} // the keys of a user share its policies
+	for i, k := range keys {
+		if holders[k.User] == nil {
+			holder, n, err := loadPrincipal(rows, nil, k.User)
+			if err != nil {
+				return nil, 0, err
+			}
+			holders[k.User], size = holder, size+n
+		}
+		p := *holders[k.User]
+		p.Key = &keys[i]
+		found.Keys, size = append(found.Keys, &p), size+len(k.Scope)
+	}
+	return found, size, nil
+}
