@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3"
 )
 
@@ -15,6 +16,16 @@ func (c Config) websiteHosts() s3.WebsiteHosts {
 	hosts := s3.WebsiteHosts{Domains: front.NewDomains(c.WebsiteDomains)}
 	if u, err := url.Parse(c.ConsoleURL); err == nil {
 		hosts.Console = u.Host
+	}
+	return hosts
+}
+
+func (c Config) hosts() object.Hosts {
+	hosts := object.Hosts{API: front.NewDomains(c.BaseDomains), Website: front.NewDomains(c.WebsiteDomains), Custom: front.NewDomains(c.CustomDomains)}
+	for _, address := range []string{c.ConsoleURL, c.S3URL} {
+		if u, err := url.Parse(address); err == nil && u.Host != "" {
+			hosts.Own = append(hosts.Own, front.NormalHost(u.Host))
+		}
 	}
 	return hosts
 }

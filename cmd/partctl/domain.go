@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,11 @@ below the domains in the custom_domains setting.`,
 				t.AppendRow(row(d.Name, d.Bucket, d.Type, timestamp(d.Created)))
 			}
 			t.Render()
+			for _, d := range l.Domains {
+				if d.Conflict != "" {
+					fmt.Fprintf(w, "The binding of %s has no effect: %s. To remove it, run: partctl domain unbind %[1]s\n", terminal.Word(d.Name), terminal.Line(d.Conflict))
+				}
+			}
 		}),
 	}
 }

@@ -23,6 +23,8 @@ type Domain struct {
 	Bucket  string    `json:"bucket"`
 	Type    string    `json:"type"` // normal or website
 	Created time.Time `json:"created"`
+	// Conflict says why the binding has no effect. It is absent if the binding is in effect.
+	Conflict string `json:"conflict,omitempty"`
 }
 
 // DomainList is the answer to "domain list".

@@ -64,7 +64,7 @@ func (s *Service) CreateLockedBucket(ctx context.Context, name, owner string) er
 
 func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
 	b.Created = s.cfg.Now()
-	if err := s.admitBucket(ctx, b); err != nil {
+	if err := cmp.Or(s.admitBucket(ctx, b), s.admitName(ctx, b)); err != nil {
 		return err
 	}
 	if err := s.cfg.Registry.CreateBucket(ctx, b); err != nil {

@@ -12,17 +12,37 @@ import (
 // more.
 func Bindable(host string) bool { return strings.Contains(host, ".") && front.ValidDomain(host) }
 
-// BoundBucket is the bucket that a host is bound to, "" if none. The registry is not asked
+// BoundBucket is the bucket that a host is bound to, "" if none or if the name has another owner. The registry is not asked
 // about hosts that cannot be, such as addresses and the service's own domains.
 func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domains) (string, error) {
 	if own.Cover(host) || !Bindable(host) {
 		return "", nil
 	}
-	return s.cfg.Registry.DomainBucket(ctx, host)
+	registry, ok := s.cfg.Registry.(hostRegistry)
+	if !ok {
+		return s.cfg.Registry.DomainBucket(ctx, host)
+	}
+	d, err := registry.RecentDomain(ctx, host)
+	if err != nil || d.Bucket == "" {
+		return "", err
+	}
+	if conflict, err := s.BindingConflict(d); err != nil || conflict != "" {
+		return "", err
+	}
+	return d.Bucket, nil
 }
 
-// BindDomain binds a host name to a bucket.
+// BindDomain binds a host name to a bucket. A binding that is repeated keeps its age.
 func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
+	if registry, ok := s.cfg.Registry.(hostRegistry); ok {
+		was, err := registry.RecentDomain(ctx, d.Name)
+		if err != nil {
+			return err
+		}
+		if was.Bucket == d.Bucket {
+			d.Created = was.Created
+		}
+	}
 	return s.editor().BindDomain(ctx, d)
 }
 

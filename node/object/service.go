@@ -31,7 +31,7 @@ func New(cfg Config) *Service { return &Service{cfg: cfg} }
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }
 
-// Config says what a Service works with. All but Split and Limits is required.
+// Config says what a Service works with. All but Split, Limits and Hosts is required.
 type Config struct {
 	Registry Registry // must be an Editor too
 	Settings Settings
@@ -56,6 +56,8 @@ type Config struct {
 
 	// Limits bound what users may make.
 	Limits Limits
+	// Hosts are the names that users cannot take.
+	Hosts Hosts
 
 	Now    func() time.Time // wall clock; decides nothing
 	Logger *slog.Logger

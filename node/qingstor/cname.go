@@ -3,6 +3,7 @@ package qingstor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // normalDomain is the type of a domain that nobody says.
@@ -63,6 +65,9 @@ func (c *call) putCNAME(ctx context.Context) error {
 	if req.Type != normalDomain && req.Type != "website" {
 		return object.Refuse(errInvalidRequest, "The domain type must be normal or website")
 	}
+	if err := c.checkNamedBucket(ctx, req.Domain); err != nil {
+		return err
+	}
 	d := metadata.Domain{Name: req.Domain, Bucket: c.bucket.Name, Type: req.Type, Created: c.Now()}
 	return dialect.Empty(c.w, http.StatusOK, c.Objects.BindDomain(ctx, d))
 }
@@ -106,5 +111,28 @@ func (c *call) checkBinding(domain string) error {
 	if !slices.ContainsFunc(c.CustomDomains, func(d string) bool { return strings.HasSuffix(domain, "."+front.NormalHost(d)) }) {
 		return object.Refuse(errCNAME, "The domain is not allowed by the server's custom_domains setting")
 	}
+	if !c.Objects.Hosts().Bindable(domain) {
+		return object.Refuse(errCNAME, "The domain is reserved for the service itself or for the websites of buckets")
+	}
 	return nil
+}
+
+// checkNamedBucket refuses a domain that is the name of another bucket, and thus the host of its
+// website, unless that bucket has the same owner and the caller may configure that website.
+func (c *call) checkNamedBucket(ctx context.Context, domain string) error {
+	if bound, err := c.Objects.BoundBucket(ctx, domain, nil); err != nil || bound == c.bucket.Name || domain == c.bucket.Name {
+		return err
+	}
+	named, err := c.Objects.BucketRights(ctx, domain)
+	switch {
+	case errors.Is(err, metadata.ErrBucketNotFound):
+		return nil
+	case err != nil:
+		return err
+	case named.Owner == c.bucket.Owner:
+		if err := c.check(c, policy.Needs(object.ManageBucket, policy.S3PutBucketWebsite), named, ""); !errors.Is(err, object.ErrDenied) {
+			return err
+		}
+	}
+	return object.Refuse(metadata.ErrDomainTaken, "The domain is the name of another bucket, whose website it serves")
 }

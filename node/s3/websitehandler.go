@@ -109,6 +109,9 @@ func (v *visit) findSite(ctx context.Context) (err error) {
 	if v.bucket, err = v.Objects.BucketRights(ctx, v.addr.bucket); err != nil {
 		return err
 	}
+	if v.bucket.Owner != metadata.RootUser && v.Objects.Hosts().Reserved(front.NormalHost(v.r.Host)) {
+		return metadata.ErrBucketNotFound
+	}
 	document := v.bucket.Website
 	if len(document) == 0 { // the cached bucket may be too old for a 404 (rule 7)
 		if document, err = v.Registry.Setting(ctx, v.bucket.Name, metadata.SettingWebsite); err != nil {

@@ -108,7 +108,11 @@ func checkBucketArgument(name string) error {
 func (o *Operator) Domains(ctx context.Context) (list []admin.Domain, err error) {
 	domains, err := o.Registry.Domains(ctx, "")
 	for _, d := range domains {
-		list = append(list, admin.Domain{Name: d.Name, Bucket: d.Bucket, Type: d.Type, Created: d.Created})
+		conflict, err := o.Objects.BindingConflict(d)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, admin.Domain{Name: d.Name, Bucket: d.Bucket, Type: d.Type, Created: d.Created, Conflict: conflict})
 	}
 	return list, err
 }

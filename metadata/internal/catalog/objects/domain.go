@@ -131,14 +131,19 @@ func (r *Catalog) Domains(ctx context.Context, bucket string) (domains []Domain,
 // DomainBucket returns the bucket a domain was bound to at some instant up to
 // RightsAge ago, "" if to none.
 func (r *Catalog) DomainBucket(ctx context.Context, name string) (bucket string, err error) {
+	d, err := r.RecentDomain(ctx, name)
+	return d.Bucket, err
+}
+
+// RecentDomain is DomainBucket for the whole binding, which is zero if there is none.
+func (r *Catalog) RecentDomain(ctx context.Context, name string) (d Domain, err error) {
 	if r.db.Replica.Recent() {
 		err = r.db.Replica.InService()
 	} else {
 		err = r.db.Replica.Sync(ctx)
 	}
-	var d Domain
 	if err == nil {
 		_, err = txn.LocalRow(r.db.Replica, DomainKey(name), d.Code)
 	}
-	return d.Bucket, err
+	return d, err
 }
