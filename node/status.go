@@ -61,6 +61,8 @@ type nodeStatus struct {
 
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
 
+	UntrustedProxies []netip.Addr `json:"untrusted_proxies,omitempty"`
+
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 
 	Queue *admin.Queue `json:"queue,omitempty"`
@@ -106,6 +108,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
 	node.Outdated, node.Queue = s.Outdated, s.Queue
 	node.OverdueTasks = s.OverdueTasks
+	node.UntrustedProxies = s.UntrustedProxies
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
 	node.OtherHistory = s.OtherHistory
@@ -192,6 +195,9 @@ func (n *Node) ownStatus() nodeStatus {
 	}
 	s.OtherHistory = n.otherHistory()
 	s.Provisioning = n.provisionProblems()
+	if n.servesClients.Load() {
+		s.UntrustedProxies = n.objects.UntrustedProxies()
+	}
 	s.Certificate, s.Backup = n.certificateStatus(), n.backupStatus()
 	s.Heal, s.Scrub, s.Lifecycle = n.healed(), n.scrubbed(), admin.Lifecycle(n.lifecycle.Status())
 	for _, x := range n.ownStores() {

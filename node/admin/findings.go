@@ -88,6 +88,7 @@ const (
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
 	ReasonSettingsInactive    = "settings_inactive"
+	ReasonProxyUntrusted      = "proxy_untrusted"
 
 	ReasonFeedBlocked = "feed_blocked"
 	ReasonFeedLost    = "feed_lost"
@@ -122,6 +123,13 @@ type finding struct {
 }
 
 const startOrWait = "start the offline node (`systemctl start partstore`) or mount the missing drive, or wait if the node is restarting"
+
+// Any client can cause ReasonProxyUntrusted, so it raises no alert and marks no node.
+const (
+	proxyFound    = "a policy tests aws:SourceIp, and requests were forwarded by an address that is not in trusted_proxies"
+	proxyRisk     = "if that address is a proxy, policies see it instead of the client's. A rule that allows only your network can then allow everyone"
+	trustOwnProxy = "if the address is your own proxy, [add it to `trusted_proxies`](../guides/reverse-proxy.md#trust-the-proxy) on every node. Otherwise do nothing: a trusted address can claim to be any client"
+)
 
 // findings are in the order of how bad they are.
 var findings = []finding{
@@ -617,6 +625,15 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "bucket", "list") },
 	},
 	{
+		code: ReasonProxyUntrusted, health: HealthOK, severity: SeverityInfo,
+		means: "in the last hour, a policy tested `aws:SourceIp` for a request with a forwarding header from a public address that is not in `trusted_proxies`. Any client can send such a header, and it is ignored",
+		risk:  proxyRisk,
+		do:    trustOwnProxy,
+		found: func(s *Status) string {
+			return when(len(s.Upkeep.InternalProxies) == 0, s.Upkeep.PublicProxies.message(proxyFound))
+		},
+	},
+	{
 		code: ReasonSettingsInactive, health: HealthOK, severity: SeverityInfo,
 		means: "the named buckets have a QingStor notification, replication, mirror or logging setting that an earlier release stored without applying it",
 		risk:  "the bucket's owner may expect events, copies or logs that do not exist",
@@ -707,6 +724,13 @@ var findings = []finding{
 			return s.Upkeep.CertificatesUnusable.message("the TLS certificate files are unusable, so the previous certificate is served")
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesUnusable.nodes() },
+	},
+	{
+		code: ReasonProxyUntrusted, health: HealthOK, severity: SeverityWarning,
+		means: "in the last hour, a policy tested `aws:SourceIp` for a request with `X-Forwarded-For`, `X-Real-IP` or `Forwarded` from a private or loopback address that is not in `trusted_proxies`. The header is ignored",
+		risk:  proxyRisk,
+		do:    trustOwnProxy,
+		found: func(s *Status) string { return s.Upkeep.InternalProxies.message(proxyFound) },
 	},
 	{
 		code: ReasonAccessKeyExpires, health: HealthOK, severity: SeverityWarning, patience: time.Hour,

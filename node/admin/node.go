@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"strconv"
 	"time"
 
@@ -104,6 +105,10 @@ type Node struct {
 
 	// OverdueTasks names the background tasks that are far behind their schedule.
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
+
+	// UntrustedProxies are addresses outside trusted_proxies that sent a forwarding header in the last
+	// hour, with a request for which a policy tests the source address.
+	UntrustedProxies []netip.Addr `json:"untrusted_proxies,omitempty"`
 
 	// Provisioning says how the node's provisioning document differs from the registry.
 	Provisioning string `json:"provisioning,omitempty"`

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/node/front"
 )
 
 // Upkeep lists the nodes that need an operator's attention for a reason of their own.
@@ -21,6 +23,8 @@ type Upkeep struct {
 	DrivesUnchecked      Lapses `json:"drives_unchecked,omitempty"`
 	DrivesIncomplete     Lapses `json:"drives_incomplete,omitempty"`
 	Maintenance          Lapses `json:"maintenance,omitempty"`
+	InternalProxies      Lapses `json:"internal_proxies,omitempty"` // see Node.UntrustedProxies
+	PublicProxies        Lapses `json:"public_proxies,omitempty"`
 }
 
 // Lapse is one such node, with the time or the error.
@@ -46,6 +50,16 @@ func (u *Upkeep) Add(n Node) {
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
 	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, "until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))
+	var internal, public []string
+	for _, a := range n.UntrustedProxies {
+		if front.IsInternal(a) {
+			internal = append(internal, a.String())
+		} else {
+			public = append(public, a.String())
+		}
+	}
+	u.InternalProxies.addIf(len(internal) > 0, n, "from "+strings.Join(internal, ", "))
+	u.PublicProxies.addIf(len(public) > 0, n, "from "+strings.Join(public, ", "))
 	unchecked, missing := 0, 0
 	for _, s := range n.Stores {
 		if s.AwaitsCheck() {

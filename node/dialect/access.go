@@ -32,7 +32,7 @@ func (a *Access) SetDecision(j *object.Judge) {
 func Subject(r *http.Request, caller *object.Credential, proxies front.Proxies) object.Subject {
 	who := object.Subject{
 		From:  proxies.Source(r.RemoteAddr, r.Header["X-Forwarded-For"]),
-		Agent: r.UserAgent(), Secure: proxies.Secure(r),
+		Agent: r.UserAgent(), Secure: proxies.Secure(r), Forwarded: proxies.Untrusted(r),
 	}
 	if len(r.Header["Referer"]) > 0 {
 		who.SetReferer(r.Referer())

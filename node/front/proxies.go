@@ -73,6 +73,20 @@ func (p Proxies) Source(remote string, forwarded []string) netip.Addr {
 	return from
 }
 
+// Untrusted reports whether a request has a forwarding header, but does not come from a trusted proxy.
+func (p Proxies) Untrusted(r *http.Request) bool {
+	h := r.Header
+	return len(h["X-Forwarded-For"])+len(h["X-Real-Ip"])+len(h["Forwarded"]) > 0 && !p.trusts(hostAddr(r.RemoteAddr))
+}
+
+// IsInternal reports whether an address cannot be that of a client on the Internet.
+func IsInternal(a netip.Addr) bool {
+	return a.IsPrivate() || a.IsLoopback() || a.IsLinkLocalUnicast() || sharedAddresses.Contains(a)
+}
+
+// sharedAddresses are those of RFC 6598, which Kubernetes networks and VPNs use.
+var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
+
 // Secure reports whether nobody could listen on a client's way to us, by what we know or a
 // trusted proxy says of its own client.
 func (p Proxies) Secure(r *http.Request) bool {

@@ -38,6 +38,7 @@ func (j *Judge) callerRulings(who Subject, need policy.Need, b metadata.Bucket) 
 		}
 		r := callerRuling{layer: layer, name: name}
 		r.Ruling, err = p.Ruling(&j.Effort, who, need, b, false)
+		j.noteForwarder(who, &r.Ruling)
 		if r.MayMatch() || layer.isLimit() || j.explanation != nil {
 			rulings = append(rulings, r)
 		}

@@ -159,6 +159,7 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 		if r.policy, err = p.Ruling(&j.Effort, who, need, b.Bucket, ReadPublicAccess(b.Public).RestrictPolicies); err != nil {
 			return r, err
 		}
+		j.noteForwarder(who, &r.policy)
 	}
 	if who.Identity != nil {
 		if r.caller, err = j.callerRulings(who, need, b.Bucket); err != nil {

@@ -21,6 +21,7 @@ type Service struct {
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]
+	forwarders forwarders
 
 	identityPolicies policyCache[Policy] // only those that tagsDecide reads
 }

@@ -51,6 +51,8 @@ type Ruling struct {
 	isOwner bool
 	history bool     // see Need.ReachesHistory
 	request *request // nil until a condition needs it
+
+	testsAddress bool // see DoubtsAddress
 }
 
 // clause is a statement that names the caller and one of the actions.
@@ -90,6 +92,7 @@ func (p Policy) Ruling(e *Effort, who Subject, need Need, bucket metadata.Bucket
 			if r.request == nil {
 				r.request = &request{Subject: who, effort: e, action: need.Action, owner: bucket.Owner}
 			}
+			r.testsAddress = r.testsAddress || who.Forwarded && s.testsAddress()
 			c.open = s.WantsTags && (ofTagged.Has(need.Action) || need.wanted().overlaps(taggedActions))
 			if !c.open && !r.request.meets(s) {
 				who.Trace.skip(s, conditionNotMet)

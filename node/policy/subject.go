@@ -16,6 +16,7 @@ type Subject struct {
 	Site       string // the host in the referer
 	HasReferer bool
 	From       netip.Addr
+	Forwarded  bool // From is no trusted proxy, but the request says that it was forwarded
 	Alone      bool // what is given to everybody is not given to him
 
 	Agent  string // the program that asks

@@ -177,3 +177,20 @@ func TestScopesFollowMinIO(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesOnTheSourceAddressGetANote(t *testing.T) {
+	const inside = `{"Statement":[{"Effect":"Allow","Action":["s3:*"],"Resource":["arn:aws:s3:::*"],"Condition":{"IpAddress":{"aws:SourceIp":["10.0.0.0/8"]}}}]}`
+	result, err := Import(t.Context(), newService(t), export(files{
+		"policies": `{"all":` + everything + `,"inside":` + inside + `}`,
+		"svcaccts": `{"app":{"parent":"ann","secretKey":"password","status":"on","sessionPolicy":` + inside + `}}`,
+	}))
+	var noted []string
+	for _, item := range result.Items {
+		if strings.Contains(strings.Join(item.Notes, ""), "trusted_proxies") {
+			noted = append(noted, item.Name)
+		}
+	}
+	if err != nil || strings.Join(noted, " ") != "inside app" {
+		t.Errorf("%+v, %v", result, err)
+	}
+}

@@ -47,6 +47,17 @@ func (s statement) needsLDAP() bool {
 	return len(s.Condition["StringEquals"]["ldap:user"])+len(s.Condition["StringLike"]["ldap:user"]) > 0
 }
 
+func (s statement) testsAddress() bool {
+	for _, keys := range s.Condition {
+		for key := range keys {
+			if strings.EqualFold(key, "aws:SourceIp") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // condition has values by operator and key.
 type condition map[string]map[string]list
 
@@ -129,6 +140,10 @@ func (t translator) policy(d document) (statements []statement, notes []string) 
 			s.Resource, s.NotResource = list{arn + "*"}, nil
 			translated = s.split()
 			note("this Deny now applies to all resources, without conditions: %v", err)
+		}
+		if slices.ContainsFunc(translated, statement.testsAddress) {
+			note("it tests aws:SourceIp, which MinIO reads from any X-Forwarded-For header. Behind a proxy, set trusted_proxies; " +
+				"otherwise it sees the proxy's address, and a rule for your network can allow everyone")
 		}
 		statements = append(statements, translated...)
 	}

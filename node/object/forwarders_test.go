@@ -1,0 +1,23 @@
+package object
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestStrangersCannotHideAProxy(t *testing.T) {
+	var f forwarders
+	proxy, start := netip.MustParseAddr("10.0.0.100"), time.Unix(1.7e9, 0)
+	f.add(proxy, start)
+	for i := range 200 {
+		f.add(netip.AddrFrom4([4]byte{203, 0, 113, byte(i)}), start.Add(time.Second))
+	}
+	if got := f.recent(start.Add(time.Minute)); len(got) != 1+maxForwarders || !slices.Contains(got, proxy) {
+		t.Errorf("got %v", got)
+	}
+	if got := f.recent(start.Add(2 * time.Hour)); len(got) > 0 {
+		t.Errorf("after two hours: %v", got)
+	}
+}
