@@ -263,7 +263,7 @@ func testPolicyFiles(n realNode) {
 
 func testKeysOfADisabledUser(n realNode) {
 	n.must("user create leaver")
-	key := n.newKey("key create --user leaver")
+	key := n.newKey("key create leaver")
 	n.must("user disable leaver")
 	for _, line := range []string{"key list --user leaver", "key show " + key.ID, "user show leaver"} {
 		n.want(0, "user-disabled", line)
