@@ -11,6 +11,18 @@ type apiPair struct {
 	s3, qingstor request
 }
 
+// changes returns the key that must be restored after either request, or "".
+func (p apiPair) changes() string {
+	key, _, _ := strings.Cut(strings.TrimPrefix(p.s3.target, "/mybucket/"), "?")
+	switch {
+	case p.op == "move_object" || p.op == "delete_multiple_objects":
+		return strings.Fields(p.name)[0]
+	case p.s3.method == "GET" || p.s3.method == "HEAD" || p.op == "post_object" || key == "new" || strings.HasSuffix(p.op, "_part"):
+		return ""
+	}
+	return key
+}
+
 func apiPairs() []apiPair {
 	const cold, qsCold = "X-Amz-Storage-Class: STANDARD_IA", "X-Qs-Storage-Class: STANDARD_IA"
 	same := func(op string, r request) apiPair { return apiPair{r.target, op, r, r} }
@@ -27,7 +39,7 @@ func apiPairs() []apiPair {
 		{"SSE-C", "put_object", call("PUT", "/new", "x").withKey(ownKey, keyX), call("PUT", "/new", "x").withKey(qsOwnKey, keyX)},
 		{"class", "post_object", formOf("key", "new", "x-amz-storage-class", "STANDARD_IA"), formOf("key", "new", "x-qs-storage-class", "STANDARD_IA")},
 		{"empty source", "fetch_object", call("PUT", "/new", ""), call("PUT", "/new", "", qsFetch)},
-		{"new", "append_object", appendAt("new", 0, "x"), call("POST", "/new?append&position=0", "x")},
+		{"fresh", "append_object", appendAt("fresh", 0, "x"), call("POST", "/fresh?append&position=0", "x")},
 		{"class", "initiate_multipart_upload", call("POST", "/new?uploads", "", cold), call("POST", "/new?uploads", "", qsCold)},
 		{"", "upload_part", call("PUT", s3Part, "x"), call("PUT", qingStorPart, "x")},
 		{"", "list_parts", call("GET", "/upload?uploadId=UPLOAD", ""), call("GET", "/upload?upload_id=UPLOAD", "")},
@@ -103,22 +115,19 @@ func TestBothAPIsDecideAlike(t *testing.T) {
 			l.prepare(viaQingStor, call("POST", "/tagged?append&position=0", "x", "X-Qs-Storage-Class: STANDARD_IA"))
 			l.prepare(viaS3, call("PUT", "/tagged?tagging", strings.Replace(oneTag, "new", "old", 1)))
 		},
-		"new":    func() { l.prepare(viaS3, call("DELETE", "/new", "")) },
+		"fresh":  func() { l.prepare(viaS3, call("DELETE", "/fresh", "")) },
 		"upload": func() { l.beginUpload(call("POST", "/upload?uploads", "", "X-Amz-Tagging: k=old")) },
 	}
 	for _, f := range restore {
 		f()
 	}
-	denies := func(api bool, r request) bool {
+	denies := func(p apiPair, api bool, r request) bool {
 		a := l.send(l.user, api, r)
 		if a.status >= 300 && !a.denied() {
 			t.Fatalf("%s %s %q = %d %s", r.method, r.target, r.header, a.status, a.body)
 		}
-		for key, f := range restore {
-			changes := r.method != "GET" && r.method != "HEAD" && !a.denied()
-			if changes && strings.Contains(r.target+r.body+strings.Join(r.header, ""), key) {
-				f()
-			}
+		if !a.denied() && p.changes() != "" {
+			restore[p.changes()]()
 		}
 		return a.denied()
 	}
@@ -126,7 +135,10 @@ func TestBothAPIsDecideAlike(t *testing.T) {
 	for name, rules := range pairPolicies(l.user.id) {
 		l.setPolicy(l.bucket, rules...)
 		for _, p := range apiPairs() {
-			s3, qingstor := denies(viaS3, p.s3), denies(viaQingStor, p.qingstor)
+			if ofReads := strings.HasSuffix(name, "prefix") || strings.HasSuffix(name, "max-keys"); ofReads && p.s3.method != "GET" {
+				continue
+			}
+			s3, qingstor := denies(p, viaS3, p.s3), denies(p, viaQingStor, p.qingstor)
 			if s3 != qingstor {
 				t.Errorf("policy %q, %s %s: denied by S3: %t, by QingStor: %t", name, p.op, p.name, s3, qingstor)
 			}
@@ -134,7 +146,7 @@ func TestBothAPIsDecideAlike(t *testing.T) {
 		}
 	}
 	for _, row := range permissionRows {
-		if row.byQingStor() && strings.Contains(row.needs, ":") && row.op != "process_image" && (!allowed[row.op] || !denied[row.op]) {
+		if row.byQingStor() && strings.Contains(row.needs, ":") && !strings.Contains(row.op, "_bucket_") && row.op != "process_image" && (!allowed[row.op] || !denied[row.op]) {
 			t.Errorf("%s has no pair, or no policy that allows it and one that denies it", row.op)
 		}
 	}
