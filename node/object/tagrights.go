@@ -10,11 +10,11 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Where a policy tests the tags of an object, whoever sets them decides who has access. A write that
-// gives such an object tags therefore needs an Allow for s3:PutObjectTagging, as at Amazon. Elsewhere
+// Where a policy tests a tag of an object, whoever sets it decides who has access. A write that
+// gives the object that tag therefore needs an Allow for s3:PutObjectTagging, as at Amazon. Elsewhere
 // the action must only not be denied, because many clients send tags without it.
 
-var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests the tags of this object, so writing it with tags requires s3:PutObjectTagging")
+var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that this request sets, so the request requires s3:PutObjectTagging")
 
 // checkSetTags checks the tags of a write that is otherwise allowed.
 func (j *Judge) checkSetTags(who Subject, b metadata.BucketRights, key string) error {
@@ -37,15 +37,22 @@ func (j *Judge) checkSetTags(who Subject, b metadata.BucketRights, key string) e
 	return errSetsTags
 }
 
-// tagsDecide reports whether any stored policy, or the caller's session policy, tests the tags of an object.
-func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (_ bool, err error) {
+// tagsDecide reports whether any stored policy, or the caller's session policy, tests a tag that the write sets.
+func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bool, error) {
+	if who.Values == nil {
+		return true, nil
+	}
+	tags, err := who.Values.RequestTags()
+	if err != nil {
+		return false, err
+	}
 	var ofBucket Policy
 	if len(b.Policy) > 0 {
 		if ofBucket, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
 			return false, err
 		}
 	}
-	if ofBucket.TestsTags(b.Name, key) || who.Identity != nil && who.Identity.Session.TestsTags(b.Name, key) {
+	if ofBucket.TestsTags(b.Name, key, tags) || who.Identity != nil && who.Identity.Session.TestsTags(b.Name, key, tags) {
 		return true, nil
 	}
 	registry, ok := j.registry.(mentionRegistry)
@@ -58,7 +65,7 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (_ 
 	}
 	testsTags := func(document []byte) bool {
 		p, err := j.service.identityPolicies.get(document, policy.ParseIdentity)
-		return err != nil || p.TestsTags(b.Name, key)
+		return err != nil || p.TestsTags(b.Name, key, tags)
 	}
 	return slices.ContainsFunc(found.Policies, func(p metadata.NamedPolicy) bool { return testsTags(p.Document) }) ||
 		slices.ContainsFunc(found.Keys, func(holder *metadata.Principal) bool {

@@ -1,6 +1,10 @@
 package policy
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/partstore/partstore/metadata"
+)
 
 // ExistingTagWord is part of every document that tests the tags of an object, in lower case.
 const ExistingTagWord = "existingobjecttag"
@@ -8,9 +12,16 @@ const ExistingTagWord = "existingobjecttag"
 // SetsTags reports whether the request writes an object that gets tags.
 func (n Need) SetsTags() bool { return n.NotDenied.Has(S3PutObjectTagging) }
 
-// TestsTags reports whether the tags of an object can decide any caller's request for it.
-func (p Policy) TestsTags(bucket, key string) bool {
-	return slices.ContainsFunc(p, func(s Statement) bool { return s.WantsTags && s.mayCover(bucket+"/"+key) })
+// TestsTags reports whether one of these tags on an object can decide any caller's request for it.
+func (p Policy) TestsTags(bucket, key string, tags metadata.Tags) bool {
+	isTested := func(t test) bool {
+		_, has := tags[t.tag]
+		return has && t.key == keyExistingTag
+	}
+	return slices.ContainsFunc(p, func(s Statement) bool {
+		tests, _ := s.Condition.(condition)
+		return slices.ContainsFunc(tests, isTested) && s.mayCover(bucket+"/"+key)
+	})
 }
 
 // MayAllowOn reports whether the policy has an Allow for an object, under any condition.

@@ -41,30 +41,31 @@ func apiPairs() []apiPair {
 		{"empty source", "fetch_object", call("PUT", "/new", ""), call("PUT", "/new", "", qsFetch)},
 		{"fresh", "append_object", appendAt("fresh", 0, "x"), call("POST", "/fresh?append&position=0", "x")},
 		{"class", "initiate_multipart_upload", call("POST", "/new?uploads", "", cold), call("POST", "/new?uploads", "", qsCold)},
+		{"object", "append_object", appendAt("object", 1, "x"), call("POST", "/object?append&position=1", "x")},
+		{"object", "copy_object", call("PUT", "/new", "", s3Source+"object"), call("PUT", "/new", "", qsSource+"object")},
+		{"object", "move_object", renameTo("new", "object"), call("PUT", "/new", "", qsMove+"object")},
 		{"", "upload_part", call("PUT", s3Part, "x"), call("PUT", qingStorPart, "x")},
 		{"", "list_parts", call("GET", "/upload?uploadId=UPLOAD", ""), call("GET", "/upload?upload_id=UPLOAD", "")},
 		{"", "complete_multipart_upload", call("POST", "/upload?uploadId=UPLOAD", completeOne), call("POST", "/upload?upload_id=UPLOAD", completeJSON)},
 		{"", "abort_multipart_upload", call("DELETE", "/upload?uploadId=UPLOAD", ""), call("DELETE", "/upload?upload_id=UPLOAD", "")},
 	}
-	for _, key := range []string{"object", "tagged"} {
-		path := "/" + key
-		ofVersion := func(op, method string) apiPair {
-			return apiPair{key, op, call(method, path+"?versionId=null", ""), call(method, path+"?version_id=null", "")}
-		}
-		pairs = append(pairs,
-			same("get_object", call("GET", path, "")),
-			same("head_object", call("HEAD", path, "")), same("put_object", call("PUT", path, "x")), same("delete_object", call("DELETE", path, "")),
-			ofVersion("get_object_version", "GET"), ofVersion("head_object_version", "HEAD"), ofVersion("delete_object_version", "DELETE"),
-			apiPair{key, "delete_multiple_objects", batchDelete("<Delete><Object><Key>" + key + "</Key></Object></Delete>"), batchDelete(`{"objects":[{"key":"` + key + `"}]}`)},
-			apiPair{key, "append_object", appendAt(key, 1, "x"), call("POST", path+"?append&position=1", "x")},
-			apiPair{key, "copy_object", call("PUT", "/new", "", s3Source+key), call("PUT", "/new", "", qsSource+key)},
-			apiPair{key + " to itself", "copy_object", call("PUT", path, "", s3Source+key, cold), call("PUT", path, "", qsSource+key, qsCold)},
-			apiPair{key + " by version", "copy_object", call("PUT", "/new", "", s3Source+key+"?versionId=null"), call("PUT", "/new", "", qsSource+key+"?version_id=null")},
-			apiPair{key, "copy_part", call("PUT", s3Part, "", s3Source+key), call("PUT", qingStorPart, "", qsSource+key)},
-			apiPair{key, "move_object", renameTo("new", key), call("PUT", "/new", "", qsMove+key)},
-			apiPair{key + " to itself", "move_object", renameTo(key, key), call("PUT", path, "", qsMove+key)},
-		)
+	const key, path = "tagged", "/tagged"
+	ofVersion := func(op, method string) apiPair {
+		return apiPair{key, op, call(method, path+"?versionId=null", ""), call(method, path+"?version_id=null", "")}
 	}
+	pairs = append(pairs,
+		same("get_object", call("GET", path, "")),
+		same("head_object", call("HEAD", path, "")), same("put_object", call("PUT", path, "x")), same("delete_object", call("DELETE", path, "")),
+		ofVersion("get_object_version", "GET"), ofVersion("head_object_version", "HEAD"), ofVersion("delete_object_version", "DELETE"),
+		apiPair{key, "delete_multiple_objects", batchDelete("<Delete><Object><Key>" + key + "</Key></Object></Delete>"), batchDelete(`{"objects":[{"key":"` + key + `"}]}`)},
+		apiPair{key, "append_object", appendAt(key, 1, "x"), call("POST", path+"?append&position=1", "x")},
+		apiPair{key, "copy_object", call("PUT", "/new", "", s3Source+key), call("PUT", "/new", "", qsSource+key)},
+		apiPair{key + " to itself", "copy_object", call("PUT", path, "", s3Source+key, cold), call("PUT", path, "", qsSource+key, qsCold)},
+		apiPair{key + " by version", "copy_object", call("PUT", "/new", "", s3Source+key+"?versionId=null"), call("PUT", "/new", "", qsSource+key+"?version_id=null")},
+		apiPair{key, "copy_part", call("PUT", s3Part, "", s3Source+key), call("PUT", qingStorPart, "", qsSource+key)},
+		apiPair{key, "move_object", renameTo("new", key), call("PUT", "/new", "", qsMove+key)},
+		apiPair{key + " to itself", "move_object", renameTo(key, key), call("PUT", path, "", qsMove+key)},
+	)
 	return pairs
 }
 

@@ -31,6 +31,7 @@ func TestTagsThatDecideAccessNeedThePermission(t *testing.T) {
 		prepare func()
 	}{
 		"no rule on tags":  {false, func() { uploader() }},
+		"another tag":      {false, func() { uploader(strings.Replace(byTag("*", "*"), "Tag/k", "Tag/other", 1)) }},
 		"a rule elsewhere": {false, func() { uploader(byTag("*", "other/*")) }},
 		"with the action":  {false, func() { uploader(byTag("*", "*"), rule("Allow", l.user.id, "PutObjectTagging:*", "")) }},
 		"a bucket policy":  {true, func() { uploader(byTag("*", "*")) }},

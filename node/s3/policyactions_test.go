@@ -3,7 +3,7 @@ package s3_test
 import "testing"
 
 func TestPolicyThatGrantsNothingIsRefused(t *testing.T) {
-	s := newServer(t)
+	s := newPermissionLab(t).server
 	s.must(call("PUT", "", ""), 200)
 	working := bucketPolicy("mybucket", rule("Allow", "*", "GetObject:*", ""))
 	s.must(call("PUT", "?policy", working), 204)
