@@ -24,9 +24,9 @@ type route struct {
 	serve  func(*call, context.Context) error // nil: not built
 }
 
-// sets reports whether the operation changes a setting of a bucket.
+// sets reports whether the operation changes a setting of a bucket. A write to a replica changes objects.
 func (r *route) sets() bool {
-	return r.level == bucketLevel && r.action == object.ManageBucket && r.params != "" && r.method != http.MethodGet
+	return r.level == bucketLevel && r.action == object.ManageBucket && r.params != "" && r.params != replica.Parameter && r.method != http.MethodGet
 }
 
 // routes is every operation of the dialect. The first row that matches a request

@@ -200,6 +200,10 @@ func replicaOfUnversionedBucket(t *testing.T, s, other site) {
 	}
 	source.replicate(ruleTo("unversioned", markersOn, deletesOn))
 	source.awaitSameHistory("after deletes were enabled", d)
+	list, err := other.Admin(1).Events(t.Context(), 1000)
+	if s.Must(err); strings.Contains(fmt.Sprint(list.Events), "WriteReplica") {
+		t.Errorf("replicated objects are recorded as changes of a setting: %v", list.Events)
+	}
 
 	s.Must(other.Admin(1).PromoteReplica(t.Context(), "unversioned"))
 	d.ok("PUT", "renamed", "", "y", "X-Amz-Write-Offset-Bytes", "3")
