@@ -39,8 +39,8 @@ func (j *Judge) checkSetTags(who Subject, b metadata.BucketRights, key string) e
 
 // tagsDecide reports whether any stored policy, or the caller's session policy, tests a tag that the write sets.
 func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bool, error) {
-	if who.Values == nil {
-		return true, nil
+	if who.Values == nil { // the request has no tags
+		return false, nil
 	}
 	tags, err := who.Values.RequestTags()
 	if err != nil {
