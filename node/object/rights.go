@@ -107,7 +107,7 @@ func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, ke
 		err = r.To(key)
 	}
 	if err == nil && need.SetsTags() {
-		err = j.checkSetTags(who, b, key)
+		err = j.CheckTags(who, b, key)
 	}
 	if err == nil && j.log != nil {
 		j.log.passed = append(j.log.passed, passedCheck{who, need, b, key})

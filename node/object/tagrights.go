@@ -16,8 +16,9 @@ import (
 
 var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that this request sets, so the request requires s3:PutObjectTagging")
 
-// checkSetTags checks the tags of a write that is otherwise allowed.
-func (j *Judge) checkSetTags(who Subject, b metadata.BucketRights, key string) error {
+// CheckTags checks the tags of a write that is otherwise allowed. Check includes it if the Need says
+// that the write sets tags.
+func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) error {
 	tagging := *j // with its own effort and outcomes, because the result may not count
 	tagging.Effort = *NewEffort()
 	r, refusal := tagging.RightsFor(who, WriteTags.Need(), b)

@@ -100,7 +100,12 @@ func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) erro
 	case c.route.action == object.MoveObject:
 		op.Inherit(source.Headers, source.Optional)
 	case source.Bucket == c.bucket.Name && source.Key == c.addr.key && name.VersionID == "": // it has all that already
-		return c.check(op, need, c.bucket, c.addr.key)
+		if err := c.check(op, need, c.bucket, c.addr.key); err != nil || len(source.Tags) == 0 {
+			return err
+		}
+		who := c.subject()
+		who.Values, op.Tags = op, source.Tags // they may publish its new metadata
+		return c.judge.CheckTags(who, c.bucket, c.addr.key)
 	}
 	if op.Tags = source.Tags; len(op.Tags) > 0 {
 		if err := c.authoriseSource(ctx, name, policy.S3GetObjectTagging); err != nil {

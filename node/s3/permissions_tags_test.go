@@ -64,6 +64,8 @@ func TestTagsThatDecideAccessNeedThePermission(t *testing.T) {
 				{viaS3, call("PUT", "/new", "", s3Source+"object", tags, "X-Amz-Tagging-Directive: REPLACE")},
 				{viaS3, call("PUT", "/new", "", s3Source+"log")},
 				{viaS3, call("PUT", "/log", "", s3Source+"log?versionId=null", "X-Amz-Storage-Class: STANDARD_IA")},
+				{viaS3, call("PUT", "/log", "", s3Source+"log", "X-Amz-Metadata-Directive: REPLACE")},
+				{viaQingStor, call("PUT", "/log", "", qsSource+"log", "X-Qs-Metadata-Directive: REPLACE")},
 				{viaS3, renameTo("new", "log")},
 				{viaS3, appendAt("fresh", 0, "x", tags)},
 				{viaS3, appendAt("log", 1, "x")},

@@ -135,8 +135,13 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 // back those of a version: it reads and writes them.
 func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) error {
 	_, version := cutVersion(c.r.Header.Get(copySource))
-	if len(source.Tags) == 0 || source.Bucket == c.bucket.Name && source.Key == c.addr.key && version == "" {
+	if len(source.Tags) == 0 {
 		return nil
+	}
+	if source.Bucket == c.bucket.Name && source.Key == c.addr.key && version == "" { // the tags may publish its new metadata
+		who, write := c.subject(), c.newOperation()
+		who.Values, write.Tags = write, source.Tags
+		return c.judge.CheckTags(who, c.bucket, c.addr.key)
 	}
 	readTags := policy.S3GetObjectTagging
 	if version != "" {
