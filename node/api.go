@@ -247,7 +247,7 @@ func (n *Node) openOperator() {
 		Registry:   n.registry, IAM: n.iam, Ring: n.ring, TargetDirectory: n.targets, Holders: &n.holders, Lifecycle: &n.lifecycle,
 		Now: n.cfg.Now, ClusterTime: n.clusterTime, Ref: n.ref, OtherKeyUsers: n.sealOtherwise,
 		Hold: n.requests.hold, Release: n.requests.flying.Done, ServesClients: n.servesClients.Load, NewSyncer: n.newSyncer,
-		Memory: n.memory, WebsiteURL: n.websiteURL,
+		Memory: n.memory, WebsiteURL: n.websiteURL, CheckBucketName: namingRegistry{n.registry, n}.CheckBucketName,
 	}
 	n.planner = plan.Planner{
 		Self: n.id, Registry: n.registry, HealBandwidth: int64(n.cfg.HealBandwidth), GCGrace: n.cfg.GCGrace, Now: n.clusterTime,

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/object"
 )
 
 // parseBuckets reads Config.Buckets.
@@ -86,4 +87,19 @@ func (n *Node) provideBucket(ctx context.Context, b admin.NewBucket) error {
 		return err
 	}
 	return nil
+}
+
+// namingRegistry applies the rule of the client APIs on host names to the buckets that operators create.
+type namingRegistry struct {
+	*metadata.Raft
+	node *Node
+}
+
+// CheckBucketName has its own object service, because configured buckets are created before the node has one.
+func (r namingRegistry) CheckBucketName(ctx context.Context, b metadata.Bucket) error {
+	bound, err := object.New(object.Config{Registry: r.Raft, Hosts: r.node.cfg.hosts()}).NameIsBound(ctx, b)
+	if bound {
+		return fmt.Errorf(`%w: %q is a host name that is bound to a bucket of another user; choose another name, or see "partctl domain unbind --help"`, admin.ErrRefused, b.Name)
+	}
+	return err
 }

@@ -34,7 +34,7 @@ func (c Config) checkProvision() error {
 }
 
 func (n *Node) provisioner() provision.Service {
-	return provision.Service{Registry: n.registry, Now: n.cfg.Now}
+	return provision.Service{Registry: namingRegistry{n.registry, n}, Now: n.cfg.Now}
 }
 
 // provision applies Config.Provision and then lets clients in, also if some of it cannot be

@@ -86,15 +86,35 @@ func unlessNoBucket(err error) error {
 	return err
 }
 
-// admitName refuses a new bucket whose name is bound to a bucket of another user.
-func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
+// NameIsBound reports whether the name of a new bucket is a host name that is bound to a bucket of another user.
+func (s *Service) NameIsBound(ctx context.Context, b metadata.Bucket) (bool, error) {
 	name, err := s.BoundBucket(ctx, b.Name, nil)
 	if err != nil || name == "" {
-		return err
+		return false, err
 	}
 	bound, err := s.cfg.Registry.Bucket(ctx, name)
-	if err != nil || bound.Owner == b.Owner {
-		return unlessNoBucket(err)
+	return err == nil && bound.Owner != b.Owner, unlessNoBucket(err)
+}
+
+func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
+	if bound, err := s.NameIsBound(ctx, b); !bound {
+		return err
 	}
 	return Refuse(metadata.ErrBucketExists, "The bucket name is not available, because it is a host name that is bound to a bucket of another user.")
+}
+
+// removeLoser removes a binding that has no effect, if it is in the way of one by the name's owner.
+func (s *Service) removeLoser(ctx context.Context, was metadata.Domain, bucket string) error {
+	if conflict, err := s.BindingConflict(was); err != nil || conflict == "" {
+		return err
+	}
+	named, err := s.cfg.Registry.Bucket(ctx, was.Name)
+	if err != nil {
+		return unlessNoBucket(err)
+	}
+	next, err := s.cfg.Registry.Bucket(ctx, bucket)
+	if err != nil || next.Owner != named.Owner {
+		return err
+	}
+	return s.editor().UnbindDomain(ctx, was.Bucket, was.Name)
 }

@@ -55,3 +55,24 @@ func TestStoredConflictsHaveOneOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOwnerOfANameReplacesABindingThatHasNoEffect(t *testing.T) {
+	ctx, registry := t.Context(), metadatatest.New(t, metadata.Known)
+	s := New(Config{Registry: registry})
+	const host = "www.example.test"
+	errs := []error{}
+	for bucket, owner := range map[string]string{host: "usr-alice", "bobs": "usr-bob", "carols": "usr-carol"} {
+		errs = append(errs, registry.CreateUser(ctx, metadata.User{ID: owner}), registry.CreateBucket(ctx, metadata.Bucket{Name: bucket, Owner: owner}))
+	}
+	if err := errors.Join(append(errs, registry.BindDomain(ctx, metadata.Domain{Name: host, Bucket: "bobs", Created: time.Now()}),
+		registry.ChangeSetting(ctx, host, metadata.SettingWebsite, []byte{metadata.LaterForm, 'x'}))...); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.BindDomain(ctx, metadata.Domain{Name: host, Bucket: "carols"}); !errors.Is(err, metadata.ErrDomainTaken) {
+		t.Errorf("another user binds the name: %v", err)
+	}
+	err := s.BindDomain(ctx, metadata.Domain{Name: host, Bucket: host})
+	if bound, _ := registry.DomainBucket(ctx, host); err != nil || bound != host {
+		t.Errorf("its owner binds the name: %v, and it is bound to %q", err, bound)
+	}
+}

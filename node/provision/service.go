@@ -21,6 +21,11 @@ type Registry interface {
 	Provision(ctx context.Context, was metadata.Provisioned, revision uint64, item metadata.ProvisionItem) error
 }
 
+// nameChecker is a Registry that returns admin.ErrRefused if a new bucket cannot have its name.
+type nameChecker interface {
+	CheckBucketName(context.Context, metadata.Bucket) error
+}
+
 // Service applies plans. It is safe for concurrent use, also on several nodes.
 type Service struct {
 	Registry Registry
@@ -120,6 +125,14 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 	for {
 		was := r.state[it.id]
 		row, outcome := r.decide(it)
+		names, checks := r.Registry.(nameChecker)
+		if b, ok := row.(*metadata.BucketSettings); ok && was.Item == nil && checks {
+			if err := names.CheckBucketName(ctx, b.Bucket); errors.Is(err, admin.ErrRefused) {
+				return conflict(it, err), nil
+			} else if err != nil {
+				return outcome, err
+			}
+		}
 		switch {
 		case row == nil:
 			return outcome, nil

@@ -1,9 +1,11 @@
 package s3_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
 )
 
 func TestEachHostHasOneOwner(t *testing.T) {
@@ -45,6 +47,13 @@ func TestEachHostHasOneOwner(t *testing.T) {
 	serves("www.sites.test", "www.sites.test")
 	expect(bob, viaQingStor, "bobs-site", bind("bob.sites.test"), 200)
 	expect(alice, viaS3, "bob.sites.test", call("PUT", "", ""), 409)
+	if err := l.admin.CreateBucket(t.Context(), admin.NewBucket{Name: "bob.sites.test"}); !errors.Is(err, admin.ErrRefused) {
+		t.Errorf("an operator creates a bucket with a bound name: %v", err)
+	}
+	applied, err := l.admin.Provision(t.Context(), admin.Provisioning{Document: "buckets:\n  - name: bob.sites.test\n"})
+	if err != nil || len(applied.Names(admin.ProvisionConflict)) != 1 {
+		t.Errorf("a document creates a bucket with a bound name: %+v, %v", applied, err)
+	}
 	for _, host := range []string{"web.in.sites.test", "sites.test", "api.sites.test", "alices.api.sites.test", "s3.sites.test", "localhost"} {
 		publish(bob, host)
 		l.visit(request{target: "/", host: host}, 404, "")

@@ -64,6 +64,9 @@ func (o *Operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
 		}
 	}
 	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: o.Now(), ObjectLock: b.ObjectLock}
+	if err := o.CheckBucketName(ctx, row); err != nil {
+		return err
+	}
 	if b.Versioning {
 		row.Versioning = metadata.VersioningEnabled
 	}

@@ -39,6 +39,8 @@ type Operator struct {
 	Logger     *slog.Logger
 	Memory     *shares.Pool
 
+	CheckBucketName func(context.Context, metadata.Bucket) error // of a new bucket
+
 	Registry        *metadata.Raft
 	IAM             *iam.Service
 	Ring            sealing.Ring
