@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -12,6 +13,8 @@ import (
 const (
 	maxCandidates  = 20_000 // in each of two generations
 	maxSameContent = 1000
+	// maxApart is how far apart a copy and a delete may be, if only their size matches or they are in two buckets.
+	maxApart = time.Hour
 )
 
 // candidates has the latest writes that are not delivered. Most clients rename with a copy and a delete,
@@ -34,6 +37,28 @@ type write struct {
 	seq uint64
 	content
 	put bool // a client has uploaded it, so it may be equal to another object by chance
+	at  time.Time
+
+	deleted deletion // that it was last matched with, if any
+}
+
+// deletion is the delete of an object that may have been renamed.
+type deletion struct {
+	bucket string
+	seq    uint64
+	content
+	at time.Time
+}
+
+// mayReencrypt reports whether w may be a copy of a deleted object that got another ETag, because one
+// of the two is encrypted. Only the size shows that, so each copy stands for one delete.
+func (w *write) mayReencrypt(d deletion) bool {
+	return w.near(d) && (w.deleted.seq == 0 || w.deleted.bucket == d.bucket && w.deleted.seq == d.seq)
+}
+
+// near reports whether w is a copy with data from about the time of a delete.
+func (w *write) near(d deletion) bool {
+	return !w.put && w.size > 0 && d.at.Sub(w.at).Abs() <= maxApart
 }
 
 func (w *write) contents() []content {
@@ -45,7 +70,7 @@ func (w *write) contents() []content {
 
 // add replaces the write of a key.
 func (c *candidates) add(e *metadata.FeedEntry) {
-	w := &write{e.Key, e.Seq, content{e.Size, e.ETag}, e.Type == metadata.ChangePut}
+	w := &write{key: e.Key, seq: e.Seq, content: content{e.Size, e.ETag}, put: e.Type == metadata.ChangePut, at: e.Time}
 	if copied := c.copyAt(e.Key); copied != nil && w.put { // it may be an append
 		copied.seq = e.Seq
 		return
@@ -72,12 +97,6 @@ func (c *candidates) copyAt(key string) *write {
 	return nil
 }
 
-// hasCopy reports whether a write other than a plain upload has exactly this content.
-func (c *candidates) hasCopy(id content) bool {
-	copied := func(w *write) bool { return !w.put }
-	return slices.ContainsFunc(c.recent.byContent[id], copied) || slices.ContainsFunc(c.older.byContent[id], copied)
-}
-
 // remove forgets the write of a key, unless it is newer than a change number.
 func (c *candidates) remove(key string, through uint64) {
 	for _, g := range []generation{c.recent, c.older} {
@@ -94,18 +113,31 @@ func (c *candidates) remove(key string, through uint64) {
 	}
 }
 
-// take returns a write that may be a copy of a deleted object, or nil. Equal writes take turns, the latest
-// first. A copy keeps the ETag unless one of the two has several parts.
-func (c *candidates) take(deleted content) *write {
-	for _, id := range []content{deleted, {size: deleted.size}} {
-		for _, g := range []generation{c.recent, c.older} {
-			same := g.byContent[id]
-			for i, w := range slices.Backward(same) {
-				if w.content == deleted || strings.Contains(w.etag+deleted.etag, "-") {
-					copy(same[1:i+1], same[:i])
-					same[0] = w
-					return w
-				}
+// take returns a write that may be a copy of an object that was deleted in its bucket, or nil. A copy
+// keeps the ETag unless one of the two has several parts or is encrypted.
+func (c *candidates) take(d deletion) *write {
+	sized := content{size: d.size}
+	if w := c.match(d, d.content, func(*write) bool { return true }); w != nil {
+		return w
+	}
+	return c.match(d, sized, func(w *write) bool { return strings.Contains(w.etag+d.etag, "-") || w.mayReencrypt(d) })
+}
+
+// hasCopy reports whether a write may be a copy of an object that was deleted in another bucket.
+func (c *candidates) hasCopy(d deletion) bool {
+	return c.match(d, d.content, func(w *write) bool { return w.near(d) }) != nil ||
+		c.match(d, content{size: d.size}, func(w *write) bool { return w.mayReencrypt(d) }) != nil
+}
+
+// match returns an accepted write with some content, or nil. Equal writes take turns, the latest first.
+func (c *candidates) match(d deletion, id content, accept func(*write) bool) *write {
+	for _, g := range []generation{c.recent, c.older} {
+		same := g.byContent[id]
+		for i, w := range slices.Backward(same) {
+			if accept(w) {
+				copy(same[1:i+1], same[:i])
+				same[0], w.deleted = w, d
+				return w
 			}
 		}
 	}

@@ -247,7 +247,9 @@ func (c *consumer) finish(ctx context.Context, r result) {
 	case errors.Is(r.err, ErrSkipped):
 		o = skipped
 	case errors.Is(r.err, ErrPostponed):
-		o = c.postponed(r.key, r.err)
+		if o = c.postponed(r.key, r.err); o == rejected {
+			problem = r.err.Error()
+		}
 	case errors.Is(r.err, ErrRejected):
 		o, problem = rejected, r.err.Error()
 	case r.err != nil:

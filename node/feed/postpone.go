@@ -13,6 +13,10 @@ import (
 // The destination must not lose a renamed object. So the old key waits for the new one, and a catch-up
 // scan, which does not know the renames, deletes only in a second pass.
 
+// maxSilentWaits is after how many attempts, about a minute, a key that waits for another bucket counts
+// as failed. Nothing else in the status of its own bucket would show the cause.
+const maxSilentWaits = 6
+
 var errAwaitsScan = fmt.Errorf("%w: the scan is not finished", ErrPostponed)
 
 // syncCall returns the Sync of a key, which runs outside the consumer's goroutine.
@@ -41,6 +45,9 @@ func (c *consumer) postponed(k *key, err error) outcome {
 		}
 		k.awaits = wait.To
 		return postponed
+	}
+	if errors.Is(err, errAwaitsBucket) && k.waits >= maxSilentWaits {
+		return rejected
 	}
 	if !errors.Is(err, errAwaitsScan) || !c.scan.firstPass() {
 		return postponed

@@ -52,9 +52,9 @@ type move struct {
 	metadata.Rename
 	oldKeys   []string  // the first, and the latest ones
 	guessed   bool      // from a plain upload of the same data
-	seen      time.Time // when its last entry was read
+	at, seen  time.Time // the time of its last entry, and when that was read
 	delivered bool
-	merged    *move // it was overwritten by this one, and shares its fate
+	merged    *move // it was overwritten by this one, and shares its fate unless it is delivered
 }
 
 // wait ties an old key to a move.
@@ -66,7 +66,7 @@ type wait struct {
 }
 
 func (m *move) present() *move {
-	for m.merged != nil {
+	for m.merged != nil && !m.delivered {
 		m = m.merged
 	}
 	return m
@@ -95,14 +95,14 @@ func (r *renames) during(ctx context.Context, key string, read uint64, why Chang
 	}
 	var began uint64
 	var earlier int
-	var pending *move
+	var pending, arriving *move
 	r.locked(func() {
 		began, earlier = r.last.Seq, len(r.from[key])
 		if i := slices.IndexFunc(r.from[key], func(w wait) bool { return !w.overlapped }); i >= 0 {
 			r.from[key], earlier = r.from[key][:i+1], i+1 // the destination never got the later objects under this key
 		}
-		if m := r.to[key]; m != nil {
-			began = max(began, m.Seq) // it may come from a Retry row
+		if arriving = r.to[key]; arriving != nil {
+			began = max(began, arriving.Seq) // it may come from a Retry row
 		}
 		if earlier > 0 && !r.from[key][0].present().delivered {
 			pending = r.from[key][0].move
@@ -142,6 +142,10 @@ func (r *renames) during(ctx context.Context, key string, read uint64, why Chang
 		if !done {
 			return
 		}
+		// If further renames overwrite the key all the time, the latest one is never delivered.
+		if arriving != nil && arriving.merged != nil && arriving.Seq <= began && arriving.To == key && arriving.present().To == key {
+			arriving.delivered = true
+		}
 		r.written.remove(key, began)
 		if r.from[key] = r.from[key][earlier:]; len(r.from[key]) == 0 {
 			delete(r.from, key)
@@ -168,11 +172,15 @@ func (r *renames) check(ctx context.Context, key string, removes bool, pending *
 			case m.To < key || !r.leadsTo(m.To, key): // in a cycle, such as a swap, the lowest key goes first
 				err = awaitsCopy{m.Rename}
 			}
+			if !w.overlapped { // the destination never got the later objects under this key
+				break
+			}
 		}
 	})
 	// Only a removal waits for another bucket. Nothing waits for a removal there, so this forms no cycle.
 	for i := 0; i < len(left) && removes && err == nil; i++ {
-		err = r.siblings.Load().check(ctx, r.id.Bucket, content{left[i].Size, left[i].ETag}, left[i].seen)
+		m := &left[i]
+		err = r.siblings.Load().check(ctx, deletion{r.id.Bucket, m.Seq, content{m.Size, m.ETag}, m.at}, m.seen)
 	}
 	return err
 }
@@ -274,14 +282,14 @@ func (r *renames) loadRows(ctx context.Context) error {
 		}
 		for _, row := range rows {
 			if after = row.Key; row.Rename.To != "" || row.Rename.ETag != "" {
-				r.locked(func() { r.add(row.Key, &move{Rename: row.Rename}, noHold) })
+				r.locked(func() { r.add(row.Key, &move{Rename: row.Rename, at: row.Since}, noHold) })
 			}
 			if !row.Rename.Copied || objects == nil || examined == maxRowsExamined {
 				continue
 			}
 			examined++
 			if o, err := objects.ObjectVersion(ctx, r.id.Bucket, row.Key, ""); err == nil && !o.DeleteMarker {
-				e := metadata.FeedEntry{Type: metadata.ChangeCopy, Key: o.Key, Size: o.Size, ETag: o.ETag}
+				e := metadata.FeedEntry{Type: metadata.ChangeCopy, Key: o.Key, Size: o.Size, ETag: o.ETag, Time: o.Modified}
 				r.locked(func() { r.written.add(&e) })
 			}
 		}
@@ -309,6 +317,9 @@ func (r *renames) note(e *metadata.FeedEntry) error {
 // noteRemoval looks for the object that an entry deletes among the undelivered writes.
 func (r *renames) noteRemoval(e *metadata.FeedEntry) error {
 	if e.CompletesMove(&r.last) {
+		if w := r.written.copyAt(r.last.Key); w != nil {
+			w.deleted = deletion{bucket: r.id.Bucket, seq: e.Seq}
+		}
 		r.rename(e, metadata.Rename{To: r.last.Key, Seq: r.last.Seq}, false)
 		return nil
 	}
@@ -323,7 +334,7 @@ func (r *renames) noteRemoval(e *metadata.FeedEntry) error {
 	if deleted.etag == "" || e.Origin.Cause == metadata.CauseLifecycle {
 		return nil
 	}
-	if w := r.written.take(deleted); w != nil {
+	if w := r.written.take(deletion{r.id.Bucket, e.Seq, deleted, e.Time}); w != nil {
 		r.rename(e, metadata.Rename{To: w.key, Seq: w.seq}, w.put)
 	} else if len(r.siblings.Load().all) > 1 && (e.Type == metadata.ChangeMarker || e.VersionID == "") {
 		r.rename(e, metadata.Rename{Seq: e.Seq, Size: deleted.size, ETag: deleted.etag}, false)
@@ -339,7 +350,7 @@ func (r *renames) rename(e *metadata.FeedEntry, to metadata.Rename, guessed bool
 	} else {
 		delete(r.to, e.Key)
 	}
-	m.Rename, m.guessed = to, m.guessed && guessed
+	m.Rename, m.guessed, m.at = to, m.guessed && guessed, e.Time
 	r.add(e.Key, m, max(to.Seq, 1)-1)
 }
 

@@ -211,3 +211,60 @@ func TestACatchUpScanCopiesBeforeItDeletes(t *testing.T) {
 		m.wantEqual()
 	})
 }
+
+// An editor keeps the previous file, and saves more often than a transfer takes.
+func TestAKeyThatIsSavedWithABackupAllTheTimeIsDelivered(t *testing.T) {
+	withMirror(t, roomy, func(m *mirror) {
+		m.write("x")
+		m.wantEqual()
+		m.receive(func(ctx context.Context, _, _ string) error { return tick.Sleep(ctx, 1500*time.Millisecond) })
+		saves := []string{m.sourceHas()["x"]}
+		for range 120 {
+			m.write("tmp")
+			m.rename("x", "bak", true)
+			m.rename("tmp", "x", true)
+			saves = append(saves, m.sourceHas()["x"])
+			m.pass(time.Second)
+			var has string
+			m.locked(func() { has = m.has["x"] })
+			if behind := len(saves) - 1 - slices.Index(saves, has); behind > 15 {
+				t.Fatalf("after %d saves, the destination is %d behind", len(saves)-1, behind)
+			}
+		}
+		m.wantEqual()
+	})
+}
+
+func TestWhichCopiesMatchADelete(t *testing.T) {
+	now := time.Now()
+	for name, tc := range map[string]struct {
+		copied, deleted content
+		later           time.Duration
+		here, elsewhere int // how many of two such deletes match
+	}{
+		"the same data":         {content{9, "a"}, content{9, "a"}, time.Minute, 2, 2},
+		"the same, much later":  {content{9, "a"}, content{9, "a"}, 2 * time.Hour, 2, 0},
+		"encrypted":             {content{9, "a"}, content{9, "b"}, time.Minute, 1, 1},
+		"encrypted, much later": {content{9, "a"}, content{9, "b"}, 2 * time.Hour, 0, 0},
+		"another size":          {content{9, "a"}, content{8, "b"}, time.Minute, 0, 0},
+		"empty":                 {content{0, "a"}, content{0, "a"}, time.Minute, 2, 0},
+	} {
+		var own, other candidates
+		var here, elsewhere int
+		e := metadata.FeedEntry{Type: metadata.ChangeCopy, Key: "new", Seq: 1, Size: tc.copied.size, ETag: tc.copied.etag, Time: now}
+		own.add(&e)
+		other.add(&e)
+		for seq := range uint64(2) {
+			d := deletion{bucket, seq + 2, tc.deleted, now.Add(tc.later)}
+			if own.take(d) != nil {
+				here++
+			}
+			if other.hasCopy(d) && other.hasCopy(d) { // each attempt asks again
+				elsewhere++
+			}
+		}
+		if here != tc.here || elsewhere != tc.elsewhere {
+			t.Errorf("%s: %d deletes match in the bucket and %d in another, want %d and %d", name, here, elsewhere, tc.here, tc.elsewhere)
+		}
+	}
+}

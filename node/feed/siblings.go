@@ -23,14 +23,14 @@ type siblings struct {
 
 // check returns errAwaitsBucket if another bucket has an undelivered copy of an object whose delete was
 // seen at a time.
-func (s *siblings) check(ctx context.Context, bucket string, deleted content, seen time.Time) error {
+func (s *siblings) check(ctx context.Context, d deletion, seen time.Time) error {
 	if err := s.catchUp(ctx, seen); err != nil {
 		return err
 	}
 	for _, r := range s.all {
 		var found bool
-		if r.locked(func() { found = r.id.Bucket != bucket && r.written.hasCopy(deleted) }); found {
-			return errAwaitsBucket
+		if r.locked(func() { found = r.id.Bucket != d.bucket && r.written.hasCopy(d) }); found {
+			return fmt.Errorf("%w: bucket %q has a copy that target %q lacks", errAwaitsBucket, r.id.Bucket, r.id.Target)
 		}
 	}
 	return nil
