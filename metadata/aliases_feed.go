@@ -49,6 +49,7 @@ const (
 	CauseRequest         = txn.CauseRequest
 	CauseForm            = txn.CauseForm
 	CauseLifecycle       = txn.CauseLifecycle
+	CauseCopy            = txn.CauseCopy
 	ConsumerNotification = objects.ConsumerNotification
 	ConsumerReplication  = objects.ConsumerReplication
 	NoStub               = objects.NoStub

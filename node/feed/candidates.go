@@ -70,7 +70,8 @@ func (w *write) contents() []content {
 
 // add replaces the write of a key.
 func (c *candidates) add(e *metadata.FeedEntry) {
-	w := &write{key: e.Key, seq: e.Seq, content: content{e.Size, e.ETag}, put: e.Type == metadata.ChangePut, at: e.Time}
+	w := &write{key: e.Key, seq: e.Seq, content: content{e.Size, e.ETag}, at: e.Time}
+	w.put = e.Type == metadata.ChangePut && e.Origin.Cause != metadata.CauseCopy
 	if copied := c.copyAt(e.Key); copied != nil && w.put { // it may be an append
 		copied.seq = e.Seq
 		return

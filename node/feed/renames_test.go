@@ -228,7 +228,7 @@ func TestAKeyThatIsSavedWithABackupAllTheTimeIsDelivered(t *testing.T) {
 			var has string
 			m.locked(func() { has = m.has["x"] })
 			if behind := len(saves) - 1 - slices.Index(saves, has); behind > 15 {
-				t.Fatalf("after %d saves, the destination is %d behind", len(saves)-1, behind)
+				m.Fatalf("after %d saves, the destination is %d behind", len(saves)-1, behind)
 			}
 		}
 		m.wantEqual()

@@ -204,6 +204,10 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	if err := p.sum(cmp.Or(c.Checksum, source.Checksum.Algorithm)); err != nil {
 		return metadata.Object{}, err
 	}
+	if origin := metadata.OriginOf(ctx); s.cfg.Registry.Require(metadata.Version9) == nil { // replication must see that it may be a rename
+		origin.Cause = metadata.CauseCopy
+		ctx = metadata.WithOrigin(ctx, origin)
+	}
 	return s.Put(ctx, d, p)
 }
 

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -259,4 +260,20 @@ func TestAChainOfReplicasGetsOnlyNewData(t *testing.T) {
 	})
 	source.ok("PUT", "", "versioning", versioningOn)
 	step("a rename of a version (first only)", 0, func() { source.renameTo("s3.3", "s3.2") })
+}
+
+// The encrypted copy has another ETag, and is never sent, because the nodes lack its key.
+func TestTheOldKeyStaysIfItsCopyIsEncrypted(t *testing.T) {
+	eachDestination(t, func(t *testing.T, source bucketClient, d *destination, _ fault) {
+		source.ok("PUT", "old", "", "plain text")
+		source.awaitIdle()
+		const customer = "X-Amz-Server-Side-Encryption-Customer-"
+		key := strings.Repeat("k", 32)
+		source.ok("PUT", "new", "", "", "X-Amz-Copy-Source", source.Bucket()+"/old",
+			customer+"Algorithm", "AES256", customer+"Key", base64.StdEncoding.EncodeToString([]byte(key)), customer+"Key-Md5", contentMD5(key))
+		source.ok("DELETE", "old", "", "")
+		source.settle()
+		source.awaitState(admin.FeedFailing, "")
+		d.wantBody("old", "plain text")
+	})
 }

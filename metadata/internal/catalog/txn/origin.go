@@ -15,7 +15,9 @@ func (o *Origin) texts() [4]*string {
 }
 
 func (o *Origin) Code(c *codec.Coder) {
-	codec.Uint(c, &o.Cause, CauseLifecycle)
+	if codec.Uint(c, &o.Cause, CauseCopy); o.Cause == CauseCopy {
+		Needs(c, Version9)
+	}
 	for _, text := range o.texts() {
 		c.String(text, maxOriginField)
 	}
@@ -54,6 +56,7 @@ const (
 	CauseRequest   Cause = iota // a client's request, other than a form upload
 	CauseForm                   // a browser form upload
 	CauseLifecycle              // a lifecycle rule
+	CauseCopy                   // a copy that writes the data again, and so is a put; it needs Version9
 )
 
 // Origin says where a change came from. Fields that are unknown are empty.
