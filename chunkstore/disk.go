@@ -180,19 +180,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("store config: %w", err)
 	}
-	d := &Disk{
-		cfg: cfg, fs: cfg.FS, segmentUnits: uint32(cfg.SegmentBytes / unitSize),
-		segments: map[uint32]*segment{}, strange: map[uint32]bool{}, claimed: map[layout.ChunkID]bool{},
-		ghosts: map[layout.ChunkID][]tombstone{},
-	}
-	d.unclaimed = sync.NewCond(&d.mu)
-	d.ahead.turn, d.spills = make(chan struct{}, 1), make(chan struct{}, maxSpills)
-	d.files.limit = int64(cfg.OpenSegments)
-	d.closing, d.stop = context.WithCancel(context.Background())
-	for _, l := range []*lane{&d.short, &d.long} {
-		l.disk, l.commits.do = d, l.commit
-	}
-	d.bury.do = func(b *batch[[]tombstone]) error { return d.writeTombstones(slices.Concat(b.close()...)) }
+	d := newDisk(cfg)
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("open drive %s: %w", cfg.Dir, err), d.Close())
@@ -215,6 +203,23 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 		return nil, err
 	}
 	return d, d.recover()
+}
+
+func newDisk(cfg DiskConfig) *Disk {
+	d := &Disk{
+		cfg: cfg, fs: cfg.FS, segmentUnits: uint32(cfg.SegmentBytes / unitSize),
+		segments: map[uint32]*segment{}, strange: map[uint32]bool{}, claimed: map[layout.ChunkID]bool{},
+		ghosts: map[layout.ChunkID][]tombstone{},
+	}
+	d.unclaimed = sync.NewCond(&d.mu)
+	d.ahead.turn, d.spills = make(chan struct{}, 1), make(chan struct{}, maxSpills)
+	d.files.limit = int64(cfg.OpenSegments)
+	d.closing, d.stop = context.WithCancel(context.Background())
+	for _, l := range []*lane{&d.short, &d.long} {
+		l.disk, l.commits.do = d, l.commit
+	}
+	d.bury.do = func(b *batch[[]tombstone]) error { return d.writeTombstones(slices.Concat(b.close()...)) }
+	return d
 }
 
 func (d *Disk) segmentsDir() string { return path.Join(d.cfg.Dir, segmentsName) }
