@@ -15,9 +15,6 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// mountsName is a file in the data directory. Each line is a mount point that has taken backups.
-const mountsName = "backup-mounts"
-
 var errNodeSpace = errors.New("the node needs the remaining space")
 
 // Destination is a directory to which any kind of backup is written.
@@ -53,7 +50,7 @@ func CheckDestination(dir, dataDir string, drives []string) (Destination, error)
 	if dataDir == "" {
 		return d, nil
 	}
-	record := filepath.Join(dataDir, mountsName)
+	record := filepath.Join(dataDir, datadir.BackupMountsFile)
 	text, _ := os.ReadFile(record) // another account may run the backup
 	known := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return !filepath.IsAbs(line) })
 	separate := mount != "/" && !d.shares(dataDir)
@@ -64,6 +61,9 @@ func CheckDestination(dir, dataDir string, drives []string) (Destination, error)
 	}
 	if separate && !slices.Contains(known, mount) && !strings.Contains(mount, "\n") && !datadir.LacksIdentity(dataDir) {
 		_ = recordMount(record, mount) // the backup matters more, and the next one tries again
+		for _, drive := range drives { // for "partd recover"; most drives have no mirror
+			_ = recordMount(filepath.Join(drive, datadir.MirrorDir, datadir.BackupMountsFile), mount)
+		}
 	}
 	return d, nil
 }

@@ -99,6 +99,7 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 		return done, err
 	}
 	done.Warnings = r.prepareUnit()
+	_, _ = CheckDestination(r.from.path, r.DataDir, nil) // records the backup's drive, which a new data directory does not know
 	if err := r.setOwner(); err != nil {
 		return done, err
 	}

@@ -132,7 +132,7 @@ func (r *Restore) oldEntries(dir string) (names []string, _ error) {
 	}
 	for _, e := range entries {
 		name, path := e.Name(), vfs.Resolve(filepath.Join(dir, e.Name()))
-		if !isLock(name) && name != datadir.RestoringDir && !strings.HasPrefix(name, datadir.ReplacedPrefix) && !vfs.IsSystemEntry(name) &&
+		if !isLock(name) && name != datadir.BackupMountsFile && name != datadir.RestoringDir && !strings.HasPrefix(name, datadir.ReplacedPrefix) && !vfs.IsSystemEntry(name) &&
 			!slices.ContainsFunc(stay, func(p string) bool { return vfs.Within(vfs.Resolve(p), path) }) {
 			names = append(names, name)
 		}

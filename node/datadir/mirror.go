@@ -16,6 +16,9 @@ const MirrorDir = "mirror"
 // mirrored are the files that a start needs besides the registry, and those that help it.
 var mirrored = []string{SecretsFile, TokenName, peersFile, IdentityFile}
 
+// BackupMountsFile is in the data directory. Each line is a mount point that has taken backups.
+const BackupMountsFile = "backup-mounts"
+
 // OnOtherDrive reports whether two directories are there, each on a file system of its own.
 func OnOtherDrive(a, b string) bool {
 	one, errOne := device(a)
@@ -48,5 +51,17 @@ func MirrorFiles(dir, mirror string) error {
 			return err
 		}
 	}
+	mirrorBackupMounts(dir, mirror)
 	return nil
+}
+
+// mirrorBackupMounts ignores errors, because neither a mirror nor a recovery may fail for this file.
+func mirrorBackupMounts(dir, mirror string) {
+	to := filepath.Join(mirror, BackupMountsFile)
+	b, err := os.ReadFile(filepath.Join(dir, BackupMountsFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		_ = os.Remove(to)
+	} else if there, _ := os.ReadFile(to); err == nil && !bytes.Equal(b, there) {
+		_ = writeFile(mirror, BackupMountsFile, b)
+	}
 }

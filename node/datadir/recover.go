@@ -97,7 +97,7 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 }
 
 // places are what a recovered directory has, node.json last.
-var places = append([]string{RegistryDir, StoreDir}, mirrored...)
+var places = append([]string{RegistryDir, StoreDir, BackupMountsFile}, mirrored...)
 
 // clearRecovery removes what a recovery left that was cut short, and refuses a
 // directory that holds anything else.
