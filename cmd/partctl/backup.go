@@ -167,6 +167,8 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 		}
 		if unreadable = errors.Join(unreadable, err); m != nil {
 			backups = append(backups, listedBackup{m.Summary, err != nil})
+		} else if errors.Is(err, nodebackup.ErrDamaged) {
+			backups = append(backups, listedBackup{nodebackup.Summary{Number: n}, true})
 		}
 		if err == nil {
 			copies = append(copies, d.DamagedCopies(ctx, m)...)
@@ -175,6 +177,10 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 	return errors.Join(unreadable, e.print(backups, func(w io.Writer) {
 		t := newTable(w, "BACKUP", "AS OF", "NODE", "OBJECTS", "SIZE", "COPIED", "LOST PARTS", "STATE")
 		for _, b := range backups {
+			if b.Created.IsZero() { // its description is unreadable
+				t.AppendRow(row(b.Number, "-", "-", "-", "-", "-", "-", "DAMAGED"))
+				continue
+			}
 			state := "complete"
 			if b.Damaged {
 				state = "DAMAGED"

@@ -46,7 +46,11 @@ type creation struct {
 	result   Created
 	status   Status
 
-	hasRegistry bool // that of the new backup is saved and verified
+	last *Manifest // the newest earlier backup that can be read, if any
+
+	// The results of the last attempt to delete backups from a full drive.
+	spoiled    []int // the backups that have lost data since they were made
+	noneIntact bool
 }
 
 // Create backs up the node of c into the directory at path.
@@ -72,7 +76,7 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 		return Created{}, err
 	}
 	d.to = to
-	if err := d.Lock(); err != nil {
+	if err := d.lockForWriting(); err != nil {
 		return Created{}, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
@@ -123,14 +127,20 @@ func (b *creation) run(ctx context.Context) error {
 	if err := errors.Join(m.parseNode(), b.chunks.Fenced()); err != nil {
 		return err
 	}
-	last, err := b.follow(ctx)
-	if err != nil {
+	var err error
+	if b.last, err = b.follow(); err != nil {
 		return err
 	}
-	if err := b.copyRegistry(ctx, last); err != nil {
+	newKeep := b.Keep != 0 && (b.Keep != b.marker.Keep || b.markerLost)
+	b.marker.Keep = cmp.Or(b.Keep, b.marker.Keep) // already for withSpace
+	if err := b.copyRegistry(ctx); err != nil {
 		return err
 	}
-	b.hasRegistry = true
+	if newKeep {
+		if err := b.withSpace(ctx, func() error { return b.setKeep(b.Keep) }); err != nil {
+			return err
+		}
+	}
 	if err := b.withSpace(ctx, func() error { return b.checkSharedSpace(ctx) }); err != nil {
 		return err
 	}
@@ -170,7 +180,7 @@ func (b *creation) run(ctx context.Context) error {
 
 // follow numbers the new backup and returns the last readable one, if any. It refuses a node whose
 // backups would push out those of another, such as one that was reinstalled empty.
-func (b *creation) follow(ctx context.Context) (last *Manifest, _ error) {
+func (b *creation) follow() (last *Manifest, _ error) {
 	numbers, err := b.Numbers()
 	if err != nil {
 		return nil, err
@@ -187,40 +197,41 @@ func (b *creation) follow(ctx context.Context) (last *Manifest, _ error) {
 	if last != nil && last.origin() != b.manifest.origin() {
 		return nil, fmt.Errorf("%s has the backups of another cluster (node %s, cluster %s); use a new directory", b.path, last.NodeName, last.identity.Cluster)
 	}
-	switch {
-	case b.Keep != 0 && (b.Keep != b.marker.Keep || b.markerLost):
-		b.marker.Keep = b.Keep // already for withSpace
-		err = b.withSpace(ctx, func() error { return b.setKeep(b.Keep) })
-	case b.markerLost:
+	if b.markerLost && b.Keep == 0 {
 		b.warn("%s is damaged, so up to %d backups are kept; set the number again with --keep", b.file(markerName), MaxKeep)
 	}
-	return last, err
+	return last, nil
 }
 
-func (b *creation) copyRegistry(ctx context.Context, last *Manifest) error {
+// verifyNewRegistry also refuses a node that has gone back in time.
+func (b *creation) verifyNewRegistry(ctx context.Context) (metadata.BackupReport, error) {
+	report, err := b.VerifyRegistry(ctx, b.manifest, b.Progress)
+	if last := b.last; err == nil && last != nil && last.identity.Cluster == report.Cluster && last.Index > report.Index {
+		err = fmt.Errorf("the node is in an earlier state than backup %d in %s, as after a rollback of its machine; restore that backup, or use a new directory", last.Number, b.path)
+	}
+	return report, err
+}
+
+func (b *creation) copyRegistry(ctx context.Context) error {
 	m := b.manifest
 	b.Progress(Status{Stage: "Copying metadata"})
-	base, err := b.chooseBase(ctx, last)
+	base, err := b.chooseBase(ctx, b.last)
 	if err != nil {
-		b.warn("backup %d, and earlier ones that share its registry file, cannot be restored: %v", last.Number, err)
+		b.warn("backup %d, and earlier ones that share its registry file, cannot be restored: %v", b.last.Number, err)
 	}
+	m.Base = cmp.Or(base, m.Number)
+	m.download = func(w io.Writer) error { return b.node.RegistryBackup(ctx, w) }
 	err = b.withSpace(ctx, func() (err error) {
-		if _, err := b.baseFile(ctx, base); err != nil { // there was none, or it was deleted to free space
-			base = 0
-		}
-		m.Base = cmp.Or(base, m.Number)
-		m.Copied, err = b.saveRegistry(ctx, m, func(w io.Writer) error { return b.node.RegistryBackup(ctx, w) })
+		m.Copied, err = b.saveRegistry(ctx, m)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	report, err := b.VerifyRegistry(ctx, m, b.Progress)
+	m.download = nil
+	report, err := b.verifyNewRegistry(ctx)
 	if err != nil {
 		return err
-	}
-	if last != nil && last.identity.Cluster == report.Cluster && last.Index > report.Index {
-		return fmt.Errorf("the node is in an earlier state than backup %d in %s, as after a rollback of its machine; restore that backup, or use a new directory", last.Number, b.path)
 	}
 	m.Index, m.Created, m.NodeName = report.Index, report.Created, m.identity.Name
 	m.Buckets, m.Objects, m.Versions, m.Users = report.Rows.Buckets, report.Rows.Objects, report.Rows.Versions, report.Rows.Users

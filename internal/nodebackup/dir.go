@@ -32,6 +32,8 @@ const (
 	formatVersion = 1
 )
 
+const openSegments = 256
+
 // Limits of the number of backups that a directory keeps.
 const (
 	DefaultKeep = 7
@@ -49,9 +51,10 @@ type Dir struct {
 	marker marker
 	chunks *chunkstore.Disk // nil until Lock
 
-	markerLost bool             // it is damaged, so the number of backups to keep is not known
-	to         Destination      // zero except in Create
-	checked    map[string]error // the results of checkFile
+	markerLost bool                    // it is damaged, so the number of backups to keep is not known
+	to         Destination             // zero except in Create
+	checked    map[string]error        // the results of checkFile
+	corrupt    map[layout.ChunkID]bool // the stored chunks that check has found damaged
 }
 
 // Open returns an existing backup directory.
@@ -60,7 +63,7 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{path: path, checked: map[string]error{}}
+	d := &Dir{path: path, checked: map[string]error{}, corrupt: map[layout.ChunkID]bool{}}
 	b, err := os.ReadFile(d.file(markerName))
 	if isDamage(err) && d.hasBackups() {
 		b, err = nil, nil
@@ -116,8 +119,22 @@ func (d *Dir) setKeep(keep int) error {
 	return writeFile(d.file(markerName), func(w io.Writer) error { return json.NewEncoder(w).Encode(d.marker) })
 }
 
-// Lock opens the chunks, and keeps other processes out until Close.
+// Lock opens the chunks for reading, and keeps other processes out until Close. It works on a drive
+// that is read-only or full.
 func (d *Dir) Lock() error {
+	return d.useChunks(chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: d.file(chunksName), Type: chunkstore.DriveHDD, OpenSegments: openSegments}))
+}
+
+// lockForWriting is like Lock, but also repairs the chunk store's own files.
+func (d *Dir) lockForWriting() error {
+	err := d.useChunks(d.openForWriting())
+	if isFull(err) {
+		err = fmt.Errorf("%s is too full to open for writing; free 1 MiB on its drive. Earlier backups can still be restored: %w", d.path, err)
+	}
+	return err
+}
+
+func (d *Dir) openForWriting() (*chunkstore.Disk, error) {
 	dir := d.file(chunksName)
 	for _, name := range []string{"store", "tombstones"} { // the chunks open without them, but not with a read error
 		if err := readThrough(filepath.Join(dir, name)); errors.Is(err, syscall.EIO) {
@@ -131,21 +148,28 @@ func (d *Dir) Lock() error {
 		}
 	}
 	if !store.IsZero() {
-		if _, err := chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID()); err != nil {
-			return fmt.Errorf("repair the identity file of %s: %w", dir, err)
+		file, err := chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID())
+		if isFull(err) && os.Remove(file) == nil { // the damaged file has the space for the new one
+			_, err = chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("repair the identity file of %s: %w", dir, err)
 		}
 	}
 	_, cluster, err := chunkstore.Identify(vfs.OS{}, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		cluster, err = layout.NewClusterID(), nil // the chunks may come from several restored clusters
 	}
-	if err == nil {
-		d.chunks, err = chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: 256})
+	if err != nil {
+		return nil, err
 	}
+	return chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: openSegments})
+}
+
+func (d *Dir) useChunks(chunks *chunkstore.Disk, err error) error {
 	if err == nil {
-		return nil
+		d.chunks = chunks
 	}
-	d.chunks = nil
 	if errors.Is(err, vfs.ErrLocked) {
 		return fmt.Errorf("another backup, verification or restore is using %s; wait until it ends", d.path)
 	}
@@ -206,6 +230,9 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 	}
 	path := d.numbered(number, manifestSuffix)
 	b, err := os.ReadFile(path)
+	if errors.Is(err, syscall.EIO) {
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
 	if err != nil {
 		return nil, err
 	}

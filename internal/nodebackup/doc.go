@@ -20,7 +20,8 @@
 //   - N.json is deleted before anything that it needs. Whatever no N.json needs is left over from
 //     an interrupted run, and the next run uses or deletes it.
 //   - A backup is deleted only after a newer one is complete. On a full drive it may go earlier, but
-//     only while one that was just verified stays.
+//     only while one that was just verified stays, and only if it cannot be restored or the new one then fits.
+//   - Listing, verifying and restoring need no write to the directory.
 //   - A restore deletes nothing. It builds the node beside the old files and then moves those aside.
 //     A node does not start while the two are mixed (datadir.CheckRestoring).
 package nodebackup

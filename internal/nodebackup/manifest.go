@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -26,6 +27,8 @@ type Manifest struct {
 	Node  admin.BackupNode `json:"node"`
 
 	identity datadir.Identity
+	// download is set while a new backup has no registry file. It gets the node's current registry instead.
+	download func(io.Writer) error
 }
 
 // Summary is the part of a Manifest that has no secrets.

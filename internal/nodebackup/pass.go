@@ -205,6 +205,9 @@ func (d *Dir) check(ctx context.Context, b batch, read func(c *chunk, bytes int)
 		if err := unlessDamage(err); err != nil {
 			return err
 		}
+		if delete(d.corrupt, c.id); !c.intact {
+			d.corrupt[c.id] = true
+		}
 	}
 	return nil
 }

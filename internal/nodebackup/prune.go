@@ -88,11 +88,8 @@ func (b *creation) remove(numbers []int) error {
 	return nil
 }
 
-// withNew adds the new backup to others, once it has a registry.
+// withNew adds the new backup to others.
 func (b *creation) withNew(others []*Manifest) []*Manifest {
-	if !b.hasRegistry {
-		return others
-	}
 	return append(slices.Clip(others), b.manifest)
 }
 
@@ -158,9 +155,12 @@ func lastGood(backups []*Manifest) map[int]bool {
 func (d *Dir) unneededFiles(kept []*Manifest) (paths []string) {
 	needed := map[string]bool{}
 	for _, m := range kept {
+		if m.download != nil && m.Base == m.Number {
+			continue // any file with its number is from an interrupted run
+		}
 		needed[d.numbered(m.Base, registrySuffix)] = true
 		needed[d.numbered(m.Base, copySuffix)] = true
-		needed[d.numbered(m.Number, deltaSuffix)] = m.Base != m.Number
+		needed[d.numbered(m.Number, deltaSuffix)] = m.Base != m.Number && m.download == nil
 	}
 	for _, suffix := range []string{registrySuffix, copySuffix, deltaSuffix} {
 		for _, suffix := range []string{suffix, suffix + partialSuffix} {

@@ -52,6 +52,9 @@ func (d *Dir) withBase(ctx context.Context, m *Manifest, use func(io.Reader) err
 
 // readRegistry passes the registry of a backup to read, as "partctl registry backup" wrote it.
 func (d *Dir) readRegistry(ctx context.Context, m *Manifest, read func(io.Reader) error) error {
+	if m.download != nil {
+		return pipe(m.download, read)
+	}
 	err := d.withBase(ctx, m, func(base io.Reader) error {
 		if m.Base == m.Number {
 			return read(base)
@@ -103,20 +106,26 @@ func (d *Dir) chooseBase(ctx context.Context, last *Manifest) (int, error) {
 	return last.Base, nil
 }
 
+// encodeRegistry writes the contents of a new backup's registry file.
+func (d *Dir) encodeRegistry(ctx context.Context, m *Manifest, w io.Writer) error {
+	if m.Base == m.Number {
+		return m.download(w)
+	}
+	return d.withBase(ctx, m, func(base io.Reader) error {
+		return pipe(m.download, func(r io.Reader) error { return metadata.WriteBackupDelta(w, base, r) })
+	})
+}
+
 // saveRegistry writes the registry file of a new backup, and returns its size.
-func (d *Dir) saveRegistry(ctx context.Context, m *Manifest, download func(io.Writer) error) (int64, error) {
-	path, write := d.numbered(m.Number, registrySuffix), download
+func (d *Dir) saveRegistry(ctx context.Context, m *Manifest) (int64, error) {
+	path := d.numbered(m.Number, registrySuffix)
 	if m.Base != m.Number {
-		path, write = d.numbered(m.Number, deltaSuffix), func(w io.Writer) error {
-			return d.withBase(ctx, m, func(base io.Reader) error {
-				return pipe(download, func(r io.Reader) error { return metadata.WriteBackupDelta(w, base, r) })
-			})
-		}
+		path = d.numbered(m.Number, deltaSuffix)
 	}
 	if err := os.Remove(d.numbered(m.Number, copySuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) { // of an interrupted run
 		return 0, err
 	}
-	err := writeFile(path, func(w io.Writer) error { return write(d.to.Limit(w)) })
+	err := writeFile(path, func(w io.Writer) error { return d.encodeRegistry(ctx, m, d.to.Limit(w)) })
 	return fileSize(path), err
 }
 

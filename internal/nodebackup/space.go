@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -32,16 +31,15 @@ func (d *Dir) reserve() int64 {
 }
 
 // onDrive estimates the space that a chunk takes with its checksums and label.
-func onDrive(size int64) int64 { return (size + size/100 + 512 + 4095) &^ 4095 }
+func onDrive(size int64) int64 { return wholeBlocks(size + size/100 + 512) }
+
+func wholeBlocks(size int64) int64 { return (size + 4095) &^ 4095 }
 
 // missingBytes returns the space for the chunks that the new backup has yet to copy.
 func (b *creation) missingBytes(ctx context.Context) (bytes int64, err error) {
-	if !b.hasRegistry {
-		return 0, nil
-	}
 	err = b.scan(ctx, b.manifest, metadata.BackupVisitor{Part: func(_ layout.UploadID, l layout.Layout, g layout.Group) error {
 		for _, c := range b.manifest.chunksOf(l, g) {
-			if _, found := b.chunks.Size(c.id); !found && l.IsDurable(int(c.id.Index)) {
+			if _, found := b.chunks.Size(c.id); (!found || b.corrupt[c.id]) && l.IsDurable(int(c.id.Index)) {
 				bytes += onDrive(c.size)
 			}
 		}
@@ -50,18 +48,64 @@ func (b *creation) missingBytes(ctx context.Context) (bytes int64, err error) {
 	return bytes, err
 }
 
-// shortage returns how much space the new backup lacks. On a file system of the node, it must also
-// leave as much as it takes, up to 10% of the drive.
-func (b *creation) shortage(ctx context.Context) (int64, error) {
-	needed, err := b.missingBytes(ctx)
-	if err != nil || needed == 0 {
+type byteCounter int64
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
+	return len(p), nil
+}
+
+// missingFileBytes returns the space for the files that the new backup has yet to write.
+func (b *creation) missingFileBytes(ctx context.Context) (int64, error) {
+	m := b.manifest
+	text, err := m.encode()
+	if err != nil {
 		return 0, err
 	}
+	bytes := wholeBlocks(int64(len(text)) + 512) // its summary is not filled in yet
+	if m.download != nil {
+		var size byteCounter
+		if err := b.encodeRegistry(ctx, m, &size); err != nil {
+			return 0, err
+		}
+		if bytes += wholeBlocks(int64(size)); m.Base == m.Number {
+			return bytes + wholeBlocks(int64(size)), nil
+		}
+	}
+	second := b.numbered(m.Base, copySuffix)
+	if b.checkFile(ctx, second) != nil || len(b.DamagedCopies(ctx, m)) > 0 {
+		bytes += wholeBlocks(max(fileSize(b.numbered(m.Base, registrySuffix)), fileSize(second)))
+	}
+	return bytes, nil
+}
+
+// lacking returns how much free space is missing to write so many bytes of chunks. On a file system of
+// the node, a backup must also leave as much as it takes, up to 10% of the drive.
+func (b *creation) lacking(needed int64) (int64, error) {
 	space, err := vfs.OS{}.Space(b.path)
 	if b.to.SharedWith != "" {
 		needed += min(needed, space.Capacity/10)
+	} else if needed == 0 {
+		return -space.Free, err // other files may use the reserve
 	}
 	return needed + b.reserve() - space.Free, err
+}
+
+// shortage returns how much space the new backup lacks after the drive was found full.
+func (b *creation) shortage(ctx context.Context) (int64, error) {
+	chunks, err := b.missingBytes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	files, err := b.missingFileBytes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	short, err := b.lacking(chunks)
+	if short+files <= 0 { // the free space cannot be used, as with a quota
+		short = chunks
+	}
+	return short + files, err
 }
 
 // checkSharedSpace refuses a backup that would fill a file system of the node. On any other, the
@@ -70,7 +114,11 @@ func (b *creation) checkSharedSpace(ctx context.Context) error {
 	if b.to.SharedWith == "" {
 		return nil
 	}
-	if short, err := b.shortage(ctx); err != nil || short <= 0 {
+	needed, err := b.missingBytes(ctx)
+	if err != nil || needed == 0 {
+		return err
+	}
+	if short, err := b.lacking(needed); err != nil || short <= 0 {
 		return err
 	}
 	return b.to.errShared()
@@ -79,16 +127,18 @@ func (b *creation) checkSharedSpace(ctx context.Context) error {
 // withSpace runs step, and repeats it after each way to free space for as long as the drive is full.
 func (b *creation) withSpace(ctx context.Context, step func() error) error {
 	err := step()
-	for _, free := range []func() error{
-		func() error { return b.deleteLeftovers(ctx, true) },
-		func() error { return b.pruneEarly(ctx, b.marker.Keep) },
-		func() error { return b.pruneEarly(ctx, max(1, b.marker.Keep-1)) },
-	} {
-		if !isFull(err) {
-			break
+	for first := true; isFull(err); first = false {
+		deleted, failed := len(b.result.Deleted), error(nil)
+		if first {
+			failed = b.deleteLeftovers(ctx, true)
+		} else {
+			failed = b.pruneEarly(ctx)
 		}
-		if failed := free(); failed != nil && !isDamage(failed) { // pruneEarly deletes damaged backups
+		if failed != nil && !isDamage(failed) { // pruneEarly deletes damaged backups
 			return errors.Join(err, failed)
+		}
+		if !first && len(b.result.Deleted) == deleted {
+			break
 		}
 		if err := tick.Sleep(ctx, freeDelay); err != nil {
 			return err
@@ -107,85 +157,26 @@ func (b *creation) deleteLeftovers(ctx context.Context, forNew bool) error {
 	return b.sweep(ctx, all, forNew)
 }
 
-// pruneEarly deletes the backups beyond keep, and damaged ones, before the new one exists. That one may
-// still fail, so a backup that was just verified always stays. A backup within the directory's
-// limit is deleted only if the new one then fits.
-func (b *creation) pruneEarly(ctx context.Context, keep int) error {
-	all, err := b.survey(ctx)
-	if err != nil {
-		return err
-	}
-	old := all.beyond(max(0, min(keep, len(all.usable))))
-	if len(all.usable) == 0 || len(old) == 0 {
-		return nil
-	}
-	best, err := b.best(ctx, all.usable)
-	if err != nil {
-		return err
-	}
-	if old = slices.DeleteFunc(old, func(n int) bool { return n == best }); len(old) == 0 {
-		return nil
-	}
-	if keep < b.marker.Keep {
-		if fits, err := b.fitsWithout(ctx, all.without(old)); err != nil || !fits {
-			return err
-		}
-	}
-	if err := b.remove(old); err != nil {
-		return err
-	}
-	return b.sweep(ctx, all.without(old), true)
-}
-
-// best returns the newest backup that has lost nothing since it was made, or else the one that has lost least.
-func (b *creation) best(ctx context.Context, backups []*Manifest) (number int, _ error) {
-	least := 0
-	for _, m := range slices.Backward(backups) {
-		damage, err := b.Verify(ctx, m, b.Progress)
-		if err != nil {
-			return 0, err
-		}
-		if lost := damage.LostParts - m.LostParts; number == 0 || lost < least {
-			number, least = m.Number, lost
-		}
-		if least <= 0 {
-			break
-		}
-	}
-	return number, nil
-}
-
-// fitsWithout reports whether the new backup fits if only the given ones stay.
-func (b *creation) fitsWithout(ctx context.Context, rest inventory) (bool, error) {
-	short, err := b.shortage(ctx)
-	if err != nil {
-		return false, err
-	}
-	unneeded, err := b.unneededChunks(ctx, b.withNew(rest.usable))
-	for _, id := range unneeded {
-		size, _ := b.chunks.Size(id)
-		short -= onDrive(size)
-	}
-	for _, path := range b.unneededFiles(b.withNew(rest.usable)) {
-		short -= fileSize(path)
-	}
-	return short <= 0, err
-}
-
 // giveUp deletes what a backup that does not fit has copied, and explains err.
 func (b *creation) giveUp(ctx context.Context, err error) error {
 	short, _ := b.shortage(ctx) // it only adds detail
+	advice := "free some space or use a larger drive"
+	if numbers, _ := b.Numbers(); len(numbers) > 1 && b.marker.Keep > 2 && !b.noneIntact {
+		advice = "free some space, or keep fewer backups with --keep"
+	}
 	if b.to.SharedWith != "" {
 		err = b.to.errShared()
 	} else {
-		advice := "free some space or use a larger drive"
-		if numbers, _ := b.Numbers(); len(numbers) > 1 {
-			advice = "free some space, or keep fewer backups with --keep"
-		}
-		if short > 0 {
-			advice = fmt.Sprintf("it lacks about %d MiB, so %s", short>>20+1, advice)
-		}
 		err = fmt.Errorf("%s is full, and needs space for the kept backups and the new data; %s: %w", b.path, advice, err)
+	}
+	if short > 0 {
+		err = fmt.Errorf("%w. The drive lacks about %d MiB", err, short>>20+1)
+	}
+	if len(b.spoiled) > 0 {
+		err = fmt.Errorf(`%w. The backups %v are damaged; check that drive, and run "partctl backup verify"`, err, b.spoiled)
+	}
+	if b.noneIntact {
+		err = fmt.Errorf("%w. No backup is intact, so none can be deleted to free space", err)
 	}
 	if failed := b.deleteLeftovers(ctx, false); failed != nil {
 		return fmt.Errorf("%w. What this run copied was not deleted: %w", err, failed)

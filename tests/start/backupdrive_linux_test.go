@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // mountDrive mounts an empty file system of so many MiB, until the test ends.
@@ -157,4 +159,97 @@ func TestBackupsSurviveABadSectorInEveryFileThatTheyShare(t *testing.T) {
 	}))
 	m.ctl(0, words("backup", "list", dir), "1.registry is damaged")
 	all[1].wantRestored(dir, root, 20, 0, 3000)
+}
+
+// fillDrive leaves no free space on a drive.
+func fillDrive(t *testing.T, drive string) {
+	t.Helper()
+	f, err := os.CreateTemp(drive, "other")
+	must(t, err)
+	defer f.Close()
+	for block := make([]byte, 4096); err == nil; {
+		_, err = f.Write(block)
+	}
+}
+
+func TestABackupWithADamagedIdentityIsReadFromAFullOrReadOnlyDrive(t *testing.T) {
+	all, drive := machines(t, 2), mountDrive(t, t.TempDir(), 8)
+	m, dir := all[0], filepath.Join(drive, "node1")
+	m.partd("serve").ready()
+	root := m.root()
+	root.ok(http.MethodPut, "/objects", "")
+	root.putAll(3, 0, 3000)
+	for range 3 {
+		m.ctl(0, words("backup", "create", dir))
+	}
+	flip(t, filepath.Join(dir, "chunks", "store"), "PSST")
+	fillDrive(t, drive)
+	m.ctl(0, words("backup", "verify", dir))
+	must(t, unix.Mount("", drive, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+	all[1].wantRestored(dir, root, 3, 0, 3000)
+	must(t, unix.Mount("", drive, "", unix.MS_REMOUNT, ""))
+	m.ctl(0, words("backup", "create", dir, "--keep", "1"))
+	m.wantBackups(dir, "[{4}]")
+}
+
+func TestAFullDriveLosesBackupsOnlyForOneThatSucceeds(t *testing.T) {
+	m, drive := machines(t, 1)[0], mountDrive(t, t.TempDir(), 20)
+	dir := filepath.Join(drive, "node1")
+	m.partd("serve").ready()
+	root := m.root()
+	root.ok(http.MethodPut, "/objects", "")
+	const objects, size = 6, 1 << 20
+	root.ok(http.MethodPut, "/objects/shared", noise(1, 600<<10))
+	for round := 1; round <= 2; round++ {
+		root.putAll(objects, round*100, size)
+		m.ctl(0, words("backup", "create", dir))
+	}
+	root.putAll(objects, 300, size)
+
+	// Backup 2 has lost an object, and the new one takes its space.
+	flip(t, dir, noise(201, 64))
+	m.ctl(0, words("backup", "create", dir), "Deleted the old backup 2")
+	m.wantBackups(dir, "[{1} {3}]")
+
+	// Not even the registry fits, and deleting a backup would not free enough.
+	root.ok(http.MethodPut, "/objects/large", noise(2, 8<<20))
+	fillDrive(t, drive)
+	m.ctl(1, words("backup", "create", dir, "--keep", "1"), "lacks about")
+	m.wantBackups(dir, "[{1} {3}]")
+
+	// It would free enough, but no other backup is intact.
+	root.ok(http.MethodDelete, "/objects/large", "")
+	flip(t, dir, noise(1, 64))
+	m.ctl(1, words("backup", "create", dir, "--keep", "1"), "lacks about", "[1 3] are damaged", "No backup is intact")
+	m.wantBackups(dir, "[{1} {3}]")
+}
+
+func TestARestoredNodeStillExpectsItsBackupDrives(t *testing.T) {
+	m, second := machines(t, 1)[0], mountDrive(t, t.TempDir(), 200)
+	drives := []string{mountDrive(t, t.TempDir(), 16), mountDrive(t, t.TempDir(), 16)}
+	p := m.partd("serve", "--store-dirs", second).ready()
+	p.Eventually("a mirror", func() bool {
+		_, err := os.Stat(filepath.Join(second, "mirror", "vote"))
+		return err == nil
+	})
+	for _, drive := range drives {
+		m.ctl(0, words("backup", "create", filepath.Join(drive, "node1")))
+	}
+	p.Stop(syscall.SIGTERM)
+	wantRecorded := func(dataDir string, mounts ...string) {
+		t.Helper()
+		if text, err := os.ReadFile(filepath.Join(dataDir, "backup-mounts")); string(text) != strings.Join(mounts, "\n")+"\n" {
+			t.Errorf("%s expects the drives %q, want %q: %v", dataDir, text, mounts, err)
+		}
+	}
+	mirror, err := datadir.FindMirror([]string{second})
+	must(t, err)
+	recovered, fresh, from := t.TempDir(), t.TempDir(), filepath.Join(drives[0], "node1")
+	_, err = mirror.Recover(t.Context(), recovered)
+	must(t, err)
+	wantRecorded(recovered, drives...)
+	m.ctl(0, words("backup", "restore", from, "--data-dir", fresh, "--drive-dirs", t.TempDir()))
+	wantRecorded(fresh, drives[0])
+	m.ctl(0, words("backup", "restore", from, "--data-dir", m.dir, "--replace"))
+	wantRecorded(m.dir, drives...)
 }

@@ -390,6 +390,9 @@ func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
 	m.ctl(0, words("backup", "create", dir))
 	flip(t, filepath.Join(dir, "4.json"), "sealing_keys")
 	m.ctl(1, words("backup", "verify", dir), "4.json", "--backup")
+	if out := m.ctl(1, words("backup", "list", dir), "4.json"); strings.Count(out, "DAMAGED") != 3 {
+		t.Errorf("backups 1, 2 and 4 are not all listed as damaged:\n%s", out)
+	}
 
 	root.ok(http.MethodPut, "/objects/rotten", noise(9, size))
 	flip(t, filepath.Join(m.dir, datadir.StoreDir), noise(9, 64))
