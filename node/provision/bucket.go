@@ -123,7 +123,7 @@ func (p *bucketPlan) mergePolicy(e *edit, row *metadata.BucketSettings) error {
 	if err != nil || !e.differs(cmp.Or(p.policyField, "website"), !samePolicy(row.Policy, want)) {
 		return err
 	}
-	if p.Policy != nil && len(row.Policy) > 0 { // a mistake must not replace a working policy
+	if len(p.Policy) > 0 && len(row.Policy) > 0 { // a mistake must not replace a working policy
 		if err := policy.CheckNew(p.Policy, p.Name); err != nil && policy.CheckNew(row.Policy[1:], p.Name) == nil {
 			return fmt.Errorf("policy: %w", err)
 		}

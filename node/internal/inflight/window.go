@@ -12,7 +12,10 @@ import (
 
 // The limit of a Window stays between Min and Max. Min objects may always be in transfer, so that the parts
 // of a large object cannot hold up other objects.
-const Min, Max = 16, 256
+const (
+	Min = 16
+	Max = 256
+)
 
 // transferMemory is what a transfer takes besides its payload: a connection with its buffers, and goroutines.
 const transferMemory = 128 << 10
