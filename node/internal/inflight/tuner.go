@@ -7,6 +7,9 @@ const (
 	requestCost = 64 << 10
 	// gain is by how much twice as many transfers must raise the throughput to be worth their load.
 	gain = 1.2
+	// maxMisses is how many samples a larger limit gets to show that gain. One may include a pause, or the
+	// cost of opening connections.
+	maxMisses = 3
 	// restSamples is how many samples pass between two trials.
 	restSamples = 8
 	// fullShare is how much of the limit must be in use on average for a sample to say anything about it.
@@ -26,6 +29,7 @@ type tuner struct {
 
 	former     int     // the limit before the current trial; 0 if there is none
 	throughput float64 // at that limit
+	misses     int     // samples of the current trial that gained too little
 
 	running int
 	changed time.Time // when running last did
@@ -75,6 +79,8 @@ func (t *tuner) decide(throughput float64) {
 		next = t.limit * 2
 	}
 	switch {
+	case failed && t.grow && t.misses+1 < maxMisses:
+		t.misses++
 	case failed:
 		t.restAt(t.former, !t.grow)
 	case t.rest > 0:
@@ -82,7 +88,7 @@ func (t *tuner) decide(throughput float64) {
 	case next < Min || next > Max:
 		t.restAt(t.limit, !t.grow)
 	default:
-		t.former, t.throughput, t.limit = t.limit, throughput, next
+		t.former, t.throughput, t.limit, t.misses = t.limit, throughput, next, 0
 	}
 }
 
