@@ -259,7 +259,7 @@ func TestWhichCopiesMatchADelete(t *testing.T) {
 			if own.take(d) != nil {
 				here++
 			}
-			if other.hasCopy(d) && other.hasCopy(d) { // each attempt asks again
+			if first := other.hasCopy(d); first && other.hasCopy(d) { // each attempt asks again
 				elsewhere++
 			}
 		}
