@@ -46,7 +46,7 @@ func (c *consumer) postponed(k *key, err error) outcome {
 		k.awaits = wait.To
 		return postponed
 	}
-	if errors.Is(err, errAwaitsBucket) && k.waits >= maxSilentWaits {
+	if errors.Is(err, errAwaitsBucket) && (k.waits >= maxSilentWaits || k.rejected) {
 		return rejected
 	}
 	if !errors.Is(err, errAwaitsScan) || !c.scan.firstPass() {

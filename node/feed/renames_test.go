@@ -268,3 +268,17 @@ func TestWhichCopiesMatchADelete(t *testing.T) {
 		}
 	}
 }
+
+func TestALongWaitForAnotherBucketStaysVisible(t *testing.T) {
+	w, now := newWindow(time.Second, metadata.ConsumerReplication), time.Now()
+	c := &consumer{window: w}
+	w.add(change{FeedEntry: metadata.FeedEntry{Key: "old", Seq: 1}})
+	for attempt := range 3 * maxSilentWaits {
+		k := w.start(w.dueLane(now), now)
+		w.finish(k, c.postponed(k, errAwaitsBucket), errAwaitsBucket.Error(), now)
+		if fails := w.failing == 1; fails != (attempt >= maxSilentWaits) {
+			t.Fatalf("after attempt %d, %d keys are failing", attempt, w.failing)
+		}
+		now = now.Add(time.Hour)
+	}
+}
