@@ -49,6 +49,7 @@ func (n *Node) serveClients() {
 		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
 		Replication: replication, ReplicationProgress: n.replicationProgress(),
 		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
+		ACLHeaders: n.cfg.S3ACLHeaders, MaxPutSize: int64(n.cfg.S3MaxPutSize),
 		Fetcher:     fetcher,
 		Region:      n.cfg.S3Region,
 		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,

@@ -175,6 +175,12 @@ type Config struct {
 	// Default: "on".
 	S3SignatureV2 string
 
+	// S3ACLHeaders is how the S3 API treats ACL headers where ACLs are disabled. Default: s3.RefuseACLHeaders.
+	S3ACLHeaders s3.ACLHeaders
+
+	// S3MaxPutSize is the largest object, in bytes, that one S3 PUT, form or copy may write. Default: 5 GiB.
+	S3MaxPutSize int
+
 	// FetchHosts are the servers that clients may have objects fetched from:
 	// host, or host:port for other than the usual port. Addresses that are not
 	// public are never asked. Default: none.
@@ -372,6 +378,8 @@ func (c Config) WithDefaults() Config {
 	c.OutGrace = cmp.Or(c.OutGrace, 10*time.Minute)
 	c.Rebalance = cmp.Or(c.Rebalance, "on")
 	c.S3SignatureV2 = cmp.Or(c.S3SignatureV2, "on")
+	c.S3ACLHeaders = cmp.Or(c.S3ACLHeaders, s3.RefuseACLHeaders)
+	c.S3MaxPutSize = cmp.Or(c.S3MaxPutSize, s3.DefaultMaxPutSize)
 	c.ScrubPeriod = cmp.Or(c.ScrubPeriod, 7*24*time.Hour)
 	c.FeedBucketLimit = cmp.Or(c.FeedBucketLimit, 256<<20)
 	c.FeedTotalLimit = cmp.Or(c.FeedTotalLimit, 1<<30)
@@ -481,6 +489,12 @@ func (c Config) Validate() error {
 	}
 	if !slices.Contains([]string{"auto", "on", "off"}, c.PeerTLS) {
 		errs = append(errs, fmt.Errorf("peer-tls must be auto, on or off, not %q", c.PeerTLS))
+	}
+	if err := c.S3ACLHeaders.Check(); err != nil {
+		errs = append(errs, fmt.Errorf("s3_acl_headers: %w", err))
+	}
+	if err := s3.CheckMaxPutSize(int64(c.S3MaxPutSize)); err != nil {
+		errs = append(errs, fmt.Errorf("s3_max_put_size: %w", err))
 	}
 	if c.S3SignatureV2 != "on" && c.S3SignatureV2 != "off" {
 		errs = append(errs, fmt.Errorf("s3_signature_v2 must be on or off, not %q", c.S3SignatureV2))

@@ -226,7 +226,10 @@ func size(of func(*serveConfig) *int) field {
 			return plain.set(c, strconv.FormatInt(n, 10))
 		},
 		show: func(c *serveConfig) string {
-			if n := *of(c); n > 0 && n%(1<<10) == 0 {
+			switch n := *of(c); {
+			case n > 0 && n%(1<<30) == 0:
+				return fmt.Sprintf("%dGiB", n>>30)
+			case n > 0 && n%(1<<10) == 0:
 				return fmt.Sprintf("%dKiB", n>>10)
 			}
 			return plain.show(c)

@@ -54,6 +54,12 @@ type Config struct {
 	// RefuseSignatureV2 turns off Signature Version 2 in headers, presigned URLs and forms.
 	RefuseSignatureV2 bool
 
+	// ACLHeaders is how ACL headers are treated where ACLs are disabled. Default: RefuseACLHeaders.
+	ACLHeaders ACLHeaders
+
+	// MaxPutSize is the largest object, in bytes, that one PUT, form or copy may write. Default: DefaultMaxPutSize.
+	MaxPutSize int64
+
 	// TrustedProxies are believed about where a request comes from, and whether by TLS.
 	// Default: none.
 	TrustedProxies front.Proxies
