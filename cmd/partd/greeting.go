@@ -172,7 +172,7 @@ func (g greeter) commands(about node.Greeting) (commands []string) {
 	case g.journal || id == "" || secret == "":
 	case about.Addrs.S3 != "":
 		commands = append(commands, fmt.Sprintf("AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=us-east-1 aws --endpoint-url %s s3 mb s3://first-bucket",
-			id, secret, g.url(about.Addrs.S3, about)))
+			shellValue(id), shellValue(secret), g.url(about.Addrs.S3, about)))
 	default:
 		commands = append(commands, fmt.Sprintf("curl -X PUT '%s'", presign(http.MethodPut, g.url(about.Addrs.Client, about), "/first-bucket", id, secret)))
 	}

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -21,12 +25,16 @@ func newConfigKeys(environ []string) *cobra.Command {
 		Long: `Print the root access key and its secret as environment variables for S3 clients.
 Use the same settings as for "partd serve". The node can be running or stopped.
 Without a data directory or a key in the settings, the command uses the data
-directory of the node that is running on this machine.`,
-		Example: `  export $(partd config keys)
-  export $(partd config keys --data-dir data)
-  docker exec partstore partd config keys`,
+directory of the node that is running on this machine.
+
+To set the variables in sh, bash or zsh, pass the output of --export to eval.`,
+		Example: `  partd config keys
+  eval "$(partd config keys --export)"
+  eval "$(partd config keys --export --data-dir data)"
+  eval "$(docker exec partstore partd config keys --export)"`,
 		Args: noArgs,
 	}
+	export := cmd.Flags().Bool("export", false, "print export commands for a shell's eval")
 	addSettingFlags(cmd.Flags())
 	return withServiceSettings(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		c, err := readSettings(cmd.Flags(), environ)
@@ -40,9 +48,36 @@ directory of the node that is running on this machine.`,
 		if err != nil {
 			return c.explainMinIOKey(err, environ)
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", shellValue(keys.AccessKeyID), shellValue(keys.SecretAccessKey))
-		return nil
+		text := fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", shellValue(keys.AccessKeyID), shellValue(keys.SecretAccessKey))
+		if *export {
+			text = exportKeys(keys, terminal.IsTerminal(os.Stdout))
+		}
+		_, err = io.WriteString(cmd.OutOrStdout(), text)
+		return err
 	})
+}
+
+// exportKeys returns the commands that set the AWS variables in a POSIX shell. A terminal, such as
+// that of "docker exec -t", adds a carriage return to each line. A comment keeps it out of the value.
+func exportKeys(keys datadir.Secrets, toTerminal bool) string {
+	end := "\n"
+	if toTerminal {
+		end = " #\n"
+	}
+	return exportCommand("AWS_ACCESS_KEY_ID", keys.AccessKeyID) + end + exportCommand("AWS_SECRET_ACCESS_KEY", keys.SecretAccessKey) + end
+}
+
+// exportCommand returns one line without control characters that exports a variable.
+func exportCommand(name, value string) string {
+	if utf8.ValidString(value) && !strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return "export " + name + "='" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+	}
+	// dash has no $'...'. The final x keeps $(...) from removing newlines at the end.
+	var octal strings.Builder
+	for _, c := range []byte(value) {
+		fmt.Fprintf(&octal, `\%03o`, c)
+	}
+	return fmt.Sprintf(`%[1]s=$(printf '%[2]sx'); export %[1]s="${%[1]s%%x}"`, name, &octal)
 }
 
 // runningDataDir returns the data directory of the node on this machine that has listen as its
@@ -61,7 +96,7 @@ func runningDataDir(ctx context.Context, listen string) string {
 }
 
 // shellValue quotes the value of a shell variable, but not just for base64 padding:
-// "export $(partd config keys)" would keep the quotes as part of the value.
+// scripts that pass the output to export without eval would keep the quotes as part of the value.
 func shellValue(value string) string {
 	if unpadded := strings.TrimRight(value, "="); terminal.Word(unpadded) == unpadded {
 		return value

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -22,6 +23,34 @@ func TestConfigKeys(t *testing.T) {
 	} {
 		if status, out, stderr := partd(t, environ, "config", "keys", "--data-dir", dir); status != exitDone || out != want {
 			t.Errorf("with %q: %d, %q, %q; want %q", environ, status, out, stderr, want)
+		}
+	}
+}
+
+func TestConfigKeysExport(t *testing.T) {
+	const want = "export AWS_ACCESS_KEY_ID='ID'\nexport AWS_SECRET_ACCESS_KEY='it'\\''s #1 & more!'\n"
+	environ := []string{"PARTSTORE_ACCESS_KEY_ID=ID", "PARTSTORE_SECRET_ACCESS_KEY=it's #1 & more!"}
+	if status, out, stderr := partd(t, environ, "config", "keys", "--export"); status != exitDone || out != want {
+		t.Errorf("%d, %q, %q; want %q", status, out, stderr, want)
+	}
+}
+
+func TestShellsReadExportedKeys(t *testing.T) {
+	const script = `eval "$(cat)" && sh -c 'printf "%s|%s" "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY"'`
+	secrets := []string{"plain", "a!b#c&d", `'a' "b" \c`, "$(echo a) `echo b` $HOME ~ *; ", "a+/b==", "é%s", "a\r\nb\x1b[2J\xff\tx\n\n"}
+	for _, shell := range []string{"sh", "bash", "zsh"} {
+		if _, err := exec.LookPath(shell); err != nil && shell == "zsh" {
+			continue
+		}
+		for _, secret := range secrets {
+			keys := datadir.Secrets{AccessKeyID: "my id", SecretAccessKey: secret}
+			for _, text := range []string{exportKeys(keys, false), strings.ReplaceAll(exportKeys(keys, true), "\n", "\r\n")} {
+				cmd := exec.CommandContext(t.Context(), shell, "-c", script)
+				cmd.Stdin = strings.NewReader(text)
+				if got, err := cmd.CombinedOutput(); err != nil || string(got) != "my id|"+secret {
+					t.Errorf("%s reads %q as %q, %v; want the secret %q", shell, text, got, err, secret)
+				}
+			}
 		}
 	}
 }

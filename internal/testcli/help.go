@@ -58,6 +58,7 @@ var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|[()|>]|[^\s()|>]+`)
 
 // arguments returns the arguments that a shell would pass to program in an example.
 func arguments(program, line string) ([]string, error) {
+	line = strings.NewReplacer(`"$(`, "(", `)"`, ")").Replace(line) // a command inside quotes runs too
 	words := shellWord.FindAllString(line, -1)
 	start := slices.Index(words, program)
 	if start < 0 {
