@@ -49,6 +49,9 @@ func (t *trial) findCluster(ctx context.Context, e env, s *scratch) (err error) 
 			return usage(err)
 		}
 	}
+	if err := t.CheckSession(); err != nil {
+		return usage(err)
+	}
 	for _, address := range t.admins {
 		client, err := admin.NewClient(address, token)
 		if err != nil {
@@ -87,7 +90,7 @@ func findPartd(given string) (string, error) {
 // others were given.
 func (t *trial) aimAtCluster() {
 	if t.cluster.AccessKeyID != "" {
-		t.AccessKeyID, t.SecretAccessKey = t.cluster.AccessKeyID, t.cluster.SecretAccessKey
+		t.AccessKeyID, t.SecretAccessKey, t.SessionToken = t.cluster.AccessKeyID, t.cluster.SecretAccessKey, ""
 	}
 	if t.Endpoints != nil {
 		return

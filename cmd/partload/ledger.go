@@ -112,5 +112,5 @@ func (j *ledgerJob) aim(f *pflag.FlagSet) error {
 	if j.Dialect != last.Dialect {
 		return fmt.Errorf("%w: the ledger was written with --api %q; use the same API, because the APIs number parts differently", errUsage, last.Dialect)
 	}
-	return usage(errors.Join(j.CheckTarget(), j.Check()))
+	return usage(errors.Join(j.CheckTarget(), j.CheckSession(), j.Check()))
 }

@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,26 +38,23 @@ type options struct {
 	plan  faults.Plan
 	timed bool // --duration was given
 	slo   judge.SLO
+
+	probes int64 // requests that detected the API; MaxRequests is lower by them
 }
 
 // declareTarget declares the flags of all commands that speak to a store.
 func declareTarget(f *pflag.FlagSet, c *load.Config) {
 	f.SortFlags = false
-	f.StringSliceVar(&c.Endpoints, "endpoint", nil, "`URL` of a node, such as http://127.0.0.1:7070; repeat for several")
-	f.StringVar(&c.AccessKeyID, "access-key-id", "", "access key `ID` (env: PARTSTORE_ACCESS_KEY_ID)")
-	f.StringVar(&c.SecretAccessKey, "secret-access-key", "", "`secret` access key; prefer the environment variable, because flags appear in the process list (env: PARTSTORE_SECRET_ACCESS_KEY)")
+	f.StringSliceVar(&c.Endpoints, "endpoint", nil, "`URL` of a node, such as http://127.0.0.1:7070; repeat for several (env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL)")
+	f.StringVar(&c.AccessKeyID, "access-key-id", "", "access key `ID` (env: PARTSTORE_ACCESS_KEY_ID, AWS_ACCESS_KEY_ID)")
+	f.StringVar(&c.SecretAccessKey, "secret-access-key", "", "`secret` access key; prefer the environment variable, because flags appear in the process list (env: PARTSTORE_SECRET_ACCESS_KEY, AWS_SECRET_ACCESS_KEY)")
 	f.StringVar(&c.Dialect, "api", c.Dialect, "`API` of the endpoints: qingstor or s3")
+	f.Lookup("api").DefValue = "detected"
 	cliflag.Alias(f, "dialect", "api")
-	f.StringVar(&c.Region, "region", c.Region, "`region` for S3 signatures")
+	f.StringVar(&c.Region, "region", c.Region, "`region` for S3 signatures (env: AWS_REGION, AWS_DEFAULT_REGION)")
 	f.IntVar(&c.Clients, "clients", c.Clients, "`number` of concurrent clients")
 	f.IntVar(&c.Retries, "retries", c.Retries, "`number` of retries after a 503 response or a broken connection")
 	f.DurationVar(&c.Timeout, "timeout", c.Timeout, "maximum `duration` of one request")
-}
-
-// credential takes from the environment what the flags have not given.
-func (e env) credential(c *load.Config) {
-	c.AccessKeyID = cmp.Or(c.AccessKeyID, e.getenv("PARTSTORE_ACCESS_KEY_ID"))
-	c.SecretAccessKey = cmp.Or(c.SecretAccessKey, e.getenv("PARTSTORE_SECRET_ACCESS_KEY"))
 }
 
 func (o *options) declare(f *pflag.FlagSet) {
@@ -99,9 +98,9 @@ func (o *options) declare(f *pflag.FlagSet) {
 }
 
 // complete reads the files that the flags name, fills in defaults and reports all that is
-// wrong. It touches no store.
-func (o *options) complete(f *pflag.FlagSet, e env) error {
-	e.credential(&o.Config)
+// wrong. If nothing is, it may ask the endpoints for their API.
+func (o *options) complete(ctx context.Context, f *pflag.FlagSet, e env) error {
+	o.readEnvironment(f, e)
 	if err := o.readMixes(f); err != nil {
 		return fmt.Errorf("--workload: %w", err)
 	}
@@ -114,7 +113,17 @@ func (o *options) complete(f *pflag.FlagSet, e env) error {
 	if !o.ownCluster() {
 		err = errors.Join(err, o.CheckTarget())
 	}
-	return errors.Join(err, o.Check(), o.checkTogether(f), o.checkReports())
+	err = errors.Join(err, o.checkTogether(f), o.checkReports())
+	if f.Changed("api") || o.Endpoints == nil {
+		return errors.Join(err, o.Check())
+	}
+	if err := errors.Join(err, o.checkForAnyAPI()); err != nil {
+		return err
+	}
+	if err := o.detectAPI(ctx); err != nil {
+		return err
+	}
+	return o.Check()
 }
 
 // readMixes takes from the first mix what no flag has said.
@@ -194,6 +203,8 @@ func (o *options) checkTogether(f *pflag.FlagSet) error {
 	refuse(o.planPath != "" && !o.ownCluster(), "--faults requires --start N or --allow-faults PROJECT")
 	refuse(o.start < 0 || o.start > maxStarted, "invalid --start %d; use 1 to %d", o.start, maxStarted)
 	refuse(o.start != 0 && (o.project != "" || o.Endpoints != nil), "--start creates its own cluster; remove --endpoint and --allow-faults")
+	refuse(o.start != 0 && runtime.GOOS == "windows", "--start is not supported on Windows, because partd does not run there; use --endpoint")
+	refuse(o.serverPIDs != nil && runtime.GOOS != "linux", "--server-pid is supported only on Linux")
 	refuse(o.start == 0 && o.partd+o.dir != "", "--partd and --dir require --start")
 	refuse(o.Duration > 0 && o.Duration < o.plan.Length(), "--duration %s ends before the plan, which takes %s or more", o.Duration, o.plan.Length())
 	refuse(o.Stable > 0 && (o.planPath != "" || o.agents != nil), "--until-stable cannot be used with --faults or --agent")
@@ -227,7 +238,7 @@ func (o *options) settings() map[string]string {
 	all := map[string]any{
 		"workload": o.Workload, "endpoints": strings.Join(o.Endpoints, " "), "dialect": o.Dialect, "payload": o.Payload,
 		"bucket": o.Bucket, "prefix": o.Prefix, "seed": o.Seed, "clients": o.Clients, "rate": o.Rate, "nodes": o.Nodes,
-		"retries": o.Retries, "timeout": o.Timeout, "duration": o.Duration, "ops": o.Ops, "max-bytes": o.maxBytes, "max-requests": o.MaxRequests,
+		"retries": o.Retries, "timeout": o.Timeout, "duration": o.Duration, "ops": o.Ops, "max-bytes": o.maxBytes, "max-requests": o.MaxRequests + o.probes,
 	}
 	if o.Mixes == nil {
 		maps.Copy(all, map[string]any{"part-size": o.PartSize, "parts": o.Parts, "parallel": o.Parallel, "objects": o.Objects, "range-size": o.RangeSize})

@@ -18,8 +18,13 @@ import (
 )
 
 const rootHelp = `Put load on a Partstore cluster or any S3-compatible store, and verify every byte
-that it returns. Set the access key in the environment variables
-PARTSTORE_ACCESS_KEY_ID and PARTSTORE_SECRET_ACCESS_KEY, or with flags.
+that it returns.
+
+The access key comes from the flags, or else from PARTSTORE_ACCESS_KEY_ID and
+PARTSTORE_SECRET_ACCESS_KEY, or else from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+and AWS_SESSION_TOKEN. AWS_REGION and AWS_DEFAULT_REGION apply if the key or the
+endpoint comes from AWS variables. Without --api, partload detects the API of the
+endpoints; on the nodes of --start and --allow-faults, it uses the QingStor API.
 
 Workloads:
   mixed           initiate, upload, overwrite, list, complete, read, abort and
@@ -95,7 +100,8 @@ func newRoot(e env) *cobra.Command {
 		Use:   "partload --endpoint URL [flags]",
 		Short: "Load-test an object store and verify its responses",
 		Long:  rootHelp,
-		Example: `  partload --endpoint URL --workload logs --rate 200/s --slo 'put.p99<80ms,lost==0'
+		Example: `  partload --endpoint http://127.0.0.1:9000
+  partload --endpoint URL --workload logs --rate 200/s --slo 'put.p99<80ms,lost==0'
   partload --endpoint URL --workload backup --ledger run.ledger
   partload verify --ledger run.ledger
   partload --start 6 --faults plan.yaml --workload registry --verify --report run.html`,
@@ -104,7 +110,7 @@ func newRoot(e env) *cobra.Command {
 		SilenceErrors: true,
 		Args:          arguments(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.complete(cmd.Flags(), e); err != nil {
+			if err := o.complete(cmd.Context(), cmd.Flags(), e); err != nil {
 				return usage(err)
 			}
 			return o.run(cmd.Context(), e)

@@ -91,14 +91,22 @@ func (c *complaints) demand(ok bool, format string, args ...any) {
 // CheckTarget reports all that is wrong with endpoints and credential.
 func (c Config) CheckTarget() error {
 	var all complaints
-	all.demand(len(c.Endpoints) > 0, "--endpoint is required")
+	all.demand(len(c.Endpoints) > 0, "--endpoint is required; you can also set AWS_ENDPOINT_URL")
 	for _, e := range c.Endpoints {
 		u, err := url.Parse(e)
 		all.demand(err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https"), "--endpoint %q: want http://HOST:PORT", e)
 	}
-	all.demand(c.AccessKeyID != "", "--access-key-id or PARTSTORE_ACCESS_KEY_ID is required")
-	all.demand(c.SecretAccessKey != "", "--secret-access-key or PARTSTORE_SECRET_ACCESS_KEY is required")
+	all.demand(c.AccessKeyID != "", "--access-key-id, PARTSTORE_ACCESS_KEY_ID or AWS_ACCESS_KEY_ID is required")
+	all.demand(c.SecretAccessKey != "", "--secret-access-key, PARTSTORE_SECRET_ACCESS_KEY or AWS_SECRET_ACCESS_KEY is required")
 	return errors.Join(all...)
+}
+
+// CheckSession reports temporary credentials that the API cannot use.
+func (c Config) CheckSession() error {
+	if c.SessionToken != "" && c.Dialect != "s3" {
+		return errors.New("AWS_SESSION_TOKEN is set, but only the S3 API accepts temporary credentials; use an S3 endpoint, or a permanent access key")
+	}
+	return nil
 }
 
 // Check reports all else that is wrong.

@@ -25,6 +25,7 @@ type s3Store struct {
 	http    *http.Client
 	url     string
 	signer  signature.Signer
+	token   string // session token, or ""
 	payload string // one of Payloads
 }
 
@@ -37,11 +38,11 @@ func openS3(t Target, url string, client *http.Client) Store {
 		HTTPClient:   client,
 		Retryer:      aws.NopRetryer{},
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-			return aws.Credentials{AccessKeyID: t.AccessKeyID, SecretAccessKey: t.SecretAccessKey}, nil
+			return aws.Credentials{AccessKeyID: t.AccessKeyID, SecretAccessKey: t.SecretAccessKey, SessionToken: t.SessionToken}, nil
 		}),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
-	}), client, url, signer, t.Payload}
+	}), client, url, signer, t.SessionToken, t.Payload}
 }
 
 // CreateBucket implements Store.

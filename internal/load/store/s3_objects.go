@@ -37,6 +37,9 @@ func (s s3Store) open(ctx context.Context, o objectRequest) (*http.Response, err
 	if o.byteRange != "" {
 		r.Header.Set("Range", o.byteRange)
 	}
+	if s.token != "" {
+		r.Header.Set(signature.TokenHeader, s.token)
+	}
 	if o.method == http.MethodPut {
 		s.attach(r, o.body)
 	} else {

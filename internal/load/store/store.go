@@ -40,6 +40,7 @@ type Store interface {
 type Target struct {
 	Endpoints                    []string
 	AccessKeyID, SecretAccessKey string
+	SessionToken                 string // of s3: for temporary credentials
 	Dialect                      string // qingstor or s3
 	Region                       string // of s3
 	Payload                      string // of s3: one of Payloads
