@@ -22,7 +22,7 @@ var layers = []struct{ name, prefixes string }{
 	{"management", "node/console node/provision node/internal/manage node/internal/publish node/internal/bucketsettings"},
 	{"node", "node$"},
 	{"programs", "cmd/ internal/embedded internal/fleetsim internal/load internal/miniocompat"},
-	{"test support", "tests/ internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest"},
+	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest"},
 }
 
 // independent lists pairs of groups in one layer that must not import each other.
@@ -80,7 +80,7 @@ var owner = map[string][]string{
 	"github.com/spf13/pflag":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/testcli"},
 	"github.com/jedib0t/go-pretty/v6":         {"cmd/partd", "cmd/partctl", "cmd/partload"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"internal/load/report"},
-	"github.com/aws/aws-sdk-go-v2":            {"internal/load/store", "tests/cluster", "tests/released"},
+	"github.com/aws/aws-sdk-go-v2":            {"internal/load/store", "partstoretest", "tests/cluster", "tests/released"},
 	"github.com/aws/smithy-go":                {"internal/load/store"},
 	"go.yaml.in/yaml/v3":                      {"cmd/partd", "internal/load/mix", "internal/load/faults", "node/provision/manifest", "tests/alerts", "tests/monitoring"},
 	"golang.org/x/time":                       {"node/remote"},
