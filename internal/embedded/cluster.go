@@ -1,5 +1,5 @@
-// Package embedded runs a cluster in one process, for "partd dev" and for system tests. The nodes
-// use real directories, Raft and loopback sockets.
+// Package embedded runs a cluster in one process, for "partd dev", partstoretest and system tests. The
+// nodes use real directories, Raft and loopback sockets.
 package embedded
 
 import (
