@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -226,13 +227,7 @@ func receiveBackup(ctx context.Context, c *admin.Client, to io.Writer, verify ba
 	return report, err
 }
 
-func syncDirectory(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func syncDirectory(path string) error { return vfs.OS{}.SyncDir(path) }
 
 func newRegistryVerify(e *env) *cobra.Command {
 	return &cobra.Command{

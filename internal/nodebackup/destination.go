@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/backups"
@@ -82,7 +81,7 @@ func mountOf(dir string) string {
 }
 
 func recordMount(record, mount string) error {
-	f, err := os.OpenFile(record, os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NOFOLLOW, 0o600)
+	f, err := vfs.OpenNoFollow(record, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/terminal"
@@ -53,8 +52,8 @@ func readSettingsFile(path string, limit int64, nodeUID int) (admin.BackupFile, 
 		return admin.BackupFile{}, fmt.Errorf("%s exceeds the limit of %d MiB for all such files", path, maxSettingsBytes>>20)
 	}
 	data, err := os.ReadFile(path)
-	owned := int(info.Sys().(*syscall.Stat_t).Uid) == nodeUID
-	return admin.BackupFile{Path: filepath.Clean(path), Mode: info.Mode().Perm(), Owned: owned, Data: data}, err
+	uid, _ := vfs.Owner(info)
+	return admin.BackupFile{Path: filepath.Clean(path), Mode: info.Mode().Perm(), Owned: uid == nodeUID, Data: data}, err
 }
 
 // RestoredSettings says what became of the settings in a backup.

@@ -1,4 +1,4 @@
-//go:build unix && !linux
+//go:build !linux
 
 package vfs
 
@@ -8,7 +8,8 @@ import (
 	"os"
 )
 
-// Create implements FS. There are no direct writes here.
+// Create implements FS. There are no direct writes here. The file's Sync is that of os.File, which
+// uses F_FULLFSYNC on macOS and so flushes the drive's cache.
 func (OS) Create(name string, _ Mode) (File, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

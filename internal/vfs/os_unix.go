@@ -5,53 +5,12 @@ package vfs
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"os"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
-
-// OS is the file system of the operating system.
-type OS struct{}
-
-// Open implements FS.
-func (OS) Open(name string) (File, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	return &osFile{File: f}, nil
-}
-
-// OpenWrite implements FS.
-func (OS) OpenWrite(name string) (File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR, 0)
-	if err != nil {
-		return nil, err
-	}
-	return &osFile{File: f}, nil
-}
-
-// Rename implements FS.
-func (OS) Rename(from, to string) error { return os.Rename(from, to) }
-
-// Remove implements FS.
-func (OS) Remove(name string) error { return os.Remove(name) }
-
-// Mkdir implements FS.
-func (OS) Mkdir(name string) error { return os.Mkdir(name, 0o700) }
-
-// ReadDir implements FS.
-func (OS) ReadDir(name string) ([]Entry, error) {
-	found, err := os.ReadDir(name)
-	if err != nil {
-		return nil, err
-	}
-	entries := make([]Entry, len(found))
-	for i, e := range found {
-		entries[i] = Entry{Name: e.Name(), Dir: e.IsDir()}
-	}
-	return entries, nil
-}
 
 // Stat implements FS.
 func (OS) Stat(name string) (Info, error) {
@@ -90,7 +49,7 @@ func (OS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := TryLock(f.Fd()); err != nil {
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			err = ErrLocked
 		}
@@ -99,27 +58,32 @@ func (OS) Lock(name string) (io.Closer, error) {
 	return LockedFile{f}, nil
 }
 
-// LockedFile is a file that was locked with flock.
-type LockedFile struct{ *os.File }
+// TryLock takes an exclusive lock on an open file. If another holds a lock, the error is
+// syscall.EWOULDBLOCK.
+func TryLock(fd uintptr) error { return unix.Flock(int(fd), unix.LOCK_EX|unix.LOCK_NB) }
 
-// Close unlocks and closes the file. Closing alone would leave it locked while a child process has a
-// copy of the descriptor, as every child does between fork and exec.
-func (f LockedFile) Close() error {
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // if this fails, closing still releases the lock
-	return f.File.Close()
+// TryLockShared is TryLock for a lock that several readers can hold.
+func TryLockShared(fd uintptr) error { return unix.Flock(int(fd), unix.LOCK_SH|unix.LOCK_NB) }
+
+// Unlock releases the lock of TryLock or TryLockShared.
+func Unlock(fd uintptr) error { return unix.Flock(int(fd), unix.LOCK_UN) }
+
+// OpenNoFollow is os.OpenFile, but refuses a name that is a symbolic link.
+func OpenNoFollow(name string, flag int, perm fs.FileMode) (*os.File, error) {
+	return os.OpenFile(name, flag|unix.O_NOFOLLOW, perm)
 }
 
-type osFile struct {
-	*os.File
-	direct bool
+// Owner returns the user and group IDs of a file from os.Stat.
+func Owner(info fs.FileInfo) (uid, gid int) {
+	stat := info.Sys().(*syscall.Stat_t)
+	return int(stat.Uid), int(stat.Gid)
 }
 
-func (f *osFile) Size() (int64, error) {
-	fi, err := f.Stat()
+// Device returns the number of the file system that holds a path.
+func Device(path string) (uint64, error) {
+	info, err := os.Stat(path)
 	if err != nil {
 		return 0, err
 	}
-	return fi.Size(), nil
+	return uint64(info.Sys().(*syscall.Stat_t).Dev), nil //nolint:unconvert // it has other types elsewhere
 }
-
-func (f *osFile) Direct() bool { return f.direct }

@@ -7,7 +7,8 @@ import (
 
 // Within reports whether path is dir or lies below it. It does not follow links.
 func Within(path, dir string) bool {
-	return strings.HasPrefix(filepath.Clean(path)+"/", strings.TrimSuffix(filepath.Clean(dir), "/")+"/")
+	const slash = string(filepath.Separator)
+	return strings.HasPrefix(filepath.Clean(path)+slash, strings.TrimSuffix(filepath.Clean(dir), slash)+slash)
 }
 
 // Resolve follows the symbolic links in an absolute, clean path whose last elements may be missing.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // explain says whose the directory is if that is why this process may not use it: in a
@@ -22,19 +22,19 @@ func explain(dir string, err error) error {
 	if errStat != nil {
 		return err
 	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
+	owner, _ := vfs.Owner(info)
+	if owner < 0 {
 		return err
 	}
-	if int(owner.Uid) == os.Geteuid() {
-		return fmt.Errorf("%w: if partd or partctl ran as root in this directory, restore the ownership of its files with \"chown -R %d %s\"", err, owner.Uid, dir)
+	if owner == os.Geteuid() {
+		return fmt.Errorf("%w: if partd or partctl ran as root in this directory, restore the ownership of its files with \"chown -R %d %s\"", err, owner, dir)
 	}
 	if mayBeShared(dir) {
 		return fmt.Errorf("%w: directory %s belongs to user %d, and has files that are not a node's. Use a dedicated directory, such as %s",
-			err, dir, owner.Uid, terminal.Word(filepath.Join(dir, "partstore")))
+			err, dir, owner, terminal.Word(filepath.Join(dir, "partstore")))
 	}
 	return fmt.Errorf("%w: directory %s belongs to user %d, but this process runs as user %d. Run as its owner, or change the owner with \"chown -R %[4]d:%d %s\". "+
-		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner.Uid, os.Geteuid(), os.Getegid(), terminal.Word(dir))
+		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner, os.Geteuid(), os.Getegid(), terminal.Word(dir))
 }
 
 // mayBeShared reports whether dir has files but no node, so that its owner must not change.

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -231,6 +230,9 @@ func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }
 // Lock makes sure no other process uses dir until the file is closed. It refuses a
 // directory that cannot hold a registry (CheckMmap).
 func Lock(dir string) (*os.File, error) {
+	if runtime.GOOS == "windows" {
+		return nil, fmt.Errorf("open the data directory %s: %w on Windows; use Linux", dir, errors.ErrUnsupported)
+	}
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, explain(dir, err)
@@ -238,7 +240,7 @@ func Lock(dir string) (*os.File, error) {
 	if err := checkMmap(dir, f); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w; %s", err, MmapAdvice), f.Close())
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := vfs.TryLock(f.Fd()); err != nil {
 		return nil, errors.Join(fmt.Errorf("directory %s %w: %w", dir, ErrInUse, err), f.Close())
 	}
 	return f, nil
@@ -268,7 +270,7 @@ func Covered(dir string, lock *os.File, fresh bool) error {
 		return nil
 	}
 	defer f.Close()
-	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
+	if vfs.TryLock(f.Fd()) != nil {
 		return nil
 	}
 	return covered

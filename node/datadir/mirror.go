@@ -6,7 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // MirrorDir is the directory in a store on another drive than the data directory that has
@@ -21,17 +22,9 @@ const BackupMountsFile = "backup-mounts"
 
 // OnOtherDrive reports whether two directories are there, each on a file system of its own.
 func OnOtherDrive(a, b string) bool {
-	one, errOne := device(a)
-	other, errOther := device(b)
+	one, errOne := vfs.Device(a)
+	other, errOther := vfs.Device(b)
 	return errOne == nil && errOther == nil && one != other
-}
-
-func device(path string) (uint64, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 0, err
-	}
-	return uint64(info.Sys().(*syscall.Stat_t).Dev), nil //nolint:unconvert // it has other types elsewhere
 }
 
 // MirrorFiles brings the files in a mirror up to date, durably.

@@ -4,8 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // CheckMmap returns an error if the file system of dir is known to lack shared mmap, which the
@@ -22,11 +21,7 @@ func CheckMmap(dir string) error {
 
 // checkMmap is CheckMmap with an open file in dir, which may be empty.
 func checkMmap(dir string, f *os.File) error {
-	mapped, err := unix.Mmap(int(f.Fd()), 0, 1, unix.PROT_READ, unix.MAP_SHARED)
-	switch {
-	case err == nil:
-		return unix.Munmap(mapped)
-	case errors.Is(err, unix.ENODEV), errors.Is(err, errors.ErrUnsupported):
+	if err := tryMmap(f); errors.Is(err, syscall.ENODEV) || errors.Is(err, errors.ErrUnsupported) {
 		// The error is not wrapped, because ENODEV would be taken for a failing drive.
 		return fmt.Errorf("the file system of %s does not support shared mmap, which the registry needs (typical of mergerfs with cache.files=off)", dir)
 	}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -18,8 +17,8 @@ type Owner struct{ UID, GID int }
 func OwnerOf(dir string) Owner {
 	for _, path := range []string{filepath.Join(dir, IdentityFile), dir} {
 		if info, err := os.Stat(path); err == nil {
-			if stat := info.Sys().(*syscall.Stat_t); stat.Uid != 0 {
-				return Owner{int(stat.Uid), int(stat.Gid)}
+			if uid, gid := vfs.Owner(info); uid != 0 {
+				return Owner{uid, gid}
 			}
 		}
 	}
@@ -44,8 +43,11 @@ func (o Owner) Take(dir string) error {
 			return fs.SkipDir
 		}
 		info, err := entry.Info()
-		if err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 {
+		if err != nil {
 			return err
+		}
+		if uid, _ := vfs.Owner(info); uid != 0 {
+			return nil
 		}
 		return root.Lchown(name, o.UID, o.GID)
 	})

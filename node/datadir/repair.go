@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -192,7 +191,7 @@ func lockAsOwner(dir string) (io.Closer, error) {
 		if err != nil {
 			return nil, explain(dir, err)
 		}
-		if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != os.Geteuid() {
+		if owner, _ := vfs.Owner(info); owner != os.Geteuid() {
 			return nil, fmt.Errorf("%s belongs to user %d; run the command as that user, for example with sudo -u '#%[2]d'", dir, owner)
 		}
 		lock, err := Lock(dir)

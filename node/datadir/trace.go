@@ -119,10 +119,10 @@ func writeTrace(path string, t Trace) error {
 
 // mountPoint is the highest directory on the file system of dir.
 func mountPoint(dir string) (string, error) {
-	mine, err := device(dir)
+	mine, err := vfs.Device(dir)
 	for err == nil {
 		up := filepath.Dir(dir)
-		above, errUp := device(up)
+		above, errUp := vfs.Device(up)
 		if up == dir || errUp != nil || above != mine {
 			break
 		}

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/node/shares"
@@ -29,16 +28,6 @@ func NewPlaces() *shares.Pool { return shares.New(maxConns()) }
 
 // mostConns is as many connections as the memory of a small machine allows.
 const mostConns = 32 << 10
-
-// maxConns is how many connections clients have together: half as many as the process
-// may have files, for the rest is for the node itself.
-func maxConns() int64 {
-	var files syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
-		return mostConns
-	}
-	return int64(min(uint64(files.Cur)/2, mostConns)) //nolint:unconvert // signed on some systems
-}
 
 type listener struct {
 	net.Listener

@@ -188,9 +188,7 @@ func (c *chunkConn) answered() (yes bool) {
 		return false // it shows later
 	}
 	err := c.raw.Read(func(fd uintptr) bool {
-		var b [1]byte
-		_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-		yes = !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR)
+		yes = readable(fd)
 		return true
 	})
 	return yes || err != nil

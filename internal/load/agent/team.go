@@ -7,16 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os/exec"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/child"
 	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/load/report"
 )
@@ -56,9 +55,8 @@ func Start(commands []string, cfg load.Config, book ledger.Recorder, stderr io.W
 }
 
 func (t *Team) start(command string, book ledger.Recorder, stderr io.Writer) error {
-	cmd := exec.Command("sh", "-c", command)
-	// In a group of its own it does not get the terminal's interrupt, and can still report.
-	cmd.SysProcAttr, cmd.Stderr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, stderr, time.Second
+	cmd := child.Shell(command) // it does not get the terminal's interrupt, and can still report
+	cmd.Stderr, cmd.WaitDelay = stderr, time.Second
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	if err := cmp.Or(inErr, outErr); err != nil {
@@ -74,7 +72,7 @@ func (t *Team) start(command string, book ledger.Recorder, stderr io.Writer) err
 		var silent atomic.Bool
 		watchdog := time.AfterFunc(maxSilence, func() {
 			silent.Store(true)
-			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // it may have ended
+			_ = child.Kill(cmd) // it may have ended
 			out.Close()
 		})
 		defer watchdog.Stop()

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/internal/load/faults/drive"
@@ -71,15 +69,6 @@ func (d processDriver) steps(f Fault, node int) (hurt, mend step) {
 		}
 	}
 	return hurt, mend
-}
-
-func (d processDriver) freeze(node int) error { return d.Signal(node, syscall.SIGSTOP) }
-
-func (d processDriver) thaw(node int) error {
-	if err := d.Signal(node, syscall.SIGCONT); !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	return nil
 }
 
 func (d processDriver) cut(node int) (hurt, mend step) {

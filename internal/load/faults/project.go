@@ -13,7 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
+
+	"github.com/partstore/partstore/internal/load/child"
 )
 
 // The label that a container must bear, and what it says of a node and of the container
@@ -140,7 +141,7 @@ func docker(ctx context.Context, args ...string) (string, error) {
 func output(cmd *exec.Cmd) (string, error) {
 	var said bytes.Buffer
 	cmd.Stderr = &said
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not end a step half-way
+	child.Detach(cmd) // Ctrl-C must not end a step half-way
 	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", strings.Join(cmd.Args, " "), err, bytes.TrimSpace(said.Bytes()))

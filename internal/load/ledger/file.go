@@ -10,7 +10,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/internal/vfs"
@@ -35,20 +34,20 @@ type File struct {
 }
 
 // Open opens a ledger to read it.
-func Open(path string) (*File, error) { return open(path, os.O_RDONLY, syscall.LOCK_SH) }
+func Open(path string) (*File, error) { return open(path, os.O_RDONLY, vfs.TryLockShared) }
 
 // Append opens or creates a ledger to add runs to it.
 func Append(path string) (*File, error) {
-	return open(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, syscall.LOCK_EX)
+	return open(path, os.O_RDWR|os.O_CREATE, vfs.TryLock) // Windows cannot truncate a file with O_APPEND
 }
 
-func open(path string, mode, lock int) (*File, error) {
+func open(path string, mode int, lock func(fd uintptr) error) (*File, error) {
 	file, err := os.OpenFile(path, mode, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	f := &File{file: file}
-	if err = syscall.Flock(int(file.Fd()), lock|syscall.LOCK_NB); err != nil {
+	if err = lock(file.Fd()); err != nil {
 		err = fmt.Errorf("in use by another run: %w", err)
 	} else {
 		f.size, err = wholeLines(file)
@@ -116,7 +115,7 @@ func (f *File) write(v any) error {
 	if err != nil || f.err != nil {
 		return errors.Join(err, f.err)
 	}
-	if _, f.err = f.file.Write(append(line, '\n')); f.err == nil {
+	if _, f.err = f.file.WriteAt(append(line, '\n'), f.size); f.err == nil {
 		f.size += int64(len(line)) + 1
 	}
 	return f.err

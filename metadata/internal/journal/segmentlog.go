@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	osfs "github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -57,7 +58,7 @@ func openSegmentLog(fs vfs.FS, dir string) (File, error) {
 		return nil, err
 	}
 	l := &segmentLog{fs: fs, dir: dir, lock: lock, turn: newTurn(), locations: map[uint64]location{}}
-	if err = l.flock(syscall.LOCK_EX | syscall.LOCK_NB); err == nil {
+	if err = l.flock(osfs.TryLock); err == nil {
 		err = l.replay()
 	}
 	if err != nil {
@@ -67,11 +68,11 @@ func openSegmentLog(fs vfs.FS, dir string) (File, error) {
 }
 
 // flock is used instead of vfs.FS.Lock, which holds a process-wide mutex while it waits for the drive.
-func (l *segmentLog) flock(how int) error {
+func (l *segmentLog) flock(change func(fd uintptr) error) error {
 	if l.lock.Fd() == vfs.InvalidFd { // a file system in memory
 		return nil
 	}
-	err := syscall.Flock(int(l.lock.Fd()), how)
+	err := change(l.lock.Fd())
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return ErrInUse
 	}
@@ -247,5 +248,5 @@ func (l *segmentLog) LastIndex() (uint64, error) {
 func (l *segmentLog) Close() error {
 	l.turn.take()
 	defer l.turn.giveUp()
-	return errors.Join(l.tail.close(), l.flock(syscall.LOCK_UN), l.lock.Close())
+	return errors.Join(l.tail.close(), l.flock(osfs.Unlock), l.lock.Close())
 }

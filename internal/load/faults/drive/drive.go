@@ -19,12 +19,13 @@ const (
 
 // CanFill says why the drive at dir must not be filled.
 func CanFill(dir string) error {
-	var own, above syscall.Stat_t
+	own, errOwn := vfs.Device(dir)
+	above, errAbove := vfs.Device(dir + "/..")
 	space, err := vfs.OS{}.Space(dir)
-	switch err := errors.Join(err, syscall.Stat(dir, &own), syscall.Stat(dir+"/..", &above)); {
+	switch err := errors.Join(err, errOwn, errAbove); {
 	case err != nil:
 		return err
-	case own.Dev == above.Dev:
+	case own == above:
 		return fmt.Errorf("%s shares its file system with other data, so it cannot be filled", dir)
 	case space.Capacity > largest:
 		return fmt.Errorf("%s has %d GiB; only file systems of up to %d GiB are filled", dir, space.Capacity>>30, largest>>30)
