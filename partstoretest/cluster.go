@@ -2,6 +2,7 @@ package partstoretest
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -33,6 +34,7 @@ type Cluster struct {
 	AccessKeyID, SecretAccessKey string
 
 	settings settings
+	label    string // of its goroutines
 	dir      string
 	addrs    []node.Addrs
 	log      *support.Log
@@ -67,8 +69,8 @@ func Open(options ...Option) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("partstoretest: %w", err)
 	}
-	c := &Cluster{Region: dialect.Region, settings: s, log: new(support.Log)}
-	if err := c.start(); err != nil {
+	c := &Cluster{Region: dialect.Region, settings: s, label: rand.Text(), log: new(support.Log)}
+	if err := labeled(c.label, c.start); err != nil {
 		return nil, errors.Join(fmt.Errorf("partstoretest: %w", err), c.Close())
 	}
 	return c, nil
@@ -187,7 +189,7 @@ func (c *Cluster) change(i int, do func(*embedded.Cluster, int) error) error {
 	case c.nodes == nil:
 		err = errors.New("the cluster is closed")
 	case err == nil:
-		err = do(c.nodes, i)
+		err = labeled(c.label, func() error { return do(c.nodes, i) })
 	}
 	if err != nil {
 		return fmt.Errorf("partstoretest: %w", err)
@@ -205,6 +207,7 @@ func (c *Cluster) Close() (err error) {
 			err = errors.Join(err, c.discard(i))
 		}
 		err, c.nodes = errors.Join(err, c.nodes.Close()), nil
+		waitForGossip(c.label)
 	}
 	if err = errors.Join(err, os.RemoveAll(c.dir)); err != nil {
 		return fmt.Errorf("partstoretest: %w", err)

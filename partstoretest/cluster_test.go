@@ -85,6 +85,14 @@ func TestAllNodesStartAgainOneByOne(t *testing.T) {
 	must(t, errors.Join(c.KillNode(1), c.KillNode(2), c.KillNode(3)))
 	must(t, errors.Join(c.StartNode(3), c.StartNode(2), c.StartNode(1)))
 	check(t, c, 1, "key")
+
+	if !gossips(c.label) {
+		t.Error("the gossip of a running cluster is not recognized")
+	}
+	must(t, c.Close())
+	if gossips(c.label) {
+		t.Error("gossip outlives Close")
+	}
 }
 
 func TestMistakesAreErrors(t *testing.T) {
