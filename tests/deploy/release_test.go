@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"debug/buildinfo"
 	"debug/elf"
 	"encoding/json"
 	"os"
@@ -26,7 +27,7 @@ func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
 
 func TestRelease(t *testing.T) {
 	if testing.Short() {
-		t.Skip("not with -short: builds everything twice, for two architectures")
+		t.Skip("not with -short: builds everything twice, for three systems")
 	}
 	need(t, "apt-get", "--version")
 	t.Setenv("PACKAGE_VERSION", version)
@@ -35,7 +36,7 @@ func TestRelease(t *testing.T) {
 	run(t, root+"/scripts/release", "-o", dir)
 
 	t.Run("files", func(t *testing.T) {
-		if got := run(t, "env", "-C", dir, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"); strings.Count(got, ": OK") != 12 {
+		if got := run(t, "env", "-C", dir, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"); strings.Count(got, ": OK") != 15 {
 			t.Errorf("checksums:\n%s", got)
 		}
 		for _, line := range []string{`^go\tstdlib\tgo1`, `^go\tgithub.com/hashicorp/raft\tv.*\th1:`, `^deb\tlibc6:arm64\t.*\tglibc=\d`} {
@@ -46,6 +47,7 @@ func TestRelease(t *testing.T) {
 			t.Errorf("Chart.yaml:\n%s", chart)
 		}
 	})
+	t.Run("macOS and Windows", func(t *testing.T) { checkDeveloperArchives(t, dir, number) })
 	t.Run("OCI archives", func(t *testing.T) {
 		checkArchitectures(t, dir+"/partstore_"+number+".oci.tar", "partd")
 		checkArchitectures(t, dir+"/partstore-minio_"+number+".oci.tar", "partd", "usr/bin/curl")
@@ -70,6 +72,31 @@ func TestRelease(t *testing.T) {
 		run(t, "sh", "-c", `umask 077 && git clone "$0" "$1" && TZ=XST-9 LC_ALL=C.UTF-8 GOAMD64=v3 make -C "$1" release`, root, clone)
 		run(t, "diff", "--recursive", dir, clone+"/bin/release")
 	})
+}
+
+// checkDeveloperArchives checks that each archive has the programs for its system, and their notices.
+func checkDeveloperArchives(t *testing.T, dir, number string) {
+	t.Helper()
+	for target, programs := range map[string]string{
+		"darwin-amd64":  "partctl partd partload",
+		"darwin-arm64":  "partctl partd partload",
+		"windows-amd64": "partctl.exe partload.exe",
+	} {
+		tree := t.TempDir()
+		run(t, "tar", "-C", tree, "--strip-components=1", "-xf", dir+"/partstore_"+number+"_"+target+".tar.gz")
+		run(t, "grep", "Apache License", tree+"/LICENSE")
+		system, arch, _ := strings.Cut(target, "-")
+		for program := range strings.FieldsSeq(programs) {
+			info, err := buildinfo.ReadFile(filepath.Join(tree, "bin", program))
+			must(t, err)
+			if text := info.String(); !strings.Contains(text, "GOOS="+system) || !strings.Contains(text, "GOARCH="+arch) {
+				t.Errorf("%s for %s:\n%s", program, target, text)
+			}
+			for _, module := range info.Deps {
+				run(t, "grep", "-Fx", module.Path+"@"+module.Version, tree+"/NOTICES")
+			}
+		}
+	}
 }
 
 type ociDescriptor struct {
