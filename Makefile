@@ -86,9 +86,9 @@ down:
 smoke:
 	@scripts/smoke
 
-## screenshot: retake the README's screenshot on six nodes, after TRAFFIC (default 10m) of uploads and downloads
+## screenshot: retake the README's screenshots of the console; needs chromium
 screenshot:
-	@scripts/go test ./tests/console -count=1 -timeout 0 -run TestReadmeScreenshot -readme-traffic $(or $(TRAFFIC),10m)
+	@scripts/go test ./tests/console -count=1 -v -run TestReadmeScreenshot -readme-pictures "$(CURDIR)/docs/console"
 
 ## generate: everything in the repository that is generated
 generate:
