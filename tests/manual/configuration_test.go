@@ -34,6 +34,25 @@ func TestChangeASettingOfTheService(t *testing.T) {
 	m.run("[ ! -e /var/lib/partstore/data/backups ]")
 }
 
+func TestChangeASettingWithAndWithoutThePackage(t *testing.T) {
+	t.Parallel()
+	all := machines(t, 2)
+	service, binary := all[0], all[1]
+	service.run("systemctl start partstore && partctl wait --for healthy")
+	service.follow("guides/settings.md#with-the-package-and-systemd")
+	service.run("partd config check | grep 'gc_grace.*30m'")
+
+	binary.mount("/mnt/home", "1g")
+	binary.run("rm -r /etc/partstore && cd /mnt/home")
+	binary.follow("quick-start.md#start-a-store")
+	keys := binary.run("partd config keys")
+	binary.interrupt()
+	binary.follow("guides/settings.md#with-go-run-or-a-binary")
+	if got := binary.run("partctl wait --for healthy >/dev/null && partd config keys"); got != keys {
+		t.Errorf("the keys changed from %q to %q", keys, got)
+	}
+}
+
 func TestConfigKeysFindsARunningNodeWithoutThePackage(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]

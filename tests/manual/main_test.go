@@ -219,9 +219,29 @@ func (m *machine) until(script string) {
 	})
 }
 
+// withSettingsApplied replaces each YAML block that starts with "# Settings" by the commands that
+// put its lines into the package's settings file and restart the node.
+func withSettingsApplied(s manual.Section) manual.Section {
+	const file = "/etc/partstore/partstore.yaml"
+	for i, b := range s.Blocks {
+		settings, ok := strings.CutPrefix(b.Text, "# Settings\n")
+		if !ok || b.Language != "yaml" {
+			continue
+		}
+		var script strings.Builder
+		for line := range strings.Lines(settings) {
+			key, _, _ := strings.Cut(line, ":")
+			fmt.Fprintf(&script, "sed -i '/^%s:/d' %s\n", key, file)
+		}
+		fmt.Fprintf(&script, "cat >>%s <<'EOF'\n%sEOF\nsystemctl restart partstore\npartctl wait --for healthy\n", file, settings)
+		s.Blocks[i].Language, s.Blocks[i].Text = "sh", script.String()
+	}
+	return s
+}
+
 func (m *machine) attempt(ref string, steps []int) (all string, _ error) {
 	m.t.Helper()
-	commands := manual.Read(m.t, ref, steps...).Commands()
+	commands := withSettingsApplied(manual.Read(m.t, ref, steps...)).Commands()
 	if len(commands) == 0 {
 		m.t.Fatalf("docs/%s has no commands", ref)
 	}

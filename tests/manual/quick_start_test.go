@@ -1,6 +1,11 @@
 package manual
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/manual"
+)
 
 func TestQuickStart(t *testing.T) {
 	t.Parallel()
@@ -25,4 +30,18 @@ func TestQuickStart(t *testing.T) {
 	second.follow("quick-start.md#start-a-store", 1)
 	second.follow("quick-start.md#upload-and-download", 1)
 	second.await("quick-start.md#upload-and-download", 3)
+}
+
+func TestTryAClusterOnOneMachine(t *testing.T) {
+	t.Parallel()
+	m := machines(t, 1)[0]
+	dev := strings.TrimSpace(manual.Read(t, "quick-start.md#try-a-cluster-on-one-machine").Commands()[0].Script)
+	m.run(`mkfifo keyboard; "$PROGRAMS"/` + dev + ` <>keyboard >/run/terminal 2>&1 & echo $! >/run/terminal.pid`)
+	m.until("grep '^Commands:' /run/terminal")
+
+	// The first two sample requests create a bucket and an object. The third reads it through node3.
+	m.run(`grep '^  curl -X PUT' /run/terminal | bash -e; printf 'kill 1\nkill 2\n' >keyboard`)
+	m.until(`! curl -s -o /dev/null "$(awk '$1 == "node2" {print $3; exit}' /run/terminal)"`)
+	m.until(`grep "^  curl 'http" /run/terminal | bash -e | grep -x hello`)
+	m.interrupt()
 }

@@ -22,6 +22,11 @@ func TestWebsite(t *testing.T) {
 	m.run("mkdir public layouts && echo uploaded >public/index.html && echo generated >layouts/index.html")
 	m.follow("guides/website.md#publish-a-site", 1, 2)
 	wantPage("uploaded")
+	m.run("echo 127.0.0.1 blog.sites.example.com >>/etc/hosts")
+	if out := m.follow("guides/website.md#use-your-own-domain"); !strings.Contains(out, "uploaded") {
+		t.Errorf("the site's own domain serves:\n%s", out)
+	}
+	wantPage("uploaded")
 	m.run("cat >config.toml <<'EOF'\n" + manual.Read(t, "guides/website.md#deploy-with-hugo").Blocks[0].Text + "\nEOF")
 	m.follow("guides/website.md#deploy-with-hugo")
 	wantPage("generated")
