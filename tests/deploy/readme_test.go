@@ -3,6 +3,7 @@ package deploy
 import (
 	"bytes"
 	"crypto/rand"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,16 +15,20 @@ import (
 	"time"
 )
 
-// readmeBlock returns the lines of the first code block under a heading of the README.
-func readmeBlock(t *testing.T, heading string) []string {
+// readmeBlocks returns the code blocks between a heading of the README and the next one.
+func readmeBlocks(t *testing.T, heading string) (blocks []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, "README.md"))
 	must(t, err)
-	block := regexp.MustCompile("(?s)# " + heading + "\n.*?```\\w+\n(.*?)\n```").FindSubmatch(text)
-	if block == nil {
+	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)\n```").FindAllStringSubmatch(section, -1) {
+		blocks = append(blocks, block[1])
+	}
+	if blocks == nil {
 		t.Fatalf("the README has no code block under %q", heading)
 	}
-	return strings.Split(string(block[1]), "\n")
+	return blocks
 }
 
 // clone is a copy of the checkout without build results, and a network namespace in which the
@@ -92,8 +97,8 @@ func (c clone) serve(script string) {
 }
 
 // transcript splits a console block into its commands and their expected output.
-func transcript(block []string) (script, output string) {
-	for _, line := range block {
+func transcript(block string) (script, output string) {
+	for line := range strings.SplitSeq(block, "\n") {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
 			script += command + "\n"
 		} else {
@@ -103,19 +108,27 @@ func transcript(block []string) (script, output string) {
 	return script, strings.TrimSpace(output)
 }
 
+// checkUpload runs a script that starts a store or connects to one, and in the same shell the README's upload with a client.
+func checkUpload(t *testing.T, shell func(script string) string, connect, client string) {
+	t.Helper()
+	upload, want := transcript(readmeBlocks(t, "With "+client)[0])
+	if got := shell("{\n" + connect + "\n} >&2\n" + upload); got != want {
+		t.Errorf("the upload and download with %s print %q, want %q", client, got, want)
+	}
+}
+
 func TestTheReadmeWorksAsWritten(t *testing.T) {
 	need(t, "aws", "--version")
-	first := readmeBlock(t, "Quick start")
-	if len(first) != 3 {
-		t.Fatalf("the quick start has %d commands, want 3", len(first))
+	first := strings.Split(readmeBlocks(t, "Quick start")[0], "\n")
+	if len(first) != 2 {
+		t.Fatalf("the quick start has %d commands, want 2", len(first))
 	}
 	c := freshClone(t)
-	upload, want := transcript(readmeBlock(t, "Upload and download"))
+	withGo := readmeBlocks(t, "With Go")
 
-	c.serve(first[1])
-	if got := c.run(upload); got != want {
-		t.Errorf("the upload and download print %q, want %q", got, want)
-	}
+	c.serve(withGo[0])
+	checkUpload(t, c.run, withGo[1], "curl")
+	checkUpload(t, c.run, withGo[1], "the AWS CLI")
 	if got := c.run("curl -fsS http://127.0.0.1:9001/api/config"); !strings.Contains(got, "providers") {
 		t.Errorf("the console's port returns %q", got)
 	}
@@ -129,11 +142,11 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 	// CI runs the tests with this command, so they are not repeated here.
 	ci, err := os.ReadFile(filepath.Join(root, ".ci/run"))
 	must(t, err)
-	if command, _, _ := strings.Cut(first[2], "#"); !bytes.Contains(ci, []byte("{ "+strings.TrimSpace(command)+" ")) {
+	if command, _, _ := strings.Cut(first[1], "#"); !bytes.Contains(ci, []byte("{ "+strings.TrimSpace(command)+" ")) {
 		t.Errorf("CI does not run the README's test command %q", command)
 	}
 
-	install := strings.Join(readmeBlock(t, "Install"), "\n")
+	install := readmeBlocks(t, "Install")[0]
 	if other := commands(t, "quick-start.md#install-the-programs"); other != install {
 		t.Errorf("docs/quick-start.md installs with %q, and the README with %q", other, install)
 	}
@@ -143,34 +156,49 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 	}
 }
 
+// buildImage stands in for the README's "docker build", which needs base images from a registry.
+func buildImage(t *testing.T) {
+	t.Helper()
+	run(t, filepath.Join(root, "scripts/image"), "standard")
+}
+
+// shellIn returns a function that runs scripts in a directory.
+func shellIn(t *testing.T, dir string) func(script string) string {
+	return func(script string) string {
+		t.Helper()
+		return run(t, "bash", "-ec", `cd "$0"; `+script, dir)
+	}
+}
+
 // The container and its volume get a unique name, and the engine chooses the host's ports.
 func TestTheReadmeRunsTheImage(t *testing.T) {
 	need(t, "docker", "info")
 	name := "readme-" + strings.ToLower(rand.Text()[:8])
-	script := strings.Join(readmeBlock(t, "Run in Docker"), "\n")
-	if other := "scripts/image\n" + commands(t, "guides/install.md#run-a-container"); other != script {
-		t.Errorf("docs/guides/install.md runs %q, and the README %q", other, script)
+	script, ok := strings.CutPrefix(readmeBlocks(t, "With Docker")[0], "docker build -t partstore .\n")
+	if !ok {
+		t.Fatalf("the README does not build the image first:\n%s", script)
 	}
-	for written, unique := range map[string]string{
-		"--name partstore": "--name " + name, "-v partstore:": "-v " + name + ":",
-		"-p 9000:": "-p 127.0.0.1::", "-p 9001:": "-p 127.0.0.1::", "-p 7070:": "-p 127.0.0.1::",
-	} {
-		if !strings.Contains(script, written) {
-			t.Fatalf("the README's command has no %q", written)
-		}
-		script = strings.Replace(script, written, unique, 1)
+	if start, _, _ := strings.Cut(script, "\n"); !strings.Contains(commands(t, "guides/install.md#run-a-container"), start) {
+		t.Errorf("docs/guides/install.md does not start the container with the README's %q", start)
 	}
+	unique := strings.NewReplacer(
+		"--name partstore", "--name "+name, "-v partstore:", "-v "+name+":",
+		"exec partstore", "exec "+name, "stop -t 40 partstore", "stop -t 40 "+name, "rm partstore", "rm "+name,
+		"-p 9000:", "-p 127.0.0.1::", "-p 9001:", "-p 127.0.0.1::", "-p 7070:", "-p 127.0.0.1::",
+		"S3=http://127.0.0.1:9000", "S3=http://$(docker port "+name+" 9000)")
+	buildImage(t)
 	t.Cleanup(func() {
 		run(t, "docker", "rm", "--force", name)
 		run(t, "docker", "volume", "rm", name)
 	})
-	run(t, "bash", "-ec", `cd "$0"; `+script, root)
+	shell := shellIn(t, t.TempDir())
+	checkUpload(t, shell, unique.Replace(script), "curl")
 
-	s3 := "http://" + run(t, "docker", "port", name, "9000")
-	await(t, "curl", "-fsS", s3+"/minio/health/ready")
+	// The checks below find the bucket in the container that replaces this one.
+	shell(unique.Replace(commands(t, "guides/settings.md#with-docker")))
+	shell("docker exec " + name + " partd config check | grep 'gc_grace.*30m'")
+
 	keys := run(t, "docker", "exec", name, "partd", "config", "keys")
-	run(t, "bash", "-ec", keys+`
-		curl -fsS -X PUT --aws-sigv4 aws:amz:us-east-1:s3 --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" "$0/photos"`, s3)
 	key := regexp.MustCompile(`ID=(\S+)\s+AWS_SECRET_ACCESS_KEY=(\S+)`).FindStringSubmatch(keys)
 	if key == nil {
 		t.Fatalf("partd config keys prints %q", keys)
@@ -187,4 +215,25 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 	if got := run(t, "docker", "exec", name, "partctl", "health") + run(t, "docker", "exec", name, "partctl", "bucket", "list"); !strings.Contains(got, "restore_hold") || !strings.Contains(got, "photos") {
 		t.Errorf("after the restore, the health and buckets are:\n%s", got)
 	}
+}
+
+// The project gets a unique name, and the engine chooses the host's ports.
+func TestTheReadmeRunsTheComposeCluster(t *testing.T) {
+	need(t, "docker", "info")
+	compose := "docker compose"
+	if _, err := try("docker", "compose", "version"); err != nil {
+		need(t, "docker-compose", "version")
+		compose = "docker-compose"
+	}
+	t.Setenv("COMPOSE_PROJECT_NAME", "readme-"+strings.ToLower(rand.Text()[:8]))
+	for node := 1; node <= 6; node++ {
+		for _, port := range []string{"PORT", "S3_PORT", "CONSOLE_PORT", "ADMIN_PORT"} {
+			t.Setenv(fmt.Sprintf("PARTSTORE_%s_%d", port, node), "0")
+		}
+	}
+	local := strings.NewReplacer("docker compose", compose, "S3=http://127.0.0.1:9101", "S3=http://$("+compose+" port node1 9000)")
+	buildImage(t)
+	shell := shellIn(t, freshClone(t).dir)
+	t.Cleanup(func() { shell(compose + " down --volumes") })
+	checkUpload(t, shell, local.Replace(readmeBlocks(t, "With Compose")[0]), "curl")
 }
