@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -135,6 +136,7 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 	if got := c.run("git status --porcelain -- 'data*'"); got != "" {
 		t.Errorf("Git does not ignore the store's files: %s", got)
 	}
+	run(t, "go", "-C", filepath.Join(root, "tests/clients"), "list", "-deps", "./demo") // the clone's network cannot download modules
 	if out := c.run(first[0]); !strings.Contains(out, "same SHA-256") {
 		t.Errorf("the demo prints:\n%s", out)
 	}
@@ -217,7 +219,7 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 	}
 }
 
-// The project gets a unique name, and the engine chooses the host's ports.
+// The project gets a unique name and free ports.
 func TestTheReadmeRunsTheComposeCluster(t *testing.T) {
 	need(t, "docker", "info")
 	compose := "docker compose"
@@ -226,14 +228,22 @@ func TestTheReadmeRunsTheComposeCluster(t *testing.T) {
 		compose = "docker-compose"
 	}
 	t.Setenv("COMPOSE_PROJECT_NAME", "readme-"+strings.ToLower(rand.Text()[:8]))
+	var reserved []net.Listener
 	for node := 1; node <= 6; node++ {
-		for _, port := range []string{"PORT", "S3_PORT", "CONSOLE_PORT", "ADMIN_PORT"} {
-			t.Setenv(fmt.Sprintf("PARTSTORE_%s_%d", port, node), "0")
+		for _, api := range []string{"PORT", "S3_PORT", "CONSOLE_PORT", "ADMIN_PORT"} {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			must(t, err)
+			reserved = append(reserved, l)
+			_, port, _ := strings.Cut(l.Addr().String(), ":")
+			t.Setenv(fmt.Sprintf("PARTSTORE_%s_%d", api, node), port)
 		}
 	}
-	local := strings.NewReplacer("docker compose", compose, "S3=http://127.0.0.1:9101", "S3=http://$("+compose+" port node1 9000)")
+	local := strings.NewReplacer("docker compose", compose, ":9101", ":$PARTSTORE_S3_PORT_1")
 	buildImage(t)
 	shell := shellIn(t, freshClone(t).dir)
 	t.Cleanup(func() { shell(compose + " down --volumes") })
+	for _, l := range reserved {
+		l.Close()
+	}
 	checkUpload(t, shell, local.Replace(readmeBlocks(t, "With Compose")[0]), "curl")
 }
