@@ -96,6 +96,8 @@ type (
 	ProvisionKind      = access.ProvisionKind
 	Provisioned        = catalog.Provisioned
 	PutObject          = objects.PutObject
+	PutParts           = objects.PutParts
+	BlockedEncryption  = objects.BlockedEncryption
 	Quota              = objects.Quota
 	UserLimit          = objects.UserLimit
 	QuotaError         = txn.QuotaError
@@ -190,6 +192,7 @@ const (
 	LaterForm            = objects.LaterForm
 	MaxAccessNameSize    = access.MaxAccessNameSize
 	MaxAttached          = access.MaxAttached
+	MaxNames             = access.MaxNames
 	MaxDescriptionSize   = access.MaxDescriptionSize
 	MaxDurableChunks     = maintenance.MaxDurableChunks
 	MaxEventReason       = topology.MaxEventReason
@@ -259,22 +262,25 @@ const (
 	SettingTags          = objects.SettingTags
 	SettingVersioning    = objects.SettingVersioning
 	SettingWebsite       = objects.SettingWebsite
-	Unversioned          = objects.Unversioned
-	Version1             = txn.Version1
-	Version2             = txn.Version2
-	Version3             = txn.Version3
-	Version4             = txn.Version4
-	Version5             = txn.Version5
-	Version6             = txn.Version6
-	Version7             = txn.Version7
-	Version8             = txn.Version8
-	Version9             = txn.Version9
-	VersioningEnabled    = objects.VersioningEnabled
-	VersioningSuspended  = objects.VersioningSuspended
-	WishGone             = topology.WishGone
-	WishNoVote           = topology.WishNoVote
-	WishNone             = topology.WishNone
-	WishVote             = topology.WishVote
+
+	SettingBlockedEncryption = objects.SettingBlockedEncryption
+	SplitPutHeader           = objects.SplitPutHeader
+	Unversioned              = objects.Unversioned
+	Version1                 = txn.Version1
+	Version2                 = txn.Version2
+	Version3                 = txn.Version3
+	Version4                 = txn.Version4
+	Version5                 = txn.Version5
+	Version6                 = txn.Version6
+	Version7                 = txn.Version7
+	Version8                 = txn.Version8
+	Version9                 = txn.Version9
+	VersioningEnabled        = objects.VersioningEnabled
+	VersioningSuspended      = objects.VersioningSuspended
+	WishGone                 = topology.WishGone
+	WishNoVote               = topology.WishNoVote
+	WishNone                 = topology.WishNone
+	WishVote                 = topology.WishVote
 )
 
 // Errors of the state machine.
@@ -383,4 +389,9 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 // that context return ErrBucketReplaced if the name has passed to another bucket.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return txn.PinBuckets(ctx, began)
+}
+
+// ReadBlockedEncryption decodes the document of SettingBlockedEncryption.
+func ReadBlockedEncryption(document []byte) BlockedEncryption {
+	return objects.ReadBlockedEncryption(document)
 }

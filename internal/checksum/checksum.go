@@ -13,7 +13,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/minio/crc64nvme"
+	"github.com/zeebo/xxh3"
 )
 
 // Algorithm is one of the checksums. The zero value is none of them.
@@ -28,6 +30,9 @@ const (
 	SHA256
 	MD5
 	SHA512
+	XXHASH64
+	XXHASH3
+	XXHASH128
 )
 
 var algorithms = [...]struct {
@@ -42,6 +47,9 @@ var algorithms = [...]struct {
 	SHA256:    {"SHA256", sha256.New, sha256.Size},
 	MD5:       {"MD5", md5.New, md5.Size},
 	SHA512:    {"SHA512", sha512.New, sha512.Size},
+	XXHASH64:  {"XXHASH64", func() hash.Hash { return xxhash.New() }, 8},
+	XXHASH3:   {"XXHASH3", func() hash.Hash { return xxh3.New() }, 8},
+	XXHASH128: {"XXHASH128", func() hash.Hash { return xxh3.New128() }, 16},
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -96,5 +104,5 @@ func (a Algorithm) Composite(parts []Part) []byte {
 
 // HasComposite reports whether S3 has composite checksums of the algorithm.
 func (a Algorithm) HasComposite() bool {
-	return slices.Contains([]Algorithm{CRC32, CRC32C, SHA1, SHA256, SHA512, MD5}, a)
+	return slices.Contains([]Algorithm{CRC32, CRC32C, SHA1, SHA256, SHA512, MD5, XXHASH64, XXHASH3, XXHASH128}, a)
 }

@@ -18,13 +18,16 @@ func TestSums(t *testing.T) {
 	}{
 		{"", map[Algorithm]string{CRC32: "AAAAAA==", CRC32C: "AAAAAA==", CRC64NVME: "AAAAAAAAAAA=", SHA1: "2jmj7l5rSw0yVb/vlWAYkK/YBwk=",
 			MD5: "1B2M2Y8AsgTpgAmY7PhCfg==", SHA256: "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
-			SHA512: "z4PhNX7vuL3xVChQ1m2AB9Yg5AULVxXcg/SpIdNs6c5H0NE8XYXysP+DGNKHfuwvY7kxvUdBeoGlODJ6+SfaPg=="}},
+			SHA512:   "z4PhNX7vuL3xVChQ1m2AB9Yg5AULVxXcg/SpIdNs6c5H0NE8XYXysP+DGNKHfuwvY7kxvUdBeoGlODJ6+SfaPg==",
+			XXHASH64: "70bbN1HY6Zk=", XXHASH3: "LQaABTjTlMI=", XXHASH128: "maoG0wFHmNhgAcMkRo1Jfw=="}},
 		{"hello", map[Algorithm]string{CRC32: "NhCmhg==", CRC32C: "mnG7TA==", CRC64NVME: "M3eFcAZSQlc=", SHA1: "qvTGHdzF6KLavt4PO0gs2a6pQ00=",
 			MD5: "XUFAKrxLKna5cZ2REBfFkg==", SHA256: "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=",
-			SHA512: "m3HSJL1i83hdltRq0+o9czGb+8KJDKra4t/3JRlnPKcjI8PZm6XBHXx6zG4UuMXaDEZjR1wuXDre9G9zvN7AQw=="}},
+			SHA512:   "m3HSJL1i83hdltRq0+o9czGb+8KJDKra4t/3JRlnPKcjI8PZm6XBHXx6zG4UuMXaDEZjR1wuXDre9G9zvN7AQw==",
+			XXHASH64: "JseCfYifbaM=", XXHASH3: "lVXoVVxi3P0=", XXHASH128: "tenBrQcbPn/Hec+qXlI4GA=="}},
 		{"123456789", map[Algorithm]string{CRC32: "y/Q5Jg==", CRC32C: "4waSgw==", CRC64NVME: "rosUhgp5mIg=", SHA1: "98O8HYCOBHMq32eZZczDTKeuNEE=",
 			MD5: "JfnnlDI7RTiF9RgfG2JNCw==", SHA256: "FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU=",
-			SHA512: "2eZ2LdHI6vbWGzxhkvxAjU1tXxF20MKRabwk5xw/J0rSf81YEbMT1oH35V7ALXPUmclUVba1u1A6z1dPuo/+hQ=="}},
+			SHA512:   "2eZ2LdHI6vbWGzxhkvxAjU1tXxF20MKRabwk5xw/J0rSf81YEbMT1oH35V7ALXPUmclUVba1u1A6z1dPuo/+hQ==",
+			XXHASH64: "jLhB20DmroM=", XXHASH3: "ctyxi2ehff8=", XXHASH128: "MxGUd+3l3NXpcWQnaB1YYA=="}},
 	}
 	for _, tc := range tests {
 		for a := CRC32; a.Known(); a++ {
@@ -56,7 +59,7 @@ func TestParse(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"", "CRC", "XXHASH64"} {
+	for _, name := range []string{"", "CRC", "XXHASH32"} {
 		if got, ok := Parse(name); ok {
 			t.Errorf("Parse(%q) = %v", name, got)
 		}

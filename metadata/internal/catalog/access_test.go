@@ -221,9 +221,9 @@ func TestAccessLimits(t *testing.T) {
 	unrestricted := role(access.TrustRule{"sub": "a"})
 	unrestricted.Restricted = false
 	for name, err := range map[string]error{
-		"too many policies":  c.CreateUser(ctx, access.User{ID: "u", Policies: names(access.MaxAttached + 1)}),
-		"too many groups":    c.ChangeUser(ctx, access.User{ID: "u"}, access.User{ID: "u", Groups: names(access.MaxAttached + 1)}),
-		"too many in group":  c.CreateUserGroup(ctx, access.UserGroup{Name: "g", Policies: names(access.MaxAttached + 1)}),
+		"too many policies":  c.CreateUser(ctx, access.User{ID: "u", Policies: names(access.MaxNames + 1)}),
+		"too many groups":    c.ChangeUser(ctx, access.User{ID: "u"}, access.User{ID: "u", Groups: names(access.MaxNames + 1)}),
+		"too many in group":  c.CreateUserGroup(ctx, access.UserGroup{Name: "g", Policies: names(access.MaxNames + 1)}),
 		"empty attached":     c.CreateUser(ctx, access.User{ID: "u", Policies: access.NewNames("")}),
 		"restricted root":    c.CreateUser(ctx, access.User{ID: access.RootUser, Restricted: true}),
 		"unrestricted role":  c.CreateUser(ctx, unrestricted),
@@ -261,11 +261,11 @@ func TestAccessLimits(t *testing.T) {
 		Name: "o", Issuer: long, Audiences: longs, Claims: longs, JWKSURL: long, CAFile: long, TokenFile: long, JWKS: keys,
 		ClientID: long, ClientSecretFile: long, Scopes: longs,
 	}))
-	for _, name := range names(access.MaxAttached).List() {
+	for _, name := range names(access.MaxNames).List() {
 		noErrors(t, c.CreatePolicy(ctx, access.NamedPolicy{Name: name, Document: make([]byte, access.MaxPolicySize)}), c.CreateUserGroup(ctx, access.UserGroup{Name: name}))
 	}
 	largest := role(slices.Repeat([]access.TrustRule{{"s": text(access.MaxTrustRuleSize - 1)}}, access.MaxTrustRules)...)
-	largest.Policies, largest.Groups = names(access.MaxAttached), names(access.MaxAttached)
+	largest.Policies, largest.Groups = names(access.MaxNames), names(access.MaxNames)
 	noErrors(t, c.CreateUser(ctx, largest))
 }
 

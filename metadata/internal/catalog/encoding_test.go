@@ -48,6 +48,7 @@ func samples() []txn.Command {
 		&objects.CreateUpload{Upload: objects.Upload{UploadRef: ref, Created: created, Headers: headers, Optional: optional}},
 		commitOf(ref, summed),
 		comparisonSample(),
+		&objects.PutPartsCommand{Request: testRequest(185), PutParts: objects.PutParts{UploadRef: ref, Parts: 300, ETag: etag, Modified: created, Headers: headers, Optional: optional, If: match}},
 		&access.CreateItem{Request: testRequest(97), Item: &access.Target{Name: "site2", Type: access.TargetS3, Bucket: "photos", VirtualHost: true, HasSessionToken: true}},
 		&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "photos", Key: "k", ID: testUpload(2), Part: testPart(0, 0, layout.NewAttemptID(3, 1000, 10)), Optional: optional, If: objects.Condition{Kind: objects.IfAbsent}}},
 		&objects.CopyObjectCommand{Request: testRequest(6), From: objects.SeenObject{Bucket: "photos", Key: "k"}, Bucket: "copies", Key: "ü", Modified: created, Optional: optional, If: match},

@@ -17,7 +17,8 @@ import (
 // Limits of the access rows. Sizes are in bytes.
 const (
 	MaxAccessNameSize  = 128      // name of a policy, user group or provider
-	MaxAttached        = 10       // policies of a user or group; groups of a user
+	MaxNames           = 100      // policies of a user or group; groups of a user
+	MaxAttached        = 10       // that limit below Version9
 	MaxPolicySize      = 20 << 10 // a named policy, or the scope of a key
 	MaxDescriptionSize = 1024     // of a key
 	MaxTrustRules      = 32       // of a role
@@ -110,8 +111,8 @@ func validateName(noun, name string) error {
 
 func validateAttached(noun string, names Names) error {
 	list := names.List()
-	if len(list) > MaxAttached {
-		return invalid("at most %d %s names can be attached, not %d", MaxAttached, noun, len(list))
+	if len(list) > MaxNames {
+		return invalid("at most %d %s names can be attached, not %d", MaxNames, noun, len(list))
 	}
 	for _, name := range list {
 		if err := validateName(noun, name); err != nil {

@@ -44,7 +44,10 @@ func (n *Names) Code(c *codec.Coder) {
 	if !c.Decoding {
 		names = n.List()
 	}
-	CodeStrings(c, &names, MaxAttached, MaxAccessNameSize)
+	CodeStrings(c, &names, MaxNames, MaxAccessNameSize)
+	if len(names) > MaxAttached {
+		txn.Needs(c, txn.Version9)
+	}
 	if c.Decoding {
 		if *n = NewNames(names...); !slices.Equal(n.List(), names) {
 			c.Fail("names are not in ascending order")

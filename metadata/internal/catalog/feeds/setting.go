@@ -30,6 +30,9 @@ func (x *ChangeSetting) Code(c *codec.Coder) {
 	if len(x.Document) > 0 && (x.Document[0] == objects.PolicyForm || x.Document[0] == SubscriptionForm) {
 		txn.Needs(c, txn.Version7)
 	}
+	if len(x.Document) > 0 && x.Setting == objects.SettingBlockedEncryption { // an older node would not enforce it
+		txn.Needs(c, txn.Version9)
+	}
 }
 
 func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -231,15 +232,21 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 }
 
 // IdleHiddenUploads returns the hidden uploads that were created, and got their last part, before a time.
+// It also returns those of a PUT whose node has restarted or left.
 func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (idle []UploadRef, err error) {
+		fence, err := topology.ReadFence(rows)
+		if err != nil {
+			return nil, err
+		}
 		err = eachHiddenUpload(rows, "", func(u UploadRow) error {
 			parts, err := AppendParts(nil, rows, u.ID, 0, nil, false, txn.MaxParts)
 			last := u.Created
 			for i := range parts {
 				last = txn.Later(last, parts[i].Modified)
 			}
-			if last.Before(before) {
+			_, put := u.Headers[SplitPutHeader]
+			if last.Before(before) || put && len(parts) > 0 && fence.Ended(parts[len(parts)-1].Layout.Attempt.Incarnation()) {
 				idle = append(idle, u.UploadRef)
 			}
 			return err

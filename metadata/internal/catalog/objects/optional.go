@@ -168,12 +168,21 @@ func (s *Checksum) Code(c *codec.Coder) {
 		c.Fail("checksum %#x is unknown", kind)
 		return
 	}
-	if s.Algorithm == checksum.SHA512 {
-		txn.Needs(c, txn.Version7)
-	}
+	txn.Needs(c, s.Since())
 	if c.Bytes(&s.Sum, s.Algorithm.Size()); len(s.Sum) != 0 && len(s.Sum) != s.Algorithm.Size() {
 		c.Fail("checksum %v of %d bytes", s.Algorithm, len(s.Sum))
 	}
+}
+
+// Since returns the cluster version that added the algorithm. Checksums as such need Version2.
+func (s Checksum) Since() txn.Version {
+	switch {
+	case s.Algorithm >= checksum.XXHASH64:
+		return txn.Version9
+	case s.Algorithm == checksum.SHA512:
+		return txn.Version7
+	}
+	return txn.Version1
 }
 
 // OfParts is the checksum that an object gets from those of its parts, if s is what its

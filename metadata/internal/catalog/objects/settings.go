@@ -31,6 +31,8 @@ const (
 	SettingEncryption   Setting = "encryption" // there if whatever is written to the bucket is to be encrypted
 	SettingOwnership    Setting = "ownership"  // see Ownership
 	SettingWebsite      Setting = "website"    // since Version8
+
+	SettingBlockedEncryption Setting = "blockedEncryption" // since Version9; see BlockedEncryption
 )
 
 // LaterForm begins a document of a form that came with Version2. Older programs take

@@ -34,10 +34,12 @@ func ReadFence(rows pebble.Reader) (fence, error) {
 // committed now or later. Once false it is false for ever, on every node, for
 // incarnations only end and registry time only grows.
 func (f fence) MayEverCommit(a layout.AttemptID) bool {
-	inc, began := a.Incarnation(), a.Began()
-	ended := inc <= f.given && !f.live[inc]
-	return !ended && (began > f.time || f.time-began <= txn.AttemptLifetime)
+	began := a.Began()
+	return !f.Ended(a.Incarnation()) && (began > f.time || f.time-began <= txn.AttemptLifetime)
 }
+
+// Ended reports whether the node of an incarnation has restarted or left.
+func (f fence) Ended(inc layout.Incarnation) bool { return inc <= f.given && !f.live[inc] }
 
 // IsClosed reports whether no attempt gets into an old group of a class any more.
 func (m *Machine) IsClosed(class string) bool {

@@ -148,6 +148,8 @@ const (
 	KindRecordComparison Kind = 160
 
 	KindSetMaintenance Kind = 170
+
+	KindPutParts Kind = 185
 )
 
 // Bounds of what a coder accepts. They keep a command decodable by everybody,
