@@ -36,8 +36,8 @@ func CheckName(kind, name string) error {
 // checkNames validates the policies or groups of one user or group.
 func checkNames(kind string, names metadata.Names) error {
 	list := names.List()
-	if len(list) > metadata.MaxAttached {
-		return invalid("at most %d %s names can be attached, and this would make %d", metadata.MaxAttached, kind, len(list))
+	if len(list) > metadata.MaxNames {
+		return invalid("at most %d %s names can be attached, and this would make %d", metadata.MaxNames, kind, len(list))
 	}
 	for _, name := range list {
 		if err := CheckName(kind, name); err != nil {

@@ -114,6 +114,10 @@ func TestMistakesAreErrors(t *testing.T) {
 		_, err := s.AddUser(ctx, spec)
 		return err
 	}
+	tooMany := make([]string, metadata.MaxNames+1)
+	for i := range tooMany {
+		tooMany[i] = fmt.Sprint("p", i)
+	}
 	for says, err := range map[string]error{
 		`policy not found: "typo"`: s.AttachPolicy(ctx, "typo", alice),
 		`group not found: "typo"`:  s.AddToGroup(ctx, "typo", alice.User),
@@ -122,7 +126,7 @@ func TestMistakesAreErrors(t *testing.T) {
 		"not a member":             s.RemoveFromGroup(ctx, "staff", alice.User),
 		"either a user or a group": s.AttachPolicy(ctx, "readonly", iam.Target{User: alice.User, Group: "staff"}),
 		"invalid group name":       s.CreateGroup(ctx, "-rf", nil),
-		"at most 10":               s.CreateGroup(ctx, "big", strings.Fields("a b c d e f g h i j k")),
+		"at most 100":              s.CreateGroup(ctx, "big", tooMany),
 		"invalid user name":        user(iam.UserSpec{Name: "a/*"}),
 		"cannot start with usr-":   user(iam.UserSpec{Name: "usr-1234"}),
 		"reserved":                 user(iam.UserSpec{Name: "root"}),

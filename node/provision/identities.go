@@ -24,8 +24,8 @@ func (it *item) need(kind metadata.ProvisionKind, list *[]string) error {
 	if list == nil {
 		return nil
 	}
-	if len(*list) > metadata.MaxAttached {
-		return fmt.Errorf("at most %d %s names can be listed", metadata.MaxAttached, nouns[kind])
+	if len(*list) > metadata.MaxNames {
+		return fmt.Errorf("at most %d %s names can be listed", metadata.MaxNames, nouns[kind])
 	}
 	for _, name := range *list {
 		if err := iam.CheckName(nouns[kind], name); err != nil {

@@ -316,7 +316,7 @@ func TestCompileNamesEveryMistake(t *testing.T) {
 		"{buckets: {media: {owner: a}}, users: {a: {groups: []}}}":                     "is restricted",
 		"policies: {readonly: {file: logs.json}}":                                      "built",
 		"policies: {p: {Statement: [{Effect: Allow, Action: s3:Fly, Resource: '*'}]}}": "s3:Fly",
-		"groups: {g: {policies: [a, b, c, d, e, f, g, h, i, j, k]}}":                   "at most 10 policy names",
+		"groups: {g: {policies: [" + strings.Repeat("a, ", 100) + "b]}}":               "at most 100 policy names",
 		"users: {root: }":  "reserved",
 		"users: {usr-a: }": "without usr-",
 		"{users: {a: }, roles: {a: {provider: p, trust: {sub: x}}}}":     "role a: a user has this name",

@@ -62,8 +62,8 @@ func (m *importer) userSpec(s *step) (spec iam.UserSpec, err error) {
 		switch {
 		case !m.hasGroup[name]:
 			return spec, fmt.Errorf("its group %.100q was skipped", name)
-		case len(spec.Groups) == metadata.MaxAttached:
-			return spec, fmt.Errorf("it is in more than %d groups", metadata.MaxAttached)
+		case len(spec.Groups) == metadata.MaxNames:
+			return spec, fmt.Errorf("it is in more than %d groups", metadata.MaxNames)
 		}
 		spec.Groups = append(spec.Groups, validName(name))
 	}

@@ -202,8 +202,8 @@ func (m *importer) attached(s *step, policies mapping) (names []string, _ error)
 			s.note("its policy %.100q is not in the archive, and grants nothing", name)
 		case !m.hasPolicy[name]:
 			return nil, fmt.Errorf("its policy %.100q was skipped", name)
-		case len(names) == metadata.MaxAttached:
-			return nil, fmt.Errorf("it has more than %d policies; merge some in MinIO and export again", metadata.MaxAttached)
+		case len(names) == metadata.MaxNames:
+			return nil, fmt.Errorf("it has more than %d policies; merge some in MinIO and export again", metadata.MaxNames)
 		default:
 			names = append(names, policyName(name))
 		}

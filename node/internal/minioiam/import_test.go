@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"strings"
@@ -60,6 +61,34 @@ func wantSkipped(t *testing.T, s *iam.Service, changes files, want string) {
 	}
 	if err != nil || strings.Join(names, " ") != want {
 		t.Errorf("%v: %+v, %v; want to skip %q", changes, result, err, want)
+	}
+}
+
+// withPolicies gives ann and her group n policies each.
+func withPolicies(n int) files {
+	var names, documents []string
+	for i := range n {
+		names, documents = append(names, fmt.Sprint("p", i)), append(documents, fmt.Sprintf(`"p%d":%s`, i, everything))
+	}
+	mapping := `{"policy":"` + strings.Join(names, ",") + `"}}`
+	return files{"policies": "{" + strings.Join(documents, ",") + "}", "user_mappings": `{"ann":` + mapping, "group_mappings": `{"staff":` + mapping}
+}
+
+func TestUsersWithManyPolicies(t *testing.T) {
+	for _, n := range []int{metadata.MaxAttached + 1, metadata.MaxNames} {
+		s, registry := newService(t), metadatatest.New(t, metadata.Version9)
+		s.Registry = registry
+		wantSkipped(t, s, withPolicies(n), "")
+		if p, err := registry.KeyPrincipal(t.Context(), "ann", metadata.ReadCurrent); err != nil || len(p.Policies) != n || len(p.User.Policies.List()) != n {
+			t.Errorf("with %d policies, ann is %+v, %v", n, p, err)
+		}
+	}
+	wantSkipped(t, newService(t), withPolicies(metadata.MaxNames+1), "staff ann app")
+
+	s := newService(t)
+	s.Registry = metadatatest.New(t, metadata.Version8)
+	if _, err := Import(t.Context(), s, export(withPolicies(metadata.MaxAttached+1))); !errors.Is(err, metadata.ErrNotYet) {
+		t.Errorf("at version 8: %v", err)
 	}
 }
 
