@@ -50,20 +50,28 @@ type Copy struct {
 	PublicRead bool
 	// Lock is the retention and legal hold of the copy, which never inherits them either.
 	Lock metadata.Lock
-	// ShareAnySize lifts the limit of 5 GiB for a copy that shares the data of its source.
+	// MaxSize limits the size of the source. Default: 5 GiB.
+	MaxSize int64
+	// ShareAnySize lifts that limit for a copy that shares the data of its source.
 	ShareAnySize bool
 }
 
-var errCopyTooLarge = Refuse(front.ErrBodyTooLarge, "The source is larger than 5 GiB: copy it in parts")
+// checkSize refuses a source that is larger than MaxSize.
+func (c Copy) checkSize(source metadata.Object) error {
+	if limit := cmp.Or(c.MaxSize, metadata.MaxPartSize); source.Size > limit {
+		return Refuse(front.ErrBodyTooLarge, "The source is larger than %.6g GiB: copy it in parts", float64(limit)/(1<<30))
+	}
+	return nil
+}
 
 // Copy makes an object of another one, or gives one other attributes.
 func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
-	if err := s.admitLock(ctx, c.Bucket, c.Lock); err != nil {
+	if err := cmp.Or(s.admitLock(ctx, c.Bucket, c.Lock), s.admitCustomerKey(ctx, c.Bucket, c.Encryption != nil)); err != nil {
 		return metadata.Object{}, err
 	}
 	return s.copyFrom(ctx, c.Source, func(source metadata.Object) (metadata.Object, error) {
-		if source.Size > metadata.MaxPartSize && !c.ShareAnySize {
-			return source, errCopyTooLarge
+		if err := c.checkSize(source); err != nil && !c.ShareAnySize {
+			return source, err
 		}
 		if err := Attributes(source.Headers).Admits(c.SourceKey); err != nil {
 			return source, err
@@ -144,6 +152,9 @@ func (s *Service) move(ctx context.Context, source metadata.Object, to Target, g
 	if err := s.admitPlain(ctx, to.Bucket, source.Headers, source.DataKey, plainSource); err != nil {
 		return source, err
 	}
+	if err := s.admitCustomerKey(ctx, to.Bucket, to.Bucket != source.Bucket && Attributes(source.Headers).Encrypted()); err != nil {
+		return source, err
+	}
 	optional, err := source.Optional, error(nil)
 	optional.PublicRead, optional.UploadACL, optional.Lock = false, "", metadata.Lock{}
 	if optional.DataKey, err = s.renewSeal(source); err != nil {
@@ -177,9 +188,10 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 // copyBytes copies an object whose parts cannot be shared, because they will be
 // more by the next append, because a copy has another key, or because it is a stub.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
-	if source.Size > metadata.MaxPartSize {
-		return source, errCopyTooLarge
+	if err := c.checkSize(source); err != nil {
+		return source, err
 	}
+	d.MaxSize = c.MaxSize
 	from := Target{Bucket: source.Bucket, Key: source.Key, Judge: s.NewJudge(ctx)}
 	if c.SourceByID {
 		from.VersionID = source.Version()

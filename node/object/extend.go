@@ -41,7 +41,7 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, 
 	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
 		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)
 	}
-	if err := cmp.Or(s.cfg.Registry.Require(metadata.Version8), s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock)); err != nil {
+	if err := cmp.Or(s.cfg.Registry.Require(metadata.Version8), s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock), s.admitCustomerKey(ctx, d.Bucket, p.Key != nil)); err != nil {
 		return metadata.Object{}, err
 	}
 	o, err := s.lookup(ctx, Target{Bucket: d.Bucket, Key: d.Key})

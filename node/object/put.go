@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -44,8 +43,11 @@ func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layo
 // partKey returns what the parts of an upload are encrypted with, nil for nothing, if the
 // customer's key, nil for none, is that of the upload.
 func (s *Service) partKey(ctx context.Context, u metadata.Upload, customer *CustomerKey) (*CustomerKey, error) {
-	if err := Attributes(u.Headers).judge(customer, ErrInvalid); err != nil || customer != nil {
-		return customer, err
+	if err := Attributes(u.Headers).judge(customer, ErrInvalid); err != nil {
+		return nil, err
+	}
+	if customer != nil {
+		return customer, s.admitCustomerKey(ctx, u.Bucket, true)
 	}
 	if err := s.admitPlain(ctx, u.Bucket, u.Headers, u.DataKey, plainUpload); err != nil {
 		return nil, err
@@ -69,9 +71,13 @@ func (s *Service) addPart(ctx context.Context, upload metadata.UploadRef, p Payl
 	if err != nil {
 		return stored.Part, err
 	}
-	var part metadata.Part
+	return s.commitPart(ctx, upload, stored)
+}
+
+// commitPart commits a stored part to an upload, under the number in its label.
+func (s *Service) commitPart(ctx context.Context, upload metadata.UploadRef, stored stored) (part metadata.Part, err error) {
 	err = s.record(ctx, stored, func(is metadata.Part) error {
-		part, part.Number = is, l.number
+		part, part.Number = is, stored.label.number
 		return s.cfg.Registry.CommitPart(ctx, upload, part)
 	}, sameOwner)
 	return part, err
@@ -88,12 +94,15 @@ type Draft struct {
 	Encrypt bool
 	// If is what must hold of the object that this one replaces. Not of uploads.
 	If metadata.Condition
+	// MaxSize is the size to which the caller limits the payload of Put. Default: that of one part.
+	MaxSize int64
 }
 
 // Put stores an object in one piece. Its ID is fresh, so that it is an
-// upload of one part that nobody else knows of.
+// upload of one part that nobody else knows of. A payload that is too large
+// for one part becomes several; see splitput.go.
 func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object, error) {
-	if err := cmp.Or(s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock)); err != nil {
+	if err := cmp.Or(s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock), s.admitCustomerKey(ctx, d.Bucket, p.Key != nil)); err != nil {
 		return metadata.Object{}, err
 	}
 	if err := s.foresee(ctx, d.Bucket, d.Key, d.If); err != nil {
@@ -113,11 +122,22 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 	if err != nil {
 		return metadata.Object{}, err
 	}
-	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: put.ID}})
+	if s.maySplit(d, p.Size) {
+		return s.putSplit(ctx, put, p)
+	}
+	part, err := s.storePayload(ctx, p, labelOf(put, layout.MinPartNumber))
 	if err != nil {
 		return metadata.Object{}, err
 	}
-	var o metadata.Object
+	return s.commitPut(ctx, put, part, p.Key)
+}
+
+func labelOf(put metadata.PutObject, number layout.PartNumber) label {
+	return label{ref: metadata.UploadRef{Bucket: put.Bucket, Key: put.Key, ID: put.ID}, number: number}
+}
+
+// commitPut creates an object of one stored part. key is what that is encrypted with, or nil.
+func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
 	err = s.record(ctx, part, func(is metadata.Part) (err error) {
 		put.Part, put.Checksum = is, is.Checksum
 		o, err = s.cfg.Registry.PutObject(ctx, put)
@@ -125,8 +145,8 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 	}, func(l *label) (err error) {
 		put.ID = layout.NewUploadID() // the registry has refused the other
 		l.ref.ID = put.ID
-		if encrypt {
-			put.DataKey, err = s.cfg.Sealing.SealDataKey(put.ID, sealing.DataKey(*p.Key))
+		if len(put.DataKey) > 0 {
+			put.DataKey, err = s.cfg.Sealing.SealDataKey(put.ID, sealing.DataKey(*key))
 		}
 		return err
 	})
@@ -136,11 +156,8 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 // storePayload makes a payload durable on the stores of a group and returns the
 // record that would make it exist. Nothing else has happened when it fails.
 func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part stored, err error) {
-	if p.Checksum != nil && p.Checksum.Algorithm == checksum.SHA512 {
-		// The registry would refuse it too, but only after the body was stored.
-		if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
-			return part, err
-		}
+	if err := s.admitChecksum(p.Checksum); err != nil {
+		return part, err
 	}
 	if !s.cfg.Attempts.Begun() { // the node has just started
 		s.cfg.Recheck(ctx)
@@ -154,6 +171,15 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 		part.Checksum = *p.Checksum
 	}
 	return part, err
+}
+
+// admitChecksum refuses an algorithm that the cluster does not know yet. The registry would refuse
+// it too, but only after the body was stored.
+func (s *Service) admitChecksum(sum *metadata.Checksum) error {
+	if sum == nil || sum.Since() == metadata.Version1 {
+		return nil
+	}
+	return s.cfg.Registry.Require(sum.Since())
 }
 
 // storePlain stores the bytes of a payload as they are.
@@ -182,7 +208,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 		}
 	}
 	if p.Size == 0 {
-		return s.emptyPart(p)
+		return s.emptyPart(p, l)
 	}
 	for try := 1; ; try++ {
 		part, err := s.attempt(ctx, body, p, l)
@@ -285,11 +311,11 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) era
 var errNoStore = errors.New("the slot has no drive yet")
 
 // emptyPart is the part without stripes, and so without chunks.
-func (s *Service) emptyPart(p Payload) (stored, error) {
+func (s *Service) emptyPart(p Payload, l label) (stored, error) {
 	sums := digest.New(true).Sums()
 	if err := p.judge(0, sums); err != nil {
 		return stored{}, err
 	}
 	id, err := s.cfg.Attempts.Next()
-	return stored{Part: metadata.Part{ETag: sums.MD5, Modified: s.cfg.Now(), Layout: layout.Layout{Attempt: id}}}, err
+	return stored{label: l, Part: metadata.Part{ETag: sums.MD5, Modified: s.cfg.Now(), Layout: layout.Layout{Attempt: id}}}, err
 }

@@ -32,7 +32,7 @@ func New(cfg Config) *Service { return &Service{cfg: cfg} }
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }
 
-// Config says what a Service works with. All but Split, Limits and Hosts is required.
+// Config says what a Service works with. All but Split, SplitSize, Limits and Hosts is required.
 type Config struct {
 	Registry Registry // must be an Editor too
 	Settings Settings
@@ -54,6 +54,9 @@ type Config struct {
 
 	// Split returns why there may be more than the registry knows of, or nil. Optional.
 	Split func() error
+
+	// SplitSize is the size of the parts of a PUT that is too large for one. Default: metadata.MaxPartSize.
+	SplitSize int64
 
 	// Limits bound what users may make.
 	Limits Limits

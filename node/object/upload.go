@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -21,6 +22,9 @@ func ParseUploadRef(bucket, key, id string) (metadata.UploadRef, error) {
 // with the key, if there is one.
 func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *CustomerKey) (metadata.Upload, error) {
 	if err := s.admitLock(ctx, d.Bucket, d.Lock); err != nil {
+		return metadata.Upload{}, err
+	}
+	if err := s.admitCustomerKey(ctx, d.Bucket, encryption != nil); err != nil {
 		return metadata.Upload{}, err
 	}
 	if err := s.admitUpload(ctx, d.Bucket); err != nil {
@@ -50,7 +54,7 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, c.UploadRef)
 	if err == nil {
-		err = s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload)
+		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()))
 	}
 	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // the registry recognizes a retry
 		return metadata.Object{}, err

@@ -48,8 +48,9 @@ func (c *call) requestedACL() (string, error) {
 	return c.acl.canned, c.acl.err
 }
 
-// headerACL is requestedACL for the headers alone.
-func (c *call) headerACL() (string, error) {
+// headerACL is requestedACL for the headers alone. It returns the ACL even with an error, because
+// policy conditions also apply to headers that are ignored.
+func (c *call) headerACL() (_ string, err error) {
 	canned, granted := c.r.Header.Get(aclHeader), ""
 	for name, values := range c.r.Header {
 		if !strings.HasPrefix(name, grantPrefix) {
@@ -62,18 +63,30 @@ func (c *call) headerACL() (string, error) {
 			case name == grantRead && kind == "uri" && value == allUsers:
 				granted = publicRead
 			case name != grantFullControl || kind != "id" || !c.isBucketOwner(value):
-				return canned, errOtherGrant
+				err = errOtherGrant
 			}
 		}
-		if canned != "" {
-			return canned, object.Refuse(signature.InvalidRequest, "A request cannot have both a canned ACL and grant headers")
+		if canned != "" && err == nil {
+			err = object.Refuse(signature.InvalidRequest, "A request cannot have both a canned ACL and grant headers")
 		}
 	}
 	switch canned {
 	case "", "private", "bucket-owner-full-control", "bucket-owner-read", publicRead:
-		return cmp.Or(canned, granted), nil
+		return cmp.Or(canned, granted), err
 	}
-	return canned, errOtherGrant
+	return canned, cmp.Or(err, errOtherGrant)
+}
+
+// ignoresACL reports whether the ACL headers of the request have no effect. PutBucketAcl and
+// PutObjectAcl are never ignored: they would report a change that was not made.
+func (c *call) ignoresACL() bool {
+	if c.ACLHeaders != IgnoreACLHeaders || c.route.params == "acl" {
+		return false
+	}
+	if c.route.action == object.CreateBucket {
+		return !c.newOwnership().EnablesACLs()
+	}
+	return !c.bucket.Ownership.EnablesACLs()
 }
 
 // isBucketOwner reports whether a user owns the bucket, or is about to create it.
@@ -124,7 +137,14 @@ func (c *call) bodyACL() (string, error) {
 // object becomes public.
 func (c *call) checkACL(ctx context.Context) error {
 	canned, err := c.headerACL()
+	if canned == publicRead && c.bucket.Name != "" && c.ignoresACL() { // ACLs may have been enabled just now, through another node
+		if err := c.refreshOwnership(ctx); err != nil {
+			return err
+		}
+	}
 	switch {
+	case c.ignoresACL():
+		return nil
 	case (canned == "public-read-write" || canned == "authenticated-read") && c.bucket.Ownership.EnablesACLs() && object.ReadPublicAccess(c.bucket.Public).BlockACLs:
 		return errACLBlocked
 	case err != nil || canned != publicRead:

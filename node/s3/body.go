@@ -38,7 +38,8 @@ type body struct {
 
 // payload is the payload of the request for the object service. Nothing is read yet.
 // What reads it to its end knows that it is as the client said, but for the digests.
-func (c *call) payload() (object.Payload, error) {
+// It may have at most limit bytes.
+func (c *call) payload(limit int64) (object.Payload, error) {
 	if c.body.Announced() == 0 && c.r.Header["Content-Length"] == nil {
 		return object.Payload{}, object.Refuse(errMissingLength, "You must provide the Content-Length HTTP header.")
 	}
@@ -46,7 +47,7 @@ func (c *call) payload() (object.Payload, error) {
 	if err != nil {
 		return object.Payload{}, err
 	}
-	if c.body.size > metadata.MaxPartSize {
+	if c.body.size > limit {
 		return object.Payload{}, front.ErrBodyTooLarge
 	}
 	if c.body.size == 0 { // whoever stores nothing reads nothing
@@ -54,7 +55,7 @@ func (c *call) payload() (object.Payload, error) {
 			return object.Payload{}, err
 		}
 	}
-	return object.Payload{Body: reader, Sums: c.body.sums, Size: c.body.size, MD5: c.body.md5, SHA256: c.body.form.SHA256, Checksum: c.body.checksum}, nil
+	return object.Payload{Body: &bounded{reader, limit}, Sums: c.body.sums, Size: c.body.size, MD5: c.body.md5, SHA256: c.body.form.SHA256, Checksum: c.body.checksum}, nil
 }
 
 // text is the whole body of a request that has a document in it. The request is authorized again once
@@ -159,7 +160,7 @@ func (c *call) openBody() (io.Reader, error) {
 			return nil
 		})
 	}
-	return &bounded{reader, metadata.MaxPartSize}, nil
+	return reader, nil
 }
 
 // decodedLength is the length of a payload that comes in chunks.

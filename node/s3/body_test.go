@@ -54,6 +54,8 @@ func TestChunkedBodies(t *testing.T) {
 		{"signed", signature.SignedChunks, []string{"5"}, "", nil, 200, ""},
 		{"signed, with a trailer", signature.SignedChunksTrailer, []string{"5", "x-amz-checksum-crc32"}, crc, nil, 200, ""},
 		{"with a trailer", signature.UnsignedChunksTrailer, []string{"5", "x-amz-checksum-crc32"}, crc, nil, 200, ""},
+		{"with an XXHASH trailer", signature.UnsignedChunksTrailer, []string{"5", "x-amz-checksum-xxhash3"}, "x-amz-checksum-xxhash3:lVXoVVxi3P0=", nil, 200, ""},
+		{"with a wrong XXHASH trailer", signature.UnsignedChunksTrailer, []string{"5", "x-amz-checksum-xxhash64"}, "x-amz-checksum-xxhash64:lVXoVVxi3P0=", nil, 400, "BadDigest"},
 		{"of unknown length", signature.UnsignedChunksTrailer, []string{"", "x-amz-checksum-crc32"}, crc, nil, 200, ""},
 		{"of no length", signature.SignedChunks, []string{""}, "", nil, 411, "MissingContentLength"},
 		{"changed", signature.SignedChunks, []string{"5"}, "", func(b string) string { return strings.Replace(b, "lo", "LO", 1) }, 403, "SignatureDoesNotMatch"},
@@ -119,7 +121,7 @@ func TestDigests(t *testing.T) {
 		{"X-Amz-Checksum-Crc64nvme: M3eFcAZSQlc=", ""},
 		{"X-Amz-Checksum-Crc32c: AAAAAA==", "BadDigest"},
 		{"X-Amz-Checksum-Crc32c: AAAAAAAA", "InvalidRequest"},
-		{"X-Amz-Checksum-Xxhash3: AAAAAAAA", "InvalidRequest"},
+		{"X-Amz-Checksum-Xxhash32: AAAAAAAA", "InvalidRequest"},
 	} {
 		r := request{method: "PUT", target: "/bucket/object", body: "hello", header: []string{tc.header}}
 		if tc.code == "" {

@@ -3,11 +3,17 @@ package s3
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"net/http"
+	"slices"
 
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/s3/signature"
 )
+
+// The encryption configuration is two settings: the default encryption and the blocked types. A
+// request changes only those that it names.
 
 // bucketEncryption is what a bucket does to what is written without a word about
 // encryption. Below this dialect it only counts that it is there.
@@ -18,18 +24,37 @@ type bucketEncryption struct {
 }
 
 type encryptionRule struct {
-	Default struct {
-		Algorithm string `xml:"SSEAlgorithm"`
-		KeyID     string `xml:"KMSMasterKeyID,omitempty"`
-	} `xml:"ApplyServerSideEncryptionByDefault"`
-	BucketKey bool `xml:"BucketKeyEnabled"` // of no meaning here, but tools compare what they get with what they set
+	Default   *defaultEncryption `xml:"ApplyServerSideEncryptionByDefault"`
+	BucketKey bool               `xml:"BucketKeyEnabled"` // of no meaning here, but tools compare what they get with what they set
 	Blocked   *struct {
 		Types []string `xml:"EncryptionType"`
 	} `xml:"BlockedEncryptionTypes,omitempty"`
 }
 
+type defaultEncryption struct {
+	Algorithm string `xml:"SSEAlgorithm"`
+	KeyID     string `xml:"KMSMasterKeyID,omitempty"`
+}
+
+// The values of BlockedEncryptionTypes.
+const (
+	blockNone         = "NONE"
+	blockCustomerKeys = "SSE-C"
+)
+
+func encryptionOf(rule encryptionRule) bucketEncryption {
+	return bucketEncryption{Space: namespace, Rules: []encryptionRule{rule}}
+}
+
 func (c *call) getEncryption(ctx context.Context) error {
+	blocked, err := c.blockingRule(ctx)
+	if err != nil {
+		return err
+	}
 	document, err := c.kept(ctx)
+	if blocked != nil && errors.Is(err, unset[c.route.params]) {
+		return c.xml(encryptionOf(*blocked))
+	}
 	if err != nil {
 		return err
 	}
@@ -37,7 +62,20 @@ func (c *call) getEncryption(ctx context.Context) error {
 	if err := readKept(document, &d); err != nil {
 		return err
 	}
+	if blocked != nil && len(d.Rules) > 0 {
+		d.Rules[0].Blocked = blocked.Blocked
+	}
 	return c.xml(d)
+}
+
+// blockingRule returns the rule that last set the blocked types, without its default, or nil.
+func (c *call) blockingRule(ctx context.Context) (*encryptionRule, error) {
+	document, err := c.Registry.Setting(ctx, c.bucket.Name, metadata.SettingBlockedEncryption)
+	if err != nil || len(document) == 0 {
+		return nil, err
+	}
+	rule := &encryptionRule{}
+	return rule, xml.Unmarshal(metadata.ReadBlockedEncryption(document).Rule, rule)
 }
 
 // putEncryption refuses what would keep everybody from writing.
@@ -49,20 +87,63 @@ func (c *call) putEncryption(ctx context.Context) error {
 	if len(d.Rules) != 1 {
 		return object.Refuse(errMalformedXML, "The encryption configuration has %d rules; it must have exactly one", len(d.Rules))
 	}
-	switch rule := d.Rules[0].Default; {
-	case checkAlgorithm(rule.Algorithm) != nil:
-		return checkAlgorithm(rule.Algorithm)
-	case rule.Algorithm == "" || rule.KeyID != "":
-		return object.Refuse(errMalformedXML, "The rule must specify the algorithm %s and no KMS key", object.KeyAlgorithm)
+	rule := d.Rules[0]
+	if err := rule.check(); err != nil {
+		return err
 	}
-	for _, blocked := range orZero(d.Rules[0].Blocked).Types {
-		if blocked != "NONE" {
-			return object.Refuse(signature.NotImplemented, "Encryption types cannot be blocked: BlockedEncryptionTypes must be NONE")
-		}
+	if rule.Default == nil {
+		return dialect.Empty(c.w, http.StatusOK, c.keepBlocked(ctx, rule))
 	}
 	if err := c.Objects.CanEncrypt(); err != nil {
 		return err
 	}
-	d.Space = namespace
-	return c.keepXML(ctx, d, http.StatusOK)
+	if len(orZero(rule.Blocked).Types) > 0 {
+		switch err := c.keepBlocked(ctx, rule); {
+		case err == nil:
+			rule.Blocked = nil
+		case !errors.Is(err, metadata.ErrNotYet) || rule.blocksCustomerKeys(): // before Version9, NONE is stored with the default
+			return err
+		}
+	}
+	return c.keepXML(ctx, encryptionOf(rule), http.StatusOK)
+}
+
+func (r encryptionRule) blocksCustomerKeys() bool {
+	return slices.Contains(orZero(r.Blocked).Types, blockCustomerKeys)
+}
+
+func (r encryptionRule) check() error {
+	types := orZero(r.Blocked).Types
+	for _, name := range types {
+		if name != blockNone && name != blockCustomerKeys || name != types[0] {
+			return object.Refuse(errMalformedXML, "BlockedEncryptionTypes must be either %s or %s", blockCustomerKeys, blockNone)
+		}
+	}
+	switch d := orZero(r.Default); {
+	case r.Default == nil && len(types) > 0:
+	case checkAlgorithm(d.Algorithm) != nil:
+		return checkAlgorithm(d.Algorithm)
+	case d.Algorithm == "" || d.KeyID != "":
+		return object.Refuse(errMalformedXML, "The rule must specify the algorithm %s and no KMS key", object.KeyAlgorithm)
+	}
+	return nil
+}
+
+// keepBlocked stores the blocked types of a rule.
+func (c *call) keepBlocked(ctx context.Context, rule encryptionRule) error {
+	rule.Default = nil
+	text, err := xml.Marshal(rule)
+	if err != nil {
+		return err
+	}
+	blocked := metadata.BlockedEncryption{CustomerKeys: rule.blocksCustomerKeys(), Rule: text}
+	return c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: metadata.SettingBlockedEncryption, Document: blocked.Document()})
+}
+
+// deleteEncryption removes the default encryption and the blocked types.
+func (c *call) deleteEncryption(ctx context.Context) error {
+	if err := c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: metadata.SettingBlockedEncryption}); err != nil {
+		return err
+	}
+	return c.deleteSetting(ctx)
 }

@@ -93,6 +93,7 @@ func TestChecksumsOfUploads(t *testing.T) {
 		{checksum.CRC32, "", true},
 		{checksum.CRC32C, "FULL_OBJECT", false},
 		{checksum.SHA512, "", true},
+		{checksum.XXHASH128, "", true},
 	} {
 		t.Run(fmt.Sprint(tc.sum, tc.kind), func(t *testing.T) {
 			s.T = t
@@ -205,10 +206,10 @@ func TestPartsMayHaveChecksumsAlone(t *testing.T) {
 	if a := s.must(complete, 200); strings.Contains(a.body, "Checksum") {
 		t.Error(a.body)
 	}
-	for _, wish := range []string{"Algorithm: XXHASH", "Type: COMPOSITE", "Algorithm: XXHASH128"} {
+	for _, wish := range []string{"Algorithm: XXHASH", "Type: COMPOSITE", "Algorithm: XXHASH32"} {
 		s.refuses(request{method: "POST", target: "/bucket/object?uploads", header: []string{"X-Amz-Checksum-" + wish}}, 400, "InvalidRequest")
 	}
-	for algorithm, kind := range map[string]string{"SHA1": "FULL_OBJECT", "CRC64NVME": "COMPOSITE", "CRC32": "HALF"} {
+	for algorithm, kind := range map[string]string{"SHA1": "FULL_OBJECT", "XXHASH3": "FULL_OBJECT", "CRC64NVME": "COMPOSITE", "CRC32": "HALF"} {
 		s.refuses(request{method: "POST", target: "/bucket/object?uploads", header: []string{"X-Amz-Checksum-Algorithm: " + algorithm, "X-Amz-Checksum-Type: " + kind}}, 400, "InvalidRequest")
 	}
 }

@@ -84,6 +84,9 @@ func (c *call) copyObject(ctx context.Context) error {
 	_, version := cutVersion(c.r.Header.Get(copySource))
 	wanted.SourceByID = version != ""
 	wanted.ShareAnySize = c.console != nil // S3 clients expect Amazon's limit
+	if c.console == nil {                  // the console rewrites a large object in parts, and shows the progress
+		wanted.MaxSize = c.MaxPutSize
+	}
 	var sourceVersion metadata.VersionID
 	var early atomic.Pointer[http.Header] // what is known once the source is
 	wanted.Source = func(ctx context.Context) (metadata.Object, error) {

@@ -101,6 +101,9 @@ func newHandler(cfg Config) *handler {
 	if cfg.Region == "" {
 		cfg.Region = dialect.Region
 	}
+	if cfg.MaxPutSize == 0 {
+		cfg.MaxPutSize = DefaultMaxPutSize
+	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}

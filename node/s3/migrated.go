@@ -42,9 +42,7 @@ func MigratedCORS(document []byte) ([]byte, error) {
 
 // MigratedEncryption returns the stored form of SSE-S3, which replaces any default encryption of another store.
 func MigratedEncryption() ([]byte, error) {
-	var rule encryptionRule
-	rule.Default.Algorithm = object.KeyAlgorithm
-	return migratedXML(bucketEncryption{Space: namespace, Rules: []encryptionRule{rule}})
+	return migratedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: object.KeyAlgorithm}}))
 }
 
 // MigratedLifecycle returns the stored form of another store's lifecycle rules, or nil if none is

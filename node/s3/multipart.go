@@ -26,9 +26,7 @@ func (c *call) createUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if draft.UploadACL, err = c.headerACL(); err != nil {
-		return err
-	}
+	draft.UploadACL, _ = c.headerACL() // checkACL has refused it, unless it is ignored
 	if draft.Checksum, err = readUploadChecksum(c.r.Header); err != nil {
 		return err
 	}
@@ -50,7 +48,7 @@ func (c *call) uploadPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	payload, err := c.payload()
+	payload, err := c.payload(metadata.MaxPartSize)
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (c *call) needToCreate() policy.Need {
 	if metadata.Ownership(c.r.Header.Get(ownershipHeader)).EnablesACLs() {
 		need.All = need.All.With(policy.S3PutBucketOwnershipControls)
 	}
-	if canned, _ := c.headerACL(); canned == publicRead {
+	if canned, _ := c.headerACL(); canned == publicRead && !c.ignoresACL() {
 		need.All = need.All.With(policy.S3PutBucketAcl)
 	}
 	if locked, _ := readFlag(c.r.Header, lockBucketHeader); locked {
@@ -97,15 +97,26 @@ func (c *call) needToCreate() policy.Need {
 	return need
 }
 
+// newOwnership returns the ownership that CreateBucket gives its bucket, "" for the default.
+func (c *call) newOwnership() metadata.Ownership {
+	ownership := metadata.Ownership(c.r.Header.Get(ownershipHeader))
+	if ownership == "" && c.ACLHeaders == EnableACLHeaders {
+		return metadata.ObjectWriter
+	}
+	return ownership
+}
+
 // initialSettings returns the ownership and the ACL that CreateBucket asks for, in the order in
 // which to store them.
 func (c *call) initialSettings(ctx context.Context) ([]object.Setting, error) {
-	ownership := metadata.Ownership(c.r.Header.Get(ownershipHeader))
+	ownership := c.newOwnership()
 	if err := checkOwnership(cmp.Or(ownership, metadata.OwnerEnforced), signature.InvalidArgument); err != nil {
 		return nil, err
 	}
 	canned, err := c.headerACL()
 	switch {
+	case c.ignoresACL():
+		return nil, nil
 	case err != nil:
 		return nil, err
 	case canned == publicRead && ownership == "":

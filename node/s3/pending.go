@@ -46,7 +46,8 @@ func (p *pendingBody) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// deferSignature arranges for a signature to be verified when the body ends.
+// deferSignature arranges for a signature to be verified when the body ends. MaxPutSize does not
+// apply: a caller who is not authenticated yet must not store more than one part.
 func (c *call) deferSignature(s *signature.Pending) error {
 	if c.body.Announced() > metadata.MaxPartSize {
 		return front.ErrBodyTooLarge

@@ -84,7 +84,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		c.describeACL(op)
 	case "CreateBucket":
 		c.describeACL(op)
-		op.Set(policy.KeyObjectOwnership, h.Get(ownershipHeader))
+		op.Set(policy.KeyObjectOwnership, string(c.newOwnership()))
 	}
 	return op, nil
 }
@@ -112,6 +112,8 @@ func (c *call) describeACL(op *dialect.Operation) {
 	op.Set(policy.KeyGrantFullControl, c.r.Header.Get(grantFullControl))
 	if c.r.Header[grantRead] != nil && canned == publicRead {
 		op.Set(policy.KeyGrantRead, `uri="`+allUsers+`"`)
+	} else if c.ignoresACL() { // otherwise other grants are refused
+		op.Set(policy.KeyGrantRead, c.r.Header.Get(grantRead))
 	}
 }
 

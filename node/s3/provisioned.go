@@ -96,9 +96,7 @@ func StoredLifecycle(body, was []byte, now time.Time) ([]byte, error) {
 
 // StoredEncryption returns the stored form of default encryption with SSE-S3.
 func StoredEncryption() ([]byte, error) {
-	var rule encryptionRule
-	rule.Default.Algorithm = object.KeyAlgorithm
-	return storedXML(bucketEncryption{Space: namespace, Rules: []encryptionRule{rule}})
+	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: object.KeyAlgorithm}}))
 }
 
 // CheckObjectTags validates the tags that a rule selects objects by.

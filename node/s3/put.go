@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 )
@@ -20,9 +21,15 @@ func (c *call) storeObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	payload, err := c.payload()
+	if draft.MaxSize = c.MaxPutSize; c.r.Header[writeOffset] != nil { // an append is always one part
+		draft.MaxSize = metadata.MaxPartSize
+	}
+	payload, err := c.payload(draft.MaxSize)
 	if err != nil {
 		return err
+	}
+	if length := c.body.Announced(); length > 0 { // so most forms are known to fit in one part
+		draft.MaxSize = min(draft.MaxSize, length)
 	}
 	if payload.Key, err = readCustomerKey(c.r.Header, ownKey); err != nil {
 		return err

@@ -20,8 +20,9 @@ func (c *call) serveReplica(ctx context.Context) error {
 	if c.caller == nil {
 		return object.ErrDenied
 	}
+	payload := func() (object.Payload, error) { return c.payload(metadata.MaxPartSize) }
 	return replica.Receiver{Registry: registry, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
-		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: c.payload,
+		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: payload,
 		Bypass:     c.check(c, object.BypassNeed, c.bucket, key) == nil,
 		MayDestroy: func() error { return c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key) },
 		MayReuse: func(other string, remove bool) error {

@@ -110,7 +110,7 @@ func (c *call) needToWrite() policy.Need {
 	if len(c.headerTags()) > 0 {
 		need = need.UnlessDenied(policy.S3PutObjectTagging)
 	}
-	if acl, _ := c.headerACL(); acl != "" && acl != "private" {
+	if acl, _ := c.headerACL(); acl != "" && acl != "private" && !c.ignoresACL() {
 		need = need.UnlessDenied(policy.S3PutObjectAcl)
 	}
 	return need

@@ -72,7 +72,7 @@ var routes = []route{
 	{"DeleteBucketTagging", bucketLevel, "DELETE", "tagging", "", object.ManageBucket, policy.S3(policy.S3PutBucketTagging), (*call).deleteSetting},
 	{"GetBucketEncryption", bucketLevel, "GET", "encryption", "", object.ManageBucket, policy.S3(policy.S3GetEncryptionConfiguration), (*call).getEncryption},
 	{"PutBucketEncryption", bucketLevel, "PUT", "encryption", "", object.ManageBucket, policy.S3(policy.S3PutEncryptionConfiguration), (*call).putEncryption},
-	{"DeleteBucketEncryption", bucketLevel, "DELETE", "encryption", "", object.ManageBucket, policy.S3(policy.S3PutEncryptionConfiguration), (*call).deleteSetting},
+	{"DeleteBucketEncryption", bucketLevel, "DELETE", "encryption", "", object.ManageBucket, policy.S3(policy.S3PutEncryptionConfiguration), (*call).deleteEncryption},
 	{"GetPublicAccessBlock", bucketLevel, "GET", "publicAccessBlock", "", object.ManageBucket, policy.S3(policy.S3GetBucketPublicAccessBlock), (*call).getPublicAccess},
 	{"PutPublicAccessBlock", bucketLevel, "PUT", "publicAccessBlock", "", object.ManageBucket, policy.S3(policy.S3PutBucketPublicAccessBlock), (*call).putPublicAccess},
 	{"DeletePublicAccessBlock", bucketLevel, "DELETE", "publicAccessBlock", "", object.ManageBucket, policy.S3(policy.S3PutBucketPublicAccessBlock), (*call).deleteSetting},

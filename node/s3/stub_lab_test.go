@@ -54,6 +54,8 @@ type stubLab struct {
 	job      metadata.Migration
 	versions []foreignVersion
 
+	splitSize int64 // of the object service
+
 	mu    sync.Mutex
 	fault sourceFault
 	calls map[string]int
@@ -109,7 +111,7 @@ func (l *stubLab) newService() *object.Service {
 		Registry: l.registry, Settings: s3.Settings{}, Sealing: ring, Engine: engine, Attempts: attempts, Now: time.Now, Logger: log,
 		Holders: &holders.Lookup{View: func() *layout.View { return view }, Store: func(id layout.StoreID) (chunkstore.Store, error) { return stores[id], nil }},
 		Avoid:   func(layout.StoreID, error) {}, Recheck: func(context.Context) {}, AvoidReads: object.NewAvoidance(nil, nil, log),
-		Suspect: func(layout.UploadID, metadata.Part, int, error) {},
+		Suspect: func(layout.UploadID, metadata.Part, int, error) {}, SplitSize: l.splitSize,
 	})
 }
 

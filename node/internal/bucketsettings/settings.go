@@ -145,6 +145,9 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		if bytes.Contains(document, []byte(">SSE-C<")) {
 			warnings = append(warnings, "SSE-C is not blocked here")
 		}
+		if bytes.Contains(document, []byte("BlockedEncryptionTypes")) && !bytes.Contains(document, []byte("SSEAlgorithm")) {
+			return nil, warnings, nil // the rule has no default encryption
+		}
 		stored, err = s3.MigratedEncryption()
 		return stored, warnings, errors.Join(err, to.CanEncrypt())
 	case metadata.SettingLifecycle:

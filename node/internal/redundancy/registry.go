@@ -103,11 +103,23 @@ func (r *Registry) confirm(ctx context.Context, upload layout.UploadID, p metada
 func (r *Registry) CompleteUpload(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	o, err := r.Raft.CompleteUpload(ctx, c)
 	if err == nil {
-		r.reinforceObject(ctx, o, func(view *layout.View, l layout.Layout) bool {
-			return lacksCopies(view, l) || hasWeakerScheme(view, l) && !r.SchemePaused(layout.StandardClass)
-		})
+		r.reinforceObject(ctx, o, r.outdated)
 	}
 	return o, err
+}
+
+// PutParts is CompleteUpload for a PUT that was stored as several parts.
+func (r *Registry) PutParts(ctx context.Context, p metadata.PutParts) (metadata.Object, error) {
+	o, err := r.Raft.PutParts(ctx, p)
+	if err == nil {
+		r.reinforceObject(ctx, o, r.outdated)
+	}
+	return o, err
+}
+
+// outdated reports whether a part of an upload is weaker than one that is stored now.
+func (r *Registry) outdated(view *layout.View, l layout.Layout) bool {
+	return lacksCopies(view, l) || hasWeakerScheme(view, l) && !r.SchemePaused(layout.StandardClass)
 }
 
 // CopyObject implements object.Registry. A copy shares the parts of its source, so it leaves

@@ -1,0 +1,157 @@
+package object
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/shares"
+)
+
+// A payload that is too large for one part is stored as the parts of a hidden upload. Each part is
+// committed when it ends, so garbage collection leaves it alone however long the rest takes. One
+// command then creates the object, with the ETag and the checksum of the whole payload.
+
+// partsPutter is what a Service needs of the registry to split a payload.
+type partsPutter interface {
+	CreateHiddenUpload(ctx context.Context, u metadata.Upload) error
+	PutParts(ctx context.Context, p metadata.PutParts) (metadata.Object, error)
+}
+
+var _ partsPutter = (*metadata.Raft)(nil)
+
+func (s *Service) splitSize() int64 { return cmp.Or(s.cfg.SplitSize, metadata.MaxPartSize) }
+
+// maySplit reports whether a payload of a size, -1 if that is unknown, may need several parts.
+func (s *Service) maySplit(d Draft, size int64) bool {
+	return d.MaxSize > s.splitSize() && (size < 0 || size > s.splitSize())
+}
+
+// putSplit is the rest of Put for a payload that may need several parts.
+func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payload) (metadata.Object, error) {
+	registry, ok := s.cfg.Registry.(partsPutter)
+	if !ok {
+		return metadata.Object{}, s.registryLacks("partsPutter")
+	}
+	if p.Size >= 0 { // refuse it before its body is read
+		if err := s.cfg.Registry.Require(metadata.Version9); err != nil {
+			return metadata.Object{}, err
+		}
+	}
+	if err := s.admitChecksum(p.Checksum); err != nil {
+		return metadata.Object{}, err
+	}
+	body := newSplitter(p, s.splitSize())
+	first, err := s.storePayload(ctx, body.next(), labelOf(put, layout.MinPartNumber))
+	if err != nil {
+		return metadata.Object{}, err
+	}
+	if body.ended { // a body of unknown length that fits in one part
+		first.Checksum = body.checksum()
+		return s.commitPut(ctx, put, first, p.Key)
+	}
+	u := metadata.Upload{
+		UploadRef: metadata.HiddenUpload(put.Bucket, put.Key, put.ID), Created: s.cfg.Now(),
+		Headers: metadata.Headers{metadata.SplitPutHeader: ""}, Optional: metadata.Optional{DataKey: put.DataKey},
+	}
+	if err := s.cfg.Registry.Require(metadata.Version9); err != nil {
+		s.drop(ctx, first)
+		return metadata.Object{}, err
+	}
+	var o metadata.Object
+	if err = registry.CreateHiddenUpload(ctx, u); err != nil {
+		s.drop(ctx, first)
+	} else if err = s.storeRest(ctx, put, u.UploadRef, first, body); err == nil {
+		put.Checksum, put.DataKey = body.checksum(), nil
+		o, err = registry.PutParts(ctx, metadata.PutParts{
+			UploadRef: metadata.UploadRef{Bucket: put.Bucket, Key: put.Key, ID: put.ID}, Parts: body.parts, ETag: body.whole.hash.Sums().MD5,
+			Modified: s.cfg.Now(), Headers: put.Headers, Optional: put.Optional, If: put.If,
+		})
+	}
+	if err != nil {
+		s.abortSplit(u.UploadRef) //nolint:contextcheck // see there
+	}
+	return o, err
+}
+
+// storeRest commits the first part to the hidden upload, and adds the others. No quota counts that
+// upload, so the quota is checked between the parts.
+func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload metadata.UploadRef, part stored, body *splitter) (err error) {
+	ctx = shares.Patient(ctx) // a request that has come so far should not lose its work to a full queue
+	for {
+		if _, err := s.commitPart(ctx, upload, part); err != nil || body.ended {
+			return err
+		}
+		size := max(body.payload.Size, body.whole.size)
+		if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: put.Bucket, Key: put.Key, Size: size}); err != nil {
+			return err
+		}
+		if part, err = s.storePayload(ctx, body.next(), labelOf(put, part.label.number+1)); err != nil {
+			return err
+		}
+	}
+}
+
+// abortSplit discards the parts of a PUT that failed. If the PUT took effect after all, it does
+// nothing. It cannot use the request's context, which may have ended or be bound to a deleted bucket.
+func (s *Service) abortSplit(upload metadata.UploadRef) {
+	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
+	defer cancel()
+	if err := s.Abort(ctx, upload); err != nil {
+		s.cfg.Logger.InfoContext(ctx, "cannot discard the parts of a failed write; they will expire", "upload", upload.ID, "err", err)
+	}
+}
+
+// splitter cuts a payload into parts. If the payload differs from what its client said of it,
+// reading the last part fails.
+type splitter struct {
+	payload  Payload
+	partSize int64
+	whole    *verifyingReader
+	source   *bufio.Reader // reads whole, and looks ahead for its end
+
+	parts int   // that have begun
+	left  int64 // bytes that the current part may still take
+	ended bool  // the current part has been read, and is the last
+}
+
+func newSplitter(p Payload, partSize int64) *splitter {
+	whole := &verifyingReader{payload: p, hash: p.hash(), atEnd: func(int64) error { return nil }}
+	return &splitter{payload: p, partSize: partSize, whole: whole, source: bufio.NewReaderSize(whole, 1)}
+}
+
+// next returns the next part. The previous one must have been read to its end.
+func (s *splitter) next() Payload {
+	part := Payload{Body: s, Size: -1, Key: s.payload.Key, source: s.payload.source}
+	if s.payload.Size >= 0 {
+		part.Size = min(s.partSize, s.payload.Size-int64(s.parts)*s.partSize)
+	}
+	if sum := s.payload.Checksum; sum != nil && sum.Algorithm.HasFullObject() {
+		part.DefaultChecksum(sum.Algorithm) // replication needs it to give a multipart copy the same checksum
+	}
+	s.parts, s.left = s.parts+1, s.partSize
+	return part
+}
+
+// Read yields the current part.
+func (s *splitter) Read(b []byte) (n int, err error) {
+	if s.left > 0 {
+		n, err = s.source.Read(b[:min(int64(len(b)), s.left)])
+		s.left -= int64(n)
+	} else if _, err = s.source.Peek(1); err == nil {
+		return 0, io.EOF
+	}
+	s.ended = err == io.EOF
+	return n, err
+}
+
+// checksum returns that of the whole payload, once it has ended.
+func (s *splitter) checksum() metadata.Checksum {
+	if s.payload.Checksum == nil {
+		return metadata.Checksum{}
+	}
+	return *s.payload.Checksum
+}
