@@ -25,6 +25,9 @@ func s3Event(e metadata.FeedEntry) string {
 		if e.Origin.Cause == metadata.CauseForm {
 			return "s3:ObjectCreated:Post"
 		}
+		if e.Origin.Cause == metadata.CauseCopy {
+			return "s3:ObjectCreated:Copy"
+		}
 		return "s3:ObjectCreated:Put"
 	case metadata.ChangeCopy:
 		return "s3:ObjectCreated:Copy"
