@@ -5,7 +5,7 @@ import {tag, text} from '../../lib/xml.js';
 import {head, tagsOf} from './object.js';
 
 const minPartSize = 256 * 2 ** 20, maxParts = 10_000;
-const checksums = ['CRC32', 'CRC32C', 'CRC64NVME', 'MD5', 'SHA1', 'SHA256', 'SHA512'];
+const checksums = ['CRC32', 'CRC32C', 'CRC64NVME', 'MD5', 'SHA1', 'SHA256', 'SHA512', 'XXHASH64', 'XXHASH3', 'XXHASH128'];
 
 const copySource = ({bucket, key, versionId, etag}) => ({
   'x-amz-copy-source': `${bucket}/${encodeURIComponent(key)}${versionId ? `?versionId=${versionId}` : ''}`,
@@ -19,9 +19,10 @@ const notInherited = info => ['x-amz-storage-class', 'x-amz-website-redirect-loc
 export async function copyInParts(source, {bucket, key}, partSize, {condition, signal, onProgress}) {
   const [info, tags] = await Promise.all([head(source, signal), tagsOf(source, signal)]);
   const algorithm = checksums.find(name => info.header(`x-amz-checksum-${name}`)), checksum = `Checksum${algorithm}`;
+  const type = algorithm?.startsWith('CRC') ? info.header('x-amz-checksum-type') : null; // in parts, the others can only be composite
   const headers = Object.fromEntries([
     ...info.stored, ...info.metadata, ...notInherited(info), ['x-amz-server-side-encryption', info.header('x-amz-server-side-encryption')],
-    ['x-amz-checksum-algorithm', algorithm], ['x-amz-checksum-type', algorithm && info.header('x-amz-checksum-type')],
+    ['x-amz-checksum-algorithm', algorithm], ['x-amz-checksum-type', type],
     ['x-amz-tagging', String(new URLSearchParams(tags)) || null],
   ]);
   const uploadId = text((await s3('POST', {bucket, key, query: {uploads: ''}, headers})).xml, 'UploadId'), parts = [];

@@ -89,9 +89,15 @@ export function versioningSections(view) {
 
 async function encryption(view, reload) {
   const setting = await loadDocument(view, 'encryption');
-  if (setting.xml) {
+  if (child(setting.xml, 'Rule', 'ApplyServerSideEncryptionByDefault')) {
+    async function disable() {
+      await setting.save(''); // this also unblocks SSE-C
+      if (text(setting.xml, 'Rule', 'BlockedEncryptionTypes', 'EncryptionType') !== 'SSE-C') return;
+      const body = tag('ServerSideEncryptionConfiguration', tag('Rule', tag('BlockedEncryptionTypes', tag('EncryptionType', 'SSE-C'))));
+      await s3('PUT', {bucket: view.bucket, query: {encryption: ''}, body: String(body)});
+    }
     return row(state('Enabled', 'good'), change('Disable encryption', reload, {
-      done: 'Default encryption disabled', danger: true, onSubmit: () => setting.save(''),
+      done: 'Default encryption disabled', danger: true, onSubmit: disable,
       content: () => el('p', 'New objects are stored unencrypted unless the client asks for encryption. Encrypted objects stay encrypted.'),
     }));
   }
