@@ -307,6 +307,10 @@ func TestConcurrentStartsConverge(t *testing.T) {
 }
 
 func TestCompileNamesEveryMistake(t *testing.T) {
+	tooMany := make([]string, metadata.MaxNames+1)
+	for i := range tooMany {
+		tooMany[i] = fmt.Sprint("p", i)
+	}
 	for text, want := range map[string]string{
 		"buckets:\n  Media:":                                                           "line 2: bucket Media: invalid bucket name",
 		"buckets: {media: {public_read: ['a/*']}}":                                     "public_read: invalid prefix",
@@ -316,7 +320,7 @@ func TestCompileNamesEveryMistake(t *testing.T) {
 		"{buckets: {media: {owner: a}}, users: {a: {groups: []}}}":                     "is restricted",
 		"policies: {readonly: {file: logs.json}}":                                      "built",
 		"policies: {p: {Statement: [{Effect: Allow, Action: s3:Fly, Resource: '*'}]}}": "s3:Fly",
-		"groups: {g: {policies: [" + strings.Repeat("a, ", 100) + "b]}}":               "at most 100 policy names",
+		"groups: {g: {policies: [" + strings.Join(tooMany, ", ") + "]}}":               "at most 100 policy names",
 		"users: {root: }":  "reserved",
 		"users: {usr-a: }": "without usr-",
 		"{users: {a: }, roles: {a: {provider: p, trust: {sub: x}}}}":     "role a: a user has this name",

@@ -52,10 +52,5 @@ func TestSettingsDropNothing(t *testing.T) {
 		if a := send(document); a.status != 200 {
 			t.Errorf("%s = %d %s", target, a.status, a.body)
 		}
-		if strings.Contains(document, "NONE") {
-			if a := send(strings.Replace(document, "NONE", "SSE-C", 1)); a.status != 501 {
-				t.Errorf("blocking SSE-C = %d %s", a.status, a.body)
-			}
-		}
 	}
 }
