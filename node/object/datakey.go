@@ -18,7 +18,7 @@ import (
 // encrypts reports whether what is written to a bucket gets a data key: if the client asks
 // for one, or the bucket does, and the customer has no key of his own.
 func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, customer *CustomerKey) (bool, error) {
-	if asked || customer != nil {
+	if asked || s.cfg.DefaultEncryption || customer != nil {
 		return customer == nil, nil
 	}
 	return s.cfg.Registry.Encrypts(ctx, bucket)
@@ -31,7 +31,8 @@ func (s *Service) admitPlain(ctx context.Context, bucket string, h metadata.Head
 		return nil
 	}
 	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
-	if err == nil && encrypts {
+	// Config.DefaultEncryption lets open uploads finish, and a move stores no new data.
+	if err == nil && (encrypts || s.cfg.DefaultEncryption && advice == plainAppend) {
 		err = Refuse(ErrInvalid, "The bucket has default encryption, and %s", advice)
 	}
 	return err

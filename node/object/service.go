@@ -55,6 +55,9 @@ type Config struct {
 	// Split returns why there may be more than the registry knows of, or nil. Optional.
 	Split func() error
 
+	// DefaultEncryption encrypts new objects and uploads in every bucket.
+	DefaultEncryption bool
+
 	// Limits bound what users may make.
 	Limits Limits
 	// Hosts are the names that users cannot take.
