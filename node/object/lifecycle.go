@@ -268,9 +268,13 @@ func (p *lifecyclePass) abortForgotten(ctx context.Context) error {
 	if p.MaxAge == 0 {
 		return nil
 	}
+	return p.abortInAllBuckets(ctx, func(u *metadata.Upload) bool { return reached(u.Created.Add(p.MaxAge), p.now) })
+}
+
+func (p *lifecyclePass) abortInAllBuckets(ctx context.Context, due func(*metadata.Upload) bool) error {
 	buckets, _, err := p.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 	for _, b := range buckets {
-		failed := p.abort(ctx, b.Name, "", p.checkLeader, func(u *metadata.Upload) bool { return reached(u.Created.Add(p.MaxAge), p.now) })
+		failed := p.abort(ctx, b.Name, "", p.checkLeader, due)
 		if ctx.Err() != nil || errors.Is(failed, errNotLeading) {
 			return failed
 		}

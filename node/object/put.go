@@ -65,6 +65,7 @@ func (s *Service) storePart(ctx context.Context, u metadata.Upload, number layou
 
 // addPart stores a payload and commits it to an upload as the part that the label names.
 func (s *Service) addPart(ctx context.Context, upload metadata.UploadRef, p Payload, l label) (metadata.Part, error) {
+	defer s.busy.begin(upload.ID)()
 	stored, err := s.storePayload(ctx, p, l)
 	if err != nil {
 		return stored.Part, err

@@ -22,6 +22,7 @@ type Service struct {
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]
 	forwarders forwarders
+	busy       busyUploads
 
 	identityPolicies policyCache[Policy] // only those that tagsDecide reads
 }

@@ -1,0 +1,141 @@
+package object
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+)
+
+// busyUploads counts the parts of each upload that are being received.
+type busyUploads struct {
+	mu       sync.Mutex
+	requests map[layout.UploadID]int
+}
+
+// begin counts a part until end is called.
+func (b *busyUploads) begin(id layout.UploadID) (end func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.requests == nil {
+		b.requests = map[layout.UploadID]int{}
+	}
+	b.requests[id]++
+	return func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.requests[id]--; b.requests[id] == 0 {
+			delete(b.requests, id)
+		}
+	}
+}
+
+// Receives reports whether this node is receiving a part of an upload.
+func (s *Service) Receives(id layout.UploadID) bool {
+	s.busy.mu.Lock()
+	defer s.busy.mu.Unlock()
+	return s.busy.requests[id] > 0
+}
+
+// IdleUploadRegistry is what IdleUploads needs of the registry, besides what its Lifecycle needs.
+type IdleUploadRegistry interface {
+	Parts(ctx context.Context, ref metadata.UploadRef, after, limit int) (metadata.PartPage, error)
+	RunningTime() layout.RegistryTime
+}
+
+// IdleUploads aborts, while this node leads, the uploads that have received no part for MaxIdle.
+//
+// That time must have passed on two clocks. The wall clock knows when the last part ended. Registry
+// time knows when it began, never jumps and stops during downtime, when no client could continue.
+// An upload without parts has no registry time, so the leader times it from when it first saw it.
+type IdleUploads struct {
+	Lifecycle *Lifecycle // lists, paces and counts the aborts
+	Registry  IdleUploadRegistry
+	MaxIdle   time.Duration
+	// Receiving reports whether any node is receiving a part of an upload. In doubt it returns true.
+	Receiving func(context.Context, layout.UploadID) bool
+
+	seen map[layout.UploadID]sighting // of the open uploads
+	pass int
+}
+
+// sighting is what the leader remembers of an upload between passes.
+type sighting struct {
+	first, receiving time.Time // monotonic; receiving is zero if it was never seen with a part in flight
+	pass             int       // the last one that listed it
+}
+
+// Run makes passes until ctx ends. The first is soon, because a node may run only briefly.
+func (w *IdleUploads) Run(ctx context.Context) error {
+	interval := min(w.MaxIdle/4, lifecycleInterval)
+	for pause := min(interval, time.Minute); tick.Sleep(ctx, pause) == nil; pause = interval {
+		if l := w.Lifecycle; !l.Leads() || l.Held != nil && l.Held(ctx) {
+			w.seen = nil
+		} else if err := w.Pass(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errNotLeading) {
+			l.Logger.WarnContext(ctx, "cannot abort idle uploads; will retry", "err", err)
+		}
+	}
+	return nil
+}
+
+// Pass checks every open upload once. It must not run concurrently with itself.
+func (w *IdleUploads) Pass(ctx context.Context) (err error) {
+	ctx = metadata.WithOrigin(ctx, metadata.Origin{Cause: metadata.CauseLifecycle})
+	p := &lifecyclePass{Lifecycle: w.Lifecycle}
+	if p.now, err = p.Agree(ctx); err != nil {
+		return err
+	}
+	if w.pass++; w.seen == nil {
+		w.seen = map[layout.UploadID]sighting{}
+	}
+	var unread error
+	err = p.abortInAllBuckets(ctx, func(u *metadata.Upload) bool {
+		idle, err := w.isIdle(ctx, u, p.now.Add(-w.MaxIdle))
+		if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) && !errors.Is(err, metadata.ErrBucketNotFound) {
+			unread = err
+		}
+		if idle {
+			p.Logger.InfoContext(ctx, "aborting an idle upload", "bucket", u.Bucket, "key", u.Key, "upload", u.ID, "max_upload_idle", w.MaxIdle)
+		}
+		return idle
+	})
+	if err == nil {
+		maps.DeleteFunc(w.seen, func(_ layout.UploadID, s sighting) bool { return s.pass != w.pass })
+	}
+	return errors.Join(err, unread)
+}
+
+// isIdle reports whether an upload has received nothing since the wall-clock time cutoff.
+func (w *IdleUploads) isIdle(ctx context.Context, u *metadata.Upload, cutoff time.Time) (bool, error) {
+	s, known := w.seen[u.ID]
+	if s.pass = w.pass; !known {
+		s.first = time.Now()
+	}
+	defer func() { w.seen[u.ID] = s }()
+	if u.Created.After(cutoff) {
+		return false, nil
+	}
+	// The nodes are asked before the parts are read, so a part that ends in between is not missed.
+	if w.Receiving(ctx, u.ID) {
+		s.receiving = time.Now()
+	}
+	if time.Since(s.receiving) < w.MaxIdle {
+		return false, nil
+	}
+	page, err := w.Registry.Parts(ctx, u.UploadRef, -1, int(layout.MaxPartNumber)+1)
+	if err != nil || len(page.Parts) == 0 {
+		return err == nil && time.Since(s.first) >= w.MaxIdle, err
+	}
+	now, maxIdle := w.Registry.RunningTime(), layout.RegistryTime(w.MaxIdle.Milliseconds())
+	for i := range page.Parts {
+		if part := &page.Parts[i]; part.Modified.After(cutoff) || part.Layout.Attempt.Began()+maxIdle > now {
+			return false, nil
+		}
+	}
+	return true, nil
+}
