@@ -41,8 +41,8 @@ func (c Config) checkBuckets() error {
 	return err
 }
 
-// provideBuckets creates the configured buckets that are missing, applies the provisioning
-// document, and then lets clients in.
+// provideBuckets creates the configured buckets that are missing, applies the webhooks and the
+// provisioning document, and then lets clients in.
 // A bucket that the registry refuses is logged, and does not keep the others from being served.
 func (n *Node) provideBuckets(ctx context.Context) error {
 	buckets, err := parseBuckets(n.cfg.Buckets)
@@ -60,6 +60,9 @@ func (n *Node) provideBuckets(ctx context.Context) error {
 		if err != nil {
 			n.log.Error("cannot create a configured bucket; the next start tries again", "bucket", b.Name, "err", err)
 		}
+	}
+	if n.provideWebhooks(ctx); ctx.Err() != nil {
+		return nil
 	}
 	if n.cfg.Provision != nil {
 		return n.provision(ctx)

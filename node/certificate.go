@@ -18,8 +18,8 @@ const certificateInterval = time.Second
 
 // loadCertificate returns the certificate for clients and operators; nil if none is set.
 func (c Config) loadCertificate() (*front.Certificate, error) {
-	if c.ClientTLSCert == "" && c.ClientTLSKey == "" {
-		return nil, nil
+	if c.ClientCertificate != nil || c.ClientTLSCert == "" && c.ClientTLSKey == "" {
+		return c.ClientCertificate, nil
 	}
 	if c.ClientTLSCert == "" || c.ClientTLSKey == "" {
 		return nil, errors.New("client_tls_cert and client_tls_key: set both or neither")
@@ -37,7 +37,9 @@ func (n *Node) watchCertificate(ctx context.Context) error {
 		c := n.certificateStatus()
 		n.log.Info("loaded the TLS certificate", "names", c.Names, "expires", c.NotAfter)
 	}
-	announce()
+	if announce(); n.cfg.ClientCertificate != nil {
+		return nil
+	}
 	return every(ctx, certificateInterval, func() error {
 		if n.certificate.Reload(n.cfg.Now()) {
 			announce()

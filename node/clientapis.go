@@ -29,6 +29,7 @@ func (n *Node) serveClients() {
 		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
 		Avoid: n.avoid.Add, GiveUp: n.giveUpDrive, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
 		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Hosts: n.cfg.hosts(), Now: n.cfg.Now, Logger: n.log,
+		DefaultEncryption: n.cfg.DefaultEncryption,
 	})
 	n.migrator = n.newMigrator(objects)
 	n.bucketLog.Attach(n.registry, objects)

@@ -27,9 +27,9 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
-	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/support"
+	"github.com/partstore/partstore/node/target"
 )
 
 // Config says how to run one node. The zero value of every optional field is a
@@ -88,6 +88,10 @@ type Config struct {
 	// clients must speak TLS, and so must operators on other machines. Default: plain HTTP.
 	ClientTLSCert, ClientTLSKey string
 
+	// ClientCertificate is used instead of those files and never reloaded. It is for a process that
+	// gives up the permission to read them.
+	ClientCertificate *front.Certificate
+
 	// PeerTLS says whether nodes talk to each other by mutual TLS: "on", "off" or "auto",
 	// which is on unless PeerListen is a loopback address. It must come to the same on
 	// every node.
@@ -128,6 +132,13 @@ type Config struct {
 	// 32 bytes each, separated by commas or white space, the same on every node. The
 	// first seals, all open. Without one there is neither.
 	SealingKeys string
+
+	// PrimarySealingKey is put in front of SealingKeys and of the keys that DataDir keeps, which
+	// all keep opening. The node does not save it. Default: none.
+	PrimarySealingKey string
+
+	// DefaultEncryption encrypts new objects and uploads in every bucket with SSE-S3.
+	DefaultEncryption bool
 
 	// ClusterSecret authenticates nodes to each other and encrypts gossip; at
 	// least 16 bytes, the same on every node.
@@ -198,6 +209,11 @@ type Config struct {
 	// are served: NAME, or NAME:download for one whose objects anyone may download.
 	Buckets []string
 
+	// Webhooks are targets that each start creates or updates, and RemovedWebhooks names those that
+	// it deletes, both before clients are served.
+	Webhooks        []target.Webhook
+	RemovedWebhooks []string
+
 	// Provision is applied after Buckets, also before clients are served. Default: none.
 	Provision *manifest.Document
 
@@ -208,6 +224,10 @@ type Config struct {
 	// MaxUploadAge is how long an upload may be unfinished before it is aborted.
 	// Default: for ever, for its parts were acknowledged.
 	MaxUploadAge time.Duration
+
+	// MaxUploadIdle is how long an upload may receive no part before it is aborted. Downtime does
+	// not count. Default: for ever.
+	MaxUploadIdle time.Duration
 
 	// TrustClock ends compliance locks at their date by the system clock, even after downtime.
 	// Default: downtime extends them, so that a clock that is set ahead cannot end them early.
@@ -455,8 +475,11 @@ func (c Config) Validate() error {
 	if err := c.Scheme.Validate(); err != nil && c.Scheme != (layout.Scheme{}) {
 		errs = append(errs, err)
 	}
-	if _, err := sealing.ParseRing(c.SealingKeys); err != nil {
+	if err := c.checkEncryption(); err != nil {
 		errs = append(errs, err)
+	}
+	if c.MaxUploadIdle != 0 && c.MaxUploadIdle < time.Second {
+		errs = append(errs, fmt.Errorf("max_upload_idle %s must be at least 1s", c.MaxUploadIdle))
 	}
 	if _, err := front.ParseProxies(c.TrustedProxies); err != nil {
 		errs = append(errs, fmt.Errorf("trusted %w", err))

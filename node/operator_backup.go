@@ -79,7 +79,7 @@ func (n *Node) describeForBackup() (b admin.BackupNode, err error) {
 		return b, err
 	}
 	if n.cfg.SealingKeys != kept.SealingKeys {
-		nodebackup.CheckKeys(&b, n.cfg.SealingKeys)
+		nodebackup.CheckKeys(&b, n.cfg.configuredKeys(kept))
 	}
 	all := n.cfg.secrets().Or(kept)
 	all.Told = kept.Told

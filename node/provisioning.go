@@ -73,8 +73,7 @@ func (n *Node) converge(ctx context.Context, plan *provision.Plan) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, metadata.ErrUnavailable) && n.registry.Status().Room != "none",
-		errors.Is(err, metadata.ErrNotYet) && len(topology.Groups) == 0: // a new cluster gets its version just before its groups
+	case n.registryIsStarting(err, topology):
 		return err
 	case err != nil:
 		problems = append([]string{err.Error()}, problems...)
@@ -84,6 +83,13 @@ func (n *Node) converge(ctx context.Context, plan *provision.Plan) error {
 		n.log.Warn("the provisioning document differs from the registry", "revision", plan.Revision, "problems", strings.Join(problems, "; "))
 	}
 	return nil
+}
+
+// registryIsStarting reports whether a write that failed with err can succeed soon. before is the
+// topology from before the write.
+func (n *Node) registryIsStarting(err error, before metadata.Topology) bool {
+	return errors.Is(err, metadata.ErrUnavailable) && n.registry.Status().Room != "none" ||
+		errors.Is(err, metadata.ErrNotYet) && len(before.Groups) == 0 // a new cluster gets its version just before its groups
 }
 
 func summarizeProblems(revision uint64, problems []string) string {

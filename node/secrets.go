@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/sealing"
 )
 
 // A node that founds a cluster of its own needs no settings: it makes the secrets, and
@@ -46,7 +48,42 @@ func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 	all := set.Or(kept)
 	c.AccessKeyID, c.SecretAccessKey = all.AccessKeyID, all.SecretAccessKey
 	c.ClusterSecret, c.SealingKeys, c.Seeds = all.ClusterSecret, all.SealingKeys, all.Seeds
+	if c.PrimarySealingKey != "" {
+		c.SealingKeys = joinKeys(c.PrimarySealingKey, c.SealingKeys, kept.SealingKeys)
+	}
 	return c, fresh, nil
+}
+
+// joinKeys combines lists of key-encryption keys, and leaves out repeats.
+func joinKeys(lists ...string) string {
+	var keys []string
+	for _, key := range sealing.SplitKeys(strings.Join(lists, ",")) {
+		if !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	return strings.Join(keys, ",")
+}
+
+// checkEncryption validates the key-encryption keys. c must have its secrets.
+func (c Config) checkEncryption() error {
+	if primary, err := sealing.ParseRing(c.PrimarySealingKey); err != nil || len(primary) > 1 {
+		return errors.New("primary_sealing_key must be one key of 32 bytes, encoded in base64")
+	}
+	ring, err := sealing.ParseRing(c.SealingKeys)
+	if err == nil && len(ring) == 0 && c.DefaultEncryption {
+		return errors.New(`default_encryption needs a key-encryption key; set sealing_keys to the output of "openssl rand -base64 32", the same on every node`)
+	}
+	return err
+}
+
+// configuredKeys returns the key-encryption keys that the node needs from its settings.
+func (c Config) configuredKeys(kept datadir.Secrets) string {
+	keys := sealing.SplitKeys(c.SealingKeys)
+	if c.PrimarySealingKey != "" {
+		keys = slices.DeleteFunc(keys, func(key string) bool { return strings.Contains(kept.SealingKeys, key) })
+	}
+	return strings.Join(keys, ",")
 }
 
 // SamePeerSecurity reports whether the node keeps its cluster secret and its use of TLS between

@@ -31,6 +31,7 @@ const (
 	serviceFigures = "figures"
 	serviceOffline = "offline"
 	serviceMigrate = "migration/hint"
+	serviceUpload  = "upload/receiving"
 )
 
 // services are what nodes of the cluster may ask of this one.
@@ -56,6 +57,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSupport:        handler(n.handleSupport),
 		serviceFigures:        handler(n.handleFigures),
 		serviceMigrate:        handler(n.handleMigrationHint),
+		serviceUpload:         handler(n.handleReceiving),
 		serviceOffline:        handler(n.handleOffline),
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/notify"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replica"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/rollback"
@@ -64,10 +65,14 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
 	serve("lifecycle", n.lifecycle.Run)
+	if n.cfg.MaxUploadIdle > 0 {
+		idle := &object.IdleUploads{Lifecycle: &n.lifecycle, Registry: n.registry, MaxIdle: n.cfg.MaxUploadIdle, Receiving: n.anyReceiving}
+		serve("idle uploads", idle.Run)
+	}
 	serve("migration", n.runMigrations)
 	serve("change feed", n.runFeeds)
 	serve("notification rules", n.removeStoredURLs)
-	if len(n.cfg.Buckets) > 0 || n.cfg.Provision != nil {
+	if len(n.cfg.Buckets)+len(n.cfg.Webhooks)+len(n.cfg.RemovedWebhooks) > 0 || n.cfg.Provision != nil {
 		serve("buckets", n.provideBuckets)
 	} else {
 		n.serveClients()

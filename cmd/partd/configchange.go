@@ -202,6 +202,9 @@ func (c *settingsChange) obstacles(before, after verdict) (found []string) {
 			found = append(found, "sealing_keys: the new list has none of the current keys, so encrypted objects and access keys would be unreadable; "+
 				"list both the old and the new key, as in docs/guides/encryption.md")
 		}
+		if now := after.config.node; dropsAllKeys(was.PrimarySealingKey, now.PrimarySealingKey+","+cmp.Or(now.SealingKeys, kept.SealingKeys)) {
+			found = append(found, "primary_sealing_key: what the current key has encrypted would be unreadable; add that key to sealing_keys first")
+		}
 	}
 	return found
 }

@@ -16,6 +16,15 @@ func IsOwnFolder(name string) bool {
 	return strings.HasPrefix(name, ReplacedPrefix) || strings.HasPrefix(name, QuarantinedPrefix)
 }
 
+// IsOwnEntry reports whether a node may create a file or folder of this name in its data directory.
+func IsOwnEntry(name string) bool {
+	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), copySuffix)
+	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || strings.HasSuffix(name, ".json")
+}
+
+// SaveNote durably replaces a small file in a data directory.
+func SaveNote(dir, name, text string) error { return writeFile(dir, name, []byte(text)) }
+
 // CheckMinIO refuses to create a node on directories that hold MinIO's data. The node would
 // start empty and answer 404 for objects that seem to be there. An existing node is accepted.
 func CheckMinIO(dir string, storeDirs []string) error {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/partstore/partstore/internal/vfs"
@@ -29,6 +30,33 @@ func OwnerOf(dir string) Owner {
 // Take gives o the files that root owns in dir, so that the node can open what a command has
 // written there. It does nothing unless this process is root, and never leaves dir through a link.
 func (o Owner) Take(dir string) error {
+	return o.take(dir, func(_ string, info fs.FileInfo) (bool, error) { return uidOf(info) == 0, nil })
+}
+
+// TakeFrom is Take for the files of any user. It changes only the entries of dir that own accepts,
+// with all that they contain; "." is dir itself. It follows such an entry if it is a link that root made.
+func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
+	return o.take(dir, func(name string, info fs.FileInfo) (bool, error) {
+		topLevel := !strings.Contains(name, "/")
+		switch {
+		case topLevel && !own(name):
+			if info.IsDir() && name != "." {
+				return false, fs.SkipDir
+			}
+			return false, nil
+		case info.Mode()&fs.ModeSymlink == 0:
+			return uidOf(info) != o.UID && !vfs.IsSystemEntry(info.Name()), nil
+		case topLevel && uidOf(info) == 0 && IsOwnFolder(name):
+			return false, o.TakeFrom(filepath.Join(dir, name), func(string) bool { return true })
+		}
+		return false, nil
+	})
+}
+
+func uidOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
+
+// take gives o the files in dir that choose accepts. choose can return fs.SkipDir.
+func (o Owner) take(dir string, choose func(name string, info fs.FileInfo) (bool, error)) error {
 	if o.UID == 0 || os.Geteuid() != 0 {
 		return nil
 	}
@@ -44,7 +72,10 @@ func (o Owner) Take(dir string) error {
 			return fs.SkipDir
 		}
 		info, err := entry.Info()
-		if err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 {
+		if err != nil {
+			return err
+		}
+		if chosen, err := choose(name, info); !chosen {
 			return err
 		}
 		return root.Lchown(name, o.UID, o.GID)
