@@ -5,6 +5,9 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // warnOfMinIOKeys warns if the environment has MinIO's root key and the settings have none.
@@ -39,6 +42,35 @@ func (c serveConfig) explainMinIOKey(err error, environ []string) error {
 		return err
 	}
 	return fmt.Errorf("%w\nOnly \"partd server\" takes its root key from %s. %s", err, name, keepKeyAdvice)
+}
+
+// rootKeyOfAnyMode is rootKey, but also finds the key of a directory that "partd server" runs.
+func (c serveConfig) rootKeyOfAnyMode(environ []string) (datadir.Secrets, error) {
+	keys, err := c.rootKey()
+	if err != nil && keys.AccessKeyID+keys.SecretAccessKey == "" {
+		if id, secret := miniocompat.RootKey(environ, c.node.DataDir, miniocompat.ThisContainer().SecretsDir()); secret != "" {
+			return datadir.Secrets{AccessKeyID: id, SecretAccessKey: secret}, nil
+		}
+	}
+	return keys, err
+}
+
+// warnOfMinIOEncryption warns if the node lacks the encryption settings that "partd server" would take
+// from MinIO's variables.
+func (c serveConfig) warnOfMinIOEncryption(log *slog.Logger, environ []string) {
+	const advice = "set PARTSTORE_PRIMARY_SEALING_KEY to the part of MINIO_KMS_SECRET_KEY after the colon"
+	if id := miniocompat.LostKMSKey(c.node.DataDir, c.node.PrimarySealingKey, c.node.SealingKeys); id != "" {
+		log.Warn("this data directory last ran with MINIO_KMS_SECRET_KEY; to read the objects and access keys that it encrypted, "+advice, "key_id", id)
+	}
+	for _, variable := range environ {
+		switch name, value, _ := strings.Cut(variable, "="); {
+		case value == "":
+		case strings.TrimSuffix(name, "_FILE") == "MINIO_KMS_SECRET_KEY" && c.node.PrimarySealingKey == "":
+			log.Warn(name + " is ignored; " + advice)
+		case name == "MINIO_KMS_AUTO_ENCRYPTION" && value != "off" && !c.node.DefaultEncryption:
+			log.Warn(name + " is ignored; set " + envName("default_encryption") + " instead")
+		}
+	}
 }
 
 // warnOfMinIOConsole warns about each of MinIO's console variables whose counterpart is not set.

@@ -77,3 +77,27 @@ func TestMinIOConsoleVariablesAreNotIgnoredSilently(t *testing.T) {
 		}
 	}
 }
+
+func TestServeWarnsOfMinIOEncryption(t *testing.T) {
+	environ := []string{"MINIO_KMS_SECRET_KEY=a:b", "MINIO_KMS_AUTO_ENCRYPTION=on"}
+	for warnings, cfg := range map[int]node.Config{2: {}, 0: {PrimarySealingKey: "b", DefaultEncryption: true}} {
+		var log strings.Builder
+		serveConfig{node: cfg}.warnOfMinIOEncryption(slog.New(slog.NewTextHandler(&log, nil)), environ)
+		if got := strings.Count(log.String(), "set PARTSTORE_"); got != warnings {
+			t.Errorf("log %q, want %d warnings", log.String(), warnings)
+		}
+	}
+}
+
+func TestTheRootKeyOfAServerIsFound(t *testing.T) {
+	c := serveConfig{node: node.Config{DataDir: filepath.Join(t.TempDir(), "data")}}
+	environ := []string{"MINIO_ROOT_USER_FILE=access_key", "MINIO_CONFIG_ENV_FILE=" + writeFile(t, "MINIO_ROOT_USER=user\nMINIO_ROOT_PASSWORD=password")}
+	_, stop := startServer(t, c.node.DataDir, "", environ...)
+	stop()
+	if keys, err := c.rootKeyOfAnyMode(environ); err != nil || keys.AccessKeyID != "user" || keys.SecretAccessKey != "password" {
+		t.Errorf("with the server's variables: %+v, %v", keys, err)
+	}
+	if keys, err := c.rootKeyOfAnyMode(nil); err == nil {
+		t.Errorf("without them: %+v", keys)
+	}
+}

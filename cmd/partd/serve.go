@@ -50,6 +50,7 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	cfg := c.withLogger(cmd)
 	c.warnOfMinIOKeys(cfg.Logger, environ)
 	c.warnOfMinIOConsole(cfg.Logger, environ)
+	c.warnOfMinIOEncryption(cfg.Logger, environ)
 	greeter := newGreeter(cmd.OutOrStdout(), environ)
 	greeter.consoleURL, greeter.flags, greeter.user = cfg.ConsoleURL, startFlags(cmd.Flags(), cfg), c.switchedTo
 	cfg.Greet = greeter.greet

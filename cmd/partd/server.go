@@ -27,9 +27,9 @@ func newServer(environ []string) *cobra.Command {
 		Long: `Run a single node as "minio server DIR" would. It accepts --address,
 --console-address, --certs-dir, --quiet, --json and MINIO_* variables.
 
-MinIO's defaults apply: short secrets, any CORS origin, and the root key
-minioadmin unless you set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Empty folders
-in DIR become buckets. See docs/guides/replace-minio.md.`,
+MinIO's defaults apply: short secrets, any CORS origin, ignored ACL headers, and
+the root key minioadmin unless you set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
+Empty folders in DIR become buckets. See docs/guides/replace-minio.md.`,
 		Example: `  partd server data --console-address :9001
   partd minio server data`,
 		DisableFlagParsing: true,
@@ -114,8 +114,13 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	cfg := c.withLogger(cmd)
 	cfg.MinIOLiveDelay = miniocompat.LiveDelay
 	cfg.Greet = func(node.Greeting) error { return nil } // or a later "partd serve" would announce a new cluster
+	cfg.Webhooks, cfg.RemovedWebhooks = server.Webhooks, server.RemovedWebhooks
 	for _, warning := range server.Warnings {
 		cfg.Logger.Warn(warning)
+	}
+	user, err := planSwitch(server.Account, &cfg)
+	if err != nil {
+		return err
 	}
 	var watcher sync.WaitGroup
 	stop := func() {}
@@ -127,6 +132,9 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		if err != nil {
 			return nil, err
 		}
+		if err := user.takeOver(cfg); err != nil { // now that the directory is locked and the ports are bound
+			return nil, errors.Join(err, n.Close())
+		}
 		watching, cancel := context.WithCancel(ctx)
 		stop = cancel
 		watcher.Go(func() {
@@ -136,7 +144,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 				}
 			}
 			if err := server.Started(); err != nil {
-				cfg.Logger.Warn("cannot remove the folders that became buckets", "err", err)
+				cfg.Logger.Warn("cannot record the start in the data directory", "err", err)
 			}
 			if !args.Quiet && !args.JSON {
 				printEndpoints(cmd.OutOrStdout(), cfg, n.Addrs(), server.Alone)

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -178,6 +179,22 @@ func TestKubernetesServiceVariablesAreIgnored(t *testing.T) {
 	} {
 		if _, err := fromEnviron([]string{envPrefix + variable}); (err == nil) != ignored {
 			t.Errorf("%s: %v", variable, err)
+		}
+	}
+}
+
+func TestServerSharesItsOwnFoldersWithPlaceholders(t *testing.T) {
+	const folders = "store registry backups photos"
+	dir := filepath.Join(t.TempDir(), "data")
+	for name := range strings.FieldsSeq(folders) {
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, name), 0o700), os.WriteFile(filepath.Join(dir, name, ".gitkeep"), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	url, _ := startServer(t, dir, "")
+	for name := range strings.FieldsSeq(folders) {
+		if expectS3(t, "minioadmin", "PUT", url+"/"+name+"/a", 200); !exists(filepath.Join(dir, name, ".gitkeep")) {
+			t.Errorf("%s lost its placeholder", name)
 		}
 	}
 }

@@ -32,11 +32,16 @@ func (s *Server) findFolders() error {
 		case !e.IsDir(), name[0] == '.', vfs.IsSystemEntry(name), hasNode && datadir.IsOwnFolder(name), s.isConfigured(path):
 		case !object.IsBucketName(name):
 			s.warn("folder %q is ignored because its name is not a valid bucket name", path)
-		case !isEmptyTree(path):
-			s.warn("folder %q is ignored because it is not empty; upload its files with an S3 client", path)
-		default:
+		case isEmptyTree(path):
 			s.folders = append(s.folders, name)
 			s.addBucket(name, "")
+		case hasOnlyPlaceholders(path): // it stays, so every start creates its bucket if that is missing
+			s.addBucket(name, "")
+			if datadir.IsOwnFolder(name) {
+				s.borrowed = append(s.borrowed, name)
+			}
+		default:
+			s.warn("folder %q is ignored because it is not empty; upload its files with an S3 client", path)
 		}
 	}
 	pending, err := os.ReadDir(filepath.Join(s.dir(), pendingDir))
@@ -71,6 +76,14 @@ func (s *Server) isConfigured(folder string) bool {
 func isEmptyTree(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() || !isEmptyTree(filepath.Join(dir, e.Name())) })
+}
+
+// hasOnlyPlaceholders reports whether dir contains nothing but directories and files such as .gitkeep.
+func hasOnlyPlaceholders(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return !vfs.IsSystemEntry(e.Name()) && (!e.IsDir() || !hasOnlyPlaceholders(filepath.Join(dir, e.Name())))
+	})
 }
 
 // removeEmptyTree removes directories only, so it fails if a file has appeared.
@@ -110,6 +123,11 @@ func (s *Server) Prepare() error {
 			s.warn("cannot remove the empty folder %q, so every start creates its bucket if that is missing: %v", path, err)
 		}
 	}
+	for _, name := range s.borrowed {
+		if err := os.MkdirAll(filepath.Join(s.dir(), pendingDir, name), 0o700); err != nil {
+			return err
+		}
+	}
 	if s.Settings["seeds"] == "" {
 		emptied, err := datadir.ForgetEmptied(s.dir())
 		if err != nil {
@@ -119,13 +137,17 @@ func (s *Server) Prepare() error {
 			s.warn("%s was emptied since the last start; starting a new, empty cluster", s.dir())
 		}
 	}
-	return errors.Join(s.markDefaultKey(), vfs.OS{}.SyncDir(s.dir()))
+	webhooks := strings.Join(append(s.webhookNames(), s.RemovedWebhooks...), "\n")
+	return errors.Join(s.markDefaultKey(), s.note(kmsKeyNote, s.kmsKeyID), s.note(expiryNote, s.defaultExpiry), s.note(webhooksNote, webhooks),
+		vfs.OS{}.SyncDir(s.dir()))
 }
 
-// Started records that the folders have become buckets. Call it once the node is ready.
+// Started records that the folders have become buckets, and that RemovedWebhooks are gone. Call it
+// once the node is ready.
 func (s *Server) Started() error {
-	if err := removeEmptyTree(filepath.Join(s.dir(), pendingDir)); !errors.Is(err, fs.ErrNotExist) {
-		return err
+	err := removeEmptyTree(filepath.Join(s.dir(), pendingDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
 	}
-	return nil
+	return errors.Join(err, s.note(webhooksNote, strings.Join(s.webhookNames(), "\n")))
 }

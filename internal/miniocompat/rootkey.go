@@ -20,8 +20,8 @@ const (
 
 func (s *Server) applyRootKey(secretsDir string) error {
 	for _, names := range [][2]string{{"MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"}, {"MINIO_ACCESS_KEY", "MINIO_SECRET_KEY"}} {
-		user, errUser := s.credential(names[0], secretsDir, "access_key")
-		password, errPassword := s.credential(names[1], secretsDir, "secret_key")
+		user, errUser := s.credential(names[0], secretsDir, "access_key", s.hasRootKey())
+		password, errPassword := s.credential(names[1], secretsDir, "secret_key", s.hasRootKey())
 		if err := errors.Join(errUser, errPassword); err != nil {
 			return err
 		}
@@ -43,23 +43,35 @@ func (s *Server) applyRootKey(secretsDir string) error {
 	return nil
 }
 
+// RootKey returns the root key that "minio server" takes from its variables, or the default key if
+// the data directory last ran with that. It returns empty strings if there is neither.
+func RootKey(environ []string, dir, secretsDir string) (id, secret string) {
+	s := &Server{Settings: Settings{"data_dir": dir}, env: readVariables(environ)}
+	if _, err := s.applyConfigFile(secretsDir != ""); err != nil || dir == "" || !datadir.HasCluster(dir) || s.applyRootKey(secretsDir) != nil {
+		return "", ""
+	}
+	return s.Settings["access_key_id"], s.Settings["secret_access_key"]
+}
+
 func (s *Server) hasRootKey() bool {
 	return s.Settings["access_key_id"] != "" || s.Settings["secret_access_key"] != ""
 }
 
-// credential reads the file in NAME_FILE, or else NAME, or else the container's secret.
-func (s *Server) credential(name, secretsDir, secret string) (string, error) {
+// credential reads the file in NAME_FILE, or else NAME, or else the container's secret. A missing
+// file is an error unless NAME is set, the credential is optional, or NAME_FILE is that secret's
+// name: MinIO's image sets it so.
+func (s *Server) credential(name, secretsDir, secret string, optional bool) (string, error) {
 	value, path := s.env.take(name), s.env.take(name+"_FILE")
 	mounted := filepath.Join(secretsDir, cmp.Or(path, secret))
 	if secretsDir != "" && !filepath.IsAbs(path) && (path != "" || value == "") && exists(mounted) {
 		path = mounted
 	}
-	if path == "" {
+	if path == "" || path == secret && !exists(path) {
 		return value, nil
 	}
 	text, err := textfile.Read(path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && (value != "" || s.hasRootKey()):
+	case errors.Is(err, fs.ErrNotExist) && (value != "" || optional):
 		s.warn("%s_FILE is ignored because %s does not exist", name, path)
 		return value, nil
 	case err != nil:

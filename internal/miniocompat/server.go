@@ -6,6 +6,7 @@
 //   - Every argument and MINIO_* variable is applied, named in a warning, or refused. It is refused
 //     if ignoring it would weaken security or redundancy.
 //   - The default root key never opens a directory that last ran with another key.
+//   - MINIO_KMS_SECRET_KEY is never saved, and never replaces the generated key-encryption keys.
 //   - No file of the user is moved or deleted.
 package miniocompat
 
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/target"
 )
 
 // Addresses of the listeners that MinIO does not have.
@@ -40,9 +42,16 @@ type Server struct {
 	Warnings []string
 	Alone    bool // neither the settings nor the data directory name another node
 
-	env        variables // those that have not been read yet
-	folders    []string  // that become buckets
-	defaultKey bool
+	Webhooks        []target.Webhook
+	RemovedWebhooks []string // names of those that only an earlier start had
+	Account         *Account // nil: the user does not change
+
+	env           variables // those that have not been read yet
+	folders       []string  // that become buckets, and are removed
+	borrowed      []string  // that become buckets, and that the node goes on to use itself
+	defaultKey    bool
+	kmsKeyID      string // for kmsKeyNote
+	defaultExpiry string // for expiryNote
 }
 
 // NewServer combines a command line and the environment with native, the Partstore settings that
@@ -51,15 +60,24 @@ type Server struct {
 func NewServer(args Arguments, environ []string, native Settings, secretsDir string) (*Server, error) {
 	s := &Server{Settings: Settings{}, env: readVariables(environ)}
 	maps.Copy(s.Settings, native)
-	if err := s.applyArguments(args); err != nil {
+	missingFile, err := s.applyConfigFile(secretsDir != "")
+	if err != nil {
 		return nil, err
 	}
-	err := errors.Join(s.applyVariables(), s.applyRootKey(secretsDir), s.applyCertificates(args.certsDir), s.applyDefaultBuckets(), s.findFolders())
+	if err := s.applyArguments(args); err != nil {
+		return nil, errors.Join(err, s.reviewMissingFile(missingFile))
+	}
+	s.Alone = s.isAlone()
+	err = errors.Join(s.applyVariables(), s.applyRootKey(secretsDir), s.reviewMissingFile(missingFile), s.applyCertificates(args.certsDir),
+		s.applyEncryption(secretsDir), s.applyWebhooks(), s.applyUploadExpiry(), s.applyAccount(), s.applyDefaultBuckets(), s.findFolders())
 	if err := errors.Join(err, s.reviewUnread()); err != nil {
 		return nil, err
 	}
-	defaults := Settings{"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true", "qingstor_listen": FreePort}
-	if s.Alone = s.isAlone(); s.Alone { // other nodes could not reach these ports
+	defaults := Settings{
+		"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true", "qingstor_listen": FreePort,
+		"s3_acl_headers": "ignore", "s3_max_put_size": "5TiB", "max_upload_idle": s.defaultExpiry,
+	}
+	if s.Alone { // other nodes could not reach these ports
 		defaults["peer_listen"], defaults["gossip_listen"] = FreePort, FreePort
 	}
 	for key, value := range defaults {

@@ -1,6 +1,7 @@
 package miniocompat
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -44,6 +45,16 @@ func parseSwitch(text string) (bool, error) {
 		return false, nil
 	}
 	return units.ParseBool(text)
+}
+
+// takeSwitch reads a variable that is off by default.
+func (s *Server) takeSwitch(name string) (bool, error) {
+	text := cmp.Or(s.env.take(name), "off")
+	on, err := parseSwitch(text)
+	if err != nil {
+		return false, fmt.Errorf("%s must be on or off, not %.40q", name, text)
+	}
+	return on, nil
 }
 
 func (s *Server) applyVariables() error {
@@ -113,7 +124,7 @@ var unsupported = []struct {
 	ignorable func(value string) bool
 	advice    string
 }{
-	{"MINIO_KMS_", isOff, "use SSE-S3, which needs no KMS; see docs/guides/encryption.md"},
+	{"MINIO_KMS_", isOff, "use SSE-S3, which needs no KMS, or MINIO_KMS_SECRET_KEY; see docs/guides/encryption.md"},
 	{"MINIO_SSE_", isOff, "use SSE-S3; see docs/guides/encryption.md"},
 	{"MINIO_AUDIT_", isOff, "set PARTSTORE_ACCESS_LOG=all"},
 	{"MINIO_WORM", isOff, `use "partctl bucket create --object-lock"`},
@@ -130,6 +141,10 @@ var unsupported = []struct {
 	{"MINIO_ARGS", never, addDrives},
 	{"MINIO_DISTRIBUTED_", isOff, "see docs/guides/deploy-a-cluster.md"},
 	{"MINIO_SCHEME", func(scheme string) bool { return scheme == "http" }, "use --certs-dir for TLS"},
+	{webhookPrefix + "QUEUE_", always, "undelivered events always wait in the registry; see docs/guides/notifications.md"},
+	{webhookPrefix + "CLIENT_", always, "webhooks send no client certificate, so use " + webhookPrefix + "AUTH_TOKEN"},
+	{webhookPrefix, always, "only ENABLE, ENDPOINT and AUTH_TOKEN apply to a webhook"},
+	{"MINIO_API_STALE_UPLOADS_CLEANUP_INTERVAL", always, "uploads are checked four times per expiry period, and at least hourly"},
 	{"MINIO_NOTIFY_", always, `use "partctl target add"`},
 	{"MINIO_IDENTITY_", always, "see docs/reference/sts.md"},
 	{"MINIO_PROMETHEUS_", always, "scrape /metrics on the admin port"},

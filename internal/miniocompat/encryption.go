@@ -1,0 +1,76 @@
+package miniocompat
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/sealing"
+)
+
+const (
+	kmsKeyVariable = "MINIO_KMS_SECRET_KEY"
+	// kmsKeyNote has the ID of the key that the variable last had. The key itself is never saved.
+	kmsKeyNote = ".kms-key"
+)
+
+func (s *Server) applyEncryption(secretsDir string) error {
+	const auto = "MINIO_KMS_AUTO_ENCRYPTION"
+	on, err := s.takeSwitch(auto)
+	if on {
+		s.set("default_encryption", "true", auto)
+	}
+	return cmp.Or(s.applyKMSKey(secretsDir), err)
+}
+
+// applyKMSKey makes MinIO's static key the first key-encryption key. It refuses a changed key,
+// because what a mistyped key encrypts is lost when the mistake is corrected. Without the variable
+// the node starts: it then encrypts with its generated key, which it never forgets.
+func (s *Server) applyKMSKey(secretsDir string) error {
+	text, err := s.credential(kmsKeyVariable, secretsDir, "kms_master_key", false)
+	if err != nil {
+		return err
+	}
+	if text != "" {
+		_, key, _ := strings.Cut(strings.TrimSpace(text), ":")
+		ring, err := sealing.ParseRing(key)
+		if err != nil || len(ring) != 1 {
+			return fmt.Errorf(`%s must be NAME:KEY, where KEY is 32 bytes in base64, such as the output of "openssl rand -base64 32"`, kmsKeyVariable)
+		}
+		s.set("primary_sealing_key", key, kmsKeyVariable)
+		if s.Settings["primary_sealing_key"] == key {
+			s.kmsKeyID = ring.First()
+		}
+	}
+	lost, note := LostKMSKey(s.dir(), s.Settings["primary_sealing_key"], s.Settings["sealing_keys"]), filepath.Join(s.dir(), kmsKeyNote)
+	switch {
+	case lost == "":
+	case s.kmsKeyID != "":
+		return fmt.Errorf("%s is not the key that %s last ran with (ID %s); nothing was changed. If it is mistyped, correct it. "+
+			"To change the key, also set PARTSTORE_SEALING_KEYS to the old key without its NAME:, start, and run \"partctl key re-encrypt\". "+
+			"If the old key is lost, delete %s; what it encrypted stays unreadable", kmsKeyVariable, s.dir(), lost, note)
+	default:
+		s.kmsKeyID = lost
+		s.warn("%s is not set, but %s last ran with it (key ID %s). Objects and access keys that it encrypted are kept, but fail with 503 until you set it again. "+
+			"New ones are encrypted with another key. If nothing needs the old key, delete %s", kmsKeyVariable, s.dir(), lost, note)
+	}
+	return nil
+}
+
+// LostKMSKey returns the ID of the MINIO_KMS_SECRET_KEY that a data directory last ran with, if
+// neither the directory nor the lists of configured keys have that key. Otherwise it returns "".
+func LostKMSKey(dir string, configured ...string) string {
+	id := readNote(dir, kmsKeyNote)
+	stored, _ := datadir.LoadSecrets(dir) // the node reports the error
+	isKey := func(key string) bool {
+		ring, _ := sealing.ParseRing(key) // likewise
+		return ring.First() == id
+	}
+	if !datadir.HasCluster(dir) || slices.ContainsFunc(sealing.SplitKeys(stored.SealingKeys+","+strings.Join(configured, ",")), isKey) {
+		return ""
+	}
+	return id
+}
