@@ -56,13 +56,13 @@ type Config struct {
 	// Split returns why there may be more than the registry knows of, or nil. Optional.
 	Split func() error
 
-	// DefaultEncryption encrypts new objects and uploads in every bucket.
-	DefaultEncryption bool
-
 	// Limits bound what users may make.
 	Limits Limits
 	// Hosts are the names that users cannot take.
 	Hosts Hosts
+
+	// DefaultEncryption encrypts new objects and uploads in every bucket.
+	DefaultEncryption bool
 
 	Now    func() time.Time // wall clock; decides nothing
 	Logger *slog.Logger
