@@ -304,7 +304,7 @@ func checkWebhooks(v *volume) {
 
 func checkOtherUser(v *volume) {
 	if os.Geteuid() != 0 {
-		v.t.Skip("needs root")
+		v.t.Skip("SKIPPED: needs root")
 	}
 	v.must(os.Chmod(filepath.Dir(v.dir), 0o755))
 	v.must(os.Chmod(filepath.Dir(filepath.Dir(v.dir)), 0o755))
