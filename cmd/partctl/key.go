@@ -313,6 +313,6 @@ func printResealed(w io.Writer, r resealed) {
 		fmt.Fprintf(w, "%d objects and uploads need a key-encryption key that this node does not have. Add it to sealing_keys and run this command again.\n", r.Lost)
 	}
 	if r.Lost == 0 && len(r.Others) == 0 {
-		fmt.Fprintln(w, "Only the first key in sealing_keys is needed now. Keep the others for older registry backups.")
+		fmt.Fprintln(w, "Only the first key in sealing_keys is needed now, or only primary_sealing_key (MINIO_KMS_SECRET_KEY) if that is set. Keep the others for older registry backups.")
 	}
 }
