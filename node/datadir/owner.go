@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -28,6 +29,36 @@ func OwnerOf(dir string) Owner {
 // Take gives o the files that root owns in dir, so that the node can open what a command has
 // written there. It does nothing unless this process is root, and never leaves dir through a link.
 func (o Owner) Take(dir string) error {
+	return o.take(dir, func(_ string, info fs.FileInfo) (bool, error) { return uidOf(info) == 0, nil })
+}
+
+// TakeFrom is Take for the files of any user. It changes only the entries of dir that own accepts,
+// with all that they contain; "." is dir itself. It follows such an entry if it is a link that root made.
+func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
+	return o.take(dir, func(name string, info fs.FileInfo) (bool, error) {
+		topLevel := !strings.Contains(name, "/")
+		switch {
+		case topLevel && !own(name):
+			if info.IsDir() && name != "." {
+				return false, fs.SkipDir
+			}
+			return false, nil
+		case info.Mode()&fs.ModeSymlink == 0:
+			return uidOf(info) != o.UID && !vfs.IsSystemEntry(info.Name()), nil
+		case topLevel && uidOf(info) == 0 && IsOwnFolder(name):
+			return false, o.TakeFrom(filepath.Join(dir, name), func(string) bool { return true })
+		}
+		return false, nil
+	})
+}
+
+func uidOf(info fs.FileInfo) int {
+	uid, _ := vfs.Owner(info)
+	return uid
+}
+
+// take gives o the files in dir that choose accepts. choose can return fs.SkipDir.
+func (o Owner) take(dir string, choose func(name string, info fs.FileInfo) (bool, error)) error {
 	if o.UID == 0 || os.Geteuid() != 0 {
 		return nil
 	}
@@ -46,8 +77,8 @@ func (o Owner) Take(dir string) error {
 		if err != nil {
 			return err
 		}
-		if uid, _ := vfs.Owner(info); uid != 0 {
-			return nil
+		if chosen, err := choose(name, info); !chosen {
+			return err
 		}
 		return root.Lchown(name, o.UID, o.GID)
 	})

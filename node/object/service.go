@@ -22,6 +22,7 @@ type Service struct {
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]
 	forwarders forwarders
+	busy       busyUploads
 
 	identityPolicies policyCache[Policy] // only those that tagsDecide reads
 }
@@ -62,6 +63,9 @@ type Config struct {
 	Limits Limits
 	// Hosts are the names that users cannot take.
 	Hosts Hosts
+
+	// DefaultEncryption encrypts new objects and uploads in every bucket.
+	DefaultEncryption bool
 
 	Now    func() time.Time // wall clock; decides nothing
 	Logger *slog.Logger
