@@ -5,14 +5,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/mc"
 	"github.com/partstore/partstore/internal/miniocompat"
 )
 
 func newMC(environ []string) *cobra.Command {
 	return &cobra.Command{
-		Use:                "mc ready ALIAS",
-		Short:              "Wait until the node is ready, as MinIO's mc does",
-		Example:            "  partd mc ready local",
+		Use:   "mc COMMAND",
+		Short: "Run a set-up command of MinIO's client mc",
+		Long: `Run a command of MinIO's client mc, as set-up scripts do. The commands are alias,
+ready, mb, rb, ls, stat, cp, mirror, rm, anonymous, version, ilm rule add and
+event add. "partd mc help" shows their flags. See docs/reference/mc.md.`,
+		Example: `  partd mc ready local
+  partd mc alias set store http://localhost:9000 KEY SECRET
+  partd mc mb --ignore-existing store/uploads`,
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
@@ -22,15 +28,18 @@ func newMC(environ []string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			adminURL := miniocompat.ThisContainer().AdminURL
+			cfg := mc.Config{
+				Environ: environ, Stdin: cmd.InOrStdin(), Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(),
+				AdminURL: miniocompat.ThisContainer().AdminURL,
+			}
 			if listen := native["admin_listen"]; listen != "" {
 				url, err := localURL(listen)
 				if err != nil {
 					return fmt.Errorf("admin_listen: %w", err)
 				}
-				adminURL = func() string { return url }
+				cfg.AdminURL = func() string { return url }
 			}
-			return miniocompat.RunMC(cmd.Context(), args, environ, adminURL, cmd.OutOrStdout())
+			return mc.Run(cmd.Context(), args, cfg)
 		},
 	}
 }
