@@ -25,6 +25,10 @@ func needMinIOImage(t *testing.T) {
 	}
 }
 
+func withOurImage(file string) string {
+	return regexp.MustCompile(`image: .*`).ReplaceAllString(file, "image: "+minioImage)
+}
+
 func TestOnlyTheImageNameChanges(t *testing.T) {
 	needMinIOImage(t)
 	ownKey := signature.Signer{AccessKeyID: "minio", Secret: "minio123", Region: "us-east-1"}
@@ -49,7 +53,7 @@ func TestOnlyTheImageNameChanges(t *testing.T) {
 			file, err := os.ReadFile("testdata/minio/" + tc.name + ".yml")
 			must(t, err)
 			block := strings.ReplaceAll(string(file), "${PASSWORD_FILE}", password)
-			compose := composeProject(t, regexp.MustCompile(`image: .*`).ReplaceAllString(block, "image: "+minioImage))
+			compose := composeProject(t, withOurImage(block))
 			compose("up", "--detach")
 			id := compose("ps", "-q", "minio")
 			if tc.name == "bind-mount" {
@@ -85,6 +89,62 @@ func TestOnlyTheImageNameChanges(t *testing.T) {
 	}
 }
 
+// Each set-up runs twice, as it does when its services restart.
+func TestSetUpsWithMCNeedOnlyAnotherImageName(t *testing.T) {
+	needMinIOImage(t)
+	key := signature.Signer{AccessKeyID: "minio", Secret: "minio123", Region: "us-east-1"}
+	files := t.TempDir()
+	must(t, os.CopyFS(files, os.DirFS("testdata/mc")))
+	must(t, exec.Command("chmod", "-R", "a+rX", files).Run()) // for a container of another user
+
+	for _, tc := range []struct {
+		name, port string
+		want       map[string]string // a part of the response to GET
+	}{
+		{"retry-loop", "9000", map[string]string{"/uploads?policy": "s3:PutObject"}},
+		{"command-only", "9000", map[string]string{"/uploads?versioning": "Enabled", "/reports?versioning": "Enabled"}},
+		{"mounted-script", "9000", map[string]string{"/uploads/www/css/site.css": "teal", "/uploads?list-type=2": "<KeyCount>2<", "/uploads?policy": "uploads/www*"}},
+		{"server-entrypoint", "9000", map[string]string{"/uploads?lifecycle": "<Days>7<"}},
+		{"health-check", "9100", map[string]string{"/uploads?policy": "s3:PutObject"}},
+		{"shared-network", "9000", map[string]string{"/uploads/copy/state.json": "seeded", "/archive?object-lock": "Enabled"}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			file, err := os.ReadFile("testdata/mc/" + tc.name + ".yml")
+			must(t, err)
+			compose := composeProject(t, withOurImage(strings.ReplaceAll(string(file), "${FILES}", files)))
+			for range 2 {
+				compose("up", "--detach")
+				server := compose("ps", "-q", "minio")
+				if strings.Contains(string(file), "\n  init:") {
+					awaitSuccess(t, compose("ps", "--all", "-q", "init"))
+				} else {
+					waitHealthy(t, server)
+				}
+				endpoint := "http://" + docker(t, "port", server, tc.port)
+				for target, want := range tc.want {
+					if got := sendSigned(t, key, http.MethodGet, endpoint+target, ""); !strings.Contains(got, want) {
+						t.Errorf("%s is %s, want %q in it", target, got, want)
+					}
+				}
+				if tc.name == "command-only" { // the built-in alias has the root key
+					docker(t, "exec", server, "mc", "stat", "local/reports")
+				}
+				compose("stop", "--timeout", "1")
+			}
+		})
+	}
+}
+
+func awaitSuccess(t *testing.T, container string) {
+	t.Helper()
+	state := func(field string) string { return docker(t, "inspect", "--format", "{{.State."+field+"}}", container) }
+	awaitContainer(t, container, "finished", func() bool { return state("Status") == "exited" })
+	if status := state("ExitCode"); status != "0" {
+		t.Fatalf("the init container exited with %s:\n%s", status, docker(t, "logs", container))
+	}
+}
+
 // sendSigned does not retry: an application starts as soon as the health check passes.
 func sendSigned(t *testing.T, key signature.Signer, method, url, body string) string {
 	t.Helper()
@@ -107,8 +167,8 @@ func TestTheMinIOImageHasToolsAndTheirLicences(t *testing.T) {
 		cd /var/lib/dpkg/status.d
 		for package in *; do test -s "/usr/share/doc/$package/copyright"; done`)
 
-	out, err := exec.Command("docker", "run", "--rm", "--network", "none", minioImage, "mc", "mb", "local/photos").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "partctl bucket create") {
-		t.Errorf("mc mb must fail and name its equivalent: %v\n%s", err, out)
+	out, err := exec.Command("docker", "run", "--rm", "--network", "none", minioImage, "admin", "info", "local").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "partctl status") {
+		t.Errorf("mc admin info must fail and name its equivalent: %v\n%s", err, out)
 	}
 }
