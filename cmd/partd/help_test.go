@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,11 @@ func TestHelpShowsEnvironmentVariables(t *testing.T) {
 
 func TestCommandReferenceIsCurrent(t *testing.T) {
 	root := commandTree()
+	for _, cmd := range slices.Clone(root.Commands()) {
+		if cmd.Hidden {
+			root.RemoveCommand(cmd)
+		}
+	}
 	hideSettings(root)
 	if err := testcli.CheckPage("../../docs/reference/partd.md", testcli.Reference(root), *update); err != nil {
 		t.Error(err)

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// newComposeSecrets returns the command behind the service "secrets" of docker-compose.yml.
+// scripts/make-env writes the same files on the host.
+func newComposeSecrets(environ []string) *cobra.Command {
+	var showVersion bool
+	cmd := &cobra.Command{
+		Use:   "compose-secrets DIRECTORY CHECKOUT",
+		Short: "Generate the missing secrets of the Compose cluster",
+		Long: `Generate the secrets that DIRECTORY/compose lacks, and give them to the owner of
+the directory CHECKOUT. Existing secrets never change.`,
+		Example: "  partd compose-secrets .secrets .",
+		Hidden:  true,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return fmt.Errorf("%w: %s", errUsage, cmd.UseLine())
+			}
+			if showVersion {
+				fmt.Fprintln(cmd.OutOrStdout(), version.Line("partd"))
+			}
+			if err := writeComposeSecrets(args[0], args[1], environ); err != nil {
+				return fmt.Errorf("write the secrets to %s: %w", args[0], err)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&showVersion, "version", false, "also print the version")
+	return cmd
+}
+
+// composeSecretsDir is the directory that the nodes mount.
+const composeSecretsDir = "compose"
+
+// secretFiles writes the files of the Compose cluster's secrets.
+type secretFiles struct {
+	root     *os.Root // this process is root, so links must not lead it elsewhere
+	uid, gid int
+}
+
+func writeComposeSecrets(dir, checkout string, environ []string) error {
+	info, err := os.Stat(checkout)
+	if err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	owner := info.Sys().(*syscall.Stat_t)
+	files := secretFiles{root: root, uid: int(owner.Uid), gid: int(owner.Gid)}
+
+	// The outer directory keeps other users of the host out. The containers' users see only the inner one.
+	if err := cmp.Or(root.MkdirAll(composeSecretsDir, 0o755), files.adopt(".", 0o700), files.adopt(composeSecretsDir, 0o755)); err != nil {
+		return err
+	}
+	fresh, secrets := datadir.NewSecrets(), map[string]string{}
+	for name, value := range map[string]string{
+		"secret_access_key": fresh.SecretAccessKey, "cluster_secret": fresh.ClusterSecret, "sealing_keys": fresh.SealingKeys,
+		"admin_token": rand.Text(), "read_token": rand.Text(), "metrics_token": rand.Text(), "grafana_password": rand.Text(),
+	} {
+		if secrets[name], err = files.keep(name, cmp.Or(givenSecret(environ, name), value)); err != nil {
+			return err
+		}
+	}
+	_, err = files.keep("admin_tokens", fmt.Sprintf("operator admin %s\nstatus-page read %s\nprometheus metrics %s\n",
+		secrets["admin_token"], secrets["read_token"], secrets["metrics_token"]))
+	return cmp.Or(err, files.sync(composeSecretsDir), files.sync("."))
+}
+
+// givenSecret returns the value of a secret in the environment. An older .env has the secrets themselves.
+func givenSecret(environ []string, name string) string {
+	for _, pair := range environ {
+		if value, ok := strings.CutPrefix(pair, envName(name)+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// keep returns the secret in a file. If there is no such file, it first writes value to it.
+func (s secretFiles) keep(name, value string) (string, error) {
+	path := composeSecretsDir + "/" + name
+	kept, err := s.root.ReadFile(path)
+	if errors.Is(err, syscall.EISDIR) { // Docker creates a directory when it has to mount a missing file
+		err = cmp.Or(s.root.Remove(path), fs.ErrNotExist)
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return strings.TrimSpace(string(kept)), err
+	}
+	temporary := path + ".tmp"
+	if err := cmp.Or(s.root.WriteFile(temporary, []byte(value), 0o644), s.adopt(temporary, 0o644), s.sync(temporary)); err != nil {
+		return "", err
+	}
+	return value, s.root.Rename(temporary, path)
+}
+
+// adopt sets the mode of a file. If the file is root's, as all are that Docker or this command
+// creates, it gives it to the owner of the checkout.
+func (s secretFiles) adopt(path string, mode fs.FileMode) error {
+	info, err := s.root.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.Sys().(*syscall.Stat_t).Uid == 0 && s.uid != 0 {
+		err = s.root.Chown(path, s.uid, s.gid)
+	}
+	if err != nil || info.Mode().Perm() == mode {
+		return err
+	}
+	return s.root.Chmod(path, mode)
+}
+
+func (s secretFiles) sync(path string) error {
+	f, err := s.root.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.Sync()
+}
