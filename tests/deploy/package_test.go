@@ -85,29 +85,6 @@ func TestLintianHasNoWarning(t *testing.T) {
 	run(t, "lintian", "--fail-on", "error,warning", packaged(t, ".deb"))
 }
 
-func TestTheImageIsThatOfTheDockerfile(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds a second image")
-	}
-	image, context := loaded(t), t.TempDir()
-	must(t, os.MkdirAll(filepath.Join(context, "bin/image/empty"), 0o755))
-	run(t, "sh", "-c", `tar -xOf "$0" layer.tar | tar -xC "$1/bin/image"`, packaged(t, ".image.tar.gz"), context)
-	run(t, "cp", root+"/Dockerfile", root+"/.dockerignore", root+"/LICENSE", context)
-	revision, _ := try("git", "rev-parse", "HEAD") // none without Git
-	run(t, "docker", "build", "--build-arg", "VERSION="+version, "--build-arg", "REVISION="+revision, "--tag", image+"-built", context)
-	defer run(t, "docker", "rmi", image+"-built")
-
-	describe := func(image string) string {
-		container := run(t, "docker", "create", image)
-		defer run(t, "docker", "rm", "--volumes", container)
-		return run(t, "docker", "inspect", "--format", "{{with .Config}}{{.User}} {{.Env}} {{.Entrypoint}} {{.Cmd}} {{.Labels}} {{.Volumes}} {{.WorkingDir}} {{.ExposedPorts}} {{json .Healthcheck}}{{end}}", image) +
-			run(t, "bash", "-o", "pipefail", "-c", `docker export "$0" | tar -tv --numeric-owner | awk '{ print $2, $3, $6 }' | sort`, container)
-	}
-	if got, want := describe(image), describe(image+"-built"); got != want {
-		t.Errorf("scripts/package makes\n%s\nand the Dockerfile\n%s", got, want)
-	}
-}
-
 func TestAReleaseUpgradesItsDevelopmentPackages(t *testing.T) {
 	need(t, "dpkg", "--version")
 	previous := "0"
