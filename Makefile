@@ -69,7 +69,7 @@ vuln:
 demo:
 	@scripts/demo
 
-## prepare: build the image and write .env and the secrets, so that "docker compose up" works
+## prepare: build the image and write .env and the secrets, without starting the cluster
 prepare:
 	@scripts/image standard
 	@scripts/make-env

@@ -8,7 +8,7 @@ x-node: &node
   restart: "no"
   cgroup_parent: ${CHAOS_CGROUP:-}
   healthcheck: {interval: 30s}
-  depends_on: [drives]
+  depends_on: {drives: {condition: service_started}}
 
 x-environment: &environment
   PARTSTORE_SEEDS: ${CHAOS_NET}.11:7072,${CHAOS_NET}.12:7072,${CHAOS_NET}.13:7072
@@ -22,6 +22,10 @@ x-drive: &drive
   driver_opts: {type: tmpfs, device: tmpfs, o: "size=${CHAOS_DRIVE},uid=65532,gid=65532"}
 
 services:
+  secrets:
+    image: ${CHAOS_IMAGE}
+    labels: {partstore.faults: secrets} # so that scripts/chaos removes it
+    cgroup_parent: ${CHAOS_CGROUP:-}
   node1:
     <<: *node
     environment: {<<: *environment, PARTSTORE_ADVERTISE: "${CHAOS_NET}.11"}

@@ -1,11 +1,13 @@
 # Six nodes on one host, scheme 4+2, for trying things out and for tests: losing
-# the host loses everything. Start it with "make up", or with "make prepare" and then
-# "docker compose up". No version key: Compose v2 wants none, and docker-compose 1.29
-# needs none. See docs/guides/compose.md.
+# the host loses everything. Start it with "docker compose up" or "make up".
+# No version key: Compose v2 wants none, and docker-compose 1.29 needs none.
+# See docs/guides/compose.md.
 
 x-node: &node
   image: partstore:local
-  build: .
+  pull_policy: never # the service "secrets" builds it
+  depends_on: &after-secrets
+    secrets: {condition: service_completed_successfully}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -22,35 +24,60 @@ x-node: &node
     retries: 5
     start_period: 60s
 
+# An older .env has the secrets themselves.
+x-given-secrets: &given-secrets
+  PARTSTORE_SECRET_ACCESS_KEY: ${PARTSTORE_SECRET_ACCESS_KEY:-}
+  PARTSTORE_CLUSTER_SECRET: ${PARTSTORE_CLUSTER_SECRET:-}
+  PARTSTORE_SEALING_KEYS: ${PARTSTORE_SEALING_KEYS:-}
+
 x-environment: &environment
+  <<: *given-secrets
   PARTSTORE_DATA_DIR: /data
   PARTSTORE_SEEDS: node1:7072,node2:7072,node3:7072
   PARTSTORE_BOOTSTRAP_EXPECT: "6"
   PARTSTORE_SCHEME: 4+2
   PARTSTORE_DRAIN_TIMEOUT: 20s
-  PARTSTORE_ACCESS_KEY_ID: ${PARTSTORE_ACCESS_KEY_ID:?run make prepare first}
-  PARTSTORE_SECRET_ACCESS_KEY_FILE: ${PARTSTORE_SECRET_ACCESS_KEY_FILE:-}
-  PARTSTORE_CLUSTER_SECRET_FILE: ${PARTSTORE_CLUSTER_SECRET_FILE:-}
-  PARTSTORE_SEALING_KEYS_FILE: ${PARTSTORE_SEALING_KEYS_FILE:-}
-  # Without these two the operator API stays inside the container.
-  PARTSTORE_ADMIN_LISTEN: ${PARTSTORE_ADMIN_LISTEN:-}
-  PARTSTORE_ADMIN_TOKENS_FILE: ${PARTSTORE_ADMIN_TOKENS_FILE:-}
-  # An older .env has the secrets themselves.
-  PARTSTORE_SECRET_ACCESS_KEY: ${PARTSTORE_SECRET_ACCESS_KEY:-}
-  PARTSTORE_CLUSTER_SECRET: ${PARTSTORE_CLUSTER_SECRET:-}
-  PARTSTORE_SEALING_KEYS: ${PARTSTORE_SEALING_KEYS:-}
+  PARTSTORE_ACCESS_KEY_ID: ${PARTSTORE_ACCESS_KEY_ID:-partstore}
+  PARTSTORE_SECRET_ACCESS_KEY_FILE: ${PARTSTORE_SECRET_ACCESS_KEY_FILE:-/secrets/secret_access_key}
+  PARTSTORE_CLUSTER_SECRET_FILE: ${PARTSTORE_CLUSTER_SECRET_FILE:-/secrets/cluster_secret}
+  PARTSTORE_SEALING_KEYS_FILE: ${PARTSTORE_SEALING_KEYS_FILE:-/secrets/sealing_keys}
+  # If these two are set but empty, the admin API stays inside the container.
+  PARTSTORE_ADMIN_LISTEN: ${PARTSTORE_ADMIN_LISTEN-:7073}
+  PARTSTORE_ADMIN_TOKENS_FILE: ${PARTSTORE_ADMIN_TOKENS_FILE-/secrets/admin_tokens}
 
 x-secrets: &secrets ./.secrets/compose:/secrets:ro
 
 x-monitoring: &monitoring
   profiles: [monitoring]
+  depends_on: *after-secrets
   restart: unless-stopped
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   logging: *logging
 
-# PARTSTORE_S3_URL is the published S3 port, for the console's shared links.
 services:
+  # Writes the secrets that .secrets/compose lacks, for the owner of this directory, and exits.
+  secrets:
+    image: partstore:local
+    pull_policy: never
+    build:
+      context: .
+      args:
+        GO_IMAGE: ${GO_IMAGE:-golang:1.26.8-bookworm}
+        DEBIAN_IMAGE: ${DEBIAN_IMAGE:-debian:12.11-slim}
+    # With --version, an image of 0.4 succeeds too. Its checkout has the secrets already.
+    entrypoint: [/partd, compose-secrets, /secrets, /checkout, --version]
+    environment: *given-secrets
+    user: "0:0"
+    read_only: true
+    network_mode: none
+    cap_drop: [ALL]
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    security_opt: ["no-new-privileges:true"]
+    healthcheck: {disable: true}
+    volumes: ["./.secrets:/secrets", ".:/checkout:ro"]
+
+  # PARTSTORE_S3_URL is the published S3 port, for the console's shared links.
   node1:
     <<: *node
     environment:
@@ -61,8 +88,8 @@ services:
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_1:-7101}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}:9000"
-      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_1:-}:9001"
-      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_1:-}:7073"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_1-9201}:9001"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_1-7301}:7073"
     volumes: ["node1:/data", *secrets]
   node2:
     <<: *node
@@ -74,8 +101,8 @@ services:
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_2:-7102}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_2:-9102}:9000"
-      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_2:-}:9001"
-      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_2:-}:7073"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_2-9202}:9001"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_2-7302}:7073"
     volumes: ["node2:/data", *secrets]
   node3:
     <<: *node
@@ -87,8 +114,8 @@ services:
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_3:-7103}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_3:-9103}:9000"
-      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_3:-}:9001"
-      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_3:-}:7073"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_3-9203}:9001"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_3-7303}:7073"
     volumes: ["node3:/data", *secrets]
   node4:
     <<: *node
@@ -100,8 +127,8 @@ services:
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_4:-7104}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_4:-9104}:9000"
-      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_4:-}:9001"
-      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_4:-}:7073"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_4-9204}:9001"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_4-7304}:7073"
     volumes: ["node4:/data", *secrets]
   node5:
     <<: *node
@@ -113,8 +140,8 @@ services:
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_5:-7105}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_5:-9105}:9000"
-      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_5:-}:9001"
-      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_5:-}:7073"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_5-9205}:9001"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_5-7305}:7073"
     volumes: ["node5:/data", *secrets]
   node6:
     <<: *node
@@ -126,8 +153,8 @@ services:
     ports:
       - "127.0.0.1:${PARTSTORE_PORT_6:-7106}:7070"
       - "127.0.0.1:${PARTSTORE_S3_PORT_6:-9106}:9000"
-      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_6:-}:9001"
-      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_6:-}:7073"
+      - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_6-9206}:9001"
+      - "127.0.0.1:${PARTSTORE_ADMIN_PORT_6-7306}:7073"
     volumes: ["node6:/data", *secrets]
 
   prometheus:
