@@ -27,11 +27,11 @@ func serveSources(t *testing.T) string {
 	return server.URL + "/partstore.git"
 }
 
-// withoutGo returns a prefix for commands that find only Docker, Compose and Git.
+// withoutGo returns a prefix for commands that find only Docker, Compose, and Git with the tools that it needs.
 func withoutGo(t *testing.T) []string {
 	t.Helper()
 	dir := t.TempDir()
-	for _, name := range []string{"docker", "docker-compose", "git"} {
+	for _, name := range []string{"docker", "docker-compose", "git", "basename", "grep", "sed", "uname"} {
 		if path, err := exec.LookPath(name); err == nil {
 			must(t, os.Symlink(path, filepath.Join(dir, name)))
 		}
