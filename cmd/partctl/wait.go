@@ -50,13 +50,18 @@ keeps retrying while the node is unreachable.`,
 			if !errors.Is(err, admin.ErrUnauthorized) {
 				return waits, err
 			}
-			// The token of a local node can be found only while the node runs.
+			// The token of a local node can be found only while the node runs, and once it has a cluster.
+			starting := c.Ready(ctx)
 			again, failed := e.client(ctx)
 			if failed != nil {
 				return nil, err
 			}
 			c = again
-			return missing(ctx, c)
+			waits, err = missing(ctx, c)
+			if errors.Is(err, admin.ErrUnauthorized) && starting != nil && e.tokenFile+e.getenv(tokenEnv)+e.getenv(tokenFileEnv) == "" {
+				return []string{starting.Error()}, nil
+			}
+			return waits, err
 		})
 	})
 	return cmd
