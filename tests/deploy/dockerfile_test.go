@@ -83,8 +83,9 @@ func TestDockerIsEnough(t *testing.T) {
 	name := "partstore-" + strings.TrimPrefix(version, "v0.0.0-")
 	t.Cleanup(func() {
 		run(t, "bash", "-c", `docker images --format '{{.Repository}}:{{.Tag}}' "$0" | xargs -r docker rmi`, name)
+		run(t, "docker", "image", "prune", "--force", "--filter", "label=partstore.test="+name)
 	})
-	run(t, "testdata/base-images", root, name+":go", name+":debian")
+	run(t, "testdata/base-images", root, name)
 	url, bare := serveSources(t), append(withoutGo(t), "GO_IMAGE="+name+":go", "DEBIAN_IMAGE="+name+":debian")
 	build := func(t *testing.T, args ...string) {
 		t.Helper()
