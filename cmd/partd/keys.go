@@ -44,7 +44,7 @@ To set the variables in sh, bash or zsh, pass the output of --export to eval.`,
 		if c.node.DataDir+c.node.AccessKeyID+c.node.SecretAccessKey == "" {
 			c.node.DataDir = runningDataDir(cmd.Context(), c.node.AdminListen)
 		}
-		keys, err := c.rootKey()
+		keys, err := c.rootKeyOfAnyMode(environ)
 		if err != nil {
 			return c.explainMinIOKey(err, environ)
 		}

@@ -159,7 +159,7 @@ func TestServerCommandsThatStartNothing(t *testing.T) {
 		{"minio gateway s3", "", `"gateway"`, exitUsage},
 		{"minio --quiet server old", "", "partctl migrate start --all", exitError},
 		{"minio minio server new", "MINIO_REGION=a/b", "invalid s3_region", exitError},
-		{"mc mb local/a", "", "partctl bucket create", exitError},
+		{"mc admin info local", "", "partctl status", exitError},
 	} {
 		if status, stdout, stderr := partd(t, strings.Fields(tc.variable), strings.Fields(tc.command)...); status != tc.status || !strings.Contains(stdout+stderr, tc.want) {
 			t.Errorf("%+v: %d, %q", tc, status, stdout+stderr)

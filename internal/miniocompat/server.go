@@ -1,5 +1,5 @@
 // Package miniocompat translates MinIO's command line, environment variables and directory
-// conventions into Partstore's settings, and implements "mc ready".
+// conventions into Partstore's settings.
 //
 // Invariants:
 //
