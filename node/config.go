@@ -49,6 +49,10 @@ type Config struct {
 	// that has such a store refuses to start until it is moved to StoreDirs, or drained and marked dead.
 	NoChunksInDataDir bool
 
+	// Temporary says that DataDir is deleted when the process ends. The node then writes no marker
+	// files outside it, by which a later start would recognize a drive that is not mounted.
+	Temporary bool
+
 	// Name is the operator's name for the node, unique in the cluster. It is
 	// recorded in DataDir and must not change. Default: that; for a new node, the host
 	// name, made unique with the node's ID if needed.

@@ -77,6 +77,9 @@ func (n *Node) forgetDeleted() error {
 }
 
 func (n *Node) leaveTrace() {
+	if n.cfg.Temporary {
+		return
+	}
 	id := n.formation.identity()
 	peers := n.knownPeers.Load()
 	err := datadir.LeaveTrace(n.cfg.DataDir, datadir.Trace{

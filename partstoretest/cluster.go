@@ -99,7 +99,7 @@ func (c *Cluster) start() error {
 		Logger: slog.New(slog.NewTextHandler(c.log, nil)),
 		Configure: func(_ int, cfg *node.Config) {
 			c.settings.configure(cfg)
-			cfg.StoreFS = drive
+			cfg.StoreFS, cfg.Temporary = drive, true
 		},
 	})
 	if err != nil {
@@ -225,5 +225,5 @@ func (c *Cluster) discard(i int) (err error) {
 			err = c.nodes.Kill(i)
 		}
 	}
-	return errors.Join(err, removeMarkers(c.nodes.Dir(i)))
+	return err
 }

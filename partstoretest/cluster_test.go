@@ -146,13 +146,11 @@ func TestTheEndOfATestRemovesTheDataAndPrintsTheLogOnlyOnFailure(t *testing.T) {
 	}
 }
 
-func TestOnlyTheNodesOwnMarkersAreRemoved(t *testing.T) {
-	top := t.TempDir()
-	own, other := filepath.Join(top, "tmp-a-node1.partstore"), filepath.Join(top, "tmp-b-node1.partstore")
-	must(t, errors.Join(os.WriteFile(own, nil, 0o600), os.WriteFile(other, nil, 0o600)))
-	must(t, removeMarkers(filepath.Join(top, "tmp", "a", "node1")))
-	if left, _ := os.ReadDir(top); len(left) != 1 || left[0].Name() != filepath.Base(other) {
-		t.Errorf("left: %v", left)
+// A marker can also be far from the data directory, where nothing would remove it.
+func TestNodesWriteNoMarkers(t *testing.T) {
+	c := Start(t)
+	if markers, err := filepath.Glob(filepath.Join(c.dir, "*.partstore")); err != nil || len(markers) > 0 {
+		t.Errorf("%v, %v", markers, err)
 	}
 }
 

@@ -88,6 +88,7 @@ func runDev(ctx context.Context, opts devOptions, std stdio) (err error) {
 		SealingKeys:     state.SealingKeys,
 		Configure: func(_ int, cfg *node.Config) {
 			cfg.CustomDomains, cfg.TrustedProxies = devDomains, []string{"127.0.0.0/8"}
+			cfg.Temporary = opts.data == ""
 		},
 		Logger: newLogger(std.err, "text", opts.logLevel),
 	})

@@ -1,15 +1,10 @@
 package partstoretest
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
-	"github.com/partstore/partstore/node/datadir"
 )
 
 // nodeBytes is the free space that a node needs to start and to store a few small objects.
@@ -40,19 +35,4 @@ func newDrive(dir string, nodes int) (drive, error) {
 func (d drive) Space(name string) (vfs.Space, error) {
 	space, err := d.OS.Space(name)
 	return vfs.Space{Capacity: d.capacity, Free: min(space.Free, d.capacity)}, err
-}
-
-// removeMarkers removes the files that a node leaves outside its data directory to recognize a
-// drive that is not mounted. If /tmp is a mount point, one of them is in the root directory.
-func removeMarkers(dataDir string) (err error) {
-	for at := vfs.Resolve(dataDir); at != filepath.Dir(at); at = filepath.Dir(at) {
-		entries, _ := os.ReadDir(filepath.Dir(at)) // it may belong to another user
-		for _, e := range entries {
-			path := filepath.Join(filepath.Dir(at), e.Name())
-			if strings.HasPrefix(path, at+"-") && datadir.IsTracePath(path, dataDir) {
-				err = errors.Join(err, os.Remove(path))
-			}
-		}
-	}
-	return err
 }
