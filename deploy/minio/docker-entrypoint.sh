@@ -3,7 +3,7 @@
 
 # for_mc succeeds if the arguments are a command of mc, which is the entry point of minio/mc.
 for_mc() {
-	local command operand
+	local command operand first
 	while [[ $1 == -* ]]; do
 		case $1 in -C | --config-dir | --api | --path | -S | --certs-dir) shift ;; esac
 		shift
@@ -15,7 +15,8 @@ for_mc() {
 		policy | put | quota | rb | ready | replicate | retention | share | sql | support | tag | undo | version) return 0 ;;
 	cat | cp | diff | du | find | head | ls | mv | od | ping | rm | stat | tree | watch) # also names of programs
 		for operand; do
-			[[ $operand != [a-zA-Z]* ]] || return 0 # it may begin with an alias
+			first=${operand%%/*} # an alias, unless it is a local file
+			[[ $first != [a-zA-Z]* ]] || [[ -e $first && ! -v MC_HOST_$first ]] || return 0
 		done
 		;;
 	esac

@@ -131,7 +131,7 @@ func TestTheEntryPointOfTheImageFindsCommandsOfMC(t *testing.T) {
 	}
 	want := map[string]string{
 		"--insecure -C dir mb a/b": "mc --insecure -C dir mb a/b", "admin info a": "mc admin info a", "mc mb a/b": "mc mb a/b",
-		"rm -r --force minio/b": "mc rm -r --force minio/b", "rm -r /data/b": "rm -r /data/b", "ls": "ls", "sh -c ls": "sh -c ls",
+		"rm -r --force minio/b": "mc rm -r --force minio/b", "rm -r /data/b": "rm -r /data/b", "ls": "ls", "ls testdata": "ls testdata", "sh -c ls": "sh -c ls",
 		"server /data": "minio server /data", "--certs-dir config server d": "minio --certs-dir config server d", "--version": "minio --version", "-C": "minio -C",
 	}
 	for _, c := range commands {
