@@ -9,7 +9,7 @@ import (
 
 // userScripts matches the scripts that users run, and those that these source or call. They must work on
 // macOS, which has Bash 3.2 and BSD tools. Only Linux reaches lib-minio-image.
-const userScripts = `^scripts/(build|demo|down|go|image|image-files|lib|make-env|smoke|test|up)$`
+const userScripts = `^scripts/(build|demo|down|go|image|image-files|lib|make-env|notices|smoke|test|up)$`
 
 // notOnMacOS has patterns for what Bash 3.2 and the BSD tools lack, each with an example.
 var notOnMacOS = map[string]string{
