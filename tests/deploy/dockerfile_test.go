@@ -44,7 +44,7 @@ func describeImage(t *testing.T, image string) []string {
 	t.Helper()
 	container := run(t, "docker", "create", image)
 	defer run(t, "docker", "rm", "--volumes", container)
-	const settings = "{{with .Config}}{{.User}} {{.Env}} {{.Entrypoint}} {{.Cmd}} {{.Labels}} {{.Volumes}} {{.WorkingDir}} {{.ExposedPorts}} {{json (index . \"Healthcheck\")}}{{end}}"
+	const settings = "{{with .Config}}{{.User}} {{.Env}} {{.Entrypoint}} {{.Cmd}} {{.Labels}} {{.Volumes}} {{or .WorkingDir \"/\"}} {{.ExposedPorts}} {{json (index . \"Healthcheck\")}}{{end}}"
 	files := run(t, "bash", "-o", "pipefail", "-c", `docker export "$0" | tar -tv --numeric-owner | awk '{ $4 = $5 = ""; print }'`, container)
 	return append(strings.Split(files, "\n"), run(t, "docker", "inspect", "--format", settings, image))
 }
