@@ -1,6 +1,7 @@
 package mc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -17,7 +18,7 @@ func makeBucket(s *session, flags flagSet) action {
 	return func(ctx context.Context, operands []string) error {
 		return forEach(operands, func(operand string) error {
 			l, err := s.locateBucket(operand, true)
-			if err != nil {
+			if err = cmp.Or(err, l.checkWritable()); err != nil {
 				return err
 			}
 			isFolder := l.key() != ""
@@ -93,11 +94,14 @@ func removeBucket(s *session, flags flagSet) action {
 	return func(ctx context.Context, operands []string) error {
 		return forEach(operands, func(operand string) error {
 			l, err := s.locateBucket(operand, true)
-			if err != nil {
+			if err = cmp.Or(err, l.checkRemovable(operand)); err != nil {
 				return err
 			}
 			if *force {
-				err = l.deleteAll(ctx, l.asFolder().versions(ctx), func(entry) {})
+				found := l.key() == ""
+				if err = l.deleteAll(ctx, l.asFolder().versions(ctx), func(entry) { found = true }); err == nil && !found {
+					err = errors.New("the folder does not exist")
+				}
 			} else if l.key() != "" {
 				err = errors.New("it is a folder; --force permanently deletes all its objects and versions")
 			}

@@ -1,6 +1,7 @@
 package mc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,10 @@ import (
 	"strings"
 )
 
-var errIsFolder = errors.New("it is a folder; add --recursive")
+var (
+	errIsFolder = errors.New("it is a folder; add --recursive")
+	errNoFiles  = errors.New("the folder has no files")
+)
 
 func copyObjects(s *session, flags flagSet) action {
 	recursive, header := flags.bool("recursive r"), metadataFlags(flags)
@@ -31,6 +35,9 @@ func copyObjects(s *session, flags flagSet) action {
 				return err
 			}
 			entries, err := s.toCopy(ctx, source, *recursive)
+			if errors.Is(err, errNoFiles) && len(sources) > 1 { // as in "cp -r folder/*"
+				return nil
+			}
 			for _, e := range entries {
 				t := transfer{e, target.asFolder(), e.nameIn(source.parent())}
 				if !intoFolder {
@@ -76,7 +83,7 @@ func (s *session) locateSource(operand string, target location, header http.Head
 			source = source.asFolder()
 		}
 	}
-	return source, err
+	return source, cmp.Or(err, target.checkWritable())
 }
 
 // toCopy returns the files or objects that a source of "mc cp" names.
@@ -97,7 +104,7 @@ func (s *session) toCopy(ctx context.Context, source location, recursive bool) (
 			return nil, err
 		}
 		if entries = slices.DeleteFunc(entries, entry.isFolder); len(entries) == 0 {
-			return nil, errors.New("the folder has no files")
+			return nil, errNoFiles
 		}
 		return entries, nil
 	case recursive:

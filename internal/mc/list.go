@@ -94,6 +94,7 @@ func (l location) head(ctx context.Context) (entry, http.Header, error) {
 	}
 	return entry{
 		location: l, size: aws.ToInt64(out.ContentLength), modified: aws.ToTime(out.LastModified), etag: strings.Trim(aws.ToString(out.ETag), `"`),
+		version: aws.ToString(out.VersionId), encryption: string(out.ServerSideEncryption),
 	}, metadata, nil
 }
 
@@ -178,7 +179,15 @@ func (s *session) printStat(e entry, name string, metadata http.Header) {
 	if !e.isFolder() {
 		text += fmt.Sprintf("Size      : %s\nETag      : %s\n", formatSize(e.size, " "), e.etag)
 	}
+	if e.version != "" {
+		result["versionID"] = e.version
+		text += "VersionID : " + terminal.Line(e.version) + "\n"
+	}
 	text += fmt.Sprintf("Type      : %s\n", result["type"])
+	if e.encryption != "" {
+		result["encryption"] = e.encryption
+		text += "Encryption: " + terminal.Line(e.encryption) + "\n"
+	}
 	if len(metadata) > 0 {
 		text += "Metadata  :\n"
 	}

@@ -19,6 +19,7 @@ type entry struct {
 	size                 int64
 	modified             time.Time
 	etag, class, version string
+	encryption           string // only from head
 }
 
 func (e entry) isFolder() bool { return strings.HasSuffix(e.path, "/") }

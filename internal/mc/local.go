@@ -37,10 +37,12 @@ func (s *session) files(folder location) (entries []entry, _ error) {
 		return nil, err
 	}
 	for _, child := range children {
-		if child.Name() == "lost+found" {
-			continue
-		}
 		l := folder.join(child.Name())
+		if child.IsDir() && child.Name() == "lost+found" { // that of a file system is empty, or readable only by root
+			if found, _ := os.ReadDir(l.path); len(found) == 0 {
+				continue
+			}
+		}
 		e, err := localEntry(l)
 		switch {
 		case child.IsDir() && err == nil:
@@ -73,7 +75,7 @@ func checkLocalTarget(l location, wholeAlias bool) error {
 // anything, so neither ".." nor a symbolic link can lead out of the folder.
 func inFolder(folder location, name string, do func(root *os.Root, name string) error) error {
 	if name = strings.TrimSuffix(name, "/"); !filepath.IsLocal(name) || path.Clean(name) != name || name == "." {
-		return fmt.Errorf("%q is not a safe file name; copy this object alone, to a name that you choose", name)
+		return fmt.Errorf("%q is not a safe file name; download this object with \"aws s3 cp\", to a name that you choose", name)
 	}
 	dir := folder.path + "." // the path is empty or ends with a slash
 	if err := os.MkdirAll(dir, 0o777); err != nil {

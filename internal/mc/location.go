@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -71,7 +73,26 @@ func (s *session) locate(operand string) (location, error) {
 	if strings.HasPrefix(path, "/") { // usually an unset variable, which must not select another bucket
 		return location{}, fmt.Errorf("%s has an empty bucket name", operand)
 	}
-	return location{s.clients[name], name, path}, nil
+	return location{s.clients[name], name, slashes.ReplaceAllString(path, "/")}, nil
+}
+
+// slashes count as one in an operand. Scripts produce them with $BUCKET/$PREFIX/.
+var slashes = regexp.MustCompile(`//+`)
+
+// checkRemovable refuses an operand that names a whole bucket only because a variable in it was empty.
+func (l location) checkRemovable(operand string) error {
+	if !l.isLocal() && l.key() == "" && slashes.MatchString(operand) {
+		return fmt.Errorf("%s has an empty folder name; to remove from the whole bucket, write %s", operand, l)
+	}
+	return nil
+}
+
+// checkWritable refuses "." and ".." in a key, where they would not mean what they do in a path.
+func (l location) checkWritable() error {
+	if !l.isLocal() && slices.ContainsFunc(strings.Split(l.path, "/"), func(name string) bool { return name == "." || name == ".." }) {
+		return fmt.Errorf(`%s contains "." or ".."; write the path without them`, l)
+	}
+	return nil
 }
 
 // locateRemote is locate for a command that never acts on local files.

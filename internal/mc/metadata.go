@@ -22,8 +22,11 @@ var storedHeaders = []string{
 	"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Type", "Expires", "X-Amz-Website-Redirect-Location",
 }
 
-// requestHeaders are the other names in --attr that do not become user metadata.
-var requestHeaders = []string{"X-Amz-Acl", "X-Amz-Storage-Class", "X-Amz-Server-Side-Encryption"}
+// requestHeaders are the other headers of S3 that --attr can set.
+var requestHeaders = []string{
+	"X-Amz-Acl", "X-Amz-Storage-Class", "X-Amz-Server-Side-Encryption", "X-Amz-Tagging",
+	"X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date", "X-Amz-Object-Lock-Legal-Hold",
+}
 
 // metadataFlags defines the flags that add headers to every object that a command stores.
 func metadataFlags(flags flagSet) http.Header {
@@ -61,7 +64,11 @@ func parseAttributes(text string, to http.Header) error {
 		if !headerName.MatchString(name) {
 			return fmt.Errorf("%q is not a header name", name)
 		}
-		if !slices.Contains(storedHeaders, name) && !slices.Contains(requestHeaders, name) && !strings.HasPrefix(name, userMetadata) {
+		switch {
+		case slices.Contains(storedHeaders, name), slices.Contains(requestHeaders, name), strings.HasPrefix(name, userMetadata):
+		case strings.HasPrefix(name, "X-Amz-"): // as user metadata, it would have no effect
+			return fmt.Errorf(`%s is not supported; use "aws s3api put-object"`, name)
+		default:
 			name = userMetadata + name
 		}
 		to.Set(name, quoted.ReplaceAllString(match[2], "$1$2"))

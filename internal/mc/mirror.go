@@ -40,7 +40,7 @@ func mirror(s *session, flags flagSet) action {
 			return err
 		}
 		m.source, m.target = source.asFolder(), target.asFolder()
-		if err := m.checkRemove(); err != nil {
+		if err := m.checkRemove(operands[1]); err != nil {
 			return err
 		}
 		transfers, extra, err := m.plan(ctx)
@@ -54,13 +54,15 @@ func mirror(s *session, flags flagSet) action {
 	}
 }
 
-func (m *mirroring) checkRemove() error {
+func (m *mirroring) checkRemove(operand string) error {
 	switch {
 	case !m.remove || m.target.isLocal():
 	case m.target.path == "":
 		return errors.New("--remove needs a bucket as the target, not a whole alias")
 	case !m.source.isLocal() && m.source.alias.URL == m.target.alias.URL && strings.HasPrefix(m.source.path, m.target.path):
 		return fmt.Errorf("--remove would delete the source, because %s is inside %s", m.source, m.target)
+	default:
+		return m.target.checkRemovable(operand)
 	}
 	return nil
 }

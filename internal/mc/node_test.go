@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -21,6 +22,8 @@ func TestWithANode(t *testing.T) {
 		"policies":  otherStatementsAreKept,
 		"removal":   removalReachesEveryKeyAndReportsLocks,
 		"aborts":    aFailedUploadIsAborted,
+		"headers":   attributesApplyOrAreRefused,
+		"paths":     pathsFromScriptsGiveOrdinaryKeys,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -118,6 +121,43 @@ func removalReachesEveryKeyAndReportsLocks(t *testing.T, sh shell, node testnode
 	sh.ok("mb --with-lock s/held")
 	send(t, node, http.MethodPut, "/held/key", "x", "X-Amz-Object-Lock-Legal-Hold", "ON")
 	sh.fails("rb --force s/held", "refused deletes: 1")
+}
+
+func attributesApplyOrAreRefused(t *testing.T, sh shell, node testnodes.S3) {
+	writeFile(t, "file", "x")
+	sh.ok("mb --with-lock s/retained")
+	sh.ok("cp --attr X-Amz-Object-Lock-Mode=COMPLIANCE;X-Amz-Object-Lock-Retain-Until-Date=2100-01-01T00:00:00Z file s/retained")
+	sh.fails("rm --versions --force s/retained/file", "refused deletes: 1")
+	sh.fails("cp --attr X-Amz-Grant-Read=id=someone file s/headers", "X-Amz-Grant-Read is not supported")
+
+	sh.ok("version enable s/headers")
+	sh.ok("cp --attr X-Amz-Server-Side-Encryption=AES256 file s/headers")
+	if out := sh.ok("stat s/headers/file"); !strings.Contains(out, "VersionID : ") || !strings.Contains(out, "Encryption: AES256") {
+		t.Errorf("stat prints %q", out)
+	}
+	sh.ok("rm s/headers/file")
+	if versions := send(t, node, http.MethodGet, "/headers?versions", ""); !strings.Contains(versions, "<Version>") {
+		t.Errorf("rm deleted the version: %s", versions)
+	}
+}
+
+func pathsFromScriptsGiveOrdinaryKeys(t *testing.T, sh shell, node testnodes.S3) {
+	must(t, os.MkdirAll("site/empty", 0o755))
+	must(t, os.MkdirAll("site/lost+found", 0o755))
+	writeFile(t, "site/file", "x")
+	writeFile(t, "site/lost+found/file", "x")
+	sh.ok("cp -r site/empty site/file s/paths//")
+	sh.ok("mirror site s/paths//copy")
+	sh.fails("cp site/file s/paths/.", `contains "."`)
+	sh.fails("mb s/paths/../other", `contains "."`)
+	sh.fails("rb --force s/paths/co", "does not exist")
+	for _, command := range []string{"rm -r --force", "rb --force", "mirror --remove site/empty"} {
+		sh.fails(command+" s/paths//", "empty folder name")
+	}
+	keys := regexp.MustCompile(`<Key>[^<]*`).FindAllString(send(t, node, http.MethodGet, "/paths", ""), -1)
+	if got := strings.Join(keys, ""); got != "<Key>copy/file<Key>copy/lost+found/file<Key>file" {
+		t.Errorf("the keys are %s", got)
+	}
 }
 
 func aFailedUploadIsAborted(t *testing.T, sh shell, node testnodes.S3) {

@@ -1,6 +1,7 @@
 package mc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ func remove(s *session, flags flagSet) action {
 		}
 		return forEach(operands, func(operand string) error {
 			l, err := s.locateBucket(operand, true)
-			if err != nil {
+			if err = cmp.Or(err, l.checkRemovable(operand)); err != nil {
 				return err
 			}
 			if l.key() == "" && !*recursive {
@@ -50,7 +51,7 @@ func (l location) toRemove(ctx context.Context, recursive, versions bool) listin
 				e, err = entry{location: l}, nil
 			}
 			if err == nil {
-				visit(e)
+				visit(entry{location: e.location}) // without its version, so that a versioned bucket keeps the data
 			}
 			return err
 		}
