@@ -56,7 +56,8 @@ x-monitoring: &monitoring
   logging: *logging
 
 services:
-  # Writes the secrets that .secrets/compose lacks, for the owner of this directory, and exits.
+  # Writes the secrets that .secrets/compose lacks, for the owner of this directory, and exits. It fails
+  # if node1 has data whose secrets are missing.
   secrets:
     image: partstore:local
     pull_policy: never
@@ -75,7 +76,7 @@ services:
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
     security_opt: ["no-new-privileges:true"]
     healthcheck: {disable: true}
-    volumes: ["./.secrets:/secrets", ".:/checkout:ro"]
+    volumes: ["./.secrets:/secrets", ".:/checkout:ro", "node1:/data:ro"]
 
   # PARTSTORE_S3_URL is the published S3 port, for the console's shared links.
   node1:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -24,7 +25,8 @@ func newComposeSecrets(environ []string) *cobra.Command {
 		Use:   "compose-secrets DIRECTORY CHECKOUT",
 		Short: "Generate the missing secrets of the Compose cluster",
 		Long: `Generate the secrets that DIRECTORY/compose lacks, and give them to the owner of
-the directory CHECKOUT. Existing secrets never change.`,
+the directory CHECKOUT. Existing secrets never change. If PARTSTORE_DATA_DIR holds
+a cluster whose secret is missing, the command fails and generates nothing.`,
 		Example: "  partd compose-secrets .secrets .",
 		Hidden:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,13 +49,22 @@ the directory CHECKOUT. Existing secrets never change.`,
 // composeSecretsDir is the directory that the nodes mount.
 const composeSecretsDir = "compose"
 
+// New secrets would lock the nodes out of each other, and could not decrypt their data.
+var errSecretsLost = errors.New(`the volumes hold a cluster, but its secrets are missing. Restore the directory .secrets/compose. ` +
+	`To start over instead, run "docker compose down -v", which permanently deletes all data`)
+
 // secretFiles writes the files of the Compose cluster's secrets.
 type secretFiles struct {
 	root     *os.Root // this process is root, so links must not lead it elsewhere
 	uid, gid int
 }
 
-func writeComposeSecrets(dir, checkout string, environ []string) error {
+func writeComposeSecrets(dir, checkout string, environ []string) (err error) {
+	_, missing := os.Stat(filepath.Join(dir, composeSecretsDir, "cluster_secret"))
+	if data := givenSetting(environ, "data_dir"); data != "" && datadir.HasCluster(data) &&
+		errors.Is(missing, fs.ErrNotExist) && givenSetting(environ, "cluster_secret") == "" {
+		return errSecretsLost
+	}
 	info, err := os.Stat(checkout)
 	if err != nil {
 		return err
@@ -62,7 +73,7 @@ func writeComposeSecrets(dir, checkout string, environ []string) error {
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer func() { err = errors.Join(err, root.Close()) }()
 	owner := info.Sys().(*syscall.Stat_t)
 	files := secretFiles{root: root, uid: int(owner.Uid), gid: int(owner.Gid)}
 
@@ -75,7 +86,7 @@ func writeComposeSecrets(dir, checkout string, environ []string) error {
 		"secret_access_key": fresh.SecretAccessKey, "cluster_secret": fresh.ClusterSecret, "sealing_keys": fresh.SealingKeys,
 		"admin_token": rand.Text(), "read_token": rand.Text(), "metrics_token": rand.Text(), "grafana_password": rand.Text(),
 	} {
-		if secrets[name], err = files.keep(name, cmp.Or(givenSecret(environ, name), value)); err != nil {
+		if secrets[name], err = files.keep(name, cmp.Or(givenSetting(environ, name), value)); err != nil {
 			return err
 		}
 	}
@@ -84,8 +95,8 @@ func writeComposeSecrets(dir, checkout string, environ []string) error {
 	return cmp.Or(err, files.sync(composeSecretsDir), files.sync("."))
 }
 
-// givenSecret returns the value of a secret in the environment. An older .env has the secrets themselves.
-func givenSecret(environ []string, name string) string {
+// givenSetting returns the value of a setting in the environment. An older .env has the secrets themselves.
+func givenSetting(environ []string, name string) string {
 	for _, pair := range environ {
 		if value, ok := strings.CutPrefix(pair, envName(name)+"="); ok {
 			return value

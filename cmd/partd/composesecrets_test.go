@@ -85,6 +85,18 @@ func TestComposeSecretsCompleteAnOlderCheckout(t *testing.T) {
 	}
 }
 
+func TestComposeSecretsAreNotReplacedWhileTheirClusterExists(t *testing.T) {
+	checkout, data := t.TempDir(), t.TempDir()
+	failOn(t, os.WriteFile(filepath.Join(data, "node.json"), []byte("any cluster"), 0o600))
+	volume := "PARTSTORE_DATA_DIR=" + data
+	status, _, stderr := partd(t, []string{volume}, "compose-secrets", checkout, checkout)
+	if written, _ := os.ReadDir(checkout); status != exitError || !strings.Contains(stderr, "Restore the directory") || len(written) > 0 {
+		t.Errorf("exit status %d, %q, and it wrote %v", status, stderr, written)
+	}
+	composeSecrets(t, checkout, volume, "PARTSTORE_CLUSTER_SECRET=that-of-an-older-env")
+	composeSecrets(t, checkout, volume)
+}
+
 func TestComposeSecretsBelongToTheOwnerOfTheCheckout(t *testing.T) {
 	checkout, owner := t.TempDir(), os.Geteuid()
 	if owner == 0 {
