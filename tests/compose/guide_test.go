@@ -21,7 +21,7 @@ func TestTheComposeGuide(t *testing.T) {
 		t.Skip("SKIPPED: the Compose guide needs the AWS CLI")
 	}
 	// The function compose of scripts/lib also finds docker-compose.
-	local := strings.NewReplacer("docker compose ", "compose ", "s3://photos", "s3://guide-"+strings.ToLower(rand.Text()))
+	local := strings.NewReplacer("docker compose ", "compose ", "s3://manuals", "s3://guide-"+strings.ToLower(rand.Text()))
 	const shell = `source scripts/lib; source "$0"; trap 'declare -px | grep "^declare -x AWS_" >"$0"' EXIT` + "\n"
 	variables := filepath.Join(t.TempDir(), "variables")
 	must(t, os.WriteFile(variables, nil, 0o600))
