@@ -141,6 +141,9 @@ type Config struct {
 	// all keep opening. The node does not save it. Default: none.
 	PrimarySealingKey string
 
+	// KeepSavedSealingKeys lets the keys that DataDir keeps go on opening although SealingKeys is set.
+	KeepSavedSealingKeys bool
+
 	// DefaultEncryption encrypts new objects and uploads in every bucket with SSE-S3.
 	DefaultEncryption bool
 

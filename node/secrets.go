@@ -48,11 +48,14 @@ func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 	all := set.Or(kept)
 	c.AccessKeyID, c.SecretAccessKey = all.AccessKeyID, all.SecretAccessKey
 	c.ClusterSecret, c.SealingKeys, c.Seeds = all.ClusterSecret, all.SealingKeys, all.Seeds
-	if c.PrimarySealingKey != "" {
+	if c.usesSavedKeys() {
 		c.SealingKeys = joinKeys(c.PrimarySealingKey, c.SealingKeys, kept.SealingKeys)
 	}
 	return c, fresh, nil
 }
+
+// usesSavedKeys reports whether the key-encryption keys in secrets.json decrypt whatever sealing_keys is.
+func (c Config) usesSavedKeys() bool { return c.PrimarySealingKey != "" || c.KeepSavedSealingKeys }
 
 // joinKeys combines lists of key-encryption keys, and leaves out repeats.
 func joinKeys(lists ...string) string {
@@ -80,7 +83,7 @@ func (c Config) checkEncryption() error {
 // configuredKeys returns the key-encryption keys that the node needs from its settings.
 func (c Config) configuredKeys(kept datadir.Secrets) string {
 	keys := sealing.SplitKeys(c.SealingKeys)
-	if c.PrimarySealingKey != "" {
+	if c.usesSavedKeys() {
 		keys = slices.DeleteFunc(keys, func(key string) bool { return strings.Contains(kept.SealingKeys, key) })
 	}
 	return strings.Join(keys, ",")

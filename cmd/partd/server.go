@@ -86,6 +86,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	}
 	cfg := c.withLogger(cmd)
 	cfg.MinIOLiveDelay = miniocompat.LiveDelay
+	cfg.KeepSavedSealingKeys = true
 	cfg.Greet = func(node.Greeting) error { return nil } // or a later "partd serve" would announce a new cluster
 	cfg.Webhooks, cfg.RemovedWebhooks = server.Webhooks, server.RemovedWebhooks
 	for _, warning := range server.Warnings {

@@ -251,7 +251,7 @@ var findings = []finding{
 		code: ReasonKeyMissing, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
 		means: "the named nodes lack a key-encryption key that SSE-S3 objects, access keys or the credentials of targets were encrypted with",
 		risk:  "requests for these objects, or with these access keys, get 503 from those nodes, which cannot use these targets either",
-		do:    "add the key to `sealing_keys`, or restore `secrets.json`, and restart the node. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again",
+		do:    "add the key to `sealing_keys`, or restore `secrets.json`, and restart the node. If `sealing_keys` was not set, list the keys in `secrets.json` first, because the setting overrides them. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again",
 		found: func(s *Status) string { return s.Upkeep.KeysMissing.message("a key-encryption key is missing") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.KeysMissing.nodes() },
 		cure:  askDoctor,

@@ -247,6 +247,9 @@ func checkKMSKey(v *volume) {
 	v.expectLog("MINIO_KMS_SECRET_KEY is not set")
 	v.expect(503, "GET", "/old/new", "")
 	v.check()
+	v.start(today, "PARTSTORE_SEALING_KEYS="+kmsKey)
+	v.expect(200, "GET", "/old/new", "")
+	v.check()
 	v.start(today, "MINIO_KMS_SECRET_KEY_FILE="+v.write("key", "name:"+kmsKey+"\n"))
 	v.expect(200, "GET", "/old/new", "")
 }
