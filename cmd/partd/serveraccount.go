@@ -1,20 +1,28 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/front"
 )
+
+// fullAccess is what a node needs in a directory.
+const fullAccess = unix.R_OK | unix.W_OK | unix.X_OK
 
 // planSwitch checks that a node could run as the user in MINIO_USERNAME, before anything changes
 // its owner. It returns that user, or the zero account if the process stays who it is. It loads
@@ -35,7 +43,7 @@ func planSwitch(wanted *miniocompat.Account, cfg *node.Config) (a account, err e
 		_ = os.MkdirAll(cfg.BackupDir, 0o700) // the node reports a directory that it cannot use
 	}
 	for _, dir := range writtenDirs(*cfg) {
-		if err := a.openPathTo(dir); err != nil {
+		if err := a.openPathTo(dir, cfg.Logger); err != nil {
 			return a, fmt.Errorf("MINIO_USERNAME: %w; change its permissions, or remove the variable", err)
 		}
 	}
@@ -51,12 +59,12 @@ func planSwitch(wanted *miniocompat.Account, cfg *node.Config) (a account, err e
 
 // openPathTo lets the account pass through the directories above path. It changes only those that
 // hold nothing but the way to path: the node makes such directories, for root alone.
-func (a account) openPathTo(path string) error {
+func (a account) openPathTo(path string, log *slog.Logger) error {
 	above := filepath.Dir(path)
 	if above == path || !a.isDenied(above, unix.X_OK) {
 		return nil
 	}
-	if err := a.openPathTo(above); err != nil || !a.isDenied(above, unix.X_OK) {
+	if err := a.openPathTo(above, log); err != nil || !a.isDenied(above, unix.X_OK) {
 		return err
 	}
 	entries, err := os.ReadDir(above)
@@ -67,7 +75,12 @@ func (a account) openPathTo(path string) error {
 	if err != nil || errStat != nil || hasOthers {
 		return fmt.Errorf("user %d cannot enter %s", a.uid, above)
 	}
-	return os.Chmod(above, info.Mode()|0o011)
+	mode := info.Mode() | 0o011
+	if err := os.Chmod(above, mode); err != nil {
+		return err
+	}
+	log.Warn("changed the mode of a parent directory so that the user in MINIO_USERNAME can pass through it", "dir", above, "from", info.Mode().String(), "to", mode.String())
+	return nil
 }
 
 // isDenied reports whether permissions keep the account from using a path.
@@ -84,27 +97,60 @@ func writtenDirs(c node.Config) []string {
 }
 
 // takeOver gives the account the files of a node that is open but not running, and gives up root.
-// Other files in the data directory keep their owner.
+// Other files in its directories keep their owner.
 func (a account) takeOver(c node.Config) error {
 	if a.uid == 0 || os.Geteuid() != 0 {
 		return nil
 	}
-	const use = unix.R_OK | unix.W_OK | unix.X_OK
 	for i, dir := range writtenDirs(c) {
-		denied := a.isDenied(dir, use)
-		err := datadir.Owner{UID: a.uid, GID: a.gid}.TakeFrom(dir, func(name string) bool {
-			return name == "." && denied || name != "." && (i > 0 || miniocompat.IsOwnEntry(name))
-		})
+		takes := a.takesInDataDir
+		if i >= len(nodeDirs(c)) {
+			takes = a.takesInBackupDir
+		} else if i > 0 {
+			takes = a.takesOnDrive
+		}
+		err := datadir.Owner{UID: a.uid, GID: a.gid}.TakeFrom(dir, func(name string) bool { return takes(dir, name) })
 		// Some file systems have no owners, and let everybody write.
-		if err != nil && (a.isDenied(dir, use) || a.isDenied(filepath.Join(dir, datadir.IdentityFile), unix.R_OK)) {
+		if err != nil && (a.isDenied(dir, fullAccess) || a.isDenied(filepath.Join(dir, datadir.IdentityFile), unix.R_OK)) {
 			return fmt.Errorf("MINIO_USERNAME: %w; change their owner yourself, or remove the variable", err)
 		}
+	}
+	if dir := cmp.Or(c.BackupDir, filepath.Join(c.DataDir, datadir.BackupsDir)); dir != "off" && a.isDenied(dir, fullAccess) {
+		c.Logger.Warn("scheduled backups will fail, because the user in MINIO_USERNAME cannot write to the backup directory. "+
+			"A directory with other files keeps its owner; change its permissions, or set backup_dir to a directory of its own", "dir", dir, "uid", a.uid)
 	}
 	if err := a.takeAccessLog(c.AccessLogPath); err != nil {
 		return fmt.Errorf("MINIO_USERNAME: %w", err)
 	}
 	c.Logger.Info("switching from root to the user in MINIO_USERNAME", "uid", a.uid, "gid", a.gid)
 	return a.become()
+}
+
+// takesInDataDir reports whether an entry changes its owner. name is as in datadir.Owner.TakeFrom.
+func (a account) takesInDataDir(dir, name string) bool {
+	switch folder, entry, linked := strings.Cut(name, "/"); {
+	case !linked:
+		return miniocompat.IsOwnEntry(name) || name == "." && a.isDenied(dir, fullAccess)
+	case folder == datadir.BackupsDir:
+		return a.takesInBackupDir(filepath.Join(dir, folder), entry)
+	case folder == datadir.StoreDir:
+		return a.takesOnDrive(filepath.Join(dir, folder), entry)
+	}
+	return true
+}
+
+func (a account) takesOnDrive(dir, name string) bool {
+	return datadir.IsOwnDriveEntry(name) || name == "." && a.isDenied(dir, fullAccess)
+}
+
+// takesInBackupDir leaves the directory itself alone if it has other files, which its owner could delete.
+func (a account) takesInBackupDir(dir, name string) bool {
+	if name != "." {
+		return backups.IsOwnFile(name)
+	}
+	entries, err := os.ReadDir(dir)
+	shared := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !backups.IsOwnFile(e.Name()) && !vfs.IsSystemEntry(e.Name()) })
+	return err == nil && !shared && a.isDenied(dir, fullAccess)
 }
 
 func (a account) takeAccessLog(path string) error {

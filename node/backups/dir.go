@@ -17,6 +17,7 @@ import (
 	"io/fs"
 	"net/url"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -29,6 +30,11 @@ const (
 	// bufferSize is how much is written at a time.
 	bufferSize = 256 << 10
 )
+
+var ownFile = regexp.MustCompile(`^registry-.+-(\d{8}T\d{6}Z\.backup|partial)$`)
+
+// IsOwnFile reports whether a Schedule of any node may create a file of this name.
+func IsOwnFile(name string) bool { return ownFile.MatchString(name) }
 
 func (s *Schedule) prefix() string {
 	return fmt.Sprintf("registry-%s-%s-", url.QueryEscape(s.cfg.Node), s.cfg.Cluster)

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
+
+	"github.com/partstore/partstore/chunkstore"
 )
 
 // IsOwnFolder reports whether a node may create a folder of this name in its data directory.
@@ -19,7 +22,15 @@ func IsOwnFolder(name string) bool {
 // IsOwnEntry reports whether a node may create a file or folder of this name in its data directory.
 func IsOwnEntry(name string) bool {
 	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), copySuffix)
-	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || strings.HasSuffix(name, ".json")
+	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name)
+}
+
+// ownJSON matches the node's JSON files, of which some exist once for each drive.
+var ownJSON = regexp.MustCompile(`^(node|peers|secrets|usage|lost|tasks|(orphans|reencode|scrub)(-[0-9a-z-]+)?)\.json(\.new|\.damaged)?$`)
+
+// IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
+func IsOwnDriveEntry(name string) bool {
+	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == RestoringDir || strings.HasPrefix(name, ReplacedPrefix)
 }
 
 // SaveNote durably replaces a small file in a data directory.

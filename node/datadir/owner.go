@@ -33,7 +33,8 @@ func (o Owner) Take(dir string) error {
 }
 
 // TakeFrom is Take for the files of any user. It changes only the entries of dir that own accepts,
-// with all that they contain; "." is dir itself. It follows such an entry if it is a link that root made.
+// with all that they contain; "." is dir itself. It follows such an entry if it is a link that root made,
+// and then asks own about ENTRY/. and each ENTRY/NAME.
 func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
 	return o.take(dir, func(name string, info fs.FileInfo) (bool, error) {
 		topLevel := !strings.Contains(name, "/")
@@ -46,7 +47,7 @@ func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
 		case info.Mode()&fs.ModeSymlink == 0:
 			return uidOf(info) != o.UID && !vfs.IsSystemEntry(info.Name()), nil
 		case topLevel && uidOf(info) == 0 && IsOwnFolder(name):
-			return false, o.TakeFrom(filepath.Join(dir, name), func(string) bool { return true })
+			return false, o.TakeFrom(filepath.Join(dir, name), func(inner string) bool { return own(name + "/" + inner) })
 		}
 		return false, nil
 	})

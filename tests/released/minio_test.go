@@ -188,7 +188,8 @@ var minioRows = map[string]func(*volume){
 			MINIO_ROOT_PASSWORD_FILE=secret_key MINIO_KMS_SECRET_KEY_FILE=kms_master_key MINIO_CONFIG_ENV_FILE=config.env`)...)
 		v.expect(200, "HEAD", "/configured", "")
 	},
-	"another user": checkOtherUser,
+	"another user":       checkOtherUser,
+	"shared directories": checkSharedDirectories,
 	"upload expiry": func(v *volume) {
 		v.start(today, "MINIO_API_STALE_UPLOADS_EXPIRY=1s")
 		testwait.Until(v.t, "the uploads are aborted", func() bool { return !strings.Contains(v.expect(200, "GET", "/old?uploads", "").Body, "<Upload>") })
@@ -336,6 +337,39 @@ func checkOtherUser(v *volume) {
 		}))
 	}
 	v.start(today)
+}
+
+func checkSharedDirectories(v *volume) {
+	if os.Geteuid() != 0 {
+		v.t.Skip("SKIPPED: needs root")
+	}
+	top := filepath.Dir(v.dir)
+	v.must(errors.Join(os.Chmod(top, 0o755), os.Chmod(filepath.Dir(top), 0o755), os.MkdirAll(filepath.Join(top, "private/drive"), 0o700)))
+	settings := []string{"PARTSTORE_BACKUP_DIR=shared", "PARTSTORE_STORE_DIRS=private/drive"}
+	v.start(today, settings...)
+	v.check()
+	v.stop()
+	others := []string{top, filepath.Join(top, "private"), filepath.Join(top, "shared")}
+	for _, name := range words("shared/db.dump shared/sub/f private/drive/mine private/drive/sub/f data/config.json") {
+		path := v.write(name, "")
+		if others = append(others, path); strings.HasSuffix(name, "/sub/f") {
+			others = append(others, filepath.Dir(path))
+		}
+	}
+	v.write("shared/registry-old-1-20200101T000000Z.backup", "")
+	v.start(today, append(settings, "MINIO_USERNAME=no-such-name", "MINIO_GROUPNAME=no-such-name")...)
+	v.expectLog("changed the mode of a parent directory")
+	v.expectLog("scheduled backups will fail")
+	v.check()
+	v.stop()
+	v.must(filepath.WalkDir(top, func(path string, e fs.DirEntry, _ error) error {
+		info, err := e.Info()
+		if err == nil && filepath.Ext(path) != ".partstore" && (info.Sys().(*syscall.Stat_t).Uid == 0) != slices.Contains(others, path) {
+			v.t.Errorf("%s has the wrong owner", path)
+		}
+		return err
+	}))
+	v.start(today, settings...)
 }
 
 // checkLargePut stops when the server asks for the body, which 0.4 refused at once.
