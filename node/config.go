@@ -217,9 +217,10 @@ type Config struct {
 	Buckets []string
 
 	// Webhooks are targets that each start creates or updates, and RemovedWebhooks names those that
-	// it deletes, both before clients are served.
+	// it deletes, both before clients are served. WebhookCreated is called for each that did not exist.
 	Webhooks        []target.Webhook
 	RemovedWebhooks []string
+	WebhookCreated  func(name string) error
 
 	// Provision is applied after Buckets, also before clients are served. Default: none.
 	Provision *manifest.Document

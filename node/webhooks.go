@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/target"
 )
 
 // provideWebhooks applies Config.Webhooks and Config.RemovedWebhooks. It contacts no receiver. A
@@ -23,16 +24,28 @@ func (n *Node) provideWebhooks(ctx context.Context) {
 		}
 	}
 	for _, w := range n.cfg.Webhooks {
-		apply(w.Name, func() error { return n.targets.EnsureWebhook(ctx, w) })
+		apply(w.Name, func() error { return n.ensureWebhook(ctx, w) })
 	}
 	for _, name := range n.cfg.RemovedWebhooks {
 		apply(name, func() error { return n.removeWebhook(ctx, name) })
 	}
 }
 
+func (n *Node) ensureWebhook(ctx context.Context, w target.Webhook) error {
+	created, err := n.targets.EnsureWebhook(ctx, w)
+	switch {
+	case errors.Is(err, target.ErrHandMade):
+		n.log.Warn(`a configured webhook is ignored, because a target that was made by hand has its name; to use the configured one, run "partctl target remove" and restart`, "target", w.Name)
+		return nil
+	case created && n.cfg.WebhookCreated != nil:
+		return n.cfg.WebhookCreated(w.Name)
+	}
+	return err
+}
+
 func (n *Node) removeWebhook(ctx context.Context, name string) error {
 	t, err := n.registry.Target(ctx, name)
-	if errors.Is(err, metadata.ErrTargetNotFound) || err == nil && t.Type != metadata.TargetWebhook {
+	if errors.Is(err, metadata.ErrTargetNotFound) || err == nil && !target.LooksConfigured(t) {
 		return nil
 	}
 	removed, err := n.manager.RemoveTarget(ctx, name, true)

@@ -88,7 +88,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	cfg.MinIOLiveDelay = miniocompat.LiveDelay
 	cfg.KeepSavedSealingKeys = true
 	cfg.Greet = func(node.Greeting) error { return nil } // or a later "partd serve" would announce a new cluster
-	cfg.Webhooks, cfg.RemovedWebhooks = server.Webhooks, server.RemovedWebhooks
+	cfg.Webhooks, cfg.RemovedWebhooks, cfg.WebhookCreated = server.Webhooks, server.RemovedWebhooks, server.WebhookCreated
 	for _, warning := range server.Warnings {
 		cfg.Logger.Warn(warning)
 	}

@@ -150,8 +150,13 @@ func TestWebhooksFollowTheirVariables(t *testing.T) {
 	if expect(t, s, "", ""); !slices.Equal(s.Webhooks, want) {
 		t.Errorf("webhooks %v, want %v", s.Webhooks, want)
 	}
+	if removed := start(t, plain, "").RemovedWebhooks; len(removed) > 0 {
+		t.Errorf("removed %q, which the node did not create", removed)
+	}
+	must(t, s.WebhookCreated("My_2"))
+	must(t, s.WebhookCreated("_"))
 	for range 2 { // the first of these starts never becomes ready
-		if s = start(t, plain, ""); !slices.Equal(s.RemovedWebhooks, []string{"My_2"}) {
+		if s = start(t, plain, ""); !s.Webhooks[0].Created || !slices.Equal(s.RemovedWebhooks, []string{"My_2"}) {
 			t.Errorf("removed %q", s.RemovedWebhooks)
 		}
 	}

@@ -137,9 +137,7 @@ func (s *Server) Prepare() error {
 			s.warn("%s was emptied since the last start; starting a new, empty cluster", s.dir())
 		}
 	}
-	webhooks := strings.Join(append(s.webhookNames(), s.RemovedWebhooks...), "\n")
-	return errors.Join(s.markDefaultKey(), s.note(kmsKeyNote, s.kmsKeyID), s.note(expiryNote, s.defaultExpiry), s.note(webhooksNote, webhooks),
-		vfs.OS{}.SyncDir(s.dir()))
+	return errors.Join(s.markDefaultKey(), s.note(kmsKeyNote, s.kmsKeyID), s.note(expiryNote, s.defaultExpiry), vfs.OS{}.SyncDir(s.dir()))
 }
 
 // Started records that the folders have become buckets, and that RemovedWebhooks are gone. Call it
@@ -149,5 +147,6 @@ func (s *Server) Started() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, s.note(webhooksNote, strings.Join(s.webhookNames(), "\n")))
+	webhooks := slices.DeleteFunc(s.createdWebhooks(), func(name string) bool { return slices.Contains(s.RemovedWebhooks, name) })
+	return errors.Join(err, s.note(webhooksNote, strings.Join(webhooks, "\n")))
 }

@@ -14,7 +14,7 @@ import (
 
 const (
 	webhookPrefix = "MINIO_NOTIFY_WEBHOOK_"
-	// webhooksNote lists the targets that variables describe, so that a later start can remove them.
+	// webhooksNote lists the targets that were created from variables. Only those are updated or removed.
 	webhooksNote = ".webhooks"
 )
 
@@ -28,8 +28,10 @@ func (s *Server) applyWebhooks() error {
 			errs = append(errs, s.applyWebhook(m[1]))
 		}
 	}
-	for _, name := range strings.Fields(readNote(s.dir(), webhooksNote)) {
-		if !slices.Contains(s.webhookNames(), name) {
+	for _, name := range s.createdWebhooks() {
+		if i := slices.IndexFunc(s.Webhooks, func(w target.Webhook) bool { return w.Name == name }); i >= 0 {
+			s.Webhooks[i].Created = true
+		} else {
 			s.RemovedWebhooks = append(s.RemovedWebhooks, name)
 		}
 	}
@@ -61,9 +63,11 @@ func (s *Server) applyWebhook(suffix string) error {
 	return nil
 }
 
-func (s *Server) webhookNames() (names []string) {
-	for _, w := range s.Webhooks {
-		names = append(names, w.Name)
-	}
-	return names
+func (s *Server) createdWebhooks() []string { return strings.Fields(readNote(s.dir(), webhooksNote)) }
+
+// WebhookCreated records that the node has created the target of one of Webhooks.
+func (s *Server) WebhookCreated(name string) error {
+	names := append(s.createdWebhooks(), name)
+	slices.Sort(names)
+	return s.note(webhooksNote, strings.Join(slices.Compact(names), "\n"))
 }

@@ -304,6 +304,14 @@ func checkWebhooks(v *volume) {
 	if list := string(v.ctl("target", "list", "-o", "json")); strings.Contains(list, "/unnamed") {
 		v.t.Errorf("a webhook outlives its variables: %s", list)
 	}
+
+	v.ctl("target", "add", "Own", "--type", "webhook", "--url", receiver.URL+"/manual")
+	v.start(today, "MINIO_NOTIFY_WEBHOOK_ENABLE_Own=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_Own="+receiver.URL+"/other")
+	v.expectLog("made by hand")
+	v.start(today)
+	if list := string(v.ctl("target", "list", "-o", "json")); !strings.Contains(list, "/manual") {
+		v.t.Errorf("variables changed a target that was made by hand: %s", list)
+	}
 }
 
 func checkOtherUser(v *volume) {
