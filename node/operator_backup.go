@@ -72,6 +72,7 @@ func (n *Node) describeForBackup() (b admin.BackupNode, err error) {
 	if token, err := os.ReadFile(filepath.Join(b.DataDir, datadir.TokenName)); err == nil {
 		b.AdminToken = strings.TrimSpace(string(token))
 	}
+	b.Notes = datadir.LoadNotes(b.DataDir)
 	nodebackup.ReadSettings(&b, n.cfg.SettingFiles)
 
 	kept, err := datadir.LoadSecrets(b.DataDir)

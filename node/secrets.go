@@ -113,7 +113,12 @@ func missingSecrets(dir string) error {
 // nodes: these have to have the same.
 func (c Config) newSecrets(kept datadir.Secrets) (_ datadir.Secrets, ok bool) {
 	if c.Invitation != nil {
-		return *c.Invitation, true
+		handed := *c.Invitation
+		if c.PrimarySealingKey != "" { // the settings have that one
+			others := slices.DeleteFunc(sealing.SplitKeys(handed.SealingKeys), func(key string) bool { return key == strings.TrimSpace(c.PrimarySealingKey) })
+			handed.SealingKeys = strings.Join(others, ",")
+		}
+		return handed, true
 	}
 	alone := c.ClusterSecret == "" && len(c.Seeds)+len(kept.Seeds) == 0 && c.BootstrapExpect <= 1
 	return kept.Or(datadir.NewSecrets()), alone

@@ -61,6 +61,17 @@ func TestWhoWasLetInTalksByTLS(t *testing.T) {
 	}
 }
 
+func TestAJoinDoesNotSaveTheConfiguredPrimaryKey(t *testing.T) {
+	primary, generated := datadir.NewSecrets().SealingKeys, datadir.NewSecrets().SealingKeys
+	both := primary + "," + generated
+	for setting, saved := range map[string]string{primary: generated, "": both} {
+		c := Config{DataDir: t.TempDir(), PrimarySealingKey: setting, Invitation: &datadir.Secrets{SealingKeys: both}}
+		if full, fresh, err := c.withSecrets(); err != nil || full.SealingKeys != both || fresh.SealingKeys != saved {
+			t.Errorf("primary key %q: uses %q, saves %+v, %v", setting, full.SealingKeys, fresh, err)
+		}
+	}
+}
+
 func TestSamePeerSecurity(t *testing.T) {
 	const loopback, secret = "127.0.0.1:7071", "0123456789abcdef"
 	joined := t.TempDir()

@@ -53,7 +53,7 @@ cluster's secrets.`,
 		return e.print(i, func(w io.Writer) {
 			fmt.Fprintf(w, "partd join %s --token %s\n\nThe token expires at %s.\n\n%s", i.Address, i.Token, timestamp(i.Until), joinAdvice)
 			if i.SealingKeysInSettings {
-				fmt.Fprintln(w, "\nSet sealing_keys_file on the new machine first, or joining saves the key-encryption keys on its data drive.")
+				fmt.Fprintln(w, "\nSet sealing_keys_file or primary_sealing_key_file on the new machine first, as on this one, or joining saves the key-encryption keys on its data drive.")
 			}
 			if countNodes(ctx, c) == 1 {
 				fmt.Fprintln(w, "\n\"partctl backup create\" works only for a single node, so change your backups when you add one.")

@@ -13,8 +13,8 @@ import (
 
 const (
 	kmsKeyVariable = "MINIO_KMS_SECRET_KEY"
-	// kmsKeyNote has the ID of the key that the variable last had. The key itself is never saved.
-	kmsKeyNote = ".kms-key"
+	// kmsKeyNote has the ID of the key that the variable last had. The server never saves the key itself.
+	kmsKeyNote = datadir.KMSKeyNote
 )
 
 func (s *Server) applyEncryption(secretsDir string) error {
@@ -46,8 +46,16 @@ func (s *Server) applyKMSKey(secretsDir string) error {
 		}
 	}
 	lost, note := LostKMSKey(s.dir(), s.Settings["primary_sealing_key"], s.Settings["sealing_keys"]), filepath.Join(s.dir(), kmsKeyNote)
+	last := readNote(s.dir(), kmsKeyNote)
 	switch {
+	case lost == "" && s.kmsKeyID != "" && last != "" && last != s.kmsKeyID && !hasKey(s.Settings["sealing_keys"], last) && datadir.HasCluster(s.dir()):
+		s.warn("%s is not the key that %s last ran with (ID %s), which is saved there and keeps decrypting. "+
+			"If the variable is mistyped, correct it now: new objects and access keys need this key", kmsKeyVariable, s.dir(), last)
 	case lost == "":
+	case s.kmsKeyID != "" && hasKey(savedKeys(s.dir()), s.kmsKeyID): // a restore or a join saved it, so it is not mistyped
+		s.kmsKeyID = lost
+		s.warn("%s last ran with another %s (key ID %s). Objects and access keys that it encrypted are kept, but fail with 503 until you "+
+			"add it to PARTSTORE_SEALING_KEYS. If nothing needs that key, delete %s", s.dir(), kmsKeyVariable, lost, note)
 	case s.kmsKeyID != "":
 		return fmt.Errorf("%s is not the key that %s last ran with (ID %s); nothing was changed. If it is mistyped, correct it. "+
 			"To change the key, also set PARTSTORE_SEALING_KEYS to the old key without its NAME:, start, and run \"partctl key re-encrypt\". "+
@@ -64,13 +72,21 @@ func (s *Server) applyKMSKey(secretsDir string) error {
 // neither the directory nor the lists of configured keys have that key. Otherwise it returns "".
 func LostKMSKey(dir string, configured ...string) string {
 	id := readNote(dir, kmsKeyNote)
-	stored, _ := datadir.LoadSecrets(dir) // the node reports the error
-	isKey := func(key string) bool {
-		ring, _ := sealing.ParseRing(key) // likewise
-		return ring.First() == id
-	}
-	if !datadir.HasCluster(dir) || slices.ContainsFunc(sealing.SplitKeys(stored.SealingKeys+","+strings.Join(configured, ",")), isKey) {
+	if !datadir.HasCluster(dir) || hasKey(savedKeys(dir)+","+strings.Join(configured, ","), id) {
 		return ""
 	}
 	return id
+}
+
+func savedKeys(dir string) string {
+	stored, _ := datadir.LoadSecrets(dir) // the node reports the error
+	return stored.SealingKeys
+}
+
+// hasKey reports whether a list of keys has the one with this ID.
+func hasKey(keys, id string) bool {
+	return slices.ContainsFunc(sealing.SplitKeys(keys), func(key string) bool {
+		ring, _ := sealing.ParseRing(key) // the node reports the error
+		return ring.First() == id
+	})
 }

@@ -132,6 +132,19 @@ func TestTheKMSKeyCannotChangeUnnoticed(t *testing.T) {
 	expect(t, start(t, rootKey, ""), "primary_sealing_key="+otherKey, "")
 }
 
+func TestASavedKMSKeyIsNeverRefused(t *testing.T) {
+	const variable = rootKey + "MINIO_KMS_SECRET_KEY=name:"
+	inTempDir(t, "")
+	start(t, variable+oneKey, "")
+	must(t, datadir.SaveSecrets("d", datadir.Secrets{SealingKeys: oneKey}))
+	expect(t, start(t, variable+oneKey, ""), "", "")
+	expect(t, start(t, variable+otherKey, ""), "primary_sealing_key="+otherKey, "If the variable is mistyped")
+	for range 2 {
+		expect(t, start(t, variable+oneKey, ""), "primary_sealing_key="+oneKey, "last ran with another")
+	}
+	expect(t, start(t, variable+oneKey, "sealing_keys="+otherKey), "", "")
+}
+
 func TestOnlyNewDirectoriesExpireUploadsByDefault(t *testing.T) {
 	inTempDir(t, "d/")
 	leaveNode(t)

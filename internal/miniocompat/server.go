@@ -6,7 +6,7 @@
 //   - Every argument and MINIO_* variable is applied, named in a warning, or refused. It is refused
 //     if ignoring it would weaken security or redundancy.
 //   - The default root key never opens a directory that last ran with another key.
-//   - MINIO_KMS_SECRET_KEY is never saved, and never replaces the generated key-encryption keys.
+//   - A start never saves MINIO_KMS_SECRET_KEY, which never replaces the generated key-encryption keys.
 //   - No file of the user is moved or deleted.
 package miniocompat
 

@@ -12,7 +12,7 @@ const (
 	defaultExpiry = "24h"
 	// expiryNote has the default expiry of a data directory. Those of releases before 0.5 have none:
 	// their open uploads were accepted to be kept for ever.
-	expiryNote = ".upload-expiry"
+	expiryNote = datadir.ExpiryNote
 )
 
 func (s *Server) applyUploadExpiry() error {

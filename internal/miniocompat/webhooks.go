@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/target"
 )
 
 const (
 	webhookPrefix = "MINIO_NOTIFY_WEBHOOK_"
 	// webhooksNote lists the targets that were created from variables. Only those are updated or removed.
-	webhooksNote = ".webhooks"
+	webhooksNote = datadir.WebhooksNote
 )
 
 var webhookVariable = regexp.MustCompile(`^` + webhookPrefix + `(?:ENABLE|ENDPOINT|AUTH_TOKEN)(_.+)?$`)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -28,6 +29,28 @@ func CheckKeys(b *admin.BackupNode, keys string) {
 			return
 		}
 	}
+}
+
+// secrets returns the contents of the restored secrets.json.
+func (r *Restore) secrets() json.RawMessage {
+	node := r.manifest.Node
+	if !r.InPlace() || len(node.Environment)+len(node.Unreadable) > 0 { // the settings that held the other secrets may be absent
+		return node.AllSecrets
+	}
+	return node.Secrets
+}
+
+// reportSavedKeys returns a note for the operator if the restored secrets.json has key-encryption
+// keys that were only in the node's settings.
+func (r *Restore) reportSavedKeys() []string {
+	var was, now datadir.Secrets
+	_, _ = json.Unmarshal(r.manifest.Node.Secrets, &was), json.Unmarshal(r.secrets(), &now) // the restore has succeeded
+	if !slices.ContainsFunc(sealing.SplitKeys(now.SealingKeys), func(key string) bool { return !strings.Contains(was.SealingKeys, key) }) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the restore saved the key-encryption keys from the node's settings or MINIO_KMS_SECRET_KEY in %s, and any copies of those settings in %s. "+
+		"Whoever has that drive can decrypt the data until you change the key; see docs/guides/encryption.md",
+		filepath.Join(r.DataDir, datadir.SecretsFile), datadir.RestoredSettingsDir)}
 }
 
 // findMissingKeys notes the key-encryption keys that the registry of a new backup needs, but that

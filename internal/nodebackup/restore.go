@@ -98,7 +98,7 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 	if done.Settings, err = r.restoreSettings(); err != nil {
 		return done, err
 	}
-	done.Warnings = r.prepareUnit()
+	done.Warnings = append(r.prepareUnit(), r.reportSavedKeys()...)
 	_, _ = CheckDestination(r.from.path, r.DataDir, nil) // records the backup's drive, which a new data directory does not know
 	if err := r.setOwner(); err != nil {
 		return done, err
@@ -232,15 +232,11 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 			id.Stores[i].Dir = d.Dir
 		}
 	}
-	text := node.Secrets
-	if !r.InPlace() || len(node.Environment)+len(node.Unreadable) > 0 { // the settings that held the other secrets may be absent
-		text = node.AllSecrets
-	}
 	var secrets datadir.Secrets
-	if err := json.Unmarshal(text, &secrets); err != nil {
+	if err := json.Unmarshal(r.secrets(), &secrets); err != nil {
 		return cluster, err
 	}
-	if err := errors.Join(datadir.SaveSecrets(dir, secrets), datadir.Save(dir, id)); err != nil {
+	if err := errors.Join(datadir.SaveSecrets(dir, secrets), datadir.Save(dir, id), datadir.SaveNotes(dir, node.Notes)); err != nil {
 		return cluster, err
 	}
 	if node.AdminToken != "" {

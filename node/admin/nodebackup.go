@@ -27,6 +27,9 @@ type BackupNode struct {
 	AllSecrets json.RawMessage `json:"all_secrets"`
 	AdminToken string          `json:"admin_token,omitempty"` // the one that the node generated
 
+	// Notes are the files that "partd server" keeps in the data directory, by name.
+	Notes map[string]string `json:"notes,omitempty"`
+
 	// Addresses are the values of advertise and the listen settings, by setting.
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// AdminAddr and TokenSetting let a restore reach the node that it has started.

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,6 +32,36 @@ var ownJSON = regexp.MustCompile(`^(node|peers|secrets|usage|lost|tasks|(orphans
 // IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
 func IsOwnDriveEntry(name string) bool {
 	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == RestoringDir || strings.HasPrefix(name, ReplacedPrefix)
+}
+
+// The files in which "partd server" notes something for later starts. Backups of a node have them.
+const (
+	KMSKeyNote   = ".kms-key"
+	ExpiryNote   = ".upload-expiry"
+	WebhooksNote = ".webhooks"
+)
+
+var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote}
+
+// LoadNotes returns the notes in a data directory by name. It leaves out those that it cannot read.
+func LoadNotes(dir string) map[string]string {
+	texts := map[string]string{}
+	for _, name := range notes {
+		if b, err := os.ReadFile(filepath.Join(dir, name)); err == nil {
+			texts[name] = string(b)
+		}
+	}
+	return texts
+}
+
+// SaveNotes writes what LoadNotes returned. It ignores other names.
+func SaveNotes(dir string, texts map[string]string) (err error) {
+	for _, name := range notes {
+		if text := texts[name]; text != "" {
+			err = errors.Join(err, SaveNote(dir, name, text))
+		}
+	}
+	return err
 }
 
 // SaveNote durably replaces a small file in a data directory.

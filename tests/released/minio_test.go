@@ -269,7 +269,11 @@ func checkKMSRotation(v *volume) {
 
 	v.stop()
 	v.dir, v.uploads = filepath.Join(v.t.TempDir(), "data"), open
-	v.ctl("backup", "restore", backup, "--data-dir", v.dir)
+	if out := v.ctl("backup", "restore", backup, "--data-dir", v.dir); !bytes.Contains(out, []byte("saved the key-encryption keys")) {
+		v.t.Errorf("the restore does not say that it saved the key: %s", out)
+	}
+	v.start(today, "MINIO_KMS_SECRET_KEY=name:"+otherKMS)
+	v.expectLog("If the variable is mistyped")
 	v.start(today, "MINIO_KMS_SECRET_KEY=name:"+kmsKey)
 	v.expect(200, "GET", "/old/new", "")
 }
