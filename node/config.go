@@ -370,6 +370,9 @@ type Config struct {
 	SettingsFile  string
 	SettingFiles  []string
 	OtherSettings map[string]string
+
+	// SettingCopies go into backups in place of those files that the process may no longer read.
+	SettingCopies []admin.BackupFile
 }
 
 // WithDefaults returns c with every optional field set: the only list of defaults.

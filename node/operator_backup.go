@@ -73,7 +73,7 @@ func (n *Node) describeForBackup() (b admin.BackupNode, err error) {
 		b.AdminToken = strings.TrimSpace(string(token))
 	}
 	b.Notes = datadir.LoadNotes(b.DataDir)
-	nodebackup.ReadSettings(&b, n.cfg.SettingFiles)
+	nodebackup.ReadSettings(&b, n.cfg.SettingFiles, n.cfg.SettingCopies)
 
 	kept, err := datadir.LoadSecrets(b.DataDir)
 	if err != nil {
@@ -89,6 +89,13 @@ func (n *Node) describeForBackup() (b admin.BackupNode, err error) {
 	b.Secrets, errs[1] = json.Marshal(kept)
 	b.AllSecrets, errs[2] = json.Marshal(all)
 	return b, errors.Join(errs[:]...)
+}
+
+// CopySettingFiles sets SettingCopies, for a process that will continue as the user with this ID.
+func (c *Config) CopySettingFiles(uid int) {
+	b := admin.BackupNode{UID: uid, SettingsFile: c.SettingsFile}
+	nodebackup.ReadSettings(&b, c.SettingFiles, nil)
+	c.SettingCopies = b.Files
 }
 
 // drivesForBackup includes the drives that are missing, because earlier backups have their chunks.

@@ -26,7 +26,7 @@ const fullAccess = unix.R_OK | unix.W_OK | unix.X_OK
 
 // planSwitch checks that a node could run as the user in MINIO_USERNAME, before anything changes
 // its owner. It returns that user, or the zero account if the process stays who it is. It loads
-// a certificate that only root can read into cfg.
+// a certificate that only root can read into cfg, and the files that backups need.
 func planSwitch(wanted *miniocompat.Account, cfg *node.Config) (a account, err error) {
 	if wanted == nil || wanted.UID == os.Geteuid() {
 		return a, nil
@@ -50,6 +50,7 @@ func planSwitch(wanted *miniocompat.Account, cfg *node.Config) (a account, err e
 	if path := cfg.AdminTokensFile; a.isDenied(path, unix.R_OK) {
 		return a, fmt.Errorf("MINIO_USERNAME: user %d cannot read admin_tokens_file %s; change its permissions, or remove the variable", a.uid, path)
 	}
+	cfg.CopySettingFiles(a.uid)
 	if a.isDenied(cfg.ClientTLSCert, unix.R_OK) || a.isDenied(cfg.ClientTLSKey, unix.R_OK) {
 		cfg.Logger.Warn("the user in MINIO_USERNAME cannot read the TLS certificate or its key, so a renewed one takes effect only after a restart", "uid", a.uid)
 		cfg.ClientCertificate, err = front.LoadCertificate(cfg.ClientTLSCert, cfg.ClientTLSKey)

@@ -19,8 +19,9 @@ import (
 
 const maxSettingsBytes = 32 << 20
 
-// ReadSettings adds the node's settings file and the other files to b.
-func ReadSettings(b *admin.BackupNode, others []string) {
+// ReadSettings adds the node's settings file and the other files to b. It takes those that it is not
+// permitted to read from copies.
+func ReadSettings(b *admin.BackupNode, others []string, copies []admin.BackupFile) {
 	paths := append([]string{b.SettingsFile}, others...)
 	if b.SettingsFile == systemd.SettingsFile {
 		overrides, _ := filepath.Glob(unitOverrides) // the pattern is valid
@@ -33,6 +34,9 @@ func ReadSettings(b *admin.BackupNode, others []string) {
 			continue
 		}
 		f, err := readSettingsFile(path, left, b.UID)
+		if i := slices.IndexFunc(copies, func(c admin.BackupFile) bool { return c.Path == filepath.Clean(path) }); i >= 0 && errors.Is(err, fs.ErrPermission) {
+			f, err = copies[i], nil
+		}
 		if err != nil {
 			b.Unreadable = append(b.Unreadable, err.Error())
 			continue

@@ -331,7 +331,8 @@ func checkOtherUser(v *volume) {
 	own := v.write("data/notes/mine.txt", "")
 	for uid, variable := range map[int]string{1000: "MINIO_UID=", 1234: "MINIO_UID=1234"} {
 		v.start(today, "--certs-dir", "certs", "MINIO_USERNAME=no-such-name", "MINIO_GROUPNAME=no-such-name", variable,
-			"MINIO_ROOT_PASSWORD_FILE="+v.write("password", minioPassword))
+			"MINIO_ROOT_PASSWORD_FILE="+v.write("password", minioPassword), "PARTSTORE_SEALING_KEYS_FILE="+v.write("keys", kmsKey))
+		v.ctl("backup", "create", v.t.TempDir()) // it fails if it lacks a file that only root can read
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", v.process.Cmd.Process.Pid))
 		v.must(err)
 		if want := fmt.Sprintf("Uid:\t%d\t%[1]d\t%[1]d\t%[1]d\nGid:\t1000\t1000\t1000\t1000\n", uid); !strings.Contains(string(status), want) {
@@ -348,7 +349,7 @@ func checkOtherUser(v *volume) {
 			return err
 		}))
 	}
-	v.start(today)
+	v.start(today, "PARTSTORE_SEALING_KEYS="+kmsKey)
 }
 
 func checkSharedDirectories(v *volume) {
