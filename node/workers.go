@@ -71,6 +71,9 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	}
 	serve("migration", n.runMigrations)
 	serve("change feed", n.runFeeds)
+	if n.cfg.DefaultEncryption {
+		serve("replication check", n.warnOfPlainReplication)
+	}
 	serve("notification rules", n.removeStoredURLs)
 	if len(n.cfg.Buckets)+len(n.cfg.Webhooks)+len(n.cfg.RemovedWebhooks) > 0 || n.cfg.Provision != nil {
 		serve("buckets", n.provideBuckets)

@@ -179,9 +179,10 @@ var minioRows = map[string]func(*volume){
 			v.t.Errorf("anonymous GET: %d, %v", r.Status, err)
 		}
 	},
-	"KMS key":          checkKMSKey,
-	"KMS key rotation": checkKMSRotation,
-	"webhooks":         checkWebhooks,
+	"KMS key":               checkKMSKey,
+	"KMS key rotation":      checkKMSRotation,
+	"replication over HTTP": checkPlainReplication,
+	"webhooks":              checkWebhooks,
 	"variables of the image": func(v *volume) {
 		v.write("config.env", "export MINIO_DEFAULT_BUCKETS=\"configured\"\r\n")
 		v.start(today, words(`MINIO_ACCESS_KEY_FILE=access_key MINIO_SECRET_KEY_FILE=secret_key MINIO_ROOT_USER_FILE=access_key
@@ -276,6 +277,18 @@ func checkKMSRotation(v *volume) {
 	v.expectLog("If the variable is mistyped")
 	v.start(today, "MINIO_KMS_SECRET_KEY=name:"+kmsKey)
 	v.expect(200, "GET", "/old/new", "")
+}
+
+func checkPlainReplication(v *volume) {
+	const versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+	replica := &volume{t: v.t, dir: filepath.Join(v.t.TempDir(), "data")}
+	replica.start(today, "MINIO_DEFAULT_BUCKETS=copy")
+	v.start(today, "MINIO_DEFAULT_BUCKETS=source")
+	v.expect(200, "PUT", "/source?versioning", versioning)
+	v.ctl("target", "add", "site", "--type", "s3", "--url", replica.root.URL, "--bucket", "copy", "--access-key-id", minioUser, "--secret-file", v.write("secret", minioPassword))
+	v.ctl("bucket", "replication", "set", "source", "--target", "site")
+	v.start(today, "MINIO_KMS_AUTO_ENCRYPTION=on")
+	v.process.Eventually("the server warns", func() bool { return strings.Contains(v.process.Stderr.String(), "new objects will not be replicated") })
 }
 
 func checkWebhooks(v *volume) {
