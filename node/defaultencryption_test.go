@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -67,5 +68,21 @@ func TestDefaultEncryptionCoversEveryWrite(t *testing.T) {
 		if got := s3("GET", key, "").Get("X-Amz-Server-Side-Encryption"); (got == "") != strings.HasPrefix(key, "plain") {
 			t.Errorf("%s has the encryption %q", key, got)
 		}
+	}
+}
+
+func TestDoctorComparesSettings(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, layout.Scheme{}, func(cfg *node.Config) { cfg.DefaultEncryption = cfg.Name != "node3" })
+	found, err := c.Admin(1).Doctor(t.Context())
+	c.Must(err)
+	passed := map[string]bool{}
+	for _, check := range found.Checks {
+		if check.Check == "settings" {
+			passed[check.Node] = check.OK
+		}
+	}
+	if !maps.Equal(passed, map[string]bool{"node1": true, "node2": true, "node3": false}) {
+		t.Errorf("doctor found %+v", found.Checks)
 	}
 }

@@ -36,20 +36,26 @@ type examination struct {
 	Checks  []admin.Check `json:"checks"`
 	Program string        `json:"program"`
 	Seals   string        `json:"seals"` // which key it seals with
+	// Settings are those that must be the same on all nodes. Releases before 0.5 leave them out.
+	Settings string `json:"settings,omitempty"`
 }
 
 // Doctor implements admin.Service.
 func (o operator) Doctor(ctx context.Context) (checks []admin.Check) {
 	answers, silent := question[struct{}, examination]{serviceDoctor, o.handleDoctor, 2 * examineTime}.askAll(ctx, o.Node, o.everybody(), struct{}{})
 	checks = o.examineSilent(ctx, silent)
-	programs, seals := map[string]string{}, map[string]string{}
+	programs, seals, settings := map[string]string{}, map[string]string{}, map[string]string{}
 	for _, a := range answers {
 		checks = append(checks, on(a.Node, a.Checks...)...)
 		programs[a.Node], seals[a.Node] = a.Program, "encrypts with key "+cmp.Or(a.Seals, "none")
+		if a.Settings != "" {
+			settings[a.Node] = a.Settings
+		}
 	}
 	return slices.Concat(checks,
 		doctor.Alike("version", programs, "run the same release on all nodes; partctl upgrade status shows which nodes differ"),
-		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key re-encrypt reports that it is unused"))
+		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key re-encrypt reports that it is unused"),
+		doctor.Alike("settings", settings, "set the same default_encryption, s3_acl_headers and max_upload_idle on all nodes, and restart those that you change"))
 }
 
 // examineSilent reports the nodes that did not respond, and locates those that are down.
@@ -104,7 +110,8 @@ func (n *Node) handleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (e
 	all.Wait()
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(n.cfg.PayloadMemory)<<20),
 		[]admin.Check{names, ports, doctor.Certificate(n.certificateStatus()), doctor.Backup(n.backupStatus()), doctor.Keys(n.missingKeys()), n.cfg.examineAdminAccess(n.formation.cluster())})
-	return examination{Node: n.cfg.Name, Checks: checks, Program: version.String(), Seals: n.ring.First()}, nil
+	settings := fmt.Sprintf("default_encryption=%t s3_acl_headers=%s max_upload_idle=%s", n.cfg.DefaultEncryption, n.cfg.S3ACLHeaders, n.cfg.MaxUploadIdle)
+	return examination{Node: n.cfg.Name, Checks: checks, Program: version.String(), Seals: n.ring.First(), Settings: settings}, nil
 }
 
 func (n *Node) examineClock(ctx context.Context) []admin.Check {
