@@ -109,7 +109,7 @@ groups:
           severity: critical
         annotations:
           summary: "The named nodes lack a key-encryption key that SSE-S3 objects, access keys or the credentials of targets were encrypted with."
-          description: "Impact: requests for these objects, or with these access keys, get 503 from those nodes, which cannot use these targets either. Fix: add the key to sealing_keys, or restore secrets.json, and restart the node. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again."
+          description: "Impact: requests for these objects, or with these access keys, get 503 from those nodes, which cannot use these targets either. Fix: add the key to sealing_keys, or restore secrets.json, and restart the node. If sealing_keys was not set, list the keys in secrets.json first, because the setting overrides them. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again."
           runbook: docs/reference/health-codes.md#encryption_key_missing
       - alert: PartstoreBucketRestoreStalled
         expr: max by (job) (max_over_time(partstore_finding{code="bucket_restore_stalled",severity="critical"}[2m])) > 0
