@@ -135,7 +135,7 @@ func (e *env) registryBackup(ctx context.Context, c *admin.Client, args []string
 	if err := errors.Join(err, os.Remove(f.Name())); err != nil {
 		return err
 	}
-	if err := syncDirectory(filepath.Dir(path)); err != nil {
+	if err := (vfs.OS{}).SyncDir(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return show(path, out.bytes, report)
@@ -226,8 +226,6 @@ func receiveBackup(ctx context.Context, c *admin.Client, to io.Writer, verify ba
 	}
 	return report, err
 }
-
-func syncDirectory(path string) error { return vfs.OS{}.SyncDir(path) }
 
 func newRegistryVerify(e *env) *cobra.Command {
 	return &cobra.Command{

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -74,8 +75,8 @@ func writeComposeSecrets(dir, checkout string, environ []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, root.Close()) }()
-	owner := info.Sys().(*syscall.Stat_t)
-	files := secretFiles{root: root, uid: int(owner.Uid), gid: int(owner.Gid)}
+	files := secretFiles{root: root}
+	files.uid, files.gid = vfs.Owner(info)
 
 	// The outer directory keeps other users of the host out. The containers' users see only the inner one.
 	if err := cmp.Or(root.MkdirAll(composeSecretsDir, 0o755), files.adopt(".", 0o700), files.adopt(composeSecretsDir, 0o755)); err != nil {
@@ -129,7 +130,7 @@ func (s secretFiles) adopt(path string, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	if info.Sys().(*syscall.Stat_t).Uid == 0 && s.uid != 0 {
+	if uid, _ := vfs.Owner(info); uid == 0 && s.uid != 0 {
 		err = s.root.Chown(path, s.uid, s.gid)
 	}
 	if err != nil || info.Mode().Perm() == mode {

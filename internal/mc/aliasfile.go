@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 const aliasFileName = "config.json"
@@ -43,7 +45,7 @@ func (s *session) aliasDir() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if owner, ok := info.Sys().(*syscall.Stat_t); !ok || int(owner.Uid) != os.Geteuid() || !info.IsDir() || info.Mode().Perm()&0o077 != 0 {
+	if uid, _ := vfs.Owner(info); uid != os.Geteuid() || !info.IsDir() || info.Mode().Perm()&0o077 != 0 {
 		return "", fmt.Errorf("%s is not a private directory of this user; remove it, or set MC_CONFIG_DIR", dir)
 	}
 	return dir, nil
