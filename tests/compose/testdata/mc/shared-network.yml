@@ -9,12 +9,12 @@ services:
     image: minio/mc
     network_mode: service:minio
     read_only: true
-    tmpfs: /work
-    working_dir: /work
+    tmpfs: /scratch
+    working_dir: /scratch
     entrypoint: ["bash", "-euc"]
     command:
       - |
-        mc="mc --config-dir /work/mc --no-color"
+        mc="mc --config-dir /scratch/mc --no-color"
         until $$mc ready local; do sleep 1; done
         printf 'minio\nminio123\n' | $$mc alias set local http://localhost:9000
         for bucket in uploads archive; do
