@@ -308,7 +308,7 @@ type Config struct {
 	Rebalance string
 
 	// ScrubPeriod is how long the node takes to read a whole store once and verify every
-	// byte.
+	// byte. Zero: repair.DefaultScrubPeriod of each drive's size.
 	ScrubPeriod time.Duration
 
 	// FeedBucketLimit and FeedTotalLimit bound the change feed of one bucket and of all buckets, in
@@ -411,7 +411,6 @@ func (c Config) WithDefaults() Config {
 	c.S3SignatureV2 = cmp.Or(c.S3SignatureV2, "on")
 	c.S3ACLHeaders = cmp.Or(c.S3ACLHeaders, s3.RefuseACLHeaders)
 	c.S3MaxPutSize = cmp.Or(c.S3MaxPutSize, s3.DefaultMaxPutSize)
-	c.ScrubPeriod = cmp.Or(c.ScrubPeriod, 7*24*time.Hour)
 	c.FeedBucketLimit = cmp.Or(c.FeedBucketLimit, 256<<20)
 	c.FeedTotalLimit = cmp.Or(c.FeedTotalLimit, 1<<30)
 	c.ReplicationScanInterval = cmp.Or(c.ReplicationScanInterval, 24*time.Hour)

@@ -169,6 +169,7 @@ func newMetrics(n *Node) *metrics {
 	})
 	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", n.sumOfStores(func(s *localStore) int64 { return s.scrub.Verified() }))
 	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(n.scrubbed().Damaged) })
+	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return n.scrubbed().PeriodSeconds })
 	m.gauge("partstore_scrub_unverified_seconds", "Longest time for which a chunk on this node may have gone unverified; 0 before the first scrub starts.", func() float64 {
 		oldest := 0.0
 		for _, s := range n.ownStores() {

@@ -57,6 +57,11 @@ func (n *Node) openRepair() {
 		s.scrub = repair.NewScrub(repair.ScrubConfig{
 			Store: s, Owner: object.Owner, Healer: s.healer, Period: n.cfg.ScrubPeriod, Pick: rand.IntN, Tell: tell, Logger: n.log,
 			Now: n.cfg.Now, Sort: s.SortByPosition, Load: n.clientLoad, Finished: func() { n.registry.VerifyMirror(s.mirrorDir()) },
+			Capacity: func() int64 {
+				t, _ := n.registry.LocalTopology()
+				registered, _ := t.Store(s.ID())
+				return registered.CapacityBytes
+			},
 			Save: func(state repair.ScrubState) error { return saveState(scrubFile, state) },
 		}, loadState[repair.ScrubState](n, scrubFile))
 	}

@@ -258,7 +258,7 @@ func (s *localStore) scrubbed() admin.Scrub {
 	state := s.scrub.State()
 	return admin.Scrub{
 		Began: state.Began, Read: state.Read, Total: state.Total, Hurried: state.Hurried,
-		Verified: state.Verified, Damaged: state.Damaged,
+		Verified: state.Verified, Damaged: state.Damaged, PeriodSeconds: s.scrub.Period().Seconds(),
 	}
 }
 
@@ -273,7 +273,7 @@ func (n *Node) scrubbed() (all admin.Scrub) {
 			all.Verified = one.Verified
 		}
 		all.Read, all.Total, all.Damaged = all.Read+one.Read, all.Total+one.Total, all.Damaged+one.Damaged
-		all.Hurried = all.Hurried || one.Hurried
+		all.Hurried, all.PeriodSeconds = all.Hurried || one.Hurried, max(all.PeriodSeconds, one.PeriodSeconds)
 	}
 	return all
 }

@@ -26,7 +26,8 @@ func newScrubStatus(e *env) *cobra.Command {
 "(run)" marks a scrub that was started with "partctl scrub run".
 
 LAST FULL SCRUB is the start of the last completed scrub: all data older than
-that has been verified. DAMAGED counts the damaged chunks found by all scrubs.`,
+that has been verified. DAMAGED counts the damaged chunks found by all scrubs.
+PERIOD is scrub_period, whose default depends on the size of the drive.`,
 		Example: "  partctl scrub status",
 		Args:    exactly(),
 		RunE:    e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.scrubStatus(ctx, c) }),
@@ -50,17 +51,21 @@ func (e *env) scrubStatus(ctx context.Context, c *admin.Client) error {
 		stores[i] = storeScrub{s.Node, s.ID, s.Scrub}
 	}
 	return e.print(stores, func(w io.Writer) {
-		t := newTable(w, "NODE", "DRIVE", "STARTED", "CHUNKS READ", "LAST FULL SCRUB", "DAMAGED")
+		t := newTable(w, "NODE", "DRIVE", "STARTED", "CHUNKS READ", "LAST FULL SCRUB", "DAMAGED", "PERIOD")
 		for _, s := range stores {
 			if s.Scrub == nil {
-				t.AppendRow(row(s.Node.Name, s.Store, "?", "?", "?", "?"))
+				t.AppendRow(row(s.Node.Name, s.Store, "?", "?", "?", "?", "?"))
 				continue
 			}
 			read := fmt.Sprintf("%d of %d", s.Scrub.Read, max(s.Scrub.Read, s.Scrub.Total))
+			period := "-" // older nodes do not report it
+			if s.Scrub.PeriodSeconds > 0 {
+				period = longTime(s.Scrub.PeriodSeconds)
+			}
 			if s.Scrub.Hurried {
 				read += " (run)"
 			}
-			t.AppendRow(row(s.Node.Name, s.Store, orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged))
+			t.AppendRow(row(s.Node.Name, s.Store, orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged, period))
 		}
 		t.Render()
 	})

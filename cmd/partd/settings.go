@@ -196,7 +196,7 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OutGrace })},
 	{key: "rebalance", kind: "on or off", help: "whether data moves automatically to drives that have fewer slots than the others, such as new drives",
 		field: text(func(c *serveConfig) *string { return &c.node.Rebalance })},
-	{key: "scrub_period", kind: "duration", help: "time in which the scrub reads and verifies all data on each drive once",
+	{key: "scrub_period", kind: "duration", help: "time in which the scrub reads and verifies all data on each drive once; default: a day and a half per TB of the drive's size, from 7 to 60 days",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ScrubPeriod })},
 	{key: "feed_bucket_limit", kind: "size", help: "maximum size of one bucket's change feed, which holds the changes that wait for notification or replication; above it, the oldest notifications are dropped or writes are refused, and replication falls back to a scan; use the same value on every node",
 		field: size(func(c *serveConfig) *int { return &c.node.FeedBucketLimit })},

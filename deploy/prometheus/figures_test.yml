@@ -29,6 +29,14 @@ tests:
       - {expr: 'count(ALERTS{alertname="PartstoreNotHealed",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="PartstoreNotRead",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="PartstoreUpgradeUnfinished",alertstate="firing"}) or vector(0)', eval_time: 25h, exp_samples: [{value: 1}]}
+  - name: a large drive is scrubbed once a month
+    interval: 1m
+    input_series:
+      - {series: 'partstore_scrub_period_seconds{job="partstore"}', values: '2592000x300'}
+      - {series: 'partstore_scrub_unverified_seconds{job="partstore"}', values: '5000000x120 8000000x180'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="PartstoreNotRead",alertstate="firing"}) or vector(0)', eval_time: 110m, exp_samples: [{value: 0}]}
+      - {expr: 'count(ALERTS{alertname="PartstoreNotRead",alertstate="firing"}) or vector(0)', eval_time: 4h, exp_samples: [{value: 1}]}
   - name: a sound cluster, with an election, a few errors and many unsupported requests
     interval: 1m
     input_series:

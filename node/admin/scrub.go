@@ -24,6 +24,8 @@ type Scrub struct {
 	Hurried  bool      `json:"hurried"`  // it was asked for, and does not take the period
 	Verified time.Time `json:"verified"` // begin of the last complete pass; zero: none yet
 	Damaged  int       `json:"damaged"`  // chunks found damaged, by all passes
+	// PeriodSeconds is the time between the starts of two passes; for a node, the longest of its drives.
+	PeriodSeconds float64 `json:"period_seconds,omitempty"`
 }
 
 var runScrub = changes[layout.StoreID, None]("POST /v1/scrub/run", noEvent, "scrub", "store").parameter("store,required")

@@ -32,14 +32,16 @@ type Scrub struct {
 	interrupt func() // ends the pass under way
 }
 
-// ScrubConfig says how to scrub a store. All fields but Now, Sort, Load and Finished are required.
+// ScrubConfig says how to scrub a store. All fields but Period or Capacity, Now, Sort, Load and Finished are required.
 type ScrubConfig struct {
 	Store chunkstore.Replacer // the node's own
 	// Owner reads the label of a chunk: the part that names it, if any does.
 	Owner  func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	Healer *Healer
-	// Period is the time between the starts of two passes, including downtime.
+	// Period is the time between the starts of two passes, including downtime. Zero: DefaultScrubPeriod.
 	Period time.Duration
+	// Capacity returns the size of the drive, for the default period.
+	Capacity func() int64
 	// Now is the wall clock. Nil: time.Now.
 	Now func() time.Time
 	// Sort puts chunks in the order of the disk. Nil: they are read in the order of their IDs.
@@ -123,11 +125,11 @@ func (s *Scrub) Run(ctx context.Context) error {
 		pass, end := context.WithCancel(ctx)
 		s.enter(end)
 		if _, chunks := s.skip(1); first && chunks > 0 && !s.State().Hurried {
-			_ = tick.Sleep(pass, min(scrubStartDelay, s.cfg.Period/100))
+			_ = tick.Sleep(pass, min(scrubStartDelay, s.Period()/100))
 		}
 		if err := s.pass(pass); err != nil && pass.Err() == nil {
 			s.cfg.Logger.Log(ctx, levelOf(err), "scrub was interrupted; will retry", "err", err)
-			_ = tick.Sleep(pass, min(time.Minute, max(time.Second, s.cfg.Period/100))) // or until Hurry
+			_ = tick.Sleep(pass, min(time.Minute, max(time.Second, s.Period()/100))) // or until Hurry
 		}
 		end()
 	}

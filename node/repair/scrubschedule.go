@@ -4,14 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
 )
 
 const (
-	// scrubSteps is the number of steps in a pass: one a day by default. The disk can sleep between them.
-	scrubSteps = 7
+	day = 24 * time.Hour
+	// A pass has one step a day, and at least minScrubSteps. The disk can sleep between them.
+	minScrubSteps = 7
 	// overduePeriods is the age at which the last complete pass is too old. On schedule, it stays below two periods.
 	overduePeriods = 3
 	// scrubStartDelay gives the registry time to catch up, which healing needs.
@@ -23,6 +25,21 @@ const (
 )
 
 var errClockSetBack = errors.New("the saved progress is dated in the future, so the scrub starts over")
+
+// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, from 7
+// to 60 days. The scrub then reads at most 250 TB a year from a drive of up to 40 TB. Such drives are
+// rated for 550. Larger volumes are arrays, whose reads are spread over many drives.
+func DefaultScrubPeriod(capacity int64) time.Duration {
+	return day * time.Duration(min(max(math.Ceil(1.5*float64(capacity/1e11)/10), 7), 60))
+}
+
+// Period returns the time between the starts of two passes.
+func (s *Scrub) Period() time.Duration {
+	if s.cfg.Period > 0 {
+		return s.cfg.Period
+	}
+	return DefaultScrubPeriod(s.cfg.Capacity())
+}
 
 // underWay reports whether a pass has begun and not ended.
 func (s ScrubState) underWay() bool { return s.After != "" || s.Wrapped || s.BatchRead > 0 }
@@ -37,8 +54,9 @@ func (s ScrubState) due(period time.Duration) time.Time {
 	if s.Verified.IsZero() || s.Began.Before(start) {
 		start = s.Began
 	}
-	step := min(int64(s.Read)*scrubSteps/int64(max(s.Total, 1)), scrubSteps-1)
-	return start.Add(period / scrubSteps * time.Duration(step))
+	steps := max(int64(period/day), minScrubSteps)
+	step := min(int64(s.Read)*steps/int64(max(s.Total, 1)), steps-1)
+	return start.Add(period / time.Duration(steps) * time.Duration(step))
 }
 
 // clock returns the time without its monotonic reading.
@@ -49,24 +67,24 @@ func (s *Scrub) Overdue() bool {
 	state := s.State()
 	since := cmp.Or(state.Verified, state.Began)
 	age := s.clock().Sub(since)
-	return !since.IsZero() && age/overduePeriods > s.cfg.Period && age > time.Hour
+	return !since.IsZero() && age/overduePeriods > s.Period() && age > time.Hour
 }
 
 // await returns when the next chunk is due. It saves the progress before it sleeps.
 func (s *Scrub) await(ctx context.Context) error {
 	state := s.State()
 	for behind := time.Duration(0); !state.Hurried; {
-		now := s.clock()
-		pause := min(state.due(s.cfg.Period).Sub(now), clockPoll)
+		now, period := s.clock(), s.Period()
+		pause := min(state.due(period).Sub(now), clockPoll)
 		if pause <= 0 {
 			break
 		}
 		if state.Began.After(now) || state.Verified.After(now) {
-			if behind >= min(clockGrace, s.cfg.Period) {
+			if behind >= min(clockGrace, period) {
 				s.advance(func(n *ScrubState) { *n = ScrubState{Damaged: n.Damaged} })
 				return errClockSetBack
 			}
-			pause = min(pause, s.cfg.Period)
+			pause = min(pause, period)
 			behind += pause
 		}
 		s.save()

@@ -13,12 +13,9 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-const (
-	day        = 24 * time.Hour
-	homeChunks = 70
-)
+const homeChunks = 70
 
-// homeServer scrubs one drive weekly, and keeps only the saved state between its runs.
+// homeServer scrubs one drive with the default period, and keeps only the saved state between its runs.
 type homeServer struct {
 	chunkstore.Replacer
 	bench *healBench
@@ -28,6 +25,7 @@ type homeServer struct {
 	ahead time.Duration
 	takes time.Duration // to read a chunk
 	sort  func([]layout.ChunkID)
+	size  int64 // of the drive
 }
 
 func onHomeServer(t *testing.T, test func(*testing.T, *homeServer)) {
@@ -52,7 +50,8 @@ func (h *homeServer) run(t *testing.T, uptime time.Duration) *Scrub {
 		t.Fatal(err)
 	}
 	s := h.bench.scrub(0, state, func(s ScrubState) { h.file, _ = json.Marshal(s); h.saves++ })
-	s.cfg.Store, s.cfg.Period, s.cfg.Sort = h, 7*day, h.sort
+	s.cfg.Store, s.cfg.Period, s.cfg.Sort = h, 0, h.sort
+	s.cfg.Capacity = func() int64 { return h.size }
 	s.cfg.Now = func() time.Time { return time.Now().Add(h.ahead) }
 	ctx, cancel := context.WithTimeout(t.Context(), uptime)
 	defer cancel()
@@ -109,6 +108,20 @@ func TestScrubSurvivesAWrongClock(t *testing.T) {
 		}
 		if at := h.run(t, 7*day).State().Verified; time.Since(at).Abs() > 7*day {
 			t.Errorf("no pass in the week after the clock was corrected: %s", h.file)
+		}
+	})
+}
+
+func TestDefaultScrubStaysWithinTheRatedWorkload(t *testing.T) {
+	for terabytes, days := range map[int64]time.Duration{0: 7, 4: 7, 8: 12, 20: 30, 32: 48, 40: 60, 1000: 60} {
+		if got := DefaultScrubPeriod(terabytes*1e12 + 588e6); got != days*day {
+			t.Errorf("%d TB: %s, want %d days", terabytes, got, days)
+		}
+	}
+	onHomeServer(t, func(t *testing.T, h *homeServer) {
+		h.size = 20e12
+		if s := h.run(t, 60*day-time.Hour); len(h.read) != 2*homeChunks || h.saves != 60 || s.Overdue() {
+			t.Errorf("%d reads in %d steps; want two passes with one step a day", len(h.read), h.saves)
 		}
 	})
 }

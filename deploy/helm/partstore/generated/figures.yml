@@ -95,12 +95,12 @@ groups:
           description: "Start the nodes that are down, then check partctl repair status."
           runbook: docs/reference/background-work.md#healing
       - alert: PartstoreNotRead
-        expr: max by (job) (partstore_scrub_unverified_seconds) > 21 * 86400
+        expr: max by (job) (partstore_scrub_unverified_seconds > 21 * 86400 unless partstore_scrub_unverified_seconds <= 3 * partstore_scrub_period_seconds)
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "A drive has not been fully scrubbed for 3 weeks, so damage may be undetected"
-          description: "Check partctl scrub status, and start a scrub with partctl scrub run. If scrub_period is above 10 days, raise the threshold of this alert."
+          summary: "A drive has not been fully scrubbed for 3 scrub periods and at least 3 weeks, so damage may be undetected"
+          description: "Check partctl scrub status, and start a scrub with partctl scrub run."
           runbook: docs/reference/background-work.md#scrub
       - alert: PartstoreUpgradeUnfinished
         expr: max by (job) (partstore_known_version) > on (job) min by (job) (partstore_cluster_version > 0)
