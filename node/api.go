@@ -250,7 +250,7 @@ func (n *Node) openOperator() {
 		Memory: n.memory, WebsiteURL: n.websiteURL, CheckBucketName: namingRegistry{n.registry, n}.CheckBucketName,
 	}
 	n.planner = plan.Planner{
-		Self: n.id, Registry: n.registry, HealBandwidth: int64(n.cfg.HealBandwidth), GCGrace: n.cfg.GCGrace, Now: n.clusterTime,
+		Self: n.id, Registry: n.registry, GCGrace: n.cfg.GCGrace, Now: n.clusterTime,
 		View: n.view.Load, Nodes: n.operator().nodes, Members: n.operator().membersAndNodes, Seconds: n.yieldingSeconds,
 		Speed: n.speed,
 	}

@@ -1,13 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"math"
+	"net"
 	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/links"
 	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/repair"
 )
@@ -55,9 +59,24 @@ func (n *Node) usable(t metadata.Topology, nodes []admin.Node) *admin.Usable {
 // speed is how fast each of so many nodes heals, if all are configured like this one.
 func (n *Node) speed(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed {
 	return layout.Speed{
-		Rebuild: float64(policy.BandwidthOr(int64(n.cfg.HealBandwidth), nodes)),
+		Rebuild: n.healLimit(policy, nodes),
 		Copy:    n.yieldingRate(ctx, policy, nodes, repair.CopyStores),
+		Link:    n.linkSpeed(),
 	}
+}
+
+// healLimit is how many bytes per second each of so many nodes may read and write, or +Inf.
+func (n *Node) healLimit(policy metadata.RepairPolicy, nodes int) float64 {
+	return cmp.Or(float64(policy.BandwidthOr(int64(n.cfg.HealBandwidth), nodes)), math.Inf(1))
+}
+
+// linkSpeed is the bytes per second of the interface at which other nodes reach this one, or 0 if unknown.
+func (n *Node) linkSpeed() float64 {
+	if n.gossip == nil {
+		return 0
+	}
+	self, _ := n.gossip.Member(n.id)
+	return links.InterfaceSpeed(net.ParseIP(self.Host))
 }
 
 // keepFree has each drive refuse uploads that would take the space of the slots that are moving to it,

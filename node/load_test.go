@@ -74,11 +74,16 @@ func TestASlowClientIsNoLoad(t *testing.T) {
 
 func TestEstimatesIncludeTheLoad(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		n := &Node{cfg: Config{HealBandwidth: assumedSpeed}}
+		n := &Node{}
 		n.view.Store(&layout.View{})
 		estimate := func(hurries bool) int64 {
-			return n.yieldingSeconds(t.Context(), metadata.RepairPolicy{Hurries: hurries}, 300*assumedSpeed, 3, 3)
+			return n.yieldingSeconds(t.Context(), metadata.RepairPolicy{Hurries: hurries}, 300*126e6, 3, 3)
 		}
+		n.cfg.HealBandwidth = 63e6
+		if limited := estimate(false); limited != 200 {
+			t.Errorf("%d s at half the speed of a drive, want 200", limited)
+		}
+		n.cfg.HealBandwidth = 0
 		idle := estimate(false)
 		defer n.served.own.track(t.Context())()
 		time.Sleep(time.Hour)

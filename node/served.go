@@ -54,12 +54,8 @@ func (n *Node) clientLoad(ctx context.Context) float64 {
 	return min(own+s.others, 1)
 }
 
-// assumedSpeed is how many bytes a second an estimate assumes that a node can move, if its
-// repair bandwidth is lower.
-const assumedSpeed = 64 << 20
-
-// yieldingSeconds estimates how long so many nodes take to move so many bytes: at the repair
-// bandwidth, plus the rests that the current client load calls for. Each piece of the work keeps
+// yieldingSeconds estimates how long so many nodes take to move so many bytes: at the speed of
+// their hardware or the repair bandwidth, plus the rests that the current client load calls for. Each piece of the work keeps
 // so many stores busy.
 func (n *Node) yieldingSeconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, stores int) int64 {
 	return int64(math.Round(float64(bytes) / float64(nodes) / n.yieldingRate(ctx, policy, nodes, stores)))
@@ -67,11 +63,13 @@ func (n *Node) yieldingSeconds(ctx context.Context, policy metadata.RepairPolicy
 
 // yieldingRate is how many bytes a second each of those nodes moves.
 func (n *Node) yieldingRate(ctx context.Context, policy metadata.RepairPolicy, nodes, stores int) float64 {
-	bandwidth := float64(policy.BandwidthOr(int64(n.cfg.HealBandwidth), nodes)) // if all are configured like this one
+	view := n.currentView()
+	hardware := layout.Speed{Link: n.linkSpeed()}.NodeRate(len(view.Stores), len(view.Nodes))
+	bandwidth := min(n.healLimit(policy, nodes), hardware)
 	if policy.Hurries {
 		return bandwidth
 	}
-	return 1 / (1/bandwidth + (repair.Slowdown(n.clientLoad(ctx), stores)-1)/max(bandwidth, assumedSpeed))
+	return 1 / (1/bandwidth + (repair.Slowdown(n.clientLoad(ctx), stores)-1)/hardware)
 }
 
 // someOthers is a random sample of the other nodes that are alive.

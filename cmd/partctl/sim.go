@@ -52,7 +52,8 @@ ended, and affects a node or drive that is chosen at random:
   fill                     clients upload until the cluster is full
 
 The defaults are then those of a small cluster: 3 nodes in 1 zone, half full, the
-automatic scheme, and a heal_bandwidth of 64MiB/s.`,
+automatic scheme, and no heal_bandwidth. Healing gets 70% of each link, and of
+drives that transfer 130 to 230 MB/s.`,
 		Example: "  partctl sim --nodes 60 --zones 3 --drives 12 --groups 4096 --scheme 8+3\n  partctl sim --grow-to 1000 --drives 12\n" +
 			"  partctl sim --nodes 4 --drives 12 --capacity 18TiB --stored 12TiB --event fail-drive --event add-node",
 		Args: exactly(),
@@ -71,6 +72,9 @@ automatic scheme, and a heal_bandwidth of 64MiB/s.`,
 			in.Seed = cmp.Or(in.Seed, rand.Uint64())
 			if cmd.Flags().Changed("event") || cmd.Flags().Changed("years") {
 				return e.simFleet(ctx, cmd, in, events)
+			}
+			if cmd.Flags().Changed("link") {
+				return fmt.Errorf("%w: --link needs --event or --years", errUsage)
 			}
 			if cmd.Flags().Changed("grow-to") {
 				return e.simGrowth(ctx, cmd, simulation.GrowthInput{
@@ -91,6 +95,7 @@ automatic scheme, and a heal_bandwidth of 64MiB/s.`,
 	f.IntVar(&growTo, "grow-to", 0, "simulate growth from one drive to this `number` of drives, at most 10000")
 	f.StringArrayVar(&events.events, "event", nil, "simulate this `event` with the real controller; repeat it for a sequence")
 	f.IntVar(&events.years, "years", 0, "simulate this `number` of years of random failures, growth and drains with the real controller, at most 20")
+	f.StringVar(&events.link, "link", "1192MiB/s", "`rate` of each node's link for --event and --years; the default is 10 Gbit/s")
 	f.Uint64Var(&in.Seed, "seed", 0, "random `seed`, to repeat an earlier run; 0 picks one")
 	f.StringVar(&scheme, "scheme", "4+2", "erasure coding scheme, as `DATA+PARITY`")
 	f.StringVar(&capacity, "capacity", "16TiB", "`size` of each drive")

@@ -10,12 +10,14 @@ import (
 	"github.com/partstore/partstore/internal/fleetsim"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/simulation"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // fleetFlags are the flags of `partctl sim` that run the real controller.
 type fleetFlags struct {
 	events []string
 	years  int
+	link   string
 }
 
 // simFleet runs `partctl sim --event` and `--years`.
@@ -27,7 +29,7 @@ func (e *env) simFleet(ctx context.Context, cmd *cobra.Command, given simulation
 		}
 	}
 	in := fleetsim.Input{
-		Nodes: 3, Zones: 1, DrivesPerNode: given.StoresPerNode, Capacity: given.StoreCapacity, Stored: 0.5, Bandwidth: 64 << 20,
+		Nodes: 3, Zones: 1, DrivesPerNode: given.StoresPerNode, Capacity: given.StoreCapacity, Stored: 0.5,
 		Years: flags.years, Seed: given.Seed,
 	}
 	for name, apply := range map[string]func(){
@@ -45,6 +47,13 @@ func (e *env) simFleet(ctx context.Context, cmd *cobra.Command, given simulation
 		if changed(name) {
 			apply()
 		}
+	}
+	var err error
+	if in.Link, err = units.ParseBandwidth(flags.link); err != nil {
+		return fmt.Errorf("%w: --link: %w", errUsage, err)
+	}
+	if in.Link == 0 {
+		return fmt.Errorf("%w: --link must be above zero", errUsage)
 	}
 	for _, text := range flags.events {
 		event, err := fleetsim.ParseEvent(text)

@@ -223,8 +223,8 @@ func (c *cluster) checkReturn(finish func()) {
 // finishAsForecast runs until the moves have ended, and compares the time with that in status.
 func (c *cluster) finishAsForecast(ctx context.Context) {
 	c.runFor(ctx, time.Minute)
-	began, bandwidth := c.now, float64(c.in.Bandwidth)
-	speed := layout.Speed{Rebuild: bandwidth, Copy: bandwidth, Measured: map[layout.NodeID]float64{}}
+	began, bandwidth := c.now, c.bandwidth()
+	speed := layout.Speed{Rebuild: bandwidth, Copy: bandwidth, Link: c.link(), Measured: map[layout.NodeID]float64{}}
 	if c.begun > 0 { // else the forecast is that of a preview
 		for _, j := range c.jobs() {
 			speed.Measured[j.drive.node.id] += j.rate
@@ -247,7 +247,7 @@ func (c *cluster) checkCapacity(forecast, fitted float64) {
 // node may not be enough.
 func (c *cluster) checkReopens(ctx context.Context) {
 	start, closed := c.moved, 0.0
-	step := 3*gcGrace + time.Duration(c.in.Capacity/100/c.in.Bandwidth)*time.Second
+	step := 3*gcGrace + time.Duration(float64(c.in.Capacity)/100/min(c.bandwidth(), c.link(), 256<<20))*time.Second
 	for c.err == nil && len(c.place(c.currentView())) == 0 {
 		before := c.moved
 		if c.runFor(ctx, step); c.moved == before {

@@ -23,13 +23,15 @@ type node struct {
 	zone    string
 	drives  []*drive // without those that were removed
 	offline bool
+
+	bandwidth, receiving, sending resource
 }
 
 type drive struct {
 	id       layout.StoreID
 	node     *node
 	capacity int64
-	rate     float64 // bytes per second that it writes
+	transfer resource // reading and writing
 	used     float64
 	failed   bool // its data is gone
 
@@ -119,6 +121,7 @@ func (c *cluster) addNode(ctx context.Context, drives int, capacity int64) *node
 		}
 	}
 	n := &node{id: c.newID(), zone: fmt.Sprint("zone", slices.Index(counts, slices.Min(counts)))}
+	n.bandwidth.rate, n.receiving.rate, n.sending.rate = c.bandwidth(), usedShare*c.link(), usedShare*c.link()
 	c.nodes = append(c.nodes, n)
 	for range drives {
 		c.addDrive(n, capacity)
@@ -128,7 +131,7 @@ func (c *cluster) addNode(ctx context.Context, drives int, capacity int64) *node
 }
 
 func (c *cluster) addDrive(n *node, capacity int64) {
-	d := &drive{id: c.newID(), node: n, capacity: capacity, rate: 130e6 + 100e6*c.random.Float64()}
+	d := &drive{id: c.newID(), node: n, capacity: capacity, transfer: resource{rate: usedShare * (130e6 + 100e6*c.random.Float64())}}
 	n.drives, c.drives, c.byID[d.id] = append(n.drives, d), append(c.drives, d), d
 }
 

@@ -35,7 +35,8 @@ type Input struct {
 	Unequal bool
 	// Stored is the share of the usable capacity that is in use at first.
 	Stored    float64
-	Bandwidth int64 // heal_bandwidth of each node
+	Bandwidth int64 // heal_bandwidth of each node; 0: no limit
+	Link      int64 // bytes per second of each node's link, in each direction; 0: 10 Gbit/s
 	// Events happen one after the other, each once the moves of the previous one have ended.
 	Events []Event
 	// Years of random events follow them.
@@ -57,7 +58,8 @@ func (in Input) Validate() error {
 	check(in.Zones >= 1 && in.Zones <= max(in.Nodes, 1), "the number of zones must be between 1 and the number of nodes")
 	check(in.Capacity >= MinCapacity && in.Capacity <= MaxCapacity, "a drive must have 100 GiB to 1 PiB")
 	check(in.Stored >= 0 && in.Stored <= 1, "the data on a drive must not exceed its capacity")
-	check(in.Bandwidth >= 1<<20, "the bandwidth must be at least 1 MiB/s")
+	check(in.Bandwidth == 0 || in.Bandwidth >= 1<<20, "the bandwidth must be at least 1 MiB/s")
+	check(in.Link == 0 || in.Link >= 1<<20, "the link must carry at least 1 MiB/s")
 	check(in.Years >= 0 && in.Years <= MaxYears, "the number of years must be between 0 and %d", MaxYears)
 	check(len(in.Events) <= MaxEvents, "there can be at most %d events", MaxEvents)
 	return errors.Join(errs...)

@@ -14,7 +14,7 @@ var (
 	firstSeed = flag.Uint64("first-seed", 1, "the seed of the first")
 )
 
-const terabyte = 1_000_000_000_000
+const terabyte, gigabit = 1_000_000_000_000, 1_000_000_000 / 8
 
 // randomFleet has between 3 × 1 and 100 × 12 drives. Large fleets take much longer, so they are rare.
 func randomFleet(seed uint64) Input {
@@ -23,7 +23,7 @@ func randomFleet(seed uint64) Input {
 	in := Input{
 		Nodes: one(3, 3, 3, 4, 4, 5, 6, 7, 8, 10), DrivesPerNode: one(1, 1, 2, 4, 4, 12), Zones: one(1, 1, 3),
 		Capacity: int64(one(4, 12, 20, 20)) * terabyte, Unequal: r.IntN(2) == 0, Stored: 0.1 + 0.7*r.Float64(),
-		Bandwidth: int64(one(64, 64, 128, 256)) << 20, Years: 3, Seed: seed,
+		Bandwidth: int64(one(0, 0, 64, 256)) << 20, Link: int64(1+9*min(seed%3, 1)) * gigabit, Years: 3, Seed: seed,
 	}
 	if in.DrivesPerNode == 12 {
 		in.Years = 2
@@ -84,13 +84,30 @@ func TestYearsOfRandomFleets(t *testing.T) {
 }
 
 func threeByTwelve(events ...Event) Input {
-	return Input{Nodes: 3, DrivesPerNode: 12, Zones: 1, Capacity: 20 * terabyte, Stored: 0.5, Bandwidth: 64 << 20, Events: events, Seed: 1}
+	return Input{Nodes: 3, DrivesPerNode: 12, Zones: 1, Capacity: 20 * terabyte, Stored: 0.5, Events: events, Seed: 1}
 }
 
 func TestAnOutageOfAnHourCostsLessThanAnHourOfHealing(t *testing.T) {
-	o := run(t, threeByTwelve(Event{Kind: Outage, Duration: time.Hour})).Outcomes[0]
+	in := threeByTwelve(Event{Kind: Outage, Duration: time.Hour})
+	in.Bandwidth = 64 << 20
+	o := run(t, in).Outcomes[0]
 	if perHour := int64(2 * 3600 * 64 << 20 / 5); o.MovedBytes == 0 || o.MovedBytes > perHour || o.Seconds > 3700 {
 		t.Errorf("%+v; want a rebuild of at most %d bytes that ends with the outage", o, perHour)
+	}
+}
+
+func TestSixteenTerabytesHealWithinADay(t *testing.T) {
+	in := threeByTwelve(Event{Kind: FailDrive})
+	in.Stored = 0.83
+	o := run(t, in).Outcomes[0]
+	t.Logf("%.1f TB in %.1f hours", float64(o.MovedBytes)/terabyte, o.DegradedSeconds/3600)
+	if o.MovedBytes < 16*terabyte || o.DegradedSeconds > day.Seconds() || o.After.DegradedGroups > 0 {
+		t.Errorf("%+v; want 16 TB rebuilt within a day", o)
+	}
+	// At least three of the four chunks that a rebuild reads cross the link.
+	in.Link = gigabit
+	if o := run(t, in).Outcomes[0]; o.DegradedSeconds < 3*16*terabyte/gigabit {
+		t.Errorf("%+v; faster than a link of 1 Gbit/s allows", o)
 	}
 }
 

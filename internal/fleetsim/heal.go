@@ -10,8 +10,8 @@ import (
 )
 
 // Healing is modelled as in node/repair. A drive heals all its arriving slots in one sweep and settles
-// them at its end. It copies what an online drive has and rebuilds the rest. A node's drives share its
-// bandwidth, which counts the bytes read and written. Former holders free their copies after gc_grace.
+// them at its end. It copies what an online drive has and rebuilds the rest. rates.go says how fast.
+// Former holders free their copies after gc_grace.
 
 // stray is a copy that is no longer needed.
 type stray struct {
@@ -75,11 +75,11 @@ type job struct {
 	drive *drive
 	bytes float64 // until it is finished or full
 	rate  float64 // bytes written per second
+	uses  []use
 }
 
 func (c *cluster) jobs() (jobs []job) {
 	for _, n := range c.nodes {
-		first, costs := len(jobs), []float64(nil)
 		for _, d := range n.drives {
 			if !d.online() || len(d.arriving) == 0 {
 				continue
@@ -88,16 +88,12 @@ func (c *cluster) jobs() (jobs []job) {
 				d.sweep = slices.DeleteFunc(slices.Clone(d.arriving), func(id slotID) bool { return !c.healable(d, id) })
 			}
 			d.sweep = slices.DeleteFunc(d.sweep, func(id slotID) bool { return !c.healable(d, id) })
-			bytes, moved := c.work(d)
-			if len(d.sweep) > 0 && (bytes < 1 || d.free() >= 1) {
-				jobs, costs = append(jobs, job{drive: d, bytes: min(bytes, d.free())}), append(costs, max(moved/max(bytes, 1), 2))
+			if bytes := c.lacks(d, d.sweep); len(d.sweep) > 0 && (bytes < 1 || d.free() >= 1) {
+				jobs = append(jobs, job{drive: d, bytes: min(bytes, d.free()), uses: c.uses(d, bytes)})
 			}
 		}
-		for i, cost := range costs {
-			j := &jobs[first+i]
-			j.rate = min(float64(c.in.Bandwidth)/float64(len(costs))/cost, j.drive.rate)
-		}
 	}
+	setRates(jobs)
 	return jobs
 }
 
@@ -110,23 +106,6 @@ func (c *cluster) healable(d *drive, id slotID) bool {
 		}
 	}
 	return others >= int(c.topology().Groups[id.group].Scheme.Data) || c.slot(id).reachable() || c.lacks(d, []slotID{id}) < 1
-}
-
-// work returns how many bytes a drive's sweep still has to write, and to read and write.
-func (c *cluster) work(d *drive) (written, moved float64) {
-	for _, id := range d.sweep {
-		for _, p := range *c.slot(id) {
-			if slices.Contains(p.on, d) {
-				continue
-			}
-			if written += p.bytes; p.reachable() {
-				moved += 2 * p.bytes
-			} else {
-				moved += float64(c.topology().Groups[id.group].Scheme.Data+1) * p.bytes
-			}
-		}
-	}
-	return written, moved
 }
 
 func (c *cluster) advance(ctx context.Context, jobs []job, elapsed time.Duration) {

@@ -5,16 +5,6 @@ import (
 	"slices"
 )
 
-// Speed is how fast each node heals, in bytes per second that it reads and writes.
-type Speed struct {
-	Rebuild, Copy float64 // copying also yields to clients
-	// Measured is how many bytes per second a node has recently written, if that is known.
-	Measured map[NodeID]float64
-}
-
-// driveSpeed is how many bytes per second a drive is assumed to write until its node has been measured.
-const driveSpeed = 150e6
-
 // LeastMoves is the argument of MaxMoves that nodes use.
 const LeastMoves = 16
 
@@ -22,30 +12,34 @@ const LeastMoves = 16
 // four drives.
 func MaxMoves(least, drives int) int { return max(least, drives/4) }
 
-// Seconds returns how long the work takes. The receiver of a chunk pays for its transfer, so the
-// busiest node decides, including the time for which its moves wait for others of their groups.
+// Seconds returns how long the work takes. The busiest drive, link or bandwidth limit decides, including
+// the time for which its moves wait for others of their groups.
 func (v Forecast) Seconds(speed Speed) float64 {
-	w := &workload{Forecast: v, speed: speed, busy: map[NodeID]float64{}, factors: map[NodeID]float64{}, written: map[StoreID]float64{}}
+	w := &workload{Forecast: v, speed: speed, busy: cost{}, factors: map[NodeID]float64{}}
 	w.addPending()
 	ready, rebuilt := w.addRebuilds()
 	longest := 0.0
 	for i, steps := range v.rounds {
 		longest = w.addRound(steps, i == 0, ready, rebuilt, longest)
 	}
-	for s, bytes := range w.written {
-		if w.factors[v.fleet.Places[s].Node] == 0 {
-			longest = max(longest, bytes/driveSpeed)
-		}
-	}
 	return longest
+}
+
+// workload adds up the work of the nodes and drives.
+type workload struct {
+	Forecast
+	speed   Speed
+	busy    cost
+	begun   map[StoreID]cost   // the work that each drive has begun
+	factors map[NodeID]float64 // how many times as long as expected a measured node takes
 }
 
 // addRound adds steps that may begin after so many seconds, and returns when all work so far has ended.
 // The lost slots of the first round have been added already.
 func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64, rebuilt, after float64) (end float64) {
 	type job struct {
-		node           NodeID
-		start, seconds float64
+		start float64
+		cost  cost
 	}
 	var jobs []job
 	sum := 0.0
@@ -53,78 +47,115 @@ func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64,
 		if first && s.Cause == CauseLost {
 			continue
 		}
-		j := job{w.fleet.Places[s.To].Node, max(ready[s.Group], after), w.addStep(s)}
+		j := job{max(ready[s.Group], after), w.stepCost(s)}
 		if s.Cause >= CauseSpread {
 			j.start = max(j.start, rebuilt)
 		}
-		jobs, ready[s.Group], sum = append(jobs, j), j.start+j.seconds, sum+j.seconds
+		seconds := j.cost.longest()
+		jobs, ready[s.Group], sum = append(jobs, j), j.start+seconds, sum+seconds
 	}
 	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(a.start, b.start) })
 	for _, j := range jobs {
-		w.busy[j.node] = max(w.busy[j.node], j.start) + j.seconds
+		for r, seconds := range j.cost {
+			w.busy[r] = max(w.busy[r], j.start) + seconds
+		}
 	}
-	end = after + sum/float64(MaxMoves(LeastMoves, len(w.fleet.Takers)))
-	for _, busy := range w.busy {
-		end = max(end, busy)
-	}
-	return end
+	return max(after+sum/float64(MaxMoves(LeastMoves, len(w.fleet.Takers))), w.busy.longest())
 }
 
-// workload adds up the work of the nodes and drives.
-type workload struct {
-	Forecast
-	speed   Speed
-	busy    map[NodeID]float64  // seconds
-	factors map[NodeID]float64  // how many times as long as expected a measured node takes
-	written map[StoreID]float64 // bytes
-}
-
-// add returns how long a drive's node needs for so many bytes, of which a share is rebuilt.
-func (w *workload) add(to StoreID, bytes, rebuilt float64, scheme Scheme) (seconds float64) {
-	w.written[to] += bytes
-	seconds = bytes * (rebuilt*float64(scheme.Data+1)/w.speed.Rebuild + (1-rebuilt)*2/w.speed.Copy)
-	return seconds * cmp.Or(w.factors[w.fleet.Places[to].Node], 1)
-}
-
-func (w *workload) addStep(s Step) (seconds float64) {
-	rebuilt := 0.0
-	if w.fleet.Offline[s.From] {
-		rebuilt = 1
+func (w *workload) stepCost(s Step) cost {
+	c := cost{}
+	w.addTransfer(c, w.before[s.Group], s.Slot, s.From, s.To, float64(w.fleet.Bytes[s.Group][s.Slot]))
+	factor := cmp.Or(w.factors[w.fleet.Places[s.To].Node], 1)
+	for r := range c {
+		if factor > 1 || r.kind != bandwidthLimit { // no later work is faster than the limit
+			c[r] *= factor
+		}
 	}
-	return w.add(s.To, float64(w.fleet.Bytes[s.Group][s.Slot]), rebuilt, w.before[s.Group].Scheme)
+	return c
 }
 
 // addPending adds the work that has begun, and compares the nodes with their measured speed.
 func (w *workload) addPending() {
-	var scheme Scheme // of new parts
-	arriving, rebuilt := map[StoreID]float64{}, map[StoreID]float64{}
-	for _, g := range w.before {
-		if !g.Old {
-			scheme = g.Scheme
+	w.findPending()
+	perByte := cost{} // while each drive writes one
+	for s, c := range w.begun {
+		perByte.add(c, 1/float64(w.fleet.Pending[s]))
+	}
+	for s, c := range w.begun {
+		node := w.fleet.Places[s].Node
+		if measured := w.speed.Measured[node]; measured > 0 {
+			w.factors[node] += 1 / perByte.longestOf(c) / measured
 		}
-		for slot := range uint8(len(g.Moves)) {
-			if bytes := float64(w.fleet.Bytes[g.ID][slot]); g.Unsettled(slot) {
-				if arriving[g.Slots[slot]] += bytes; w.fleet.Offline[g.Origin(slot)] {
-					rebuilt[g.Slots[slot]] += bytes
-				}
+	}
+	for s, c := range w.begun {
+		w.busy.add(c, cmp.Or(w.factors[w.fleet.Places[s].Node], 1))
+	}
+}
+
+// findPending divides what each drive lacks among its unsettled slots. On a drive without any, it is
+// chunks that must be rebuilt, of all its slots.
+func (w *workload) findPending() {
+	arriving, held := map[StoreID][]Step{}, map[StoreID][]Step{}
+	for _, g := range w.before {
+		for i, to := range g.Slots {
+			if slot := uint8(i); w.fleet.Pending[to] > 0 && g.Unsettled(slot) {
+				arriving[to] = append(arriving[to], Step{Group: g.ID, Slot: slot, From: g.Origin(slot)})
+			} else if w.fleet.Pending[to] > 0 {
+				held[to] = append(held[to], Step{Group: g.ID, Slot: slot})
 			}
 		}
 	}
-	pending := map[NodeID]float64{}
-	for s, bytes := range w.fleet.Pending {
-		share, node := 1.0, w.fleet.Places[s].Node
-		if arriving[s] > 0 {
-			share = rebuilt[s] / arriving[s]
+	w.begun = map[StoreID]cost{}
+	progress := w.rebuildProgress()
+	for to, pending := range w.fleet.Pending {
+		steps, total := arriving[to], 0.0
+		if len(steps) == 0 {
+			steps = held[to]
 		}
-		w.busy[node] += w.add(s, float64(bytes), share, scheme)
-		pending[node] += float64(bytes)
-	}
-	for node, rate := range w.speed.Measured {
-		if rate > 0 && pending[node] > 0 {
-			w.factors[node] = max(pending[node]/rate/w.busy[node], 1) // no later work is faster than the bandwidth
-			w.busy[node] = pending[node] / rate
+		size := func(s Step) float64 { return float64(w.fleet.Bytes[s.Group][s.Slot] + 1) }
+		for _, s := range steps {
+			total += size(s)
+		}
+		if len(steps) > 0 {
+			w.begun[to] = cost{}
+		}
+		for _, s := range steps {
+			g, bytes := w.before[s.Group], float64(pending)*size(s)/total
+			if helper, ok := w.rebuiltBy(g, s.Slot); ok {
+				w.addTransfer(w.begun[to], g, s.Slot, helper, to, bytes*progress[helper])
+				bytes *= 1 - progress[helper]
+			}
+			w.addTransfer(w.begun[to], g, s.Slot, s.From, to, bytes)
 		}
 	}
+}
+
+// rebuiltBy returns the drive that was rebuilding a lost slot until a replacement drive took it over.
+func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
+	former := g.Move(slot).Former
+	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
+}
+
+// rebuildProgress estimates which share of such slots each drive had rebuilt, from the used space that its
+// own slots do not explain.
+func (w *workload) rebuildProgress() map[StoreID]float64 {
+	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
+	for _, g := range w.before {
+		for slot, s := range g.Slots {
+			own[s] += w.fleet.Bytes[g.ID][slot]
+			if helper, ok := w.rebuiltBy(g, uint8(slot)); ok {
+				handedOver[helper] += w.fleet.Bytes[g.ID][slot]
+			}
+		}
+	}
+	for _, c := range w.fleet.Takers {
+		if bytes := handedOver[c.Store]; bytes > 0 {
+			extra := c.CapacityBytes - FixedReserve(c.CapacityBytes) - c.FreeBytes - own[c.Store] + w.fleet.Pending[c.Store]
+			progress[c.Store] = min(max(float64(extra)/float64(bytes), 0), 1)
+		}
+	}
+	return progress
 }
 
 // addRebuilds adds the steps for lost slots, which all begin at once. It returns when each group has no
@@ -133,8 +164,10 @@ func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
 	var begun []Step
 	for _, s := range w.rounds[0] {
 		if s.Cause == CauseLost {
-			w.busy[w.fleet.Places[s.To].Node] += w.addStep(s)
-			begun = append(begun, s)
+			c := w.stepCost(s)
+			w.busy.add(c, 1)
+			c.add(w.begun[s.To], 1)
+			w.begun[s.To], begun = c, append(begun, s)
 		}
 	}
 	for _, g := range w.before {
@@ -146,7 +179,7 @@ func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
 	}
 	ready = map[GroupID]float64{}
 	for _, s := range begun {
-		end := w.busy[w.fleet.Places[s.To].Node]
+		end := w.busy.longestOf(w.begun[s.To])
 		if ready[s.Group] = max(ready[s.Group], end); w.fleet.Departures[s.From].MayReturn {
 			rebuilt = max(rebuilt, end)
 		}

@@ -14,10 +14,9 @@ import (
 
 // Planner serves these admin operations on one node. All fields are required.
 type Planner struct {
-	Self          layout.NodeID
-	Registry      *metadata.Raft
-	HealBandwidth int64 // bytes per second
-	GCGrace       time.Duration
+	Self     layout.NodeID
+	Registry *metadata.Raft
+	GCGrace  time.Duration
 
 	Now     func() time.Time
 	View    func() *layout.View

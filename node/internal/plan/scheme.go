@@ -193,9 +193,9 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 		return plan, err
 	}
 	holding := max(1, len(fleet.Takers))
-	bandwidth := policy.BandwidthOr(p.HealBandwidth, holding) * int64(holding) // if all are configured like this one
 	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, repair.ReencodeStores(plan.From, to, holding))
-	waiting := min(written, int64(float64(bandwidth)*p.GCGrace.Seconds())) // as garbage
+	policy.Hurries = true // the most garbage waits at the highest speed
+	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Seconds()))
 	plan.Room = max(0, growth) + waiting
 	switch {
 	case plan.Survives < plan.Before:
