@@ -296,7 +296,7 @@ type Config struct {
 	HealInterval time.Duration
 
 	// HealBandwidth is how many bytes a second the node moves to rebuild chunks, what it
-	// reads for that included.
+	// reads for that included. 0: as many as the drives and links have spare.
 	HealBandwidth int
 
 	// OutGrace is how long a node does not answer the leader of the registry before its
@@ -405,7 +405,6 @@ func (c Config) WithDefaults() Config {
 		c.PayloadMemory = defaultPayloadMemory(MemoryLimit())
 	}
 	c.HealInterval = cmp.Or(c.HealInterval, 10*time.Minute)
-	c.HealBandwidth = cmp.Or(c.HealBandwidth, 64<<20)
 	c.OutGrace = cmp.Or(c.OutGrace, 10*time.Minute)
 	c.Rebalance = cmp.Or(c.Rebalance, "on")
 	c.S3SignatureV2 = cmp.Or(c.S3SignatureV2, "on")

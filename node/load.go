@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/repair"
 )
 
 // loadWindow is the time constant of the moving average of the client load.
@@ -20,6 +21,7 @@ type loadMeter struct {
 	average float64
 	at      time.Time // when average was last updated
 	running map[*meteredRequest]struct{}
+	latency latencyMeter
 }
 
 // meteredRequest is a request in flight.
@@ -27,11 +29,13 @@ type meteredRequest struct {
 	ctx     context.Context
 	counted time.Time     // up to when its work is in the average
 	waited  time.Duration // for its client, up to then
+	worked  time.Duration // that the latency does not include yet
+	bytes   int64         // of its connection, when that work began
 }
 
 // track counts a request until the returned function is called.
 func (m *loadMeter) track(ctx context.Context) (done func()) {
-	r := &meteredRequest{ctx: ctx, counted: time.Now(), waited: front.WaitedForClient(ctx)}
+	r := &meteredRequest{ctx: ctx, counted: time.Now(), waited: front.WaitedForClient(ctx), bytes: front.ClientBytes(ctx)}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.running == nil {
@@ -44,7 +48,34 @@ func (m *loadMeter) track(ctx context.Context) (done func()) {
 		delete(m.running, r)
 		m.decay()
 		m.count(r)
+		m.observe(r, 0)
 	}
+}
+
+// observe adds a request to the latency, if it has transferred so many bytes since it was last added.
+func (m *loadMeter) observe(r *meteredRequest, least int64) {
+	if bytes := front.ClientBytes(r.ctx); bytes-r.bytes >= least {
+		m.latency.observe(m.at, r.worked, bytes-r.bytes)
+		r.worked, r.bytes = 0, bytes
+	}
+}
+
+// clients describes the last second, including long transfers in flight. Requests do not count
+// as usual while the node is disturbed.
+func (m *loadMeter) clients(disturbed time.Duration) repair.Clients {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.decay()
+	if disturbed > 0 {
+		m.latency.disturbedUntil = m.at.Add(disturbed)
+	}
+	for r := range m.running {
+		m.count(r)
+		m.observe(r, requestBytes)
+	}
+	c := m.latency.lastSecond(m.at)
+	c.Load = m.average
+	return c
 }
 
 // load returns the moving average, including the requests in flight.
@@ -70,6 +101,7 @@ func (m *loadMeter) count(r *meteredRequest) {
 	span, waited := m.at.Sub(r.counted), front.WaitedForClient(r.ctx)
 	if worked := span - (waited - r.waited); worked > 0 {
 		m.average += float64(worked) / float64(span) * loadWeight(span)
+		r.worked += worked
 	}
 	r.counted, r.waited = m.at, waited
 }

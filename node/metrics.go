@@ -137,6 +137,7 @@ func newMetrics(n *Node) *metrics {
 	m.gauge("partstore_heal_making_chunks", "Chunks that this node is rebuilding now. A part that is being re-encoded counts as one.", func() float64 {
 		return float64(n.making.Making())
 	})
+	m.healLimits(n)
 	m.gauge("partstore_heal_at_once_chunks", "Cluster-wide limit on concurrent chunk rebuilds (partctl repair throttle --at-once); 0 if there is no limit.", func() float64 {
 		if !n.isOpen() {
 			return 0

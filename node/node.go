@@ -133,6 +133,7 @@ type Node struct {
 	lostParts     *lost.Parts
 	tasks         *schedule.Tasks
 	making        repair.Pacer // of what the node makes to heal, however many stores it has
+	slowest       slowestNode
 	census        atomic.Pointer[census]
 	backups       *backups.Schedule // nil: the node makes none
 	lookedAt      atomic.Bool       // by an operator, since that was taken

@@ -40,8 +40,9 @@ func (n *Node) openRepair() {
 		s.healer = repair.NewHealer(repair.HealerConfig{
 			Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
 			Stores: &n.holders, Prefer: n.holders.Prefer, Topology: n.registry.Topology, Now: n.registry.RunningTime, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
-			Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad, Lost: n.registry.MarkDamaged, Unhealed: n.lostParts.Check,
-			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
+			Attempt: n.attempts.Next, Relabel: object.Relabel, Clients: n.clients, Lost: n.registry.MarkDamaged, Unhealed: n.lostParts.Check,
+			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Tell: tell, Logger: n.log,
+			Budget: n.memory.Spare(), MaxMemory: n.cfg.healMemory(), Prefetch: n.prefetch,
 		})
 		salvage := repair.NewSalvage(repair.SalvageConfig{Healer: s.healer, PartOf: object.PartOf, Reach: n.storeByID})
 		s.orphans = repair.NewOrphans(repair.OrphansConfig{

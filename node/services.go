@@ -17,12 +17,14 @@ const (
 	serviceStatus  = "status"
 	serviceDrop    = "chunks/drop"
 	serviceSuspect = "chunks/suspect"
+	serviceAhead   = "chunks/prefetch"
 	serviceLost    = "parts/lost"
 	serviceSweep   = "gc/sweep"
 	serviceHold    = "gc/hold"
 	serviceScrub   = "scrub"
 	serviceServes  = "serves"
 	serviceLoad    = "load"
+	serviceClients = "load/clients"
 	serviceSplit   = "registry/split"
 	serviceLead    = "registry/transfer"
 	serviceWatch   = "watch"
@@ -50,6 +52,8 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceScrub:          handler(n.handleScrub),
 		serviceServes:         handler(n.handleServes),
 		serviceLoad:           handler(n.handleLoad),
+		serviceClients:        handler(n.handleClients),
+		serviceAhead:          handler(n.handlePrefetch),
 		serviceSplit:          handler(n.handleSplit),
 		serviceLead:           handler(n.handleTransfer),
 		serviceWatch:          handler(n.handleWatch),

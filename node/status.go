@@ -247,6 +247,7 @@ func (n *Node) healed() (all admin.Heal) {
 	}
 	if n.isOpen() {
 		all.LostParts = n.lostParts.Count()
+		all.LimitedBy = n.making.Limit().String()
 		if began := n.walker.Last().Began; !began.IsZero() {
 			all.AuditAgeSeconds = time.Since(began).Seconds()
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -39,7 +40,16 @@ Totals since the node started:
   RE-ENCODED           parts that were re-encoded with the full scheme
   COPIED               chunks that were copied from a slot's previous drive
   SLOTS MOVED          reassigned slots whose chunks have all arrived
-  FREED                chunks that were freed after moving to another drive`,
+  FREED                chunks that were freed after moving to another drive
+
+LIMITED BY says what keeps the node from working faster now:
+  hardware     its drives, links or processors, or those of the other nodes
+  clients      it has backed off because client latency rose
+  bandwidth    heal_bandwidth, or "partctl repair throttle"
+  concurrency  "partctl repair throttle --at-once"
+  memory       the share of payload_memory that healing may use
+  paused       "partctl repair pause"
+  -            nothing is being healed, moved or re-encoded`,
 		Example: `  partctl repair status
   partctl repair status --watch`,
 		Args: exactly(),
@@ -88,17 +98,18 @@ func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
 		if p := (metadata.RepairPolicy{AtOnce: policy.ChunksAtOnce}); p.AtOnce > 0 {
 			fmt.Fprintf(w, "Cluster concurrency limit: %d chunks (%d for each of %d nodes).\n", p.AtOnce, p.AtOnceOf(policy.Nodes), policy.Nodes)
 		}
-		t := newTable(w, "NODE", "CHUNKS", "REBUILT", "RECORDED", "NOT HEALED", "NARROW", "AUDITED", "REBUILT SINCE START", "RE-ENCODED", "COPIED", "SLOTS MOVED", "FREED")
+		t := newTable(w, "NODE", "CHUNKS", "REBUILT", "RECORDED", "NOT HEALED", "NARROW", "AUDITED", "REBUILT SINCE START", "RE-ENCODED", "COPIED", "SLOTS MOVED", "FREED", "LIMITED BY")
 		for _, n := range nodes {
 			if n.Heal == nil {
-				t.AppendRow(row(n.Node.Name, "?", "?", "?", "?", "?", "?", "?", "?", "?", "?", "?"))
+				t.AppendRow(row(n.Node.Name, "?", "?", "?", "?", "?", "?", "?", "?", "?", "?", "?", "?"))
 				continue
 			}
 			audited := "-"
 			if seconds := n.Heal.AuditAgeSeconds; seconds > 0 {
 				audited = age(time.Duration(seconds*float64(time.Second))) + " ago"
 			}
-			t.AppendRow(row(n.Node.Name, n.Heal.Chunks, n.Heal.Rebuilt, n.Heal.Recorded, n.Heal.Left, n.Heal.Narrow, audited, n.Heal.AllRebuilt, n.Heal.AllWidened, n.Heal.AllCopied, n.Heal.AllSettled, n.Heal.AllLetGo))
+			t.AppendRow(row(n.Node.Name, n.Heal.Chunks, n.Heal.Rebuilt, n.Heal.Recorded, n.Heal.Left, n.Heal.Narrow, audited, n.Heal.AllRebuilt, n.Heal.AllWidened, n.Heal.AllCopied, n.Heal.AllSettled, n.Heal.AllLetGo,
+				cmp.Or(n.Heal.LimitedBy, "-")))
 		}
 		t.Render()
 	})
@@ -138,9 +149,9 @@ func newRepairHurry(e *env) *cobra.Command {
 		Use:     "full-speed",
 		Aliases: []string{"hurry"},
 		Short:   "Run drains and re-encoding at full speed",
-		Long: `Run drains, rebalancing and re-encoding as fast as healing, within the same
-bandwidth limit, until you run "partctl repair low-priority". By default they
-slow down while clients are active. Expect higher client latency.`,
+		Long: `Stop healing, drains, rebalancing and re-encoding from backing off when client
+latency rises, until you run "partctl repair low-priority". Bandwidth limits
+still apply. Expect much higher client latency.`,
 		Example: "  partctl repair full-speed",
 		Args:    exactly(),
 		RunE:    e.switchesRepair(metadata.RepairHurry, hurries),

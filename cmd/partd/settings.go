@@ -190,7 +190,7 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OrphanInterval })},
 	{key: "heal_interval", kind: "duration", help: "time between healing passes, and minimum time between scans for chunks that are missing from a drive",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.HealInterval })},
-	{key: "heal_bandwidth", kind: "bytes per second", help: "maximum data per second that the node reads and writes to rebuild chunks, such as 64MiB; a number without a unit is bytes",
+	{key: "heal_bandwidth", kind: "bytes per second or auto", help: "maximum data per second that the node reads and writes to rebuild, move and re-encode chunks, such as 200MiB; a number without a unit is bytes; auto uses what the drives and links have spare; either way, the node backs off when clients slow down",
 		field: bandwidth(func(c *serveConfig) *int { return &c.node.HealBandwidth })},
 	{key: "out_grace", kind: "duration", help: "how long a node can be unreachable before its drives are marked out and their data is rebuilt on other drives",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OutGrace })},

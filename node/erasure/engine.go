@@ -100,6 +100,7 @@ type Engine struct {
 	pipelined     atomic.Int64 // bytes that writes have leased for further batches
 	open          atomic.Int64 // writes, including those that wait
 	writes, reads pace         // of the slowest chunk of a write, and of a stripe
+	rebuilds      pace         // of a stripe
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder
@@ -125,7 +126,7 @@ func New(cfg Config) *Engine {
 		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory, turns: newTurns(cfg.Memory.Total()),
 		// A chunk that is not written must be healed; a chunk that is read
 		// needlessly costs a little work.
-		writes: pace{factor: 8, least: 2}, reads: pace{factor: 4, least: 10},
+		writes: pace{factor: 8, least: 2}, reads: pace{factor: 4, least: 10}, rebuilds: pace{factor: 4, least: 10},
 	}
 }
 

@@ -42,6 +42,10 @@ func (r *Reader) gather(w window) error {
 	began := time.Now()
 	var hedge *time.Timer
 	var patience time.Duration
+	usual, most := &r.engine.reads, r.engine.cfg.Hedge
+	if r.rebuilt >= 0 {
+		usual, most = &r.engine.rebuilds, rebuildHedges*most
+	}
 	for {
 		r.collect(w.stripe)
 		if err := context.Cause(r.ctx); err != nil {
@@ -49,7 +53,7 @@ func (r *Reader) gather(w window) error {
 		}
 		if r.enough(w) {
 			if hedge != nil {
-				r.engine.reads.learn(time.Since(began))
+				usual.learn(time.Since(began))
 			}
 			return r.settle(w, patience)
 		}
@@ -57,7 +61,7 @@ func (r *Reader) gather(w window) error {
 			return err
 		}
 		if hedge == nil {
-			patience = r.engine.reads.late(r.engine.cfg.Hedge)
+			patience = usual.late(most)
 			hedge = time.NewTimer(patience)
 			defer hedge.Stop()
 		}

@@ -28,21 +28,41 @@ const (
 	failed
 )
 
-func (r *Reader) class(i int) int {
+func (s *Source) class(i int) int {
 	switch {
-	case r.lost[i] >= 0:
-		return failed
-	case r.src.Last&(1<<i) != 0:
+	case s.Last&(1<<i) != 0:
 		return unlikely
-	case r.src.Prefer.Slow&(1<<i) != 0:
+	case s.Prefer.Slow&(1<<i) != 0:
 		return slow
 	}
 	return usable
 }
 
+func (r *Reader) class(i int) int {
+	if r.lost[i] >= 0 {
+		return failed
+	}
+	return r.src.class(i)
+}
+
 // compare orders chunks from the best to the worst. Among equals, data chunks need no decoding.
+func (s *Source) compare(a, b int) int {
+	return cmp.Or(s.class(a)-s.class(b), cmp.Compare(s.Prefer.Distance[a], s.Prefer.Distance[b]), a-b)
+}
+
 func (r *Reader) compare(a, b int) int {
-	return cmp.Or(r.class(a)-r.class(b), cmp.Compare(r.src.Prefer.Distance[a], r.src.Prefer.Distance[b]), a-b)
+	return cmp.Or(r.class(a)-r.class(b), r.src.compare(a, b))
+}
+
+// Others returns all chunks but i, the best first. Rebuild starts with the first k of them.
+func (s Source) Others(i int) (chunks []int) {
+	for j := range s.Scheme.Total() {
+		if j != i {
+			chunks = append(chunks, j)
+		}
+	}
+	slices.SortFunc(chunks, s.compare)
+	return chunks
 }
 
 // replaced reports whether a data chunk that could be read is better decoded from others. For a

@@ -9,6 +9,10 @@ import (
 // errBeingRebuilt is why the chunk that is being rebuilt is not read.
 var errBeingRebuilt = errors.New("chunk is being rebuilt")
 
+// rebuildHedges is how many times as long a rebuild waits for a slow chunk as a client's read does.
+// Healing fills the drives' queues itself, and reading further chunks would only lengthen them.
+const rebuildHedges = 4
+
 // BlockWriter takes the blocks of a chunk, in order.
 type BlockWriter interface{ WriteBlock(shard []byte) error }
 

@@ -31,6 +31,7 @@ type pace struct {
 	since time.Time     // when it last looked what came of that
 	late  time.Duration // how much longer the client took than by leastSpeed, lately
 	total time.Duration // of all waits that have ended
+	bytes int64         // sent and taken so far
 }
 
 // begin notes that the node waits for the client.
@@ -48,6 +49,7 @@ func (p *pace) look(n int) {
 	now := time.Now()
 	p.late = max(0, p.late+now.Sub(p.since)-time.Duration(n)*time.Second/leastSpeed)
 	p.since = now
+	p.bytes += int64(n)
 }
 
 // end is the last look.
@@ -109,6 +111,18 @@ func WaitedForClient(ctx context.Context) time.Duration {
 		return c.pace.waited() + c.stream.waited()
 	}
 	return 0
+}
+
+// ClientBytes returns how many bytes the client on the connection of a request has sent in bodies or
+// received, in total since the connection was opened.
+func ClientBytes(ctx context.Context) int64 {
+	c, ok := ctx.Value(connKey{}).(*conn)
+	if !ok {
+		return 0
+	}
+	c.pace.mu.Lock()
+	defer c.pace.mu.Unlock()
+	return c.pace.bytes
 }
 
 // lineOf is the connection of a request, by its context, as the clients have it that share

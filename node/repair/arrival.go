@@ -123,8 +123,8 @@ func (a *arrivals) settle(ctx context.Context, healed *Healed) {
 	}
 }
 
-// copy makes a chunk from the one of another store.
-func (h *Healer) copy(ctx context.Context, l layout.Layout, i int, from chunkstore.Store, start starter) error {
+// copy makes a chunk from the one of another store. It reads the chunk back, because that store will delete its own.
+func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from chunkstore.Store, start starter) error {
 	r, err := from.Open(ctx, l.Chunk(i), 0, -1)
 	if err != nil {
 		return err
@@ -134,11 +134,15 @@ func (h *Healer) copy(ctx context.Context, l layout.Layout, i int, from chunksto
 	if err != nil {
 		return err
 	}
-	return h.write(ctx, l, i, start, movedPerByte(l.Scheme, true), func(begin beginner) error {
+	err = h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, true), func(begin beginner) error {
 		w, err := begin(info.Label)
 		if err != nil {
 			return err
 		}
 		return readWhole(r, l.Chunk(i), l.Scheme.ChunkSize(l.Size), w.WriteBlock)
 	})
+	if err != nil {
+		return err
+	}
+	return h.readBack.note(h.verify(ctx, l, i))
 }

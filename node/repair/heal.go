@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -21,16 +19,19 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 	if err != nil || len(parts) == 0 || parts[0].Number != x.Number {
 		return err
 	}
-	l := parts[0].Layout
-	group, known := h.cfg.View().GroupOf(l)
+	l, view := parts[0].Layout, h.cfg.View()
+	group, known := view.GroupOf(l)
 	i := int(x.Chunk.Index)
 	if l.Attempt != x.Chunk.Attempt || i >= len(l.Slots) || !known || group.Slots[l.Slots[i]] != h.cfg.Self {
 		return nil
 	}
-	if err := h.whilePaused(ctx); err != nil {
+	s := newSick(view, group, metadata.OwnedPart{Upload: x.Upload, Part: parts[0]}, i)
+	t, err := h.takeTurn(ctx, urgencyOf(s.spare()), l)
+	if err != nil {
 		return err
 	}
-	how, err := h.heal(ctx, sick{part: metadata.OwnedPart{Upload: x.Upload, Part: parts[0]}, index: i, group: group.ID, epoch: group.Epoch})
+	defer t.end()
+	how, err := h.heal(ctx, t, s)
 	if err != nil || how == foundWhole {
 		return err
 	}
@@ -45,7 +46,7 @@ var errRecordChanged = errors.New("the part was replaced or deleted")
 // heal makes one chunk whole and has its record name it, in this order. A chunk
 // that is whole is only read; one that is damaged stays, with what is sound of
 // it, until its successor is durable.
-func (h *Healer) heal(ctx context.Context, s sick) (done outcome, err error) {
+func (h *Healer) heal(ctx context.Context, t *turn, s sick) (done outcome, err error) {
 	l := s.part.Layout
 	h.work.RLock()
 	defer h.work.RUnlock()
@@ -54,9 +55,9 @@ func (h *Healer) heal(ctx context.Context, s sick) (done outcome, err error) {
 	defer same.Unlock()
 	switch err = h.verify(ctx, l, s.index); {
 	case errors.Is(err, chunkstore.ErrNotFound):
-		done, err = h.restore(ctx, l, s.index, h.cfg.Store.Create)
+		done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Create)
 	case errors.Is(err, chunkstore.ErrCorrupt):
-		if done, err = h.restore(ctx, l, s.index, h.cfg.Store.Replace); err != nil {
+		if done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Replace); err != nil {
 			h.doubt(l.Chunk(s.index)) // so that passes try again, and health reports it
 		}
 	}
@@ -104,54 +105,44 @@ type starter func(ctx context.Context, id layout.ChunkID, label []byte) (chunkst
 
 // restore makes a chunk that is not there or damaged: from a former holder of its slot if
 // one has it and it is good, else from the other chunks of the part.
-func (h *Healer) restore(ctx context.Context, l layout.Layout, i int, start starter) (outcome, error) {
-	if err := h.cfg.Pacer.enter(ctx, h.atOnce); err != nil {
-		return foundWhole, err
-	}
-	defer h.cfg.Pacer.leave()
+func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, start starter) (outcome, error) {
 	defer h.restoring.start()()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, former := range h.cfg.Formers(l, i) {
-		err := h.copy(ctx, l, i, former, start)
+		err := h.copy(ctx, t, l, i, former, start)
 		if err == nil {
 			return copied, nil
 		}
 		h.cfg.Logger.Debug("cannot copy a chunk from its previous drive", "chunk", l.Chunk(i), "err", err)
 	}
-	return rebuilt, h.rebuild(ctx, l, i, start)
+	return rebuilt, h.rebuild(ctx, t, l, i, start)
 }
 
-// rebuild makes a chunk anew from the others. Its label is asked for while they are
-// opened.
-func (h *Healer) rebuild(ctx context.Context, l layout.Layout, i int, start starter) error {
-	ctx, cancel := context.WithCancel(ctx)
-	var label []byte
-	var asked errgroup.Group
-	asked.Go(func() (err error) {
-		label, err = h.label(ctx, l, i)
-		return err
-	})
-	defer func() {
-		cancel()
-		_ = asked.Wait()
-	}()
-	return h.write(ctx, l, i, start, movedPerByte(l.Scheme, false), func(begin beginner) error {
-		return h.cfg.Engine.Rebuild(ctx, h.source(l), i, func() (erasure.BlockWriter, error) {
-			if err := asked.Wait(); err != nil {
+// rebuild computes a chunk from the others.
+func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, start starter) error {
+	_, replaces := h.cfg.Store.Size(l.Chunk(i))
+	src := h.source(l)
+	err := h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, false), func(begin beginner) error {
+		return h.cfg.Engine.Rebuild(ctx, src, i, func() (erasure.BlockWriter, error) {
+			label, err := h.label(ctx, l, src.Others(i)) // after the first blocks, whose read-ahead saves a seek
+			if err != nil {
 				return nil, err
 			}
 			return begin(label)
 		})
 	})
+	if err != nil || !replaces && !h.readBack.due() {
+		return err
+	}
+	return h.readBack.note(h.verify(ctx, l, i))
 }
 
 // beginner begins the chunk that is to be filled, within the bandwidth.
 type beginner func(label []byte) (erasure.BlockWriter, error)
 
-// write makes a chunk durable, for each byte of which so many are moved, and reads it
-// back.
-func (h *Healer) write(ctx context.Context, l layout.Layout, i int, start starter, moved int64, fill func(beginner) error) error {
+// write makes a chunk durable, for each byte of which so many are moved.
+func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start starter, moved int64, fill func(beginner) error) error {
 	var w chunkstore.Writer
 	defer func() {
 		if w != nil {
@@ -164,7 +155,7 @@ func (h *Healer) write(ctx context.Context, l layout.Layout, i int, start starte
 			return nil, err
 		}
 		w = begun
-		return h.paced(ctx, w, moved), nil
+		return t.paced(ctx, w, moved), nil
 	})
 	if err != nil {
 		return err
@@ -173,7 +164,7 @@ func (h *Healer) write(ctx context.Context, l layout.Layout, i int, start starte
 		return err
 	}
 	h.written.Add(l.Scheme.ChunkSize(l.Size))
-	return h.verify(ctx, l, i)
+	return nil
 }
 
 func (h *Healer) source(l layout.Layout) erasure.Source {
@@ -189,12 +180,9 @@ func (h *Healer) source(l layout.Layout) erasure.Source {
 	return src
 }
 
-// label is what the other chunks of the part have as theirs.
-func (h *Healer) label(ctx context.Context, l layout.Layout, i int) (label []byte, err error) {
-	for j := range l.Slots {
-		if j == i {
-			continue
-		}
+// label returns the label of the first of some chunks of a part that can be read.
+func (h *Healer) label(ctx context.Context, l layout.Layout, chunks []int) (label []byte, err error) {
+	for _, j := range chunks {
 		store, otherErr := h.cfg.Holder(l, j)
 		if otherErr == nil {
 			var info chunkstore.Info

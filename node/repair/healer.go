@@ -30,8 +30,8 @@ type PartRecords interface {
 	RepairPolicy() (metadata.RepairPolicy, error)
 }
 
-// HealerConfig says how to heal the chunks of one store. All fields but Pacer, AtOnce,
-// Quiet, Load and Served are required.
+// HealerConfig says how to heal the chunks of one store. All fields are required
+// unless their comment gives a default.
 type HealerConfig struct {
 	// KeepsChunks reports whether chunks that moved to another store must stay here too. Nil: never.
 	KeepsChunks func() bool
@@ -66,23 +66,29 @@ type HealerConfig struct {
 	// Interval is the pause before each pass, if no slot waits for the store to settle it.
 	Interval time.Duration
 	// Bandwidth is how many bytes are moved a second, as Moved counts them, unless the
-	// policy in the registry says otherwise.
+	// policy in the registry says otherwise. 0: no limit.
 	Bandwidth int64
 	// Pacer is shared by the healers that keep to one bandwidth together. Nil: no
 	// other does.
 	Pacer *Pacer
-	// AtOnce is how many chunks a pass heals at a time if there is a reason to hurry:
-	// no client waits, or another loss would be one too many. One alone waits most of
-	// its time, for other nodes and for the drive. 0: 8.
+	// AtOnce is how many large chunks a pass heals at a time, if the window allows. One alone
+	// waits most of its time, for other nodes and for the drive. 0: 8.
 	AtOnce int
-	// Quiet reports whether no client waits for the node; a pass then heals up to
-	// four times as many small chunks at a time. Nil: it never is.
-	Quiet func() bool
-	// Load is the client load of the cluster, from 0 to 1; see yield.go.
+	// Budget lends the buffers of the chunks beyond the minimum window, up to MaxMemory bytes for
+	// all healers of the Pacer. Nil: only the window limits them.
+	Budget    chunkstore.Budget
+	MaxMemory int64
+	// Prefetch tells a store which chunks are about to be read. It may reorder them. Nil: stores are not told.
+	Prefetch func(context.Context, layout.StoreID, []layout.ChunkID) error
+	// Clients describes the cluster's clients; see window.go. Its argument says whether the window
+	// is above its minimum. Nil: Load, Served and Quiet are used.
+	Clients func(ctx context.Context, aboveMinimum bool) Clients
+	// Load is the client load of the cluster, from 0 to 1; see ClientsAt. Nil: Served and Quiet are used.
 	Load func(context.Context) float64
-	// Served is used if Load is nil: it reports whether any node has clients, which then
-	// count as full load. Nil: none ever has.
+	// Served reports whether any node has clients, and Quiet whether this one has none. Clients
+	// then count as full load. Nil: there are none.
 	Served func(context.Context) bool
+	Quiet  func() bool
 	// Tell hears of changes an operator may want to know of: the kind of an
 	// event and a reason. It must not block.
 	Tell   func(kind, reason string)
@@ -106,6 +112,7 @@ type Healer struct {
 	restoring stopwatch
 	written   atomic.Int64 // bytes of the chunks that were made
 	healing   atomic.Int32 // more than 0 while a pass heals chunks
+	readBack  readBack
 
 	mu      sync.Mutex
 	last    Healed
@@ -132,9 +139,6 @@ func NewHealer(cfg HealerConfig) *Healer {
 		cfg.Pacer = &Pacer{}
 	}
 	cfg.AtOnce = cmp.Or(cfg.AtOnce, 8)
-	if cfg.Quiet == nil {
-		cfg.Quiet = func() bool { return false }
-	}
 	h := &Healer{cfg: cfg, doubted: map[layout.ChunkID]bool{}}
 	h.notes.wake = make(chan struct{}, 1)
 	h.wide = rewriter{Healer: h, swap: cfg.Records.Widen}

@@ -279,7 +279,7 @@ func (b *healBench) healerOf(i int, self layout.StoreID, store *sickStore) *Heal
 		Attempt: b.attempt, Relabel: relabelled,
 		Now: func() layout.RegistryTime { return b.now }, Grace: time.Second,
 		Stores:   others{b, i},
-		Interval: time.Hour, Bandwidth: 1 << 40, Tell: b.tell, Logger: slog.New(slog.DiscardHandler),
+		Interval: time.Hour, Tell: b.tell, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 
@@ -485,7 +485,7 @@ func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 		}
 	}
 	h := b.healer(5)
-	h.cfg.AtOnce = 1
+	h.cfg.AtOnce, b.policy.AtOnce = 1, 1
 	b.stores[5].made = nil
 	if healed, err := h.Sweep(t.Context()); err != nil || healed.Rebuilt != 9 || len(b.stores[5].made) != 9 {
 		t.Fatalf("%+v, %v, %d chunks made", healed, err, len(b.stores[5].made))
@@ -498,41 +498,23 @@ func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 	}
 }
 
-// As many chunks as may be are healed side by side: more of the small ones if no client
-// is kept waiting by that.
+// A drive heals several chunks at a time, and more of the small ones.
 func TestChunksAreHealedAtOnce(t *testing.T) {
 	r := testrand.New(t)
 	const atOnce = 3
-	for _, tc := range []struct {
-		quiet bool
-		up    int // stores that seem to be, with the one that is healed
-		size  int // of a part, in four chunks
-		want  int
-	}{
-		{false, 6, 1000, 1}, {false, 5, 1000, atOnce},
-		{true, 6, 1000, atOnce * wholeTurn}, {true, 6, 2 << 20, atOnce * wholeTurn / 2}, {true, 6, 5 << 20, atOnce},
-	} {
+	for size, want := range map[int]int{1000: atOnce * wholeWeight, 2 << 20: 2 * atOnce, 5 << 20: atOnce} {
 		b := newHealBench(t)
-		for i := range b.scheme.Total() - tc.up {
-			b.view.Stores[storeID(i)] = layout.StoreState{ID: storeID(i)}
-		}
 		h := b.healer(5)
-		h.cfg.AtOnce, h.cfg.Quiet = atOnce, func() bool { return tc.quiet }
-		for range tc.want {
-			b.lose(b.put(r, tc.size), 5, false)
+		h.cfg.AtOnce = atOnce
+		for range want {
+			b.lose(b.put(r, size), 5, false)
 		}
 		b.stores[5].meet = &sync.WaitGroup{}
-		b.stores[5].meet.Add(tc.want)
-		if healed, err := h.Sweep(t.Context()); err != nil || healed.Rebuilt != tc.want {
-			t.Errorf("%+v: %+v, %v", tc, healed, err)
+		b.stores[5].meet.Add(want)
+		if healed, err := h.Sweep(t.Context()); err != nil || healed.Rebuilt != want {
+			t.Errorf("parts of %d bytes: %+v, %v", size, healed, err)
 		}
 		b.checkWhole(r)
-		for size := int64(0); size < 8<<20; size += 100_000 {
-			s := sick{part: metadata.OwnedPart{Part: metadata.Part{Layout: layout.Layout{Scheme: layout.Scheme{Data: 1}, Size: size}}}}
-			if w := h.weight(s, false); w < 1 || w > wholeTurn || !tc.quiet && w < wholeTurn { // another loss would be one too many
-				t.Errorf("quiet %t: a chunk of %d bytes counts for %d", tc.quiet, size, w)
-			}
-		}
 	}
 }
 

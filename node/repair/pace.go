@@ -1,8 +1,10 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -26,33 +28,38 @@ func movedPerByte(s layout.Scheme, copied bool) int64 {
 	return int64(s.Data) + 1
 }
 
-// pacedWriter takes the blocks of a chunk no faster than the bandwidth allows.
+// pacedWriter takes the blocks of a chunk no faster than the bandwidth and the window allow.
 type pacedWriter struct {
 	chunkstore.Writer
-	h     *Healer
+	turn  *turn
 	ctx   context.Context // of the chunk
 	moved int64           // bytes, for each that is written
 	began time.Time       // the work for the next block
 }
 
 // paced is a writer for a chunk for each byte of which so many are moved.
-func (h *Healer) paced(ctx context.Context, w chunkstore.Writer, moved int64) *pacedWriter {
-	return &pacedWriter{Writer: w, h: h, ctx: ctx, moved: moved, began: time.Now()}
+func (t *turn) paced(ctx context.Context, w chunkstore.Writer, moved int64) *pacedWriter {
+	return &pacedWriter{Writer: w, turn: t, ctx: ctx, moved: moved, began: time.Now()}
 }
 
 func (w *pacedWriter) WriteBlock(block []byte) error {
 	if err := w.Writer.WriteBlock(block); err != nil {
 		return err
 	}
+	t, written := w.turn, time.Now()
 	defer func() { w.began = time.Now() }()
-	return w.h.cfg.Pacer.rest(w.ctx, w.began, w.h.takes(w.moved*int64(len(block))))
+	if err := t.h.cfg.Pacer.rest(w.ctx, w.began, t.h.takes(w.moved*int64(len(block)))); err != nil {
+		return err
+	}
+	t.since = t.since.Add(time.Since(written)) // waiting for the bandwidth is no work
+	return t.yield(w.ctx)
 }
 
 // pay waits until the bandwidth allows for a whole part that began to move at a time. It takes
 // a second's worth at a time: chunks are healed in between, and a new bandwidth counts at once.
 func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
-		some := min(moved, max(1, h.bandwidth()))
+		some := min(moved, cmp.Or(h.bandwidth(), moved))
 		if err := h.cfg.Pacer.rest(ctx, began, h.takes(some)); err != nil {
 			return err
 		}
@@ -64,10 +71,14 @@ func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 // takes is how long it should take to move so many bytes, so as to keep to the
 // bandwidth.
 func (h *Healer) takes(moved int64) time.Duration {
-	return time.Duration(float64(moved) / float64(h.bandwidth()) * float64(time.Second))
+	bandwidth := h.bandwidth()
+	if bandwidth == 0 {
+		return 0
+	}
+	return time.Duration(float64(moved) / float64(bandwidth) * float64(time.Second))
 }
 
-// bandwidth is how many bytes the node may move in a second.
+// bandwidth is how many bytes the node may move in a second; 0 if there is no limit.
 func (h *Healer) bandwidth() int64 {
 	p, err := h.cfg.Records.RepairPolicy()
 	if err != nil {
@@ -89,13 +100,26 @@ func (h *Healer) atOnce() (int, error) {
 	return p.AtOnceOf(h.cfg.Pacer.sharers(h.cfg.View())), nil
 }
 
-// Pacer keeps the healers of a node's stores to one bandwidth together, and to one
-// bound of what they make at a time.
+// Pacer keeps the healers of a node's stores to one bandwidth and one window together.
 type Pacer struct {
-	mu     sync.Mutex
-	busy   time.Time     // until when the bandwidth is used up
-	making int           // chunks, or parts that are widened
-	made   chan struct{} // closed when making gets less; nil: nobody waits for that
+	passes atomic.Int32 // that are healing chunks
+
+	mu   sync.Mutex
+	busy time.Time // until when the bandwidth is used up
+
+	window   float64   // see window.go
+	adjusted time.Time // when it was last updated
+	peak     int       // the most turns since then
+
+	demand   [critical + 1]int // turns that are waiting or in progress
+	first    chan struct{}     // holds a token while a turn is the first of those that wait
+	changed  chan struct{}     // wakes that turn
+	making   int               // turns in progress
+	memory   int64             // of those
+	ended    time.Time         // the last turn
+	unrested time.Duration     // how long it had worked since its last rest
+
+	waited [LimitHardware]time.Time // when work last waited for each reason
 
 	view    *layout.View // that holding was counted in
 	holding int
@@ -110,44 +134,6 @@ func (p *Pacer) sharers(v *layout.View) int {
 		p.view, p.holding = v, v.Holding()
 	}
 	return p.holding
-}
-
-// enter waits until fewer are made than may be, by a bound that may change
-// meanwhile, and counts one more until leave.
-func (p *Pacer) enter(ctx context.Context, bound func() (int, error)) error {
-	for {
-		most, err := bound()
-		if err != nil {
-			return err
-		}
-		p.mu.Lock()
-		if most == 0 || p.making < most {
-			p.making++
-			p.mu.Unlock()
-			return nil
-		}
-		if p.made == nil {
-			p.made = make(chan struct{})
-		}
-		made := p.made
-		p.mu.Unlock()
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-made:
-		case <-time.After(policyPoll): // the bound may be another
-		}
-	}
-}
-
-func (p *Pacer) leave() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.making--
-	if p.made != nil {
-		close(p.made)
-		p.made = nil
-	}
 }
 
 // Making is how many chunks are made now; a part that is widened counts as one.
@@ -166,6 +152,9 @@ func (p *Pacer) rest(ctx context.Context, began time.Time, takes time.Duration) 
 	}
 	p.busy = p.busy.Add(takes)
 	until := p.busy
+	if takes > 0 && time.Until(until) > 0 {
+		p.limited(LimitBandwidth, until)
+	}
 	p.mu.Unlock()
 	return tick.Sleep(ctx, time.Until(until))
 }
@@ -180,6 +169,9 @@ func (h *Healer) whilePaused(ctx context.Context) error {
 		if err != nil || !p.Paused {
 			return err
 		}
+		h.cfg.Pacer.mu.Lock()
+		h.cfg.Pacer.limited(LimitPaused, time.Now())
+		h.cfg.Pacer.mu.Unlock()
 		if err := tick.Sleep(ctx, policyPoll); err != nil {
 			return err
 		}

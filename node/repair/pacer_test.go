@@ -55,7 +55,12 @@ func TestEachBlockIsPaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer w.Abort()
-		began, paced := time.Now(), h.paced(t.Context(), w, 5)
+		turn, err := h.takeTurn(t.Context(), degraded, layout.Layout{Scheme: layout.Scheme{Data: 4}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer turn.end()
+		began, paced := time.Now(), turn.paced(t.Context(), w, 5)
 		for i := range 3 {
 			time.Sleep(time.Second / 2) // the work for the block
 			if err := paced.WriteBlock(make([]byte, layout.BlockSize)); err != nil {
@@ -121,7 +126,7 @@ func TestNoMoreIsMadeAtOnceThanMayBe(t *testing.T) {
 			var sweeps sync.WaitGroup
 			for _, i := range []int{3, 4} {
 				h := b.healer(i)
-				h.cfg.Quiet, h.cfg.Pacer, b.stores[i].takes = func() bool { return true }, pacer, 2*time.Second
+				h.cfg.Pacer, b.stores[i].takes = pacer, 2*time.Second
 				sweeps.Go(func() {
 					if healed, err := h.Sweep(t.Context()); err != nil || healed.Rebuilt != 6 {
 						t.Errorf("bound %d: %+v, %v", tc.bound, healed, err)

@@ -59,7 +59,7 @@ type Reencoder struct {
 // from a saved state.
 func NewReencoder(cfg ReencoderConfig, from ReencoderState) *Reencoder {
 	h := cfg.Healer
-	r := &Reencoder{cfg: cfg, now: from, hands: make(chan *rewriter, h.cfg.AtOnce*wholeTurn)}
+	r := &Reencoder{cfg: cfg, now: from, hands: make(chan *rewriter, h.cfg.AtOnce*wholeWeight)}
 	for range cap(r.hands) {
 		r.hands <- &rewriter{Healer: h, swap: h.cfg.Records.Reencode}
 	}
@@ -212,29 +212,35 @@ func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 	}
 }
 
-// storeAll stores parts anew: fewer at a time as the client load grows, and none before the
+// storeAll stores parts anew: as many at a time as the window allows, and none before the
 // bandwidth allows for the last. It ends early with an error after which the next part would
 // fare no better.
 func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (int, error) {
 	h := r.cfg.Healer
-	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeTurn)
+	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeWeight)
 	workers, goesOn := errgroup.WithContext(ctx)
 	var left atomic.Int32
 	for _, p := range parts {
 		if r.mayGoOn(goesOn, p) != nil {
 			break
 		}
-		y := h.yieldingFor(goesOn, sick{part: p, good: len(p.Layout.Slots)})
-		if room.Acquire(goesOn, y.weight) != nil {
+		weight := weightOf(p.Layout)
+		if room.Acquire(goesOn, weight) != nil {
+			break
+		}
+		t, err := h.takeTurn(goesOn, reencoding, p.Layout)
+		if err != nil {
 			break
 		}
 		if !r.isOld(p) { // its group is current again
-			room.Release(y.weight)
+			t.end()
+			room.Release(weight)
 			continue
 		}
 		workers.Go(func() error {
-			defer room.Release(y.weight)
-			err := r.store(ctx, p, y)
+			defer room.Release(weight)
+			defer t.end()
+			err := r.store(ctx, p)
 			if err == nil {
 				return nil
 			}
@@ -270,10 +276,9 @@ func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
 }
 
 // store stores one part anew, unless its record is another by now.
-func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, y yielding) error {
+func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart) error {
 	hand := <-r.hands
 	defer func() { r.hands <- hand }()
-	began := time.Now()
 	moved, err := hand.store(ctx, p, hand.recorded(p.Layout))
 	r.mu.Lock()
 	r.now.Moved += moved
@@ -282,10 +287,7 @@ func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart, y yielding)
 	}
 	r.mu.Unlock()
 	if errors.Is(err, metadata.ErrPartChanged) {
-		err = nil
-	}
-	if err == nil {
-		err = hand.yieldAfterReencoding(ctx, y, p.Layout, time.Since(began))
+		return nil
 	}
 	return err
 }

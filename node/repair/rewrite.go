@@ -35,7 +35,8 @@ type original struct {
 
 // recorded is the payload in the chunks that the record names.
 func (h *Healer) recorded(l layout.Layout) original {
-	return original{h.source(l), func(ctx context.Context) ([]byte, error) { return h.label(ctx, l, -1) }}
+	src := h.source(l)
+	return original{src, func(ctx context.Context) ([]byte, error) { return h.label(ctx, l, src.Others(-1)) }}
 }
 
 // schemeNow is the scheme under which a part would be stored anew.
@@ -81,10 +82,6 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from origina
 func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from original, wide layout.Layout) (durable uint32, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := w.cfg.Pacer.enter(ctx, w.atOnce); err != nil {
-		return 0, err
-	}
-	defer w.cfg.Pacer.leave()
 	var source struct{ io.Reader } // opened once its memory is reserved
 	body := w.cfg.Engine.NewEncoder(&source)
 	defer body.Close()
@@ -176,7 +173,6 @@ func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 // of new parts, with every chunk durable. It ignores the repair bandwidth and a pause, as
 // client writes do. Of cfg it needs Records, Engine, View, Stores, Attempt, Relabel and Logger.
 func Reinforce(ctx context.Context, cfg HealerConfig, p metadata.OwnedPart) error {
-	cfg.Pacer = nil // do not queue behind background work
 	w := rewriter{Healer: NewHealer(cfg), swap: cfg.Records.Reencode}
 	_, err := w.store(ctx, p, w.recorded(p.Layout))
 	return err

@@ -91,6 +91,10 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 		return true, err
 	}
 	began := time.Now()
+	t, err := s.takeTurn(ctx, critical, from)
+	if err != nil {
+		return true, err
+	}
 	moved, err := s.store(ctx, p, original{
 		erasure.Source{Scheme: from.Scheme, Size: from.Size, Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 			store, err := s.find(ctx, from, i)
@@ -101,6 +105,7 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 		}},
 		func(context.Context) ([]byte, error) { return label, nil },
 	})
+	t.end()
 	switch {
 	case errors.Is(err, errOtherBytes):
 		return false, nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -13,6 +14,27 @@ import (
 
 func (h *Healer) verify(ctx context.Context, l layout.Layout, i int) error {
 	return Verify(ctx, h.cfg.Store, l.Chunk(i), l.Scheme.ChunkSize(l.Size))
+}
+
+// readBackEvery is how many rebuilt chunks there are for each that is read back. Reading all would
+// halve the speed of a spinning drive.
+const readBackEvery = 64
+
+// readBack chooses the rebuilt chunks that are read back: a sample, and all once a drive has failed
+// to return one. The others are trusted after their sync, as the chunks of an upload are.
+type readBack struct {
+	chunks atomic.Int64
+	failed atomic.Bool
+}
+
+func (r *readBack) due() bool { return r.chunks.Add(1)%readBackEvery == 1 || r.failed.Load() }
+
+// note takes the result of reading a chunk back, and returns it.
+func (r *readBack) note(err error) error {
+	if errors.Is(err, chunkstore.ErrCorrupt) {
+		r.failed.Store(true)
+	}
+	return err
 }
 
 // Verify looks at all of a chunk: header and label, every block, and whether it

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/shares"
@@ -37,6 +38,14 @@ func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
 	}
 }
 
+// wideningUrgency is low unless the part has less parity than it will get.
+func (w *widening) wideningUrgency(l layout.Layout) urgency {
+	if l.Scheme.Parity < w.schemeNow(l).Parity {
+		return urgencyOf(int(l.Scheme.Parity))
+	}
+	return moving
+}
+
 // widenAll widens the parts that were noted, as far as that is possible now, and
 // for no longer than the pause before a pass: what is missing is more urgent, and
 // may have to be found first.
@@ -46,11 +55,13 @@ func (w *widening) widenAll(ctx context.Context, healed *Healed) error {
 		if i > 0 && time.Now().After(end) {
 			return nil
 		}
-		if err := w.whilePaused(ctx); err != nil {
+		t, err := w.takeTurn(ctx, w.wideningUrgency(p.Layout), p.Layout)
+		if err != nil {
 			return err
 		}
 		began := time.Now()
 		moved, err := w.wide.store(ctx, p, w.recorded(p.Layout))
+		t.end()
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()

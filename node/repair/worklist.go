@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -26,6 +25,23 @@ type sick struct {
 	moved bool // its slot is new on this store
 }
 
+// newSick describes chunk i of a part. A chunk whose slot is still being rebuilt does not count as good.
+func newSick(view *layout.View, group layout.Group, p metadata.OwnedPart, i int) sick {
+	l := p.Layout
+	s := sick{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
+	for j, slot := range l.Slots {
+		if j != i && l.IsDurable(j) && view.Stores[group.Slots[slot]].Alive && view.Stores[group.Origin(slot)].Alive {
+			s.good++
+		}
+	}
+	return s
+}
+
+// spare is how many further failures the part survives without the chunk.
+func (s sick) spare() int { return s.good - int(s.part.Layout.Scheme.Data) }
+
+func (s sick) size() int64 { return s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size) }
+
 func (s sick) slot() slotID { return slotID{s.group, s.part.Layout.Slots[s.index]} }
 
 // examine adds the chunks of a part that belong on this store and are not there,
@@ -43,13 +59,7 @@ func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []si
 		if found && size == l.Scheme.ChunkSize(l.Size) && l.IsDurable(i) && !h.doubts(l.Chunk(i)) {
 			continue
 		}
-		s := sick{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(slot)}
-		for j, slot := range l.Slots {
-			if j != i && l.IsDurable(j) && view.Stores[group.Slots[slot]].Alive {
-				s.good++
-			}
-		}
-		list = append(list, s)
+		list = append(list, newSick(view, group, p, i))
 	}
 	return list
 }
@@ -60,34 +70,34 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	if len(list) > 0 {
 		h.healing.Add(1)
 		defer h.healing.Add(-1)
+		h.cfg.Pacer.passes.Add(1)
+		defer h.cfg.Pacer.passes.Add(-1)
 	}
 	slices.SortStableFunc(list, func(a, b sick) int {
 		return cmp.Or(
-			cmp.Compare(a.good-int(a.part.Layout.Scheme.Data), b.good-int(b.part.Layout.Scheme.Data)),
+			cmp.Compare(a.spare(), b.spare()),
 			a.part.Modified.Compare(b.part.Modified),
 		)
 	})
 	var mu sync.Mutex // of a and healed
 	workers, work := errgroup.WithContext(ctx)
-	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeTurn)
-	for _, s := range list {
-		y := yielding{weight: h.weight(s, false)}
-		if h.canWait(s) {
-			y = h.yieldingFor(work, s)
-		}
-		if room.Acquire(work, y.weight) != nil {
+	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeWeight)
+	ahead := prefetcher{Healer: h, list: list}
+	defer ahead.wait()
+	for position, s := range list {
+		weight := weightOf(s.part.Layout)
+		if room.Acquire(work, weight) != nil {
 			break // the reason is a worker's, or the caller's
 		}
+		t, err := h.takeTurn(work, h.urgency(s), s.part.Layout)
+		if err != nil {
+			return cmp.Or(workers.Wait(), err)
+		}
+		ahead.reach(ctx, position)
 		workers.Go(func() error {
-			defer room.Release(y.weight)
-			if err := h.whilePaused(work); err != nil {
-				return err
-			}
-			began := time.Now()
-			how, err := h.heal(work, s)
-			if how == copied && err == nil {
-				err = h.yieldAfterCopy(work, y, s.part.Layout, time.Since(began))
-			}
+			defer room.Release(weight)
+			how, err := h.heal(work, t, s)
+			t.end()
 			if work.Err() != nil {
 				return work.Err()
 			}
@@ -117,24 +127,11 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	return cmp.Or(workers.Wait(), ctx.Err())
 }
 
-// wholeTurn is one of the AtOnce chunks.
-const wholeTurn = 4
+// wholeWeight is the weight of one of the AtOnce chunks.
+const wholeWeight = 8
 
-// weight is how much of all turns a chunk takes: all of them if it is to be alone, or while
-// clients wait for the node, unless its part would not survive another loss.
-func (h *Healer) weight(s sick, alone bool) int64 {
-	switch urgent := s.good <= int(s.part.Layout.Scheme.Data); {
-	case alone:
-	case h.cfg.Quiet():
-		return turnShare(s)
-	case urgent:
-		return wholeTurn
-	}
-	return int64(h.cfg.AtOnce) * wholeTurn
-}
-
-// turnShare is the weight of a chunk if nobody is kept waiting. A small one takes less than a
-// whole turn, because it spends its time waiting itself.
-func turnShare(s sick) int64 {
-	return min(max(1, s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size)>>18), wholeTurn)
+// weightOf returns the weight of a part's chunk. A small one spends most of its time waiting for
+// a sync, which more of them can share.
+func weightOf(l layout.Layout) int64 {
+	return min(max(1, l.Scheme.ChunkSize(l.Size)>>17), wholeWeight)
 }

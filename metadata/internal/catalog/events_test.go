@@ -157,6 +157,9 @@ func TestTotalIsShared(t *testing.T) {
 		{topology.RepairPolicy{Total: 5}, 6, 1},
 		{topology.RepairPolicy{Total: 60}, 0, 60},
 	} {
+		if got := tc.policy.BandwidthOr(0, tc.nodes); (got == 0) != (tc.policy.Bandwidth+tc.policy.Total == 0) {
+			t.Errorf("%+v on a node without a limit of its own: %d", tc.policy, got)
+		}
 		if got := tc.policy.BandwidthOr(100, tc.nodes); got != tc.want {
 			t.Errorf("%+v on %d nodes: %d, want %d", tc.policy, tc.nodes, got, tc.want)
 		}

@@ -23,13 +23,15 @@ type RepairPolicy struct {
 
 // BandwidthOr is the bandwidth of one node, of so many that hold slots: that of the
 // policy, or its own where the policy has none, and no more than its share of the
-// total.
+// total. 0 means no limit, for own too.
 func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	if p.Bandwidth > 0 {
 		own = int64(p.Bandwidth)
 	}
 	if p.Total > 0 {
-		own = min(own, max(1, int64(p.Total)/int64(max(1, nodes))))
+		if share := max(1, int64(p.Total)/int64(max(1, nodes))); own == 0 || share < own {
+			own = share
+		}
 	}
 	return own
 }

@@ -1,0 +1,42 @@
+package repair
+
+import "time"
+
+// Limit is what keeps a node from healing faster.
+type Limit uint8
+
+// The values of Limit. If several apply, the first one is reported.
+const (
+	LimitNone        Limit = iota // there is no work
+	LimitPaused                   // an operator has paused healing
+	LimitBandwidth                // the configured bandwidth, or the operator's throttle
+	LimitConcurrency              // the operator's limit on chunks at a time
+	LimitClients                  // healing has backed off
+	LimitMemory                   // buffers for more chunks are not available
+	LimitHardware                 // drives, links or processors
+)
+
+func (l Limit) String() string {
+	return [...]string{"", "paused", "bandwidth", "concurrency", "clients", "memory", "hardware"}[l]
+}
+
+// limitLifetime is how long a wait is reported. Waiting work notes its reason more often.
+const limitLifetime = 2 * policyPoll
+
+// limited notes that work waits for a reason, until a time. The caller holds p.mu.
+func (p *Pacer) limited(l Limit, until time.Time) { p.waited[l] = until }
+
+// Limit returns what limits the node's healing, moves and re-encoding now.
+func (p *Pacer) Limit() Limit {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l, until := range p.waited {
+		if time.Since(until) < limitLifetime {
+			return Limit(l)
+		}
+	}
+	if p.making > 0 || time.Since(p.ended) < limitLifetime {
+		return LimitHardware
+	}
+	return LimitNone
+}

@@ -1,0 +1,100 @@
+package repair
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// Chunks that are healed at the same time reach their source drives in no particular order, which
+// costs a spinning drive a seek for each. So the healer names the next batch in advance, and each
+// drive reads its chunks into the page cache in the order of their positions.
+
+const (
+	// MaxPrefetchChunks is the most chunks in a batch.
+	MaxPrefetchChunks = 512
+	// prefetchBytes is the size of the chunks in a batch. The drives of a node that are being healed share it.
+	prefetchBytes = 32 << 20
+	// maxPrefetchSize is the size from which a chunk takes much longer to read than to find.
+	maxPrefetchSize = 8 << 20
+	prefetchTimeout = time.Second
+)
+
+// prefetcher stays one batch ahead of the healing of a list of chunks.
+type prefetcher struct {
+	*Healer
+	list    []sick
+	due     int           // the position in list at which the next batch is requested
+	end     int           // of the batches so far
+	pending chan struct{} // closed when the last request has ended; nil before the first
+}
+
+// reach is called before the chunk at a position in the list is healed.
+func (p *prefetcher) reach(ctx context.Context, position int) {
+	if p.cfg.Prefetch == nil || len(p.list) < 2 || !p.unthrottled() {
+		return
+	}
+	for p.end = max(p.end, position); position >= p.due && p.end < len(p.list); {
+		p.wait()
+		batch := p.nextBatch()
+		p.due, p.end, p.pending = p.end, p.end+len(batch), make(chan struct{})
+		go p.request(ctx, batch, p.pending)
+	}
+}
+
+// unthrottled reports whether the drives may be kept busy for a whole batch.
+func (p *prefetcher) unthrottled() bool {
+	bandwidth, pacer := p.bandwidth(), p.cfg.Pacer
+	pacer.mu.Lock()
+	defer pacer.mu.Unlock()
+	return pacer.window == maxWindow && (bandwidth == 0 || bandwidth >= 4*prefetchBytes)
+}
+
+// wait waits for the last request.
+func (p *prefetcher) wait() {
+	if p.pending != nil {
+		<-p.pending
+	}
+}
+
+func (p *prefetcher) nextBatch() []sick {
+	rest, bytes := p.list[p.end:], prefetchBytes/int64(max(p.cfg.Pacer.passes.Load(), 1))
+	n := 0
+	for ; n < min(len(rest), MaxPrefetchChunks) && bytes > 0; n++ {
+		bytes -= rest[n].size()
+	}
+	return rest[:n]
+}
+
+func (p *prefetcher) request(ctx context.Context, batch []sick, done chan<- struct{}) {
+	defer close(done)
+	view, chunks := p.cfg.View(), map[layout.StoreID][]layout.ChunkID{}
+	for _, s := range batch {
+		l := s.part.Layout
+		group, known := view.GroupOf(l)
+		if _, present := p.cfg.Store.Size(l.Chunk(s.index)); present || !known || s.size() >= maxPrefetchSize {
+			continue
+		}
+		formers := group.Formers(l.Slots[s.index])
+		if i := slices.IndexFunc(formers, func(id layout.StoreID) bool { return view.Stores[id].Alive }); i >= 0 {
+			chunks[formers[i]] = append(chunks[formers[i]], l.Chunk(s.index))
+			continue
+		}
+		others := p.source(l).Others(s.index)
+		for _, i := range others[:min(len(others), int(l.Scheme.Data))] {
+			if id := group.Slots[l.Slots[i]]; view.Stores[id].Alive {
+				chunks[id] = append(chunks[id], l.Chunk(i))
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, prefetchTimeout)
+	defer cancel()
+	errs := fanout.Map(slices.Collect(maps.Keys(chunks)), func(id layout.StoreID) error { return p.cfg.Prefetch(ctx, id, chunks[id]) })
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+		p.cfg.Logger.Debug("cannot prefetch chunks for healing", "err", errs[i])
+	}
+}

@@ -1,0 +1,93 @@
+package repair
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"testing"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/testrand"
+)
+
+// openedStore tells of each chunk that is opened.
+type openedStore struct {
+	chunkstore.Replacer
+	opened func(layout.ChunkID) error
+}
+
+func (s openedStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
+	if _, found := s.Size(id); found {
+		if err := s.opened(id); err != nil {
+			return nil, err
+		}
+	}
+	return s.Replacer.Open(ctx, id, first, count)
+}
+
+func TestExactlyTheChunksThatAreReadArePrefetched(t *testing.T) {
+	r := testrand.New(t)
+	for _, clients := range []Clients{{}, slowedClients} {
+		testbubble.Run(t, func(t *testing.T) {
+			b := newHealBench(t)
+			const parts = 2*MaxPrefetchChunks + 10
+			for range parts {
+				b.lose(b.put(r, 100), 5, false)
+			}
+			var mu sync.Mutex
+			read, named := map[layout.ChunkID]layout.StoreID{}, map[layout.ChunkID]layout.StoreID{}
+			for i, s := range b.stores[:5] {
+				s.Replacer = openedStore{s.Replacer, func(id layout.ChunkID) error {
+					mu.Lock()
+					defer mu.Unlock()
+					read[id] = storeID(i)
+					return nil
+				}}
+			}
+			h := b.healer(5)
+			h.cfg.Clients = always(clients)
+			h.cfg.Prefetch = func(_ context.Context, store layout.StoreID, ids []layout.ChunkID) error {
+				mu.Lock()
+				defer mu.Unlock()
+				for _, id := range ids {
+					named[id] = store
+				}
+				if len(ids) > MaxPrefetchChunks {
+					t.Errorf("a batch of %d chunks", len(ids))
+				}
+				return chunkstore.ErrUnavailable // healing goes on without
+			}
+			if healed, err := h.Sweep(t.Context()); err != nil || healed.Rebuilt != parts {
+				t.Fatalf("%+v, %v", healed, err)
+			}
+			if clients == slowedClients {
+				clear(read) // a batch would keep the drives from them
+			}
+			if !maps.Equal(read, named) {
+				t.Errorf("clients %+v: %d chunks prefetched, want %d", clients, len(named), len(read))
+			}
+		})
+	}
+}
+
+func TestRebuiltChunksAreReadBackOnceOneWasBad(t *testing.T) {
+	r := testrand.New(t)
+	const parts = 2 * readBackEvery
+	for result, want := range map[error]int{nil: 2, chunkstore.ErrCorrupt: parts} {
+		b := newHealBench(t)
+		for range parts {
+			b.lose(b.put(r, 100), 5, false)
+		}
+		b.policy.AtOnce = 1
+		reads := 0
+		b.stores[5].Replacer = openedStore{b.stores[5].Replacer, func(layout.ChunkID) error {
+			reads++
+			return result
+		}}
+		if healed := b.sweep(5); reads != want || (healed.Left == parts) != (result != nil) {
+			t.Errorf("reads return %v: %d chunks read back, want %d; %+v", result, reads, want, healed)
+		}
+	}
+}

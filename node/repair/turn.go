@@ -1,0 +1,160 @@
+package repair
+
+import (
+	"context"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+)
+
+// workBurst is how long a chunk is worked on without a rest. Each rest may cost a seek.
+const workBurst = 100 * time.Millisecond
+
+// turn is the permission to work on one chunk, or to re-encode one part. It is for one goroutine.
+type turn struct {
+	h        *Healer
+	urgency  urgency
+	memory   int64
+	borrowed bool      // memory is from the budget
+	since    time.Time // the work since then has not been rested for
+}
+
+// chunkMemory is about what the buffers for rebuilding a chunk take: those of the k chunks that are
+// read, on this node and on theirs, and that of the chunk that is written.
+func chunkMemory(l layout.Layout) int64 {
+	size := l.Scheme.ChunkSize(l.Size) + layout.BlockSize/2
+	return 2*int64(l.Scheme.Data)*min(size, 4*layout.BlockSize) + min(size, 8*layout.BlockSize)
+}
+
+// takeTurn waits, in the order of arrival, until the node may work on one more chunk.
+func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
+	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
+	p.mu.Lock()
+	if p.first == nil {
+		p.first, p.changed = make(chan struct{}, 1), make(chan struct{}, 1)
+	}
+	p.demand[u]++
+	p.mu.Unlock()
+	defer func() {
+		if err != nil {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.demand[u]--
+		}
+	}()
+	select {
+	case p.first <- struct{}{}:
+		defer func() { <-p.first }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	for {
+		if err := h.whilePaused(ctx); err != nil {
+			return nil, err
+		}
+		atOnce, err := h.atOnce()
+		if err != nil {
+			return nil, err
+		}
+		h.adjustWindow(ctx)
+		wait := t.try(atOnce)
+		if wait == 0 {
+			return t, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-p.changed:
+		case <-time.After(wait):
+		}
+	}
+}
+
+// try begins the turn and returns 0, or returns when to try again at the latest.
+func (t *turn) try(atOnce int) time.Duration {
+	p := t.h.cfg.Pacer
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	window, now := p.currentWindow(), time.Now()
+	switch rest := p.ended.Add(restAfter(p.unrested, 1, window)).Sub(now); {
+	case atOnce > 0 && p.making >= atOnce:
+		p.limited(LimitConcurrency, now)
+	case p.making == 0 && rest > 0:
+		p.limited(LimitClients, now)
+		return min(rest, policyPoll)
+	case p.making >= int(max(window, 1)):
+		if window < maxWindow {
+			p.limited(LimitClients, now)
+		}
+	case !t.takeMemory():
+		p.limited(LimitMemory, now)
+	default:
+		p.making++
+		p.peak, t.since = max(p.peak, p.making), now
+		return 0
+	}
+	return policyPoll
+}
+
+// takeMemory always succeeds within the minimum window, so that clients who use all memory cannot
+// stop healing. The caller holds the pacer's lock.
+func (t *turn) takeMemory() bool {
+	cfg := &t.h.cfg
+	p := cfg.Pacer
+	if cfg.Budget != nil && p.making >= int(max(p.minWindow(), 1)) {
+		if t.borrowed = p.memory+t.memory <= cfg.MaxMemory && cfg.Budget.Borrow(t.memory); !t.borrowed {
+			return false
+		}
+	}
+	p.memory += t.memory
+	return true
+}
+
+// restAfter is how long each of so many chunks must rest after some work, to keep within a window.
+func restAfter(worked time.Duration, chunks int, window float64) time.Duration {
+	return min(time.Duration(max(float64(chunks)/window-1, 0)*float64(worked)), maxYield)
+}
+
+// yield rests if more chunks are in progress than the window allows. A large chunk calls it
+// between blocks, so that a smaller window takes effect before the chunk ends.
+func (t *turn) yield(ctx context.Context) error {
+	worked := time.Since(t.since)
+	if worked < workBurst {
+		return nil
+	}
+	defer func() { t.since = time.Now() }()
+	for p, began := t.h.cfg.Pacer, time.Now(); ; {
+		t.h.adjustWindow(ctx)
+		p.mu.Lock()
+		rest := restAfter(worked, p.making, p.currentWindow()) - time.Since(began)
+		if rest > 0 {
+			p.limited(LimitClients, time.Now())
+		}
+		p.mu.Unlock()
+		if rest <= 0 {
+			return nil
+		}
+		if err := tick.Sleep(ctx, min(rest, adjustInterval)); err != nil {
+			return err
+		}
+	}
+}
+
+// end ends the turn. If the window is below 1, the next turn begins after a rest.
+func (t *turn) end() {
+	p := t.h.cfg.Pacer
+	if t.borrowed {
+		t.h.cfg.Budget.Return(t.memory)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.making--
+	p.demand[t.urgency]--
+	p.memory -= t.memory
+	p.ended, p.unrested = time.Now(), time.Since(t.since)
+	p.wake()
+}
+
+// wake has the first of the waiting turns try again. The caller holds p.mu.
+func (p *Pacer) wake() { tick.Wake(p.changed) }

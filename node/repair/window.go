@@ -1,0 +1,139 @@
+package repair
+
+import (
+	"context"
+	"time"
+)
+
+// The window is how many chunks a node heals, moves or re-encodes at a time. Below 1, it is the share
+// of the time in which the node works on one. Once a second, it shrinks if clients are slowed, and grows if not.
+
+const (
+	maxWindow      = 256
+	adjustInterval = time.Second
+	// After so long without work, the window starts at its minimum, unless there are no clients.
+	windowLifetime = 30 * time.Second
+
+	// Clients are slowed if more than lateShare of their requests are late, and badly if more than veryLateShare are.
+	lateShare, veryLateShare = 0.01, 0.1
+
+	// Requests are a trickle, which healing ignores, if they would keep the cluster busy for less than
+	// trickleLoad of the time. A client that waits for each response sends few requests once it is
+	// slowed, so they must also leave some idle time now.
+	trickleLoad, busyLoad = 0.1, 0.8
+)
+
+// Clients describes the client requests of about the last second. The values of several nodes add up.
+type Clients struct {
+	Requests float64 `json:"requests"` // a large one counts once for each MiB
+	Late     float64 `json:"late"`     // requests that took clearly longer than they do without healing
+	// Load is the average number of requests in progress, and UsualLoad what it would be without healing.
+	Load      float64 `json:"load"`
+	UsualLoad float64 `json:"usual_load"`
+}
+
+// Add returns the sum.
+func (c Clients) Add(o Clients) Clients {
+	return Clients{c.Requests + o.Requests, c.Late + o.Late, c.Load + o.Load, c.UsualLoad + o.UsualLoad}
+}
+
+// ClientsAt describes clients of which only the load is known. They count as slowed if the load is high.
+func ClientsAt(load float64) Clients {
+	if load < busyLoad/2 {
+		return Clients{Load: load}
+	}
+	return Clients{Requests: 100, Late: 100, Load: load, UsualLoad: load}
+}
+
+func (c Clients) trickle() bool { return c.UsualLoad < trickleLoad && c.Load < busyLoad }
+
+// exceeds reports whether more than a share of the requests, rounded to whole ones, were late.
+func (c Clients) exceeds(share float64) bool { return c.Late > share*c.Requests+0.5 }
+
+// nextWindow returns the window after a second in which up to peak chunks were in progress. It follows
+// peak, because a change to a window that is not used would have no effect.
+func nextWindow(window float64, peak int, c Clients) float64 {
+	used := min(window, float64(max(peak, 1)))
+	switch {
+	case c.trickle():
+		return min(max(4*window, 2), maxWindow)
+	case c.exceeds(veryLateShare):
+		return used / 4
+	case c.exceeds(lateShare):
+		return used * 0.7
+	}
+	return min(window*1.25, 2*used+1, maxWindow)
+}
+
+// urgency says how much a piece of work matters, the least first.
+type urgency int
+
+const (
+	reencoding urgency = iota // restores nothing, and uses all drives of two groups
+	moving                    // restores nothing
+	reduced                   // the part survives two or more further failures
+	degraded                  // it survives one
+	critical                  // it survives none
+)
+
+// minWindows are the windows that work of each urgency keeps, however slow clients are.
+var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 2}
+
+// urgencyOf returns the urgency of healing a part that survives so many further failures.
+func urgencyOf(spare int) urgency { return critical - urgency(min(max(spare, 0), 2)) }
+
+// minWindow is that of the most urgent work that is waiting or in progress. The caller holds p.mu.
+func (p *Pacer) minWindow() float64 {
+	for u := critical; u > reencoding; u-- {
+		if p.demand[u] > 0 {
+			return minWindows[u]
+		}
+	}
+	return minWindows[reencoding]
+}
+
+// currentWindow is the window that applies now. The caller holds p.mu.
+func (p *Pacer) currentWindow() float64 { return max(p.window, p.minWindow()) }
+
+// adjustWindow updates the window if that is due. Work in progress calls it, so an idle node has no timer.
+func (h *Healer) adjustWindow(ctx context.Context) {
+	p := h.cfg.Pacer
+	p.mu.Lock()
+	age := time.Since(p.adjusted)
+	if age < adjustInterval {
+		p.mu.Unlock()
+		return
+	}
+	fresh := age > windowLifetime && p.making == 0
+	if p.adjusted = time.Now(); fresh {
+		p.window = 0
+	}
+	aboveMinimum := p.window > p.minWindow()
+	p.mu.Unlock()
+
+	policy, err := h.cfg.Records.RepairPolicy()
+	hurries := err == nil && policy.Hurries
+	clients := h.clients(ctx, aboveMinimum || hurries)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if hurries || fresh && clients.trickle() {
+		p.window = maxWindow
+	} else {
+		p.window = nextWindow(p.currentWindow(), p.peak, clients)
+	}
+	p.peak = p.making
+	p.wake()
+}
+
+func (h *Healer) clients(ctx context.Context, aboveMinimum bool) Clients {
+	switch c := h.cfg; {
+	case c.Clients != nil:
+		return c.Clients(ctx, aboveMinimum)
+	case c.Load != nil:
+		return ClientsAt(c.Load(ctx))
+	case c.Served != nil && c.Served(ctx), c.Quiet != nil && !c.Quiet():
+		return ClientsAt(1)
+	}
+	return Clients{}
+}
