@@ -26,9 +26,10 @@ type spinningDrive struct {
 	vfs.FS
 
 	mu       sync.Mutex
-	head     int64 // after the last read
-	seeks    int   // of reads
-	ahead    int64 // bytes
+	head     int64   // after the last read
+	seeks    int     // of reads
+	ahead    int64   // bytes
+	starts   []int64 // of the ranges that were read ahead
 	syncs    int
 	written  int64 // the highest offset in any segment
 	extended int   // writes beyond it
@@ -58,7 +59,7 @@ func (f spinningFile) note(change func(*spinningDrive)) {
 }
 
 func (f spinningFile) ReadAhead(start, end int64) {
-	f.note(func(d *spinningDrive) { d.ahead += end - start })
+	f.note(func(d *spinningDrive) { d.ahead, d.starts = d.ahead+end-start, append(d.starts, start) })
 }
 
 func (f spinningFile) Sync() error {
@@ -245,6 +246,21 @@ func TestReadAheadKeepsToTheRangeAndTheWindow(t *testing.T) {
 		if err := r.Close(); err != nil || drive.ahead/layout.BlockSize != want {
 			t.Errorf("opening %d blocks read %d bytes ahead, want %d blocks; %v", count, drive.ahead, want, err)
 		}
+	}
+}
+
+func TestPrefetchReadsAheadInTheOrderOfPositions(t *testing.T) {
+	d, drive := openSpinning(t, vfs.NewMem(), &testBudget{})
+	ids := []layout.ChunkID{chunkstoretest.ID(99)} // not on the drive
+	for _, n := range testrand.New(t).Perm(20) {
+		ids = append(ids, chunkstoretest.ID(n))
+		if err := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(n), nil, make([]byte, layout.BlockSize)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	slices.SortFunc(ids, layout.ChunkID.Compare)
+	if d.Prefetch(t.Context(), ids); len(drive.starts) != 20 || !slices.IsSorted(drive.starts) || drive.ahead < 20*layout.BlockSize {
+		t.Errorf("%d bytes were read ahead, at %v", drive.ahead, drive.starts)
 	}
 }
 

@@ -420,7 +420,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"object without a leader", down, "object inspect photos k", 4, []string{"registry unavailable"}},
 		{"capacity", sound, "registry capacity", 0, []string{"25.0%: 2500000 parts of 10000000", "1.0 GiB", "node1"}},
 		{"capacity without a leader", down, "registry capacity", 4, []string{"registry unavailable"}},
-		{"repair", sound, "repair status", 0, []string{"NOT HEALED", "NARROW", "node1", "77", "13", "31", "515", "616", "?"}},
+		{"repair", sound, "repair status", 0, []string{"NOT HEALED", "NARROW", "LIMITED BY", "node1", "77", "13", "31", "515", "616", "?"}},
 		{"pause", sound, "repair pause", 0, []string{"paused on all nodes"}},
 		{"throttle", sound, "repair throttle 20MiB/s", 0, []string{"20.0 MiB/s per node"}},
 		{"repair, paused", sound, "repair status", 0, []string{"Healing is paused", "node1"}},

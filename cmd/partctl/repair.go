@@ -140,7 +140,7 @@ func newRepairResume(e *env) *cobra.Command {
 
 // What is said of work that can wait.
 const (
-	hurries  = `Drains and re-encoding run at full speed until you run "partctl repair low-priority".`
+	hurries  = `Healing, drains and re-encoding run at full speed until you run "partctl repair low-priority".`
 	mayYield = `The estimate assumes low priority under the current client load. For full speed, run "partctl repair full-speed".`
 )
 
@@ -148,7 +148,7 @@ func newRepairHurry(e *env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "full-speed",
 		Aliases: []string{"hurry"},
-		Short:   "Run drains and re-encoding at full speed",
+		Short:   "Run healing, drains and re-encoding at full speed",
 		Long: `Stop healing, drains, rebalancing and re-encoding from backing off when client
 latency rises, until you run "partctl repair low-priority". Bandwidth limits
 still apply. Expect much higher client latency.`,

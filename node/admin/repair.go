@@ -21,7 +21,7 @@ type RepairService interface {
 // RepairPolicy is what operators want of healing on all nodes.
 type RepairPolicy struct {
 	Paused              bool   `json:"paused"`
-	Hurries             bool   `json:"hurries"`                // moves and re-encoding do not yield to clients
+	Hurries             bool   `json:"hurries"`                // healing, moves and re-encoding do not yield to clients
 	BytesPerSecond      uint64 `json:"bytes_per_second"`       // on each node; 0: what each is configured for
 	TotalBytesPerSecond uint64 `json:"total_bytes_per_second"` // on all nodes together; 0: no bound
 	ChunksAtOnce        uint64 `json:"chunks_at_once"`         // made at a time on all nodes together; 0: no bound

@@ -18,7 +18,7 @@ type RepairPolicy struct {
 	Bandwidth uint64 // bytes a second on each node; 0: what each is configured for
 	Total     uint64 // bytes a second on all nodes together; 0: no bound
 	AtOnce    uint64 // chunks made at a time on all nodes together; 0: no bound
-	Hurries   bool   // moves and re-encoding do not yield to clients; from Version6 on
+	Hurries   bool   // healing, moves and re-encoding do not yield to clients; from Version6 on
 }
 
 // BandwidthOr is the bandwidth of one node, of so many that hold slots: that of the
