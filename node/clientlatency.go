@@ -22,7 +22,7 @@ const (
 	assumedLatency   = 20 * time.Millisecond // a read from a spinning drive
 
 	// A request is late if it takes lateFactor times the usual p99, and at least minLateness longer.
-	lateFactor  = 1.3
+	lateFactor  = 1.2
 	minLateness = 500 * time.Microsecond
 
 	// The last second is counted in recentSlices slices.

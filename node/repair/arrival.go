@@ -125,7 +125,9 @@ func (a *arrivals) settle(ctx context.Context, healed *Healed) {
 
 // copy makes a chunk from the one of another store. It reads the chunk back, because that store will delete its own.
 func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from chunkstore.Store, start starter) error {
-	r, err := from.Open(ctx, l.Chunk(i), 0, -1)
+	r, err := h.open(func(first, count int64) (chunkstore.Reader, error) {
+		return from.Open(ctx, l.Chunk(i), first, count)
+	}, 0, -1)
 	if err != nil {
 		return err
 	}

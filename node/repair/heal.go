@@ -171,7 +171,9 @@ func (h *Healer) source(l layout.Layout) erasure.Source {
 	src := erasure.Source{
 		Scheme: l.Scheme, Size: l.Size, Last: ^l.Durable & (1<<len(l.Slots) - 1),
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			return holders.Open(ctx, h.cfg.Stores, l, i, first, count)
+			return h.open(func(first, count int64) (chunkstore.Reader, error) {
+				return holders.Open(ctx, h.cfg.Stores, l, i, first, count)
+			}, first, count)
 		},
 	}
 	if h.cfg.Prefer != nil {

@@ -74,7 +74,7 @@ type HealerConfig struct {
 	// AtOnce is how many large chunks a pass heals at a time, if the window allows. One alone
 	// waits most of its time, for other nodes and for the drive. 0: 8.
 	AtOnce int
-	// Budget lends the buffers of the chunks beyond the minimum window, up to MaxMemory bytes for
+	// Budget lends the buffers of all chunks but the first, up to MaxMemory bytes for
 	// all healers of the Pacer. Nil: only the window limits them.
 	Budget    chunkstore.Budget
 	MaxMemory int64

@@ -97,12 +97,12 @@ func (t *turn) try(atOnce int) time.Duration {
 	return policyPoll
 }
 
-// takeMemory always succeeds within the minimum window, so that clients who use all memory cannot
+// takeMemory always succeeds for the first chunk, so that clients who use all memory cannot
 // stop healing. The caller holds the pacer's lock.
 func (t *turn) takeMemory() bool {
 	cfg := &t.h.cfg
 	p := cfg.Pacer
-	if cfg.Budget != nil && p.making >= int(max(p.minWindow(), 1)) {
+	if cfg.Budget != nil && p.making > 0 {
 		if t.borrowed = p.memory+t.memory <= cfg.MaxMemory && cfg.Budget.Borrow(t.memory); !t.borrowed {
 			return false
 		}

@@ -77,7 +77,7 @@ const (
 )
 
 // minWindows are the windows that work of each urgency keeps, however slow clients are.
-var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 2}
+var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 1}
 
 // urgencyOf returns the urgency of healing a part that survives so many further failures.
 func urgencyOf(spare int) urgency { return critical - urgency(min(max(spare, 0), 2)) }

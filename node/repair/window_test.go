@@ -76,7 +76,7 @@ func (w *endlessWork) average() float64 {
 func near(got, want float64) bool { return math.Abs(got-want) <= want/10 }
 
 func TestHealingKeepsAShareThatGrowsAsRedundancyFalls(t *testing.T) {
-	for u, want := range map[urgency]float64{reencoding: 0.03, moving: 0.1, urgencyOf(3): 0.25, urgencyOf(1): 0.5, urgencyOf(0): 2} {
+	for u, want := range map[urgency]float64{reencoding: 0.03, moving: 0.1, urgencyOf(3): 0.25, urgencyOf(1): 0.5, urgencyOf(0): 1} {
 		testbubble.Run(t, func(t *testing.T) {
 			w := startEndlessWork(t, 3, u, func(_ *endlessWork, c *HealerConfig) { c.Clients = always(slowedClients) })
 			if got := w.average(); !near(got, want) || w.pacer.Limit() != LimitClients {

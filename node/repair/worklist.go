@@ -128,10 +128,10 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 }
 
 // wholeWeight is the weight of one of the AtOnce chunks.
-const wholeWeight = 8
+const wholeWeight = 16
 
 // weightOf returns the weight of a part's chunk. A small one spends most of its time waiting for
 // a sync, which more of them can share.
 func weightOf(l layout.Layout) int64 {
-	return min(max(1, l.Scheme.ChunkSize(l.Size)>>17), wholeWeight)
+	return min(max(1, l.Scheme.ChunkSize(l.Size)>>16), wholeWeight)
 }

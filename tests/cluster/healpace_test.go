@@ -4,10 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -40,24 +36,6 @@ func (f delayedFile) ReadAt(b []byte, offset int64) (int, error) {
 	return f.File.ReadAt(b, offset)
 }
 
-// metricSum adds up the series of a node that begin with a prefix.
-func metricSum(c *testcluster.Cluster, i int, prefix string) (sum float64) {
-	c.T.Helper()
-	response, err := http.Get("http://" + c.Node(i).Addrs().Admin + "/metrics")
-	c.Must(err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	c.Must(err)
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); strings.HasPrefix(line, prefix) {
-			value, err := strconv.ParseFloat(fields[len(fields)-1], 64)
-			c.Must(err)
-			sum += value
-		}
-	}
-	return sum
-}
-
 func errorUnless(ok bool) error {
 	if !ok {
 		return errors.New("not yet")
@@ -84,7 +62,8 @@ func TestHealingBacksOffForTheClientsOfAnotherNode(t *testing.T) {
 			list, err := c.Admin(1).Nodes(t.Context())
 			for _, n := range list.Nodes {
 				if n.Name == "node3" && n.Heal != nil && n.Heal.LimitedBy == want {
-					return errorUnless(metricSum(c, 3, `partstore_heal_limited{by="`+want+`"}`) == 1)
+					limited, err := metric(c, 3, `partstore_heal_limited{by="`+want+`"}`)
+					return errors.Join(err, errorUnless(limited == 1))
 				}
 			}
 			return errors.Join(err, errorUnless(false))

@@ -77,7 +77,11 @@ func (tc spinningCase) run(b *testing.B) {
 	}
 	changeRepair(c, 1, metadata.RepairResume)
 
-	healed := func() float64 { return metricSum(c, 3, "partstore_heal_bytes_total") }
+	healed := func() float64 {
+		bytes, err := metric(c, 3, "partstore_heal_bytes_total")
+		c.Must(err)
+		return float64(bytes)
+	}
 	c.Await("healing begins", func() error { return errorUnless(healed() > 0) })
 	began, first, last := time.Now(), healed(), 0.0
 	over := func() bool {
