@@ -501,8 +501,8 @@ func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 // A drive heals several chunks at a time, and more of the small ones.
 func TestChunksAreHealedAtOnce(t *testing.T) {
 	r := testrand.New(t)
-	const atOnce = 3
-	for size, want := range map[int]int{1000: atOnce * wholeWeight, 2 << 20: 2 * atOnce, 5 << 20: atOnce} {
+	const atOnce = 1
+	for size, want := range map[int]int{1000: wholeWeight, 4 << 20: 4} {
 		b := newHealBench(t)
 		h := b.healer(5)
 		h.cfg.AtOnce = atOnce

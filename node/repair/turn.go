@@ -30,6 +30,11 @@ func chunkMemory(l layout.Layout) int64 {
 // takeTurn waits, in the order of arrival, until the node may work on one more chunk.
 func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
 	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
+	for u <= moving && p.reservedForHealing() {
+		if err := tick.Sleep(ctx, policyPoll); err != nil {
+			return nil, err
+		}
+	}
 	p.mu.Lock()
 	if p.first == nil {
 		p.first, p.changed = make(chan struct{}, 1), make(chan struct{}, 1)
@@ -69,6 +74,13 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 		case <-time.After(wait):
 		}
 	}
+}
+
+// reservedForHealing reports whether the window is small and lost chunks need it.
+func (p *Pacer) reservedForHealing() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.window < steppedWindow && p.minWindow() > minWindows[moving]
 }
 
 // try begins the turn and returns 0, or returns when to try again at the latest.

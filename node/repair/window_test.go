@@ -135,6 +135,17 @@ func TestHealingStaysNearWhatClientsTolerate(t *testing.T) {
 	})
 }
 
+func TestMovesLeaveASmallWindowToHealing(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		healing := startEndlessWork(t, 1, critical, func(_ *endlessWork, c *HealerConfig) { c.Clients = always(slowedClients) })
+		time.Sleep(time.Second)
+		startEndlessWork(t, 11, moving, func(_ *endlessWork, c *HealerConfig) { c.Clients, c.Pacer = always(slowedClients), &healing.pacer })
+		if got := healing.average(); !near(got, 1) {
+			t.Errorf("beside moves, %.2f chunks are healed at a time", got)
+		}
+	})
+}
+
 func TestOperatorsOverrideTheWindow(t *testing.T) {
 	for _, tc := range []struct {
 		policy metadata.RepairPolicy

@@ -130,8 +130,8 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 // wholeWeight is the weight of one of the AtOnce chunks.
 const wholeWeight = 16
 
-// weightOf returns the weight of a part's chunk. A small one spends most of its time waiting for
-// a sync, which more of them can share.
+// weightOf returns the weight of a part's chunk. Smaller chunks weigh less, so that a sync
+// of a spinning drive still covers many megabytes.
 func weightOf(l layout.Layout) int64 {
-	return min(max(1, l.Scheme.ChunkSize(l.Size)>>16), wholeWeight)
+	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), wholeWeight)
 }
