@@ -138,14 +138,14 @@ func mountSpinning(b *testing.B) string {
 		err = cmd.Start()
 	}
 	if err != nil {
-		b.Skipf("%v; run make slowdisk", err)
+		b.Skipf("SKIPPED: %v; run make slowdisk", err)
 	}
 	b.Cleanup(func() {
 		cmd.Process.Signal(syscall.SIGTERM)
 		cmd.Wait()
 	})
 	if !bufio.NewScanner(stdout).Scan() {
-		b.Skip("cannot mount a modelled drive")
+		b.Skip("SKIPPED: cannot mount a modelled drive")
 	}
 	return filepath.Join(dir, "fs")
 }
