@@ -15,6 +15,17 @@ import (
 // more often if the grace is short.
 const steadyLook = 10 * time.Second
 
+// firstScheme chooses the scheme of a new cluster that has none configured. A wide scheme suits only
+// the nodes that it was chosen for, so the cluster gets none if more nodes are joining than were expected.
+// Nor does it below version 9, where small parts would be spread over all slots.
+func (n *Node) firstScheme(t metadata.Topology, stores []layout.Candidate) layout.Scheme {
+	scheme := layout.AutoScheme(stores)
+	if scheme.IsTop() && (len(t.Members) > max(n.cfg.BootstrapExpect, 1) || !n.registry.Knows(metadata.Version9)) {
+		return layout.BaseScheme
+	}
+	return scheme
+}
+
 // followStores raises the scheme of a cluster where nobody named one, while this node leads:
 // once the stores have been the same, and all there, for as long as an absent one counts as
 // lost. It never goes back.
@@ -60,4 +71,19 @@ func (n *Node) steadyStores(t metadata.Topology) (stores []layout.Candidate, ste
 	return stores, !slices.ContainsFunc(t.Groups, func(g layout.Group) bool {
 		return g.HasEmpty() || g.AnyUnsettled()
 	})
+}
+
+// examineScheme returns a passed check if there is a scheme to suggest. Other checks report a registry
+// that does not respond.
+func (n *Node) examineScheme(ctx context.Context) []admin.Check {
+	if !n.isOpen() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, examineTime)
+	defer cancel()
+	suggestion, err := n.planner.SuggestScheme(ctx)
+	if err != nil || suggestion == nil {
+		return nil
+	}
+	return []admin.Check{{Node: n.cfg.Name, Check: "scheme", OK: true, Found: suggestion.String()}}
 }

@@ -54,10 +54,7 @@ func (n *Node) createGroups(ctx context.Context, t metadata.Topology, patient bo
 		return nil
 	}
 	class := layout.Class{Name: layout.StandardClass, Scheme: n.cfg.Scheme}
-	if class.Scheme == (layout.Scheme{}) {
-		class.Scheme = layout.AutoScheme(stores)
-		class.Auto = !class.Scheme.IsTop()
-	} else if len(stores) < class.Scheme.Total() {
+	if len(stores) < class.Scheme.Total() {
 		return nil
 	}
 	// Nodes are ready once there are groups, and their first client may need the newest version.
@@ -70,7 +67,12 @@ func (n *Node) createGroups(ctx context.Context, t metadata.Topology, patient bo
 			return fmt.Errorf("attach the admin policy to the root user: %w", err)
 		}
 	}
-	if class.Auto || len(nodes) < class.Scheme.Total() {
+	if class.Scheme == (layout.Scheme{}) {
+		class.Scheme = n.firstScheme(t, stores)
+		class.Auto = !class.Scheme.IsTop()
+	}
+	bySize := class.Scheme.Data > layout.BySizeAbove && n.registry.Knows(metadata.Version9) // CreateGroups cannot record that
+	if class.Auto || bySize || len(nodes) < class.Scheme.Total() {
 		return n.provide(ctx, t, class)
 	}
 	groups, err := plan.NewGroups(class.Scheme, stores)

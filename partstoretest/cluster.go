@@ -93,7 +93,7 @@ func (c *Cluster) start() error {
 	}
 	secrets := datadir.NewSecrets()
 	c.nodes, err = embedded.Start(context.Background(), embedded.Config{
-		Nodes: c.settings.nodes, Scheme: c.settings.scheme(), Dir: c.dir,
+		Nodes: c.settings.nodes, Dir: c.dir,
 		AccessKeyID: secrets.AccessKeyID, SecretAccessKey: secrets.SecretAccessKey,
 		ClusterSecret: secrets.ClusterSecret, SealingKeys: secrets.SealingKeys,
 		Logger: slog.New(slog.NewTextHandler(c.log, nil)),

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node"
 )
 
@@ -37,18 +36,6 @@ func newSettings(options []Option) (settings, error) {
 		return s, fmt.Errorf("invalid number of nodes %d; use 1 to %d", s.nodes, maxNodes)
 	}
 	return s, nil
-}
-
-// scheme is the one that a cluster of this size would reach automatically. Setting it avoids
-// starting with a narrower one.
-func (s settings) scheme() layout.Scheme {
-	switch {
-	case s.nodes >= 6:
-		return layout.Scheme{Data: 4, Parity: 2}
-	case s.nodes >= 3:
-		return layout.Scheme{Data: 2, Parity: 1}
-	}
-	return layout.Scheme{}
 }
 
 // spareNodes is how many nodes can be stopped, whichever they are, while most Raft voters run.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,10 @@ After a change, existing data is re-encoded in the background within the healing
 bandwidth limit, and stays readable.
 
 TOLERATES is the largest unit that can fail without data loss: a drive, node,
-rack or zone.`,
+rack or zone.
+
+If another scheme suits the drives better, the command suggests it and shows the
+cost of re-encoding.`,
 		Example: `  partctl scheme
   partctl scheme --watch`,
 		Args: command,
@@ -42,6 +46,9 @@ func printScheme(w io.Writer, s admin.Scheme) {
 		t.AppendRow(row(g.Scheme, g.Groups, levelTolerance(g.Survives), g.Parts, size(g.Bytes)))
 	}
 	t.Render()
+	if s.Suggestion != nil {
+		fmt.Fprintf(w, "\n%s\n", strings.ReplaceAll(s.Suggestion.String(), ". ", ".\n"))
+	}
 }
 
 // levelTolerance describes the largest failure that loses no data.

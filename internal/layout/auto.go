@@ -1,19 +1,23 @@
 package layout
 
-// autoSchemes are those that a cluster gets where nobody named one, by how many stores
+// autoSchemes are those that a cluster gets as it grows where nobody named one, by how many stores
 // they need.
 var autoSchemes = []struct {
 	stores int
 	scheme Scheme
-}{{1, Scheme{1, 1}}, {3, Scheme{2, 1}}, {6, Scheme{4, 2}}}
+}{{1, Scheme{1, 1}}, {3, Scheme{2, 1}}, {6, BaseScheme}}
 
-// IsTop reports whether no wider scheme is ever chosen.
-func (s Scheme) IsTop() bool { return s == autoSchemes[len(autoSchemes)-1].scheme }
+// IsTop reports whether a cluster keeps this automatic scheme however it grows.
+func (s Scheme) IsTop() bool { return s.Total() >= BaseScheme.Total() }
 
 // AutoScheme chooses the scheme of a cluster that begins with these stores: the widest that
 // they are enough for, as long as it survives the loss of a node if a narrower one does.
+// Beyond BaseScheme, wideScheme decides.
 func AutoScheme(candidates []Candidate) Scheme {
-	return widestScheme(candidates, autoSchemes[0].scheme, LevelNode)
+	if s := widestScheme(candidates, autoSchemes[0].scheme, LevelNode); s != BaseScheme {
+		return s
+	}
+	return wideScheme(candidates)
 }
 
 // Raised returns the scheme that should follow an automatic one now: it never survives

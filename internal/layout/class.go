@@ -29,6 +29,8 @@ type Purpose struct {
 	Filled RegistryTime
 	// Ended groups have no parts and get none.
 	Ended bool
+	// BySize gives smaller parts fewer data chunks. Like Scheme, it never changes. It needs cluster version 9.
+	BySize bool
 }
 
 // Level is a kind of thing that fails as a whole. What survives the loss of one survives

@@ -16,17 +16,17 @@ func (v *View) copies(size int64) bool {
 
 func isSmall(size int64) bool { return size >= 0 && size <= SmallPartSize }
 
-// SchemeOf returns the scheme that Place gives a part of size bytes in a group of scheme s whose
+// SchemeOf returns the scheme that Place gives a part of size bytes in a group with purpose p whose
 // drives are all writable.
-func (v *View) SchemeOf(s Scheme, size int64) Scheme {
-	full, _ := narrow(s, s.Total(), v.copies(size))
+func (v *View) SchemeOf(p Purpose, size int64) Scheme {
+	full, _ := narrow(p.coded(size), p.Scheme.Total(), v.copies(size))
 	return full
 }
 
-// IsFull reports whether part is a scheme with full redundancy for size bytes in a group of
-// scheme s. For a small part, both forms are.
-func (s Scheme) IsFull(part Scheme, size int64) bool {
-	return part == s || part == s.ForPart(size)
+// IsFull reports whether part is a scheme with full redundancy for size bytes in a group with
+// this purpose. For a small part, both forms are.
+func (p Purpose) IsFull(part Scheme, size int64) bool {
+	return part == p.coded(size) || part == p.ForPart(size)
 }
 
 // PlaceFull is Place for a part that is re-encoded, and so must get full redundancy. A small part
@@ -34,10 +34,10 @@ func (s Scheme) IsFull(part Scheme, size int64) bool {
 // neither form is possible now.
 func PlaceFull(v *View, attempt AttemptID, size int64) (p Placement, ok bool) {
 	p, err := Place(v, attempt, size)
-	if err == nil && !p.Group.Scheme.IsFull(p.Scheme, size) {
+	if err == nil && !p.Group.IsFull(p.Scheme, size) {
 		asCopies := *v
 		asCopies.CopyLimit = SmallPartSize
 		p, err = Place(&asCopies, attempt, size)
 	}
-	return p, err == nil && p.Group.Scheme.IsFull(p.Scheme, size)
+	return p, err == nil && p.Group.IsFull(p.Scheme, size)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // ErrNoMargin reports that no group has enough writable stores to take a part with a
@@ -50,7 +51,13 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
 			lacks, len(slots), roomy.Scheme.Total(), roomy.Scheme, roomy.Scheme.FewestStores())
 	}
-	slots = spread(v, group, slots, int(seed%uint64(len(slots))))
+	start := int(mix(seed) % uint64(len(slots))) // the seed itself has chosen the group
+	if coded := group.coded(size); coded.Data < scheme.Data {
+		// Preferring zones would overload the slots of small ones, and any slots have the group's fault tolerance.
+		scheme.Data, slots = coded.Data, slices.Concat(slots[start:], slots[:start])
+	} else {
+		slots = spread(v, group, slots, start)
+	}
 	return Placement{Group: group, Scheme: scheme, Slots: slots[:scheme.Total()]}, nil
 }
 
@@ -121,17 +128,17 @@ func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	return Scheme{Data: data, Parity: uint8(max(parity, 0))}, parity >= 1
 }
 
-// ForPart returns the scheme of a part of size bytes, in a group of scheme s,
+// ForPart returns the scheme of a part of size bytes, in a group with this purpose,
 // when all its stores are up and every small part is stored as copies.
-func (s Scheme) ForPart(size int64) Scheme {
-	full, _ := narrow(s, s.Total(), isSmall(size))
+func (p Purpose) ForPart(size int64) Scheme {
+	full, _ := narrow(p.coded(size), p.Scheme.Total(), isSmall(size))
 	return full
 }
 
 // Narrow reports whether a part was written under a narrower scheme than it would
-// be in a group of scheme s with all stores up.
-func (l Layout) Narrow(s Scheme) bool {
-	full := s.ForPart(l.Size)
+// be in a group with purpose p and all stores up.
+func (l Layout) Narrow(p Purpose) bool {
+	full := p.ForPart(l.Size)
 	return l.Size > 0 && (l.Scheme.Data < full.Data || l.Scheme.Parity < full.Parity)
 }
 

@@ -44,13 +44,13 @@ func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 	second.Current(groups, visit)
 }
 
-// BytesUnder returns what all chunks of the parts would take up in a group of another scheme. It
-// assumes equal sizes, so it can be off by one byte per chunk.
+// BytesUnder returns what all chunks of the parts would take up in a new group of another scheme. It
+// assumes equal sizes, so it is too low if a few large parts hide many that get fewer data chunks.
 func (t Tally) BytesUnder(s Scheme) int64 {
 	if t.Parts == 0 {
 		return 0
 	}
 	size, larger := t.Bytes/t.Parts, t.Bytes%t.Parts
-	s = s.ForPart(size)
+	s = Purpose{Scheme: s, BySize: true}.ForPart(size)
 	return int64(s.Total()) * ((t.Parts-larger)*s.ChunkSize(size) + larger*s.ChunkSize(size+1))
 }

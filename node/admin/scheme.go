@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -26,6 +27,29 @@ type Scheme struct {
 	Scheme layout.Scheme  `json:"scheme"`                 // of new parts
 	Paused bool           `json:"paused"`                 // the others stay where they are for now
 	Groups []SchemeGroups `json:"groups" nullable:"true"` // by scheme, that of new parts first
+	// Suggestion is a scheme that suits the drives better. The cluster never changes to it automatically.
+	Suggestion *SchemeSuggestion `json:"suggestion,omitempty"`
+}
+
+// SchemeSuggestion is the scheme that a new cluster with the same drives would get, and the cost of changing to it.
+type SchemeSuggestion struct {
+	Benefit string     `json:"benefit"`
+	Plan    SchemePlan `json:"plan"`
+}
+
+// String says what the change gains and costs, and how to make it.
+func (s SchemeSuggestion) String() string {
+	p := s.Plan
+	text := fmt.Sprintf("A new cluster with these drives would use %s instead of %s: %s. ", p.To, p.From, s.Benefit)
+	if p.Parts == 0 {
+		text += "There is no data to re-encode. "
+	} else {
+		text += fmt.Sprintf("Re-encoding would read and write %s, and take at least %s. ", byteSize(p.Bytes), time.Duration(p.Seconds)*time.Second)
+	}
+	if p.Problem != "" {
+		return text + "It is not possible now: " + p.Problem + "."
+	}
+	return text + fmt.Sprintf("To change the scheme, run: partctl scheme set %s", p.To)
 }
 
 // SchemeGroups are the groups of one scheme, and what is in them.

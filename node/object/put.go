@@ -188,6 +188,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 	body := s.cfg.Engine.NewEncoder(p.Body).Hash(p.hash)
 	defer body.Close()
 	// A payload nobody can place, or hold, is refused before its body is asked for.
+	peek := layout.SmallPartSize // up to this size, the scheme depends on it
 	if p.Size != 0 {
 		place, err := s.place(ctx, layout.AttemptID{}, p.Size)
 		if err != nil {
@@ -198,9 +199,12 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 			return stored{}, err
 		}
 		defer release()
+		if place.Group.BySize {
+			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // the memory for a stripe is reserved
+		}
 	}
 	if p.Size < 0 {
-		n, whole, err := body.Peek(layout.SmallPartSize)
+		n, whole, err := body.Peek(peek)
 		if err != nil {
 			return stored{}, err
 		}

@@ -155,7 +155,7 @@ func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 		c.marks.add(p.Layout.Chunk(i))
 		c.found.chunks++
 		if k.heals && !group.Unsettled(slot) { // else the healer is scanning for that slot
-			if err := k.checkChunk(c, p, i, group.Scheme); err != nil {
+			if err := k.checkChunk(c, p, i, group.Purpose); err != nil {
 				return err
 			}
 		}
@@ -165,14 +165,14 @@ func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 
 // checkChunk notes a part if its chunk i needs the healer. That includes work that the index
 // should list anyway, so a missing index row only delays it.
-func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, full layout.Scheme) error {
+func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, group layout.Purpose) error {
 	l := &p.Layout
 	size, there := c.healer.cfg.Store.Size(l.Chunk(i))
 	var list *[]partID
 	switch {
 	case l.IsDurable(i) && (!there || size != l.Scheme.ChunkSize(l.Size)):
 		list = &c.found.lost
-	case !l.IsDurable(i) || i == 0 && l.Narrow(full):
+	case !l.IsDurable(i) || i == 0 && l.Narrow(group):
 		list = &c.found.pending
 	}
 	if list == nil || len(*list) > maxNotes {

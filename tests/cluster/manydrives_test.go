@@ -17,7 +17,7 @@ import (
 )
 
 // giveDrives gives a node so many drives, including its data directory.
-func giveDrives(t *testing.T, cfg *node.Config, drives int) {
+func giveDrives(t testing.TB, cfg *node.Config, drives int) {
 	cfg.StoreDirs = nil
 	for i := 1; i < drives; i++ {
 		dir := fmt.Sprintf("%s-drive%d", cfg.DataDir, i)

@@ -45,6 +45,9 @@ func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 	slices.SortFunc(s.Groups, func(a, b admin.SchemeGroups) int {
 		return cmp.Or(cmp.Compare(first(b, s), first(a, s)), strings.Compare(a.Scheme.String(), b.Scheme.String()))
 	})
+	if err == nil {
+		s.Suggestion, err = p.SuggestScheme(ctx)
+	}
 	return s, err
 }
 

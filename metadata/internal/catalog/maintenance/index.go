@@ -38,7 +38,7 @@ func StepIndex(m *objects.Machine) error {
 		if more = len(found) == m.IndexStepRows || size >= objects.IndexStepBytes; more {
 			return txn.ErrStop
 		}
-		d, err := objects.Derive(key, value, m.SchemeOf)
+		d, err := objects.Derive(key, value, m.PurposeOf)
 		found, last, size = append(found, d), append(last[:0], key...), size+len(key)+len(value)
 		return err
 	}

@@ -41,7 +41,7 @@ type WidenPart struct{ WidenedPart }
 func (*WidenPart) CommandKind() txn.Kind { return txn.KindWidenPart }
 
 func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
-	return storedAnew(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.Narrow(m.Groups[old.Layout.Group].Scheme) })
+	return storedAnew(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.Narrow(m.Groups[old.Layout.Group].Purpose) })
 }
 
 // storedAnew gives a part the layout of a later attempt, if it may have that.
@@ -87,8 +87,8 @@ func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 	if size <= 0 || x.Layout.Size != size || !m.PartIsValid(&p) || x.Layout.DurableCount() != x.Layout.Scheme.Total() {
 		return false
 	}
-	group := m.Groups[x.Layout.Group].Scheme // the group exists, because the part is valid
-	if m.Meta.Version() < txn.Version7 {     // a small part must be copies
+	group := m.Groups[x.Layout.Group].Purpose // the group exists, because the part is valid
+	if m.Meta.Version() < txn.Version7 {      // a small part must be copies
 		return x.Layout.Scheme == group.ForPart(size)
 	}
 	return group.IsFull(x.Layout.Scheme, size)

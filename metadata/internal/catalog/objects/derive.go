@@ -21,10 +21,10 @@ type Derived struct {
 
 type derivedRow struct{ Key, Value []byte }
 
-// Derive returns the contribution of a row to the index. SchemeOf returns the scheme of a group,
-// which never changes. Nothing else about a group may be used: the row would not be derived again
-// when it changes.
-func Derive(key, value []byte, schemeOf func(layout.GroupID) layout.Scheme) (d Derived, err error) {
+// Derive returns the contribution of a row to the index. purposeOf returns the purpose of a group,
+// whose Scheme and BySize never change. Nothing else about a group may be used: the row would not be
+// derived again when it changes.
+func Derive(key, value []byte, purposeOf func(layout.GroupID) layout.Purpose) (d Derived, err error) {
 	switch key[0] {
 	case txn.RowGarbage:
 		d, err = deriveGarbage(key, value)
@@ -33,7 +33,7 @@ func Derive(key, value []byte, schemeOf func(layout.GroupID) layout.Scheme) (d D
 	case txn.RowVersion:
 		d, err = deriveVersion(key, value)
 	case txn.RowPart:
-		d, err = derivePart(key, value, schemeOf)
+		d, err = derivePart(key, value, purposeOf)
 	}
 	if err != nil {
 		return Derived{}, fmt.Errorf("index row %q: %w", key, err)
@@ -82,7 +82,7 @@ func deriveVersion(key, value []byte) (Derived, error) {
 	return Reference{v.Parts, v.Size}.derived(v.ID, key)
 }
 
-func derivePart(key, value []byte, schemeOf func(layout.GroupID) layout.Scheme) (Derived, error) {
+func derivePart(key, value []byte, purposeOf func(layout.GroupID) layout.Purpose) (Derived, error) {
 	var id layout.UploadID
 	if len(key) != 1+len(id)+2 {
 		return Derived{}, codec.ErrMalformed
@@ -95,7 +95,7 @@ func derivePart(key, value []byte, schemeOf func(layout.GroupID) layout.Scheme) 
 	l := p.Layout
 	d := Derived{Counter: ShapeOf(l).Key(), Tally: TallyOf(&p)}
 	for i, slot := range l.Slots {
-		if !l.IsDurable(i) || i == 0 && l.Narrow(schemeOf(l.Group)) {
+		if !l.IsDurable(i) || i == 0 && l.Narrow(purposeOf(l.Group)) {
 			d.Rows = append(d.Rows, derivedRow{Key: PendingKey(l.Group, slot, id, p.Number)})
 		}
 	}

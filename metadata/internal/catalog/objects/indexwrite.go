@@ -63,7 +63,7 @@ func (m *Machine) BeforeSet(key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	after, err := Derive(key, value, m.SchemeOf)
+	after, err := Derive(key, value, m.PurposeOf)
 	if err != nil {
 		return err
 	}
@@ -95,14 +95,14 @@ func (m *Machine) deriveStored(key []byte) (Derived, error) {
 		return Derived{}, fmt.Errorf("row %q: %w", key, err)
 	}
 	defer closer.Close()
-	return Derive(key, value, m.SchemeOf)
+	return Derive(key, value, m.PurposeOf)
 }
 
-func (m *Machine) SchemeOf(id layout.GroupID) layout.Scheme {
+func (m *Machine) PurposeOf(id layout.GroupID) layout.Purpose {
 	if int64(id) >= int64(len(m.Groups)) {
-		return layout.Scheme{}
+		return layout.Purpose{}
 	}
-	return m.Groups[id].Scheme
+	return m.Groups[id].Purpose
 }
 
 // ChangeIndex replaces the contribution of one primary row. Counters change in flushTallies.

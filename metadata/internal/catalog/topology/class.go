@@ -93,8 +93,29 @@ func codePurpose(p *layout.Purpose, c *codec.Coder) {
 	txn.CodeScheme(c, &p.Scheme)
 	codeLevel(&p.Survives, c)
 	c.Uint((*uint64)(&p.Filled))
-	c.Bool(&p.Ended)
+	var flags uint8
+	if p.Ended {
+		flags |= flagEnded
+	}
+	if p.BySize {
+		flags |= flagBySize
+	}
+	if c.Byte(&flags); flags > flagEnded|flagBySize {
+		c.Fail("group flags %#x", flags)
+	}
+	if flags&flagBySize != 0 {
+		txn.Needs(c, txn.Version9)
+	}
+	if c.Decoding {
+		p.Ended, p.BySize = flags&flagEnded != 0, flags&flagBySize != 0
+	}
 }
+
+// The flags of a purpose. The bits are part of formats.
+const (
+	flagEnded = 1 << iota
+	flagBySize
+)
 
 func codeLevel(l *layout.Level, c *codec.Coder) { codec.Uint(c, l, layout.LevelZone) }
 

@@ -82,11 +82,13 @@ func (r *Catalog) CreateGroups(ctx context.Context, scheme layout.Scheme, groups
 
 // AddGroups adds groups that are for what their purposes say, and numbers them. It returns
 // ErrGroupsExist if somebody else added some meanwhile; of many, the first may be there then.
+// From Version9 on, it sets BySize for the schemes to which that makes a difference.
 func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	t, _ := r.source.LocalTopology()
 	groups = slices.Clone(groups)
 	for i := range groups {
 		groups[i].ID = layout.GroupID(len(t.Groups) + i)
+		groups[i].BySize = groups[i].Scheme.Data > layout.BySizeAbove && r.db.Replica.Knows(txn.Version9)
 	}
 	for piece := range slices.Chunk(groups, MaxAdded) {
 		if _, err := r.db.Propose(ctx, &AddGroups{Request: layout.NewRequestID(), Groups: piece}); err != nil {

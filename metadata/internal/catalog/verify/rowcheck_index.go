@@ -37,7 +37,7 @@ func (k *rowCheck) expectDerived(key, value []byte) error {
 	if !k.index.state.Covers(key) {
 		return nil
 	}
-	d, err := objects.Derive(key, value, k.schemeOf)
+	d, err := objects.Derive(key, value, k.purposeOf)
 	for _, row := range d.Rows {
 		k.index.sums.Add(row.Key, amountOf(row.Value, 1))
 	}
@@ -47,14 +47,14 @@ func (k *rowCheck) expectDerived(key, value []byte) error {
 	return err
 }
 
-func (k *rowCheck) schemeOf(id layout.GroupID) layout.Scheme {
+func (k *rowCheck) purposeOf(id layout.GroupID) layout.Purpose {
 	switch {
 	case int64(id) >= int64(len(k.groups)):
-		return layout.Scheme{}
+		return layout.Purpose{}
 	case k.groups[id].Scheme == layout.Scheme{}: // it has no row P
-		return k.meta.Scheme
+		return layout.Purpose{Scheme: k.meta.Scheme}
 	}
-	return k.groups[id].Scheme
+	return k.groups[id].Purpose
 }
 
 // indexRow checks the row X.
