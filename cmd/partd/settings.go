@@ -97,7 +97,7 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.Seeds })},
 	{key: "bootstrap_expect", kind: "count", help: "number of nodes that bootstrap a new cluster together; ignored once the node is in a cluster; default: a node with seeds waits to join their cluster, and a node without seeds bootstraps its own",
 		field: count(func(c *serveConfig) *int { return &c.node.BootstrapExpect })},
-	{key: "scheme", kind: "k+m or auto", help: "erasure coding scheme of a new cluster, as data+parity chunks, such as 4+2; auto chooses one for the number of drives and widens it as you add drives; use partctl scheme set to change it later",
+	{key: "scheme", kind: "k+m or auto", help: "erasure coding scheme of a new cluster, as data+parity chunks, such as 4+2; auto chooses one for the nodes and drives, up to 12+4, and widens it up to 4+2 as you add drives; use partctl scheme set to change it later",
 		field: field{
 			set: func(c *serveConfig, s string) (err error) {
 				if c.node.Scheme = (layout.Scheme{}); s != "auto" {

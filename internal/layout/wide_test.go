@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 )
 
 // nodesOf returns nodes for fleetOf: count of each kind, in turn.
@@ -132,13 +131,5 @@ func TestAWideSchemeNeverCostsToleranceOrSpace(t *testing.T) {
 	}
 	if wide < 20 {
 		t.Errorf("only %d clusters got a wide scheme", wide)
-	}
-}
-
-func TestTmpTime(t *testing.T) {
-	for _, n := range [][]string{nodesOf(100, "a 12"), nodesOf(33, "a 12", "b 12", "c 12"), nodesOf(300, "a 1", "b 1", "c 1"), nodesOf(100, "a 12", "b 12", "c 6")} {
-		b := time.Now()
-		s := AutoScheme(fleetOf(n...).Takers)
-		t.Log(len(n), s, time.Since(b))
 	}
 }

@@ -153,7 +153,7 @@ func BenchmarkSchemes(b *testing.B) {
 		c.Must(c.Client(1).CreateBucket(b.Context(), bucket), "create bucket")
 		clusters = append(clusters, c)
 	}
-	for _, size := range []int{4 << 10, 100 << 10, 1 << 20, 16 << 20} {
+	for _, size := range []int{4 << 10, 100 << 10, 1 << 20, 8 << 20} {
 		for at, c := range clusters {
 			b.Run(fmt.Sprintf("%dKiB/%s", size>>10, schemes[at]), func(b *testing.B) {
 				body, key := payload(1, size), func(i int) string { return fmt.Sprint(size, "-", b.N, "-", i) }
