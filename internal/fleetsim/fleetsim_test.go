@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/layout"
 )
 
 var (
@@ -113,6 +115,7 @@ func TestSixteenTerabytesHealWithinADay(t *testing.T) {
 
 func TestASmallNodeTakesWhatFits(t *testing.T) {
 	in := threeByTwelve(Event{Kind: AddNode, Drives: 1, Capacity: 8 * terabyte})
+	in.Scheme = layout.BaseScheme
 	in.Nodes = 5 // a slot on the sixth node would make every group survive two node failures
 	o := run(t, in).Outcomes[0]
 	if o.MovedBytes < 7*terabyte || o.MovedBytes > 8*terabyte*95/100 {

@@ -101,11 +101,12 @@ func (r trial) replaces(base trial) bool {
 // Of the candidates that are as safe as 4+2 in the simulation, a new cluster must get the one with the least
 // overhead, and then the lowest risk of loss. With -v, the test prints the figures of the design notes.
 func TestTheAutomaticSchemeIsTheBestInTheSimulation(t *testing.T) {
+	const withinADay = 20 * time.Hour // the model has no clients, which slow healing down
 	for _, fleet := range []struct {
 		nodes, drives, zones int
 		healsWithin          time.Duration // 0: nothing is promised
 	}{
-		{1, 16, 1, 0}, {3, 4, 1, 0}, {3, 12, 1, day}, {4, 3, 1, 0}, {4, 4, 1, 0}, {4, 12, 1, day}, {5, 4, 1, 0}, {6, 2, 1, 0},
+		{1, 16, 1, 0}, {3, 4, 1, 0}, {3, 12, 1, withinADay}, {4, 3, 1, 0}, {4, 4, 1, 0}, {4, 12, 1, withinADay}, {5, 4, 1, 0}, {6, 2, 1, 0},
 		{8, 4, 1, 0}, {10, 1, 1, 0}, {16, 1, 1, 0}, {20, 2, 1, 0}, {6, 4, 3, 0}, {18, 2, 3, 0},
 	} {
 		in := Input{Nodes: fleet.nodes, DrivesPerNode: fleet.drives, Zones: fleet.zones, Capacity: 20 * terabyte, Stored: 0.5, Seed: 1}

@@ -41,9 +41,12 @@ type SchemeSuggestion struct {
 func (s SchemeSuggestion) String() string {
 	p := s.Plan
 	text := fmt.Sprintf("A new cluster with these drives would use %s instead of %s: %s. ", p.To, p.From, s.Benefit)
-	if p.Parts == 0 {
+	switch {
+	case p.Parts == 0:
 		text += "There is no data to re-encode. "
-	} else {
+	case p.Seconds == 0:
+		text += fmt.Sprintf("Re-encoding would read and write %s. ", byteSize(p.Bytes))
+	default:
 		text += fmt.Sprintf("Re-encoding would read and write %s, and take at least %s. ", byteSize(p.Bytes), time.Duration(p.Seconds)*time.Second)
 	}
 	if p.Problem != "" {
