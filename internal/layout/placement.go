@@ -36,8 +36,8 @@ func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuor
 // (-1 if unknown). It is a pure function. Of the groups that new parts go to it prefers
 // those whose slots are all writable; when none is, it takes the group with the most such
 // slots and narrows the scheme to them, keeping the parity as long as it can. A group with
-// fewer of them than its scheme has data shards takes nothing. Errors wrap ErrNoMargin,
-// and ErrNoRoom if room is all that lacks.
+// fewer of them than its scheme has data shards takes nothing. In a group with BySize, a smaller
+// part gets fewer data shards. Errors wrap ErrNoMargin, and ErrNoRoom if room is all that lacks.
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	seed := mix(binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:]))
 	group, slots := chooseGroup(v, seed, v.Writable)

@@ -107,11 +107,10 @@ func TestAWideSchemeNeverCostsToleranceOrSpace(t *testing.T) {
 		}
 		f, unequal := fleetOf(nodes...), 1+r.IntN(3)
 		v := &View{Nodes: map[NodeID]NodeState{}, Stores: map[StoreID]StoreState{}}
-		space := map[StoreID]int64{}
 		for i := range f.Takers {
 			d := &f.Takers[i]
 			d.CapacityBytes *= int64(2 + r.IntN(unequal))
-			v.Nodes[d.Node], v.Stores[d.Store], space[d.Store] = NodeState{Zone: d.Zone}, StoreState{Node: d.Node, Alive: true}, d.CapacityBytes
+			v.Nodes[d.Node], v.Stores[d.Store] = NodeState{Zone: d.Zone}, StoreState{Node: d.Node, Alive: true}
 		}
 		s := AutoScheme(f.Takers)
 		if s.Total() <= BaseScheme.Total() {
@@ -121,7 +120,8 @@ func TestAWideSchemeNeverCostsToleranceOrSpace(t *testing.T) {
 		measure := func(s Scheme) (level Level, nodes int, payload float64) {
 			v.Groups = groupsOn(t, s, f.Takers...)
 			_, nodes = v.Tolerance(MaxShards)
-			return v.Survives(), nodes, float64(UsableIn(v.Groups, space).FullSchemeRaw) * s.UsableShare()
+			usable := s.Usable(f.Takers, func(d Candidate) int64 { return d.CapacityBytes })
+			return v.Survives(), nodes, float64(usable.FullSchemeRaw) * s.UsableShare()
 		}
 		level, failures, payload := measure(s)
 		baseLevel, baseFailures, basePayload := measure(BaseScheme)
