@@ -153,10 +153,14 @@ type Disk struct {
 
 	short, long lane // of chunks that are one record, and of others
 	graves      graveyard
+	tidied      atomic.Bool          // no segment was removed since tidyGraves last counted
 	bury        batcher[[]tombstone] // its batches own graves
 	files       openFiles
 	ahead       readAhead
 	keeper      keeper
+	moves       lane // of chunks that compaction moves
+	compactor   compactor
+	usedUnits   atomic.Int64    // of all segments, without their headers and footers
 	closing     context.Context // ends when the store closes
 	stop        context.CancelFunc
 
@@ -164,6 +168,7 @@ type Disk struct {
 	index       index
 	segments    map[uint32]*segment
 	strange     map[uint32]bool // segments that are damaged and left alone
+	removing    map[uint32]bool // segments that were dropped, but whose files may still exist
 	lastSegment uint32
 	liveUnits   int64
 	claimed     map[layout.ChunkID]bool // being committed, moved or deleted
@@ -212,6 +217,7 @@ func newDisk(cfg DiskConfig) *Disk {
 		ghosts: map[layout.ChunkID][]tombstone{},
 	}
 	d.unclaimed = sync.NewCond(&d.mu)
+	d.removing, d.moves.disk, d.compactor.running = map[uint32]bool{}, d, make(chan struct{}, 1)
 	d.ahead.turn, d.spills = make(chan struct{}, 1), make(chan struct{}, maxSpills)
 	d.files.limit = int64(cfg.OpenSegments)
 	d.closing, d.stop = context.WithCancel(context.Background())
@@ -266,6 +272,9 @@ func (d *Disk) Missing() error {
 
 // observe reports something that began then and ends now.
 func (d *Disk) observe(do string, began time.Time) {
+	if do == "read" {
+		d.compactor.noteRead()
+	}
 	if d.cfg.Observe != nil {
 		d.cfg.Observe(do, time.Since(began))
 	}
@@ -292,7 +301,8 @@ func (d *Disk) Close() error {
 	if d.lock == nil {
 		return nil
 	}
-	d.keeper.wait() // a chunk that is being moved still needs the lanes
+	d.stopCompaction()
+	d.moves.close()
 	d.short.close()
 	d.long.close()
 	d.keeper.close()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 
@@ -95,7 +94,9 @@ func (d *Disk) condemn(id layout.ChunkID) (entry, error) {
 }
 
 // exists reports whether a segment is there, of use or not. The caller holds d.mu.
-func (d *Disk) exists(number uint32) bool { return d.segments[number] != nil || d.strange[number] }
+func (d *Disk) exists(number uint32) bool {
+	return d.segments[number] != nil || d.strange[number] || d.removing[number]
+}
 
 // claim reserves the ID of a chunk about to be committed.
 func (d *Disk) claim(id layout.ChunkID) error {
@@ -134,29 +135,23 @@ func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)
 	}
-	records, touched := make([]extent, len(entries)), map[uint32]bool{}
+	records := make([]extent, len(entries))
 	for i, e := range entries {
-		records[i], touched[e.at.segment] = extent{e.at, e.at.unit + e.units()}, true
-	}
-	for _, p := range pieces {
-		touched[p.segment] = true
+		records[i] = e.extent()
 	}
 	d.punchRecords(records)
 	d.punchAll(pieces, pieceUnits)
-	for _, number := range slices.Sorted(maps.Keys(touched)) {
-		d.compactIfSparse(number)
-	}
 }
 
-// writeTombstones makes the deletion of chunks durable.
+// writeTombstones makes the deletion of chunks durable. Without any, it only tidies the file.
 func (d *Disk) writeTombstones(tombstones []tombstone) error {
 	if err := d.Fenced(); err != nil {
 		return err
 	}
-	if err := d.tidyGraves(); err != nil {
+	if err := d.tidyGraves(); err != nil || len(tombstones) == 0 {
 		return err
 	}
-	if err := d.graves.write(tombstones); err != nil {
+	if err := d.graves.add(tombstones); err != nil {
 		return d.graveError(err)
 	}
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, tombstonesName)); err != nil {
@@ -167,19 +162,23 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 
 func (d *Disk) graveError(err error) error {
 	if _, ok := errors.AsType[*syncError](err); ok {
-		return d.raiseFence(err)
+		return d.repeatableSyncError(err)
 	}
 	return d.writeError(err)
 }
 
-// tidyGraves drops the tombstones of segments that are gone, once there are
-// many. It must be certain that those will not be back after a crash.
+// tidyGraves drops the tombstones of segments that are gone, once they are at least half of all. It
+// must be certain that those segments will not be back after a crash.
 func (d *Disk) tidyGraves() error {
+	if d.tidied.Swap(true) {
+		return nil
+	}
+	gone, obsolete, total := map[uint32]bool{}, 0, 0
 	d.mu.RLock()
-	obsolete, total := 0, 0
 	for number, n := range d.graves.graves {
 		total += n
 		if !d.exists(number) {
+			gone[number] = true
 			obsolete += n
 		}
 	}
@@ -187,21 +186,20 @@ func (d *Disk) tidyGraves() error {
 	if obsolete < minObsolete || obsolete < total/2 {
 		return nil
 	}
+	if space, err := d.fs.Space(d.cfg.Dir); err == nil && space.Free < 2*int64(total-obsolete)*tombstoneSize {
+		return nil // another time, when there is space for both files
+	}
 	if err := d.syncDir(d.segmentsDir()); err != nil {
 		return err
 	}
-	all, _, err := readTombstones(d.fs, d.cfg.Dir)
+	err := d.graves.dropSegments(gone)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+		err = d.graveError(err)
 	}
-	d.mu.RLock()
-	needed := slices.DeleteFunc(all, func(t tombstone) bool { return !d.exists(t.segment) })
-	d.mu.RUnlock()
-	err = d.graves.rewrite(needed)
-	if err == nil || vfs.IsFull(err) { // another time, when there is room for both files
+	if errors.Is(err, ErrFull) {
 		return nil
 	}
-	return d.graveError(err)
+	return err
 }
 
 // drop removes a segment without live chunks. A crash may bring it back; its
@@ -209,14 +207,29 @@ func (d *Disk) tidyGraves() error {
 func (d *Disk) drop(s *segment) {
 	d.mu.Lock()
 	delete(d.segments, s.number)
+	d.removing[s.number] = true
 	d.mu.Unlock()
+	if s.inUse() {
+		_, _ = s.file() // for the readers of moved chunks; they report an error themselves
+	}
 	s.remove()
 	if d.Fenced() != nil {
 		return
 	}
-	if err := d.fs.Remove(s.path); err != nil {
-		d.log.Warn("cannot delete an empty segment", "segment", segmentName(s.number), "err", err)
+	err := d.fs.Remove(s.path)
+	if vfs.IsFull(err) && releaseSpare(d.fs, d.cfg.Dir) {
+		err = d.fs.Remove(s.path)
 	}
+	if err != nil {
+		d.log.Warn("cannot delete an empty segment", "segment", segmentName(s.number), "err", err)
+		return
+	}
+	d.mu.Lock()
+	delete(d.removing, s.number)
+	d.mu.Unlock()
+	d.usedUnits.Add(-s.bodyUnits())
+	d.tidied.Store(false)
+	d.compactor.freed.Store(true)
 }
 
 // absent is the error for a chunk that is not in the index: ErrNotFound,

@@ -50,6 +50,16 @@ func (d *Disk) raiseFence(cause error) error {
 	return reason
 }
 
+// repeatableSyncError handles the failed sync of bytes that nothing depends on, and that will be
+// written again before anything does. Network and copy-on-write file systems may report only then that
+// they are full. On the others, that error comes from a thin device below them, which has lost writes.
+func (d *Disk) repeatableSyncError(err error) error {
+	if d.can.fullAtSync && vfs.IsFull(err) {
+		return d.writeError(err)
+	}
+	return d.raiseFence(err)
+}
+
 // loadFence reads the marker that an earlier process left.
 func (d *Disk) loadFence() error {
 	text, err := readSmall(d.fs, path.Join(d.cfg.Dir, fencedName), maxReasonSize)

@@ -15,8 +15,8 @@ type keeper struct {
 	closed bool
 }
 
-// add has something done. Each segment is sealed once and compacted now and
-// then, which bounds the queue. After close it is left to the next start.
+// add has something done. Each segment is sealed once and waits once at a time for its
+// holes, which bounds the queue. After close it is left to the next start.
 func (k *keeper) add(task func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -75,7 +75,7 @@ func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
 		d.keeper.add(func() {
 			d.seal(s)
-			d.compactIfSparse(s.number) // its chunks may have been deleted while it grew
+			d.compactSoon() // its chunks may have been deleted while it grew
 		})
 	}
 }
@@ -155,6 +155,3 @@ func (d *Disk) addSegment() (*segment, error) {
 	d.mu.Unlock()
 	return s, nil
 }
-
-// Settle waits for the work in the background, such as freeing the space of deleted chunks.
-func (d *Disk) Settle() { d.keeper.wait() }

@@ -10,8 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// lane appends to one growing segment. A store has two, so that the batches of
-// short chunks do not wait for the data of long ones.
+// lane appends to one growing segment. A store has two for clients, so that the batches of
+// short chunks do not wait for the data of long ones, and one for compaction.
 type lane struct {
 	disk     *Disk
 	commits  batcher[*record]
@@ -83,6 +83,10 @@ func (l *lane) take(units uint32) error {
 		return l.disk.writeError(err)
 	}
 	l.disk.free.bytes.Add(-int64(units) * unitSize) // until the file system is asked again
+	l.disk.usedUnits.Add(int64(units))
+	if l != &l.disk.moves {
+		l.disk.compactor.written.Add(int64(units))
+	}
 	s.next += units
 	s.users.Add(1)
 	return nil

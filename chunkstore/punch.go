@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Punching a hole costs more than writing a small chunk. So the records of a large batch of
@@ -25,6 +27,9 @@ type extent struct {
 	place
 	end uint32
 }
+
+// extent returns where a chunk's record lies.
+func (e entry) extent() extent { return extent{e.at, e.at.unit + e.units()} }
 
 // punchRecords punches holes for dead records: at once if they are few, else in the background.
 func (d *Disk) punchRecords(records []extent) {
@@ -78,6 +83,7 @@ func (d *Disk) punchAll(places []place, units uint32) {
 // punchExtents punches one hole for each run of extents that lie side by side.
 // It is a favour to the drive: failures cost room until the segment goes.
 func (d *Disk) punchExtents(extents []extent) {
+	defer d.noteDead(extents)
 	if !d.can.punch || d.Fenced() != nil {
 		return
 	}
@@ -108,7 +114,8 @@ func (d *Disk) punch(start place, end uint32) {
 	if err == nil {
 		err = f.Punch(start.offset(), int64(end)*unitSize)
 	}
-	if err != nil && !errors.Is(err, fs.ErrClosed) {
+	leftToCompaction := !d.can.holesFree && vfs.IsFull(err) // a copy-on-write file system needs space for a hole
+	if err != nil && !errors.Is(err, fs.ErrClosed) && !leftToCompaction {
 		d.log.Warn("cannot reclaim the space of a deleted chunk", "segment", segmentName(s.number), "err", err)
 	}
 }

@@ -273,20 +273,25 @@ func withMounts(t *testing.T) bool {
 	return alone
 }
 
-// drive is an ext4 file system in an image of its own.
+// drive is a file system in an image of its own.
 type drive struct {
 	image, dir string
 	mounted    bool
 }
 
-// mountDrive makes a drive of so many MiB, mounted until the end of the test.
+// mountDrive makes an ext4 drive of so many MiB, mounted until the end of the test.
 func mountDrive(t *testing.T, megabytes int64) *drive {
+	t.Helper()
+	return mountFormatted(t, megabytes, "mkfs.ext4", "-q", "-F", "-m", "0")
+}
+
+func mountFormatted(t *testing.T, megabytes int64, mkfs string, options ...string) *drive {
 	t.Helper()
 	d := &drive{image: filepath.Join(t.TempDir(), "drive"), dir: t.TempDir()}
 	if err := errors.Join(os.WriteFile(d.image, nil, 0o600), os.Truncate(d.image, megabytes<<20)); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(run("mkfs.ext4", "-q", "-F", "-m", "0", d.image), run("mount", "-o", "loop", d.image, d.dir)); err != nil {
+	if err := errors.Join(run(mkfs, append(options, d.image)...), run("mount", "-o", "loop", d.image, d.dir)); err != nil {
 		t.Skipf("SKIPPED: no file system to try: %v", err)
 	}
 	d.mounted = true

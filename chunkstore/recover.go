@@ -114,12 +114,7 @@ func (d *Disk) settle(scans []*scan, tombstones, doubles []tombstone) error {
 		}
 	}
 	d.reclaim()
-	for _, s := range d.shortSegments() {
-		d.keeper.add(func() { d.compact(s) })
-	}
-	for _, s := range scans {
-		d.compactIfSparse(s.segment.number)
-	}
+	d.startCompaction()
 	return nil
 }
 
@@ -148,7 +143,7 @@ func (d *Disk) findEnds(scans []*scan) {
 	ends := map[uint32]*segment{}
 	for _, s := range scans {
 		if s.unsealed {
-			s.segment.next = 1
+			s.segment.next = max(1, s.listed) // a crash during the seal must leave the interim footers
 			ends[s.segment.number] = s.segment
 		}
 	}
@@ -173,6 +168,7 @@ type scan struct {
 	segment  *segment
 	footers  []footerItems // the footer, or the interim ones
 	buffer   *[]byte       // for the footer's body; reused from one segment to the next
+	listed   uint32        // where the last interim footer ends
 	unsealed bool          // there is no sound footer
 	strange  bool          // there is no sound header, and yet there is something
 	headless bool          // the header is damaged, and the footer took its place
@@ -375,6 +371,7 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 			err = s.readFooterBody(interim, make([]byte, interim.body))
 		}
 		if err == nil {
+			s.listed = max(s.listed, e.unit+1)
 			return interim.start, nil
 		}
 		h, first, notFound := parseHeader(e.bytes[:], s.segment.salt, e.unit)

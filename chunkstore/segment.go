@@ -93,7 +93,7 @@ type segment struct {
 	live       int64            // units of committed chunks
 	records    []layout.ChunkID // committed here since the segment began to grow
 	sealed     bool
-	compacting bool     // will be, or was
+	compaction segmentCompaction
 	unpunched  []extent // dead records that wait for their holes
 
 	mu      sync.Mutex
@@ -118,7 +118,7 @@ func (d *Disk) newSegment(number uint32) (*segment, error) {
 	_, err = f.WriteAt(b, 0)
 	if err == nil {
 		if err = f.Sync(); err != nil {
-			err = d.raiseFence(err)
+			err = d.repeatableSyncError(err)
 		}
 	}
 	if err == nil {
@@ -156,6 +156,16 @@ func (s *segment) release() {
 		_ = s.closeReader() // only read from
 	}
 }
+
+// inUse reports whether anybody has acquired the segment.
+func (s *segment) inUse() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.readers > 0
+}
+
+// bodyUnits is the length of a segment that no longer grows, without its header and footer.
+func (s *segment) bodyUnits() int64 { return max(0, int64(s.next)-1) }
 
 // remove lets go of the file once nobody reads it.
 func (s *segment) remove() {

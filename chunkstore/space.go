@@ -22,6 +22,17 @@ func (d *Disk) Space() (Space, error) {
 	return Space{CapacityBytes: s.Capacity, FreeBytes: max(0, s.Free-d.cfg.ReserveBytes)}, nil
 }
 
+// UncompactedBytes returns at most how much space deleted and uncommitted chunks still take. It is zero
+// on a file system that frees their space by itself.
+func (d *Disk) UncompactedBytes() int64 {
+	if d.can.holesFree {
+		return 0
+	}
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return max(0, d.usedUnits.Load()-d.liveUnits) * unitSize
+}
+
 // freeRoom remembers how much room there was a moment ago, so that not every
 // chunk asks the file system.
 type freeRoom struct {

@@ -138,6 +138,37 @@ func readTombstones(fsys vfs.FS, dir string) (found []tombstone, damaged int, er
 
 // rewrite replaces the file by one with the given tombstones.
 func (g *graveyard) rewrite(tombstones []tombstone) error {
+	return g.replace(func(fresh *graveyard) error { return fresh.write(tombstones) })
+}
+
+// dropSegments replaces the file by one without the tombstones of some segments. It copies the
+// others a few at a time, so its memory does not depend on their number.
+func (g *graveyard) dropSegments(gone map[uint32]bool) error {
+	return g.replace(func(fresh *graveyard) error {
+		buffer := make([]byte, tombstoneSize<<15)
+		var needed []tombstone
+		for at := int64(0); at < g.end; at += int64(len(buffer)) {
+			b := buffer[:min(int64(len(buffer)), g.end-at)]
+			if n, err := g.file.ReadAt(b, at); n < len(b) {
+				return fmt.Errorf("%w: read the tombstones: %w", ErrUnavailable, err)
+			}
+			needed = needed[:0]
+			for item := range slices.Chunk(b, tombstoneSize) {
+				if t, err := parseTombstone(item); err == nil && !gone[t.segment] {
+					needed = append(needed, t)
+				}
+			}
+			if err := fresh.put(needed); err != nil {
+				return err
+			}
+			fresh.count(needed)
+		}
+		return fresh.write(nil)
+	})
+}
+
+// replace replaces the file by one that fill has written and synced.
+func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
 	temp, name := path.Join(g.dir, tombstonesName+tempSuffix), path.Join(g.dir, tombstonesName)
 	if err := g.fs.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -147,14 +178,15 @@ func (g *graveyard) rewrite(tombstones []tombstone) error {
 		return err
 	}
 	fresh := graveyard{fs: g.fs, dir: g.dir, file: f, graves: map[uint32]int{}}
-	if err := fresh.write(tombstones); err != nil {
+	if err := fill(&fresh); err != nil {
 		return errors.Join(err, f.Close(), g.fs.Remove(temp))
 	}
 	if err := g.fs.Rename(temp, name); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	if err := g.fs.SyncDir(g.dir); err != nil {
-		return errors.Join(&syncError{err}, f.Close())
+		// Nobody knows which file has the name now, so this must fence even a drive that is only full.
+		return errors.Join(&syncError{errors.New(err.Error())}, f.Close())
 	}
 	old := g.file
 	*g = fresh
@@ -174,16 +206,39 @@ func (g *graveyard) keep(there map[uint32]int, more []tombstone) (err error) {
 		return err
 	}
 	g.graves = there
-	return g.write(more)
+	return g.add(more)
 }
 
-// syncError marks the error of a failed sync, which fences the store.
+// syncError marks the error of a failed sync, see repeatableSyncError.
 type syncError struct{ error }
 
 func (e *syncError) Unwrap() error { return e.error }
 
-// write appends tombstones and makes them durable.
+// add is like write, but gives up the spare file if the drive is full.
+func (g *graveyard) add(tombstones []tombstone) error {
+	err := g.write(tombstones)
+	if vfs.IsFull(err) && releaseSpare(g.fs, g.dir) {
+		if _, atSync := errors.AsType[*syncError](err); !atSync { // else the caller decides whether to fence
+			err = g.write(tombstones)
+		}
+	}
+	return err
+}
+
+// write appends tombstones and makes them durable. After an error, the next call overwrites them.
 func (g *graveyard) write(tombstones []tombstone) error {
+	if err := g.put(tombstones); err != nil {
+		return err
+	}
+	if err := g.file.Sync(); err != nil {
+		return &syncError{err}
+	}
+	g.count(tombstones)
+	return nil
+}
+
+// put writes tombstones behind the last one.
+func (g *graveyard) put(tombstones []tombstone) error {
 	b := make([]byte, 0, len(tombstones)*tombstoneSize)
 	for _, t := range tombstones {
 		b = t.append(b)
@@ -200,17 +255,16 @@ func (g *graveyard) write(tombstones []tombstone) error {
 			return err
 		}
 	}
-	if _, err := g.file.WriteAt(b, g.end); err != nil {
-		return err
-	}
-	if err := g.file.Sync(); err != nil {
-		return &syncError{err}
-	}
-	g.end = end
+	_, err := g.file.WriteAt(b, g.end)
+	return err
+}
+
+// count makes the tombstones of the last put part of the file.
+func (g *graveyard) count(tombstones []tombstone) {
+	g.end += int64(len(tombstones)) * tombstoneSize
 	for _, t := range tombstones {
 		g.graves[t.segment]++
 	}
-	return nil
 }
 
 func (g *graveyard) close() error {

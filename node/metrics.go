@@ -103,6 +103,8 @@ func newMetrics(n *Node) *metrics {
 		return float64(space.CapacityBytes)
 	})
 	m.ofStores(n, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(s *localStore) float64 { return float64(s.Usage().LiveBytes) })
+	m.ofStores(n, "partstore_store_uncompacted_bytes", "At most this much space of deleted chunks awaits compaction on each open drive of this node; 0 on ext4 and XFS.",
+		func(s *localStore) float64 { return float64(s.UncompactedBytes()) })
 	m.gauge("partstore_stores_missing", "Drives and store_dirs directories that this node could not open. Excludes drives that were replaced.", func() float64 {
 		return float64(n.missedStores())
 	})

@@ -23,7 +23,7 @@ func (o operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	}
 	for _, node := range admin.Present(o.nodes(ctx)) {
 		for _, store := range node.Stores {
-			share := admin.GarbageShare{Store: store.ID, Node: node.Ref(), Freed: store.Freed}
+			share := admin.GarbageShare{Store: store.ID, Node: node.Ref(), Freed: store.Freed, UncompactedBytes: store.UncompactedBytes}
 			if waiting := survey.Stores[store.ID]; waiting != nil {
 				share.Waiting = admin.Amount(*waiting)
 			}

@@ -80,6 +80,8 @@ type storeStatus struct {
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 
+	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
+
 	// Releases before 0.5 report neither, so their drives count as checked.
 	Unchecked     bool `json:"unchecked,omitempty"`
 	MissingChunks int  `json:"missing_chunks,omitempty"`
@@ -136,6 +138,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
 		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
+		x.UncompactedBytes = told.UncompactedBytes
 		// Gossip may not know yet that the drive is missing.
 		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (told.Unchecked || told.MissingSeconds > 0), told.MissingChunks
 	}
@@ -202,6 +205,7 @@ func (n *Node) ownStatus() nodeStatus {
 	s.Heal, s.Scrub, s.Lifecycle = n.healed(), n.scrubbed(), admin.Lifecycle(n.lifecycle.Status())
 	for _, x := range n.ownStores() {
 		told := storeStatus{ID: x.ID(), Dir: x.dir, FreeBytes: n.room(x), Freed: x.freed.amount(), Scrub: x.scrubbed(), Chunks: x.Usage().Chunks}
+		told.UncompactedBytes = x.UncompactedBytes()
 		if x.heldBack.Load() {
 			told.Fault = errDriveHeldBack.Error()
 		}

@@ -21,7 +21,12 @@ func newGCStatus(e *env) *cobra.Command {
 		Short: "Show how much space is waiting to be freed",
 		Long: `Show the chunks of deleted objects, overwritten objects and aborted uploads that
 are not freed yet. They wait for gc_grace to pass, or for their drive to come
-back online. FREED is the total since the node started.`,
+back online. FREED is the total since the node started.
+
+On file systems other than ext4 and XFS, such as Btrfs, ZFS and NFS, the space
+of a freed chunk may come back only when the node compacts the drive. FREED then
+also shows how much may still be on the drive. Space that snapshots of the file
+system keep is not shown.`,
 		Example: "  partctl gc status",
 		Args:    exactly(),
 		RunE:    shows(e, (*admin.Client).Garbage, printGarbage),
@@ -41,6 +46,9 @@ func printGarbage(w io.Writer, s admin.GarbageStatus) {
 		freed := "?"
 		if share.Freed != nil {
 			freed = amount(*share.Freed)
+		}
+		if share.UncompactedBytes >= 1<<20 { // less may be the segments' own indexes
+			freed += fmt.Sprintf(" (up to %s still on the drive until compacted)", size(share.UncompactedBytes))
 		}
 		t.AppendRow(row(share.Node.Name, share.Store, amount(share.Waiting), freed))
 	}

@@ -121,7 +121,11 @@ func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error 
 			return err
 		}
 	}
-	b.chunks.Settle()
+	if forNew { // the drive is full
+		b.chunks.Compact()
+	} else {
+		b.chunks.Settle()
+	}
 	return nil
 }
 

@@ -37,7 +37,9 @@ func (OS) Space(name string) (Space, error) {
 	if err := unix.Statfs(name, &st); err != nil {
 		return Space{}, &os.PathError{Op: "statfs", Path: name, Err: err}
 	}
-	return spaceOf(st), nil
+	space := spaceOf(st)
+	space.FileSystem = fileSystemOf(st)
+	return space, nil
 }
 
 // Lock implements FS.

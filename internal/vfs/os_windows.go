@@ -42,7 +42,7 @@ func (OS) Space(name string) (Space, error) {
 	if err != nil {
 		return Space{}, &os.PathError{Op: "GetDiskFreeSpaceEx", Path: name, Err: err}
 	}
-	return Space{Capacity: int64(capacity), Free: int64(free)}, nil
+	return Space{Capacity: int64(capacity), Free: int64(free), FileSystem: Unknown}, nil
 }
 
 // Lock implements FS. It fails, so that no chunk store opens: stores rely on the Unix rules for

@@ -106,6 +106,8 @@ type Info struct {
 type Space struct {
 	Capacity int64
 	Free     int64 // available to this process
+
+	FileSystem FileSystem
 }
 
 // MkdirAll makes a directory and its parents, as far as they are missing, and

@@ -40,6 +40,10 @@ type GarbageShare struct {
 	Node    NodeRef        `json:"node"`
 	Waiting Amount         `json:"waiting"`
 	Freed   *Amount        `json:"freed"` // since the node started; null if it could not be asked
+
+	// UncompactedBytes is at most how much space deleted and unfinished chunks still take on a file system
+	// such as Btrfs, which gets it back by compaction. Freed includes the deleted ones.
+	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 }
 
 // GarbageSwept is what a sweep did.

@@ -34,6 +34,9 @@ type Store struct {
 
 	Chunks int `json:"chunks,omitempty"` // in the drive's index; only the node knows
 
+	// UncompactedBytes is the same as in GarbageShare.
+	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
+
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 

@@ -34,7 +34,7 @@ func (d *Drives) Examine(ctx context.Context, fs vfs.FS, dirs []string) (checks 
 	var running []<-chan singleflight.Result
 	for _, dir := range dirs {
 		running = append(running, d.trials.DoChan(dir, func() (any, error) {
-			return trial{[]admin.Check{syncs(fs, dir), room(fs, dir)}, deviceOf(dir)}, nil
+			return trial{append([]admin.Check{syncs(fs, dir), room(fs, dir)}, fileSystem(fs, dir)...), deviceOf(dir)}, nil
 		}))
 	}
 	first := map[string]string{} // directory on a device

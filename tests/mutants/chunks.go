@@ -39,10 +39,15 @@ var chunkMutants = []mutant{
 		new:   "extents[i].segment == run.segment",
 		tests: "TestDeleteAll", in: chunkstore,
 	}, {
-		name: "compaction deletes a chunk that it failed to copy", file: "chunkstore/compact.go",
-		old:   "	if err := w.Commit(); err != nil {\n		return err\n	}\n",
-		new:   "	_ = w.Commit()\n",
+		name: "compaction deletes a chunk that it failed to copy", file: "chunkstore/move.go",
+		old:   "if err := m.write(s, records); err != nil {",
+		new:   "if err := m.write(s, records); err != nil && false {",
 		tests: "TestAFailedCompactionKeepsTheChunks", in: chunkstore,
+	}, {
+		name: "moved chunks are listed in no footer", file: "chunkstore/move.go",
+		old:   "return m.writeDurably(s, footer, end, nil)",
+		new:   "_ = footer\n	return nil",
+		tests: "TestPowerLossWhileADamagedChunkIsMoved", in: chunkstore,
 	}, {
 		name: "moved chunks are deleted despite KeepsChunks", file: "node/repair/strays.go",
 		old:   " || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks()",

@@ -1,0 +1,147 @@
+package chunkstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+const (
+	// scanPage is how many entries of the index are examined under its lock at a time.
+	scanPage = 1024
+	// maxScanned limits the chunks that one scan collects. The next round finds the others.
+	maxScanned = 1 << 18
+)
+
+// chunksIn returns the chunks that have their record or a piece in a sealed segment, in the order of
+// their positions. The footer lists the records. If they do not account for all live data, the index
+// is scanned, once for all segments of the round.
+func (r *round) chunksIn(s *segment) ([]layout.ChunkID, error) {
+	d := r.disk
+	ids, err := s.footerChunks()
+	if err != nil {
+		d.log.Debug("cannot read the footer of a segment", "segment", segmentName(s.number), "err", err)
+	}
+	ids, complete := d.residents(s, ids)
+	if !complete {
+		if r.found == nil {
+			if err := r.scanIndex(); err != nil {
+				return nil, err
+			}
+		}
+		ids = append(ids, r.found[s.number]...)
+		slices.SortFunc(ids, layout.ChunkID.Compare)
+		ids, _ = d.residents(s, slices.Compact(ids))
+	}
+	d.SortByPosition(ids)
+	return ids, nil
+}
+
+// footerChunks returns the chunks that the footer of a sealed segment lists, each once.
+func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
+	s.acquire()
+	defer s.release()
+	info, err := s.fs.Stat(s.path)
+	if err != nil {
+		return nil, err
+	}
+	units := uint32(info.Size / unitSize)
+	if units <= s.next {
+		return nil, ErrCorrupt
+	}
+	b := make([]byte, headerSize)
+	if err := s.readAt(b, int64(units)*unitSize-headerSize); err != nil {
+		return nil, err
+	}
+	end, err := parseFooterEnd(footerMagic, b, s.segmentHeader, units)
+	if err != nil {
+		return nil, err
+	}
+	b = make([]byte, end.body)
+	if err := s.readAt(b, int64(end.unit)*unitSize); err != nil {
+		return nil, err
+	}
+	items, err := parseFooterBody(b, end, s.number)
+	if err != nil {
+		return nil, err
+	}
+	for c := range items.chunks {
+		ids = append(ids, c.id)
+	}
+	slices.SortFunc(ids, layout.ChunkID.Compare)
+	return slices.Compact(ids), nil
+}
+
+// residents returns those of the chunks that have data in a segment, and whether that is all its live data.
+func (d *Disk) residents(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
+	var inside, outside int64
+	for page := range slices.Chunk(ids, scanPage) {
+		d.mu.RLock()
+		for _, id := range page {
+			e, live := d.index.find(id)
+			if !live {
+				continue
+			}
+			if units := unitsIn(s.number, e, d.index.table(e)); units > 0 {
+				found, inside = append(found, id), inside+units
+				if e.at.segment != s.number {
+					outside += int64(e.units())
+				}
+			}
+		}
+		d.mu.RUnlock()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s.compaction.outside = outside
+	return found, inside >= s.live
+}
+
+// unitsIn returns how much of a chunk lies in a segment.
+func unitsIn(segment uint32, e entry, table []place) (units int64) {
+	if e.at.segment == segment {
+		units = int64(e.units())
+	}
+	for _, p := range table {
+		if p.segment == segment {
+			units += pieceUnits
+		}
+	}
+	return units
+}
+
+// scanIndex finds the chunks that have pieces in the remaining segments of the round. For the current
+// segment, whose footer may be damaged, it finds the records too.
+func (r *round) scanIndex() error {
+	d := r.disk
+	r.found = map[uint32][]layout.ChunkID{}
+	for _, c := range r.left {
+		r.found[c.number] = nil
+	}
+	count := 0
+	add := func(segment uint32, id layout.ChunkID) {
+		if ids, wanted := r.found[segment]; wanted && (len(ids) == 0 || ids[len(ids)-1] != id) {
+			r.found[segment] = append(ids, id)
+			count++
+		}
+	}
+	began := time.Now()
+	for after, more := (layout.ChunkID{}), true; more && count < maxScanned && d.closing.Err() == nil; {
+		d.mu.RLock()
+		entries := d.index.after(after, scanPage)
+		for _, e := range entries {
+			if after = e.id; e.at.segment == r.left[0].number {
+				add(e.at.segment, e.id)
+			}
+			for _, p := range d.index.table(e) {
+				add(p.segment, e.id)
+			}
+		}
+		d.mu.RUnlock()
+		more = len(entries) > 0
+	}
+	r.scanTime = time.Since(began)
+	r.resumed = r.resumed.Add(r.scanTime) // it did not use the drive
+	return d.closing.Err()
+}

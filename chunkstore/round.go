@@ -1,0 +1,234 @@
+package chunkstore
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+const (
+	// retryDamaged is how long a segment waits after one of its chunks could not be moved.
+	retryDamaged = time.Hour
+	// workSlice is how long compaction works before it checks for clients.
+	workSlice = 100 * time.Millisecond
+	// maxYield limits one pause for clients.
+	maxYield = 10 * time.Second
+	// gainTime is how long a file system may take to free a deleted segment.
+	gainTime = 40 * time.Second
+	// maxPause limits the pause after compaction has cost space instead of freeing it.
+	maxPause = 6 * time.Hour
+)
+
+var errNoGain = errors.New("the file system does not free deleted segments; delete old snapshots of it, if there are any")
+
+// round compacts the sparsest segments of a drive.
+type round struct {
+	disk     *Disk
+	yields   bool // to clients
+	asIfFull bool
+
+	share   float64     // see deadShare
+	left    []candidate // including the current one
+	found   map[uint32][]layout.ChunkID
+	mover   *mover
+	resumed time.Time // after the last check for clients
+	written int64     // compactor.written at that time
+
+	progress   bool // a segment was removed or retired
+	unfinished bool
+	scanTime   time.Duration
+}
+
+// run does the round. The caller holds compactor.running.
+func (r *round) run() {
+	d := r.disk
+	if d.closing.Err() != nil || d.Fenced() != nil || d.Missing() != nil {
+		return
+	}
+	err := r.compactAll()
+	d.punchStale()
+	if !d.tidied.Load() {
+		err = errors.Join(err, d.bury.add(nil))
+	}
+	r.unfinished = r.unfinished || err != nil || len(d.compactor.stale) > 0
+	if err != nil {
+		r.progress = false
+		if d.closing.Err() == nil {
+			d.log.Warn("cannot compact the drive; will retry", "dir", d.cfg.Dir, "err", err)
+		}
+	}
+}
+
+func (r *round) compactAll() error {
+	d := r.disk
+	space, err := r.space()
+	if err != nil {
+		return err
+	}
+	if err := d.keepSpare(space); err != nil {
+		d.log.Warn("cannot write the spare file", "dir", d.cfg.Dir, "err", err)
+	}
+	if time.Now().Before(d.compactor.pausedUntil) {
+		return nil
+	}
+	if !d.can.holesFree {
+		for _, l := range []*lane{&d.short, &d.long, &d.moves} {
+			r.progress = l.retireIfSparse(r.share) || r.progress
+		}
+	}
+	r.resumed, r.written = time.Now(), d.compactor.written.Load()
+	for r.left, r.unfinished = d.candidates(r.share); len(r.left) > 0; r.left = r.left[1:] {
+		if err := r.compact(r.left[0]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// urgent reports whether the drive needs the space that compaction frees.
+func (r *round) urgent() bool { return r.share < maxShare }
+
+// space returns the free space, and adapts the round to it.
+func (r *round) space() (vfs.Space, error) {
+	d := r.disk
+	space, err := d.fs.Space(d.cfg.Dir)
+	if r.share = d.deadShare(space); r.asIfFull && !d.can.holesFree {
+		r.share = minShare
+	}
+	if err != nil || !r.urgent() || !d.can.copyOnWrite || !d.compactor.freed.Swap(false) {
+		return space, err
+	}
+	vfs.ApplyFrees(d.fs, d.cfg.Dir)
+	return d.fs.Space(d.cfg.Dir)
+}
+
+// fits reports whether so many units may be copied. The reserve is used only if that frees space, and
+// never all of it: the registry and deletes need it, and a sync that finds no space fences the drive.
+func (d *Disk) fits(units int64, space vfs.Space) bool {
+	keep := max(min(space.Free, d.cfg.ReserveBytes)/4, minSegmentBytes/4)
+	switch {
+	case d.can.holesFree:
+		keep = max(keep, d.cfg.ReserveBytes)
+	case d.compactor.pause > 0:
+		keep = max(keep, d.cfg.ReserveBytes/4)
+	}
+	return space.Free-units*unitSize >= keep
+}
+
+// compact moves the chunks out of a segment, which removes it.
+func (r *round) compact(c candidate) error {
+	d := r.disk
+	before, err := r.space()
+	if err != nil {
+		return err
+	}
+	written := d.compactor.written.Load()
+	if !r.worthwhile(c, before) {
+		return nil
+	}
+	ids, err := r.chunksIn(c.segment)
+	if err != nil || !r.worthwhile(c, before) { // the records in other segments count now
+		return err
+	}
+	if r.mover == nil {
+		r.mover = newMover(d, r.yield)
+	}
+	d.mu.RLock()
+	retried := !c.compaction.retry.IsZero()
+	d.mu.RUnlock()
+	stuck, err := r.mover.empty(c.segment, ids, retried)
+	d.punchStale()
+	d.mu.Lock()
+	if stuck {
+		c.compaction.retry = time.Now().Add(retryDamaged)
+	}
+	emptied := c.live == 0
+	d.mu.Unlock()
+	r.progress, r.unfinished = r.progress || emptied, r.unfinished || !emptied
+	if err != nil || !emptied || !r.urgent() {
+		return err
+	}
+	return r.checkGain(before, written)
+}
+
+// worthwhile reports whether a candidate should still be compacted, and can be.
+func (r *round) worthwhile(c candidate, space vfs.Space) bool {
+	d := r.disk
+	d.mu.RLock()
+	due, units := c.live > 0 && (c.merge || c.sparse(r.share)), c.copyUnits()
+	d.mu.RUnlock()
+	if due && !d.fits(units, space) {
+		r.unfinished = true
+		return false
+	}
+	return due
+}
+
+// checkGain pauses compaction if it has been costing space, as it does while snapshots keep the
+// deleted segments. It would otherwise fill the drive with copies. The arguments are from before the
+// last segment was compacted.
+func (r *round) checkGain(before vfs.Space, written int64) error {
+	d, c := r.disk, &r.disk.compactor
+	for end := time.Now().Add(gainTime); ; {
+		after, err := r.space()
+		if err != nil {
+			return err
+		}
+		gain := after.Free - before.Free + (c.written.Load()-written)*unitSize
+		if loss := max(0, c.loss-gain); loss <= int64(d.segmentUnits)*unitSize/2 {
+			if c.loss = loss; gain > 0 {
+				c.pause = 0
+			}
+			return nil
+		}
+		if time.Now().After(end) {
+			break
+		}
+		if err := tick.Sleep(d.closing, time.Second); err != nil {
+			return err
+		}
+	}
+	c.loss, c.pause = 0, min(max(2*c.pause, compactInterval), maxPause)
+	c.pausedUntil = time.Now().Add(c.pause)
+	return errNoGain
+}
+
+// yield pauses while clients use the drive. Compaction then takes a fifth of the time of a slow drive,
+// and half if the drive is fast or needs the space. The caller has no chunk claimed.
+func (r *round) yield() error {
+	d, c := r.disk, &r.disk.compactor
+	worked := time.Since(r.resumed)
+	if !r.yields || worked < workSlice {
+		return d.closing.Err()
+	}
+	var pause time.Duration
+	if written := c.written.Load(); c.reading.Swap(false) || written != r.written {
+		r.written, pause = written, worked
+		if d.medium.get() != vfs.Fast && !r.urgent() {
+			pause *= 4
+		}
+	}
+	err := tick.Sleep(d.closing, min(pause, maxYield))
+	r.resumed = time.Now()
+	return err
+}
+
+// punchStale punches the old places of moved chunks in segments that remain, unless a reader may still need them.
+func (d *Disk) punchStale() {
+	var unused []extent
+	d.mu.RLock()
+	d.compactor.stale = slices.DeleteFunc(d.compactor.stale, func(x extent) bool {
+		s := d.segments[x.segment]
+		if s != nil && d.can.punch && s.inUse() {
+			return false
+		}
+		unused = append(unused, x)
+		return true
+	})
+	d.mu.RUnlock()
+	d.punchExtents(unused)
+}
