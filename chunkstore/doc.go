@@ -19,6 +19,7 @@
 //	fenced                    only in a fenced store: the reason, as text
 //	segments/NNNNNNNN.segment chunks; the number in hexadecimal
 //	tombstones                deleted records
+//	spare                     only on Btrfs and ZFS: random bytes, deleted when space runs out
 //
 // # Identity file, format 2
 //
