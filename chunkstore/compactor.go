@@ -52,7 +52,7 @@ func (d *Disk) startCompaction() {
 		units += s.bodyUnits()
 	}
 	d.mu.RUnlock()
-	d.usedUnits.Store(units)
+	d.totalUnits.Store(units)
 	d.compactor.mu.Lock()
 	d.compactor.started = true
 	d.compactor.mu.Unlock()

@@ -160,7 +160,7 @@ type Disk struct {
 	keeper      keeper
 	moves       lane // of chunks that compaction moves
 	compactor   compactor
-	usedUnits   atomic.Int64    // of all segments, without their headers and footers
+	totalUnits  atomic.Int64    // of all segments, without their headers and footers
 	closing     context.Context // ends when the store closes
 	stop        context.CancelFunc
 

@@ -227,7 +227,7 @@ func (d *Disk) drop(s *segment) {
 	d.mu.Lock()
 	delete(d.removing, s.number)
 	d.mu.Unlock()
-	d.usedUnits.Add(-s.bodyUnits())
+	d.totalUnits.Add(-s.bodyUnits())
 	d.tidied.Store(false)
 	d.compactor.freed.Store(true)
 }

@@ -73,7 +73,7 @@ type diskWriter struct {
 	staging *staging // nil once the writer has ended
 	filled  int      // frames
 	pieces  pieceWriter
-	moving  bool       // Disk.move or successor has claimed the chunk, which lies elsewhere so far
+	moving  bool       // successor has claimed the chunk, which lies elsewhere so far
 	emptied []*segment // by the move
 	err     error      // the first one; sticky
 }
@@ -111,15 +111,6 @@ func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
 		return w.fail(err)
 	}
 	w.filled += size
-	return nil
-}
-
-// writeRaw writes a frame that is kept as it is, sound or not.
-func (w *diskWriter) writeRaw(frame []byte) error {
-	if _, err := w.begin(len(frame) - ChecksumSize); err != nil {
-		return err
-	}
-	w.stage(frame)
 	return nil
 }
 

@@ -83,7 +83,7 @@ func (l *lane) take(units uint32) error {
 		return l.disk.writeError(err)
 	}
 	l.disk.free.bytes.Add(-int64(units) * unitSize) // until the file system is asked again
-	l.disk.usedUnits.Add(int64(units))
+	l.disk.totalUnits.Add(int64(units))
 	if l != &l.disk.moves {
 		l.disk.compactor.written.Add(int64(units))
 	}

@@ -30,7 +30,7 @@ func (d *Disk) UncompactedBytes() int64 {
 	}
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return max(0, d.usedUnits.Load()-d.liveUnits) * unitSize
+	return max(0, d.totalUnits.Load()-d.liveUnits) * unitSize
 }
 
 // freeRoom remembers how much room there was a moment ago, so that not every
