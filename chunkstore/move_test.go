@@ -319,3 +319,25 @@ func TestAMoveLosesToADeleteAndAReplacement(t *testing.T) {
 		checkChunks(t, d, kept[2:], 30_000)
 	}
 }
+
+// The drive is full for one write of a move: that of its records, or of the footer behind them.
+func TestAMoveThatFailsLeavesNoCopy(t *testing.T) {
+	for _, failing := range []int64{2, 3} { // the first is the segment's header
+		mem := vfs.NewMem()
+		var writes atomic.Int64
+		d := openDisk(t, crashConfig(&vfs.Fault{FS: mem, Before: func(op vfs.Op) error {
+			if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Name, "03.segment") && writes.Add(1) == failing {
+				return syscall.ENOSPC
+			}
+			return nil
+		}}, layout.StoreID{}))
+		kept := thinOut(t, d, writeChunks(t, d, 0, 40, 30_000), oneIn(10))
+		d.Settle()
+		if err := d.Delete(t.Context(), kept[0]); err != nil || writes.Load() != failing {
+			t.Fatalf("delete after %d writes: %v", writes.Load(), err)
+		}
+		d = openDisk(t, crashConfig(mem.Crash(), layout.StoreID{}))
+		checkAbsent(t, d, kept[0])
+		checkChunks(t, d, kept[1:], 30_000)
+	}
+}

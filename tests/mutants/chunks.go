@@ -42,7 +42,7 @@ var chunkMutants = []mutant{
 		name: "compaction deletes a chunk that it failed to copy", file: "chunkstore/move.go",
 		old:   "if err := m.write(s, records); err != nil {",
 		new:   "if err := m.write(s, records); err != nil && false {",
-		tests: "TestAFailedCompactionKeepsTheChunks", in: chunkstore,
+		tests: "TestAFailedCompactionKeepsTheChunks|TestAMoveThatFailsLeavesNoCopy", in: chunkstore,
 	}, {
 		name: "moved chunks are listed in no footer", file: "chunkstore/move.go",
 		old:   "return m.writeDurably(s, footer, end, nil)",
