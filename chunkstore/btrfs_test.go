@@ -32,7 +32,7 @@ func TestAFullBtrfsDriveIsEmptied(t *testing.T) {
 	cfg := chunkstore.DiskConfig{Dir: filepath.Join(drive.dir, "store"), ReserveBytes: reserve}
 	d := openDisk(t, cfg)
 	d.Settle()
-	ids := fill(t, d, 0, size)
+	ids := fillDrive(t, d, 0, size)
 	kept := thinOut(t, d, ids, func(n int) bool { return n%3 != 0 })
 	d.Settle()
 	if got, deleted := free()-reserve, int64(len(ids)-len(kept))*size; got < deleted/2 {

@@ -92,8 +92,8 @@ func TestSpaceComesBackWhereHolesFreeNothing(t *testing.T) {
 	}
 }
 
-// fill writes chunks until the drive refuses one.
-func fill(t *testing.T, d *chunkstore.Disk, first, size int) (ids []layout.ChunkID) {
+// fillDrive writes chunks until the drive refuses one.
+func fillDrive(t *testing.T, d *chunkstore.Disk, first, size int) (ids []layout.ChunkID) {
 	t.Helper()
 	for n := first; ; n++ {
 		id := chunkstoretest.ID(n)
@@ -115,7 +115,7 @@ func TestAFullDriveGetsSpaceBackFromFewDeletes(t *testing.T) {
 		drive := newCowDrive(vfs.NewMem(), 20*mib)
 		d := openDisk(t, chunkstore.DiskConfig{FS: drive, Dir: storeDir, ReserveBytes: 2 * mib})
 		d.Settle()
-		kept := thinOut(t, d, fill(t, d, 0, size), func(n int) bool { return n%4 != 0 })
+		kept := thinOut(t, d, fillDrive(t, d, 0, size), func(n int) bool { return n%4 != 0 })
 		pass(t, time.Minute)
 		if free := drive.free() - 2*mib; free < 2*mib {
 			t.Errorf("%d bytes are free after 25%% of the chunks were deleted", free)
