@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -66,6 +67,37 @@ func BenchmarkRead(b *testing.B) {
 			}
 			reportCPU(b, cpuTime(b)-before, size)
 		})
+	}
+}
+
+// BenchmarkSmallRead reads random chunks of 1 KiB from the page cache. The index also has
+// -open-chunks others, whose IDs lie between theirs.
+func BenchmarkSmallRead(b *testing.B) {
+	d, err := OpenDisk(DiskConfig{Dir: b.TempDir(), Cluster: layout.NewClusterID()})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer d.Close()
+	var ids []layout.ChunkID
+	block := make([]byte, layout.BlockSize)
+	for n := range *openChunks {
+		id := layout.ChunkID{Attempt: layout.NewAttemptID(layout.Incarnation(n%6+1), layout.RegistryTime(n*100), uint64(n))}
+		if n%(*openChunks/4096+1) != 0 {
+			d.mu.Lock()
+			d.index.put(entry{header{id: id, size: int64(n % 300_000), sequence: 1<<20 + uint64(n)}, place{1 << 10, uint32(n % 65536)}}, nil)
+			d.mu.Unlock()
+			continue
+		}
+		w := d.newWriter(b.Context(), id, nil)
+		if err := errors.Join(w.WriteBlock(block[:1024]), w.Commit()); err != nil {
+			b.Fatal(err)
+		}
+		ids = append(ids, id)
+	}
+	for b.Loop() {
+		if err := readChunk(b, d, ids[rand.IntN(len(ids))], block); err != nil {
+			b.Fatal(err)
+		}
 	}
 }
 

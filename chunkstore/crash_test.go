@@ -80,6 +80,9 @@ func workload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 			h.gone[victim] = true
 		}
 	}
+	if d.Settle(); d.SaveIndex() != nil {
+		return h, false
+	}
 	// Enough for segments to be emptied, or to be worth compacting; then some of
 	// what was moved, whose former segments a crash may bring back.
 	for _, n := range []int{5, 8, 0, 2, 6} {
@@ -89,7 +92,9 @@ func workload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 			return h, false
 		}
 		h.gone[victim] = true
-		d.Settle()
+		if d.Settle(); n == 0 && d.SaveIndex() != nil {
+			return h, false
+		}
 	}
 	return h, true
 }
@@ -154,6 +159,9 @@ func TestPowerLossAnywhere(t *testing.T) {
 				h, finished := workload(t, fsys)
 				t.Run(fmt.Sprintf("after %d changes", n), func(t *testing.T) {
 					h.check(t, drive(mem.Crash()))
+					if _, err := mem.Stat(indexFile); err == nil {
+						checkLikeFooters(t, mem.CrashKeeping(rand.New(rand.NewPCG(rng.Uint64(), 0))))
+					}
 					for range 2 {
 						h.check(t, drive(mem.CrashKeeping(rand.New(rand.NewPCG(rng.Uint64(), 0)))))
 					}

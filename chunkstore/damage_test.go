@@ -98,6 +98,7 @@ func damagedStore(t *testing.T) (fsys *vfs.Mem, contents map[layout.ChunkID][]by
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
+	change(t, fsys, func(d *chunkstore.Disk) { must(t, d.SaveIndex()) })
 	return fsys, contents, deleted
 }
 

@@ -157,6 +157,7 @@ type Disk struct {
 	files       openFiles
 	ahead       readAhead
 	keeper      keeper
+	saver       indexSaver
 	closing     context.Context // ends when the store closes
 	stop        context.CancelFunc
 
@@ -292,6 +293,7 @@ func (d *Disk) Close() error {
 	if d.lock == nil {
 		return nil
 	}
+	d.saver.close()
 	d.keeper.wait() // a chunk that is being moved still needs the lanes
 	d.short.close()
 	d.long.close()

@@ -211,6 +211,7 @@ func (d *Disk) drop(s *segment) {
 	delete(d.segments, s.number)
 	d.mu.Unlock()
 	s.remove()
+	d.noteSegmentChanges(1)
 	if d.Fenced() != nil {
 		return
 	}

@@ -7,5 +7,5 @@ import (
 
 // IsOwnEntry reports whether a Disk may create a file or folder of this name in its directory.
 func IsOwnEntry(name string) bool {
-	return name == probeName || slices.Contains([]string{lockName, identityName, fencedName, tombstonesName, segmentsName}, strings.TrimSuffix(name, tempSuffix))
+	return name == probeName || slices.Contains([]string{lockName, identityName, fencedName, tombstonesName, indexName, segmentsName}, strings.TrimSuffix(name, tempSuffix))
 }

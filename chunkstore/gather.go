@@ -2,76 +2,141 @@ package chunkstore
 
 import (
 	"cmp"
-	"encoding/binary"
+	"container/heap"
 	"slices"
-	"sort"
 )
 
-// gathering builds the index of a drive that is being opened. Records are appended to the pages
-// in any order and then sorted in place, so it needs no more memory than the finished index.
-// Inserting each record at its position would be slow for a rebuilt drive, whose records are in
-// no particular order.
-type gathering struct{ index }
+// gatherRows is how many records are sorted at a time.
+const gatherRows = 16 << 10
+
+// gathering builds the index of a drive that is being opened. Records arrive in any order. They
+// are sorted and packed in batches, which are then merged, so it needs little more memory than the
+// finished index. Inserting each record at its position would be slow for a rebuilt drive.
+type gathering struct {
+	batch  []row
+	order  []*row
+	sorted [][]*page // each has any ID at most once
+	out    pageBuilder
+}
 
 func (g *gathering) add(c foundChunk) {
-	if g.count%pageEntries == 0 {
-		g.pages = append(g.pages, make([]packed, pageEntries))
-	}
-	*g.at(g.count) = pack(c.entry)
-	g.count++
-	if len(c.table) > 0 {
-		if g.tables == nil {
-			g.tables = map[uint64][]place{}
-		}
-		g.tables[c.sequence] = c.table
+	if g.batch = append(g.batch, rowOf(c.entry, c.table)); len(g.batch) == gatherRows {
+		g.sortBatch()
 	}
 }
 
-func (g *gathering) at(i int) *packed { return &g.pages[i/pageEntries][i%pageEntries] }
+// addSorted adds the pages of another index, and takes them over.
+func (g *gathering) addSorted(pages []*page) { g.sorted = append(g.sorted, pages) }
 
-// Len implements sort.Interface.
-func (g *gathering) Len() int { return g.count }
-
-// Swap implements sort.Interface.
-func (g *gathering) Swap(i, j int) {
-	a, b := g.at(i), g.at(j)
-	*a, *b = *b, *a
-}
-
-// Less implements sort.Interface. The order is that of ChunkID.Compare, and the newest record
-// of a chunk comes first.
-func (g *gathering) Less(i, j int) bool {
-	a, b := g.at(i), g.at(j)
-	for at := 0; at < len(a.id.Attempt); at += 8 {
-		if x, y := binary.BigEndian.Uint64(a.id.Attempt[at:]), binary.BigEndian.Uint64(b.id.Attempt[at:]); x != y {
-			return x < y
-		}
+func (g *gathering) sortBatch() {
+	for i := range g.batch {
+		g.order = append(g.order, &g.batch[i])
 	}
-	return cmp.Or(cmp.Compare(a.id.Index, b.id.Index), cmp.Compare(b.sequence, a.sequence)) < 0
+	slices.SortFunc(g.order, func(a, b *row) int { return a.key().compare(b.key()) })
+	for _, r := range g.order {
+		g.out.add(r)
+	}
+	g.addSorted(g.out.take())
+	g.batch, g.order = g.batch[:0], g.order[:0]
 }
 
 // finish returns the index, with the newest record of each chunk. An interrupted move or
 // replacement leaves older records too; finish returns the tombstones that these need.
 func (g *gathering) finish() (x index, older []tombstone) {
-	sort.Sort(g)
-	kept := 0
-	var previous packed
-	for i := range g.count {
-		p := *g.at(i)
-		switch {
-		case i == 0 || p.id != previous.id:
-			*g.at(kept) = p
-			kept++
-		case p.sequence != previous.sequence: // a footer may list a record twice
-			older = append(older, tombstone{p.id, p.at.segment, p.sequence})
-			delete(g.tables, p.sequence)
+	g.sortBatch()
+	var inputs cursorHeap
+	for _, pages := range g.sorted {
+		if c := (&cursor{pages: pages}); c.next() {
+			inputs = append(inputs, c)
 		}
-		previous = p
 	}
-	full, rest := kept/pageEntries, kept%pageEntries
-	pages := slices.Clone(g.pages[:full])
-	if rest > 0 {
-		pages = append(pages, slices.Clone(g.pages[full][:rest]))
+	g.batch, g.order, g.sorted = nil, nil, nil
+	for heap.Init(&inputs); len(inputs) > 0; {
+		c := inputs[0]
+		if p := c.pages[0]; c.done == 1 && inputs.precedesOthers(p) && g.out.addPage(p) {
+			c.done = p.len()
+		} else {
+			g.out.add(&c.row)
+		}
+		if c.next() {
+			heap.Fix(&inputs, 0)
+		} else {
+			heap.Pop(&inputs)
+		}
 	}
-	return index{pages: pages, count: kept, tables: g.tables}, older
+	x.pages = g.out.take()
+	for _, p := range x.pages {
+		x.count += p.len()
+	}
+	slices.SortFunc(g.out.older, func(a, b tombstone) int { return cmp.Compare(a.sequence, b.sequence) })
+	return x, slices.Compact(g.out.older)
+}
+
+// cursorHeap has the cursor with the lowest key first.
+type cursorHeap []*cursor
+
+func (h cursorHeap) Len() int           { return len(h) }
+func (h cursorHeap) Less(i, j int) bool { return h[i].row.key().compare(h[j].row.key()) < 0 }
+func (h cursorHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *cursorHeap) Push(c any)        { *h = append(*h, c.(*cursor)) }
+
+func (h *cursorHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
+
+// precedesOthers reports whether all of p comes before the rows of every cursor but the first.
+func (h cursorHeap) precedesOthers(p *page) bool {
+	last := p.key(p.len() - 1)
+	return !slices.ContainsFunc(h[1:min(3, len(h))], func(c *cursor) bool { return c.row.key().compare(&last) <= 0 })
+}
+
+// pageBuilder packs rows that arrive in order. Of those with the same ID, it keeps the newest.
+type pageBuilder struct {
+	pages   []*page
+	pending []row
+	older   []tombstone // for the rows that it did not keep
+}
+
+func (b *pageBuilder) add(r *row) {
+	if last := b.lastWith(r.key()); last != nil {
+		old := *r
+		if r.values[colSequence] > last.values[colSequence] {
+			old, *last = *last, *r
+		}
+		if e := old.entry(); e.sequence != last.values[colSequence] { // a footer may list a record twice
+			b.older = append(b.older, tombstone{e.id, e.at.segment, e.sequence})
+		}
+		return
+	}
+	if b.pending = append(b.pending, *r); len(b.pending) == pageRows+minPageRows {
+		b.pages = append(b.pages, newPage(b.pending[:pageRows]))
+		b.pending = slices.Delete(b.pending, 0, pageRows)
+	}
+}
+
+// lastWith returns the last row if it has that key.
+func (b *pageBuilder) lastWith(k *key) *row {
+	if n := len(b.pending); n > 0 && *b.pending[n-1].key() == *k {
+		return &b.pending[n-1]
+	}
+	return nil
+}
+
+// addPage adds a page without repacking it, unless that would leave a short page. No later row may
+// have one of its IDs.
+func (b *pageBuilder) addPage(p *page) bool {
+	if n := len(b.pending); p.len() < minPageRows || n > 0 && n < minPageRows || b.lastWith(&p.first) != nil {
+		return false
+	}
+	b.pages = append(b.take(), p)
+	return true
+}
+
+// take returns the pages, and starts again.
+func (b *pageBuilder) take() []*page {
+	pages := append(b.pages, newPages(b.pending)...)
+	b.pages, b.pending = nil, b.pending[:0]
+	return pages
 }

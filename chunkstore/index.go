@@ -12,117 +12,121 @@ type entry struct {
 	at place // where the record begins
 }
 
-// pageEntries bounds a page of the index.
-const pageEntries = 512
-
-// packed is an entry as the index keeps it, in 48 bytes and without pointers.
-type packed struct {
-	id        layout.ChunkID
-	labelSize uint16
-	pieces    uint16
-	at        place
-	size      int64
-	sequence  uint64
-}
-
-func pack(e entry) packed {
-	return packed{e.id, uint16(e.labelSize), uint16(e.pieces), e.at, e.size, e.sequence}
-}
-
-func (p *packed) entry() entry {
-	return entry{header{p.id, int(p.labelSize), int(p.pieces), p.size, p.sequence}, p.at}
-}
-
-// index knows the committed chunks in the order of their IDs: sorted pages,
-// themselves in order. IDs of one node ascend, so that insertions go to the end
-// of a page, or near it, nearly always. A page that is left behind keeps no spare room.
+// index holds the committed chunks in the order of their IDs, as a sorted list of pages.
 type index struct {
-	pages  [][]packed
-	count  int
-	tables map[uint64][]place // pieces of the chunks that have any, by sequence
+	pages   []*page
+	count   int
+	scratch []row // for repacking pages
 }
 
-// search returns the page and the position in it where id is or belongs.
-func (x *index) search(id layout.ChunkID) (page, i int, found bool) {
-	page, exact := slices.BinarySearchFunc(x.pages, id, func(p []packed, id layout.ChunkID) int { return p[0].id.Compare(id) })
-	if exact {
-		return page, 0, true
-	}
-	if page == 0 {
+// search returns the page and the row in it where k is or belongs.
+func (x *index) search(k *key) (n, i int, found bool) {
+	if len(x.pages) == 0 {
 		return 0, 0, false
 	}
-	page--
-	i, found = slices.BinarySearchFunc(x.pages[page], id, func(p packed, id layout.ChunkID) int { return p.id.Compare(id) })
-	return page, i, found
+	for end := len(x.pages); end-n > 1; {
+		if middle := (n + end) / 2; x.pages[middle].first.compare(k) <= 0 {
+			n = middle
+		} else {
+			end = middle
+		}
+	}
+	i, found = x.pages[n].search(k)
+	return n, i, found
 }
 
 func (x *index) find(id layout.ChunkID) (entry, bool) {
-	page, i, found := x.search(id)
+	k := keyOf(id)
+	n, i, found := x.search(&k)
 	if !found {
 		return entry{}, false
 	}
-	return x.pages[page][i].entry(), true
+	var r row
+	x.pages[n].read(i, &r)
+	return r.entry(), true
 }
 
-// table returns the places of a chunk's pieces.
+// table returns the places of a chunk's pieces, or nil if that record is no longer in the index.
 func (x *index) table(e entry) []place {
 	if e.pieces == 0 {
 		return nil
 	}
-	return x.tables[e.sequence]
+	k := keyOf(e.id)
+	n, i, found := x.search(&k)
+	if !found || x.pages[n].value(i, colSequence) != e.sequence {
+		return nil
+	}
+	from, to := x.pages[n].tableRange(i)
+	return tableOf(e, x.pages[n].tables[from:to])
 }
 
-// put adds a chunk or replaces the one with its ID.
+// put adds a chunk or replaces the one with its ID. Its header must be valid.
 func (x *index) put(e entry, table []place) {
-	if len(table) > 0 {
-		if x.tables == nil {
-			x.tables = map[uint64][]place{}
-		}
-		x.tables[e.sequence] = table
-	}
-	page, i, found := x.search(e.id)
+	r := rowOf(e, table)
+	n, i, found := x.search(r.key())
 	if found {
-		if old := &x.pages[page][i]; old.sequence != e.sequence {
-			delete(x.tables, old.sequence)
-		}
-		x.pages[page][i] = pack(e)
-		return
+		x.remove(e.id)
+		n, i, _ = x.search(r.key())
 	}
 	x.count++
-	switch {
-	case len(x.pages) == 0:
-		x.pages = append(x.pages, []packed{pack(e)})
+	if len(x.pages) == 0 {
+		x.pages = []*page{newPage([]row{r})}
 		return
-	case len(x.pages[page]) < pageEntries:
-	case i == pageEntries:
-		x.pages[page] = slices.Clone(x.pages[page])
-		x.pages = slices.Insert(x.pages, page+1, []packed{pack(e)})
-		return
-	default:
-		half := slices.Clone(x.pages[page][pageEntries/2:])
-		x.pages[page] = slices.Clone(x.pages[page][:pageEntries/2])
-		x.pages = slices.Insert(x.pages, page+1, half)
-		if i > pageEntries/2 {
-			page, i = page+1, i-pageEntries/2
-		}
 	}
-	x.pages[page] = slices.Insert(x.pages[page], i, pack(e))
+	if x.pages[n].insert(i, &r) {
+		return
+	}
+	rows := slices.Insert(x.pages[n].appendRows(x.scratch), i, r)
+	defer x.reuse(rows)
+	if len(rows) <= pageRows {
+		x.pages[n] = newPage(rows)
+		return
+	}
+	// The IDs of a node ascend, so a page that overflows near its end gets few more rows before that.
+	cut := pageRows / 2
+	if i >= pageRows-pageRows/8 {
+		cut = pageRows - pageRows/8
+	}
+	x.pages = slices.Replace(x.pages, n, n+1, newPage(rows[:cut]), newPage(rows[cut:]))
+}
+
+// reuse keeps the memory of rows for the next repacking.
+func (x *index) reuse(rows []row) {
+	clear(rows)
+	x.scratch = rows[:0]
 }
 
 func (x *index) remove(id layout.ChunkID) {
-	page, i, found := x.search(id)
+	k := keyOf(id)
+	n, i, found := x.search(&k)
 	if !found {
 		return
 	}
 	x.count--
-	delete(x.tables, x.pages[page][i].sequence)
-	x.pages[page] = slices.Delete(x.pages[page], i, i+1)
-	switch left := x.pages[page]; {
-	case len(left) == 0:
-		x.pages = slices.Delete(x.pages, page, page+1)
-	case len(left) < cap(left)/3:
-		x.pages[page] = slices.Clone(left)
+	if x.pages[n].len() == 1 {
+		x.pages = slices.Delete(x.pages, n, n+1)
+		return
 	}
+	x.pages[n].delete(i)
+	if x.pages[n].len() >= minPageRows || len(x.pages) == 1 {
+		return
+	}
+	n = max(n-1, 0) // join it with a neighbor
+	rows := x.pages[n+1].appendRows(x.pages[n].appendRows(x.scratch))
+	x.pages = slices.Replace(x.pages, n, n+2, newPages(rows)...)
+	x.reuse(rows)
+}
+
+// searchAfter returns the position of the first key after k. n is len(x.pages) if there is none.
+func (x *index) searchAfter(k *key) (n, i int) {
+	n, i, found := x.search(k)
+	if found {
+		i++
+	}
+	if n < len(x.pages) && i == x.pages[n].len() {
+		return n + 1, 0
+	}
+	return n, i
 }
 
 // after returns up to limit entries with IDs after the given one, in order.
@@ -130,14 +134,13 @@ func (x *index) after(id layout.ChunkID, limit int) []entry {
 	if limit <= 0 || len(x.pages) == 0 {
 		return nil
 	}
-	page, i, found := x.search(id)
-	if found {
-		i++
-	}
+	k := keyOf(id)
 	entries := make([]entry, 0, min(limit, x.count))
-	for ; page < len(x.pages) && len(entries) < limit; page, i = page+1, 0 {
-		for ; i < len(x.pages[page]) && len(entries) < limit; i++ {
-			entries = append(entries, x.pages[page][i].entry())
+	var r row
+	for n, i := x.searchAfter(&k); n < len(x.pages) && len(entries) < limit; n, i = n+1, 0 {
+		for ; i < x.pages[n].len() && len(entries) < limit; i++ {
+			x.pages[n].read(i, &r)
+			entries = append(entries, r.entry())
 		}
 	}
 	return entries
@@ -145,10 +148,41 @@ func (x *index) after(id layout.ChunkID, limit int) []entry {
 
 // all calls f with every chunk, in no particular order of places.
 func (x *index) all(f func(e entry, table []place)) {
-	for _, page := range x.pages {
-		for i := range page {
-			e := page[i].entry()
-			f(e, x.table(e))
+	for _, p := range x.pages {
+		p.each(f)
+	}
+}
+
+// copyAfter copies the rows that follow last in the same or the next page into p, and reports
+// whether there are any. A nil last means the first page.
+func (x *index) copyAfter(last *key, p *page) bool {
+	n, i := 0, 0
+	if last != nil {
+		n, i = x.searchAfter(last)
+	}
+	if n == len(x.pages) {
+		return false
+	}
+	from := x.pages[n]
+	if i > 0 {
+		from = newPage(from.appendRows(nil)[i:])
+	}
+	packed, tables := append(p.packed[:0], from.packed...), append(p.tables[:0], from.tables...)
+	*p = *from
+	p.packed, p.tables = packed, tables
+	return true
+}
+
+// indexPages yields a copy of each page of the index, which is valid until the next one. It holds
+// d.mu only while it copies, and so yields each chunk once that is in the index all the time.
+func (d *Disk) indexPages(yield func(*page) bool) {
+	var p page
+	for last := (*key)(nil); ; last = new(p.key(p.len() - 1)) {
+		d.mu.RLock()
+		more := d.index.copyAfter(last, &p)
+		d.mu.RUnlock()
+		if !more || !yield(&p) {
+			return
 		}
 	}
 }

@@ -3,8 +3,12 @@ package chunkstore
 import (
 	"flag"
 	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +29,9 @@ func TestIndexFollowsTheModel(t *testing.T) {
 	for i := range ids {
 		// Ascending, as they come, from several nodes.
 		ids[i] = layout.ChunkID{Attempt: layout.NewAttemptID(layout.Incarnation(i%5), 1, uint64(i)), Index: uint8(i % 3)}
+		if i%500 == 499 { // any ID must work
+			ids[i] = layout.ChunkID{Attempt: layout.NewAttemptID(layout.Incarnation(rng.Uint32()), layout.RegistryTime(rng.Uint64()), rng.Uint64()), Index: 255}
+		}
 	}
 	for step := range 60_000 {
 		id := ids[rng.IntN(len(ids))]
@@ -32,11 +39,7 @@ func TestIndexFollowsTheModel(t *testing.T) {
 			id = ids[step]
 		}
 		if rng.IntN(5) < 3 || step < len(ids) {
-			c := foundChunk{entry: entry{header{id: id, labelSize: step % 99, size: int64(step), sequence: 2 * uint64(step+1)}, place{1, uint32(step)}}}
-			for range rng.IntN(3) {
-				c.pieces++
-				c.table = append(c.table, place{2, uint32(step)})
-			}
+			c := randomChunk(rng, id, 2*uint64(step+1))
 			x.put(c.entry, c.table)
 			model[id] = c
 		} else {
@@ -47,69 +50,71 @@ func TestIndexFollowsTheModel(t *testing.T) {
 			checkIndex(t, &x, model, ids)
 		}
 	}
-	for _, id := range ids {
-		x.remove(id)
+	for n, i := range rng.Perm(len(ids)) {
+		x.remove(ids[i])
+		if delete(model, ids[i]); n == len(ids)*9/10 {
+			checkIndex(t, &x, model, ids)
+			if len(x.pages) > x.count/minPageRows+2 {
+				t.Errorf("%d pages for %d chunks", len(x.pages), x.count)
+			}
+		}
 	}
 	checkIndex(t, &x, nil, ids)
-	if len(x.pages) != 0 || len(x.tables) != 0 {
-		t.Errorf("an empty index has %d pages and %d tables", len(x.pages), len(x.tables))
+	if len(x.pages) != 0 {
+		t.Errorf("an empty index has %d pages", len(x.pages))
 	}
 }
 
-// PUTs that run side by side end in nearly the order of their IDs.
-func TestTheIndexKeepsLittleSpareRoom(t *testing.T) {
-	const chunks, sideBySide = 51_200, 32
-	rng := testrand.New(t)
-	id := func(i int) layout.ChunkID { return layout.ChunkID{Attempt: layout.NewAttemptID(1, 1, uint64(i))} }
-	var x index
-	room := func() (entries int) {
-		for _, page := range x.pages {
-			entries += cap(page)
+// randomChunk has pieces in runs, with gaps and in other segments, and now and then extreme values.
+func randomChunk(rng *rand.Rand, id layout.ChunkID, sequence uint64) foundChunk {
+	c := foundChunk{entry: entry{header: header{id: id, labelSize: rng.IntN(MaxLabelSize + 1), sequence: sequence}}}
+	at := place{1 + rng.Uint32N(3), rng.Uint32N(1 << 16)}
+	if rng.IntN(200) == 0 {
+		c.sequence, at = sequence|1<<63, place{rng.Uint32(), rng.Uint32()}
+	}
+	for range rng.IntN(2) * rng.IntN(7) {
+		c.table = append(c.table, at)
+		switch at.unit += pieceUnits; rng.IntN(6) {
+		case 0:
+			at.unit += rng.Uint32N(9000)
+		case 1:
+			at = place{at.segment + rng.Uint32N(3) - 1, rng.Uint32N(1 << 16)}
 		}
-		return entries
 	}
-	for first := 0; first < chunks; first += sideBySide {
-		for _, i := range rng.Perm(sideBySide) {
-			x.put(entry{header: header{id: id(first + i + 7)}}, nil)
-		}
-		x.remove(id(first)) // so that pages end anywhere
-	}
-	if room() > x.count*5/4 {
-		t.Errorf("room for %d entries, and %d chunks", room(), x.count)
-	}
-	for _, i := range rng.Perm(chunks)[:chunks*9/10] {
-		x.remove(id(i))
-	}
-	if room() > x.count*7/2 {
-		t.Errorf("after deletes: room for %d entries, and %d chunks", room(), x.count)
-	}
+	const piece = pieceBlocks * layout.BlockSize
+	c.at, c.pieces = at, len(c.table)
+	c.size = int64(c.pieces)*piece + []int64{int64(min(c.pieces, 1)), piece, 1 + rng.Int64N(piece)}[rng.IntN(3)]
+	return c
 }
 
 // gatherWithDoubles builds an index as a start does: in random order, with some records listed
 // twice and some chunks that have an older record.
-func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk) index {
+func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk, saved []*page) index {
 	t.Helper()
 	var g gathering
-	want, tables := map[tombstone]bool{}, 0
+	want := map[tombstone]bool{}
+	cut := 0
 	for _, c := range model {
-		g.add(c)
-		tables += min(1, len(c.table))
-		if c.sequence%3 == 0 {
+		if c.id.Attempt.Incarnation() > 2 || saved == nil {
 			g.add(c)
 		}
-		if c.sequence%5 == 1 {
+		if cut++; cut%700 == 0 {
+			g.sortBatch()
+		}
+		if c.sequence%3 == 0 && c.id.Attempt.Incarnation() > 1 {
+			g.add(c)
+		}
+		if c.sequence%5 == 1 && c.id.Attempt.Incarnation() > 1 {
 			c.sequence, c.at.segment = c.sequence-1, 9
 			want[tombstone{c.id, 9, c.sequence}] = true
 			g.add(c)
 			g.add(c)
 		}
 	}
+	g.addSorted(saved)
 	x, older := g.finish()
 	if len(older) != len(want) || slices.ContainsFunc(older, func(t tombstone) bool { return !want[t] }) {
 		t.Fatalf("%d tombstones, which are not those of the %d older records", len(older), len(want))
-	}
-	if len(x.tables) != tables {
-		t.Fatalf("%d tables, want %d", len(x.tables), tables)
 	}
 	return x
 }
@@ -117,8 +122,13 @@ func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk) index 
 func checkIndex(t *testing.T, x *index, model map[layout.ChunkID]foundChunk, ids []layout.ChunkID) {
 	t.Helper()
 	sorted := slices.SortedFunc(maps.Keys(model), layout.ChunkID.Compare)
-	built := gatherWithDoubles(t, model)
-	for _, x := range []*index{x, &built} {
+	built, merged := gatherWithDoubles(t, model, nil), gatherWithDoubles(t, model, slices.Clone(x.pages))
+	for _, x := range []*index{x, &built, &merged} {
+		x.all(func(e entry, table []place) {
+			if c := model[e.id]; e != c.entry || !slices.Equal(table, c.table) {
+				t.Fatalf("all yields %+v with %v, want %+v", e, table, c)
+			}
+		})
 		for _, id := range ids {
 			e, found := x.find(id)
 			if c, want := model[id]; found != want || found && (e != c.entry || !slices.Equal(x.table(e), c.table)) {
@@ -217,17 +227,18 @@ func TestScale(t *testing.T) {
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
 		}
+		if strings.HasSuffix(how, "footers") {
+			os.Remove(filepath.Join(dir, indexName))
+		}
 		if how == "without footers" {
 			cutFooters(t, dir)
 		}
+		var cost string
 		d = nil
-		before := heap()
-		began := time.Now()
-		if d, err = OpenDisk(cfg); err != nil {
-			t.Fatal(err)
-		}
-		t.Logf("%d chunks: open %s took %v, %d bytes of memory per chunk", *scale, how, time.Since(began), (heap()-before)/uint64(*scale))
+		d, cost = measureOpen(t, cfg)
+		t.Logf("open %s: %s", how, cost)
 	}
+	open("with the index file, if it has one")
 	open("with footers")
 	open("without footers")
 	began, listed := time.Now(), 0
@@ -251,12 +262,12 @@ func TestScale(t *testing.T) {
 	}
 }
 
-func heap() uint64 {
+func heapBytes() int64 {
 	runtime.GC()
 	runtime.GC() // what pools hold survives one
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
+	return int64(m.HeapAlloc)
 }
 
 // cutFooters cuts the last unit off every segment, the end of its footer.

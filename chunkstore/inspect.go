@@ -53,7 +53,7 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 		return InspectedStore{}, fmt.Errorf("drive %s: %w", dir, err)
 	}
 	d := &Disk{cfg: DiskConfig{Dir: dir}, fs: readOnly{fsys}, id: store, segments: map[uint32]*segment{}}
-	tombstones, damaged, err := readTombstones(d.fs, dir)
+	tombstones, err := summarizeTombstones(d.fs, dir)
 	if err != nil {
 		return InspectedStore{}, err
 	}
@@ -61,7 +61,6 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 	if err != nil {
 		return InspectedStore{}, err
 	}
-	dead := deadRecordsOf(tombstones)
 	for _, e := range entries {
 		if number, ok := parseSegmentName(e.Name); ok {
 			d.segments[number] = d.segment(number)
@@ -72,7 +71,7 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 		if !ok || only != "" && only != e.Name {
 			continue
 		}
-		found, err := d.inspect(d.segments[number], dead, verify)
+		found, err := d.inspect(d.segments[number], tombstones.dead, verify)
 		if err == nil {
 			err = f(found)
 		}
@@ -80,10 +79,10 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 			return InspectedStore{}, err
 		}
 	}
-	return InspectedStore{store, cluster, len(tombstones), damaged}, nil
+	return InspectedStore{store, cluster, tombstones.count, tombstones.damaged}, nil
 }
 
-func (d *Disk) inspect(s *segment, dead deadRecords, verify bool) (InspectedSegment, error) {
+func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment, error) {
 	info, err := d.fs.Stat(s.path)
 	if err != nil {
 		return InspectedSegment{}, err

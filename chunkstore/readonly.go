@@ -43,10 +43,14 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 }
 
 // salvaging is a file system on which a store opens with whatever is left of it. An unreadable
-// identity or tombstones file is absent, and a missing directory is empty.
+// identity or tombstones file is absent, and a missing directory is empty. The index file is always
+// absent, so that the check of a backup reads every footer.
 type salvaging struct{ vfs.FS }
 
 func (s salvaging) Open(name string) (vfs.File, error) {
+	if path.Base(name) == indexName {
+		return nil, fs.ErrNotExist
+	}
 	f, err := s.FS.Open(name)
 	if base := path.Base(name); base != identityName && base != tombstonesName {
 		return f, err

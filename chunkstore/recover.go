@@ -13,25 +13,25 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// recover makes the index from what is on the drive: footers where there are
-// any, whole segments where not, less what has a tombstone. Everything it lets
+// recover makes the index from what is on the drive: the index file as far as it is valid, footers
+// where there are any, whole segments where not, less what has a tombstone. Everything it lets
 // count it makes durable: a chunk that was shown once must not vanish with the
 // next power loss.
 func (d *Disk) recover() error {
-	tombstones, damaged, err := readTombstones(d.fs, d.cfg.Dir)
+	tombstones, err := summarizeTombstones(d.fs, d.cfg.Dir)
 	if err != nil {
 		return err
 	}
-	d.graves.end = int64(len(tombstones)+damaged) * tombstoneSize
-	if damaged > 0 {
-		d.log.Error("deletion records are damaged; deleted chunks may reappear until garbage collection frees them", "count", damaged)
+	d.graves.end = int64(tombstones.count+tombstones.damaged) * tombstoneSize
+	if tombstones.damaged > 0 {
+		d.log.Error("deletion records are damaged; deleted chunks may reappear until garbage collection frees them", "count", tombstones.damaged)
 	}
-	for _, t := range tombstones {
-		d.lastSegment = max(d.lastSegment, t.segment)
-		d.sequence.Store(max(d.sequence.Load(), t.sequence))
+	for number := range tombstones.bySegment {
+		d.lastSegment = max(d.lastSegment, number)
 	}
+	d.sequence.Store(tombstones.lastSequence)
 	var found gathering
-	scans, err := d.scanSegments(deadRecordsOf(tombstones), &found)
+	scans, err := d.scanSegments(&tombstones, &found)
 	if err != nil {
 		return err
 	}
@@ -48,14 +48,48 @@ func (d *Disk) recover() error {
 	}
 	var doubles []tombstone
 	d.index, doubles = found.finish()
-	d.index.all(func(e entry, table []place) {
-		d.sequence.Store(max(d.sequence.Load(), e.sequence))
-		d.count(e, table, 1)
-	})
+	d.countAll(scans)
 	if d.Fenced() != nil {
 		return nil
 	}
-	return d.settle(scans, tombstones, doubles)
+	return d.settle(scans, &tombstones, doubles)
+}
+
+// countAll sets what follows from the index: the last sequence number, the live units of each
+// segment, and where the live content of each unsealed segment ends.
+func (d *Disk) countAll(scans []*scan) {
+	for _, s := range scans {
+		if s.unsealed {
+			s.segment.next = 1
+		}
+	}
+	var last *segment
+	add := func(p place, units uint32) {
+		if last == nil || last.number != p.segment {
+			if last = d.segments[p.segment]; last == nil {
+				return // lost; what is read of it is corrupt
+			}
+		}
+		last.live += int64(units)
+		d.liveUnits += int64(units)
+		if !last.sealed {
+			last.next = max(last.next, p.unit+units)
+		}
+	}
+	sequence := d.sequence.Load()
+	d.index.all(func(e entry, table []place) {
+		sequence = max(sequence, e.sequence)
+		add(e.at, e.units())
+		for _, p := range table {
+			add(p, pieceUnits)
+		}
+	})
+	d.sequence.Store(sequence)
+	for _, s := range scans {
+		if !s.unsealed && !s.headless {
+			s.segment.stamp = stampOf(s.info, s.segment.live)
+		}
+	}
 }
 
 // wholeOf returns the chunks of which nothing is missing. The others were never
@@ -81,7 +115,10 @@ func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
 }
 
 // settle makes what recover found durable and the store ready for writes.
-func (d *Disk) settle(scans []*scan, tombstones, doubles []tombstone) error {
+func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tombstone) error {
+	if err := d.removeUnfinishedIndex(); err != nil {
+		d.log.Warn("cannot delete an unfinished index file", "dir", d.cfg.Dir, "err", err)
+	}
 	if err := d.probe(); err != nil {
 		return d.openError(d.writeError(err))
 	}
@@ -96,18 +133,9 @@ func (d *Disk) settle(scans []*scan, tombstones, doubles []tombstone) error {
 			return d.openError(err)
 		}
 	}
-	there := countBySegment(tombstones)
-	needed := slices.DeleteFunc(append(tombstones, doubles...), func(t tombstone) bool { return !d.exists(t.segment) })
-	err := d.graves.rewrite(needed)
-	if vfs.IsFull(err) {
-		if kept := d.graves.keep(there, doubles); !errors.Is(kept, fs.ErrNotExist) { // a new store has none to keep
-			err = kept
-		}
-	}
-	if err != nil {
+	if err := d.openTombstones(tombstones, doubles); err != nil {
 		return d.openError(d.graveError(err))
 	}
-	d.findEnds(scans)
 	for _, s := range scans {
 		if s.unsealed || s.segment.live == 0 {
 			d.seal(s.segment)
@@ -120,7 +148,28 @@ func (d *Disk) settle(scans []*scan, tombstones, doubles []tombstone) error {
 	for _, s := range scans {
 		d.compactIfSparse(s.segment.number)
 	}
+	d.saver.ready.Store(true)
+	d.noteSegmentChanges(0)
 	return nil
+}
+
+// openTombstones makes the tombstones durable, adds more, and opens their file for writing. A short
+// file is rewritten without its obsolete and damaged entries.
+func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
+	if tombstones.count > maxRewritten {
+		if err := d.fs.SyncDir(d.cfg.Dir); err != nil { // the last process may have only renamed the file
+			return &syncError{err}
+		}
+		return d.graves.keep(tombstones.bySegment, more)
+	}
+	needed := slices.DeleteFunc(append(tombstones.list, more...), func(t tombstone) bool { return !d.exists(t.segment) })
+	err := d.graves.rewrite(needed)
+	if vfs.IsFull(err) {
+		if kept := d.graves.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // a new store has none to keep
+			err = kept
+		}
+	}
+	return err
 }
 
 // openError lets a store open that fenced itself while it was being opened.
@@ -143,36 +192,13 @@ func (d *Disk) syncSegment(s *segment) error {
 	return nil
 }
 
-// findEnds finds out where what counts of each unsealed segment ends.
-func (d *Disk) findEnds(scans []*scan) {
-	ends := map[uint32]*segment{}
-	for _, s := range scans {
-		if s.unsealed {
-			s.segment.next = 1
-			ends[s.segment.number] = s.segment
-		}
-	}
-	if len(ends) == 0 {
-		return
-	}
-	reach := func(p place, units uint32) {
-		if s := ends[p.segment]; s != nil {
-			s.next = max(s.next, p.unit+units)
-		}
-	}
-	d.index.all(func(e entry, table []place) {
-		reach(e.at, e.units())
-		for _, p := range table {
-			reach(p, pieceUnits)
-		}
-	})
-}
-
 // scan is what one segment holds.
 type scan struct {
 	segment  *segment
 	footers  []footerItems // the footer, or the interim ones
 	buffer   *[]byte       // for the footer's body; reused from one segment to the next
+	info     vfs.Info      // of the file
+	saved    bool          // the index file has its records, so it is not read
 	unsealed bool          // there is no sound footer
 	strange  bool          // there is no sound header, and yet there is something
 	headless bool          // the header is damaged, and the footer took its place
@@ -192,7 +218,7 @@ func (s *scan) known(yield func(foundChunk) bool) {
 
 // gather adds the chunks of the footers to found, and lets go of the footers. It drops
 // deleted chunks, from the loose ones too.
-func (s *scan) gather(dead deadRecords, found *gathering) {
+func (s *scan) gather(dead deadSet, found *gathering) {
 	for c := range s.known {
 		if dead.has(c.sequence) {
 			continue
@@ -209,9 +235,9 @@ func (s *scan) gather(dead deadRecords, found *gathering) {
 	}
 }
 
-// scanSegments reads all segments, a few at a time, and enters them. The chunks that their
-// footers list go into found.
-func (d *Disk) scanSegments(dead deadRecords, found *gathering) ([]*scan, error) {
+// scanSegments enters all segments, and reads those that the index file lacks, a few at a time.
+// The chunks that it and their footers list go into found.
+func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *gathering) ([]*scan, error) {
 	entries, err := d.fs.ReadDir(d.segmentsDir())
 	if err != nil {
 		return nil, err
@@ -223,17 +249,22 @@ func (d *Disk) scanSegments(dead deadRecords, found *gathering) ([]*scan, error)
 			d.lastSegment = max(d.lastSegment, number)
 		}
 	}
+	found.addSorted(d.loadIndexFile(scans, tombstones))
 	var gathers sync.Mutex
 	var buffers [maxAtOnce][]byte
 	err = each(len(scans), func(worker, i int) error {
 		s := scans[i]
+		if s.saved {
+			return nil
+		}
+		d.saver.changes.Add(1)
 		s.buffer = &buffers[worker]
 		if err := s.read(); err != nil {
 			return err
 		}
 		gathers.Lock()
 		defer gathers.Unlock()
-		s.gather(dead, found)
+		s.gather(tombstones.dead, found)
 		return nil
 	})
 	if err != nil {
@@ -304,16 +335,26 @@ func (s *scan) units() (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
+	s.info = info
 	if units := info.Size / unitSize; units < 1<<32 {
 		return uint32(units), nil
 	}
 	return 0, fmt.Errorf("file of %d bytes: %w", info.Size, ErrCorrupt)
 }
 
+// maxFooterGuess is about what a spinning drive reads in half a rotation.
+const maxFooterGuess = 512 << 10
+
 func (s *scan) readFooter() error {
 	units, err := s.units()
 	if err != nil {
 		return err
+	}
+	// Reading a footer's end before its body would cost a spinning drive another rotation. So as much as
+	// the previous footer took is first brought into the page cache; an error recurs if it matters.
+	if guess := min(int64(len(*s.buffer))*5/4+unitSize, maxFooterGuess); len(*s.buffer) >= unitSize && guess < s.info.Size {
+		*s.buffer = slices.Grow((*s.buffer)[:0], int(guess))
+		_ = s.segment.readAt((*s.buffer)[:guess], s.info.Size-guess)
 	}
 	b := make([]byte, headerSize)
 	if err := s.segment.readAt(b, int64(units)*unitSize-headerSize); err != nil {
@@ -324,8 +365,8 @@ func (s *scan) readFooter() error {
 		return err
 	}
 	s.segment.next = end.unit
-	*s.buffer = slices.Grow((*s.buffer)[:0], end.body)
-	return s.readFooterBody(end, (*s.buffer)[:end.body])
+	*s.buffer = slices.Grow((*s.buffer)[:0], end.body)[:end.body]
+	return s.readFooterBody(end, *s.buffer)
 }
 
 func (s *scan) readFooterBody(end footerEnd, body []byte) error {

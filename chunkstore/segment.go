@@ -89,6 +89,8 @@ type segment struct {
 
 	writer vfs.File // nil once sealed
 
+	stamp fileStamp // zero if unknown; belongs to Disk.saver once the store is open
+
 	// Guarded by Disk.mu.
 	live       int64            // units of committed chunks
 	records    []layout.ChunkID // committed here since the segment began to grow
@@ -128,6 +130,7 @@ func (d *Disk) newSegment(number uint32) (*segment, error) {
 		return nil, errors.Join(err, f.Close(), d.fs.Remove(s.path))
 	}
 	s.writer, s.next, s.told = f, 1, 1
+	d.noteSegmentChanges(1)
 	return s, nil
 }
 

@@ -1,76 +1,196 @@
 package chunkstore
 
 import (
+	"bufio"
+	"cmp"
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
-var openChunks = flag.Int("open-chunks", 1_000_000, "chunks on the drive that BenchmarkOpen opens")
+var (
+	openChunks   = flag.Int("open-chunks", 1_000_000, "chunks on the drive that BenchmarkOpen opens")
+	openSize     = flag.Int("open-size", 160_000, "their mean size in bytes")
+	openDeleted  = flag.Int("open-deleted", 0, "percentage of the records on that drive that have a tombstone")
+	openShuffled = flag.Bool("open-shuffled", false, "the chunks are in random order, as on a rebuilt drive")
+	openDir      = flag.String("open-dir", "", "keep that drive in this directory, and reuse it if it has segments")
+)
 
-// sparseDrive creates a drive with many chunks of 1 KiB from six nodes. Its segments have only a
-// header and a footer, so a chunk takes 44 bytes of disk and cannot be read. Chunks that clients
-// wrote are nearly in the order of their IDs; those of a rebuilt drive may be shuffled.
-func sparseDrive(tb testing.TB, chunks int, shuffled bool) DiskConfig {
-	tb.Helper()
-	cfg := DiskConfig{Dir: tb.TempDir(), Cluster: layout.NewClusterID()}
-	d, err := OpenDisk(cfg)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	if err := d.Close(); err != nil {
-		tb.Fatal(err)
-	}
-	const perSegment = defaultSegmentBytes/unitSize - 1
+// population describes the records of a drive that 12 nodes wrote to for three years, with 20
+// restarts each. Eight chunks are written at a time, so the pieces of large ones are interleaved.
+type population struct {
+	records  int
+	meanSize int
+	shuffled bool
+}
+
+// id returns the ID of the nth chunk in the order of time. The drive gets 1 in 24 of a node's attempts.
+func (p population) id(n int, rng *rand.Rand) layout.ChunkID {
+	const nodes, restarts, years = 12, 20, 3 * 365 * 24 * 3600 * 1000
+	perStart := p.records/restarts + 1
+	incarnation := layout.Incarnation(1 + n/perStart*nodes + rng.IntN(nodes))
+	began := layout.RegistryTime(n*(years/p.records) + rng.IntN(years/p.records))
+	return layout.ChunkID{Attempt: layout.NewAttemptID(incarnation, began, uint64(2*(n%perStart))), Index: uint8(rng.IntN(12))}
+}
+
+// chunks yields the records in the order in which they were written.
+func (p population) chunks(yield func(foundChunk) bool) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for first := 0; first < chunks; first += perSegment {
-		s := segmentHeader{number: uint32(first/perSegment + 1), salt: rng.Uint64(), store: d.id}
-		found := make([]foundChunk, min(perSegment, chunks-first))
-		for i := range found {
-			n := uint64(first + i)
-			began := layout.RegistryTime(n)
-			if shuffled {
-				began = layout.RegistryTime(rng.Uint32())
+	next := place{1, 1}
+	take := func(units uint32) place {
+		if next.unit+units > defaultSegmentBytes/unitSize {
+			next = place{next.segment + 1, 1}
+		}
+		next.unit += units
+		return place{next.segment, next.unit - units}
+	}
+	var writers [8]*foundChunk
+	for begun, done := 0, 0; done < p.records; {
+		w := &writers[rng.IntN(len(writers))]
+		if *w == nil && begun < p.records {
+			n, size := begun, 1+rng.Int64N(2*int64(p.meanSize))
+			if p.shuffled {
+				n = n * 2_654_435_761 % p.records // a prime, so this is a permutation
 			}
-			id := layout.ChunkID{Attempt: layout.NewAttemptID(layout.Incarnation(n%6+1), began, n)}
-			found[i].entry = entry{header{id: id, labelSize: 200, size: 1024, sequence: n + 1}, place{s.number, uint32(i + 1)}}
+			*w = &foundChunk{entry: entry{header: header{id: p.id(n, rng), labelSize: 100 + rng.IntN(200), size: size, pieces: piecesOf(size)}}}
+			begun++
 		}
-		end := uint32(len(found) + 1)
-		f, err := os.Create(filepath.Join(d.segmentsDir(), segmentName(s.number)))
-		if err != nil {
-			tb.Fatal(err)
-		}
-		for offset, b := range map[int64][]byte{0: s.encode(), int64(end) * unitSize: encodeFooter(found, s, end)} {
-			if _, err := f.WriteAt(b, offset); err != nil {
-				tb.Fatal(err)
+		switch c := *w; {
+		case c == nil:
+		case len(c.table) < c.pieces:
+			c.table = append(c.table, take(pieceUnits))
+		default:
+			done++
+			c.at, c.sequence, *w = take(c.units()), uint64(done), nil
+			if !yield(*c) {
+				return
 			}
 		}
-		if err := f.Close(); err != nil {
+	}
+}
+
+// sparseDrive fills a drive with segments that have only a header and a footer, so a chunk takes
+// 44 bytes of disk and cannot be read. It returns how many have no tombstone.
+func sparseDrive(tb testing.TB, cfg DiskConfig, p population, deletedPercent int) (live int) {
+	tb.Helper()
+	check := func(errs ...error) {
+		if err := errors.Join(errs...); err != nil {
 			tb.Fatal(err)
 		}
 	}
-	return cfg
+	d, err := OpenDisk(cfg)
+	check(err)
+	check(d.Close())
+	rng := rand.New(rand.NewPCG(3, 4))
+	number, found := uint32(1), []foundChunk(nil)
+	seal := func() {
+		const end = defaultSegmentBytes / unitSize
+		s := segmentHeader{number: number, salt: rng.Uint64(), store: d.id}
+		f, err := os.Create(filepath.Join(d.segmentsDir(), segmentName(number)))
+		check(err)
+		_, err = f.Write(s.encode())
+		check(err)
+		_, err = f.WriteAt(encodeFooter(found, s, end), end*unitSize)
+		check(err, f.Close())
+		number, found = number+1, found[:0]
+	}
+	f, err := os.Create(filepath.Join(cfg.Dir, tombstonesName))
+	check(err)
+	tombstones := bufio.NewWriter(f)
+	for c := range p.chunks {
+		for number < c.at.segment {
+			seal()
+		}
+		if found = append(found, c); rng.IntN(100) < deletedPercent {
+			tombstones.Write(tombstone{c.id, c.at.segment, c.sequence}.append(nil))
+		} else {
+			live++
+		}
+	}
+	seal()
+	check(tombstones.Flush(), f.Close())
+	return live
 }
 
-// allocatedBytes is all that the process has allocated so far, freed or not.
-func allocatedBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
+// The collector may add 20% to the heap, and the target is 24 resident bytes. An interleaved piece takes two more.
+func TestTheIndexIsSmall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: shares no memory")
+	}
+	for _, p := range []population{{150_000, 160_000, false}, {150_000, 160_000, true}, {150_000, 1 << 20, false}} {
+		before := heapBytes()
+		var x index
+		check := func(when string) {
+			perChunk := float64(heapBytes()-before) / float64(x.count)
+			if limit := 20 + 2*piecesOf(int64(p.meanSize)); perChunk > float64(limit) {
+				t.Errorf("%+v, %s: %.1f bytes per chunk, want at most %d", p, when, perChunk, limit)
+			}
+		}
+		for c := range p.chunks {
+			x.put(c.entry, c.table)
+		}
+		check("written")
+		rng := rand.New(rand.NewPCG(5, 6))
+		for c := range p.chunks {
+			if rng.IntN(2) == 0 {
+				x.remove(c.id)
+			}
+		}
+		check("half deleted")
+	}
 }
 
-// openCost opens and closes a drive. The bytes that this allocates are an upper bound of its peak heap.
-func openCost(tb testing.TB, cfg DiskConfig, chunks int) (cpu time.Duration, allocated uint64) {
+// So many tombstones are neither held in memory nor rewritten.
+func TestAStartWithManyTombstones(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: shares no memory")
+	}
+	cfg := DiskConfig{Dir: t.TempDir(), Cluster: layout.NewClusterID()}
+	live := sparseDrive(t, cfg, population{4 * maxRewritten, 20_000, true}, 30)
+	name := filepath.Join(cfg.Dir, tombstonesName)
+	file, err := os.Stat(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for deleted := range 3 { // the first start writes the index file
+		d, err := OpenDisk(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := d.Usage().Chunks; got != live-deleted {
+			t.Errorf("%d chunks, want %d", got, live-deleted)
+		}
+		if err := errors.Join(d.SaveIndex(), d.Delete(t.Context(), d.Index(layout.ChunkID{}, 1)[0].ID), d.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if now, err := os.Stat(name); err != nil || !os.SameFile(file, now) {
+		t.Errorf("the tombstones were rewritten (%v)", err)
+	}
+}
+
+// residentBytes returns VmRSS or VmHWM of the process, or 0 without Linux.
+func residentBytes(field string) (bytes int64) {
+	status, _ := os.ReadFile("/proc/self/status")
+	_, rest, _ := strings.Cut(string(status), field+":")
+	fmt.Sscan(rest, &bytes)
+	return bytes << 10
+}
+
+// measureOpen opens a drive, and describes the time and memory that this took.
+func measureOpen(tb testing.TB, cfg DiskConfig) (*Disk, string) {
 	tb.Helper()
 	used := func() time.Duration {
 		var u syscall.Rusage
@@ -79,43 +199,44 @@ func openCost(tb testing.TB, cfg DiskConfig, chunks int) (cpu time.Duration, all
 		}
 		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
-	cpu, allocated = used(), allocatedBytes()
+	defer debug.SetGCPercent(debug.SetGCPercent(20)) // as partd does with a large heap
+	heap := heapBytes()
+	debug.FreeOSMemory()
+	os.WriteFile("/proc/self/clear_refs", []byte("5"), 0) // resets VmHWM
+	resident, cpu, began := residentBytes("VmRSS"), used(), time.Now()
 	d, err := OpenDisk(cfg)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	cpu, allocated = used()-cpu, allocatedBytes()-allocated
-	if got := d.Usage().Chunks; got != chunks {
-		tb.Errorf("the drive has %d chunks, want %d", got, chunks)
-	}
-	if err := d.Close(); err != nil {
-		tb.Fatal(err)
-	}
-	return cpu, allocated
+	took, cpu, u := time.Since(began), used()-cpu, d.Usage()
+	d.AwaitIndexFile()
+	per := func(bytes int64) float64 { return float64(bytes) / float64(u.Chunks) }
+	return d, fmt.Sprintf("%d chunks in %d segments: %.1f s, %.1f CPU-s; bytes per chunk: %.1f resident at the peak, %.1f on the heap",
+		u.Chunks, u.Segments, took.Seconds(), cpu.Seconds(), per(residentBytes("VmHWM")-resident), per(heapBytes()-heap))
 }
 
-func TestOpeningAllocatesLittleMoreThanTheIndex(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
-	const chunks = 600_000
-	if _, allocated := openCost(t, sparseDrive(t, chunks, true), chunks); allocated > 100*chunks {
-		t.Errorf("opening allocated %d bytes per chunk, want at most 100", allocated/chunks)
-	}
-}
-
-// BenchmarkOpen measures the start-up of a drive with -open-chunks chunks.
+// BenchmarkOpen measures the start-up of a drive with -open-chunks chunks, without and with its index file.
 func BenchmarkOpen(b *testing.B) {
-	for _, shuffled := range []bool{false, true} {
-		b.Run(fmt.Sprintf("shuffled=%t", shuffled), func(b *testing.B) {
-			cfg := sparseDrive(b, *openChunks, shuffled)
-			millions := float64(*openChunks) / 1e6
+	cfg := DiskConfig{Dir: cmp.Or(*openDir, b.TempDir()), Cluster: layout.NewClusterID()}
+	if _, cluster, err := Identify(vfs.OS{}, cfg.Dir); err == nil {
+		cfg.Cluster = cluster
+	}
+	if segments, _ := os.ReadDir(filepath.Join(cfg.Dir, segmentsName)); len(segments) == 0 {
+		sparseDrive(b, cfg, population{*openChunks * 100 / (100 - *openDeleted), *openSize, *openShuffled}, *openDeleted)
+	}
+	for _, from := range []string{"footers", "index"} {
+		b.Run(from, func(b *testing.B) {
 			for b.Loop() {
-				runtime.GC()
-				debug.FreeOSMemory()
-				cpu, allocated := openCost(b, cfg, *openChunks)
-				b.ReportMetric(cpu.Seconds()/millions, "CPU-s/million")
-				b.ReportMetric(float64(allocated)/1e6/millions, "allocated-MB/million")
+				if from == "footers" {
+					if err := os.Remove(filepath.Join(cfg.Dir, indexName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+						b.Fatal(err)
+					}
+				}
+				d, cost := measureOpen(b, cfg)
+				b.Log(cost)
+				if err := d.Close(); err != nil {
+					b.Fatal(err)
+				}
 			}
 		})
 	}

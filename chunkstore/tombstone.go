@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -46,35 +45,10 @@ func parseTombstone(b []byte) (tombstone, error) {
 		segment:  binary.LittleEndian.Uint32(b[4:]),
 		sequence: binary.LittleEndian.Uint64(b[8:]),
 	}
-	if [tombstoneSize]byte(t.append(nil)) != [tombstoneSize]byte(b) {
+	if [tombstoneSize]byte(t.append(make([]byte, 0, tombstoneSize))) != [tombstoneSize]byte(b) {
 		return tombstone{}, fmt.Errorf("tombstone: %w", ErrCorrupt)
 	}
 	return t, nil
-}
-
-// deadRecords is the sorted sequence numbers of the records that have a tombstone.
-type deadRecords []uint64
-
-func deadRecordsOf(tombstones []tombstone) deadRecords {
-	dead := make(deadRecords, len(tombstones))
-	for i, t := range tombstones {
-		dead[i] = t.sequence
-	}
-	slices.Sort(dead)
-	return dead
-}
-
-func (d deadRecords) has(sequence uint64) bool {
-	_, found := slices.BinarySearch(d, sequence)
-	return found
-}
-
-func countBySegment(tombstones []tombstone) map[uint32]int {
-	counts := map[uint32]int{}
-	for _, t := range tombstones {
-		counts[t.segment]++
-	}
-	return counts
 }
 
 // graveyard is the file of tombstones. A tombstone is needed for as long as
@@ -101,19 +75,24 @@ const (
 // readTombstones returns the sound tombstones in the file, and how many others
 // there are in front of the last sound one: those were damaged.
 func readTombstones(fsys vfs.FS, dir string) (found []tombstone, damaged int, err error) {
+	damaged, err = eachTombstone(fsys, dir, func(t tombstone) { found = append(found, t) })
+	return found, damaged, err
+}
+
+// eachTombstone is readTombstones without a list in memory.
+func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int, err error) {
 	f, err := fsys.Open(path.Join(dir, tombstonesName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, nil
+		return 0, nil
 	}
 	if err != nil {
-		return nil, 0, err
+		return 0, err
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		return nil, 0, err
+		return 0, err
 	}
-	found = make([]tombstone, 0, size/tombstoneSize)
 	r := io.NewSectionReader(f, 0, size)
 	b := make([]byte, tombstoneSize<<12)
 	bad := 0
@@ -125,13 +104,14 @@ func readTombstones(fsys vfs.FS, dir string) (found []tombstone, damaged int, er
 				bad++
 				continue
 			}
-			found, damaged = append(found, t), bad
+			found(t)
+			damaged = bad
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return found, damaged, nil
+			return damaged, nil
 		}
 		if err != nil {
-			return nil, 0, err
+			return 0, err
 		}
 	}
 }

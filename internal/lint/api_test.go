@@ -26,8 +26,9 @@ var updateAPI = flag.String("update", "", "write the API of this released `commi
 
 // changingConstants may have another value than in a release. Their types must stay the same.
 var changingConstants = map[string]string{
-	"metadata.Known":         "the newest cluster version, which rises with each new format",
-	"node/policy.NumActions": "the number of actions, which rises when one is appended",
+	"metadata.Known":            "the newest cluster version, which rises with each new format",
+	"node/admin.MaxDriveChunks": "the most chunks that a drive was tested with, which may rise",
+	"node/policy.NumActions":    "the number of actions, which rises when one is appended",
 }
 
 // releasedBreaks are lines of 5c8c48c that 130f66e8 contradicts. Both are released, so restoring

@@ -43,7 +43,10 @@ func (c *crasher) node(n *memNode) *memNode {
 	}
 	if !n.isDir() {
 		data := c.data(n)
-		after := &memNode{data: data, syncedData: bytes.Clone(data)}
+		after := &memNode{data: data, syncedData: bytes.Clone(data), modified: n.modified}
+		if !bytes.Equal(data, n.data) {
+			after.touch()
+		}
 		c.done[n] = after
 		return after
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -28,7 +29,13 @@ func NewMem() *Mem { return &Mem{root: newMemDir(), locks: map[string]bool{}} }
 type memNode struct {
 	names, syncedNames map[string]*memNode // nil for a file
 	data, syncedData   []byte
+	modified           int64
 }
+
+// memChanges stands in for the clock of all modification times.
+var memChanges atomic.Int64
+
+func (n *memNode) touch() { n.modified = memChanges.Add(1) }
 
 func newMemDir() *memNode {
 	return &memNode{names: map[string]*memNode{}, syncedNames: map[string]*memNode{}}
@@ -184,7 +191,7 @@ func (m *Mem) Stat(name string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	return Info{Size: int64(len(n.data)), Allocated: n.allocated(), Dir: n.isDir()}, nil
+	return Info{Size: int64(len(n.data)), Allocated: n.allocated(), Modified: n.modified, Dir: n.isDir()}, nil
 }
 
 // SyncDir implements FS.

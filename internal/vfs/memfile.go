@@ -67,6 +67,7 @@ func (f *memFile) Punch(start, end int64) error {
 		return fs.ErrClosed
 	}
 	size := int64(len(f.node.data))
+	f.node.touch()
 	clear(f.node.data[min(start, size):min(end, size)])
 	return nil
 }
@@ -82,6 +83,7 @@ func (f *memFile) Truncate(size int64) error {
 }
 
 func (n *memNode) resize(size int64) {
+	n.touch()
 	old := int64(len(n.data))
 	if size <= int64(cap(n.data)) {
 		n.data = n.data[:size]

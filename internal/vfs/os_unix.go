@@ -19,7 +19,7 @@ func (OS) Stat(name string) (Info, error) {
 		return Info{}, &os.PathError{Op: "stat", Path: name, Err: err}
 	}
 	dir := st.Mode&unix.S_IFMT == unix.S_IFDIR
-	return Info{Size: st.Size, Allocated: st.Blocks * 512, Dir: dir}, nil
+	return Info{Size: st.Size, Allocated: st.Blocks * 512, Modified: st.Mtim.Nano(), Dir: dir}, nil
 }
 
 // SyncDir implements FS.

@@ -20,7 +20,7 @@ func (OS) Stat(name string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	return Info{Size: info.Size(), Allocated: info.Size(), Dir: info.IsDir()}, nil
+	return Info{Size: info.Size(), Allocated: info.Size(), Modified: info.ModTime().UnixNano(), Dir: info.IsDir()}, nil
 }
 
 // SyncDir implements FS. Windows flushes only a directory that is open for writing.

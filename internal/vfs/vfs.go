@@ -99,6 +99,7 @@ type Entry struct {
 type Info struct {
 	Size      int64
 	Allocated int64 // bytes of the drive that the content takes
+	Modified  int64 // changes when the content does; only good for comparing
 	Dir       bool
 }
 

@@ -774,9 +774,9 @@ var findings = []finding{
 	},
 	{
 		code: ReasonDriveChunks, health: HealthOK, severity: SeverityWarning,
-		means: "a drive holds more than 25 million chunks. Its node keeps an index of them in memory, and reads it at every start",
+		means: "a drive holds more than 100 million chunks. Its node keeps an index of them in memory, and reads it at every start",
 		risk:  "the node starts slowly and may run out of memory",
-		do:    "add nodes or drives, or delete objects. Allow 100 MB of memory per million chunks on a node. `partctl node list -o json` shows the `chunks` of each drive",
+		do:    "add nodes or drives, or delete objects. Allow 24 MB of memory per million chunks on a node. `partctl node list -o json` shows the `chunks` of each drive",
 		found: func(s *Status) string {
 			return when(s.Stores.TooManyChunks > 0, fmt.Sprintf("%s with more than %d million chunks", count(s.Stores.TooManyChunks, "drive"), MaxDriveChunks/1_000_000))
 		},

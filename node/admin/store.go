@@ -53,7 +53,7 @@ type Store struct {
 
 // MaxDriveChunks is the most chunks that a drive should hold, because its index is in memory and
 // is read at every start. Nothing is refused above it.
-const MaxDriveChunks = 25_000_000
+const MaxDriveChunks = 100_000_000
 
 // RefusedDir is a directory that a node was told to have a store in, and has not.
 type RefusedDir struct {

@@ -1,0 +1,169 @@
+package chunkstore
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"hash"
+	"hash/crc32"
+	"io"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// Constants of the index file, whose format is in doc.go. Any change to the columns or the packing
+// of a page needs a new version.
+const (
+	indexName    = "index"
+	indexMagic   = "PSIX"
+	indexVersion = 1
+
+	indexBuffer = 1 << 20
+	// maxTableBytes bounds an encoded table: a piece takes at most three 32-bit varints.
+	maxTableBytes = maxPieces * 3 * binary.MaxVarintLen32
+)
+
+// indexHeader begins the index file.
+type indexHeader struct {
+	Magic   [4]byte
+	Version uint32
+	Store   layout.StoreID
+}
+
+func indexHeaderOf(store layout.StoreID) indexHeader {
+	return indexHeader{[4]byte([]byte(indexMagic)), indexVersion, store}
+}
+
+// pageHeader precedes the rows and tables of a page in the index file. One without rows ends the pages.
+type pageHeader struct {
+	Rows, TableBytes uint32
+	Base             [columns]uint64
+	Width            [columns]uint8
+}
+
+// savedSegment is a sealed segment whose live records are all in the index file.
+type savedSegment struct {
+	Number     uint32
+	Footer     uint32 // the unit at which it begins
+	Salt       uint64
+	Tombstones uint64 // how many of its records had one
+	Stamp      fileStamp
+}
+
+// indexEncoder writes an index file: the header, the pages, and then the rest with finish.
+type indexEncoder struct {
+	out *bufio.Writer // keeps its first error
+	sum hash.Hash32
+}
+
+func newIndexEncoder(w io.Writer, store layout.StoreID) (*indexEncoder, error) {
+	e := &indexEncoder{sum: crc32.New(castagnoli)}
+	e.out = bufio.NewWriterSize(io.MultiWriter(w, e.sum), indexBuffer)
+	return e, e.write(indexHeaderOf(store))
+}
+
+func (e *indexEncoder) write(values ...any) error {
+	for _, v := range values {
+		if err := binary.Write(e.out, binary.LittleEndian, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *indexEncoder) page(p *page) error {
+	h := pageHeader{Rows: uint32(p.len()), TableBytes: uint32(len(p.tables)), Base: p.base}
+	for c := range columns {
+		h.Width[c] = uint8(p.width(c))
+	}
+	return e.write(&h, p.packed[:p.len()*p.stride()], p.tables)
+}
+
+func (e *indexEncoder) finish(segments []savedSegment) error {
+	if err := e.write(pageHeader{}, uint32(len(segments)), segments); err != nil {
+		return err
+	}
+	if err := e.out.Flush(); err != nil {
+		return err
+	}
+	if err := e.write(e.sum.Sum32()); err != nil {
+		return err
+	}
+	return e.out.Flush()
+}
+
+// indexDecoder reads an index file. Nothing in it may be used before the checksum has been verified.
+type indexDecoder struct {
+	in  io.Reader
+	sum hash.Hash32
+}
+
+// readIndexFile returns the content of a store's index file, or an error unless all of it is intact.
+func readIndexFile(f vfs.File, store layout.StoreID) (pages []*page, segments []savedSegment, err error) {
+	size, err := f.Size()
+	if err != nil {
+		return nil, nil, err
+	}
+	d := indexDecoder{sum: crc32.New(castagnoli)}
+	d.in = io.TeeReader(bufio.NewReaderSize(io.NewSectionReader(f, 0, size), indexBuffer), d.sum)
+	var h indexHeader
+	if err := d.read(&h); err != nil {
+		return nil, nil, err
+	}
+	if h != indexHeaderOf(store) {
+		return nil, nil, fmt.Errorf("it has another format or belongs to another drive: %w", ErrCorrupt)
+	}
+	if pages, err = d.pages(); err != nil {
+		return nil, nil, err
+	}
+	if segments, err = d.segments(); err != nil {
+		return nil, nil, err
+	}
+	want, got := d.sum.Sum32(), uint32(0)
+	if err := d.read(&got); err != nil {
+		return nil, nil, err
+	}
+	if got != want {
+		return nil, nil, fmt.Errorf("checksum: %w", ErrCorrupt)
+	}
+	return pages, segments, nil
+}
+
+func (d *indexDecoder) read(v any) error { return binary.Read(d.in, binary.LittleEndian, v) }
+
+func (d *indexDecoder) pages() (pages []*page, err error) {
+	for {
+		var h pageHeader
+		if err := d.read(&h); err != nil || h.Rows == 0 {
+			return pages, err
+		}
+		p := &page{base: h.Base, count: int32(h.Rows)}
+		valid := h.Rows <= pageRows && h.TableBytes <= h.Rows*maxTableBytes
+		for c, width := range h.Width {
+			p.offset[c+1], valid = p.offset[c]+uint16(width), valid && width <= 64
+		}
+		if !valid {
+			return nil, fmt.Errorf("invalid page: %w", ErrCorrupt)
+		}
+		p.packed, p.tables = newBytes(p.len()*p.stride()+rowPadding), newBytes(int(h.TableBytes))
+		for _, b := range [][]byte{p.packed[:p.len()*p.stride()], p.tables} {
+			if _, err := io.ReadFull(d.in, b); err != nil {
+				return nil, err
+			}
+		}
+		p.first = p.key(0)
+		pages = append(pages, p)
+	}
+}
+
+func (d *indexDecoder) segments() (segments []savedSegment, err error) {
+	var count uint32
+	err = d.read(&count)
+	for ; err == nil && count > 0; count-- {
+		var s savedSegment
+		err = d.read(&s)
+		segments = append(segments, s)
+	}
+	return segments, err
+}

@@ -1,0 +1,241 @@
+package chunkstore
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math/bits"
+	"slices"
+)
+
+const (
+	// pageRows is the most rows in a page, and minPageRows the least that are worth a page's overhead.
+	pageRows    = 256
+	minPageRows = pageRows / 4
+	// rowPadding follows the rows of a page, so that any value can be read with one 64-bit load.
+	rowPadding = 8
+)
+
+// page is a sorted, non-empty part of the index. Each value is stored as its difference from the
+// column's base, in as many bits as the largest difference needs. All rows have the same length,
+// so a page can be searched and changed without unpacking it.
+type page struct {
+	packed []byte
+	tables []byte // of the rows, in their order
+	first  key
+	base   [columns]uint64
+	offset [columns + 1]uint16 // of each column in a row, in bits
+	count  int32
+}
+
+// newPage packs rows, which must be sorted.
+func newPage(rows []row) *page {
+	p := &page{first: *rows[0].key(), base: rows[0].values, count: int32(len(rows))}
+	highest, tables := p.base, 0
+	for i := range rows {
+		for c, v := range &rows[i].values {
+			p.base[c], highest[c] = min(p.base[c], v), max(highest[c], v)
+		}
+		tables += len(rows[i].table)
+	}
+	for c := range columns {
+		p.offset[c+1] = p.offset[c] + uint16(bits.Len64(highest[c]-p.base[c]))
+	}
+	stride := p.stride()
+	p.packed, p.tables = newBytes(len(rows)*stride+rowPadding), newBytes(tables)[:0]
+	for i := range rows {
+		p.pack(p.packed[i*stride:], &rows[i])
+		p.tables = append(p.tables, rows[i].table...)
+	}
+	return p
+}
+
+// newPages packs sorted rows into as few pages as possible, of equal length.
+func newPages(rows []row) (pages []*page) {
+	for n := (len(rows) + pageRows - 1) / pageRows; n > 0; n-- {
+		length := len(rows) / n
+		pages, rows = append(pages, newPage(rows[:length])), rows[length:]
+	}
+	return pages
+}
+
+// newBytes returns n bytes, with the capacity that the allocator sets aside for them anyway.
+func newBytes(n int) []byte { return slices.Grow([]byte(nil), n)[:n] }
+
+// splice replaces b[from:to] by insert. Unlike slices.Replace, it keeps little spare capacity.
+func splice(b []byte, from, to int, insert []byte) []byte {
+	n := len(b) - (to - from) + len(insert)
+	if n <= cap(b) && n >= cap(b)-cap(b)/8-16 {
+		return slices.Replace(b, from, to, insert...)
+	}
+	return append(append(append(newBytes(n)[:0], b[:from]...), insert...), b[to:]...)
+}
+
+func (p *page) len() int { return int(p.count) }
+
+// stride is the length of a row in bytes.
+func (p *page) stride() int { return int(p.offset[columns]+7) / 8 }
+
+func (p *page) width(column int) uint { return uint(p.offset[column+1] - p.offset[column]) }
+
+// pack writes a row that fits the page to b, and may clear rowPadding more bytes.
+func (p *page) pack(b []byte, r *row) {
+	var word uint64
+	var used uint
+	for c, v := range &r.values {
+		v -= p.base[c]
+		word |= v << used
+		if used += p.width(c); used >= 64 {
+			binary.LittleEndian.PutUint64(b, word)
+			used -= 64
+			b, word = b[8:], v>>(p.width(c)-used)
+		}
+	}
+	binary.LittleEndian.PutUint64(b, word)
+}
+
+// value returns a column of row i.
+func (p *page) value(i, column int) uint64 { return p.unpack(p.packed[i*p.stride():], column) }
+
+// unpack returns a column of the row at the start of b.
+func (p *page) unpack(b []byte, column int) uint64 {
+	at, shift, width := p.offset[column]/8, uint(p.offset[column]%8), p.width(column)
+	v := binary.LittleEndian.Uint64(b[at:]) >> shift
+	if shift+width > 64 {
+		v |= uint64(b[at+8]) << (64 - shift)
+	}
+	return p.base[column] + v&(1<<width-1)
+}
+
+// read sets the values of r to those of row i, and leaves its table alone.
+func (p *page) read(i int, r *row) {
+	b := p.packed[i*p.stride():]
+	for c := range columns {
+		r.values[c] = p.unpack(b, c)
+	}
+}
+
+func (p *page) key(i int) (k key) {
+	for c := range k {
+		k[c] = p.value(i, c)
+	}
+	return k
+}
+
+// tableRange returns where the table of row i is in p.tables.
+func (p *page) tableRange(i int) (from, to int) {
+	if len(p.tables) == 0 {
+		return 0, 0
+	}
+	for before := range i {
+		from += int(p.value(before, colTableSize))
+	}
+	return from, from + int(p.value(i, colTableSize))
+}
+
+// search returns the row where k is or belongs.
+func (p *page) search(k *key) (i int, found bool) {
+	stride := p.stride()
+	for end := p.len(); i < end; {
+		middle, order := (i+end)/2, 0
+		for c := 0; c < keyColumns && order == 0; c++ {
+			order = cmp.Compare(p.unpack(p.packed[middle*stride:], c), k[c])
+		}
+		switch {
+		case order == 0:
+			return middle, true
+		case order < 0:
+			i = middle + 1
+		default:
+			end = middle
+		}
+	}
+	return i, false
+}
+
+// appendRows unpacks the page. The tables of the rows refer to its memory.
+func (p *page) appendRows(rows []row) []row {
+	rows = slices.Grow(rows, p.len())
+	for c := (cursor{pages: []*page{p}}); c.next(); {
+		rows = append(rows, c.row)
+	}
+	return rows
+}
+
+// insert makes r row i, unless the page is full or a value does not fit its column.
+func (p *page) insert(i int, r *row) bool {
+	if p.len() == pageRows {
+		return false
+	}
+	for c, v := range &r.values {
+		if v < p.base[c] || (v-p.base[c])>>p.width(c) != 0 {
+			return false
+		}
+	}
+	if len(r.table) > 0 {
+		at := len(p.tables)
+		if i < p.len() {
+			at, _ = p.tableRange(i)
+		}
+		p.tables = splice(p.tables, at, at, r.table)
+	}
+	var b [columns*8 + rowPadding]byte
+	p.pack(b[:], r)
+	p.packed = splice(p.packed, i*p.stride(), i*p.stride(), b[:p.stride()])
+	p.count++
+	p.first = p.key(0)
+	return true
+}
+
+// delete removes row i, which must not be the only one.
+func (p *page) delete(i int) {
+	if p.value(i, colTableSize) > 0 {
+		from, to := p.tableRange(i)
+		p.tables = splice(p.tables, from, to, nil)
+	}
+	p.packed = splice(p.packed, i*p.stride(), (i+1)*p.stride(), nil)
+	p.count--
+	p.first = p.key(0)
+}
+
+// each calls f with every chunk.
+func (p *page) each(f func(e entry, table []place)) {
+	for c := (cursor{pages: []*page{p}}); c.next(); {
+		e := c.row.entry()
+		f(e, tableOf(e, c.row.table))
+	}
+}
+
+// tableOf decodes the table of a chunk.
+func tableOf(e entry, encoded []byte) []place {
+	if e.pieces == 0 {
+		return nil
+	}
+	table := make([]place, e.pieces)
+	decodeTable(table, encoded, e.at)
+	return table
+}
+
+// cursor reads the rows of pages in order. It clears each element of pages when it is done with
+// it, so that the memory can be reused.
+type cursor struct {
+	pages  []*page
+	row    row // the current one
+	done   int // rows of pages[0] that have been read
+	tables int // and the bytes of their tables
+}
+
+// next moves to the next row, and reports whether there is one.
+func (c *cursor) next() bool {
+	if len(c.pages) > 0 && c.done == c.pages[0].len() {
+		c.pages[0] = nil
+		c.pages, c.done, c.tables = c.pages[1:], 0, 0
+	}
+	if len(c.pages) == 0 {
+		return false
+	}
+	p := c.pages[0]
+	p.read(c.done, &c.row)
+	c.row.table = p.tables[c.tables:][:c.row.values[colTableSize]]
+	c.done, c.tables = c.done+1, c.tables+len(c.row.table)
+	return true
+}
