@@ -19,6 +19,7 @@
 //	fenced                    only in a fenced store: the reason, as text
 //	segments/NNNNNNNN.segment chunks; the number in hexadecimal
 //	tombstones                deleted records
+//	index                     a cache of the footers; may be deleted
 //
 // # Identity file, format 2
 //
@@ -141,6 +142,30 @@
 //	32      1     chunk index
 //	33      3     zero
 //	36      4     CRC-32C of bytes 0-35
+//
+// # Index file, format 1
+//
+// It consists of a header, the pages in the order of their chunk IDs, 98 zeros, the number of
+// segments (4 bytes), the segments in ascending order, and the CRC-32C of all that.
+//
+//	header   size  field
+//	         4     magic "PSIX"
+//	         4     format version; a file of another version is ignored
+//	         16    store ID
+//
+//	page     4     number of rows, 1 to 256
+//	         4     size of the tables
+//	         80    base of each of the 10 columns in indexrow.go
+//	         10    width of each column in bits
+//	               rows: each value less its base, lowest bit first; each row is padded to a byte
+//	               tables of the rows; see encodeTable
+//
+//	segment  4     number
+//	         4     unit at which the footer begins
+//	         8     salt
+//	         8     number of tombstones
+//	         24    size, modification time and allocated bytes of the file
+//	         8     live units
 //
 // # Damage
 //

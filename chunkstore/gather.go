@@ -92,10 +92,14 @@ func (h cursorHeap) precedesOthers(p *page) bool {
 	return !slices.ContainsFunc(h[1:min(3, len(h))], func(c *cursor) bool { return c.row.key().compare(&last) <= 0 })
 }
 
+// builtPageBytes is a size that Go allocates without rounding up.
+const builtPageBytes = 3072
+
 // pageBuilder packs rows that arrive in order. Of those with the same ID, it keeps the newest.
 type pageBuilder struct {
 	pages   []*page
 	pending []row
+	stride  int         // of the last page, and so probably of the next
 	older   []tombstone // for the rows that it did not keep
 }
 
@@ -111,8 +115,9 @@ func (b *pageBuilder) add(r *row) {
 		return
 	}
 	if b.pending = append(b.pending, *r); len(b.pending) == pageRows+minPageRows {
-		b.pages = append(b.pages, newPage(b.pending[:pageRows]))
-		b.pending = slices.Delete(b.pending, 0, pageRows)
+		n := min(pageRows, (builtPageBytes-rowPadding)/max(b.stride, 1))
+		p := newPage(b.pending[:n])
+		b.pages, b.pending, b.stride = append(b.pages, p), slices.Delete(b.pending, 0, n), p.stride()
 	}
 }
 
