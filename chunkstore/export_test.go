@@ -7,5 +7,8 @@ func (d *Disk) SaveIndex() error {
 	return <-done
 }
 
-// AwaitIndexFile returns when no index file is being written.
-func (d *Disk) AwaitIndexFile() { d.saver.wait() }
+// AwaitBackground waits for seals, holes and the index file. It starts no compaction.
+func (d *Disk) AwaitBackground() {
+	d.keeper.wait()
+	d.saver.wait()
+}

@@ -52,7 +52,7 @@ func view(t *testing.T, mem *vfs.Mem, withIndex bool) (chunks []string, segments
 	mu.Lock()
 	segmentsRead = len(read)
 	mu.Unlock()
-	d.Settle()
+	d.AwaitBackground()
 	for _, info := range d.Index(layout.ChunkID{}, 1<<20) {
 		content, err := chunkstoretest.Read(t.Context(), d, info.ID, 0, -1)
 		stat, statErr := d.Stat(t.Context(), info.ID)
@@ -72,8 +72,8 @@ func checkLikeFooters(t *testing.T, mem *vfs.Mem) (chunks, segmentsRead int) {
 	return len(got), segmentsRead
 }
 
-// fill writes chunks first to end-1, of mixed sizes. About five fit into a segment.
-func fill(t *testing.T, d *chunkstore.Disk, first, end int) {
+// writeMixed writes chunks first to end-1, of mixed sizes. About five fit into a segment.
+func writeMixed(t *testing.T, d *chunkstore.Disk, first, end int) {
 	t.Helper()
 	for n := first; n < end; n++ {
 		id := chunkstoretest.ID(n)
@@ -103,7 +103,7 @@ const indexedChunks = 30
 func indexedStore(t *testing.T) *vfs.Mem {
 	t.Helper()
 	mem := vfs.NewMem()
-	change(t, mem, func(d *chunkstore.Disk) { fill(t, d, 0, indexedChunks) })
+	change(t, mem, func(d *chunkstore.Disk) { writeMixed(t, d, 0, indexedChunks) })
 	change(t, mem, func(d *chunkstore.Disk) { must(t, d.SaveIndex()) })
 	return mem
 }
@@ -116,8 +116,8 @@ func TestAStartReadsOnlySegmentsThatTheIndexFileLacks(t *testing.T) {
 	}
 	d := openDisk(t, crashConfig(mem, layout.StoreID{}))
 	deleteRange(t, d, 0, indexedChunks, 3)
-	fill(t, d, 100, 102) // in one segment, which a crash leaves unsealed
-	d.Settle()
+	writeMixed(t, d, 100, 102) // in one segment, which a crash leaves unsealed
+	d.AwaitBackground()
 	for _, name := range segmentFiles(t, mem) { // the holes reach the drive
 		f, err := mem.OpenWrite(name)
 		must(t, err)
@@ -141,15 +141,14 @@ func TestTheIndexFileIsWrittenWhenItIsDue(t *testing.T) {
 		t.Helper()
 		change(t, fsys, func(d *chunkstore.Disk) {
 			f(d)
-			d.Settle()
-			d.AwaitIndexFile()
+			d.AwaitBackground()
 		})
 		if got := written.Swap(0); got != want {
 			t.Errorf("%s: the index file was written %d times, want %d", name, got, want)
 		}
 	}
-	step("a few segments", 0, func(d *chunkstore.Disk) { fill(t, d, 0, 20) })
-	step("many segments", 1, func(d *chunkstore.Disk) { fill(t, d, 20, 130) })
+	step("a few segments", 0, func(d *chunkstore.Disk) { writeMixed(t, d, 0, 20) })
+	step("many segments", 1, func(d *chunkstore.Disk) { writeMixed(t, d, 20, 130) })
 	step("a restart", 0, func(*chunkstore.Disk) {})
 	must(t, mem.Remove(indexFile))
 	step("a restart without the file", 1, func(*chunkstore.Disk) {})
@@ -163,7 +162,7 @@ func TestADamagedIndexFileIsIgnored(t *testing.T) {
 	t.Parallel()
 	rng := testrand.New(t)
 	mem := vfs.NewMem()
-	change(t, mem, func(d *chunkstore.Disk) { fill(t, d, 1, 5) })
+	change(t, mem, func(d *chunkstore.Disk) { writeMixed(t, d, 1, 5) })
 	change(t, mem, func(d *chunkstore.Disk) { must(t, d.SaveIndex()) })
 	want, _ := view(t, mem, false)
 	file := readFile(t, mem, indexFile)
@@ -219,7 +218,7 @@ func TestAnIndexFileThatAnotherReleaseIgnored(t *testing.T) {
 		change(t, mem, func(*chunkstore.Disk) {}) // drops the tombstones, so that segment numbers are reused
 		// The new segments have the sizes of the old ones, and holes.
 		change(t, mem, func(d *chunkstore.Disk) {
-			fill(t, d, 100+kept, 100+indexedChunks)
+			writeMixed(t, d, 100+kept, 100+indexedChunks)
 			deleteRange(t, d, 101+kept, 100+indexedChunks, 5)
 		})
 		putFile(t, mem, indexFile, stale)
@@ -257,8 +256,8 @@ func TestAnIndexFileThatIsNewerThanTheDrive(t *testing.T) {
 	newer := older.Crash()
 	change(t, noHoles{newer}, func(d *chunkstore.Disk) { // deletes leave no trace in the segments
 		deleteRange(t, d, 1, indexedChunks, 5)
-		fill(t, d, 100, 110)
-		d.Settle()
+		writeMixed(t, d, 100, 110)
+		d.AwaitBackground()
 		must(t, d.SaveIndex())
 	})
 	overwrite(t, older, indexFile, readFile(t, newer, indexFile))
@@ -329,7 +328,7 @@ func TestTheIndexFileOfABusyDrive(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	d.Settle()
+	d.AwaitBackground()
 	if chunks, read := checkLikeFooters(t, mem); chunks != 1200 || read >= len(segmentFiles(t, mem)) {
 		t.Errorf("%d chunks after reading %d segments", chunks, read)
 	}
@@ -383,12 +382,12 @@ func TestSpaceOfManySegmentsIsReclaimedAfterAStart(t *testing.T) {
 	fsys := newFaulty()
 	fsys.FS = mem
 	change(t, fsys, func(d *chunkstore.Disk) {
-		fill(t, d, 0, 400)
+		writeMixed(t, d, 0, 400)
 		fsys.fail.Store(&failure{vfs.OpPunch, "/segments/", syscall.EAGAIN})
 		deleteRange(t, d, 4, 400, 5)
 	})
 	before := allocated(t, mem)
-	change(t, mem, func(d *chunkstore.Disk) { d.Settle() })
+	change(t, mem, func(d *chunkstore.Disk) { d.AwaitBackground() })
 	if freed := before - allocated(t, mem); freed < 80*100_000 {
 		t.Errorf("%d bytes were freed, want those of 80 chunks", freed)
 	}

@@ -209,7 +209,7 @@ func measureOpen(tb testing.TB, cfg DiskConfig) (*Disk, string) {
 		tb.Fatal(err)
 	}
 	took, cpu, u := time.Since(began), used()-cpu, d.Usage()
-	d.AwaitIndexFile()
+	d.AwaitBackground()
 	per := func(bytes int64) float64 { return float64(bytes) / float64(u.Chunks) }
 	return d, fmt.Sprintf("%d chunks in %d segments: %.1f s, %.1f CPU-s; bytes per chunk: %.1f resident at the peak, %.1f on the heap",
 		u.Chunks, u.Segments, took.Seconds(), cpu.Seconds(), per(residentBytes("VmHWM")-resident), per(heapBytes()-heap))
