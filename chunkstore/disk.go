@@ -160,7 +160,8 @@ type Disk struct {
 	keeper      keeper
 	moves       lane // of chunks that compaction moves
 	compactor   compactor
-	totalUnits  atomic.Int64    // of all segments, without their headers and footers
+	totalUnits  atomic.Int64 // of all segments, without their headers and footers
+	saver       indexSaver
 	closing     context.Context // ends when the store closes
 	stop        context.CancelFunc
 
@@ -301,6 +302,7 @@ func (d *Disk) Close() error {
 	if d.lock == nil {
 		return nil
 	}
+	d.saver.close()
 	d.stopCompaction()
 	d.moves.close()
 	d.short.close()

@@ -213,6 +213,7 @@ func (d *Disk) drop(s *segment) {
 		_, _ = s.file() // for the readers of moved chunks; they report an error themselves
 	}
 	s.remove()
+	d.noteSegmentChanges(1)
 	if d.Fenced() != nil {
 		return
 	}
