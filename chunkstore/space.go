@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -19,8 +20,13 @@ func (d *Disk) Space() (Space, error) {
 	if err != nil {
 		return Space{}, fmt.Errorf("check free space on drive %s: %w", d.id, err)
 	}
-	return Space{CapacityBytes: s.Capacity, FreeBytes: max(0, s.Free-d.cfg.ReserveBytes)}, nil
+	return Space{CapacityBytes: s.Capacity, FreeBytes: max(0, s.Free-d.reserve())}, nil
 }
+
+// SetReserve replaces DiskConfig.ReserveBytes, for a file system whose size has changed.
+func (d *Disk) SetReserve(bytes int64) { d.free.reserve.Store(&bytes) }
+
+func (d *Disk) reserve() int64 { return *cmp.Or(d.free.reserve.Load(), &d.cfg.ReserveBytes) }
 
 // freeRoom remembers how much room there was a moment ago, so that not every
 // chunk asks the file system.
@@ -28,7 +34,8 @@ type freeRoom struct {
 	asked    atomic.Int64 // when, in nanoseconds since the epoch
 	bytes    atomic.Int64
 	capacity atomic.Int64
-	kept     atomic.Int64 // see KeepFree
+	kept     atomic.Int64          // see KeepFree
+	reserve  atomic.Pointer[int64] // nil until SetReserve
 }
 
 // KeepFree makes Create and Replace return ErrFull once no more than so many bytes are free, except for

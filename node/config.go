@@ -291,6 +291,9 @@ type Config struct {
 	// DriveType is how the drives are accessed: "auto", "ssd" or "hdd". Default: "auto".
 	DriveType string
 
+	// IgnoreSharedHardware keeps the node from reporting its host and disks, so that they count as separate.
+	IgnoreSharedHardware bool
+
 	// HealInterval is the pause between two passes over the part records that look for
 	// chunks missing on the node's stores.
 	HealInterval time.Duration

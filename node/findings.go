@@ -23,6 +23,7 @@ func (n *Node) watchFindings(ctx context.Context) error {
 	reset := func() {
 		lasting = nil
 		n.found.Store(nil)
+		n.hardware.drives.Store(nil)
 	}
 	interval := findInterval
 	if n.cfg.namesNoOthers() {
@@ -36,6 +37,7 @@ func (n *Node) watchFindings(ctx context.Context) error {
 		}
 		s.Assess()
 		n.found.Store(&s.Reasons)
+		n.hardware.drives.Store(&s.Stores)
 		if lasting == nil {
 			events, err := o.Events(ctx, admin.MaxEventLimit)
 			if err != nil {

@@ -19,6 +19,7 @@ const (
 // driveProbes keep status, metrics and readiness from blocking on a drive.
 type driveProbes struct {
 	space           probe.Probe[chunkstore.Space]
+	volume          volumeProbe
 	missing         probe.Probe[bool]
 	identity, trial probe.Probe[struct{}]
 	synced          atomic.Pointer[time.Time] // the end of the last sync, or nil

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -96,8 +97,8 @@ func newMetrics(n *Node) *metrics {
 	m.gauge("partstore_groups_not_whole", "Placement groups with an offline or fenced drive, as seen by this node.", func() float64 {
 		return float64(admin.CountGroups(n.currentView()).AtRisk)
 	})
-	m.registry.MustRegister(newMarginGauges(n))
-	m.ofStores(n, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *localStore) float64 { return float64(n.room(s)) })
+	m.registry.MustRegister(newMarginGauges(n), spaceGauges{n})
+	m.ofStores(n, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *localStore) float64 { return float64(n.spaceOf(s).FreeBytes) })
 	m.ofStores(n, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(s *localStore) float64 {
 		space, _ := s.lastSpace() // 0 if it is not known, as the room is
 		return float64(space.CapacityBytes)
@@ -292,11 +293,11 @@ func (n *Node) registryStatus() metadata.Status {
 	return n.registry.Status()
 }
 
-// room is what is left in a store, 0 if that is not known.
-func (n *Node) room(s *localStore) int64 {
+// spaceOf returns the size and the free space of a drive, or zeros if they are not known.
+func (n *Node) spaceOf(s *localStore) chunkstore.Space {
 	space, err := s.lastSpace()
 	if err != nil {
 		n.log.Debug("cannot read the free space of a drive", "err", err)
 	}
-	return space.FreeBytes
+	return space
 }

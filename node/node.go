@@ -108,6 +108,7 @@ type Node struct {
 	trialPassed   atomic.Bool       // the last trial write of Ready
 
 	usableCache usableCache
+	hardware    hardwareState
 
 	viewMu    sync.Mutex // keeps a slow refreshView from replacing a newer View
 	view      atomic.Pointer[layout.View]

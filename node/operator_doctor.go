@@ -52,7 +52,7 @@ func (o operator) Doctor(ctx context.Context) (checks []admin.Check) {
 			settings[a.Node] = a.Settings
 		}
 	}
-	return slices.Concat(checks,
+	return slices.Concat(checks, o.examineSharing(ctx, checks),
 		doctor.Alike("version", programs, "run the same release on all nodes; partctl upgrade status shows which nodes differ"),
 		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key re-encrypt reports that it is unused"),
 		doctor.Alike("settings", settings, "set the same default_encryption, s3_acl_headers and max_upload_idle on all nodes, and restart those that you change"))

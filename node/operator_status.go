@@ -52,7 +52,7 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 			s.Copies = append(s.Copies, o.ref(server.Node))
 		}
 	}
-	survives := o.survives(view)
+	survives := o.survives(o.forTolerance(view))
 	if len(s.Voters) > 1 || len(s.Copies) == 0 { // else FaultTolerance says how to recover from the copy
 		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
@@ -133,11 +133,31 @@ func (o operator) status(topology metadata.Topology, nodes []admin.Node) admin.S
 	}
 	s.MeasureOutage(nodes, time.Now(), o.uptime(), o.cfg.OutGrace)
 	s.Usable = o.usable(topology, nodes)
-	s.CountTolerance(withoutIncomplete(view, nodes))
+	s.Stores.CountSpaceOnce(nodes)
+	s.CountToleranceOn(withoutIncomplete(o.forTolerance(view), nodes), nodes)
 	o.AddToStatus(&s)
 	s.ClocksDiffer = o.clock.undecided()
 	s.Recovery = o.recovery(s, nodes)
 	return s
+}
+
+// forTolerance returns a view in which a moving slot counts as lost, unless the registry remembers
+// its first holder. Before version 9, it forgets one that is dead, whose chunks the others may lack.
+func (n *Node) forTolerance(view *layout.View) *layout.View {
+	if n.registry.Knows(metadata.Version9) {
+		return view
+	}
+	strict := *view
+	strict.Groups = slices.Clone(view.Groups)
+	for i, g := range view.Groups {
+		strict.Groups[i].Slots = slices.Clone(g.Slots)
+		for slot := range uint8(len(g.Moves)) {
+			if g.Unsettled(slot) {
+				strict.Groups[i].Slots[slot] = layout.StoreID{}
+			}
+		}
+	}
+	return &strict
 }
 
 // withoutIncomplete returns a view in which the drives that lack chunks have failed, as they have for
@@ -147,7 +167,7 @@ func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	left.Stores = maps.Clone(view.Stores)
 	for _, node := range nodes {
 		for _, s := range node.Stores {
-			if s.LacksChunks() {
+			if s.LacksChunks() || s.MissingChunks > 0 && s.Leaving > 0 {
 				delete(left.Stores, s.ID)
 			}
 		}
@@ -192,6 +212,7 @@ func (o operator) nodesIn(ctx context.Context, topology metadata.Topology) []adm
 			node.Addresses = admin.Addresses{Client: member.ClientAddr(), Peer: member.PeerAddr(), Admin: member.AdminAddr()}
 			o.askStatus(ctx, &node)
 		}
+		o.addHardware(&node)
 		return node
 	})
 	asked.Wait()

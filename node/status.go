@@ -66,6 +66,8 @@ type nodeStatus struct {
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 
 	Queue *admin.Queue `json:"queue,omitempty"`
+
+	Hardware nodeHardware `json:"hardware,omitzero"`
 }
 
 // storeStatus is what a node tells of a store, or of a directory for one.
@@ -79,6 +81,8 @@ type storeStatus struct {
 	Chunks    int            `json:"chunks,omitempty"`
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
+
+	CapacityBytes int64 `json:"capacity_bytes,omitempty"` // as of now; releases before 0.5 leave it out
 
 	// Releases before 0.5 report neither, so their drives count as checked.
 	Unchecked     bool `json:"unchecked,omitempty"`
@@ -106,6 +110,7 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		node.SlowPeers = append(node.SlowPeers, n.ref(id))
 	}
 	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
+	n.hardware.reported.Store(node.ID, s.Hardware)
 	node.Outdated, node.Queue = s.Outdated, s.Queue
 	node.OverdueTasks = s.OverdueTasks
 	node.UntrustedProxies = s.UntrustedProxies
@@ -136,6 +141,11 @@ func (n *Node) askStatus(ctx context.Context, node *admin.Node) {
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
 		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
+		if told.MissingSeconds > 0 { // its free space is that of the file system below the mount point
+			x.FreeBytes = min(x.FreeBytes, x.CapacityBytes)
+		} else {
+			x.CapacityBytes = max(cmp.Or(told.CapacityBytes, x.CapacityBytes), x.FreeBytes)
+		}
 		// Gossip may not know yet that the drive is missing.
 		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (told.Unchecked || told.MissingSeconds > 0), told.MissingChunks
 	}
@@ -201,7 +211,9 @@ func (n *Node) ownStatus() nodeStatus {
 	s.Certificate, s.Backup = n.certificateStatus(), n.backupStatus()
 	s.Heal, s.Scrub, s.Lifecycle = n.healed(), n.scrubbed(), admin.Lifecycle(n.lifecycle.Status())
 	for _, x := range n.ownStores() {
-		told := storeStatus{ID: x.ID(), Dir: x.dir, FreeBytes: n.room(x), Freed: x.freed.amount(), Scrub: x.scrubbed(), Chunks: x.Usage().Chunks}
+		told := storeStatus{ID: x.ID(), Dir: x.dir, Freed: x.freed.amount(), Scrub: x.scrubbed(), Chunks: x.Usage().Chunks}
+		space := n.spaceOf(x)
+		told.FreeBytes, told.CapacityBytes = space.FreeBytes, space.CapacityBytes
 		if x.heldBack.Load() {
 			told.Fault = errDriveHeldBack.Error()
 		}
@@ -215,6 +227,7 @@ func (n *Node) ownStatus() nodeStatus {
 		told.Unchecked, told.MissingChunks = check.Unchecked, check.Missing
 		s.Stores = append(s.Stores, told)
 	}
+	s.Hardware = n.ownHardware()
 	if len(s.Stores) > 0 { // the node is open
 		s.FreeBytes, s.Missing = s.Stores[0].FreeBytes, n.missingStores()
 		s.OverdueTasks = n.overdueTasks()

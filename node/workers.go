@@ -26,6 +26,7 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	serve("avoidance", n.avoid.Run)
 	serve("avoidance", n.avoidReads.Run)
 	serve("stores", n.watchStores)
+	serve("drive sizes", n.watchDriveSizes)
 	serve("membership", n.keepMembership)
 	serve("clock", n.clock.watch)
 	serve("keys", n.watchKeys)
@@ -113,6 +114,7 @@ func (n *Node) newController() *control.Controller {
 		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
 			s, err := n.statusOf(ctx, node)
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
+			r.Spaces = s.spaces()
 			for _, x := range s.Stores {
 				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // it vanished while the node ran
 					r.Missing = append(r.Missing, x.ID)

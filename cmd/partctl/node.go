@@ -127,6 +127,7 @@ func printStopVerdict(w io.Writer, v admin.StopVerdict) {
 		fmt.Fprintln(w, "Safe to stop.")
 	}
 	fmt.Fprintf(w, "Fault tolerance while stopped: %s. Voters left: %d (%d needed).\n", driveTolerance(v.Margin), v.Voters, v.Majority)
+	fmt.Fprint(w, sharedHardwareNote(v.SharedHardware))
 	for _, p := range v.Problems {
 		fmt.Fprintln(w, "Problem:", p)
 	}

@@ -42,6 +42,15 @@ func printScheme(w io.Writer, s admin.Scheme) {
 		t.AppendRow(row(g.Scheme, g.Groups, levelTolerance(g.Survives), g.Parts, size(g.Bytes)))
 	}
 	t.Render()
+	fmt.Fprint(w, sharedHardwareNote(s.SharedHardware))
+}
+
+// sharedHardwareNote is the line that follows a fault tolerance which assumes separate hardware.
+func sharedHardwareNote(shared bool) string {
+	if !shared {
+		return ""
+	}
+	return "This assumes separate disks and hosts, but some are shared. \"partctl health\" shows the actual fault tolerance.\n"
 }
 
 // levelTolerance describes the largest failure that loses no data.
@@ -142,6 +151,7 @@ func printSchemePlan(w io.Writer, p admin.SchemePlan) {
 	}
 	fmt.Fprintf(w, "Temporary space needed: %s. Free space: %s.\n", size(p.Room), size(p.Free))
 	fmt.Fprintf(w, "Tolerates now: %s. After the change: %s.\n", levelTolerance(p.Before), levelTolerance(p.Survives))
+	fmt.Fprint(w, sharedHardwareNote(p.SharedHardware))
 	if p.Done && p.To == layout.SingleCopy {
 		fmt.Fprintln(w, "Each object now has one copy. \"partctl drive list\" shows which drives hold slots; the others can be removed.")
 	} else if p.Problem != "" {

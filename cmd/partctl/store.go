@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -217,6 +218,7 @@ func decideStoreOf(ctx context.Context, c *admin.Client, d admin.StoreDecision, 
 func describePlan(plan admin.StorePlan) string {
 	text := fmt.Sprintf("To move: %d slots, %s, at least %s.\nDestinations: %d nodes with %s free.\nFault tolerance if this drive failed now: %s.",
 		plan.Slots, size(plan.Bytes), time.Duration(plan.Seconds)*time.Second, plan.Targets, size(plan.Room), driveTolerance(plan.Margin))
+	text = strings.TrimSpace(text + "\n" + sharedHardwareNote(plan.SharedHardware))
 	if plan.Problem != "" {
 		text += "\nProblem: " + plan.Problem
 	}

@@ -57,6 +57,8 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
 	{key: "drive_type", kind: "auto, ssd or hdd", help: "how this node accesses its drives: ssd writes concurrently, which also suits arrays and network volumes; hdd makes long writes and reads, one at a time; auto decides for each drive by the time of its syncs",
 		field: text(func(c *serveConfig) *string { return &c.node.DriveType })},
+	{key: "ignore_shared_hardware", kind: booleanKind, help: "count this node as its own host and each of its drives as its own disk, even if they seem to be shared; health can then promise more fault tolerance and space than there is, so set it only if drives_shared or host_shared is wrong",
+		field: boolean(func(c *serveConfig) *bool { return &c.node.IgnoreSharedHardware })},
 	{key: "chunks_in_data_dir", kind: booleanKind, help: "store chunks in data_dir as well as in store_dirs; set it to false to keep only the registry there, for example on a small SSD; on an existing node, first move or drain the drive in data_dir",
 		field: negated(func(c *serveConfig) *bool { return &c.node.NoChunksInDataDir })},
 	{key: "name", kind: "text", help: "node name, which must be unique in the cluster and cannot be changed later; default: the host name if it is unique, otherwise a generated name",

@@ -19,7 +19,7 @@
       lines: {"{{spare}}": 'max by (spare) (partstore_parts{job="$job"} and on (instance) partstore_registry_is_leader{job="$job"} == 1)'}
     - title: Space
       unit: bytes
-      lines: {free: 'sum(partstore_store_free_bytes{job="$job"})', total: 'sum(partstore_store_capacity_bytes{job="$job"})'}
+      lines: {free: 'max(partstore_cluster_free_bytes{job="$job"})', total: 'max(partstore_cluster_capacity_bytes{job="$job"})'}
     - title: Requests by status
       unit: reqps
       lines: {"{{code}}": 'sum by (code) (rate(partstore_http_requests_total{job="$job"}[$__rate_interval]))'}

@@ -19,12 +19,7 @@ type Usable struct {
 	Smallest StoreID
 }
 
-// UsableIn estimates how much fits in the groups, given how many bytes uploads may use on each drive.
-func UsableIn(groups []Group, space map[StoreID]int64) Usable {
-	return fillGroups(groups, space, math.Inf(1)).Usable
-}
-
-// Usable is UsableIn for new groups on the drives, given how many bytes each has.
+// Usable estimates how much fits in new groups on the drives, given how many bytes uploads may use on each.
 func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
 	space := map[StoreID]int64{}
 	for _, c := range drives {
@@ -35,7 +30,7 @@ func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
 		s, _ = narrow(s, min(len(drives), s.Total()), false)
 		groups, _ = NewGroups(s, drives, GroupCount(len(drives), s.Total())) // the drives suffice
 	}
-	return UsableIn(Balanced(groups, drives), space)
+	return fillGroups(Balanced(groups, drives), space, spacesOf(drives), unlimited).Usable
 }
 
 // Capacity is what would fit if the takers were empty.
@@ -56,10 +51,10 @@ func (v Forecast) Remaining() Usable {
 // maxRescues bounds how often usable opens a group. Each time adds less than the one before.
 const maxRescues = 64
 
-// usable is UsableIn, and what fits after the controller has moved slots off the full drives to keep a
+// usable is what fits in the space, also after the controller has moved slots off the full drives to keep a
 // group open. stored is what the slots hold already.
 func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
-	filled := fillGroups(v.Groups, space, math.Inf(1))
+	filled := fillGroups(v.Groups, space, v.shared, unlimited)
 	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}
 	f.Bytes.addAll(stored)
 	for range maxRescues {
@@ -89,11 +84,12 @@ func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 		if len(moved) == 0 {
 			break
 		}
+		moved = v.shared.totals(moved)
 		for s := range space {
 			space[s] += moved[s]
 		}
 		groups = p.Groups
-		filled = fillGroups(groups, space, math.Inf(1))
+		filled = fillGroups(groups, space, v.shared, unlimited)
 		u.Payload, u.Raw = u.Payload+filled.Payload, u.Raw+filled.Raw
 	}
 	return u
@@ -151,10 +147,16 @@ func (v Forecast) rebuildLimit(capacity int64, lost func(Candidate) bool) (limit
 
 // rebuilds reports whether all slots of the lost drives can be rebuilt if so many bytes are stored.
 func (v Forecast) rebuilds(payload int64, lost func(Candidate) bool) bool {
-	filled := fillGroups(v.Groups, v.emptySpace(), float64(payload))
+	filled := fillGroups(v.Groups, v.emptySpace(), v.shared, float64(payload))
 	f := Fleet{Places: v.fleet.Places, Bytes: filled.bytes, Departures: map[StoreID]Departure{}}
+	lostSpaces := map[string]bool{}
 	for _, c := range v.fleet.Takers {
-		if lost(c) {
+		if lost(c) && c.Space != "" {
+			lostSpaces[c.Space] = true
+		}
+	}
+	for _, c := range v.fleet.Takers {
+		if lost(c) || lostSpaces[c.Space] {
 			f.Departures[c.Store] = Departure{Lost: true, Since: math.MaxUint64}
 			continue
 		}

@@ -2,7 +2,9 @@ package layout
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
+	"math"
 	"slices"
 )
 
@@ -28,9 +30,12 @@ type fillingGroup struct {
 // almost the same time then end one phase together.
 const fillPrecision = 500
 
-// fillGroups adds up to limit bytes of objects to the groups.
-func fillGroups(groups []Group, space map[StoreID]int64, limit float64) *filling {
-	f := newFilling(groups, space)
+// unlimited is the limit with which fillGroups continues until the drives are full.
+const unlimited = math.MaxFloat64
+
+// fillGroups adds up to limit bytes of objects to the groups. Stores that share their space fill it together.
+func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, limit float64) *filling {
+	f := newFilling(groups, space, shared)
 	for payload := 0.0; payload < limit; {
 		scheme, full, ok := f.share()
 		if !ok {
@@ -62,7 +67,7 @@ func fillGroups(groups []Group, space map[StoreID]int64, limit float64) *filling
 	return f
 }
 
-func newFilling(groups []Group, space map[StoreID]int64) *filling {
+func newFilling(groups []Group, space map[StoreID]int64, shared sharedSpaces) *filling {
 	f := &filling{bytes: NewSlotBytes(groups), index: map[StoreID]int32{{}: nobody}}
 	add := func(s StoreID) int32 {
 		if _, known := f.index[s]; !known {
@@ -72,7 +77,12 @@ func newFilling(groups []Group, space map[StoreID]int64) *filling {
 		}
 		return f.index[s]
 	}
+	first := map[string]StoreID{}
 	for _, s := range slices.SortedFunc(maps.Keys(space), func(a, b StoreID) int { return bytes.Compare(a[:], b[:]) }) {
+		if name := shared[s]; name != "" && space[s] > 0 {
+			first[name] = cmp.Or(first[name], s)
+			f.index[s] = add(first[name])
+		}
 		add(s)
 	}
 	for i, g := range groups {

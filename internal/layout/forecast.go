@@ -18,6 +18,7 @@ type Forecast struct {
 	before []Group
 	rounds [][]Step // each uses the space that the earlier ones free
 	heals  bool
+	shared sharedSpaces // of the takers
 }
 
 // forecastRounds bounds how often a Forecast plans again with the space that earlier moves free.
@@ -26,8 +27,10 @@ const forecastRounds = 8
 // Forecast plans the moves as the controller does. The fleet must know its Bytes and Pending.
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	v := Forecast{Groups: slices.Clone(groups), Free: map[StoreID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
+	v.shared = spacesOf(f.Takers)
+	pending := v.shared.totals(f.Pending)
 	for _, c := range f.Takers {
-		v.Free[c.Store] = c.FreeBytes - f.Pending[c.Store]
+		v.Free[c.Store] = c.FreeBytes - pending[c.Store]
 	}
 	var begun []Step // their space is free only after the first round
 	for i, g := range groups {
@@ -51,9 +54,13 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 		s := p.Schedule(rebalance)
 		v.Groups, v.Steps, v.Waiting = p.Groups, append(v.Steps, s.Steps...), s.Waiting
 		v.rounds = append(v.rounds, s.Steps)
+		freed := map[StoreID]int64{}
 		for _, step := range append(begun, s.Steps...) {
-			v.addFree(step.From, f.Bytes[step.Group][step.Slot])
-			v.addFree(step.To, -f.Bytes[step.Group][step.Slot])
+			freed[step.From] += f.Bytes[step.Group][step.Slot]
+			freed[step.To] -= f.Bytes[step.Group][step.Slot]
+		}
+		for store, bytes := range v.shared.totals(freed) {
+			v.addFree(store, bytes)
 		}
 		if len(s.Steps)+len(begun) == 0 {
 			break

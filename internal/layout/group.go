@@ -17,6 +17,10 @@ type Candidate struct {
 	CapacityBytes int64 // weight
 	FreeBytes     int64 // matters only where a Fleet has Bytes
 	Refuses       bool  // it takes no chunks now, so a Plan gives it no further slot
+
+	// Space is the same for stores that use the same free space, as on one file system. Each of them
+	// has all of it in FreeBytes. If it is "", the store shares with no other.
+	Space string
 }
 
 // GroupCount is how many groups a new cluster of n stores gets when each group

@@ -54,7 +54,7 @@ func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 		byNode[len(byNode)-1]++
 	}
 	mayLose := int(p.Groups[group].Scheme.Parity)
-	return tolerance{level(places, mayLose), nodesTolerated(byNode, mayLose)}
+	return tolerance{level(places, mayLose), FailuresTolerated(byNode, mayLose)}
 }
 
 // keepsTolerance reports whether a group would survive all that it does now.

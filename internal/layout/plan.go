@@ -20,7 +20,8 @@ type Plan struct {
 	slots     [][]int32      // of each group, the places of its holders
 	held      []int          // slots of groups that are not old, by taker
 	bytes     SlotBytes      // nil: room does not matter
-	room      []int64        // by taker; nil without bytes
+	room      []int64        // by taker, at its spaceAt; nil without bytes
+	spaceAt   []int32        // by taker, the first one that shares its space
 	firstSlot []RegistryTime // by taker; nil until it is needed
 	groups    [][]int32      // by taker, in no order; nil until Balance needs them
 	successor ranking        // made when Successor needs it
@@ -114,7 +115,7 @@ func (p *Plan) Apply(c Change) {
 	g.Slots[c.Slot] = c.To
 	p.slots[g.ID][c.Slot] = to
 	if p.room != nil {
-		p.room[to] -= p.bytes[g.ID][c.Slot]
+		p.room[p.spaceAt[to]] -= p.bytes[g.ID][c.Slot]
 	}
 	if g.Old {
 		return

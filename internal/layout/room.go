@@ -72,9 +72,12 @@ func ClientShare(capacityBytes int64) int64 { return capacityBytes / 20 }
 // share and without what is still to come to slots that changed hands. Chunks of such
 // a slot that are there already count twice until it settles, unless the fleet has Pending.
 func (p *Plan) countRoom() {
-	p.room = make([]int64, len(p.takers))
+	p.room, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
 	for i, c := range p.takers {
-		p.room[i] = c.FreeBytes - ClientShare(c.CapacityBytes) - p.fleet.Pending[c.Store]
+		if int(p.spaceAt[i]) == i {
+			p.room[i] = c.FreeBytes - ClientShare(c.CapacityBytes)
+		}
+		p.room[p.spaceAt[i]] -= p.fleet.Pending[c.Store]
 	}
 	if p.fleet.Pending != nil {
 		return
@@ -82,7 +85,7 @@ func (p *Plan) countRoom() {
 	for _, g := range p.Groups {
 		for slot, s := range p.slots[g.ID] {
 			if g.Unsettled(uint8(slot)) && int(s) < len(p.room) {
-				p.room[s] -= p.bytes[g.ID][slot]
+				p.room[p.spaceAt[s]] -= p.bytes[g.ID][slot]
 			}
 		}
 	}
@@ -99,7 +102,7 @@ func (p *Plan) Room() (bytes int64) {
 
 // fits reports whether a taker accepts chunks and has room for a slot.
 func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
-	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.room[taker], 0))
+	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))
 }
 
 // fitsReplacement reports whether a taker has replaced the lost holder of a slot, and has space for it
@@ -112,7 +115,7 @@ func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	if p.firstSlot == nil {
 		p.findFirstSlots()
 	}
-	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.room[taker]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
+	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.room[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
 }
 
 // findFirstSlots finds out when each taker got its oldest slot, before this plan.

@@ -139,7 +139,7 @@ func (p *Plan) addStep(c Change, cause Cause) {
 	p.Apply(c)
 	if step := p.plannedStep(c.Group.ID, c.Slot); step != nil {
 		if step.To = c.To; p.room != nil {
-			p.room[p.index[from]] += p.bytes[c.Group.ID][c.Slot]
+			p.room[p.spaceAt[p.index[from]]] += p.bytes[c.Group.ID][c.Slot]
 		}
 		if step.To == step.From {
 			delete(p.lastStep, step.Group)

@@ -101,26 +101,14 @@ func (v *View) Spread(g Group) Level {
 	return g.Level(v.where)
 }
 
-// Survives is the widest level of which no group would lose a part now, were one lost: what
-// is down, or still on its way to its slot, is lost already.
+// Survives is the widest level of which no group would lose a part now, were one lost. What is
+// down is lost already. A moving slot is lost with its holder or with any of its former holders.
 func (v *View) Survives() Level {
 	least, any := LevelZone, false
 	for _, g := range v.Groups {
-		if g.Ended {
-			continue
+		if !g.Ended {
+			least, any = min(least, levelOfSlots(v.completeSlots(g), int(g.Scheme.Data), v.where)), true
 		}
-		any = true
-		all, up := newPlaces(), make([]place, 0, len(g.Slots))
-		for slot, s := range g.Slots {
-			if v.Stores[s].Alive && !g.Unsettled(uint8(slot)) {
-				up = append(up, all.of(v.where(s)))
-			}
-		}
-		spare := len(up) - int(g.Scheme.Data)
-		if spare < 1 {
-			return LevelNone
-		}
-		least = min(least, level(up, spare))
 	}
 	if !any {
 		return LevelNone

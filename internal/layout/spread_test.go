@@ -160,7 +160,7 @@ func TestAViewSurvivesWhatIsLeft(t *testing.T) {
 		{func() { v.setUp(store(0), false) }, LevelNode},
 		{func() { v.setUp(store(1), false) }, LevelNone},
 		{func() { v.setUp(store(0), true) }, LevelNode},
-		{func() { v.setUp(store(1), true); v.Groups[7].Moves = []Move{{Former: store(0), Epoch: 2}} }, LevelNode},
+		{func() { v.setUp(store(1), true); v.Groups[7].Moves = []Move{{Former: v.Groups[7].Slots[0], Epoch: 2}} }, LevelNode}, // nobody had it
 	} {
 		step.change()
 		if got := v.Survives(); got != step.want {

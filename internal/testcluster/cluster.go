@@ -102,6 +102,7 @@ func Launch(t testing.TB, dir string, n int, scheme layout.Scheme, configure ...
 			cfg.GossipReachable = func(addr string) bool { return c.network.open(i, c.owner(addr)) }
 			cfg.DrainTimeout = 5 * time.Second
 			cfg.StoreFS = Drive{Taken: new(atomic.Int64)}
+			cfg.IgnoreSharedHardware = true // each node stands for a machine
 			cfg.ElectionTimeout, cfg.RegistryTimeout, cfg.GossipProbeTimeout = electionTimeout, registryTimeout, probeTimeout
 			for _, f := range configure {
 				f(cfg)

@@ -60,12 +60,13 @@ type Space struct {
 // space bases the forecast on the free space that the scheme can use, if that is known.
 func space(nodes []Node, growth Growth, usable *Usable) Space {
 	all := Space{Growth: growth}
+	counts := func(s Store) bool { return s.State == StoreUp && s.Duty == "in" && s.FreeBytes >= 0 }
+	all.CapacityBytes, all.FreeBytes = rawSpace(nodes, counts)
 	for _, n := range nodes {
 		for _, s := range n.Stores {
-			if s.State != StoreUp || s.Duty != "in" || s.FreeBytes < 0 {
+			if !counts(s) {
 				continue
 			}
-			all.CapacityBytes, all.FreeBytes = all.CapacityBytes+s.CapacityBytes, all.FreeBytes+s.FreeBytes
 			if taken := s.percentTaken(); all.Fullest == nil || taken > all.FullestPercent {
 				all.Fullest, all.FullestPercent = &StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, taken
 			}

@@ -76,6 +76,8 @@ const (
 	ReasonUploadsRefused  = "uploads_refused"
 	ReasonCapacityLimited = "capacity_limited"
 	ReasonDriveChunks     = "drive_chunks"
+	ReasonDrivesShared    = "drives_shared"
+	ReasonHostShared      = "host_shared"
 
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
@@ -653,6 +655,22 @@ var findings = []finding{
 			return when(s.Groups.Empty > 0, "each object has only one copy, on one drive")
 		},
 		cure: addSecondCopy,
+	},
+	{
+		code: ReasonDrivesShared, health: HealthOK, severity: SeverityInfo,
+		means: "several drives are directories on one file system or one disk. The fault tolerance counts them as one drive, and space that they share counts once",
+		risk:  "these drives fail together, which can lose data",
+		do:    "check that each drive is mounted, and [move each directory to its own disk](../guides/drives.md#drives-that-share-a-disk). A test cluster needs no change",
+		found: func(s *Status) string { return s.Sharing.DescribeDisks() },
+		nodes: func(s *Status) []NodeRef { return s.Sharing.nodesOnDisks() },
+	},
+	{
+		code: ReasonHostShared, health: HealthOK, severity: SeverityInfo,
+		means: "several nodes run on one host, for example in containers. The fault tolerance counts them as one node",
+		risk:  "these nodes fail together, which can lose data",
+		do:    "run each node on its own host. A test cluster needs no change",
+		found: func(s *Status) string { return s.Sharing.DescribeHosts() },
+		nodes: func(s *Status) []NodeRef { return slices.Concat(s.Sharing.Hosts...) },
 	},
 	{
 		code: ReasonCapacityLimited, health: HealthOK, severity: SeverityInfo,

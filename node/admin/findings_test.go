@@ -39,8 +39,9 @@ whichever they are. '2 drives or 1 node' means any two drives, or all drives of 
 failure can lose data.
 
 The figure is that of the worst placement group or part. It also counts the registry: three voters tolerate one failure,
-five tolerate two, and one node with a mirrored data directory tolerates one drive failure. Offline drives, and slots that
-are still being moved, count as already failed. Uploads may be refused before the limit is reached. In JSON, the field is
+five tolerate two, and one node with a mirrored data directory tolerates one drive failure. Offline drives count as
+already failed, and a moving slot needs both its old and its new drive. [Drives on one disk](../guides/drives.md#drives-that-share-a-disk)
+count as one drive, and nodes on one host as one node. Uploads may be refused before the limit is reached. In JSON, the field is
 'fault_tolerance'.
 
 *Parts at risk* in 'partctl status' are those in placement groups with an offline or fenced drive. Parts are spread evenly,

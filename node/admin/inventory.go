@@ -63,6 +63,8 @@ type DriveSummary struct {
 	State         string `json:"state"` // up, full, fenced, down, draining, out or dead
 	CapacityBytes int64  `json:"capacity_bytes"`
 	FreeBytes     int64  `json:"free_bytes"` // -1 if unknown
+	// Space is the same for drives that use the same free space, as in DriveVolume.
+	Space string `json:"space,omitempty"`
 }
 
 func (n Node) summary(finding string) NodeSummary {
@@ -79,7 +81,7 @@ func (n Node) summary(finding string) NodeSummary {
 			string(StoreUp),
 		)
 		sum.Drives = append(sum.Drives, DriveSummary{
-			Name: cmp.Or(s.Dir, s.ID.String()), State: state, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes,
+			Name: cmp.Or(s.Dir, s.ID.String()), State: state, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space,
 		})
 	}
 	return sum

@@ -47,6 +47,10 @@ type Node struct {
 	// absent if no node that was asked remembers it.
 	LastAddress string    `json:"last_address,omitempty"`
 	LastSeen    time.Time `json:"last_seen,omitzero"`
+	// Host is the same for nodes that run on one kernel, and DataVolume is where the data directory is.
+	// They are absent if the node does not report them.
+	Host       string      `json:"host,omitempty"`
+	DataVolume DriveVolume `json:"data_volume,omitzero"`
 	// MaintenanceUntil is absent unless the node is in maintenance.
 	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 	// Lifecycle is null if the node could not be asked.

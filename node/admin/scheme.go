@@ -26,6 +26,9 @@ type Scheme struct {
 	Scheme layout.Scheme  `json:"scheme"`                 // of new parts
 	Paused bool           `json:"paused"`                 // the others stay where they are for now
 	Groups []SchemeGroups `json:"groups" nullable:"true"` // by scheme, that of new parts first
+
+	// SharedHardware says that drives share a disk or nodes share a host, which Groups does not take into account.
+	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
 // SchemeGroups are the groups of one scheme, and what is in them.
@@ -66,6 +69,9 @@ type SchemePlan struct {
 	Before   layout.Level  `json:"survived_before"`
 	Survives layout.Level  `json:"survived_after"`
 	Problem  string        `json:"problem,omitempty"`
+
+	// SharedHardware says that drives share a disk or nodes share a host, which Before and Survives do not take into account.
+	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
 var (

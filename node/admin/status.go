@@ -142,6 +142,8 @@ type Status struct {
 	Survives string `json:"survives"`
 	// Tolerance is absent in the responses of earlier releases.
 	Tolerance *Tolerance `json:"fault_tolerance,omitempty"`
+	// Sharing is absent unless drives are known to share a disk, or nodes a host.
+	Sharing *Sharing `json:"sharing,omitempty"`
 	// Setting is the scheme that the answering node is set to, if that is not the cluster's.
 	Setting *layout.Scheme `json:"scheme_setting,omitempty"`
 }

@@ -23,6 +23,9 @@ type StopVerdict struct {
 	Voters   int      `json:"voters"`                   // of the registry, that would be left and answer
 	Majority int      `json:"majority"`                 // of voters, that the registry needs
 	Problems []string `json:"problems" nullable:"true"` // for people; none: the nodes may be stopped
+
+	// SharedHardware says that drives share a disk or nodes share a host, which Margin does not take into account.
+	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
 var checkStop = shows[string, StopVerdict]("GET /v1/stop").parameter("nodes,required")

@@ -34,6 +34,9 @@ type Store struct {
 
 	Chunks int `json:"chunks,omitempty"` // in the drive's index; only the node knows
 
+	// Volume is absent if the drive is missing, or its node does not report it.
+	Volume DriveVolume `json:"volume,omitzero"`
+
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 
@@ -113,6 +116,9 @@ type StorePlan struct {
 	Margin  int    `json:"margin"`  // losses the worst group or part survives, once the store gives nothing any more
 	Seconds int64  `json:"seconds"` // that it takes, at the current repair bandwidth and client load
 	Problem string `json:"problem,omitempty"`
+
+	// SharedHardware says that drives share a disk or nodes share a host, which Margin does not take into account.
+	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
 var setDriveState = changes[StoreDecision, StorePlan]("POST /v1/store", metadata.EventLayout, "set drive state", "store", "duty", "no_room", dryRunParam)

@@ -3,7 +3,9 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -16,28 +18,89 @@ type Tolerance struct {
 	Nodes  int `json:"nodes"`
 	// DataDrives is Drives for the chunks alone. It is higher if the registry is the limit.
 	DataDrives int `json:"data_drives"`
+	// IfSeparate is what the cluster would tolerate if no drives shared a disk and no nodes a host.
+	// It is absent unless that is more.
+	IfSeparate *Tolerance `json:"if_separate,omitempty"`
 }
 
 // CountTolerance sets s.Tolerance from a view and from s.Survives, s.Margins and the copies of
 // the registry in s.
-func (s *Status) CountTolerance(v *layout.View) {
-	s.Tolerance = &Tolerance{}
-	if s.Survives == layout.LevelNone.String() {
+func (s *Status) CountTolerance(v *layout.View) { s.Tolerance = new(s.toleranceOn(v, hardware{})) }
+
+// CountToleranceOn is CountTolerance for the disks and hosts that the nodes report. It also sets
+// s.Sharing, and lowers what s and s.Groups survive.
+func (s *Status) CountToleranceOn(v *layout.View, nodes []Node) {
+	s.CountTolerance(v)
+	s.Sharing = SharingOf(nodes)
+	h := hardwareOf(nodes)
+	if h.hostSpansZones {
+		s.limitSurvives(layout.LevelNode)
+	}
+	if s.Sharing == nil && !h.mirrorOnDataDisk {
 		return
 	}
-	drives, nodes := v.Tolerance(math.MaxInt)
-	if spare, found := s.Margins.leastSpare(); found && spare < drives { // a part lacks chunks
-		drives, nodes = v.Tolerance(spare)
+	separate, actual := *s.Tolerance, s.toleranceOn(v, h)
+	if actual == separate {
+		return
 	}
-	registryNodes := (len(s.Voters) - 1) / 2
-	if len(s.Voters) == 1 && len(s.Copies) > 0 && !s.OthersDown() {
-		registryNodes = 1
+	if actual.DataDrives == 0 {
+		s.limitSurvives(layout.LevelNone)
+	} else if actual.Nodes == 0 {
+		s.limitSurvives(layout.LevelDrive)
 	}
-	registryDrives := registryNodes
-	if len(s.Voters) == 2 || s.Mirror != "" {
+	if separate.Drives > actual.Drives || separate.Nodes > actual.Nodes {
+		actual.IfSeparate = &separate
+	}
+	s.Tolerance = &actual
+}
+
+func (s *Status) limitSurvives(limit layout.Level) {
+	for wider := limit + 1; wider <= layout.LevelZone; wider++ {
+		if s.Survives == wider.String() {
+			s.Survives = limit.String()
+		}
+		if s.Groups.Survives == wider.String() {
+			s.Groups.Survives = limit.String()
+		}
+	}
+}
+
+func (s *Status) toleranceOn(v *layout.View, h hardware) Tolerance {
+	if s.Survives == layout.LevelNone.String() {
+		return Tolerance{}
+	}
+	limit := math.MaxInt
+	if spare, found := s.Margins.leastSpare(); found { // a part may lack chunks
+		limit = spare
+	}
+	drives, nodes := v.ToleranceOn(h.Hardware, limit)
+	registryDrives, registryNodes := s.registryTolerance(h.dataDisks), s.registryTolerance(h.Hosts)
+	if len(s.Voters) == 2 && len(countBy(s.Voters, h.dataDisks)) == 2 || s.Mirror != "" && !h.mirrorOnDataDisk {
 		registryDrives = max(registryDrives, 1)
 	}
-	*s.Tolerance = Tolerance{Drives: min(drives, registryDrives), Nodes: min(nodes, registryNodes), DataDrives: drives}
+	return Tolerance{Drives: min(drives, registryDrives), Nodes: min(nodes, registryNodes), DataDrives: drives}
+}
+
+// registryTolerance returns how many disks or hosts can fail and leave the registry on another node,
+// given that of each node.
+func (s *Status) registryTolerance(domains map[layout.NodeID]string) int {
+	if len(s.Voters) == 1 && !s.OthersDown() && len(countBy(slices.Concat(s.Voters, s.Copies), domains)) > 1 {
+		return 1
+	}
+	return layout.FailuresTolerated(countBy(s.Voters, domains), (len(s.Voters)-1)/2)
+}
+
+// countBy returns how many of the nodes each domain has. A node whose domain is not known has its own.
+func countBy(nodes []NodeRef, domains map[layout.NodeID]string) (counts []int) {
+	known := map[string]int{}
+	for _, n := range nodes {
+		if domain := domains[n.ID]; domain != "" {
+			known[domain]++
+		} else {
+			counts = append(counts, 1)
+		}
+	}
+	return slices.AppendSeq(counts, maps.Values(known))
 }
 
 // leastSpare returns the number of chunks that the worst part can lose, if parts were counted.
@@ -61,6 +124,14 @@ func (s *Status) registryOnOneDrive() bool {
 
 // FaultTolerance is the text that follows the label "Fault tolerance:".
 func (s *Status) FaultTolerance() string {
+	text := s.describeTolerance()
+	if t := s.Tolerance; t != nil && t.IfSeparate != nil {
+		text += " With separate disks and hosts, it would be " + t.IfSeparate.describe("")
+	}
+	return text
+}
+
+func (s *Status) describeTolerance() string {
 	t := s.Tolerance
 	switch {
 	case s.Survives == "":

@@ -35,9 +35,10 @@ type Registry interface {
 
 // Report is what a node said when it was asked.
 type Report struct {
-	Fenced  []layout.StoreID         // its stores that take no writes any more
-	Missing []layout.StoreID         // its stores that it has not found, or could not open
-	Free    map[layout.StoreID]int64 // bytes, of its stores that are open
+	Fenced  []layout.StoreID          // its stores that take no writes any more
+	Missing []layout.StoreID          // its stores that it has not found, or could not open
+	Free    map[layout.StoreID]int64  // bytes, of its stores that are open
+	Spaces  map[layout.StoreID]string // see layout.Candidate.Space
 	// Starting says that the node has not looked at its stores yet, so Missing may be incomplete.
 	Starting bool
 }

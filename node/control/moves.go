@@ -19,7 +19,7 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 		node := c.seen[s.Node]
 		f.Offline[s.ID] = node != nil && (!node.answers || slices.Contains(node.report.Missing, s.ID))
 		if _, departs := f.Departures[s.ID]; !departs && node != nil && node.answers && !node.lacks(s.ID) {
-			candidate.FreeBytes = node.report.Free[s.ID]
+			candidate.FreeBytes, candidate.Space = node.report.Free[s.ID], node.report.Spaces[s.ID]
 			_, candidate.Refuses = c.unwritable[s.ID] // at once: the node's last report may be seconds old
 			f.Takers = append(f.Takers, candidate)
 		}

@@ -71,7 +71,7 @@ func (c *Controller) measure(ctx context.Context, t metadata.Topology, f *layout
 			unreported[a.store] += c.bytes[id.group][id.slot]
 		}
 	}
-	f.Bytes, f.Takers = c.bytes, slices.Clone(f.Takers)
+	f.Bytes, f.Takers, unreported = c.bytes, slices.Clone(f.Takers), f.BySpace(unreported)
 	for i, taker := range f.Takers {
 		f.Takers[i].FreeBytes -= unreported[taker.Store]
 	}

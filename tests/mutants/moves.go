@@ -11,8 +11,8 @@ var moveMutants = []mutant{
 		tests: "TestAnOutageOfAnHourCostsLessThanAnHourOfHealing", in: fleetsim,
 	}, {
 		name: "rebalancing ignores free space", file: "internal/layout/room.go",
-		old:   "(p.bytes == nil || p.bytes[group][slot] <= max(p.room[taker], 0))",
-		new:   "(p.bytes == nil || len(p.fleet.Departures) == 0 || p.bytes[group][slot] <= max(p.room[taker], 0))",
+		old:   "(p.bytes == nil || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))",
+		new:   "(p.bytes == nil || len(p.fleet.Departures) == 0 || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))",
 		tests: "TestASmallNodeTakesWhatFits", in: fleetsim,
 	}, {
 		name: "a new node gets all its slots at once", file: "node/control/transit.go",

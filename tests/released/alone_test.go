@@ -52,7 +52,7 @@ func openAlone(t *testing.T, dir string, was *ledger) {
 	if err := os.Mkdir(drive, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	c := startAlone(t, today.partd, dir, "PARTSTORE_STORE_DIRS="+drive, "PARTSTORE_HEAL_INTERVAL=1s")
+	c := startAlone(t, today.partd, dir, "PARTSTORE_STORE_DIRS="+drive, "PARTSTORE_HEAL_INTERVAL=1s", "PARTSTORE_IGNORE_SHARED_HARDWARE=true")
 	s := &shelf{cluster: c, ledger: was}
 	s.checkEach()
 	c.Await("a drive may be lost", func() error {

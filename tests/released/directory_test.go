@@ -167,10 +167,32 @@ func (c *cluster) sameAnswers(partctl string, want map[string]json.RawMessage) {
 			c.T.Errorf("partctl %s ends with %d: %s", list, status, out)
 			continue
 		}
+		keepCommonReasons(was, is)
 		for _, missing := range lacks("partctl "+list, was, is, i >= sameLists) {
 			c.T.Error(missing)
 		}
 	}
+}
+
+// keepCommonReasons pairs the findings of two responses by their code, and drops the others. Which
+// findings there are, and whether they are old enough to have "since", depends on the host.
+func keepCommonReasons(was, is any) {
+	before, _ := was.(map[string]any)
+	now, _ := is.(map[string]any)
+	reasonsBefore, had := before["reasons"].([]any)
+	reasonsNow, has := now["reasons"].([]any)
+	if !had || !has {
+		return
+	}
+	var commonBefore, commonNow []any
+	for _, r := range reasonsBefore {
+		old := r.(map[string]any)
+		if i := slices.IndexFunc(reasonsNow, func(r any) bool { return r.(map[string]any)["code"] == old["code"] }); i >= 0 {
+			delete(old, "since")
+			commonBefore, commonNow = append(commonBefore, old), append(commonNow, reasonsNow[i])
+		}
+	}
+	before["reasons"], now["reasons"] = commonBefore, commonNow
 }
 
 // checkEach reads every object through every node.

@@ -36,7 +36,7 @@ type small struct {
 func startSmall(t *testing.T, nodes int, own func(i int) []string, env ...string) *small {
 	t.Helper()
 	t.Parallel()
-	cfg := testprocess.Config{Nodes: nodes, Later: 1, Own: own, Env: env}
+	cfg := testprocess.Config{Nodes: nodes, Later: 1, Own: own, Env: append(env, "PARTSTORE_IGNORE_SHARED_HARDWARE=true")}
 	s := &small{cluster: runWithDefaultProbe(t, cfg), at: 1, objects: map[string][]byte{}, words: map[string]string{"12h": "3m"}}
 	for range 8 {
 		s.Must(s.put())

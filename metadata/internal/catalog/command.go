@@ -89,6 +89,7 @@ var kinds = [256]struct {
 	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, mends: true},
 
 	txn.KindSetMaintenance: {empty: func() txn.Command { return &topology.SetMaintenance{} }, since: txn.Version9, mends: true},
+	txn.KindResizeStore:    {empty: func() txn.Command { return &topology.ResizeStore{} }, since: txn.Version9, mends: true},
 
 	txn.KindPutParts: {empty: func() txn.Command { return &objects.PutPartsCommand{} }, since: txn.Version9, grows: true},
 

@@ -33,9 +33,11 @@ func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 		}
 		s.Groups[in[g.Scheme]].Groups++
 	}
-	places := onlineFleet(p.Nodes(ctx)).Places
+	nodes := p.Nodes(ctx)
+	fleet := onlineFleet(nodes)
+	s.SharedHardware = admin.SharingOf(nodes) != nil
 	for i := range s.Groups {
-		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, places)
+		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, fleet)
 	}
 	tallies, err := p.Registry.PartTallies(ctx)
 	EachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
@@ -57,11 +59,11 @@ func first(g admin.SchemeGroups, s admin.Scheme) int {
 }
 
 // survived is what the worst of the groups of a scheme survives.
-func survived(groups []layout.Group, scheme layout.Scheme, places map[layout.StoreID]layout.Candidate) layout.Level {
+func survived(groups []layout.Group, scheme layout.Scheme, fleet *layout.Fleet) layout.Level {
 	worst, found := layout.LevelZone, false
 	for _, g := range groups {
 		if g.Scheme == scheme && !g.Ended {
-			worst, found = min(worst, g.Level(func(s layout.StoreID) layout.Candidate { return places[s] })), true
+			worst, found = min(worst, fleet.Level(g)), true
 		}
 	}
 	if !found {
@@ -107,7 +109,8 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 		return admin.SchemePlan{}, err
 	}
 	class := t.Class(layout.StandardClass)
-	fleet := onlineFleet(p.Nodes(ctx))
+	nodes := p.Nodes(ctx)
+	fleet := onlineFleet(nodes)
 	if c.To == layout.SingleCopy {
 		fleet.Takers = p.homeDrives(fleet.Takers)
 	}
@@ -119,6 +122,7 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 		return admin.SchemePlan{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
 	plan, err := p.planScheme(ctx, t, c.To, groups, fleet)
+	plan.SharedHardware = admin.SharingOf(nodes) != nil
 	if c.To == layout.SingleCopy && !c.NoMargin {
 		plan.Problem = singleCopyProblem
 	}
@@ -178,11 +182,9 @@ func GroupsFor(t metadata.Topology, scheme layout.Scheme, takers []layout.Candid
 // and others.
 func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout.Scheme, groups []layout.Group, fleet *layout.Fleet) (admin.SchemePlan, error) {
 	plan := admin.SchemePlan{From: t.Scheme(), To: to, Groups: len(groups)}
-	plan.Before = survived(t.Groups, plan.From, fleet.Places)
-	plan.Survives = survived(slices.Concat(t.Groups, groups), to, fleet.Places)
-	for _, s := range fleet.Takers {
-		plan.Free += max(0, s.FreeBytes)
-	}
+	plan.Before = survived(t.Groups, plan.From, fleet)
+	plan.Survives = survived(slices.Concat(t.Groups, groups), to, fleet)
+	plan.Free = fleet.FreeBytes()
 	tallies, err := p.Registry.PartTallies(ctx)
 	if err != nil {
 		return plan, err
@@ -214,10 +216,7 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 // are freed, if each drive keeps the clients' share. Free space on large drives does not help a group
 // whose small drive is full.
 func spaceUnder(to layout.Scheme, groups, added []layout.Group, tallies []layout.Tally, fleet *layout.Fleet) int64 {
-	space, bytes := map[layout.StoreID]int64{}, layout.Footprints(groups, tallies)
-	for _, c := range fleet.Takers {
-		space[c.Store] = c.FreeBytes - layout.ClientShare(c.CapacityBytes)
-	}
+	freed, bytes := map[layout.StoreID]int64{}, layout.Footprints(groups, tallies)
 	var target []layout.Group
 	for _, g := range slices.Concat(groups, added) {
 		if g.Scheme == to && !g.Ended {
@@ -226,12 +225,10 @@ func spaceUnder(to layout.Scheme, groups, added []layout.Group, tallies []layout
 			continue
 		}
 		for slot, s := range g.Slots {
-			if _, takes := space[s]; takes {
-				space[s] += bytes[g.ID][slot]
-			}
+			freed[s] += bytes[g.ID][slot]
 		}
 	}
-	return layout.UsableIn(target, space).FullSchemeRaw
+	return fleet.UsableAfter(target, freed).FullSchemeRaw
 }
 
 // CountReencoding adds the parts that are not in plan.To yet to the plan. It returns how many bytes

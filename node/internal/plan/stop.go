@@ -41,6 +41,7 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	}
 	left := without(AsReported(p.View(), nodes), stop)
 	v = judgeStop(left, members.Members, stop)
+	v.SharedHardware = admin.SharingOf(nodes) != nil
 	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
 		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
 	}

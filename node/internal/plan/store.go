@@ -54,6 +54,7 @@ func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []ad
 	if err != nil {
 		return plan, err
 	}
+	plan.SharedHardware = admin.SharingOf(nodes) != nil
 	policy, err := p.Registry.RepairPolicy()
 	if err != nil {
 		return plan, err
@@ -178,11 +179,11 @@ func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, go
 
 // onlineFleet is the stores of nodes, and those that may be given slots now.
 func onlineFleet(nodes []admin.Node) *layout.Fleet {
-	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}}
+	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
-			c := layout.Candidate{Store: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes}
-			f.Places[s.ID] = c
+			c := layout.Candidate{Store: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space}
+			f.Places[s.ID], f.Offline[s.ID] = c, s.State == admin.StoreDown
 			if s.State == admin.StoreUp && s.Duty == "in" {
 				f.Takers = append(f.Takers, c)
 			}

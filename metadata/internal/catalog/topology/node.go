@@ -25,7 +25,7 @@ type Store struct {
 	ID   layout.StoreID
 	Node layout.NodeID
 	Zone string
-	// CapacityBytes as the node reported it when it registered.
+	// CapacityBytes as the node reported it when it registered, or in ResizeStore.
 	CapacityBytes int64
 }
 

@@ -148,6 +148,7 @@ const (
 	KindRecordComparison Kind = 160
 
 	KindSetMaintenance Kind = 170
+	KindResizeStore    Kind = 190
 
 	KindPutParts Kind = 185
 )

@@ -32,7 +32,8 @@ function drives({drives: all}) {
     const n = all.filter(d => d.state === state).length;
     return n > 0 && [' ', badge(`${n} ${state}`, tone)];
   });
-  const total = size(all.reduce((sum, d) => sum + d.capacity_bytes, 0));
+  const separate = all.filter((d, i) => !d.space || all.findIndex(other => other.space === d.space) === i);
+  const total = size(separate.reduce((sum, d) => sum + d.capacity_bytes, 0));
   return el('details', el('summary', `${count(all.length, 'drive')}, ${total}`, problems), all.map(drive));
 }
 

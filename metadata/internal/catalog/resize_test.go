@@ -1,0 +1,28 @@
+package catalog
+
+import (
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+func TestResizeStore(t *testing.T) {
+	b, id := newStockedBench(t), layout.StoreID{77}
+	b.must(&RaiseVersion{To: txn.Version9})
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(500), Node: testNodeID(41), Stores: []topology.Store{{ID: id, CapacityBytes: 100}}}})
+	b.want(&topology.ResizeStore{Store: layout.StoreID{78}, To: 200}, txn.ErrInvalid)
+	b.want(&topology.ResizeStore{Store: id, From: 100}, txn.ErrInvalid)
+	first := &topology.ResizeStore{Store: id, From: 100, To: 200}
+	b.must(first)
+	b.must(&topology.ResizeStore{Store: id, From: 200, To: 300})
+	b.must(first) // a late duplicate
+	fresh, err := OpenMachine(b.DB)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s, _ := fresh.Topology(layout.ClusterID{}).Store(id); s.CapacityBytes != 300 || s.Node != testNodeID(41) {
+		t.Errorf("the drive is %+v", s)
+	}
+}
