@@ -36,8 +36,8 @@ func (n *Node) watchFindings(ctx context.Context) error {
 			return // the next look may say more
 		}
 		s.Assess()
-		n.found.Store(&s.Reasons)
 		n.hardware.drives.Store(&s.Stores)
+		n.found.Store(&s.Reasons)
 		if lasting == nil {
 			events, err := o.Events(ctx, admin.MaxEventLimit)
 			if err != nil {
