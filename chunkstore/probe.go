@@ -51,9 +51,9 @@ func (d *Disk) adapt(can abilities, kind vfs.FileSystem) {
 	// Preallocated space is one extent, all of which Btrfs keeps until its last chunk is deleted.
 	can.allocate = can.allocate && !kind.CopyOnWrite()
 	d.can = can
-	if !can.holesFree && d.cfg.ReserveBytes > 0 {
+	if !can.holesFree && d.reserve() > 0 {
 		// On a full drive, the live chunks of a segment must fit into the reserve.
-		d.segmentUnits = min(d.segmentUnits, uint32(min(max(d.cfg.ReserveBytes/3*2, minSegmentBytes), maxSegmentBytes)/unitSize))
+		d.segmentUnits = min(d.segmentUnits, uint32(min(max(d.reserve()/3*2, minSegmentBytes), maxSegmentBytes)/unitSize))
 	}
 }
 

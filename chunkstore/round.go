@@ -109,12 +109,12 @@ func (r *round) space() (vfs.Space, error) {
 // fits reports whether so many units may be copied. The reserve is used only if that frees space, and
 // never all of it: the registry and deletes need it, and a sync that finds no space fences the drive.
 func (d *Disk) fits(units int64, space vfs.Space) bool {
-	keep := max(min(space.Free, d.cfg.ReserveBytes)/4, minSegmentBytes/4)
+	keep := max(min(space.Free, d.reserve())/4, minSegmentBytes/4)
 	switch {
 	case d.can.holesFree:
-		keep = max(keep, d.cfg.ReserveBytes)
+		keep = max(keep, d.reserve())
 	case d.compactor.pause > 0:
-		keep = max(keep, d.cfg.ReserveBytes/4)
+		keep = max(keep, d.reserve()/4)
 	}
 	return space.Free-units*unitSize >= keep
 }

@@ -18,7 +18,7 @@ const (
 
 // keepSpare writes the spare file if it is needed, missing, and there is space for it.
 func (d *Disk) keepSpare(space vfs.Space) error {
-	name, size := path.Join(d.cfg.Dir, spareName), min(d.cfg.ReserveBytes/8, maxSpareBytes)
+	name, size := path.Join(d.cfg.Dir, spareName), min(d.reserve()/8, maxSpareBytes)
 	if !d.can.copyOnWrite || size == 0 || space.Free < 4*size {
 		return nil
 	}

@@ -33,7 +33,7 @@ func (d *Disk) deadShare(space vfs.Space) float64 {
 	case space.Capacity <= 0:
 		return maxShare
 	}
-	free := space.Free - d.cfg.ReserveBytes - d.KeptFree()
+	free := space.Free - d.reserve() - d.KeptFree()
 	return min(max(2*float64(free)/float64(space.Capacity), minShare), maxShare)
 }
 

@@ -23,6 +23,7 @@ func (n *Node) watchFindings(ctx context.Context) error {
 	reset := func() {
 		lasting = nil
 		n.found.Store(nil)
+		n.hardware.drives.Store(nil)
 	}
 	interval := findInterval
 	if n.cfg.namesNoOthers() {
@@ -35,6 +36,7 @@ func (n *Node) watchFindings(ctx context.Context) error {
 			return // the next look may say more
 		}
 		s.Assess()
+		n.hardware.drives.Store(&s.Stores)
 		n.found.Store(&s.Reasons)
 		if lasting == nil {
 			events, err := o.Events(ctx, admin.MaxEventLimit)

@@ -27,6 +27,8 @@ type Scheme struct {
 	Scheme layout.Scheme  `json:"scheme"`                 // of new parts
 	Paused bool           `json:"paused"`                 // the others stay where they are for now
 	Groups []SchemeGroups `json:"groups" nullable:"true"` // by scheme, that of new parts first
+	// SharedHardware says that drives share a disk or nodes share a host, which Groups does not take into account.
+	SharedHardware bool `json:"shared_hardware,omitempty"`
 	// Suggestion is a scheme that suits the drives better. The cluster never changes to it automatically.
 	Suggestion *SchemeSuggestion `json:"suggestion,omitempty"`
 }
@@ -93,6 +95,9 @@ type SchemePlan struct {
 	Before   layout.Level  `json:"survived_before"`
 	Survives layout.Level  `json:"survived_after"`
 	Problem  string        `json:"problem,omitempty"`
+
+	// SharedHardware says that drives share a disk or nodes share a host, which Before and Survives do not take into account.
+	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
 var (
