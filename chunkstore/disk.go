@@ -138,6 +138,7 @@ func (c DiskConfig) validate() error {
 type Disk struct {
 	cfg      DiskConfig
 	fs       vfs.FS
+	access   *vfs.Revocable // is fs; see Detach
 	log      *slog.Logger
 	id       layout.StoreID
 	lock     io.Closer
@@ -207,11 +208,12 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 
 func newDisk(cfg DiskConfig) *Disk {
 	d := &Disk{
-		cfg: cfg, fs: cfg.FS, segmentUnits: uint32(cfg.SegmentBytes / unitSize),
+		cfg: cfg, segmentUnits: uint32(cfg.SegmentBytes / unitSize),
 		segments: map[uint32]*segment{}, strange: map[uint32]bool{}, claimed: map[layout.ChunkID]bool{},
 		ghosts: map[layout.ChunkID][]tombstone{},
 	}
-	d.unclaimed = sync.NewCond(&d.mu)
+	d.access = vfs.NewRevocable(cfg.FS)
+	d.fs, d.unclaimed = d.access, sync.NewCond(&d.mu)
 	d.ahead.turn, d.spills = make(chan struct{}, 1), make(chan struct{}, maxSpills)
 	d.files.limit = int64(cfg.OpenSegments)
 	d.closing, d.stop = context.WithCancel(context.Background())

@@ -117,7 +117,7 @@ func newStore(cfg DiskConfig) (identity, error) {
 	if !cfg.ID.IsZero() && !cfg.Make {
 		return identity{}, fmt.Errorf("%w: drive %s was not found (is the drive mounted?)", ErrWrongStore, cfg.ID)
 	}
-	if err := checkEmpty(cfg.FS, cfg.Dir); err != nil {
+	if err := CheckEmpty(cfg.FS, cfg.Dir); err != nil {
 		return identity{}, err
 	}
 	if err := cfg.FS.Mkdir(path.Join(cfg.Dir, segmentsName)); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -133,9 +133,9 @@ func newStore(cfg DiskConfig) (identity, error) {
 	return id, writeSmall(cfg.FS, cfg.Dir, identityName, id.encode())
 }
 
-// checkEmpty refuses a directory with anything in it that a new store would
+// CheckEmpty refuses a directory with anything in it that a new store would
 // not have left there before its identity file.
-func checkEmpty(fsys vfs.FS, dir string) error {
+func CheckEmpty(fsys vfs.FS, dir string) error {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return err

@@ -3,19 +3,28 @@ package chunkstore
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path"
 	"slices"
 
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-var errOtherFiles = errors.New("has other files than when it was opened; restart the node to read it again")
+var errOtherFiles = errors.New("has other files than when it was opened")
+
+// StatIdentity describes the identity file of the store in dir. While that stays the same file, so
+// do the others.
+func StatIdentity(dir string) (fs.FileInfo, error) { return os.Stat(path.Join(dir, identityName)) }
 
 // SameFiles returns nil if the store's directory still has the files that the store opened. Call it
-// when a drive was missing and is back: if it is a copy, or was mounted anew, then the index and the
+// when a drive may have been exchanged: if it is a copy, or was mounted anew, then the index and the
 // open files no longer describe it. It costs one stat per segment.
 func (d *Disk) SameFiles() error {
+	if id, _, err := Identify(d.fs, d.cfg.Dir); err != nil || id != d.id {
+		return errors.Join(errOtherFiles, err)
+	}
 	// Only the very file that this store has locked is still locked.
 	switch lock, err := d.fs.Lock(path.Join(d.cfg.Dir, lockName)); {
 	case err == nil:

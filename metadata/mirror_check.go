@@ -25,6 +25,18 @@ func (r *Raft) AbandonMirror(dir string) {
 	}
 }
 
+// CloseMirror closes the mirror in dir, if there is one, because its drive was closed. Another is
+// made if there is a place for it.
+func (r *Raft) CloseMirror(dir string) {
+	if m := r.mirrorAt(dir); m != nil {
+		r.loseMirror(m, errDriveClosed)
+		m.journal.Abandon()
+	}
+	r.lookAfterMirror()
+}
+
+var errDriveClosed = errors.New("its drive was closed")
+
 func (r *Raft) mirrorAt(dir string) *mirror {
 	r.mirroring.mu.Lock()
 	defer r.mirroring.mu.Unlock()

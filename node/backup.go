@@ -54,7 +54,7 @@ func (n *Node) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 		cfg.Verify = metadata.CheckBackup // the audit compares the rows, and the only copy needs a backup even if they disagree
 	} else {
 		cfg.Check = func() (bool, error) {
-			to, err := nodebackup.CheckDestination(n.cfg.BackupDir, n.cfg.DataDir, n.cfg.StoreDirs)
+			to, err := nodebackup.CheckDestination(n.cfg.BackupDir, n.cfg.DataDir, n.cfg.driveDirs())
 			return to.SharedWith != "", err
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // speaks against that. It asks for a drive in the end.
 func (n *Node) whoWasHere() string {
 	t, found, err := datadir.FindTrace(n.cfg.DataDir)
-	m, errMirror := datadir.FindMirror(n.cfg.StoreDirs)
+	m, errMirror := datadir.FindMirror(n.cfg.driveDirs())
 	switch {
 	case errMirror == nil:
 		return fmt.Sprintf("node %s of cluster %s was here before, and %s has a mirror of its data directory. If that directory is permanently lost, restore it with \"partd recover\". If not", m.Identity.Name, m.Cluster, m.Dir)
@@ -47,6 +47,9 @@ func (n *Node) whoWasHere() string {
 	return ""
 }
 
+// driveDirs are StoreDirs and the directories of the drives that were added to the running node.
+func (c Config) driveDirs() []string { return datadir.DriveDirs(c.DataDir, c.StoreDirs) }
+
 // namesNoOthers reports whether the settings are those of a single node.
 func (c Config) namesNoOthers() bool {
 	return len(c.Seeds) == 0 && c.BootstrapExpect <= 1 && c.Invitation == nil
@@ -59,7 +62,7 @@ func (c Config) checkDirectories() error {
 		err = errors.Join(err, datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs))
 	}
 	if err == nil && c.namesNoOthers() {
-		err = datadir.CheckLeftovers(c.DataDir, c.StoreDirs, c.ClusterSecret != "")
+		err = datadir.CheckLeftovers(c.DataDir, c.driveDirs(), c.ClusterSecret != "")
 	}
 	return err
 }
@@ -77,18 +80,23 @@ func (n *Node) forgetDeleted() error {
 }
 
 func (n *Node) leaveTrace() {
-	if n.cfg.Temporary {
-		return
-	}
-	id := n.formation.identity()
-	peers := n.knownPeers.Load()
-	err := datadir.LeaveTrace(n.cfg.DataDir, datadir.Trace{
-		Node: id.Node, Name: id.Name, Cluster: id.Cluster, Since: time.Now().UTC().Truncate(time.Second),
-		Standalone: n.cfg.namesNoOthers() && (peers == nil || len(*peers) == 0),
-	})
-	if err != nil {
+	if err := n.writeTrace(); err != nil {
 		n.log.Info("cannot write a marker outside the data directory; if its drive is not mounted at a later start, this node will look new", "err", err)
 	}
+}
+
+func (n *Node) writeTrace() error {
+	if n.cfg.Temporary {
+		return nil
+	}
+	n.stores.tracing.Lock()
+	defer n.stores.tracing.Unlock()
+	id := n.formation.identity()
+	peers := n.knownPeers.Load()
+	return datadir.LeaveTrace(n.cfg.DataDir, datadir.Trace{
+		Node: id.Node, Name: id.Name, Cluster: id.Cluster, Since: time.Now().UTC().Truncate(time.Second),
+		Standalone: n.cfg.namesNoOthers() && (peers == nil || len(*peers) == 0), Added: id.AddedStores(),
+	})
 }
 
 // dirInterval is how often a node looks whether its data directory is still there.

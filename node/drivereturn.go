@@ -1,21 +1,99 @@
 package node
 
-// isMissing reports whether the drive is not in its directory. A drive that comes back is unchecked
-// before it counts as there, and stays missing if it has other files. Only one call runs at a time,
-// in the drive's probe.
-func (s *localStore) isMissing() bool {
-	if s.Missing() != nil {
-		s.wasMissing = true
-		s.replaced.Store(nil)
-		return true
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// A drive that has left its directory is closed, and never used again as it was: what comes back
+// may be a copy or an older state. It is opened as at a start, and is unchecked until it has been
+// compared with the registry.
+
+// checkPresence sets s.gone if the directory no longer holds the files that were opened. Only one
+// call runs at a time, in the drive's probe.
+func (s *localStore) checkPresence() {
+	if s.gone.Load() != nil {
+		return
 	}
-	if s.wasMissing {
-		if err := s.SameFiles(); err != nil {
-			s.replaced.Store(&err)
-		} else {
-			s.healer.Recheck()
+	info, err := chunkstore.StatIdentity(s.dir)
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return // the open files still work
+	case errors.Is(err, fs.ErrNotExist), s.Missing() != nil:
+		err = chunkstore.ErrMissing
+	case err != nil: // for example, the file system has shut down
+		err = fmt.Errorf("cannot be read: %w", err)
+	case !os.SameFile(info, s.identityFile): // some file systems number their files anew
+		s.identityFile, err = info, s.SameFiles()
+	}
+	if err != nil {
+		s.gone.Store(&err)
+	}
+}
+
+// maxReopenPause is the longest pause between attempts to open a drive that fails. Each may read all of its segments.
+const maxReopenPause = 10 * time.Minute
+
+// lookForDrives opens the node's drives that have appeared in its directories. It does not wait for them.
+func (n *Node) lookForDrives() {
+	for _, dir := range n.stores.vacantDirs() {
+		if state := n.stores.claim(dir, false); state != nil {
+			go func() { // a drive may hang, so nobody waits for this
+				defer n.stores.release(dir, state)
+				n.lookForDrive(dir, state)
+			}()
 		}
-		s.wasMissing = false
 	}
-	return s.replaced.Load() != nil
+}
+
+func (n *Node) lookForDrive(dir string, state *driveDir) {
+	cfg := n.storesConfig(n.formation.identity())
+	found := cfg.Identify(dir)
+	if found.Err != nil {
+		state.pause, state.retry = 0, time.Time{}
+		n.stores.explain(func(c closedDrive) error { return whyNotFound(c, found) })
+		return
+	}
+	closed, _ := n.stores.findClosed(found.ID)
+	if _, open := n.localStore(found.ID); open || time.Now().Before(state.retry) || !n.needsDrive(found.ID, closed.failed && !errors.Is(closed.Err, chunkstore.ErrMissing)) {
+		return
+	}
+	if vfs.IsFull(closed.Err) && trySpace(dir) != nil {
+		return
+	}
+	if _, err := n.useDrive(cfg.Open(found)); err != nil {
+		if state.pause = min(max(2*state.pause, storeInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
+			state.pause = min(state.pause, 5*storeInterval) // these fail at once
+		}
+		state.retry = time.Now().Add(state.pause)
+		if err = datadir.ExplainAccess(dir, err); closed.Err == nil || closed.Err.Error() != err.Error() {
+			n.log.Error("cannot open a drive; will retry", "store", found.ID, "dir", dir, "err", err)
+		}
+		n.stores.explain(func(c closedDrive) error {
+			if c.ID == found.ID {
+				return err
+			}
+			return nil
+		})
+	}
+}
+
+// whyNotFound returns the new reason for a closed drive after its directory was found without a usable one, or nil.
+func whyNotFound(c closedDrive, found datadir.Store) error {
+	switch {
+	case !datadir.SameDir(c.Dir, found.Dir) || errors.Is(c.Err, errMarkedDead):
+		return nil
+	case !errors.Is(found.Err, fs.ErrNotExist):
+		return datadir.ExplainAccess(found.Dir, found.Err)
+	case c.ID.IsZero() || errors.Is(c.Err, chunkstore.ErrMissing):
+		return nil // the start has said more
+	}
+	return chunkstore.ErrMissing
 }

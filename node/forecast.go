@@ -68,11 +68,11 @@ func (n *Node) keepFree() {
 	}
 	t, _ := n.registry.LocalTopology()
 	chunks := map[layout.StoreID]int{}
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		chunks[s.ID()] = s.Usage().Chunks
 	}
 	pending := plan.Pending(t.Groups, n.tallies(), chunks)
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		bytes := pending[s.ID()]
 		if registered, _ := t.Store(s.ID()); layout.Heals(t.Groups, len(t.Stores)) {
 			bytes += layout.HealReserve(registered.CapacityBytes)

@@ -132,7 +132,7 @@ func (n *Node) ownGarbage() (all repair.Amount) {
 		return all
 	}
 	survey, err := n.garbage.RecentSurvey()
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		if own := survey.Stores[s.ID()]; err == nil && own != nil {
 			all.Chunks, all.Bytes = all.Chunks+own.Chunks, all.Bytes+own.Bytes
 		}

@@ -19,7 +19,7 @@ const (
 // driveProbes keep status, metrics and readiness from blocking on a drive.
 type driveProbes struct {
 	space           probe.Probe[chunkstore.Space]
-	missing         probe.Probe[bool]
+	missing         probe.Probe[struct{}]
 	identity, trial probe.Probe[struct{}]
 	synced          atomic.Pointer[time.Time] // the end of the last sync, or nil
 	gaveUp          atomic.Pointer[time.Time] // when the drive was last found hung, or nil
@@ -34,15 +34,12 @@ func (s *localStore) lastSpace() (chunkstore.Space, error) {
 	return space, err
 }
 
-// absence is Missing, or probe.ErrPending once that has blocked for offlineTimeout.
+// absence returns why the drive is gone, or probe.ErrPending once the check has blocked for offlineTimeout.
 func (s *localStore) absence() error {
-	call := s.probes.missing.Start(func() (bool, error) { return s.isMissing(), nil })
-	missing, err := call.Result()
-	if missing {
-		err = chunkstore.ErrMissing
-		if why := s.replaced.Load(); why != nil {
-			err = *why
-		}
+	call := s.probes.missing.Start(func() (struct{}, error) { s.checkPresence(); return struct{}{}, nil })
+	_, err := call.Result()
+	if why := s.gone.Load(); why != nil {
+		err = *why
 	} else if call.Age() <= offlineTimeout {
 		err = nil
 	}
@@ -65,7 +62,7 @@ func (s *localStore) absentFor() time.Duration {
 // canSpare reports whether this node's other drives are enough for uploads.
 func (n *Node) canSpare(id layout.StoreID) bool {
 	view, others := n.currentView(), 0
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		if s.ID() != id && view.Writable(s.ID()) {
 			others++
 		}

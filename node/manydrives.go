@@ -38,8 +38,9 @@ func (n *Node) allowsManyDrives() bool {
 // usableStores returns the open drives that the node may announce and register. If these are not
 // all, drives that are in service come first, then those that are registered.
 func (n *Node) usableStores(many bool) []*localStore {
-	if many || len(n.stores) <= cluster.MaxStores {
-		return n.stores
+	open := n.stores.open()
+	if many || len(open) <= cluster.MaxStores {
+		return open
 	}
 	var t metadata.Topology
 	if n.isOpen() {
@@ -54,7 +55,7 @@ func (n *Node) usableStores(many bool) []*localStore {
 		}
 		return 0
 	}
-	return slices.SortedStableFunc(slices.Values(n.stores), func(a, b *localStore) int { return cmp.Compare(rank(a), rank(b)) })[:cluster.MaxStores]
+	return slices.SortedStableFunc(slices.Values(open), func(a, b *localStore) int { return cmp.Compare(rank(a), rank(b)) })[:cluster.MaxStores]
 }
 
 // announcement returns what to gossip, given the states of all open drives.
@@ -85,20 +86,24 @@ func withMissing(infos []cluster.StoreInfo, missing cluster.StoreInfo) []cluster
 // storesToRegister returns the drives for this start of the node, and marks the others as held
 // back. The local registry must have caught up.
 func (n *Node) storesToRegister(ctx context.Context) ([]metadata.Store, error) {
-	if len(n.stores) > cluster.MaxStores {
+	if len(n.stores.open()) > cluster.MaxStores {
 		n.awaitFirstRaise(ctx)
 	}
 	usable := n.usableStores(n.registry.Knows(metadata.Version7))
-	if unused := len(n.stores) - len(usable); unused > 0 {
+	open := n.stores.open()
+	if unused := len(open) - len(usable); unused > 0 {
 		n.log.Warn("some drives are not used until the cluster is upgraded; finish the upgrade, then restart this node",
 			"used", len(usable), "unused", unused, "required_version", metadata.Version7)
 	}
 	var stores []metadata.Store
-	for _, s := range n.stores {
+	for _, s := range open {
 		if s.heldBack.Store(!slices.Contains(usable, s)); s.heldBack.Load() {
 			continue
 		}
 		space, err := s.Space()
+		if err != nil && s.absence() != nil {
+			continue // it is registered when it is back
+		}
 		if err != nil {
 			return nil, fmt.Errorf("drive %s: %w", s.dir, err)
 		}

@@ -3,7 +3,9 @@ package node
 import (
 	"runtime"
 	"strconv"
+	"sync"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -109,8 +111,8 @@ func newMetrics(n *Node) *metrics {
 	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
 		return n.clock.ahead(n.cfg.Now()).Seconds()
 	})
-	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", func() int64 { return int64(n.freed().Chunks) })
-	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", func() int64 { return n.freed().Bytes })
+	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", n.sumOfStores(func(s *localStore) int64 { return s.freed.chunks.Load() }))
+	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", n.sumOfStores(func(s *localStore) int64 { return s.freed.bytes.Load() }))
 	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
 		return float64(n.ownGarbage().Chunks)
 	})
@@ -237,11 +239,19 @@ func (m *metrics) ofStores(n *Node, name, help string, value func(*localStore) f
 	m.registry.MustRegister(storeGauge{n, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
 }
 
-// sumOfStores adds up a value of the node's open stores.
+// sumOfStores adds up a counter of the node's stores. One that was closed keeps its last value, so
+// that the sum never falls.
 func (n *Node) sumOfStores(value func(*localStore) int64) func() int64 {
+	var mu sync.Mutex
+	last := map[weak.Pointer[localStore]]int64{}
 	return func() (sum int64) {
+		mu.Lock()
+		defer mu.Unlock()
 		for _, s := range n.ownStores() {
-			sum += value(s)
+			last[weak.Make(s)] = value(s)
+		}
+		for _, v := range last {
+			sum += v
 		}
 		return sum
 	}

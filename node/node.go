@@ -126,8 +126,7 @@ type Node struct {
 	planner  plan.Planner
 
 	notifications *notify.Service
-	stores        []*localStore
-	lost          []datadir.Store // that could not be opened
+	stores        driveSet
 	garbage       *repair.Collector
 	walker        *repair.Walker
 	lostParts     *lost.Parts
@@ -145,7 +144,7 @@ type Node struct {
 	untold       chan untoldEvent
 	clientEvents hourlyQuota
 
-	fenced      chan struct{} // has a token after a store fenced itself
+	fenced      chan struct{} // has a token after a store fenced itself, or was opened or closed
 	moved       chan error    // has why the node is to be opened again with another address
 	draining    atomic.Bool
 	leaving     atomic.Bool                    // an operator removed the node from the registry
@@ -190,6 +189,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		untold:    make(chan untoldEvent, maxUntold),
 		fail:      func(error) {},
 	}
+	n.stores.init()
 	n.view.Store(&layout.View{})
 	n.holders = holders.Lookup{View: n.currentView, Store: n.storeByID, Encrypted: cfg.peerTLS()}
 	defer func() {
@@ -254,7 +254,7 @@ func Open(_ context.Context, cfg Config) (_ *Node, err error) {
 		n.formation.expect = 1 // there is nobody to wait for
 	}
 	if id.Cluster.IsZero() {
-		n.formation.drives = datadir.FindUsedDrives(cfg.DataDir, cfg.StoreDirs)
+		n.formation.drives = datadir.FindUsedDrives(cfg.DataDir, cfg.driveDirs())
 		n.formation.before = n.whoWasHere()
 	}
 	if err := n.openGossip(id); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -103,9 +104,10 @@ func (n *Node) drivesForBackup() (drives []admin.BackupDrive, err error) {
 	for _, s := range n.ownStores() {
 		drives = append(drives, admin.BackupDrive{ID: s.ID(), Dir: s.dir})
 	}
-	for _, s := range n.lost {
+	t, _ := n.registry.LocalTopology()
+	for _, s := range n.stores.closed() {
 		taken := slices.ContainsFunc(drives, func(d admin.BackupDrive) bool { return d.Dir == s.Dir })
-		if !s.ID.IsZero() && s.Dir != "" && !taken {
+		if !s.ID.IsZero() && s.Dir != "" && !taken && t.Duty(s.ID).State != metadata.DutyDead {
 			drives = append(drives, admin.BackupDrive{ID: s.ID, Dir: s.Dir})
 		}
 	}

@@ -123,7 +123,7 @@ func (n *Node) examineClock(ctx context.Context) []admin.Check {
 }
 
 func (n *Node) examineDrives(ctx context.Context) []admin.Check {
-	checks := n.drives.Examine(ctx, cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), append([]string{n.cfg.DataDir}, n.cfg.StoreDirs...))
+	checks := n.drives.Examine(ctx, cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), append([]string{n.cfg.DataDir}, n.dirsInUse()...))
 	if missed := n.missedStores(); missed > 0 {
 		checks = append(checks, doctor.Store(fmt.Sprintf("%d of its drives", missed), "not open; partctl node list shows why"))
 	}
@@ -166,7 +166,7 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	ctx, cancel := context.WithTimeout(ctx, 2*examineTime)
 	defer cancel()
 	c = c.WithDefaults()
-	dirs := append([]string{nearest(c.DataDir)}, c.StoreDirs...)
+	dirs := append([]string{nearest(c.DataDir)}, c.driveDirs()...)
 	checks := new(doctor.Drives).Examine(ctx, vfs.OS{}, dirs)
 	if err := datadir.CheckMmap(dirs[0]); err != nil {
 		checks = append(checks, admin.Check{Check: "drives", Found: err.Error(), Cure: datadir.MmapAdvice})

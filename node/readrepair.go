@@ -88,7 +88,7 @@ func (n *Node) handleSuspect(_ context.Context, _ layout.NodeID, b []byte) ([]by
 // mend heals a suspect chunk of this node's stores: that of the one it belongs
 // on, the others leave it alone.
 func (n *Node) mend(ctx context.Context, x repair.Suspect) {
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		if err := s.healer.Mend(ctx, x); err != nil && ctx.Err() == nil {
 			n.log.Info("cannot heal a chunk that a read found missing or damaged", "chunk", x.Chunk, "store", s.ID(), "err", err)
 		}

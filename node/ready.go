@@ -69,7 +69,7 @@ func (n *Node) checkDrives(ctx context.Context) error {
 // drivesLookHealthy reports whether a drive responds and none has failed. It reads only their
 // identities, which stay in the page cache.
 func (n *Node) drivesLookHealthy() (responds bool) {
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		_, err := s.probes.identity.Start(func() (struct{}, error) {
 			_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](n.cfg.StoreFS, vfs.OS{}), s.dir)
 			return struct{}{}, err

@@ -33,33 +33,42 @@ func (n *Node) openRepair() {
 			return err
 		},
 	})
-	for _, s := range n.stores {
-		tell := func(kind, reason string) { n.tell(kind, s.ID(), reason) }
-		orphansFile, scrubFile := n.stateFile("orphans", s.ID()), n.stateFile("scrub", s.ID())
-		reencodeFile := n.stateFile("reencode", s.ID())
-		s.healer = repair.NewHealer(repair.HealerConfig{
-			Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
-			Stores: &n.holders, Prefer: n.holders.Prefer, Topology: n.registry.Topology, Now: n.registry.RunningTime, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
-			Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad, Lost: n.registry.MarkDamaged, Unhealed: n.lostParts.Check,
-			Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
-		})
-		salvage := repair.NewSalvage(repair.SalvageConfig{Healer: s.healer, PartOf: object.PartOf, Reach: n.storeByID})
-		s.orphans = repair.NewOrphans(repair.OrphansConfig{
-			Cluster: n.formation.identity().Cluster, Records: orphanRecords{n.registry, n.split}, Store: s, Freed: s.freed.add, Interval: n.cfg.OrphanInterval, Logger: n.log,
-			Schedule: n.tasks.Add("orphan scan of drive " + s.ID().String()),
-			Needs:    n.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
-		}, loadState[repair.OrphansState](n, orphansFile))
-		n.walker.Add(s.healer, s.orphans, func() int { return s.Usage().Chunks })
-		s.reencoder = repair.NewReencoder(repair.ReencoderConfig{
-			Healer: s.healer, Paused: n.schemePaused, Roomy: func() bool { return n.roomToMove(s) }, Logger: n.log,
-			Save: func(state repair.ReencoderState) error { return saveState(reencodeFile, state) },
-		}, loadState[repair.ReencoderState](n, reencodeFile))
-		s.scrub = repair.NewScrub(repair.ScrubConfig{
-			Store: s, Owner: object.Owner, Healer: s.healer, Period: n.cfg.ScrubPeriod, Pick: rand.IntN, Tell: tell, Logger: n.log,
-			Now: n.cfg.Now, Sort: s.SortByPosition, Load: n.clientLoad, Finished: func() { n.registry.VerifyMirror(s.mirrorDir()) },
-			Save: func(state repair.ScrubState) error { return saveState(scrubFile, state) },
-		}, loadState[repair.ScrubState](n, scrubFile))
+	for _, s := range n.stores.open() {
+		n.prepareWorkers(s)
 	}
+}
+
+func (n *Node) orphanTask(s *localStore) schedule.Task {
+	return n.tasks.Add("orphan scan of drive " + s.ID().String())
+}
+
+// prepareWorkers prepares the background work on a drive, and makes the drive unchecked.
+func (n *Node) prepareWorkers(s *localStore) {
+	tell := func(kind, reason string) { n.tell(kind, s.ID(), reason) }
+	orphansFile, scrubFile := n.stateFile("orphans", s.ID()), n.stateFile("scrub", s.ID())
+	reencodeFile := n.stateFile("reencode", s.ID())
+	s.healer = repair.NewHealer(repair.HealerConfig{
+		Records: n.registry, Engine: n.engine, Self: s.ID(), Store: s, View: n.currentView, Changed: n.registry.TopologyChanged,
+		Stores: &n.holders, Prefer: n.holders.Prefer, Topology: n.registry.Topology, Now: n.registry.RunningTime, Grace: n.cfg.GCGrace, KeepsChunks: n.holdsChunks,
+		Attempt: n.attempts.Next, Relabel: object.Relabel, Load: n.clientLoad, Lost: n.registry.MarkDamaged, Unhealed: n.lostParts.Check,
+		Interval: n.cfg.HealInterval, Bandwidth: int64(n.cfg.HealBandwidth), Pacer: &n.making, Quiet: n.requests.quiet, Tell: tell, Logger: n.log,
+	})
+	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: s.healer, PartOf: object.PartOf, Reach: n.storeByID})
+	s.orphans = repair.NewOrphans(repair.OrphansConfig{
+		Cluster: n.formation.identity().Cluster, Records: orphanRecords{n.registry, n.split}, Store: s, Freed: s.freed.add, Interval: n.cfg.OrphanInterval, Logger: n.log,
+		Schedule: n.orphanTask(s),
+		Needs:    n.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return saveState(orphansFile, state) },
+	}, loadState[repair.OrphansState](n, orphansFile))
+	n.walker.Add(s.healer, s.orphans, func() int { return s.Usage().Chunks })
+	s.reencoder = repair.NewReencoder(repair.ReencoderConfig{
+		Healer: s.healer, Paused: n.schemePaused, Roomy: func() bool { return n.roomToMove(s) }, Logger: n.log,
+		Save: func(state repair.ReencoderState) error { return saveState(reencodeFile, state) },
+	}, loadState[repair.ReencoderState](n, reencodeFile))
+	s.scrub = repair.NewScrub(repair.ScrubConfig{
+		Store: s, Owner: object.Owner, Healer: s.healer, Period: n.cfg.ScrubPeriod, Pick: rand.IntN, Tell: tell, Logger: n.log,
+		Now: n.cfg.Now, Sort: s.SortByPosition, Load: n.clientLoad, Finished: func() { n.registry.VerifyMirror(s.mirrorDir()) },
+		Save: func(state repair.ScrubState) error { return saveState(scrubFile, state) },
+	}, loadState[repair.ScrubState](n, scrubFile))
 }
 
 const tasksFile = "tasks.json" // in the data directory
@@ -72,7 +81,7 @@ func (n *Node) saveTasks(ctx context.Context) error {
 // overdueTasks names the background tasks that are far behind their schedule.
 func (n *Node) overdueTasks() []string {
 	names := n.tasks.Overdue()
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		if s.scrub.Overdue() {
 			names = append(names, "scrub of drive "+s.ID().String())
 		}

@@ -61,7 +61,7 @@ func (n *Node) awaitStart(ctx context.Context) {
 func (n *Node) hasStarted() bool {
 	self, _ := n.gossip.Member(n.id)
 	t, _ := n.registry.LocalTopology()
-	return n.attempts.Begun() && len(self.Stores) > 0 && t.Scheme() != (layout.Scheme{})
+	return n.attempts.Begun() && (len(self.Stores) > 0 || len(n.stores.open()) == 0) && t.Scheme() != (layout.Scheme{})
 }
 
 // needsSlowDrives reports whether uploads are refused only because drives of online nodes were too slow.

@@ -21,6 +21,7 @@ const (
 	serviceSweep   = "gc/sweep"
 	serviceHold    = "gc/hold"
 	serviceScrub   = "scrub"
+	serviceDrive   = "drive/add"
 	serviceServes  = "serves"
 	serviceLoad    = "load"
 	serviceSplit   = "registry/split"
@@ -48,6 +49,7 @@ func (n *Node) services() map[string]peer.Handler {
 		serviceSweep:          handler(n.handleSweep),
 		serviceHold:           handler(n.handleHold),
 		serviceScrub:          handler(n.handleScrub),
+		serviceDrive:          handler(n.handleAddDrive),
 		serviceServes:         handler(n.handleServes),
 		serviceLoad:           handler(n.handleLoad),
 		serviceSplit:          handler(n.handleSplit),

@@ -48,10 +48,10 @@ func (n *Node) volumeIsFull() string {
 }
 
 // reopenForFullStores has the node opened again once there is space for a store that could
-// not be opened on a full volume.
+// not be created on a full volume.
 func (n *Node) reopenForFullStores() {
-	for _, s := range n.lost {
-		if !vfs.IsFull(s.Err) || trySpace(s.Dir) != nil {
+	for _, s := range n.stores.closed() {
+		if !s.ID.IsZero() || !vfs.IsFull(s.Err) || trySpace(s.Dir) != nil {
 			continue
 		}
 		select {

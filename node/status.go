@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
@@ -200,27 +201,35 @@ func (n *Node) ownStatus() nodeStatus {
 	}
 	s.Certificate, s.Backup = n.certificateStatus(), n.backupStatus()
 	s.Heal, s.Scrub, s.Lifecycle = n.healed(), n.scrubbed(), admin.Lifecycle(n.lifecycle.Status())
-	for _, x := range n.ownStores() {
+	var drives driveList // one moment's, so that each drive is listed once
+	if n.isOpen() {
+		drives = n.stores.list()
+	}
+	for _, x := range drives.open {
 		told := storeStatus{ID: x.ID(), Dir: x.dir, FreeBytes: n.room(x), Freed: x.freed.amount(), Scrub: x.scrubbed(), Chunks: x.Usage().Chunks}
 		if x.heldBack.Load() {
 			told.Fault = errDriveHeldBack.Error()
 		}
-		if err := x.Fenced(); err != nil {
+		if err := x.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
 			s.Fenced, told.Fault = append(s.Fenced, x.ID()), err.Error()
 		}
 		if err := x.absence(); err != nil {
 			told.Fault, told.MissingSeconds = err.Error(), x.absentFor().Seconds()
 		}
-		check := x.healer.Check() // after absence, which notices that the drive is back
+		check := x.healer.Check()
 		told.Unchecked, told.MissingChunks = check.Unchecked, check.Missing
+		s.Stores = append(s.Stores, told)
+	}
+	for _, x := range drives.closed {
+		told := storeStatus{ID: x.ID, Dir: x.Dir, FreeBytes: -1, Fault: x.Err.Error(), MissingSeconds: n.cfg.Now().Sub(x.since).Seconds()}
+		if x.fenced() {
+			s.Fenced, told.MissingSeconds = append(s.Fenced, x.ID), 0
+		}
 		s.Stores = append(s.Stores, told)
 	}
 	if len(s.Stores) > 0 { // the node is open
 		s.FreeBytes, s.Missing = s.Stores[0].FreeBytes, n.missingStores()
 		s.OverdueTasks = n.overdueTasks()
-		for _, x := range n.lost {
-			s.Stores = append(s.Stores, storeStatus{ID: x.ID, Dir: x.Dir, FreeBytes: -1, Fault: x.Err.Error(), MissingSeconds: n.uptime().Seconds()})
-		}
 	}
 	if errors.Is(reg.Failed, metadata.ErrDiskFault) {
 		s.Fault = reg.Failed.Error()

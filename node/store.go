@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -37,39 +40,61 @@ type localStore struct {
 	room      roomLevel   // of the last look
 	heldBack  atomic.Bool // not registered, because the cluster version allows too few drives
 
-	absentSince atomic.Pointer[time.Time] // nil while the drive is there
-	wasMissing  bool                      // belongs to isMissing
-	replaced    atomic.Pointer[error]     // why the drive that came back is not the one that was opened
+	realDir   string      // dir without links
+	separate  bool        // it is not on the file system of the data directory
+	mirroring atomic.Bool // files are being copied to its mirror
+	stop      func()      // ends its workers; of driveSet.mu
+
+	absentSince  atomic.Pointer[time.Time] // nil while the drive is there
+	identityFile fs.FileInfo               // belongs to checkPresence
+	gone         atomic.Pointer[error]     // why the directory no longer holds what was opened
+	toldMissing  atomic.Bool
+	unneeded     time.Time // since when it has waited for its readers; belongs to runDrives
 }
 
-// openStores opens the stores of this node. One that cannot be opened is lost to
-// it until the next start, and the node goes on with the others.
-func (n *Node) openStores(id datadir.Identity) error {
-	datadir.RestoreStoreIdentities(n.cfg.DataDir, n.cfg.StoreDirs, id, n.log)
-	stores, err := datadir.OpenStores(datadir.StoresConfig{
+func (n *Node) newLocalStore(s datadir.Store) *localStore {
+	info, _ := chunkstore.StatIdentity(s.Dir) // if this fails, checkPresence finds out why
+	abs, _ := filepath.Abs(s.Dir)             // it has just been opened
+	return &localStore{Disk: s.Disk, dir: s.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(s.Dir, n.cfg.DataDir), stop: func() {}}
+}
+
+func (n *Node) storesConfig(id datadir.Identity) datadir.StoresConfig {
+	return datadir.StoresConfig{
 		DataDir: n.cfg.DataDir, Dirs: n.cfg.StoreDirs, NoOwnStore: n.cfg.NoChunksInDataDir, Identity: id, Change: n.formation.update,
 		OnFence: func(store layout.StoreID, reason error) {
 			n.tell(metadata.EventStoreFenced, store, reason.Error())
 			tick.Wake(n.fenced)
 		},
 		Observer: n.storeObserver, Budget: n.memory.Spare(), Type: chunkstore.DriveType(n.cfg.DriveType), FS: n.cfg.StoreFS, Logger: n.log,
-	})
+	}
+}
+
+// openStores opens the stores of this node. It goes on without those that cannot be opened, and
+// runDrives tries them again.
+func (n *Node) openStores(id datadir.Identity) error {
+	datadir.RestoreStoreIdentities(n.cfg.DataDir, n.cfg.StoreDirs, id, n.log)
+	stores, err := datadir.OpenStores(n.storesConfig(id))
 	if err != nil {
 		return fmt.Errorf("open drives: %w", err)
 	}
+	var drives driveList
 	for _, s := range stores {
-		if s.Disk == nil {
-			n.lost = append(n.lost, s)
-			n.log.Error("cannot open a drive; continuing without it", "store", s.ID, "dir", s.Dir, "err", s.Err)
-			n.tell(metadata.EventStoreMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
+		if s.Disk != nil {
+			drives.open = append(drives.open, n.newLocalStore(s))
 			continue
 		}
-		local := &localStore{Disk: s.Disk, dir: s.Dir}
-		n.stores = append(n.stores, local)
-		n.onClose(closeData, func() error {
-			local.probes.trial.Wait()
-			return local.Close()
-		})
+		drives.closed = append(drives.closed, closedDrive{Store: s, since: n.started})
+		if id.IsDead(s.ID) {
+			n.log.Info("not using the directory of a drive that is marked dead", "store", s.ID, "dir", s.Dir, "reason", s.Err)
+		} else {
+			n.log.Error("cannot open a drive; continuing without it", "store", s.ID, "dir", s.Dir, "err", s.Err)
+			n.tell(metadata.EventStoreMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
+		}
+	}
+	n.stores.begin(drives, n.storesConfig(n.formation.identity()).Directories())
+	n.onClose(closeData, n.stores.close)
+	if !slices.Equal(id.AddedStores(), n.formation.identity().AddedStores()) {
+		n.leaveTrace()
 	}
 	return nil
 }
@@ -79,7 +104,7 @@ func (n *Node) firstStore() layout.StoreID {
 	if n.cfg.NoChunksInDataDir || n.formation.identity().Registry != 0 {
 		return layout.StoreID{}
 	}
-	return n.stores[0].ID()
+	return n.stores.open()[0].ID()
 }
 
 // watchStores announces the states of this node's stores until ctx ends.
@@ -87,19 +112,26 @@ func (n *Node) watchStores(ctx context.Context) error {
 	var last, announced []cluster.StoreInfo
 	for {
 		n.keepFree()
-		infos := make([]cluster.StoreInfo, len(n.stores))
-		for i, s := range n.stores {
+		drives := n.stores.list()
+		var infos []cluster.StoreInfo
+		for _, s := range drives.open {
 			before := s.room
-			infos[i] = cluster.StoreInfo{ID: s.ID(), State: s.state()}
-			if infos[i].State == cluster.StoreMissing && len(last) > 0 && last[i] != infos[i] {
-				n.log.Error("drive is missing; check that it is mounted", "store", s.ID(), "dir", s.dir)
-				n.tell(metadata.EventStoreMissing, s.ID(), fmt.Sprintf("%s: %v", s.dir, chunkstore.ErrMissing))
+			info := cluster.StoreInfo{ID: s.ID(), State: s.state()}
+			if infos = append(infos, info); info.State == cluster.StoreMissing {
+				n.reportMissing(s)
+			} else {
+				s.toldMissing.Store(false)
 			}
-			if len(last) == 0 || last[i] != infos[i] {
-				n.log.Info("drive status", "store", s.ID(), "dir", s.dir, "state", infos[i].State)
+			if !slices.Contains(last, info) {
+				n.log.Info("drive status", "store", s.ID(), "dir", s.dir, "state", info.State)
 			}
 			if s.room > before {
 				n.log.Warn("drive is filling up", "store", s.ID(), "dir", s.dir, "taken", s.room)
+			}
+		}
+		for _, c := range drives.closed {
+			if c.fenced() {
+				infos = append(infos, cluster.StoreInfo{ID: c.ID, State: cluster.StoreFenced})
 			}
 		}
 		last = infos
@@ -121,14 +153,28 @@ func (n *Node) watchStores(ctx context.Context) error {
 	}
 }
 
+// reportMissing tells the operator once that a drive has gone.
+func (n *Node) reportMissing(s *localStore) {
+	why := error(chunkstore.ErrMissing)
+	if gone := s.gone.Load(); gone != nil {
+		why = *gone
+	}
+	if !s.toldMissing.Swap(true) {
+		n.log.Error("drive is missing; check that it is mounted", "store", s.ID(), "dir", s.dir, "err", why)
+		n.tell(metadata.EventStoreMissing, s.ID(), fmt.Sprintf("%s: %v", s.dir, why))
+	}
+}
+
 // state is what others hear of the store. One that is missing is the same to them as if
 // the node had started without it, until it is back.
 func (s *localStore) state() cluster.StoreState {
 	if s.absence() != nil {
 		return cluster.StoreMissing
 	}
-	if s.Fenced() != nil {
+	if err := s.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
 		return cluster.StoreFenced
+	} else if err != nil { // it has just been closed
+		return cluster.StoreMissing
 	}
 	if space, err := s.lastSpace(); err == nil {
 		space.FreeBytes -= s.KeptFree()
@@ -216,7 +262,7 @@ func (n *Node) missedStores() (missed int) {
 	}
 	topology, _ := n.registry.LocalTopology()
 	slots := plan.CountSlots(topology)
-	for _, s := range n.lost {
+	for _, s := range n.stores.closed() {
 		known, _ := topology.Store(s.ID)
 		if known.ID.IsZero() || !describeStore(topology, known, slots[s.ID], admin.StoreDown).Retired() {
 			missed++
@@ -225,12 +271,12 @@ func (n *Node) missedStores() (missed int) {
 	return missed
 }
 
-// ownStores are the stores of this node that are open; none before the node is.
+// ownStores are the stores of this node that are open now; none before the node is.
 func (n *Node) ownStores() []*localStore {
 	if !n.isOpen() {
 		return nil
 	}
-	return n.stores
+	return n.stores.open()
 }
 
 // localStore finds a store of this node that is open.
@@ -250,7 +296,7 @@ func (n *Node) servedStore(id layout.StoreID) (chunkstore.Store, bool) {
 	default:
 		return nil, false
 	}
-	for _, s := range n.stores {
+	for _, s := range n.stores.open() {
 		if s.ID() == id {
 			return s, true
 		}
@@ -261,10 +307,14 @@ func (n *Node) servedStore(id layout.StoreID) (chunkstore.Store, bool) {
 // tryStores returns nil if a store of this node makes things durable, or would if it
 // had room: clients can still read and delete, and other nodes may have some.
 func (n *Node) tryStores(ctx context.Context) error {
-	trials := make([]*probe.Call[struct{}], len(n.stores))
+	open := n.stores.open()
+	if len(open) == 0 {
+		return errors.New(`no drive is open; "partctl node list" shows why`)
+	}
+	trials := make([]*probe.Call[struct{}], len(open))
 	for {
 		var errs error
-		for i, s := range n.stores {
+		for i, s := range open {
 			if trials[i] == nil { // other callers may share it
 				trials[i] = s.probes.trial.Start(func() (struct{}, error) { return struct{}{}, n.trialWrite(context.WithoutCancel(ctx), s) })
 			}

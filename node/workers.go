@@ -45,12 +45,7 @@ func (n *Node) startWorkers(ctx context.Context, serve func(string, func(context
 	serve("schedule", n.saveTasks)
 	serve("lost parts", n.lostParts.Run)
 	serve("drive audit", n.walker.Run)
-	for _, s := range n.stores {
-		serve("orphans", s.orphans.Run)
-		serve("heal", s.healer.Run)
-		serve("reencode", s.reencoder.Run)
-		serve("scrub", s.scrub.Run)
-	}
+	serve("drives", n.runDrives)
 	serve("read-repair", func(ctx context.Context) error { return n.met.Run(ctx, n.sendWord) })
 	serve("read-repair", func(ctx context.Context) error { return n.suspects.Run(ctx, n.mend) })
 	if n.backups != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 func newStore(e *env) *cobra.Command {
-	cmd := group("drive", "List, drain and replace drives", newStoreList(e),
+	cmd := group("drive", "List, add, drain and replace drives", newStoreList(e), newStoreAdd(e),
 		newStoreDuty(e, "drain", "draining", "Move all data off a drive while it stays online",
 			`Move a drive's data to other drives. The drive keeps serving until the move is
 complete. "partctl drive list" shows the progress, and "partctl drive in" cancels
@@ -22,9 +22,7 @@ the drain.`+marginHelp),
 		newStoreDuty(e, "out", "out", "Mark a drive out and rebuild its data on other drives",
 			`Treat a drive as lost and rebuild its chunks on other drives. If the drive comes
 back, "partctl drive in" returns it to service.`+marginHelp),
-		newStoreDuty(e, "replace", "dead", "Mark a failed drive dead permanently so that it can be replaced",
-			`Mark a drive dead. Its chunks are rebuilt on other drives, and its node forgets
-it, so that a new drive can take its place. This cannot be undone.`+marginHelp),
+		newStoreReplace(e),
 		newStoreDuty(e, "in", "in", "Return a drive to service or cancel its drain",
 			"Return a drive that is marked out to service, or cancel its drain."))
 	cmd.Aliases = []string{"store"}

@@ -251,7 +251,7 @@ func (c *settingsChange) cautions(before, after verdict) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("data_dir: the node's data is in %s; stop the node and move the data, or it starts as a new, empty node", was.DataDir))
 	}
 	for _, dir := range was.StoreDirs {
-		if !slices.Contains(now.StoreDirs, dir) {
+		if !slices.Contains(datadir.DriveDirs(now.DataDir, now.StoreDirs), dir) {
 			warnings = append(warnings, fmt.Sprintf("store_dirs: %s is no longer listed, so the node will run without that drive; to add a drive, give the whole list", dir))
 		}
 	}

@@ -53,7 +53,7 @@ func chownCommand(uid int, c node.Config) string {
 // nodeDirs returns the absolute paths of the data directory and the other drives.
 func nodeDirs(c node.Config) []string {
 	dirs := []string{fullPath(c.DataDir)}
-	for _, dir := range c.StoreDirs {
+	for _, dir := range datadir.DriveDirs(c.DataDir, c.StoreDirs) {
 		dirs = append(dirs, fullPath(dir))
 	}
 	return dirs

@@ -17,7 +17,8 @@ func newRecover(environ []string) *cobra.Command {
 		Use:   "recover",
 		Short: "Rebuild a lost data directory from its mirror on another drive",
 		Long: `Rebuild the data directory of a single node after its drive has failed. The node
-keeps a mirror of that directory on one of the drives in store_dirs.
+keeps a mirror of that directory on one of its other drives. If that drive was
+added with "partctl drive add" and is not found, name it with --store-dirs.
 
 Stop the node, mount an empty drive in place of the failed one, and run this
 command with the same settings as "partd serve". The node gets back its identity,
@@ -37,7 +38,7 @@ run it again.`,
 		if err != nil {
 			return err
 		}
-		return recoverDir(cmd, cfg.node.DataDir, cfg.node.StoreDirs, *confirmed)
+		return recoverDir(cmd, cfg.node.DataDir, datadir.DriveDirs(cfg.node.DataDir, cfg.node.StoreDirs), *confirmed)
 	})
 }
 

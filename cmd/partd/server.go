@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 func newServer(environ []string) *cobra.Command {
@@ -158,7 +159,7 @@ func openBesideOthers(ctx context.Context, cfg node.Config, anyAdminPort bool) (
 // printEndpoints uses the labels that scripts wait for in MinIO's output.
 func printEndpoints(out io.Writer, cfg node.Config, addrs node.Addrs, alone bool) {
 	fmt.Fprintln(out, "Partstore", version.String(), "is ready.")
-	if alone && len(cfg.StoreDirs) == 0 {
+	if alone && len(datadir.DriveDirs(cfg.DataDir, cfg.StoreDirs)) == 0 {
 		fmt.Fprintln(out, "It has one drive, so a drive failure will lose data.")
 	}
 	for _, e := range []struct{ label, listen, public string }{{"API:", addrs.S3, cfg.S3URL}, {"WebUI:", addrs.Console, cfg.ConsoleURL}} {

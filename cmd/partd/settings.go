@@ -53,7 +53,7 @@ var defaults = serveConfig{node: node.Config{}.WithDefaults(), logFormat: "text"
 var settings = []setting{
 	{key: "data_dir", kind: "path", help: "directory for the node's identity, its copy of the registry and, unless chunks_in_data_dir is false, its first drive; required",
 		field: text(func(c *serveConfig) *string { return &c.node.DataDir })},
-	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives, one directory per drive; each directory must exist, and an empty one is initialized automatically",
+	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives, one directory per drive; each directory must exist, and an empty one is initialized automatically; drives added with \"partctl drive add\" need not be listed",
 		field: list(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
 	{key: "drive_type", kind: "auto, ssd or hdd", help: "how this node accesses its drives: ssd writes concurrently, which also suits arrays and network volumes; hdd makes long writes and reads, one at a time; auto decides for each drive by the time of its syncs",
 		field: text(func(c *serveConfig) *string { return &c.node.DriveType })},

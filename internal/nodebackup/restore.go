@@ -227,9 +227,11 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 	dir, node, id := staged(r.DataDir), r.manifest.Node, r.manifest.identity
 	id.Gossip = "" // or else the node would gossip with the old machine, which has the same ID
 	id.Stores = slices.Clone(id.Stores)
-	for _, d := range r.drives {
-		if i := slices.IndexFunc(id.Stores, func(k datadir.KnownStore) bool { return k.Store == d.ID }); i >= 0 {
-			id.Stores[i].Dir = d.Dir
+	for i, k := range id.Stores {
+		if at := slices.IndexFunc(r.drives, func(d admin.BackupDrive) bool { return d.ID == k.Store }); at >= 0 {
+			id.Stores[i].Dir = r.drives[at].Dir
+		} else {
+			id.Stores[i].Added = false // its directory may be the original node's
 		}
 	}
 	var secrets datadir.Secrets

@@ -87,3 +87,11 @@ func Device(path string) (uint64, error) {
 	}
 	return uint64(info.Sys().(*syscall.Stat_t).Dev), nil //nolint:unconvert // it has other types elsewhere
 }
+
+// Writable returns nil if this process may list a directory and create files in it. It writes nothing.
+func Writable(dir string) error {
+	if err := unix.Access(dir, unix.R_OK|unix.W_OK|unix.X_OK); err != nil {
+		return &fs.PathError{Op: "write to", Path: dir, Err: err}
+	}
+	return nil
+}

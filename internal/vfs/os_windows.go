@@ -93,3 +93,6 @@ func Device(path string) (uint64, error) {
 	}
 	return uint64(info.VolumeSerialNumber), nil
 }
+
+// Writable returns errors.ErrUnsupported, because no node runs on Windows.
+func Writable(string) error { return errors.ErrUnsupported }

@@ -127,7 +127,7 @@ func details(r *http.Request, params []string, answer any) string {
 	for _, name := range params {
 		switch value := query.Get(name); {
 		case value == "" || name == dryRunParam:
-		case slices.Contains([]string{"id", "user", "name", "bucket", "key"}, name):
+		case slices.Contains([]string{"id", "user", "name", "bucket", "key", "path"}, name):
 			fmt.Fprintf(&b, " %s=%.200q", name, value) // people choose these
 		default:
 			fmt.Fprintf(&b, " %s=%.64s", name, value)

@@ -465,7 +465,7 @@ var findings = []finding{
 		code: ReasonStoreDown, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
 		means: "a running node could not open one of its drives, or a directory listed in `store_dirs`",
 		risk:  "redundancy and capacity are reduced",
-		do:    "mount the drive and restart the node. `partctl node list` shows why the drive is not open. If it is lost permanently, [replace it](../guides/drives.md#replace-a-drive)",
+		do:    "mount the drive; the node then uses it automatically. `partctl node list` shows why the drive is not open. If it is lost permanently, [replace it](../guides/drives.md#replace-a-drive)",
 		found: func(s *Status) string {
 			return when(s.Stores.Missing+s.Stores.NoDrives > 0, count(s.Stores.Missing+s.Stores.NoDrives, "drive")+" missing on a running node")
 		},

@@ -37,7 +37,7 @@ func (id Identity) gaveUp(store layout.StoreID) bool {
 // CheckNoOwnStore returns nil if the node in dir can run with only the stores in storeDirs,
 // without abandoning chunks.
 func CheckNoOwnStore(dir string, storeDirs []string) error {
-	if len(storeDirs) == 0 {
+	if len(DriveDirs(dir, storeDirs)) == 0 {
 		return errors.New("chunks_in_data_dir is false, so store_dirs must list at least one drive")
 	}
 	id, err := read(dir)
@@ -48,6 +48,7 @@ func CheckNoOwnStore(dir string, storeDirs []string) error {
 }
 
 func (id Identity) checkNoOwnStore(own string, storeDirs []string) error {
+	storeDirs = withAdded(storeDirs, id.Stores)
 	const advice = `Move that directory to a drive in store_dirs. Or start with chunks_in_data_dir set to true, run "partctl drive drain %[1]s", ` +
 		`and when the drive is empty, "partctl drive replace %[1]s". If you have just done that, let the node run for a minute and try again. See docs/reference/hardware.md`
 	if store, _, err := chunkstore.Identify(vfs.OS{}, own); err == nil && !id.gaveUp(store) {

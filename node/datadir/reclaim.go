@@ -40,7 +40,11 @@ func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 // Reclaim lists the drives that the registry has for the node in the data directory dir. Those
 // that are not among found are missing. Other drives in found stay unlisted, and so untouched.
 func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDrive) {
+	added := addedStores(dir)
 	for _, k := range registered {
+		if i := slices.IndexFunc(added, func(a KnownStore) bool { return a.Store == k.Store }); i >= 0 {
+			k.Dir, k.Added, k.Replaces, k.Mount = added[i].Dir, true, added[i].Replaces, added[i].Mount
+		}
 		if i := slices.IndexFunc(found, func(d UsedDrive) bool { return d.Store == k.Store }); i >= 0 {
 			k.Dir = found[i].Dir
 			// The new registry may be older than the drive's chunks, as after "registry adopt".

@@ -43,7 +43,7 @@ func Repair(dir string, storeDirs []string) (restored []string, err error) {
 	if err != nil {
 		return restored, err
 	}
-	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, storeDirs...) {
+	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Stores)...) {
 		file, err := repairStore(storeDir, id)
 		if err != nil {
 			return restored, err
@@ -66,7 +66,7 @@ func repairStore(dir string, id Identity) (string, error) {
 // RestoreStoreIdentities is the part of Repair that a starting node does automatically,
 // because the segments prove which store it is. If that fails, OpenStores reports the store.
 func RestoreStoreIdentities(dir string, storeDirs []string, id Identity, log *slog.Logger) {
-	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, storeDirs...) {
+	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Stores)...) {
 		if file, err := restoreIdentity(storeDir, id); err == nil && file != "" {
 			log.Warn("restored the damaged or missing identity file of a drive; check the drive for errors", "file", file)
 		}
@@ -98,6 +98,7 @@ func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err erro
 	if err != nil {
 		return lost, err
 	}
+	storeDirs = withAdded(storeDirs, id.Stores)
 	if id.lacksOwnStore() {
 		return replaceLastStore(dir, storeDirs, id)
 	}

@@ -35,6 +35,15 @@ type KnownStore struct {
 	Store layout.StoreID `json:"store"`
 	Dir   string         `json:"dir"`            // where it was seen last, for people
 	Dead  bool           `json:"dead,omitempty"` // declared lost for good: another may take its place
+
+	// Added says that Dir is used although the settings do not list it; see drivedirs.go.
+	Added bool `json:"added,omitempty"`
+	// Creating is true until an added store exists. It is not missed meanwhile.
+	Creating bool `json:"creating,omitempty"`
+	// Replaces is the store that this one was added to replace.
+	Replaces layout.StoreID `json:"replaces,omitzero"`
+	// Mount is where the file system of Dir was mounted, unless it is that of / or of the data directory.
+	Mount string `json:"mount,omitempty"`
 }
 
 // Remember notes that a store is one of the node's, and whether it was declared lost
@@ -95,7 +104,7 @@ type StoresConfig struct {
 // is an error if no store is left, or if the data directory fails. It also updates
 // the copies that Repair uses.
 func OpenStores(cfg StoresConfig) (stores []Store, err error) {
-	o := opener{StoresConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.StoreID]string{}}
+	o := cfg.opener()
 	defer func() {
 		for _, s := range stores {
 			if err != nil && s.Disk != nil {
@@ -120,7 +129,7 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	o.openFound(stores)
 	missing := o.missing()
 	for i := range stores {
-		if errors.Is(stores[i].Err, fs.ErrNotExist) {
+		if errors.Is(stores[i].Err, fs.ErrNotExist) && !o.isAdded(stores[i].Dir) {
 			if err := o.openEmpty(&stores[i], missing); err != nil {
 				return stores, err
 			}
@@ -137,12 +146,13 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	for _, k := range missing {
 		stores = addMissing(stores, k)
 	}
+	stores = o.explainAdded(stores)
 	return stores, o.checkAnyOpen(stores)
 }
 
 // directories applies NoOwnStore, and returns where to look for stores.
 func (o *opener) directories() (stores []Store, err error) {
-	for _, dir := range o.Dirs {
+	for _, dir := range withAdded(o.Dirs, o.Identity.Stores) {
 		stores = append(stores, Store{Dir: filepath.Clean(dir)})
 	}
 	if o.NoOwnStore {
@@ -233,7 +243,7 @@ func (id Identity) owns(store layout.StoreID) bool {
 // missing are the stores of the node that were not found and are not lost for good.
 func (o *opener) missing() (missing []KnownStore) {
 	for _, k := range append([]KnownStore{{Store: o.Identity.Store, Dir: o.own}}, o.Identity.Stores...) {
-		if _, found := o.found[k.Store]; !found && !k.Dead && !k.Store.IsZero() {
+		if _, found := o.found[k.Store]; !found && !k.Dead && !k.Creating && !k.Store.IsZero() {
 			missing = append(missing, k)
 		}
 	}
@@ -265,15 +275,21 @@ func (o *opener) openFound(stores []Store) {
 // openEmpty makes a store in a directory that has none, unless one is missing.
 // The error is one of the data directory.
 func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
+	if former, found := o.vacatedBy(s.Dir); found {
+		s.ID, s.Err = former, fmt.Errorf("drive %s was removed; to use another drive here, run: partctl drive add %s", former, terminal.Word(s.Dir))
+		return nil
+	}
 	if len(missing) > 0 {
 		s.Err = fmt.Errorf("the directory is empty, and is not used as a new drive while drive %s %w", missing[0].Store, chunkstore.ErrMissing)
-		if s.Dir == o.own && missing[0].Store == o.Identity.Store {
+		if s.Dir != o.own {
+			s.Err = fmt.Errorf(`%w; to use it, run "partctl drive add" or "partctl drive replace --with"`, s.Err)
+		} else if missing[0].Store == o.Identity.Store {
 			s.Err = fmt.Errorf("%w; if it is lost permanently, stop the node and run: %s --new-store", s.Err, repairCommand(o.DataDir))
 		}
 		return nil
 	}
 	if _, err := os.Stat(s.Dir); err != nil {
-		s.Err = fmt.Errorf("%w (is its drive mounted?); mount the drive or create the directory, then restart the node", err)
+		s.Err = fmt.Errorf("%w (is its drive mounted?); mount the drive or create the directory, then run: partctl drive add %s", err, terminal.Word(s.Dir))
 		return nil
 	}
 	if o.identify(s); !errors.Is(s.Err, fs.ErrNotExist) {
@@ -295,11 +311,11 @@ func (o *opener) remember() error {
 	known, adopt := slices.Clone(o.Identity.Stores), o.Identity.NewStore
 	for i, k := range known {
 		if dir, found := o.found[k.Store]; found {
-			known[i].Dir = dir
+			known[i] = o.foundIn(k, dir)
 		}
 	}
 	if dir, found := o.found[adopt]; found {
-		known, adopt = append(known, KnownStore{Store: adopt, Dir: dir}), layout.StoreID{}
+		known, adopt = append(known, o.foundIn(KnownStore{Store: adopt}, dir)), layout.StoreID{}
 	}
 	if slices.Equal(known, o.Identity.Stores) {
 		return nil
@@ -324,7 +340,7 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 		ReserveBytes: reserve(dir),
 		Budget:       o.Budget,
 		Type:         o.Type,
-		OpenSegments: min(openSegmentsPerDrive, openSegmentsPerNode/(1+len(o.Dirs))),
+		OpenSegments: min(openSegmentsPerDrive, openSegmentsPerNode/(1+len(withAdded(o.Dirs, o.Identity.Stores)))),
 		OnFence:      func(err error) { o.OnFence(id, err) },
 	}
 	if o.Observer != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,9 @@ type Trace struct {
 	// Standalone says that the node was the only one of its cluster, and that its directory was
 	// on the same mount as this trace. If the directory is empty, no drive or node has its data.
 	Standalone bool `json:"standalone,omitempty"`
+
+	// Added are the node's drives that its settings do not list. A recovery needs them to find its data.
+	Added []KnownStore `json:"added_drives,omitempty"`
 }
 
 const traceSuffix = ".partstore"
@@ -107,7 +111,7 @@ func resolved(dir string) (string, error) {
 func writeTrace(path string, t Trace) error {
 	var old Trace
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
-		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone {
+		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone && slices.Equal(old.Added, t.Added) {
 		return nil
 	}
 	b, err := json.MarshalIndent(t, "", "  ")

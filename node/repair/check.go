@@ -82,7 +82,7 @@ func (h *Healer) untilNextPass(last time.Duration) (wait, retry time.Duration) {
 
 // unchecked reports whether any drive waits for its check.
 func (w *Walker) unchecked() bool {
-	for _, d := range w.drives {
+	for _, d := range w.allDrives() {
 		if d.healer.Check().Unchecked {
 			return true
 		}

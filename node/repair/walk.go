@@ -47,7 +47,7 @@ func (w *Walker) newWalk(heals bool) *walk {
 		Walker: w, heals: heals, began: w.cfg.Now(),
 		checks: map[layout.StoreID]*driveCheck{}, discards: NewDiscardFilter(w.cfg.Garbage),
 	}
-	for _, d := range w.drives {
+	for _, d := range w.allDrives() {
 		if r := requests[d]; heals || r != nil {
 			k.checks[d.healer.cfg.Self] = &driveCheck{drive: d, request: r, marks: newMarks(d.chunks()), found: findings{returns: d.healer.notes.returns()}}
 		}

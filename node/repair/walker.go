@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,11 +39,11 @@ type WalkerConfig struct {
 // registry and the drives' in-memory indexes, and changes nothing: each drive's Healer and Orphans
 // act on what it finds, so a slow drive holds up no other. It is safe for concurrent use.
 type Walker struct {
-	cfg    WalkerConfig
-	drives []*drive
-	wake   chan struct{}
+	cfg  WalkerConfig
+	wake chan struct{}
 
 	mu       sync.Mutex
+	drives   []*drive                  // replaced, never changed in place
 	requests map[*drive]*orphanRequest // for the next walk
 	last     Walked
 }
@@ -93,12 +94,27 @@ func NewWalker(cfg WalkerConfig) *Walker {
 }
 
 // Add includes a drive in the walks, and makes its workers rely on them instead of their own
-// periodic scans. chunks returns how many chunks the drive has. Call Add before any of them runs.
+// periodic scans. chunks returns how many chunks the drive has. Call Add before h and o run.
 func (w *Walker) Add(h *Healer, o *Orphans, chunks func() int) {
 	d := &drive{healer: h, chunks: chunks}
-	w.drives = append(w.drives, d)
 	h.walker, o.walker, o.drive = w, w, d
+	w.mu.Lock()
+	w.drives = append(slices.Clone(w.drives), d)
+	w.mu.Unlock()
 	h.Recheck()
+}
+
+// Remove leaves the drive of a Healer out of later walks.
+func (w *Walker) Remove(h *Healer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.drives = slices.DeleteFunc(slices.Clone(w.drives), func(d *drive) bool { return d.healer == h })
+}
+
+func (w *Walker) allDrives() []*drive {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.drives
 }
 
 // Last describes the last complete walk for the healers.

@@ -250,7 +250,7 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 	checkDrives(t, c, map[string][]byte{"object": object})
 }
 
-// Earlier releases could drop a drive from the node's identity. It counts as missing until the next start.
+// Earlier releases could drop a drive from the node's identity. The node learns from the registry that it is its own.
 func TestAForgottenDriveIsFoundAgain(t *testing.T) {
 	c := startDrives(t, testcluster.ShortGrace)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
@@ -264,9 +264,6 @@ func TestAForgottenDriveIsFoundAgain(t *testing.T) {
 	c.Must(datadir.Save(c.Dir(2), id))
 	c.Must(c.Start(2))
 	c.WaitReady()
-	awaitStore(c, drive.ID, "the drive is missing", func(s admin.Store) bool { return s.State == admin.StoreDown && s.Duty == "out" && s.Slots == 0 })
-
-	restartNode(c, 2)
 	awaitStore(c, drive.ID, "the drive is back", inService)
 	awaitHealthy(c, 1)
 	checkDrives(t, c, map[string][]byte{"object": object})

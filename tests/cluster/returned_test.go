@@ -98,22 +98,25 @@ func TestADriveThatReappearsIsChecked(t *testing.T) {
 		c.Eventually("the drive is missing", func() bool { return look().Fault != "" })
 	}
 
-	unmount()
-	c.Must(os.CopyFS(drive+"-copy", os.DirFS(away)))
-	c.Must(os.Rename(drive+"-copy", drive))
-	c.Eventually("the copy is refused", func() bool { return strings.Contains(look().Fault, "restart the node") })
-	if mayStop(c, nodeNamed(c, 1, 3).ID) == nil || isClean(c) == nil {
-		t.Error("a copy of the drive is trusted")
+	c.Must(os.CopyFS(drive+"-older", os.DirFS(drive)))
+	objects := map[string][]byte{}
+	for i := range 12 {
+		key := fmt.Sprint("later-", i)
+		objects[key] = uploadWhole(t, c, []int{1}, key, uint64(i), 100_000)
 	}
-
-	c.Must(os.Rename(drive, drive+"-copy"))
-	c.Eventually("the copy is gone", func() bool { return strings.Contains(look().Fault, "is missing") })
+	unmount()
+	awaitClosed(c, away)
 	c.Must(errors.Join(c.Kill(1), c.Kill(3))) // without a quorum, the check cannot begin
-	c.Must(os.Rename(away, drive))
+	c.Must(os.Rename(drive+"-older", drive))
 	c.Eventually("the drive is back", func() bool { return look().State == admin.StoreUp && look().Fault == "" })
 	if s, err := c.Status(2); err != nil || !look().Unchecked || !hasFinding(s, admin.ReasonDriveUnchecked) {
 		t.Errorf("drive %+v, findings %+v, %v", look(), s.Reasons, err)
 	}
 	c.Must(errors.Join(c.Start(1), c.Start(3)))
 	c.Await("the cluster is clean again", func() error { return isClean(c) })
+	c.Must(c.Stop(3)) // now the chunks that the older copy lacked are needed
+	rnd := testrand.New(t)
+	for key, body := range objects {
+		awaitExact(t, c, rnd, 1, key, body)
+	}
 }

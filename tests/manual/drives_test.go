@@ -51,18 +51,37 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 	m.set("DRIVE", m.driveIn("/mnt/drive2"))
 	m.awaitSlots(m.words["DRIVE"], `[1-9][0-9]* 0 0`)
 
+	// A drive that was missing at the start is used once it is mounted.
+	m.run("systemctl stop partstore; mkdir /mnt/away; mount --bind /mnt/drive2 /mnt/away; umount /mnt/drive2; systemctl start partstore")
+	m.until("partctl node list | grep 'is missing'")
+	m.run("mount --bind /mnt/away /mnt/drive2")
+	m.driveIn("/mnt/drive2")
+
 	const replace = "guides/drives.md#replace-a-drive"
-	m.run("systemctl stop partstore; umount /mnt/drive2; systemctl start partstore")
+	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive2'`)
+	m.run("partctl wait --for clean; mv /mnt/drive2/store /mnt/drive2/broken; rm -r /mnt/drive2/segments; umount /mnt/away")
+	m.until("partctl drive list | grep ' down '")
 	if out := m.await(replace, 1); !strings.Contains(out, m.words["DRIVE"]) {
 		t.Fatalf("the failed drive is not listed:\n%s", out)
 	}
-	m.follow(replace, 2)
-	m.until(`grep '"dead": *true' ` + data + "/node.json") // a reader is slower than the node
-	m.follow(replace, 3)
+	m.await(replace, 2)
+	if out, err := m.try("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2"); err == nil || !strings.Contains(out, "mount the drive first") {
+		t.Errorf("an empty mount point: %v: %s", err, out)
+	}
 	m.mount("/mnt/drive2", "4g")
-	m.follow(replace, 4, 5)
+	if out, err := m.try("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2"); err == nil || !strings.Contains(out, "chown partstore: /mnt/drive2") {
+		t.Errorf("a drive that belongs to root: %v: %s", err, out)
+	}
+	m.follow(replace, 3, 4, 5)
 	m.awaitSlots(m.driveIn("/mnt/drive2"), `[1-9][0-9]* 0 0`)
 	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive2'`)
+
+	// A drive that works is replaced by one at another path, which then gets the mirror.
+	m.set("DRIVE", m.driveIn("/mnt/drive2"))
+	m.mount("/mnt/drive3", "4g")
+	m.follow("guides/drives.md#replace-a-drive-that-still-works", 1, 2)
+	m.await("guides/drives.md#replace-a-drive-that-still-works", 3)
+	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive3'`)
 
 	const fromMirror = "guides/drives.md#recover-a-single-node-from-its-mirror"
 	m.follow(fromMirror, 1)
@@ -90,7 +109,7 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	m.follow(remove, 1)
 	m.awaitSlots(m.words["DRIVE"], "0 0 0")
 	m.follow(remove, 2)
-	m.follow(remove, 3)
+	m.await(remove, 3)
 
 	const rejoin = "guides/drives.md#rejoin-a-cluster"
 	m.mount("/mnt/drive2", "4g")

@@ -118,7 +118,8 @@ func TestDrivesAreAddedMovedAndRemoved(t *testing.T) {
 		c.store(smallObjects(20)...)
 		m, other := c.node(1), c.node(2)
 		second, third := m.addDrive(), m.addDrive()
-		m.restart()
+		m.must("partctl drive add %s", second.dir())
+		m.restart() // which adds the third, from store_dirs
 		c.awaitSlots(m, second)
 		c.awaitSlots(m, third)
 		c.settle()
@@ -178,14 +179,10 @@ func TestADeadDriveIsReplaced(t *testing.T) {
 		if out := m.must("partctl node list"); !strings.Contains(out, "is not used as a new drive") {
 			t.Errorf("node list does not explain the empty directory:\n%s", out)
 		}
-		m.must("partctl store replace %s --override no-margin", dead)
-		c.await("the log says that the store is given up", func() error {
-			if !strings.Contains(m.log(), "drive is marked dead") {
-				return errors.New("it does not")
-			}
-			return nil
-		})
-		m.restart()
+		if out, status := m.run("partctl", "drive", "add", m.drives[1].mount); status == 0 {
+			t.Errorf("a directory that is not empty was added:\n%s", out)
+		}
+		m.must("partctl drive replace %s --with %s", dead, m.drives[1].dir())
 		c.awaitSlots(m, m.drives[1])
 		c.settle()
 		m.awaitMirror()

@@ -90,6 +90,8 @@ var kinds = [256]struct {
 
 	txn.KindSetMaintenance: {empty: func() txn.Command { return &topology.SetMaintenance{} }, since: txn.Version9, mends: true},
 
+	txn.KindAddStore: {empty: func() txn.Command { return &topology.AddStore{} }, since: txn.Version9, mends: true},
+
 	txn.KindPutParts: {empty: func() txn.Command { return &objects.PutPartsCommand{} }, since: txn.Version9, grows: true},
 
 	txn.KindSetReplica:   {empty: func() txn.Command { return &transfer.SetReplica{} }, since: txn.Version7, mends: true},

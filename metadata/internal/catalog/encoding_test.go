@@ -95,6 +95,7 @@ func samples() []txn.Command {
 		&topology.SetMaintenance{Request: testRequest(170), Maintenance: topology.Maintenance{
 			Node: testNodeID(1), Now: time.Unix(1700000000, 0).UTC(), Others: []layout.NodeID{testNodeID(2)}, Until: time.Unix(1700014400, 0).UTC(),
 		}},
+		&topology.AddStore{Store: topology.Store{ID: layout.StoreID{1, 9}, Node: testNodeID(1), CapacityBytes: 20e12}},
 		&topology.SetDuty{Request: testRequest(15), Duty: topology.Duty{Store: layout.StoreID{1, 2}, State: topology.DutyOut, Version: 300, Auto: true, Reason: "absent for 10m"}},
 		&topology.MoveSlotCommand{Request: testRequest(16), MoveSlot: topology.MoveSlot{Group: 300, Slot: 5, Epoch: 7, To: layout.StoreID{1, 7}, Reason: "out"}},
 		&topology.MoveSlotCommand{One: true, Request: testRequest(16), MoveSlot: topology.MoveSlot{Group: 300, Slot: 5, Epoch: 7, To: layout.StoreID{1, 7}, Reason: "out"}},

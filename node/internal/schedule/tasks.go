@@ -34,10 +34,10 @@ type State struct {
 
 // Tasks holds the states of a node's tasks. It is safe for concurrent use.
 type Tasks struct {
-	now   func() time.Time
-	saved map[string]State // belongs to Run
+	now func() time.Time
 
 	mu     sync.Mutex
+	saved  map[string]State // only Run changes it
 	states map[string]State
 }
 
@@ -47,11 +47,14 @@ func New(now func() time.Time, saved map[string]State) *Tasks {
 	return &Tasks{now: func() time.Time { return now().UTC() }, saved: saved, states: map[string]State{}}
 }
 
-// Add registers a task. Call it before Run.
+// Add registers a task. One that was registered before keeps its state.
 func (s *Tasks) Add(name string) Task {
-	t := Task{s, name}
-	t.update(func(state *State, _ time.Time) { *state = s.saved[name] })
-	return t
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, known := s.states[name]; !known {
+		s.states[name] = s.saved[name]
+	}
+	return Task{s, name}
 }
 
 func (s *Tasks) snapshot() map[string]State {
@@ -91,7 +94,9 @@ func (s *Tasks) Run(ctx context.Context, save func(map[string]State) error, log 
 			log.Warn("cannot save the schedule of background tasks", "err", err)
 			continue
 		}
+		s.mu.Lock()
 		s.saved = states
+		s.mu.Unlock()
 	}
 	return nil
 }

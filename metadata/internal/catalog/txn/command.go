@@ -150,6 +150,8 @@ const (
 	KindSetMaintenance Kind = 170
 
 	KindPutParts Kind = 185
+
+	KindAddStore Kind = 186
 )
 
 // Bounds of what a coder accepts. They keep a command decodable by everybody,

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+)
+
+const allowUnmountedHelp = "accept a directory that looks like a mount point without its drive"
+
+func newStoreAdd(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "add PATH",
+		Short: "Add a drive to a running node",
+		Long: `Add an empty directory as a new drive. PATH is its absolute path on the node,
+and the node's user must own it. The node remembers the drive, so store_dirs
+needs no change. Data is then rebalanced onto it.
+
+If PATH holds a missing drive of the node, that drive is used again.
+
+Without --node, the command applies to the only node of the cluster, or to the
+node on this machine. If it is interrupted, run it again.`,
+		Example: `  partctl drive add /mnt/drive2
+  partctl drive add /mnt/drive2 --node node3 --dry-run`,
+		Args: exactly("PATH"),
+	}
+	var q admin.DriveAddition
+	node := cmd.Flags().String("node", "", "`name` or ID of the node that has the drive")
+	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "check the directory without changing anything")
+	cmd.Flags().BoolVar(&q.AllowUnmounted, "allow-unmounted", false, allowUnmountedHelp)
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+		if q.Path = args[0]; cmd.Flags().Changed("node") && *node == "" {
+			return fmt.Errorf("%w: --node is empty", errUsage)
+		}
+		if q.Node, err = e.nodeForDrive(ctx, c, *node); err != nil {
+			return err
+		}
+		added, err := admin.AddDrive.Call(ctx, c, q)
+		if err != nil {
+			return withUpgradeHint(err)
+		}
+		e.warn(added.Warnings)
+		return e.print(added, func(w io.Writer) {
+			if fmt.Fprintln(w, describeAdded(added)); !added.Done {
+				fmt.Fprintln(w, "Nothing was done.")
+			}
+		})
+	})
+	return cmd
+}
+
+// nodeForDrive does not guess: nodes often have the same paths, and a remote address may be a load balancer.
+func (e *env) nodeForDrive(ctx context.Context, c *admin.Client, name string) (layout.NodeID, error) {
+	if name != "" {
+		node, err := findNodeOf(ctx, c, name)
+		return node.ID, err
+	}
+	s, err := c.Status(ctx)
+	if err != nil {
+		return layout.NodeID{}, err
+	}
+	address := cmp.Or(e.address, e.getenv(addressEnv))
+	if s.Nodes.Total > 1 && address != "" && (strings.Contains(address, ",") || !isHere(address)) {
+		return layout.NodeID{}, fmt.Errorf(`%w: the cluster has %d nodes; name the one that has the drive with --node (see "partctl node list")`, errUsage, s.Nodes.Total)
+	}
+	return s.Node.ID, nil
+}
+
+// withUpgradeHint explains the response of a node whose release cannot add drives.
+func withUpgradeHint(err error) error {
+	if strings.Contains(err.Error(), "has no route") {
+		return fmt.Errorf("%w; it runs an earlier release. Finish the upgrade, or add the drive to store_dirs and restart its node", err)
+	}
+	return err
+}
+
+func describeAdded(d admin.AddedDrive) string {
+	where := fmt.Sprintf("at %s on node %s (%s)", terminal.Word(d.Dir), terminal.Word(d.Node.Name), size(d.CapacityBytes))
+	switch {
+	case d.Existing && d.Done:
+		return fmt.Sprintf("Drive %s %s is in use.", d.ID, where)
+	case d.Existing:
+		return fmt.Sprintf("Would use drive %s %s.", d.ID, where)
+	case d.Done:
+		return fmt.Sprintf("Added drive %s %s.", d.ID, where)
+	}
+	return fmt.Sprintf("Would add a drive %s.", where)
+}
+
+// newStoreReplace marks a drive dead, or with --with, puts a new one in its place.
+func newStoreReplace(e *env) *cobra.Command {
+	cmd := newStoreDuty(e, "replace", "dead", "Replace a drive with a new one, or mark it dead permanently",
+		`With --with, add PATH as a new drive of the same node, and retire DRIVE. If DRIVE
+can still be read, it stays in use until its data has moved, and is then marked
+dead and closed. Otherwise it is marked dead at once, and its data is rebuilt.
+PATH may be the old drive's mount point, once the new drive is mounted there.
+If the command is interrupted, run it again.
+
+Without --with, only mark the drive dead. Its chunks are rebuilt on other drives,
+and its node closes it, so that you can unmount it. This cannot be undone.`+marginHelp)
+	cmd.Example = "  partctl drive replace DRIVE_ID --with /mnt/drive3\n" + cmd.Example
+	var q admin.DriveReplacement
+	flags, markDead := cmd.Flags(), cmd.RunE
+	flags.StringVar(&q.Path, "with", "", "absolute `path` of the new drive on the old drive's node")
+	flags.BoolVar(&q.AllowUnmounted, "allow-unmounted", false, "with --with: "+allowUnmountedHelp)
+	replace := e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+		value := func(name string) string { return flags.Lookup(name).Value.String() }
+		if q.NoRoom, err = allowsDataLoss(value("override")); err != nil {
+			return err
+		}
+		if q.DryRun = value("dry-run") == "true"; flags.Changed("reason") {
+			q.Reason = value("reason")
+		}
+		return e.replaceDrive(ctx, c, q, args[0], value("yes") == "true")
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case q.Path != "":
+			return replace(cmd, args)
+		case flags.Changed("with") || q.AllowUnmounted:
+			return fmt.Errorf("%w: give the path of the new drive with --with", errUsage)
+		}
+		return markDead(cmd, args)
+	}
+	return cmd
+}
+
+func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveReplacement, id string, yes bool) error {
+	stores, err := storesOf(ctx, c.AllNodes)
+	if err != nil {
+		return err
+	}
+	old, err := findStore(stores, id)
+	if err != nil {
+		return err
+	}
+	if q.Store = old.ID; !q.DryRun && e.willAsk(yes) {
+		if err := e.askAboutReplacement(ctx, c, q, old); err != nil {
+			return err
+		}
+	}
+	r, err := admin.ReplaceDrive.Call(ctx, c, q)
+	if err != nil {
+		return withUpgradeHint(err)
+	}
+	e.warn(r.New.Warnings)
+	err = e.print(r, func(w io.Writer) {
+		fmt.Fprintln(w, describeAdded(r.New))
+		switch showPlan(w, r.StorePlan); {
+		case !r.Done:
+		case r.Duty == "dead":
+			fmt.Fprintf(w, driveChanges["dead"].did+"\n", old.label())
+		default:
+			fmt.Fprintf(w, "Moving the data off %s. Keep it mounted until \"partctl drive list\" no longer shows it.\n", old.label())
+		}
+	})
+	return cmp.Or(err, refused(admin.StoreDecision{DryRun: q.DryRun, NoRoom: q.NoRoom}, r.StorePlan))
+}
+
+func (e *env) askAboutReplacement(ctx context.Context, c *admin.Client, q admin.DriveReplacement, old listedStore) error {
+	q.DryRun = true
+	r, err := admin.ReplaceDrive.Call(ctx, c, q)
+	if err != nil {
+		return withUpgradeHint(err)
+	}
+	if r.Problem != "" && !q.NoRoom {
+		return fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)
+	}
+	will := fmt.Sprintf("This moves all data off %s, and then marks it dead.", old.label())
+	if r.Duty == "dead" {
+		will = fmt.Sprintf(driveChanges["dead"].will, old.label())
+	}
+	return e.askFirst(ctx, false, fmt.Sprintf("%s\n%s\n%s", describeAdded(r.New), will, describePlan(r.StorePlan)))
+}

@@ -1,0 +1,37 @@
+package topology
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// AddStore registers a store of a running node. Unlike StartNode, it leaves the node's attempts valid.
+// A store that the node has already registered stays as it is, so the command can be repeated.
+func (r *Catalog) AddStore(ctx context.Context, s Store) error {
+	return r.db.Do(ctx, &AddStore{Store: s})
+}
+
+// AddStore is the command for a Store, which gets the zone of its node.
+type AddStore struct{ Store Store }
+
+func (*AddStore) CommandKind() txn.Kind { return txn.KindAddStore }
+func (x *AddStore) Code(c *codec.Coder) { x.Store.Code(c) }
+
+func (x *AddStore) Apply(m *Machine) (txn.Result, error) {
+	s := x.Store
+	member, isMember := m.Members[s.Node]
+	old, registered := m.Stores[s.ID]
+	if !isMember || s.ID.IsZero() || registered && old.Node != s.Node {
+		return txn.Refuse(txn.ErrInvalid), nil
+	}
+	if registered {
+		return txn.Result{}, nil
+	}
+	s.Zone = member.Zone
+	m.Stores[s.ID] = s
+	m.Meta.TopologyVersion++
+	m.MembersChanged = true // the node may have had no drive in service, and so no vote
+	return txn.Result{}, m.Put(StoreKey(s.ID), s.Code)
+}

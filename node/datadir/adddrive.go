@@ -1,0 +1,158 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// This file opens and makes single stores while the node runs. Its functions block while the drive
+// hangs, but touch no other drive.
+
+func (cfg StoresConfig) opener() *opener {
+	return &opener{StoresConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.StoreID]string{}}
+}
+
+// Identify returns which of the node's stores is in dir, without opening it. If the directory has no
+// store at all, Err is fs.ErrNotExist.
+func (cfg StoresConfig) Identify(dir string) Store {
+	s := Store{Dir: dir}
+	cfg.opener().identify(&s)
+	return s
+}
+
+// Open opens a store that Identify has found, and records where it is.
+func (cfg StoresConfig) Open(s Store) Store { return cfg.opener().openOne(s, false) }
+
+func (o *opener) openOne(s Store, makeIt bool) Store {
+	if s.Disk, s.Err = o.disk(s.Dir, s.ID, makeIt); s.Err != nil || s.ID == o.Identity.Store {
+		return s
+	}
+	known := o.Identity.Known(s.ID)
+	now := o.foundIn(known, s.Dir)
+	if now == known {
+		return s
+	}
+	err := o.Change(func(id *Identity) {
+		if id.NewStore == s.ID {
+			id.Remember(s.ID, false)
+			id.NewStore = layout.StoreID{}
+		}
+		id.edit(s.ID, func(k KnownStore) KnownStore { now.Store, now.Dead = k.Store, k.Dead; return now })
+	})
+	if err != nil { // the next start would not find it
+		s.Disk, s.Err = nil, errors.Join(err, s.Disk.Close())
+	}
+	return s
+}
+
+// Create makes a store in a directory that CheckNew has accepted. Its ID and directory are durable
+// first, so that a crash leaves either no store, or one that the next start opens.
+func (cfg StoresConfig) Create(dir string, replaces layout.StoreID) Store {
+	o, s := cfg.opener(), Store{ID: layout.NewStoreID(), Dir: dir}
+	s.Err = o.change(func(id *Identity) {
+		id.Stores = slices.DeleteFunc(slices.Clone(id.Stores), func(k KnownStore) bool { return k.Creating && k.Dir == dir })
+		id.Stores = append(id.Stores, KnownStore{Store: s.ID, Dir: dir, Added: true, Creating: true, Replaces: replaces})
+	})
+	if s.Err != nil {
+		return s
+	}
+	return o.openOne(s, true)
+}
+
+// NewDrive is a directory that is to become a drive.
+type NewDrive struct {
+	Dir      string         // absolute and clean
+	Replaces layout.StoreID // zero: none
+	Others   []string       // the real paths of the node's open drives
+	// AllowUnmounted accepts a directory that looks like a mount point without its drive.
+	AllowUnmounted bool
+}
+
+// CheckNew returns why no store should be made in a directory. It changes nothing.
+func (cfg StoresConfig) CheckNew(d NewDrive) error {
+	resolved := vfs.Resolve(d.Dir)
+	if err := cfg.checkApart(d, resolved); err != nil {
+		return err
+	}
+	if err := cfg.checkMounted(d, resolved); err != nil {
+		return err
+	}
+	if err := vfs.Writable(d.Dir); err != nil {
+		return ExplainAccess(d.Dir, err)
+	}
+	return chunkstore.CheckEmpty(vfs.OS{}, d.Dir)
+}
+
+// checkApart refuses a directory that is inside a drive or a data directory, of any node, or contains one of this node.
+func (cfg StoresConfig) checkApart(d NewDrive, resolved string) error {
+	for at := resolved; ; at = filepath.Dir(at) {
+		if holdsNode(at) {
+			return fmt.Errorf("it is inside the data directory %s; mount the drive elsewhere, for example below /mnt", at)
+		}
+		if _, _, err := chunkstore.Identify(vfs.OS{}, at); err == nil || slices.Contains(d.Others, at) {
+			return fmt.Errorf("it is inside the drive at %s; mount the new drive elsewhere", at)
+		}
+		if at == filepath.Dir(at) {
+			break
+		}
+	}
+	for _, other := range append([]string{vfs.Resolve(absolute(cfg.DataDir))}, d.Others...) {
+		if vfs.Within(other, resolved) {
+			return fmt.Errorf("it contains %s, which this node already uses", other)
+		}
+	}
+	return nil
+}
+
+// mountAreas are where drives are usually mounted.
+var mountAreas = []string{"/mnt", "/srv", "/media"}
+
+// checkMounted refuses what may be a mount point without its drive.
+func (cfg StoresConfig) checkMounted(d NewDrive, resolved string) error {
+	if at := Unmounted(d.Dir); at != "" {
+		return fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount the drive first", at)
+	}
+	const advice = "; mount the drive first, or add --allow-unmounted to use the directory as it is"
+	for _, k := range cfg.Identity.Stores {
+		if SameDir(k.Dir, d.Dir) && !k.Dead && !k.Creating && k.Store != d.Replaces {
+			return fmt.Errorf("drive %s was there, and %w. Mount it again, or if it is lost, run: partctl drive replace %[1]s --with %[3]s",
+				k.Store, chunkstore.ErrMissing, terminal.Word(d.Dir))
+		}
+		if !d.AllowUnmounted && k.unmountedFrom(d.Dir) {
+			return fmt.Errorf("a drive was mounted at %s, but none is now"+advice, k.Mount)
+		}
+	}
+	usual := slices.ContainsFunc(mountAreas, func(area string) bool { return vfs.Within(resolved, area) })
+	if !d.AllowUnmounted && usual && !OnOtherDrive(resolved, "/") && !isMountPoint(resolved) {
+		return errors.New("it is on the root file system" + advice)
+	}
+	return nil
+}
+
+// ExplainAccess adds the fix to an error that says that the node may not use the directory of a drive.
+func ExplainAccess(dir string, err error) error {
+	switch {
+	case errors.Is(err, syscall.EROFS):
+		return fmt.Errorf(`%w; mount the drive read-write. The systemd service can write only below /mnt and /srv: mount the drive there, `+
+			`or add it to ReadWritePaths= with "systemctl edit partstore" and restart the service`, err)
+	case errors.Is(err, fs.ErrPermission):
+		owner := strconv.Itoa(os.Geteuid())
+		if account, unknown := user.LookupId(owner); unknown == nil {
+			owner = account.Username + ":"
+		}
+		return fmt.Errorf("%w; the node must own the directory, and be able to enter those above it. Run as root: chown %s %s", err, owner, terminal.Word(dir))
+	}
+	return err
+}

@@ -1,0 +1,87 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// replacedBy begins the reason of a drive that was replaced. It is the only record that the drive is to be
+// marked dead once it is empty, so any later decision about the drive cancels that.
+const replacedBy = "replaced by drive "
+
+// AwaitsRetirement reports whether a drive was replaced, and is to be marked dead once it is empty.
+func AwaitsRetirement(d metadata.Duty) bool {
+	return (d.State == metadata.DutyDraining || d.State == metadata.DutyOut) && strings.HasPrefix(d.Reason, replacedBy)
+}
+
+// PlanReplacement says what follows if a drive, which its node finds in the given state, gives way to
+// a new one. A drive that can be read stays in use until its data has moved, so that costs no redundancy.
+func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state admin.StoreState, added admin.AddedDrive) (admin.ReplacedDrive, error) {
+	r := admin.ReplacedDrive{New: added}
+	t, err := p.Registry.Topology(ctx)
+	if err != nil {
+		return r, err
+	}
+	judged, was := metadata.DutyDraining, t.Duty(old).State
+	switch {
+	case state == admin.StoreDown || was == metadata.DutyDead:
+		r.Duty, judged = "dead", metadata.DutyDead
+	case state == admin.StoreFenced || was == metadata.DutyOut:
+		r.Duty = "out"
+	default:
+		r.Duty = "draining"
+	}
+	nodes := p.Nodes(ctx)
+	at := slices.IndexFunc(nodes, func(n admin.Node) bool { return n.ID == added.Node.ID })
+	if at < 0 {
+		return r, fmt.Errorf("%w: node %s", admin.ErrNotFound, added.Node.ID)
+	}
+	fresh := admin.Store{ID: added.ID, State: admin.StoreUp, Duty: "in", CapacityBytes: added.CapacityBytes, FreeBytes: added.FreeBytes}
+	if fresh.ID.IsZero() {
+		fresh.ID = layout.NewStoreID()
+	}
+	stores := slices.DeleteFunc(nodes[at].Stores, func(s admin.Store) bool { return s.ID == fresh.ID })
+	for i := range stores {
+		if stores[i].ID == old {
+			stores[i].State = state // gossip may be behind
+			if judged == metadata.DutyDraining {
+				stores[i].State = admin.StoreUp // a fenced drive still supplies its chunks
+			}
+		}
+	}
+	nodes[at].Stores = append(stores, fresh)
+	r.StorePlan, err = p.planStore(ctx, t, nodes, admin.StoreDecision{Store: old}, judged)
+	if was == metadata.DutyDead { // a new drive can only help
+		r.Problem = ""
+	}
+	return r, err
+}
+
+// Retire records the state that PlanReplacement has chosen for the old drive.
+func (p *Planner) Retire(ctx context.Context, old layout.StoreID, r admin.ReplacedDrive, reason string) error {
+	if reason != "" {
+		reason = ": " + reason
+	}
+	for {
+		t, err := p.Registry.Topology(ctx)
+		if err != nil {
+			return err
+		}
+		was := t.Duty(old)
+		duty := metadata.Duty{Store: old, State: dutyStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
+		if was.State == metadata.DutyDead {
+			return nil
+		}
+		// The controller may have marked the drive out meanwhile.
+		if err := p.Registry.SetDuty(ctx, duty); !errors.Is(err, metadata.ErrDutyChanged) {
+			return err
+		}
+	}
+}
