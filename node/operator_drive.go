@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -75,10 +76,14 @@ func (n *Node) askToAdd(ctx context.Context, node layout.NodeID, req addRequest)
 	if !filepath.IsAbs(req.Dir) || strings.ContainsFunc(req.Dir, func(r rune) bool { return r < ' ' }) || !utf8.ValidString(req.Dir) {
 		return reply, fmt.Errorf("%w: %q is not an absolute path, such as /mnt/drive2", admin.ErrInvalid, req.Dir)
 	}
+	t, err := n.registry.Topology(ctx) // without a quorum, the new drive could not be registered
+	if err != nil {
+		return reply, err
+	}
 	if err := n.registry.Require(metadata.Version9); err != nil {
 		return reply, fmt.Errorf("until the upgrade is finished, add the drive to store_dirs and restart its node: %w", err)
 	}
-	if _, known := n.currentView().Nodes[node]; !known {
+	if !slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node }) {
 		return reply, fmt.Errorf("%w: node %s", admin.ErrNotFound, node)
 	}
 	req.Dir = filepath.Clean(req.Dir)

@@ -150,6 +150,14 @@ func (r *Revocable) Lock(name string) (io.Closer, error) {
 	})
 }
 
+// ApplyFrees passes the call on, if the file system has it.
+func (r *Revocable) ApplyFrees(dir string) {
+	if f, ok := r.fs.(interface{ ApplyFrees(dir string) }); ok && r.begin() {
+		defer r.running.Done()
+		f.ApplyFrees(dir)
+	}
+}
+
 type revocableLock struct {
 	of      *Revocable
 	release func() error
