@@ -95,7 +95,7 @@ func (n *Node) writeTrace() error {
 	peers := n.knownPeers.Load()
 	return datadir.LeaveTrace(n.cfg.DataDir, datadir.Trace{
 		Node: id.Node, Name: id.Name, Cluster: id.Cluster, Since: time.Now().UTC().Truncate(time.Second),
-		Standalone: n.cfg.namesNoOthers() && (peers == nil || len(*peers) == 0), Added: id.AddedStores(),
+		Standalone: n.cfg.namesNoOthers() && (peers == nil || len(*peers) == 0),
 	})
 }
 

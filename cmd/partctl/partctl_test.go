@@ -378,6 +378,8 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"replace a node that runs", sound, "node replace node1 node3 --yes", 1, []string{"node1 is online"}},
 		{"replace a node by a stranger", sound, "node replace node2 node9 --yes", 1, []string{`"node9" is not a member`}},
 		{"replace a node without --yes", sound, "node replace node2 node3", 0, []string{"Would mark the drives of node node2 dead.", "Nothing was done"}},
+		{"a replacement without a path", sound, "drive replace --with= " + layout.StoreID{0xfe}.String(), 2, []string{"--with"}},
+		{"a drive for a stranger", sound, "drive add /mnt/b --node node99", 1, []string{"not found"}},
 		{"maintenance without a duration", sound, "node maintenance node1", 2, []string{"--for 4h"}},
 		{"maintenance that starts and ends", sound, "node maintenance node1 --for 1h --end", 2, []string{"either"}},
 		{"maintenance of a stranger", sound, "node maintenance node99 --for 1h", 1, []string{"not found"}},

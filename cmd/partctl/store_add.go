@@ -45,7 +45,7 @@ node on this machine. If it is interrupted, run it again.`,
 		}
 		added, err := admin.AddDrive.Call(ctx, c, q)
 		if err != nil {
-			return withUpgradeHint(err)
+			return err
 		}
 		e.warn(added.Warnings)
 		return e.print(added, func(w io.Writer) {
@@ -72,14 +72,6 @@ func (e *env) nodeForDrive(ctx context.Context, c *admin.Client, name string) (l
 		return layout.NodeID{}, fmt.Errorf(`%w: the cluster has %d nodes; name the one that has the drive with --node (see "partctl node list")`, errUsage, s.Nodes.Total)
 	}
 	return s.Node.ID, nil
-}
-
-// withUpgradeHint explains the response of a node whose release cannot add drives.
-func withUpgradeHint(err error) error {
-	if strings.Contains(err.Error(), "has no route") {
-		return fmt.Errorf("%w; it runs an earlier release. Finish the upgrade, or add the drive to store_dirs and restart its node", err)
-	}
-	return err
 }
 
 func describeAdded(d admin.AddedDrive) string {
@@ -149,7 +141,7 @@ func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveRe
 	}
 	r, err := admin.ReplaceDrive.Call(ctx, c, q)
 	if err != nil {
-		return withUpgradeHint(err)
+		return err
 	}
 	e.warn(r.New.Warnings)
 	err = e.print(r, func(w io.Writer) {
@@ -169,7 +161,7 @@ func (e *env) askAboutReplacement(ctx context.Context, c *admin.Client, q admin.
 	q.DryRun = true
 	r, err := admin.ReplaceDrive.Call(ctx, c, q)
 	if err != nil {
-		return withUpgradeHint(err)
+		return err
 	}
 	if r.Problem != "" && !q.NoRoom {
 		return fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)

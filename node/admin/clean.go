@@ -3,23 +3,30 @@ package admin
 import (
 	"context"
 	"fmt"
+
+	"github.com/partstore/partstore/internal/layout"
 )
 
 // UntilHealthy says what keeps health from being ok.
 func UntilHealthy(ctx context.Context, c *Client) (waits []string, err error) {
 	s, err := c.Status(ctx)
+	return s.untilHealthy(), err
+}
+
+func (s *Status) untilHealthy() (waits []string) {
 	if s.Health == HealthOK {
-		return nil, err
+		return nil
 	}
 	for _, r := range s.Reasons {
 		waits = append(waits, r.Code+": "+r.Message)
 	}
-	return waits, err
+	return waits
 }
 
 // UntilClean says that, or what is left to heal, to move or to re-encode.
 func UntilClean(ctx context.Context, c *Client) ([]string, error) {
-	waits, err := UntilHealthy(ctx, c)
+	s, err := c.Status(ctx)
+	waits := s.untilHealthy()
 	if err != nil || len(waits) > 0 {
 		return waits, err
 	}
@@ -27,6 +34,7 @@ func UntilClean(ctx context.Context, c *Client) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	waits = s.untilAssigned(list.Nodes)
 	left, narrow := 0, 0
 	for _, n := range list.Nodes {
 		if n.Heal != nil {
@@ -46,4 +54,26 @@ func UntilClean(ctx context.Context, c *Client) ([]string, error) {
 		}
 	}
 	return waits, err
+}
+
+// untilAssigned says which slots have yet to be given to other drives. Health is ok before the first of them
+// moves, and between two moves.
+func (s *Status) untilAssigned(nodes []Node) (waits []string) {
+	takers, draining := 0, 0
+	for _, n := range nodes {
+		for _, d := range n.Stores {
+			if d.Duty == "draining" {
+				draining += d.Slots
+			} else if d.Duty == "in" && !d.Full {
+				takers++
+			}
+		}
+	}
+	if draining > 0 {
+		waits = append(waits, count(draining, "slot")+" to move off draining drives")
+	}
+	if s.Groups.Empty > 0 && s.Scheme != layout.SingleCopy && takers >= s.Scheme.Total() {
+		waits = append(waits, count(s.Groups.Empty, "placement group")+" without a second copy")
+	}
+	return waits
 }

@@ -29,7 +29,7 @@ func addedStores(dir string) []KnownStore {
 	if id, err := read(dir); err == nil {
 		return id.AddedStores()
 	}
-	t, _, _ := FindTrace(dir) // whoever needs a trace reports one that cannot be read
+	t, _, _ := nearestTrace(dir) // whoever needs a trace reports one that cannot be read
 	return t.Added
 }
 

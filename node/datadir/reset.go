@@ -73,7 +73,7 @@ func ForgetEmptied(dir string) (bool, error) {
 		}
 	}
 	t, at, _ := nearestTrace(dir) // the node reports a trace that it cannot read
-	if at == "" || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t) {
+	if at == "" || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t.Trace) {
 		return false, nil
 	}
 	return clearTraces(dir)

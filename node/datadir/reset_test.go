@@ -42,7 +42,7 @@ func TestAnEmptiedDirectoryIsForgottenUnlessItsDataMayExist(t *testing.T) {
 	}{{"photos", true, true}, {StoreDir, true, false}, {"photos", false, false}} {
 		dir, trace := filepath.Join(t.TempDir(), "data"), aTrace()
 		trace.Standalone = tc.standalone
-		if err := errors.Join(os.MkdirAll(filepath.Join(dir, tc.folder), 0o700), writeTrace(traceOf(dir, dir), trace)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, tc.folder), 0o700), writeTrace(traceOf(dir, dir), traceFile{Trace: trace})); err != nil {
 			t.Fatal(err)
 		}
 		forgot, err := ForgetEmptied(dir)

@@ -26,7 +26,11 @@ type Trace struct {
 	// Standalone says that the node was the only one of its cluster, and that its directory was
 	// on the same mount as this trace. If the directory is empty, no drive or node has its data.
 	Standalone bool `json:"standalone,omitempty"`
+}
 
+// traceFile is a Trace as it is stored.
+type traceFile struct {
+	Trace
 	// Added are the node's drives that its settings do not list. A recovery needs them to find its data.
 	Added []KnownStore `json:"added_drives,omitempty"`
 }
@@ -37,7 +41,8 @@ const traceSuffix = ".partstore"
 // that is emptied, and beside the mount point of its drive, for one that is not
 // mounted. It returns an error if the latter, or the only one, cannot be written.
 // A file made for it beforehand will do where the node may make none.
-func LeaveTrace(dir string, t Trace) error {
+func LeaveTrace(dir string, trace Trace) error {
+	t := traceFile{trace, addedStores(dir)}
 	dir, err := resolved(dir)
 	if err != nil {
 		return err
@@ -57,12 +62,12 @@ func LeaveTrace(dir string, t Trace) error {
 
 // FindTrace returns the trace that LeaveTrace left, with the drive or without it.
 func FindTrace(dir string) (t Trace, found bool, err error) {
-	t, at, err := nearestTrace(dir)
-	return t, at != "", err
+	file, at, err := nearestTrace(dir)
+	return file.Trace, at != "", err
 }
 
 // nearestTrace also returns the directory that the trace is beside, or "" if there is no trace.
-func nearestTrace(dir string) (t Trace, beside string, err error) {
+func nearestTrace(dir string) (t traceFile, beside string, err error) {
 	if dir, err = resolved(dir); err != nil {
 		return t, "", err
 	}
@@ -108,8 +113,8 @@ func resolved(dir string) (string, error) {
 }
 
 // writeTrace writes in place: the directory may not be the node's.
-func writeTrace(path string, t Trace) error {
-	var old Trace
+func writeTrace(path string, t traceFile) error {
+	var old traceFile
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
 		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone && slices.Equal(old.Added, t.Added) {
 		return nil

@@ -280,7 +280,10 @@ func TestASingleNodeGetsASecondDrive(t *testing.T) {
 	load, dir := startLoad(c), emptyDir(c, driveOf(c.Dir(1)))
 	added, err := admin.AddDrive.Call(t.Context(), c.Admin(1), admin.DriveAddition{Node: nodeNamed(c, 1, 1).ID, Path: dir + "/"})
 	c.Must(err)
-	driveIn(c, 1, dir)
+	c.Await("the cluster is clean", func() error { return isClean(c) })
+	if s, err := c.Status(1); err != nil || s.Groups.Empty > 0 {
+		t.Errorf("clean with %+v, %v", s.Groups, err)
+	}
 	load.awaitMore()
 	load.stop()
 	for _, listed = range [][]string{{dir}, nil} {

@@ -80,6 +80,11 @@ func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
 	c.awaitDrives(1, 12, drives-12)
 	c.awaitDrives(2, 12, drives-12)
 	c.putSmall("copies", layout.Scheme{Data: 1, Parity: 1})
+	list, err := c.Admin(1).Nodes(t.Context())
+	c.Must(err)
+	if _, err := admin.AddDrive.Call(t.Context(), c.Admin(1), admin.DriveAddition{Node: list.Nodes[0].ID, Path: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "store_dirs") {
+		t.Errorf("adding a drive before the upgrade is finished: %v", err)
+	}
 
 	restart(2)
 	restart(3)
