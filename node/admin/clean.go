@@ -73,7 +73,7 @@ func (s *Status) untilAssigned(nodes []Node) (waits []string) {
 		waits = append(waits, count(draining, "slot")+" to move off draining drives")
 	}
 	if s.Groups.Empty > 0 && s.Scheme != layout.SingleCopy && takers >= s.Scheme.Total() {
-		waits = append(waits, count(s.Groups.Empty, "placement group")+" without a second copy")
+		waits = append(waits, count(s.Groups.Empty, "empty slot")+" to assign to a drive")
 	}
 	return waits
 }
