@@ -35,6 +35,9 @@ func (r *Raft) CloseMirror(dir string) {
 	r.lookAfterMirror()
 }
 
+// PlaceMirror has a mirror made now if one is needed, because a drive was opened.
+func (r *Raft) PlaceMirror() { r.lookAfterMirror() }
+
 var errDriveClosed = errors.New("its drive was closed")
 
 func (r *Raft) mirrorAt(dir string) *mirror {

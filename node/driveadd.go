@@ -103,7 +103,7 @@ func (n *Node) addDrive(ctx context.Context, req addRequest) (d admin.AddedDrive
 		} else {
 			found = cfg.Create(req.Dir, req.Replaces)
 		}
-		if _, err := n.useDrive(found); err != nil {
+		if err := n.useDrive(found); err != nil {
 			return d, datadir.ExplainAccess(req.Dir, err)
 		}
 		d.ID = found.ID

@@ -67,9 +67,9 @@ func (n *Node) startDriveWorkers(ctx context.Context, s *localStore) {
 }
 
 // useDrive puts a store that has just been opened into service, or returns why it could not be opened.
-func (n *Node) useDrive(opened datadir.Store) (*localStore, error) {
+func (n *Node) useDrive(opened datadir.Store) error {
 	if opened.Err != nil {
-		return nil, opened.Err
+		return opened.Err
 	}
 	s := n.newLocalStore(opened)
 	err := n.stores.insert(s, func(ctx context.Context) {
@@ -77,14 +77,15 @@ func (n *Node) useDrive(opened datadir.Store) (*localStore, error) {
 		n.startDriveWorkers(ctx, s)
 	})
 	if err != nil {
-		return nil, errors.Join(err, s.Close())
+		return errors.Join(err, s.Close())
 	}
 	n.log.Info("opened a drive", "store", s.ID(), "dir", s.dir)
 	if n.formation.identity().Known(s.ID()).Added {
 		n.leaveTrace()
 	}
+	n.registry.PlaceMirror()
 	tick.Wake(n.fenced)
-	return s, nil
+	return nil
 }
 
 // Why a drive that is still in its directory was closed.

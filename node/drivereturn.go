@@ -68,7 +68,7 @@ func (n *Node) lookForDrive(dir string, state *driveDir) {
 	if vfs.IsFull(closed.Err) && trySpace(dir) != nil {
 		return
 	}
-	if _, err := n.useDrive(cfg.Open(found)); err != nil {
+	if err := n.useDrive(cfg.Open(found)); err != nil {
 		if state.pause = min(max(2*state.pause, storeInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
 			state.pause = min(state.pause, 5*storeInterval) // these fail at once
 		}
