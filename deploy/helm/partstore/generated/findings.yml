@@ -298,7 +298,7 @@ groups:
           severity: warning
         annotations:
           summary: "A running node could not open one of its drives, or a directory listed in store_dirs."
-          description: "Impact: redundancy and capacity are reduced. Fix: mount the drive and restart the node. partctl node list shows why the drive is not open. If it is lost permanently, replace it."
+          description: "Impact: redundancy and capacity are reduced. Fix: mount the drive; the node then uses it automatically. partctl node list shows why the drive is not open. If it is lost permanently, replace it."
           runbook: docs/reference/health-codes.md#store_down
       - alert: PartstoreStoreFenced
         expr: max by (job) (max_over_time(partstore_finding{code="store_fenced",severity="warning"}[2m])) > 0
