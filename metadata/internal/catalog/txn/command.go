@@ -151,6 +151,8 @@ const (
 	KindResizeStore    Kind = 190
 
 	KindPutParts Kind = 185
+
+	KindAddStore Kind = 186
 )
 
 // Bounds of what a coder accepts. They keep a command decodable by everybody,
