@@ -20,7 +20,6 @@ const (
 type driveProbes struct {
 	space           probe.Probe[chunkstore.Space]
 	volume          volumeProbe
-	volume          volumeProbe
 	missing         probe.Probe[struct{}]
 	identity, trial probe.Probe[struct{}]
 	synced          atomic.Pointer[time.Time] // the end of the last sync, or nil

@@ -171,7 +171,7 @@ func (c cluster) rebuildsEveryDrive(t trial) bool {
 
 func toleranceOf(slots []place, s Scheme) (failures [domainKinds]int) {
 	for kind := range failures {
-		failures[kind] = nodesTolerated(slices.Collect(maps.Values(slotsPer(slots, kind))), int(s.Parity))
+		failures[kind] = FailuresTolerated(slices.Collect(maps.Values(slotsPer(slots, kind))), int(s.Parity))
 	}
 	return failures
 }

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	zfsMagic = 0x2fc12fc1
-
 	ioctlBtrfsInfo  = 0x8400941f // BTRFS_IOC_FS_INFO
 	ioctlAttributes = 0x801c581f // FS_IOC_FSGETXATTR
 )
