@@ -66,6 +66,7 @@ func (c *cluster) schemes() *admin.Scheme {
 	for i := range is.Groups {
 		is.Groups[i].Survives = layout.LevelNone // changes as slots move
 	}
+	is.SharedHardware = false // the nodes share this machine, which releases did not report
 	return &is
 }
 
