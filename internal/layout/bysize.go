@@ -25,3 +25,17 @@ func (p Purpose) coded(size int64) Scheme {
 	}
 	return s
 }
+
+// The following methods are released API. They are right only for groups without BySize.
+
+// ForPart is Purpose.ForPart for a group without BySize.
+func (s Scheme) ForPart(size int64) Scheme { return Purpose{Scheme: s}.ForPart(size) }
+
+// IsFull is Purpose.IsFull for a group without BySize.
+func (s Scheme) IsFull(part Scheme, size int64) bool { return Purpose{Scheme: s}.IsFull(part, size) }
+
+// Narrow is NarrowIn for a group without BySize.
+func (l Layout) Narrow(s Scheme) bool { return l.NarrowIn(Purpose{Scheme: s}) }
+
+// SchemeOf is SchemeIn for a group without BySize.
+func (v *View) SchemeOf(s Scheme, size int64) Scheme { return v.SchemeIn(Purpose{Scheme: s}, size) }

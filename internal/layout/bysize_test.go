@@ -42,8 +42,8 @@ func TestSmallerPartsGetFewerDataChunksAndTheSameParity(t *testing.T) {
 		}
 		p, full := PlaceFull(v, NewAttemptID(1, 2, 3), tc.size)
 		l := Layout{Scheme: p.Scheme, Size: tc.size}
-		if p.Scheme != tc.want || len(p.Slots) != tc.want.Total() || full == tc.narrow || l.Narrow(p.Group.Purpose) != tc.narrow {
-			t.Errorf("%+v: %s in %d slots, full %t, narrow %t", tc, p.Scheme, len(p.Slots), full, l.Narrow(p.Group.Purpose))
+		if p.Scheme != tc.want || len(p.Slots) != tc.want.Total() || full == tc.narrow || l.NarrowIn(p.Group.Purpose) != tc.narrow {
+			t.Errorf("%+v: %s in %d slots, full %t, narrow %t", tc, p.Scheme, len(p.Slots), full, l.NarrowIn(p.Group.Purpose))
 		}
 		for i := range p.Slots {
 			if !v.Writable(p.Store(i)) {
@@ -57,7 +57,7 @@ func TestSmallerPartsGetFewerDataChunksAndTheSameParity(t *testing.T) {
 func TestGroupsOfEarlierVersionsKeepTheirRule(t *testing.T) {
 	v := testView(t, Scheme{8, 4}, 12, 1)
 	p, err := Place(v, NewAttemptID(1, 2, 3), 100<<10)
-	if err != nil || p.Scheme != (Scheme{8, 4}) || !(Layout{Scheme: Scheme{4, 4}, Size: 100 << 10}).Narrow(p.Group.Purpose) {
+	if err != nil || p.Scheme != (Scheme{8, 4}) || !(Layout{Scheme: Scheme{4, 4}, Size: 100 << 10}).NarrowIn(p.Group.Purpose) {
 		t.Errorf("placed as %s, %v; want 8+4, and 4+4 to be narrow", p.Scheme, err)
 	}
 }

@@ -16,9 +16,9 @@ func (v *View) copies(size int64) bool {
 
 func isSmall(size int64) bool { return size >= 0 && size <= SmallPartSize }
 
-// SchemeOf returns the scheme that Place gives a part of size bytes in a group with purpose p whose
+// SchemeIn returns the scheme that Place gives a part of size bytes in a group with purpose p whose
 // drives are all writable.
-func (v *View) SchemeOf(p Purpose, size int64) Scheme {
+func (v *View) SchemeIn(p Purpose, size int64) Scheme {
 	full, _ := narrow(p.coded(size), p.Scheme.Total(), v.copies(size))
 	return full
 }

@@ -135,9 +135,9 @@ func (p Purpose) ForPart(size int64) Scheme {
 	return full
 }
 
-// Narrow reports whether a part was written under a narrower scheme than it would
+// NarrowIn reports whether a part was written under a narrower scheme than it would
 // be in a group with purpose p and all stores up.
-func (l Layout) Narrow(p Purpose) bool {
+func (l Layout) NarrowIn(p Purpose) bool {
 	full := p.ForPart(l.Size)
 	return l.Size > 0 && (l.Scheme.Data < full.Data || l.Scheme.Parity < full.Parity)
 }

@@ -204,7 +204,7 @@ func TestReencodingKeepsToTheBandwidth(t *testing.T) {
 		most := slices.Max(firstChunks[:])
 		x := b.reencoder(slices.Index(firstChunks[:], most), ReencoderState{}, unsaved)
 		h := x.cfg.Healer
-		h.cfg.Quiet, b.policy.Bandwidth = func() bool { return true }, 1000
+		b.policy.Bandwidth = 1000
 		go func() { _, _ = x.Sweep(t.Context()) }()
 
 		time.Sleep(time.Minute)

@@ -43,7 +43,7 @@ func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 	view := h.cfg.View()
 	for _, g := range view.Groups {
 		if !g.Old && !g.Ended {
-			return view.SchemeOf(g.Purpose, l.Size)
+			return view.SchemeIn(g.Purpose, l.Size)
 		}
 	}
 	return l.Scheme

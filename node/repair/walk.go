@@ -172,7 +172,7 @@ func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, group lay
 	switch {
 	case l.IsDurable(i) && (!there || size != l.Scheme.ChunkSize(l.Size)):
 		list = &c.found.lost
-	case !l.IsDurable(i) || i == 0 && l.Narrow(group):
+	case !l.IsDurable(i) || i == 0 && l.NarrowIn(group):
 		list = &c.found.pending
 	}
 	if list == nil || len(*list) > maxNotes {

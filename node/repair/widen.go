@@ -29,7 +29,7 @@ type widening struct {
 func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
 	view, l := w.cfg.View(), p.Layout
 	group, known := view.GroupOf(l)
-	if known && l.Narrow(group.Purpose) && group.Slots[l.Slots[0]] == w.cfg.Self {
+	if known && l.NarrowIn(group.Purpose) && group.Slots[l.Slots[0]] == w.cfg.Self {
 		healed.Narrow++
 		if len(w.narrow) < maxNarrow { // the next pass finds the others
 			w.narrow = append(w.narrow, p)

@@ -41,7 +41,7 @@ func BenchmarkHeal(b *testing.B) {
 // second come back.
 func healRate(b *testing.B, size, count int) float64 {
 	c := testcluster.Start(b, 6, scheme, func(cfg *node.Config) {
-		cfg.HealInterval, cfg.HealBandwidth = time.Second, 1<<40
+		cfg.HealInterval = time.Second
 	})
 	c.Must(c.Client(1).CreateBucket(b.Context(), bucket), "create bucket")
 	var next atomic.Int64
@@ -134,7 +134,7 @@ func driveRate(b *testing.B, size int64) float64 {
 	return float64(count) / took
 }
 
-// What clients feel of a heal within the default bandwidth: the 99th percentile of
+// What clients feel of a heal with the default settings: the 99th percentile of
 // PUTs while the chunks of one node of seven are made anew on all others, by that
 // before.
 func BenchmarkPutsDuringAHeal(b *testing.B) {

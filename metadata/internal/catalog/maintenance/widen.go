@@ -41,7 +41,7 @@ type WidenPart struct{ WidenedPart }
 func (*WidenPart) CommandKind() txn.Kind { return txn.KindWidenPart }
 
 func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
-	return storedAnew(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.Narrow(m.Groups[old.Layout.Group].Purpose) })
+	return storedAnew(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
 }
 
 // storedAnew gives a part the layout of a later attempt, if it may have that.

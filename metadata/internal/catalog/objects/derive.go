@@ -95,7 +95,7 @@ func derivePart(key, value []byte, purposeOf func(layout.GroupID) layout.Purpose
 	l := p.Layout
 	d := Derived{Counter: ShapeOf(l).Key(), Tally: TallyOf(&p)}
 	for i, slot := range l.Slots {
-		if !l.IsDurable(i) || i == 0 && l.Narrow(purposeOf(l.Group)) {
+		if !l.IsDurable(i) || i == 0 && l.NarrowIn(purposeOf(l.Group)) {
 			d.Rows = append(d.Rows, derivedRow{Key: PendingKey(l.Group, slot, id, p.Number)})
 		}
 	}

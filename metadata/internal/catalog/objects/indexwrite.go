@@ -98,6 +98,9 @@ func (m *Machine) deriveStored(key []byte) (Derived, error) {
 	return Derive(key, value, m.PurposeOf)
 }
 
+// SchemeOf is released API.
+func (m *Machine) SchemeOf(id layout.GroupID) layout.Scheme { return m.PurposeOf(id).Scheme }
+
 func (m *Machine) PurposeOf(id layout.GroupID) layout.Purpose {
 	if int64(id) >= int64(len(m.Groups)) {
 		return layout.Purpose{}
