@@ -70,14 +70,14 @@ func TestOldPartsAreStoredAnew(t *testing.T) {
 	b := newSchemeBench(t, r, 20)
 	must := int64(0)
 	for _, p := range b.parts {
-		must += p.Size + 6*(layout.Purpose{Scheme: b.scheme}).ForPart(p.Size).ChunkSize(p.Size)
+		must += p.Size + 6*b.scheme.ForPart(p.Size).ChunkSize(p.Size)
 	}
 	if sum := b.reencodeAll(); sum != (ReencoderState{Moved: must, Parts: 20}) {
 		t.Errorf("%+v, want %d bytes of 20 parts", sum, must)
 	}
 	b.free()
 	for _, p := range b.parts {
-		if p.Layout.Group != 1 || p.Layout.Scheme != (layout.Purpose{Scheme: b.scheme}).ForPart(p.Size) {
+		if p.Layout.Group != 1 || p.Layout.Scheme != b.scheme.ForPart(p.Size) {
 			t.Errorf("a part of %d bytes is in group %d with scheme %s", p.Size, p.Layout.Group, p.Layout.Scheme)
 		}
 	}
@@ -204,7 +204,7 @@ func TestReencodingKeepsToTheBandwidth(t *testing.T) {
 		most := slices.Max(firstChunks[:])
 		x := b.reencoder(slices.Index(firstChunks[:], most), ReencoderState{}, unsaved)
 		h := x.cfg.Healer
-		b.policy.Bandwidth = 1000
+		h.cfg.Quiet, b.policy.Bandwidth = func() bool { return true }, 1000
 		go func() { _, _ = x.Sweep(t.Context()) }()
 
 		time.Sleep(time.Minute)

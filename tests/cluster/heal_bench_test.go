@@ -41,7 +41,7 @@ func BenchmarkHeal(b *testing.B) {
 // second come back.
 func healRate(b *testing.B, size, count int) float64 {
 	c := testcluster.Start(b, 6, scheme, func(cfg *node.Config) {
-		cfg.HealInterval = time.Second
+		cfg.HealInterval, cfg.HealBandwidth = time.Second, 1<<40
 	})
 	c.Must(c.Client(1).CreateBucket(b.Context(), bucket), "create bucket")
 	var next atomic.Int64
@@ -81,7 +81,7 @@ func healRate(b *testing.B, size, count int) float64 {
 // their own, each after so many others have been read as it takes to compute it. None
 // of those has been read before, as in a heal.
 func driveRate(b *testing.B, size int64) float64 {
-	full := (&layout.View{CopyLimit: layout.DefaultCopyLimit}).SchemeOf(layout.Purpose{Scheme: scheme}, size)
+	full := (&layout.View{CopyLimit: layout.DefaultCopyLimit}).SchemeOf(scheme, size)
 	chunk, k := full.ChunkSize(size), int64(full.Data)
 	count := max(100, min(4000, 256<<20/chunk))
 	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(b.TempDir(), "store"), Cluster: layout.NewClusterID()})
@@ -134,7 +134,7 @@ func driveRate(b *testing.B, size int64) float64 {
 	return float64(count) / took
 }
 
-// What clients feel of a heal with the default settings: the 99th percentile of
+// What clients feel of a heal within the default bandwidth: the 99th percentile of
 // PUTs while the chunks of one node of seven are made anew on all others, by that
 // before.
 func BenchmarkPutsDuringAHeal(b *testing.B) {
