@@ -20,6 +20,7 @@
 //	segments/NNNNNNNN.segment chunks; the number in hexadecimal
 //	tombstones                deleted records
 //	index                     a cache of the footers; may be deleted
+//	spare                     only on Btrfs and ZFS: random bytes, deleted when space runs out
 //
 // # Identity file, format 2
 //

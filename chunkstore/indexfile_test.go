@@ -342,7 +342,6 @@ func TestAFailureToWriteTheIndexFile(t *testing.T) {
 	}{
 		{failure{vfs.OpCreate, "/index", syscall.ENOSPC}, false},
 		{failure{vfs.OpWrite, "/index", syscall.ENOSPC}, false},
-		{failure{vfs.OpSync, "/index", syscall.ENOSPC}, false},
 		{failure{vfs.OpRename, "/index", syscall.ENOSPC}, false},
 		{failure{vfs.OpSync, "/index", syscall.EIO}, true},
 	} {

@@ -194,15 +194,13 @@ func (w *syncingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// sync fences the drive if it fails, unless only space was lacking: the file is then discarded.
 func (w *syncingWriter) sync() error {
 	if err := w.disk.Fenced(); err != nil {
 		return err
 	}
 	w.synced = w.written
-	err := w.file.Sync()
-	if err != nil && !vfs.IsFull(err) {
-		return w.disk.raiseFence(fmt.Errorf("sync the index file: %w", err))
+	if err := w.file.Sync(); err != nil {
+		return w.disk.repeatableSyncError(fmt.Errorf("sync the index file: %w", err))
 	}
-	return err
+	return nil
 }

@@ -60,7 +60,7 @@ func (d *Disk) recover() error {
 func (d *Disk) countAll(scans []*scan) {
 	for _, s := range scans {
 		if s.unsealed {
-			s.segment.next = 1
+			s.segment.next = max(1, s.listed) // a crash during the seal must leave the interim footers
 		}
 	}
 	var last *segment
@@ -142,12 +142,7 @@ func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tom
 		}
 	}
 	d.reclaim()
-	for _, s := range d.shortSegments() {
-		d.keeper.add(func() { d.compact(s) })
-	}
-	for _, s := range scans {
-		d.compactIfSparse(s.segment.number)
-	}
+	d.startCompaction()
 	d.saver.ready.Store(true)
 	d.noteSegmentChanges(0)
 	return nil
@@ -157,8 +152,8 @@ func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tom
 // file is rewritten without its obsolete and damaged entries.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
 	if tombstones.count > maxRewritten {
-		if err := d.fs.SyncDir(d.cfg.Dir); err != nil { // the last process may have only renamed the file
-			return &syncError{err}
+		if err := d.syncDir(d.cfg.Dir); err != nil { // the last process may have only renamed the file
+			return err
 		}
 		return d.graves.keep(tombstones.bySegment, more)
 	}
@@ -199,6 +194,7 @@ type scan struct {
 	buffer   *[]byte       // for the footer's body; reused from one segment to the next
 	info     vfs.Info      // of the file
 	saved    bool          // the index file has its records, so it is not read
+	listed   uint32        // where the last interim footer ends
 	unsealed bool          // there is no sound footer
 	strange  bool          // there is no sound header, and yet there is something
 	headless bool          // the header is damaged, and the footer took its place
@@ -416,6 +412,7 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 			err = s.readFooterBody(interim, make([]byte, interim.body))
 		}
 		if err == nil {
+			s.listed = max(s.listed, e.unit+1)
 			return interim.start, nil
 		}
 		h, first, notFound := parseHeader(e.bytes[:], s.segment.salt, e.unit)
