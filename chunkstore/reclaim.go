@@ -103,6 +103,9 @@ func (d *Disk) usedUnits(segments []*segment) []unitMap {
 }
 
 func (d *Disk) punchUnused(m unitMap) {
+	if m.segment.inUse() {
+		return // perhaps by the reader of a chunk that compaction has moved
+	}
 	for unit := uint32(1); unit < m.segment.next && d.closing.Err() == nil; unit++ {
 		start := unit
 		for unit < m.segment.next && !m.used(unit) {

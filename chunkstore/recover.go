@@ -152,8 +152,8 @@ func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tom
 // file is rewritten without its obsolete and damaged entries.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
 	if tombstones.count > maxRewritten {
-		if err := d.fs.SyncDir(d.cfg.Dir); err != nil { // the last process may have only renamed the file
-			return &syncError{err}
+		if err := d.syncDir(d.cfg.Dir); err != nil { // the last process may have only renamed the file
+			return err
 		}
 		return d.graves.keep(tombstones.bySegment, more)
 	}

@@ -73,14 +73,8 @@ const (
 	minObsolete = 4096
 )
 
-// readTombstones returns the sound tombstones in the file, and how many others
+// eachTombstone calls found with the sound tombstones in the file, and returns how many others
 // there are in front of the last sound one: those were damaged.
-func readTombstones(fsys vfs.FS, dir string) (found []tombstone, damaged int, err error) {
-	damaged, err = eachTombstone(fsys, dir, func(t tombstone) { found = append(found, t) })
-	return found, damaged, err
-}
-
-// eachTombstone is readTombstones without a list in memory.
 func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int, err error) {
 	f, err := fsys.Open(path.Join(dir, tombstonesName))
 	if errors.Is(err, fs.ErrNotExist) {
