@@ -666,7 +666,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonHostShared, health: HealthOK, severity: SeverityInfo,
-		means: "several nodes run on one host, for example in containers. The fault tolerance counts them as one node",
+		means: "several nodes run on one host, for example in containers. The fault tolerance says whether that host can fail",
 		risk:  "these nodes fail together, which can lose data",
 		do:    "run each node on its own host. A test cluster needs no change",
 		found: func(s *Status) string { return s.Sharing.DescribeHosts() },

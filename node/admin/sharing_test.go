@@ -36,7 +36,7 @@ func clusterOn(scheme layout.Scheme, voters int, where ...string) Status {
 }
 
 func TestSharedHardwareCountsOnce(t *testing.T) {
-	const separate = " With separate disks and hosts, it would be "
+	const separate = " With separate disks, it would be "
 	for _, tc := range []struct {
 		name                          string
 		voters                        int
@@ -48,11 +48,11 @@ func TestSharedHardwareCountsOnce(t *testing.T) {
 		{"nodes of 0.4", 5, "a/1/1 b/1/1    ", 6, "node", "2 drives or 2 nodes.", ""},
 		{"containers", 5, "a/1/1 a/1/1 a/1/1 a/1/1 a/1/1 a/1/1", 1, "nothing", "none. A drive failure will lose data." + separate + "2 drives or 2 nodes.",
 			"6 drives are on one file system: n1:/data, n2:/data, n3:/data, n4:/data, n5:/data, n6:/data|6 nodes run on one host: n1 n2 n3 n4 n5 n6"},
-		{"containers with their own disks", 5, "a/1/1 a/2/1 a/3/1 a/4/1 a/5/1 a/6/1", 6, "drive", "2 drives, but not a whole node." + separate + "2 drives or 2 nodes.",
+		{"containers with their own disks", 5, "a/1/1 a/2/1 a/3/1 a/4/1 a/5/1 a/6/1", 6, "node", "2 drives or 2 nodes. Some nodes share a host, and the loss of that host can lose data.",
 			"6 nodes run on one host: n1 n2 n3 n4 n5 n6"},
-		{"two partitions", 5, "a/1/1 b/1/1 c/1/1 d/1/1 e/1/1 e/1/2", 6, "node", "1 drive or 1 node." + separate + "2 drives or 2 nodes.",
+		{"two partitions", 5, "a/1/1 b/1/1 c/1/1 d/1/1 e/1/1 e/1/2", 6, "node", "1 drive or 2 nodes. Some nodes share a host, so only 1 host can fail." + separate + "2 drives or 2 nodes.",
 			"2 drives are on one disk: n5:/data, n6:/data|2 nodes run on one host: n5 n6"},
-		{"two of three voters", 3, "a/1/1 a/1/1 c/1/1 d/1/1 e/1/1 f/1/1", 5, "drive",
+		{"two of three voters", 3, "a/1/1 a/1/1 c/1/1 d/1/1 e/1/1 f/1/1", 5, "node",
 			"none. A failure of the drive that holds the registry will lose data." + separate + "1 drive or 1 node.",
 			"2 drives are on one file system: n1:/data, n2:/data|2 nodes run on one host: n1 n2"},
 	} {

@@ -18,8 +18,9 @@ type Tolerance struct {
 	Nodes  int `json:"nodes"`
 	// DataDrives is Drives for the chunks alone. It is higher if the registry is the limit.
 	DataDrives int `json:"data_drives"`
-	// IfSeparate is what the cluster would tolerate if no drives shared a disk and no nodes a host.
-	// It is absent unless that is more.
+	// Hosts is Nodes for failures of whole hosts. It is absent unless it is lower, because nodes share a host.
+	Hosts *int `json:"hosts,omitempty"`
+	// IfSeparate is what the cluster would tolerate if no drives shared a disk. It is absent unless that is more.
 	IfSeparate *Tolerance `json:"if_separate,omitempty"`
 }
 
@@ -40,15 +41,13 @@ func (s *Status) CountToleranceOn(v *layout.View, nodes []Node) {
 		return
 	}
 	separate, actual := *s.Tolerance, s.toleranceOn(v, h)
-	if actual == separate {
-		return
+	if actual.Nodes < separate.Nodes { // a node can still fail without its host
+		actual.Hosts, actual.Nodes = new(actual.Nodes), separate.Nodes
 	}
-	if actual.DataDrives == 0 {
+	if actual.DataDrives == 0 && separate.DataDrives > 0 {
 		s.limitSurvives(layout.LevelNone)
-	} else if actual.Nodes == 0 {
-		s.limitSurvives(layout.LevelDrive)
 	}
-	if separate.Drives > actual.Drives || separate.Nodes > actual.Nodes {
+	if separate.Drives > actual.Drives {
 		actual.IfSeparate = &separate
 	}
 	s.Tolerance = &actual
@@ -126,7 +125,7 @@ func (s *Status) registryOnOneDrive() bool {
 func (s *Status) FaultTolerance() string {
 	text := s.describeTolerance()
 	if t := s.Tolerance; t != nil && t.IfSeparate != nil {
-		text += " With separate disks and hosts, it would be " + t.IfSeparate.describe("")
+		text += " With separate disks, it would be " + t.IfSeparate.describe("")
 	}
 	return text
 }
@@ -148,6 +147,13 @@ func (s *Status) describeTolerance() string {
 		return fmt.Sprintf("at least 1 %s.", s.Survives)
 	}
 	text := []string{t.describe(s.Survives)}
+	switch {
+	case t.Hosts == nil:
+	case *t.Hosts == 0:
+		text = append(text, "Some nodes share a host, and the loss of that host can lose data.")
+	default:
+		text = append(text, fmt.Sprintf("Some nodes share a host, so only %s can fail.", count(*t.Hosts, "host")))
+	}
 	if t.DataDrives > t.Drives {
 		text = append(text, fmt.Sprintf("The registry is the limit; the chunks alone tolerate %s.", count(t.DataDrives, "drive failure")))
 	}

@@ -56,7 +56,7 @@ func TestNodesOnOneDiskAreHealthyWithoutFaultTolerance(t *testing.T) {
 	c := startNodes(t, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) { cfg.IgnoreSharedHardware = false })
 	const disk = 1 << 40 // see testcluster.Drive
 	s := c.AwaitStatus(1, "health is ok", func(s admin.Status) bool { return s.Health == admin.HealthOK && len(s.Voters) == 3 })
-	if s.Tolerance.Drives+s.Tolerance.Nodes != 0 || s.Tolerance.IfSeparate == nil || !strings.Contains(s.Sharing.DescribeDisks(), c.Dir(3)) {
+	if s.Tolerance.Drives != 0 || s.Tolerance.Hosts == nil || *s.Tolerance.Hosts != 0 || s.Tolerance.IfSeparate == nil || !strings.Contains(s.Sharing.DescribeDisks(), c.Dir(3)) {
 		t.Errorf("fault tolerance %q, findings %+v", s.FaultTolerance(), s.Reasons)
 	}
 	if s.Stores.CapacityBytes != disk || s.Stores.FreeBytes > disk || s.Usable.CapacityBytes > disk*2/3 || s.Usable.FreeBytes < disk/2 {
