@@ -30,7 +30,7 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 
 func TestHealBandwidthIsAutomaticByDefault(t *testing.T) {
 	file := writeFile(t, "heal_bandwidth: 64MiB\n")
-	for _, env := range [][]string{{}, {"PARTSTORE_CONFIG=" + file, "PARTSTORE_HEAL_BANDWIDTH=auto"}} {
+	for _, env := range [][]string{required(), append(required(), "PARTSTORE_CONFIG="+file, "PARTSTORE_HEAL_BANDWIDTH=auto")} {
 		if c, err := configure(newServe(nil).Flags(), env); err != nil || c.node.WithDefaults().HealBandwidth != 0 {
 			t.Errorf("%v: a limit of %d, %v", env, c.node.WithDefaults().HealBandwidth, err)
 		}
