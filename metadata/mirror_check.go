@@ -38,6 +38,15 @@ func (r *Raft) CloseMirror(dir string) {
 // PlaceMirror has a mirror made now if one is needed, because a drive was opened.
 func (r *Raft) PlaceMirror() { r.lookAfterMirror() }
 
+// RemoveStaleMirror deletes a mirror in dir, on a drive that is no longer used, so that no recovery
+// takes it for the current one. It does nothing until there is a mirror elsewhere.
+func (r *Raft) RemoveStaleMirror(dir string) error {
+	if current, _ := r.mirrored(); current == "" || current == dir {
+		return nil
+	}
+	return r.removeMirrors([]string{dir})
+}
+
 var errDriveClosed = errors.New("its drive was closed")
 
 func (r *Raft) mirrorAt(dir string) *mirror {

@@ -3,6 +3,7 @@ package metadata
 import (
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 )
 
@@ -53,5 +54,30 @@ func TestADamagedMirrorIsRebuilt(t *testing.T) {
 			_, err = n.Upload(t.Context(), u)
 			must(err)
 		})
+	}
+}
+
+func TestAStaleMirrorIsRemovedOnceThereIsAnother(t *testing.T) {
+	t.Parallel()
+	first, second := filepath.Join(t.TempDir(), "mirror"), filepath.Join(t.TempDir(), "mirror")
+	var dirs atomic.Pointer[[]string]
+	dirs.Store(&[]string{first})
+	c := newCluster(t, 1, func(cfg *Config) {
+		mirrorIn(cfg, first)
+		cfg.Mirrors.Dirs = func() []string { return *dirs.Load() }
+	})
+	n := c.nodes[0]
+	stock(t, n)
+	for _, tc := range []struct {
+		dirs   []string
+		mirror string
+		kept   bool
+	}{{[]string{first}, first, true}, {nil, "", true}, {[]string{second}, second, false}} {
+		dirs.Store(&tc.dirs)
+		c.eventually("the mirror has moved", func() bool { return n.Status().Mirror == tc.mirror })
+		err := n.RemoveStaleMirror(first)
+		if _, missing := os.Stat(first); err != nil || (missing == nil) != tc.kept {
+			t.Errorf("with the mirror in %q: %v, %v", tc.mirror, err, missing)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -62,7 +63,13 @@ func (n *Node) lookForDrive(dir string, state *driveDir) {
 		return
 	}
 	closed, _ := n.stores.findClosed(found.ID)
-	if _, open := n.localStore(found.ID); open || time.Now().Before(state.retry) || !n.needsDrive(found.ID, closed.failed && !errors.Is(closed.Err, chunkstore.ErrMissing)) {
+	if _, open := n.localStore(found.ID); open || time.Now().Before(state.retry) {
+		return
+	}
+	if !n.needsDrive(found.ID, closed.failed && !errors.Is(closed.Err, chunkstore.ErrMissing)) {
+		if err := n.registry.RemoveStaleMirror(filepath.Join(dir, datadir.MirrorDir)); err != nil {
+			n.log.Debug("cannot delete the old registry mirror of a retired drive", "dir", dir, "err", err)
+		}
 		return
 	}
 	if vfs.IsFull(closed.Err) && trySpace(dir) != nil {

@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -58,6 +60,11 @@ func recoverDir(cmd *cobra.Command, dir string, stores []string, confirmed strin
 	}
 	w, cluster := cmd.OutOrStdout(), m.Cluster.String()
 	showMirror(w, m)
+	for _, store := range stores {
+		if _, _, err := chunkstore.Identify(vfs.OS{}, store); err != nil {
+			fmt.Fprintf(w, "Warning: no drive was found in %s. If it still exists, mount it before you recover: it may have a newer mirror.\n", terminal.Word(store))
+		}
+	}
 	switch confirmed {
 	case "":
 		fmt.Fprintf(w, `

@@ -65,7 +65,8 @@ func ForgetDeleted(dir string) (bool, error) {
 }
 
 // ForgetEmptied is like ForgetDeleted, but also accepts a directory with unrelated files, and one
-// whose drive is mounted, such as a tmpfs. It keeps the trace of a drive that is not mounted.
+// whose drive is mounted, such as a tmpfs. It keeps the trace of a drive that is not mounted, and of a
+// node with added drives, from which the directory can be recovered.
 func ForgetEmptied(dir string) (bool, error) {
 	for _, name := range []string{IdentityFile, IdentityFile + copySuffix, SecretsFile, RegistryDir, StoreDir} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
@@ -73,7 +74,7 @@ func ForgetEmptied(dir string) (bool, error) {
 		}
 	}
 	t, at, _ := nearestTrace(dir) // the node reports a trace that it cannot read
-	if at == "" || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t.Trace) {
+	if at == "" || len(t.Added) > 0 || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t.Trace) {
 		return false, nil
 	}
 	return clearTraces(dir)
