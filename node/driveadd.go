@@ -91,8 +91,8 @@ func (n *Node) addDrive(ctx context.Context, req addRequest) (d admin.AddedDrive
 		ID: found.ID, Node: n.ref(n.id), Dir: req.Dir, Existing: !found.ID.IsZero(),
 		CapacityBytes: space.Capacity, FreeBytes: max(0, space.Free-layout.FixedReserve(space.Capacity)),
 	}
-	if !d.Existing && !datadir.OnOtherDrive(req.Dir, n.cfg.DataDir) {
-		d.Warnings = append(d.Warnings, req.Dir+" is on the same file system as the data directory, so they would fail together")
+	if !d.Existing {
+		d.Warnings = n.sharingWarnings(req)
 	}
 	if _, open := n.localStore(found.ID); !open && !req.DryRun {
 		if ctx.Err() != nil {
@@ -112,6 +112,21 @@ func (n *Node) addDrive(ctx context.Context, req addRequest) (d admin.AddedDrive
 		d.Warnings = append(d.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
 	}
 	return d, nil
+}
+
+// sharingWarnings says with what a new drive would fail together.
+func (n *Node) sharingWarnings(req addRequest) []string {
+	if !datadir.OnOtherDrive(req.Dir, n.cfg.DataDir) {
+		return []string{req.Dir + " is on the same file system as the data directory, so they would fail together"}
+	}
+	hardware := n.ownHardware()
+	disk := new(volumeProbe).get(hardware.Host, req.Dir).Disk
+	for _, other := range hardware.Drives {
+		if disk != "" && other.Disk == disk && other.ID != req.Replaces {
+			return []string{fmt.Sprintf("%s is on the same disk as drive %s, so they would fail together, which can lower the fault tolerance", req.Dir, other.ID)}
+		}
+	}
+	return nil
 }
 
 // examineDir returns the node's drive in a directory, or the zero ID if a new one can be made there.

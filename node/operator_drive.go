@@ -76,6 +76,9 @@ func (n *Node) askToAdd(ctx context.Context, node layout.NodeID, req addRequest)
 	if !filepath.IsAbs(req.Dir) || strings.ContainsFunc(req.Dir, func(r rune) bool { return r < ' ' }) || !utf8.ValidString(req.Dir) {
 		return reply, fmt.Errorf("%w: %q is not an absolute path, such as /mnt/drive2", admin.ErrInvalid, req.Dir)
 	}
+	if strings.Contains(req.Dir, ",") {
+		return reply, fmt.Errorf("%w: %q contains a comma, so a recovery could not name it in --store-dirs; use another path", admin.ErrInvalid, req.Dir)
+	}
 	t, err := n.registry.Topology(ctx) // without a quorum, the new drive could not be registered
 	if err != nil {
 		return reply, err

@@ -166,6 +166,7 @@ func (e *env) askAboutReplacement(ctx context.Context, c *admin.Client, q admin.
 	if r.Problem != "" && !q.NoRoom {
 		return fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)
 	}
+	e.warn(r.New.Warnings)
 	will := fmt.Sprintf("This moves all data off %s, and then marks it dead.", old.label())
 	if r.Duty == "dead" {
 		will = fmt.Sprintf(driveChanges["dead"].will, old.label())

@@ -152,15 +152,16 @@ func quickRepair(cfg *node.Config) {
 	cfg.OutGrace, cfg.HealInterval, cfg.GCGrace, cfg.GCInterval = time.Hour, 300*time.Millisecond, 100*time.Millisecond, 100*time.Millisecond
 }
 
-// A working drive, a fenced one and one that has vanished are replaced in turn.
+// A working drive, a fenced one and one that has vanished are replaced in turn. The scheme has two parity
+// chunks, because with one, an upload needs every drive that it has begun with.
 func TestDrivesAreReplacedUnderLoad(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, "-nodes"), func(t *testing.T) {
 			var failing atomic.Pointer[string]
-			c := startNodes(t, nodes, smallScheme, quickRepair, func(cfg *node.Config) {
+			c := startNodes(t, nodes, layout.BaseScheme, quickRepair, func(cfg *node.Config) {
 				cfg.StoreDirs = []string{driveOf(cfg.DataDir)}
-				if nodes == 1 { // uploads need three drives, also while one has failed
-					cfg.StoreDirs = append(cfg.StoreDirs, cfg.DataDir+"-third", cfg.DataDir+"-fourth")
+				for i := 2; i < layout.BaseScheme.Total()/nodes; i++ {
+					cfg.StoreDirs = append(cfg.StoreDirs, fmt.Sprint(cfg.DataDir, "-more", i))
 				}
 				for _, dir := range cfg.StoreDirs {
 					if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -239,6 +240,7 @@ func TestADirectoryThatIsNoNewDriveIsRefused(t *testing.T) {
 	c.Must(err)
 	for path, want := range map[string]string{
 		"drive":                             "not an absolute path",
+		"/mnt/a,b":                          "contains a comma",
 		filepath.Join(root, "absent"):       "does not exist",
 		filepath.Join(used, "photo.jpg"):    "not a directory",
 		used:                                "a new drive must be empty",
