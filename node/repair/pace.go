@@ -48,7 +48,7 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 	}
 	t, written := w.turn, time.Now()
 	defer func() { w.began = time.Now() }()
-	if err := t.h.cfg.Pacer.rest(w.ctx, w.began, t.h.takes(w.moved*int64(len(block)))); err != nil {
+	if err := t.h.cfg.Pacer.rest(w.ctx, w.began, w.moved*int64(len(block)), t.h.bandwidth); err != nil {
 		return err
 	}
 	t.since = t.since.Add(time.Since(written)) // waiting for the bandwidth is no work
@@ -60,7 +60,7 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
 		some := min(moved, cmp.Or(h.bandwidth(), moved))
-		if err := h.cfg.Pacer.rest(ctx, began, h.takes(some)); err != nil {
+		if err := h.cfg.Pacer.rest(ctx, began, some, h.bandwidth); err != nil {
 			return err
 		}
 		moved -= some
@@ -70,8 +70,7 @@ func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 
 // takes is how long it should take to move so many bytes, so as to keep to the
 // bandwidth.
-func (h *Healer) takes(moved int64) time.Duration {
-	bandwidth := h.bandwidth()
+func takes(moved, bandwidth int64) time.Duration {
 	if bandwidth == 0 {
 		return 0
 	}
@@ -104,8 +103,9 @@ func (h *Healer) atOnce() (int, error) {
 type Pacer struct {
 	passes atomic.Int32 // that are healing chunks
 
-	mu   sync.Mutex
-	busy time.Time // until when the bandwidth is used up
+	mu        sync.Mutex
+	busy      time.Time // until when the bandwidth is used up
+	bandwidth int64     // for which busy was computed
 
 	window   float64   // see window.go
 	adjusted time.Time // when it was last updated
@@ -143,20 +143,33 @@ func (p *Pacer) Making() int {
 	return p.making
 }
 
-// rest waits until what began at a time, and takes so long by the bandwidth, is
-// over; after what others had begun.
-func (p *Pacer) rest(ctx context.Context, began time.Time, takes time.Duration) error {
+// rest waits until the bandwidth allows for bytes that began to move at a time, after those that others
+// had begun. If the bandwidth changes meanwhile, the wait starts over with the new one.
+func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidth func() int64) error {
+	limit := bandwidth()
+	for until := p.reserve(began, moved, limit); time.Until(until) > 0; {
+		p.mu.Lock()
+		p.limited(LimitBandwidth, time.Now())
+		p.mu.Unlock()
+		if err := tick.Sleep(ctx, min(time.Until(until), policyPoll)); err != nil {
+			return err
+		}
+		if now := bandwidth(); now != limit {
+			limit, until = now, p.reserve(began, moved, now)
+		}
+	}
+	return ctx.Err()
+}
+
+// reserve returns when a bandwidth allows for the bytes.
+func (p *Pacer) reserve(began time.Time, moved, bandwidth int64) time.Time {
 	p.mu.Lock()
-	if p.busy.Before(began) {
-		p.busy = began
+	defer p.mu.Unlock()
+	if p.busy.Before(began) || bandwidth != p.bandwidth {
+		p.busy, p.bandwidth = began, bandwidth
 	}
-	p.busy = p.busy.Add(takes)
-	until := p.busy
-	if takes > 0 && time.Until(until) > 0 {
-		p.limited(LimitBandwidth, until)
-	}
-	p.mu.Unlock()
-	return tick.Sleep(ctx, time.Until(until))
+	p.busy = p.busy.Add(takes(moved, bandwidth))
+	return p.busy
 }
 
 // policyPoll is how soon those notice another policy that wait because of it.

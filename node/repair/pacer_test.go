@@ -16,11 +16,11 @@ import (
 // bandwidth; one that comes later pays for nothing that is over.
 func TestPacerIsForAllStoresTogether(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		p, began := &Pacer{}, time.Now()
+		p, began, bandwidth := &Pacer{}, time.Now(), func() int64 { return 1000 }
 		ended := make(chan time.Duration, 3)
 		for range 3 {
 			go func() {
-				if err := p.rest(t.Context(), began, time.Second); err != nil {
+				if err := p.rest(t.Context(), began, 1000, bandwidth); err != nil {
 					t.Error(err)
 				}
 				ended <- time.Since(began)
@@ -33,15 +33,40 @@ func TestPacerIsForAllStoresTogether(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		began = time.Now()
-		if err := p.rest(t.Context(), began, time.Second); err != nil || time.Since(began) != time.Second {
+		if err := p.rest(t.Context(), began, 1000, bandwidth); err != nil || time.Since(began) != time.Second {
 			t.Errorf("a later one took %s, %v", time.Since(began), err)
 		}
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
-		if err := p.rest(over, time.Now(), time.Second); err == nil {
+		if err := p.rest(over, time.Now(), 1000, bandwidth); err == nil {
 			t.Error("rest goes on after its context ended")
 		}
 	})
+}
+
+func TestAHigherBandwidthAppliesToThoseThatWait(t *testing.T) {
+	for _, raised := range []int64{0, 1 << 30} {
+		testbubble.Run(t, func(t *testing.T) {
+			p, began := &Pacer{}, time.Now()
+			bandwidth := func() int64 {
+				if time.Since(began) < time.Minute {
+					return 1000
+				}
+				return raised
+			}
+			var waiting sync.WaitGroup
+			for range 200 {
+				waiting.Go(func() {
+					if err := p.rest(t.Context(), began, 10_000, bandwidth); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			if waiting.Wait(); time.Since(began) < time.Minute || time.Since(began) > time.Minute+2*time.Second {
+				t.Errorf("the last wait ended after %s; the limit was raised to %d after a minute", time.Since(began), raised)
+			}
+		})
+	}
 }
 
 // A large chunk is moved at the bandwidth all the way, not at full speed with a

@@ -212,7 +212,7 @@ func TestReencodingKeepsToTheBandwidth(t *testing.T) {
 			t.Errorf("%d parts are stored before the first is paid for", got)
 		}
 		began := time.Now()
-		if err := h.cfg.Pacer.rest(t.Context(), began, 0); err != nil || time.Since(began) > time.Second {
+		if err := h.cfg.Pacer.rest(t.Context(), began, 0, h.bandwidth); err != nil || time.Since(began) > time.Second {
 			t.Errorf("healing waits for %s, %v", time.Since(began), err)
 		}
 		b.mu.Lock()

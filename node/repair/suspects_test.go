@@ -116,18 +116,18 @@ func TestPolicyIsFollowed(t *testing.T) {
 	h.cfg.Bandwidth, b.policy.Bandwidth = 1<<40, 1000
 	size := l.Scheme.ChunkSize(l.Size)
 	for how, chunks := range map[outcome]int64{copied: 2, rebuilt: int64(l.Scheme.Data) + 1} {
-		if got, want := h.takes(Moved(l, how == copied)), time.Duration(chunks*size)*time.Millisecond; got != want {
+		if got, want := takes(Moved(l, how == copied), h.bandwidth()), time.Duration(chunks*size)*time.Millisecond; got != want {
 			t.Errorf("at 1,000 bytes a second a chunk of %d takes %s, want %s", size, got, want)
 		}
 	}
 	b.policy.Total = 3000 // for six nodes, of which each moves up to 1,000
-	if got, want := h.takes(1000), 2*time.Second; got != want {
+	if got, want := takes(1000, h.bandwidth()), 2*time.Second; got != want {
 		t.Errorf("at a sixth of 3,000 bytes a second 1,000 take %s, want %s", got, want)
 	}
 	fewer := b.view.Groups[0]
 	fewer.Slots = append(slices.Clone(fewer.Slots[:5]), fewer.Slots[4])
 	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{fewer}}
-	if got := h.takes(3000); got != 5*time.Second {
+	if got := takes(3000, h.bandwidth()); got != 5*time.Second {
 		t.Errorf("at a fifth of 3,000 bytes a second 3,000 take %s", got)
 	}
 }
