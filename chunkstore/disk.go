@@ -87,6 +87,8 @@ type DiskConfig struct {
 	// itself; it must not block. It is not called for a store that was already
 	// fenced when it was opened.
 	OnFence func(error)
+	// OnDamage, if set, is called with each chunk that compaction finds damaged. It must not block.
+	OnDamage func(layout.ChunkID)
 
 	// Observe, if set, hears how long the drive took for each "read" of blocks and each
 	// "sync" of new chunks; it must not block.

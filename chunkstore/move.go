@@ -60,6 +60,9 @@ func (m *mover) empty(from *segment, ids []layout.ChunkID, damagedToo bool) (stu
 				m.disk.log.Warn("compaction cannot read a chunk, and leaves it in place for now; check the drive",
 					"chunk", id, "segment", segmentName(from.number), "err", failure.error)
 			}
+			if errors.Is(failure.error, ErrCorrupt) && m.disk.cfg.OnDamage != nil {
+				m.disk.cfg.OnDamage(id)
+			}
 			stuck, err = true, nil
 		}
 		if err == nil {

@@ -203,8 +203,13 @@ func TestADamagedChunkIsMovedAsItIs(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
 				mem, damaged, intact := sparseAndDamaged(t, tc.offset)
 				first := segmentFiles(t, mem)[0]
-				d := openDisk(t, compactionConfig(mem))
+				cfg, reported := compactionConfig(mem), make(chan layout.ChunkID, 10)
+				cfg.OnDamage = func(id layout.ChunkID) { reported <- id }
+				d := openDisk(t, cfg)
 				pass(t, 30*time.Minute)
+				if len(reported) != 1 || <-reported != damaged {
+					t.Error("the damaged chunk was not reported once")
+				}
 				if got := damageOf(t, d, damaged); got != tc.before || segmentFiles(t, mem)[0] != first {
 					t.Errorf("after one attempt: damage in %q, segments %v; want it in place", got, segmentFiles(t, mem))
 				}

@@ -65,6 +65,11 @@ func (n *Node) storesConfig(id datadir.Identity) datadir.StoresConfig {
 			n.tell(metadata.EventStoreFenced, store, reason.Error())
 			tick.Wake(n.fenced)
 		},
+		OnDamage: func(store layout.StoreID, chunk layout.ChunkID) {
+			if s, open := n.localStore(store); open && n.isOpen() { // else the scrub finds it
+				s.healer.Doubt(chunk)
+			}
+		},
 		Observer: n.storeObserver, Budget: n.memory.Spare(), Type: chunkstore.DriveType(n.cfg.DriveType), FS: n.cfg.StoreFS, Logger: n.log,
 	}
 }

@@ -88,6 +88,8 @@ type StoresConfig struct {
 	Change func(func(*Identity)) error
 	// OnFence hears of stores that fence themselves; it must not block.
 	OnFence func(layout.StoreID, error)
+	// OnDamage, if set, is called with the damaged chunks that compaction finds; it must not block.
+	OnDamage func(layout.StoreID, layout.ChunkID)
 	// Observer, if set, returns the chunkstore.DiskConfig.Observe of a store.
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
 	// Budget, if set, is the chunkstore.DiskConfig.Budget of every store.
@@ -342,6 +344,9 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 		Type:         o.Type,
 		OpenSegments: min(openSegmentsPerDrive, openSegmentsPerNode/(1+len(withAdded(o.Dirs, o.Identity.Stores)))),
 		OnFence:      func(err error) { o.OnFence(id, err) },
+	}
+	if o.OnDamage != nil {
+		cfg.OnDamage = func(chunk layout.ChunkID) { o.OnDamage(id, chunk) }
 	}
 	if o.Observer != nil {
 		cfg.Observe = o.Observer(id, dir)
