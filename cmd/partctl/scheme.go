@@ -158,6 +158,9 @@ func printSchemePlan(w io.Writer, p admin.SchemePlan) {
 	}
 	fmt.Fprintf(w, "Temporary space needed: %s. Free space: %s.\n", size(p.Room), size(p.Free))
 	fmt.Fprintf(w, "Tolerates now: %s. After the change: %s.\n", levelTolerance(p.Before), levelTolerance(p.Survives))
+	if p.To.Parity < p.From.Parity {
+		fmt.Fprintf(w, "Warning: the number of drives that may fail drops from %d to %d.\n", p.From.Parity, p.To.Parity)
+	}
 	fmt.Fprint(w, sharedHardwareNote(p.SharedHardware))
 	if p.Done && p.To == layout.SingleCopy {
 		fmt.Fprintln(w, "Each object now has one copy. \"partctl drive list\" shows which drives hold slots; the others can be removed.")

@@ -51,6 +51,9 @@ func isSteady(groups []layout.Group, takers []layout.Candidate) bool {
 func benefit(from, to layout.Scheme) string {
 	figures := fmt.Sprintf("%.0f%% of the space is usable (now %.0f%%), and %d drives may fail (now %d)",
 		100*to.UsableShare(), 100*from.UsableShare(), to.Parity, from.Parity)
+	if small := (layout.Purpose{Scheme: to, BySize: true}).ForPart(layout.BySizeAbove * layout.BlockSize); small != to {
+		figures += fmt.Sprintf("; with objects of up to 256 KiB, only %.0f%% is usable", 100*small.UsableShare())
+	}
 	if from != layout.BaseScheme && to.UsableShare() <= from.UsableShare() {
 		return "it tolerates more node, rack or zone failures; " + figures
 	}
