@@ -35,8 +35,8 @@ func (n *Node) openRegistry(ctx context.Context, cfg metadata.Config) (*metadata
 	switch lost := errors.Is(err, metadata.ErrLost); {
 	case lost && n.hasPeers():
 		err = fmt.Errorf("%w: if other nodes serve the registry, resync it from them: partctl registry discard --data-dir %s; "+
-			"if they do not, follow \"partctl health\" on another node, or recover from a backup: %s",
-			err, terminal.Word(n.cfg.DataDir), n.recoverCommandLine())
+			"if they do not, follow \"partctl health\" on another node, whose copy is newer than a backup. If no other node is left, see docs/guides/recover-quorum.md",
+			err, terminal.Word(n.cfg.DataDir))
 	case lost:
 		err = fmt.Errorf("%w: if its drive is mounted, recover it from a backup: %s", err, n.recoverCommandLine())
 	case errors.Is(err, metadata.ErrDamaged):

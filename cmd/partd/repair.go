@@ -69,6 +69,7 @@ func replaceStore(w io.Writer, cfg node.Config) error {
 	}
 	_, err = fmt.Fprintf(w, `Created an empty drive. Start the node, then mark the lost drive dead:
   partctl drive replace %s
+If that exits with status 4, some data may exist only on the lost drive. See "partctl health --if-lost".
 `, lost)
 	return err
 }

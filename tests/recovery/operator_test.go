@@ -202,7 +202,7 @@ func (o *operator) follow(a advice) {
 				}
 			}
 		default:
-			o.next = append(o.next, advice{on: a.on, words: words})
+			o.next = append(o.next, advice{a.on, words, strings.Contains(out, "If that exits with status 4")})
 		}
 	}
 	if slices.Contains(a.words, "bootstrap") {
