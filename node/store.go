@@ -160,7 +160,7 @@ func (n *Node) watchStores(ctx context.Context) error {
 
 // reportMissing tells the operator once that a drive has gone.
 func (n *Node) reportMissing(s *localStore) {
-	why := error(chunkstore.ErrMissing)
+	why := chunkstore.ErrMissing
 	if gone := s.gone.Load(); gone != nil {
 		why = *gone
 	}
