@@ -95,7 +95,13 @@ func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
 			}
 			return nil
 		})
-		m.awaitReport(admin.ReasonDrivesFull)
+		c.await("small objects fill the rest", func() error { // a refused upload frees what it has written
+			err := m.put(object{Size: 200_000})
+			if report := m.report(); !hasStatus(err, http.StatusInsufficientStorage) || !strings.Contains(report, admin.ReasonDrivesFull) {
+				return errors.Join(err, errors.New(report))
+			}
+			return nil
+		})
 		_, err := m.read()
 		c.must(err)
 		deleted := time.Now()
