@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// run is a series of adjacent pieces and records.
+// run is a series of adjacent pieces and records in one segment file, which are written with one system call. It
+// extends from unit up to, but not including, end. A unit is 4 KiB; doc.go describes the format.
 type run struct {
 	segment   *segment
 	unit, end uint32
@@ -14,14 +15,16 @@ type run struct {
 	buffers   [][]byte
 }
 
-// appender appends buffers to a lane, with one write for those that are adjacent.
+// appender appends buffers to a lane, which is the write position in a growing segment. It combines adjacent
+// buffers into one write.
 type appender struct {
 	lane    *lane
-	runs    []*run // each has a use of its segment until release
-	written int    // of the runs
+	runs    []*run // each run holds a reference to its segment until release is called
+	written int    // number of runs that have been written
 }
 
-// add reserves space for a buffer of whole units, whose content may change until write.
+// add reserves space for buf, whose length must be a whole number of units. It returns the run that contains buf
+// and the position of buf. The caller may change the content of buf until it calls write.
 func (a *appender) add(buf []byte) (*run, place, error) {
 	units := uint32(len(buf) / unitSize)
 	s, unit, err := a.lane.reserve(units)
@@ -29,7 +32,7 @@ func (a *appender) add(buf []byte) (*run, place, error) {
 		return nil, place{}, err
 	}
 	if n := len(a.runs); n > a.written && a.runs[n-1].segment == s && a.runs[n-1].end == unit {
-		a.lane.disk.release(s) // one use per run is enough
+		a.lane.disk.release(s) // the run already holds a reference to s
 	} else {
 		a.runs = append(a.runs, &run{segment: s, unit: unit})
 	}
@@ -39,17 +42,21 @@ func (a *appender) add(buf []byte) (*run, place, error) {
 }
 
 const (
-	// zeroUnits is how much is zeroed at a time. That takes about as long as one journal commit.
+	// zeroUnits is how many units zeroAhead zeroes at a time. Writing them takes about as long as one commit of
+	// the file system's journal.
 	zeroUnits = 4 << 20 / unitSize
-	// maxZeroedBatch is the largest batch for which writing twice is clearly cheaper than the journal.
+	// maxZeroedBatch is the longest run, in units, for which writing the space twice (first zeros, then data) is
+	// clearly cheaper than a journal commit.
 	maxZeroedBatch = 512 << 10 / unitSize
 )
 
 var zeros = sync.OnceValue(func() []byte { return vfs.AlignedBuffer(16 * unitSize) })
 
-// zeroAhead adds zeros after the last run, if that has used up the previous ones. The first write
-// to preallocated space makes the next sync commit the file system's journal, which costs a second
-// flush and two seeks. An overwrite does not. Nobody else may append to the lane until write returns.
+// zeroAhead appends zeros to the last run if the run extends beyond the space that was zeroed before. The first
+// write to preallocated space makes the next sync commit the file system's journal, which costs a second flush and
+// two seeks. Overwriting zeros has no such cost.
+//
+// The zeros lie beyond the reserved space, so no other goroutine may append to the lane until write returns.
 func (a *appender) zeroAhead() {
 	last := a.runs[len(a.runs)-1]
 	s := last.segment

@@ -5,26 +5,28 @@ import (
 	"time"
 )
 
-// batcher lets concurrent callers share one piece of work, such as a sync. The first caller of a
-// batch does it for all. A batch accepts items until it is closed, and later ones go to the next.
+// batcher lets concurrent callers share one operation, such as a sync. The caller that adds the first item of a
+// batch runs the operation for the whole batch, and the others wait for it. A batch accepts items until it is
+// closed; later items go to the next batch.
 type batcher[T any] struct {
-	// do must call close on the batch, unless it fails.
+	// do processes a batch. Unless it fails, it must call the batch's close method and process the items that
+	// close returns.
 	do func(*batch[T]) error
 
-	running sync.Mutex // held while a batch is done
+	running sync.Mutex // held while do runs
 	mu      sync.Mutex
 	next    *batch[T] // the batch that is open, or nil
 }
 
 type batch[T any] struct {
 	of      *batcher[T]
-	items   []T           // not taken yet; guarded by of.mu
-	arrived chan struct{} // closed by the next item, if somebody waits; guarded by of.mu
+	items   []T           // items that take has not returned yet; guarded by of.mu
+	arrived chan struct{} // set by a waiting take, and closed when the next item arrives; guarded by of.mu
 	done    chan struct{}
 	err     error // set before done is closed
 }
 
-// add returns when a batch with the item in it has been done.
+// add adds item to the open batch, waits until that batch has been processed, and returns the batch's error.
 func (b *batcher[T]) add(item T) error {
 	b.mu.Lock()
 	mine := b.next
@@ -51,7 +53,8 @@ func (b *batcher[T]) add(item T) error {
 	return mine.err
 }
 
-// take returns the items that have not been taken yet, and waits up to timeout for one.
+// take returns the items that no earlier call has returned. If there are none, it waits up to timeout for an item
+// to arrive.
 func (b *batch[T]) take(timeout time.Duration) (items []T) {
 	b.of.mu.Lock()
 	defer b.of.mu.Unlock()
@@ -69,7 +72,7 @@ func (b *batch[T]) take(timeout time.Duration) (items []T) {
 	return items
 }
 
-// close returns the last items of the batch.
+// close stops the batch from accepting items, and returns the items that take has not returned yet.
 func (b *batch[T]) close() []T {
 	b.of.mu.Lock()
 	if b.of.next == b {

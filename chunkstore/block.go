@@ -8,12 +8,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// A block travels and rests as a frame: its payload, then a CRC-32C. These
-// constants are part of the disk and wire formats and must not change.
+// A chunk is a sequence of blocks. On disk and on the network, each block is represented as a frame: the block's
+// payload followed by a CRC-32C. These constants are part of the disk and wire formats and must not change.
 const (
 	// ChecksumSize is the size of a checksum, in bytes.
 	ChecksumSize = 4
-	// LabelNumber stands in for a block number in the checksum of a label.
+	// LabelNumber is used instead of a block number in the checksum of a chunk's label, the opaque metadata that
+	// is stored with the chunk.
 	LabelNumber = -1
 	// MaxFrameSize is the size of the frame of a full block, in bytes.
 	MaxFrameSize = layout.BlockSize + ChecksumSize
@@ -23,9 +24,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-// Seal computes the checksums of one chunk. They cover the chunk's identity
-// and the block's number besides the payload, so that a stale, swapped or
-// misplaced block is as wrong as a flipped bit.
+// Seal computes the checksums of one chunk. Each checksum covers the chunk ID and the block number as well as the
+// payload. A block from another chunk or another position therefore fails verification, just as a block with a
+// flipped bit does.
 type Seal struct{ seed uint32 }
 
 // NewSeal returns the Seal of a chunk.
@@ -47,8 +48,8 @@ func (s Seal) AppendFrame(dst []byte, n int64, payload []byte) []byte {
 	return s.AppendChecksum(append(dst, payload...), n, payload)
 }
 
-// Payload returns the payload of the frame of block number n, which lies in
-// frame, or an error wrapping ErrCorrupt.
+// Payload verifies the frame of block number n and returns its payload, which is a subslice of frame. If the frame
+// is invalid, the error wraps ErrCorrupt.
 func (s Seal) Payload(n int64, frame []byte) ([]byte, error) {
 	size := len(frame) - ChecksumSize
 	if size < 1 || size > layout.BlockSize {
@@ -67,7 +68,8 @@ func (s Seal) Verify(n int64, payload, checksum []byte) error {
 	return nil
 }
 
-// verify is Verify for what is not a block.
+// verify is like Verify, but for data other than a block, such as a label. The argument what describes the data in
+// the error message.
 func (s Seal) verify(what string, number int64, data, checksum []byte) error {
 	if binary.LittleEndian.Uint32(checksum) != s.sum(number, data) {
 		return fmt.Errorf("checksum of the %s: %w", what, ErrCorrupt)
@@ -75,22 +77,23 @@ func (s Seal) verify(what string, number int64, data, checksum []byte) error {
 	return nil
 }
 
-// sum is the checksum of data under a number; what is not a block has a
-// negative one.
+// sum returns the checksum of the chunk ID, number and data. number is a block number, or a negative constant such
+// as LabelNumber if data is not a block.
 func (s Seal) sum(number int64, data []byte) uint32 {
 	var b [8]byte
 	binary.LittleEndian.PutUint64(b[:], uint64(number))
 	return crc32.Update(crc32.Update(s.seed, castagnoli, b[:]), castagnoli, data)
 }
 
-// Sequence counts the blocks of a chunk as they arrive and refuses what
-// Writer.WriteBlock forbids.
+// Sequence counts the blocks of a chunk as they are written, and checks that their sizes follow the rules of
+// Writer.WriteBlock.
 type Sequence struct {
-	Blocks int64 // so far; also the number of the next block
+	Blocks int64 // number of blocks so far, which is also the number of the next block
 	Size   int64 // payload bytes so far
 }
 
-// Add takes note of a block with size payload bytes.
+// Add counts a block of size payload bytes. It returns an error if the size is out of range or the previous block
+// was not full.
 func (s *Sequence) Add(size int) error {
 	switch {
 	case size < 1 || size > layout.BlockSize:
@@ -103,42 +106,44 @@ func (s *Sequence) Add(size int) error {
 	return nil
 }
 
-// FrameWriter is a Writer that also takes blocks as frames, so that the
-// checksum made by the first writer is the one that is stored.
+// FrameWriter is a Writer that also accepts blocks as frames. The checksum that the sending node computed is then
+// stored unchanged.
 type FrameWriter interface {
 	Writer
-	// WriteFrame is WriteBlock of a frame of size bytes, which read puts at the
-	// begin of the room it is given; FrameSpare bytes behind it are read's to
-	// use. A frame that fails its checksum is ErrCorrupt and is not stored, nor
-	// is one of which read returns an error, which ends the Writer.
+	// WriteFrame is like WriteBlock, but for a frame of size bytes. It calls read with a buffer of size+FrameSpare
+	// bytes. read must put the frame at the start of the buffer, and may overwrite the rest.
+	//
+	// If read returns an error or the frame fails its checksum (ErrCorrupt), the frame is not stored and all later
+	// calls of the Writer fail.
 	WriteFrame(size int, read func(room []byte) error) error
 }
 
-// FrameSpare is how many bytes more than the frame may be read together with
-// it, so that a stream's next head costs no read of its own.
+// FrameSpare is the number of extra bytes in the buffer that WriteFrame passes to its read function. They let a
+// network receiver read a frame and the header of the next message with one system call.
 const FrameSpare = 4
 
-// RunWriter is a Writer that also takes several blocks at a time.
+// RunWriter is a Writer that also accepts several blocks in one call.
 type RunWriter interface {
 	Writer
-	// WriteRun is WriteBlock of each block in order.
+	// WriteRun is equivalent to calling WriteBlock for each block in order.
 	WriteRun(blocks [][]byte) error
 }
 
 // RunReader is a Reader that also returns several blocks at a time.
 type RunReader interface {
 	Reader
-	// NextRun reads blocks that follow into buf, which holds layout.BlockRoom
-	// bytes for each, and appends them to dst, in order and verified; they lie
-	// in buf. It returns at least one block or an error, as Next would, and
-	// more only if they are at hand: fewer than fit means nothing.
+	// NextRun reads the next blocks into buf, verifies them, and appends them to dst as subslices of buf. Each
+	// block needs layout.BlockRoom bytes of buf.
+	//
+	// NextRun returns at least one block, or the error that Next would return. It returns further blocks only if
+	// they are readily available, so a short result does not mean that the range has ended.
 	NextRun(buf []byte, dst [][]byte) ([][]byte, error)
 }
 
 // FrameReader is a Reader that also returns blocks as frames.
 type FrameReader interface {
 	Reader
-	// NextFrame is Next for a frame; buf must hold MaxFrameSize bytes. The
-	// frame has been verified.
+	// NextFrame is like Next, but reads the whole frame, including the checksum, which it has verified. buf must
+	// hold MaxFrameSize bytes.
 	NextFrame(buf []byte) (int, error)
 }

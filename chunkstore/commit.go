@@ -8,20 +8,23 @@ import (
 )
 
 const (
-	// measureEvery is how often a batch is closed at once, which shows whether the drive is faster than estimated.
+	// measureEvery makes gather skip its wait for every 16th batch. The duration of that batch shows whether the
+	// drive is faster than estimated.
 	measureEvery = 16
-	// maxGather limits how long a batch stays open.
+	// maxGather limits how long gather keeps a batch open for more records.
 	maxGather = 250 * time.Millisecond
 )
 
-// commit is a batch of records that share a sync.
+// commit is a group commit: a batch of chunks that are made durable by one sync of each segment file involved. A
+// chunk is committed by writing its record, which holds its last blocks and its header. Its earlier blocks are in
+// pieces, most of which have been written already. See "Writing" in DESIGN.md.
 type commit struct {
 	appender
-	segments []*segment // with the records and their pieces
+	segments []*segment // segments to sync: those that hold the records and their pieces
 	records  int
 }
 
-// commit makes the records of a batch durable and visible.
+// commit writes and syncs the records of a batch, and then makes their chunks visible to readers.
 func (l *lane) commit(b *batch[*record]) error {
 	c := commit{appender: appender{lane: l}}
 	defer c.release()
@@ -45,8 +48,9 @@ func (l *lane) commit(b *batch[*record]) error {
 	return nil
 }
 
-// gather writes records as they arrive, while a slow drive with several writers is still emptying
-// its cache. The sync would have to wait for that anyway.
+// gather keeps the batch open, and writes records as they arrive, for as long as the drive is estimated to be
+// still writing earlier data from its cache. The sync would have to wait for that data anyway. gather does this
+// only on a slow drive that has had several writers within the last second.
 func (c *commit) gather(b *batch[*record]) error {
 	l := c.lane
 	if l.disk.medium.get() == vfs.Fast || time.Since(l.shared) > time.Second {
@@ -70,13 +74,15 @@ func (c *commit) gather(b *batch[*record]) error {
 	return nil
 }
 
-// append writes records and their held pieces.
+// append writes records, together with any of their pieces that are still held in memory.
 func (c *commit) append(records []*record) error {
 	l, d := c.lane, c.lane.disk
 	if err := d.writable(); err != nil || len(records) == 0 {
 		return err
 	}
-	if c.records == 0 { // an interim footer must not follow a record that it does not list
+	// An interim footer lists only durable records, and recovery skips the range before it, so it must precede all
+	// records of this batch.
+	if c.records == 0 {
 		footer, err := l.interim()
 		if err != nil {
 			return err
@@ -106,7 +112,8 @@ func (c *commit) append(records []*record) error {
 	return nil
 }
 
-// place reserves space for a record and its held pieces, and completes the record.
+// place reserves space for a record and for its pieces that are still in memory. It then assigns the record's
+// sequence number and encodes its table, label and header.
 func (c *commit) place(r *record) error {
 	if err := r.body.place(&c.appender, r.body.buffers()); err != nil {
 		return err
@@ -131,14 +138,15 @@ func (c *commit) include(segments ...*segment) {
 	}
 }
 
-// backlog estimates how long the drive still needs for what the lane has written.
+// backlog estimates how much longer the drive needs to store the data that the lane has written.
 func (l *lane) backlog() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Until(l.drained)
 }
 
-// takeWritten returns how many units have been appended since its last call, and when the first was.
+// takeWritten returns the number of 4 KiB units that the lane has written since the previous call, and the time of
+// the first of those writes.
 func (l *lane) takeWritten() (units int64, since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -146,7 +154,7 @@ func (l *lane) takeWritten() (units int64, since time.Time) {
 	return units, l.writtenSince
 }
 
-// noteWritten counts units that are about to be written.
+// noteWritten counts units that are about to be written, and updates the estimate that backlog returns.
 func (l *lane) noteWritten(units uint32) {
 	each := l.disk.medium.unitTime()
 	l.mu.Lock()

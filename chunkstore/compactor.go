@@ -9,42 +9,47 @@ import (
 const (
 	// compactDelay is how long compaction waits after a delete, because more are likely to follow.
 	compactDelay = 5 * time.Second
-	// compactInterval is that delay where holes free the space. It is also how often a drive is
-	// checked whose free space may fall, or whose compaction is unfinished.
+	// compactInterval replaces compactDelay on file systems where punching a hole already frees the space of a
+	// deleted chunk. It is also the interval between rounds while work is left unfinished, and on all other file
+	// systems, where falling free space can make more segments worth compacting.
 	compactInterval = time.Minute
-	// scanRest is how many times as long as a scan of the index the rest after it lasts.
+	// scanRest limits the cost of scanning the index: after a round, compaction rests for scanRest times as long
+	// as the round's scan took.
 	scanRest = 10
 )
 
-// compactor runs rounds of compaction in the background, one at a time.
+// compactor schedules compaction, which copies the live chunks out of mostly dead segment files so that those
+// files can be deleted. It runs one round at a time in the background; a round compacts a limited number of
+// segments. See "Compaction" in DESIGN.md.
 type compactor struct {
-	running chan struct{} // has a value during a round
+	running chan struct{} // semaphore that holds a value while a round runs
 
-	reading atomic.Bool  // a client has read since compaction last looked
-	written atomic.Int64 // units that clients have appended
-	freed   atomic.Bool  // something was deleted that the file system may still count as used
+	reading atomic.Bool  // a client has read since round.yield last checked
+	written atomic.Int64 // number of 4 KiB units that clients have appended
+	freed   atomic.Bool  // data was deleted that the file system may still count as used
 
 	mu      sync.Mutex
 	started bool
 	timer   *time.Timer // nil unless a round is scheduled
 	due     time.Time
-	rested  time.Time // no round is scheduled before
+	rested  time.Time // no round is scheduled to start before this time
 
 	// Guarded by running.
-	stale       []extent // old places of moved chunks, not punched yet
-	loss        int64    // see checkGain
+	stale       []extent // old locations of moved chunks, where no hole has been punched yet
+	loss        int64    // bytes of free space that compaction has cost; see round.checkGain
 	pause       time.Duration
 	pausedUntil time.Time
 }
 
-// segmentCompaction is what compaction knows about a segment. It is guarded by Disk.mu.
+// segmentCompaction is the compaction state of one segment. It is guarded by Disk.mu.
 type segmentCompaction struct {
 	dead    int64     // units that were deleted since the drive was opened
-	outside int64     // units of the records elsewhere that have pieces here, when they were last counted
-	retry   time.Time // set if a chunk could not be moved
+	outside int64     // units of the records in other segments whose chunks have pieces in this one, as last counted
+	retry   time.Time // if a chunk could not be moved, the time of the next attempt; otherwise zero
 }
 
-// startCompaction is called once the drive is ready for writes.
+// startCompaction enables compaction and schedules the first round. It is called once the drive is ready for
+// writes.
 func (d *Disk) startCompaction() {
 	var units int64
 	d.mu.RLock()
@@ -59,7 +64,8 @@ func (d *Disk) startCompaction() {
 	d.compactSoon()
 }
 
-// stopCompaction waits for a round in progress. The caller has cancelled d.closing.
+// stopCompaction cancels the scheduled round and waits for a round in progress. The caller must have cancelled
+// d.closing.
 func (d *Disk) stopCompaction() {
 	c := &d.compactor
 	c.mu.Lock()
@@ -71,7 +77,7 @@ func (d *Disk) stopCompaction() {
 	<-c.running
 }
 
-// compactSoon schedules a round, because a segment may have become sparse.
+// compactSoon schedules a round. It is called when a segment may have become worth compacting.
 func (d *Disk) compactSoon() {
 	if d.can.holesFree {
 		d.compactIn(compactInterval)
@@ -80,7 +86,7 @@ func (d *Disk) compactSoon() {
 	}
 }
 
-// compactIn schedules a round, unless one is due earlier.
+// compactIn schedules a round after delay, unless a round is already scheduled earlier.
 func (d *Disk) compactIn(delay time.Duration) {
 	c := &d.compactor
 	c.mu.Lock()
@@ -101,7 +107,7 @@ func (d *Disk) compactInBackground() {
 	c.timer = nil
 	resting := time.Now().Before(c.rested)
 	c.mu.Unlock()
-	if resting { // it was scheduled during the previous round
+	if resting { // this round was scheduled before the previous round set c.rested
 		d.compactIn(0)
 		return
 	}
@@ -119,10 +125,11 @@ func (d *Disk) compactInBackground() {
 	}
 }
 
-// Settle does the background work now and waits for it, such as freeing the space of deleted chunks.
+// Settle runs the background work, such as compaction and freeing the space of deleted chunks, immediately and
+// waits for it to finish.
 func (d *Disk) Settle() { d.compactNow(false) }
 
-// Compact is like Settle, but compacts as much as on a full drive.
+// Compact is like Settle, but compacts as aggressively as it would on a full drive.
 func (d *Disk) Compact() { d.compactNow(true) }
 
 func (d *Disk) compactNow(asIfFull bool) {

@@ -2,8 +2,9 @@ package chunkstore
 
 import "github.com/partstore/partstore/internal/vfs"
 
-// deadSet is the sequence numbers of the records that have a tombstone, as a bitmap in blocks.
-// The records of a segment have close numbers, so few blocks are needed.
+// deadSet is the set of sequence numbers of deleted records, that is, records that have a tombstone. It is built
+// when a drive is opened. It is a sparse bitmap in blocks of deadBlock bits. The records of a segment have similar
+// sequence numbers, so few blocks are needed.
 type deadSet map[uint64]*[deadBlock / 64]uint64
 
 const deadBlock = 1024
@@ -22,16 +23,17 @@ func (d deadSet) has(sequence uint64) bool {
 	return block != nil && block[sequence%deadBlock/64]>>(sequence%64)&1 == 1
 }
 
-// maxRewritten is the most tombstones that a start holds in memory and writes to a new file.
+// maxRewritten is the largest number of tombstones that opening a drive holds in memory in order to rewrite the
+// tombstones file. A longer file is kept as it is.
 const maxRewritten = 1 << 16
 
-// tombstoneSummary is what a start needs of the tombstones.
+// tombstoneSummary is the information from the tombstones file that is needed to open a drive.
 type tombstoneSummary struct {
 	dead           deadSet
 	bySegment      map[uint32]int
 	count, damaged int
 	lastSequence   uint64
-	list           []tombstone // complete only up to a count of maxRewritten
+	list           []tombstone // the first maxRewritten tombstones
 }
 
 func summarizeTombstones(fsys vfs.FS, dir string) (s tombstoneSummary, err error) {

@@ -4,12 +4,14 @@ import "fmt"
 
 var errDetached = fmt.Errorf("%w: it was closed", ErrUnavailable)
 
-// Detach takes the place of Close for a store that may still be in use, or whose drive has failed. It
-// returns at once and writes nothing, so the directory is left as after a crash. Readers and Writers fail
-// with ErrUnavailable, and Fenced returns an error. The channel is closed when all files are closed,
-// which a drive that hangs can delay for ever.
+// Detach is an alternative to Close for a store that may still be in use, or whose drive has failed. It returns
+// immediately and writes nothing, so the directory is left as it would be after a crash. Afterwards, Readers and
+// Writers fail with ErrUnavailable, and Fenced returns an error.
+//
+// The returned channel is closed when all files are closed. If the drive hangs, that may never happen.
 func (d *Disk) Detach() <-chan struct{} {
-	d.fence.raise(errDetached) // first, so that the errors that follow are not taken for a failed drive
+	// Refuse writes first, so that the errors caused by revoking file access are not reported as a drive failure.
+	d.fence.raise(errDetached)
 	d.stop()
 	return d.access.Revoke()
 }
@@ -19,7 +21,7 @@ func (d *Disk) Reading() bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for _, s := range d.segments {
-		if !s.mu.TryLock() { // it is being opened, which may hang
+		if !s.mu.TryLock() { // the segment's file is probably being opened, which may hang
 			return true
 		}
 		readers := s.readers

@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Names in the directory of a store. Part of the on-disk format.
+// Names of the files in a store's directory. They are part of the on-disk format, which doc.go describes.
 const (
 	lockName       = "lock"
 	identityName   = "store"
@@ -29,7 +29,8 @@ const (
 	probeName      = "probe" + tempSuffix
 )
 
-// Lengths of segments, in bytes. The longest record must fit into the shortest.
+// Default and limits of DiskConfig.SegmentBytes. The longest possible record must fit into a segment of
+// minSegmentBytes.
 const (
 	defaultSegmentBytes = 256 << 20
 	minSegmentBytes     = 1 << 20
@@ -49,49 +50,52 @@ var (
 // DiskConfig says how to open a Disk. The zero value of every optional field is
 // a working default; required fields are marked.
 type DiskConfig struct {
-	// FS holds the store. Default: vfs.OS.
+	// FS is the file system that holds the store. Default: vfs.OS.
 	FS vfs.FS
 
-	// Dir is the store's own directory; made if absent. Required.
+	// Dir is the store's directory. It is created if it does not exist. Required.
 	Dir string
 
-	// ID is the store expected in Dir; any other, or none, is ErrWrongStore (see Make).
-	// Zero takes the one that is there, and makes a fresh one if Dir is empty.
+	// ID is the ID of the store that is expected in Dir. OpenDisk returns ErrWrongStore if Dir holds another
+	// store, or if it holds none and Make is not set. If ID is zero, OpenDisk accepts any store, and creates one
+	// with a new ID if Dir is empty.
 	ID layout.StoreID
 
-	// Make makes the store ID if Dir is empty.
+	// Make tells OpenDisk to create a store with the given ID if Dir is empty.
 	Make bool
 
-	// Cluster is the cluster the store belongs to; a store of another is
-	// ErrWrongStore. Required.
+	// Cluster is the cluster that the store belongs to. OpenDisk returns ErrWrongStore for a store of another
+	// cluster. Required.
 	Cluster layout.ClusterID
 
-	// ReserveBytes of the file system's free space stay unused. Default 0.
+	// ReserveBytes is how much of the file system's free space is not used for new chunks. Default 0.
 	ReserveBytes int64
 
-	// SegmentBytes is the length at which a segment is full. Default 256 MiB.
+	// SegmentBytes is the maximum length of the data in a segment, a file to which chunks are appended. Default
+	// 256 MiB.
 	SegmentBytes int64
 
 	// OpenSegments is how many segments are kept open for reading. Default 1024.
 	OpenSegments int
 
-	// Budget, if set, lends the memory in which concurrent writers to a slow drive collect up to
-	// 8 MiB each. Without it, their chunks are interleaved and take more seeks to read. It also lends the
-	// buffers of slow writers, which are otherwise unlimited.
+	// Budget, if set, provides memory for two purposes. Concurrent writers to a slow drive each collect up to 8
+	// MiB before they write; without a Budget their chunks are interleaved on the drive and take more seeks to
+	// read. Writers whose data arrives slowly borrow their buffers from it; without a Budget that memory is
+	// unlimited.
 	Budget Budget
 
 	// Type says how to access the drive. Default: DriveAuto.
 	Type DriveType
 
-	// OnFence, if set, is called once, with the reason, when the store fences
-	// itself; it must not block. It is not called for a store that was already
+	// OnFence, if set, is called once, with the reason, when the store fences itself, that is, permanently stops
+	// accepting writes after an I/O failure. It must not block. It is not called for a store that was already
 	// fenced when it was opened.
 	OnFence func(error)
 	// OnDamage, if set, is called with each chunk that compaction finds damaged. It must not block.
 	OnDamage func(layout.ChunkID)
 
-	// Observe, if set, hears how long the drive took for each "read" of blocks and each
-	// "sync" of new chunks; it must not block.
+	// Observe, if set, is called with the duration of each read of blocks (do is "read") and each sync of new
+	// chunks (do is "sync"). It must not block.
 	Observe func(do string, took time.Duration)
 
 	// Logger receives all logs of the store. Default: discard.
@@ -135,55 +139,55 @@ func (c DiskConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Disk is a Store in a directory of a file system: chunks in segments, an index
-// of them in memory.
+// Disk is a Store in a directory of a file system. It appends chunks to segment files, and keeps an index of the
+// chunks in memory. DESIGN.md explains how it works.
 type Disk struct {
 	cfg      DiskConfig
 	fs       vfs.FS
-	access   *vfs.Revocable // is fs; see Detach
+	access   *vfs.Revocable // the same object as fs; Detach revokes it
 	log      *slog.Logger
 	id       layout.StoreID
 	lock     io.Closer
 	can      abilities
 	medium   medium
-	spills   chan struct{} // has a value for each writer that is spilling
-	borrowed atomic.Int64  // by slow writers
+	spills   chan struct{} // semaphore for slow writers that are writing out their buffers; see spill.go
+	borrowed atomic.Int64  // bytes that slow writers have borrowed from cfg.Budget
 
-	segmentUnits uint32 // where a lane begins another segment
+	segmentUnits uint32 // maximum length of a segment's data, in 4 KiB units
 	sequence     atomic.Uint64
 	fence        fence
 	free         freeRoom
 
-	short, long lane // of chunks that are one record, and of others
+	short, long lane // append chunks of up to 512 KiB, and longer chunks
 	graves      graveyard
-	tidied      atomic.Bool          // no segment was removed since tidyGraves last counted
-	bury        batcher[[]tombstone] // its batches own graves
+	tidied      atomic.Bool          // no segment has been removed since pruneTombstones last ran
+	bury        batcher[[]tombstone] // batches writes to tombstones; its running lock guards that file
 	files       openFiles
 	ahead       readAhead
 	keeper      keeper
-	moves       lane // of chunks that compaction moves
+	moves       lane // appends the chunks that compaction moves
 	compactor   compactor
-	totalUnits  atomic.Int64 // of all segments, without their headers and footers
+	totalUnits  atomic.Int64 // total length of all segments, without their headers and footers
 	saver       indexSaver
-	closing     context.Context // ends when the store closes
+	closing     context.Context // cancelled when the store closes
 	stop        context.CancelFunc
 
 	mu          sync.RWMutex
 	index       index
 	segments    map[uint32]*segment
-	strange     map[uint32]bool // segments that are damaged and left alone
+	strange     map[uint32]bool // segments that are too damaged to use; their files are left untouched
 	removing    map[uint32]bool // segments that were dropped, but whose files may still exist
 	lastSegment uint32
 	liveUnits   int64
-	claimed     map[layout.ChunkID]bool // being committed, moved or deleted
-	unclaimed   *sync.Cond              // something was taken out of claimed
-	ghosts      map[layout.ChunkID][]tombstone
-	unpunched   []*segment // with dead records that wait for their holes, oldest first
+	claimed     map[layout.ChunkID]bool        // chunks that are being committed, moved or deleted
+	unclaimed   *sync.Cond                     // broadcast when an ID is removed from claimed
+	ghosts      map[layout.ChunkID][]tombstone // not written yet; see deferTombstones
+	unpunched   []*segment                     // segments with deleted records whose holes are not punched yet, oldest first
 }
 
-// OpenDisk opens the store in cfg.Dir, or makes one if the directory is empty.
-// One process at a time can have a store open; others get vfs.ErrLocked. A
-// fenced store, or one on a read-only file system, opens for reading.
+// OpenDisk opens the store in cfg.Dir, or creates one if the directory is empty. Only one process at a time can
+// have a store open; others get vfs.ErrLocked. A store that is fenced (see Fenced) or on a read-only file system
+// opens, but serves only reads.
 func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -235,14 +239,13 @@ func newDisk(cfg DiskConfig) *Disk {
 
 func (d *Disk) segmentsDir() string { return path.Join(d.cfg.Dir, segmentsName) }
 
-// writable returns nil, or why the store takes nothing. It is asked for every
-// block.
+// writable returns nil if the store accepts writes, and otherwise the reason why it does not. It is called for
+// every block, so it must be cheap.
 func (d *Disk) writable() error { return d.fence.Err() }
 
-// syncDir is the only way to sync a directory of the store. Once the store is
-// fenced it does not even try: a sync after a failed one proves nothing. A
-// directory that could not be opened was not synced at all, which is no reason
-// to fence.
+// syncDir syncs a directory of the store, and fences the store if the sync fails. If the store is already fenced,
+// syncDir fails without trying, because after a failed sync a later one can succeed although data was lost. If the
+// directory cannot even be opened, no sync was attempted, so the store is not fenced.
 func (d *Disk) syncDir(dir string) error {
 	if err := d.Fenced(); err != nil {
 		return err
@@ -257,17 +260,18 @@ func (d *Disk) syncDir(dir string) error {
 	return d.raiseFence(err)
 }
 
-// ID names the store.
+// ID returns the ID of the store.
 func (d *Disk) ID() layout.StoreID { return d.id }
 
-// Fenced returns nil, or why the store takes no more writes.
+// Fenced returns nil if the store accepts writes. Otherwise the store is fenced: it refuses writes permanently,
+// usually because a sync has failed, and Fenced returns the reason.
 func (d *Disk) Fenced() error { return d.fence.Err() }
 
-// ErrMissing reports a store whose files are not in its directory any more: its drive
-// was unmounted, or somebody took them away.
+// ErrMissing reports that a store's files are no longer in its directory, because the drive was unmounted or the
+// files were removed.
 var ErrMissing = errors.New("is missing (is its drive mounted?)")
 
-// Missing returns nil, or ErrMissing.
+// Missing returns ErrMissing if the store's identity file no longer exists, and otherwise nil.
 func (d *Disk) Missing() error {
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, identityName)); errors.Is(err, fs.ErrNotExist) {
 		return ErrMissing
@@ -275,7 +279,8 @@ func (d *Disk) Missing() error {
 	return nil
 }
 
-// observe reports something that began then and ends now.
+// observe reports an operation that started at began and has just ended to cfg.Observe. It also tells compaction
+// about reads.
 func (d *Disk) observe(do string, began time.Time) {
 	if do == "read" {
 		d.compactor.noteRead()
@@ -285,22 +290,23 @@ func (d *Disk) observe(do string, began time.Time) {
 	}
 }
 
-// Usage tells what a store holds.
+// Usage describes how much a store holds.
 type Usage struct {
 	Chunks    int
-	LiveBytes int64 // what committed chunks take on the drive
+	LiveBytes int64 // space that committed chunks occupy on the drive
 	Segments  int
 }
 
-// Usage tells what the store holds. It costs nothing.
+// Usage returns the store's current usage. It does no I/O.
 func (d *Disk) Usage() Usage {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return Usage{Chunks: d.index.count, LiveBytes: d.liveUnits * unitSize, Segments: len(d.segments)}
 }
 
-// Close seals what was being written and releases the directory. It may be
-// called twice. Readers must have ended, and Writers too, but for their Abort.
+// Close writes the footers of the segments that were still growing, and releases the lock on the directory. It may
+// be called more than once. The caller must first close all Readers and stop using all Writers, except that
+// Writer.Abort may still be called.
 func (d *Disk) Close() error {
 	d.stop()
 	if d.lock == nil {

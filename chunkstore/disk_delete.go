@@ -11,15 +11,17 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Delete implements Store.
+// Delete implements Store. It syncs a tombstone, an entry in the tombstones file that marks the chunk's record as
+// deleted. It then removes the chunk from the index and frees its space. See "Deleting" in DESIGN.md.
 func (d *Disk) Delete(ctx context.Context, id layout.ChunkID) error {
 	return d.DeleteAll(ctx, []layout.ChunkID{id})[0]
 }
 
-// DeleteAll deletes chunks together and returns what Delete would for each of them. They share
-// one sync. If they are many, the space of small ones comes back shortly after the call.
+// DeleteAll deletes several chunks, and returns for each of them the error that Delete would return. Up to 512
+// chunks share one sync. If there are many chunks, the space of the small ones is freed in the background, shortly
+// after the call returns.
 func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
-	// Claims are taken in the order of the IDs, so that two calls cannot wait for each other.
+	// Chunks are claimed (see claimExisting) in the order of their IDs, so that two calls cannot deadlock.
 	sorted := slices.Compact(slices.SortedFunc(slices.Values(ids), layout.ChunkID.Compare))
 	failed := map[layout.ChunkID]error{}
 	for batch := range slices.Chunk(sorted, maxDeletes) {
@@ -34,11 +36,11 @@ func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
 	return errs
 }
 
-// maxDeletes is how many chunks are deleted by one sync. Their tombstones fit into the space
-// that is reserved for them on a full drive.
+// maxDeletes is the largest number of chunks that are deleted with one sync. That many tombstones fit into the
+// space that the tombstones file reserves for use on a full drive.
 const maxDeletes = 512
 
-// deleteBatch deletes chunks whose IDs ascend, and notes the errors in failed.
+// deleteBatch deletes the chunks in ids, which must be sorted, and records any errors in failed.
 func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map[layout.ChunkID]error) {
 	var entries []entry
 	var dead []tombstone
@@ -56,7 +58,8 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 		defer d.unclaim(id)
 		entries, dead = append(entries, e), append(dead, tombstone{id, e.at.segment, e.sequence})
 	}
-	// If the reserve is nearly used up, smaller batches may still fit, and they free space.
+	// If the space reserved for tombstones is nearly used up, a smaller batch may still fit. Deleting that batch
+	// frees space for the rest.
 	for size := len(dead); len(dead) > 0; size = min(size, len(dead)) {
 		err := d.entomb(dead[:size]...)
 		switch {
@@ -74,8 +77,9 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 	}
 }
 
-// condemn finds a chunk and claims it, so that nobody else moves or deletes it.
-// Whoever is doing so is waited for: only then is it known what becomes of it.
+// claimExisting looks up a chunk and claims it. A claim is a lock on a chunk ID that keeps other goroutines from
+// moving, replacing or deleting the chunk. If the chunk is already claimed, claimExisting waits and looks it up
+// again, because the other goroutine may move or delete it. The caller must call unclaim.
 func (d *Disk) condemn(id layout.ChunkID) (entry, error) {
 	d.mu.Lock()
 	e, found := d.index.find(id)
@@ -93,12 +97,14 @@ func (d *Disk) condemn(id layout.ChunkID) (entry, error) {
 	return e, nil
 }
 
-// exists reports whether a segment is there, of use or not. The caller holds d.mu.
+// exists reports whether the file of a segment may exist, even if the segment is unreadable or being removed. The
+// caller holds d.mu.
 func (d *Disk) exists(number uint32) bool {
 	return d.segments[number] != nil || d.strange[number] || d.removing[number]
 }
 
-// claim reserves the ID of a chunk about to be committed.
+// claim claims the ID of a new chunk that is about to be committed. It returns ErrExists if the chunk exists or
+// its ID is already claimed.
 func (d *Disk) claim(id layout.ChunkID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -116,7 +122,7 @@ func (d *Disk) unclaim(id layout.ChunkID) {
 	d.unclaimed.Broadcast()
 }
 
-// forget drops chunks that are durably dead and gives their room back.
+// removeDeleted removes chunks whose tombstones are durable from the index, and frees their space.
 func (d *Disk) forget(entries ...entry) {
 	var pieces []place
 	var emptied []*segment
@@ -129,8 +135,8 @@ func (d *Disk) forget(entries ...entry) {
 	d.giveBack(entries, pieces, emptied)
 }
 
-// giveBack frees the room of records that are durably dead and not shown any
-// more, and of their pieces.
+// freeRecords frees the space of records and their pieces, and deletes the segments in emptied. The records must
+// have durable tombstones and must no longer be in the index.
 func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)
@@ -143,7 +149,8 @@ func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
 	d.punchAll(pieces, pieceUnits)
 }
 
-// writeTombstones makes the deletion of chunks durable. Without any, it only tidies the file.
+// writeTombstones appends tombstones to the tombstones file and syncs it. It first prunes the file if necessary;
+// with an empty list, that is all it does.
 func (d *Disk) writeTombstones(tombstones []tombstone) error {
 	if err := d.Fenced(); err != nil {
 		return err
@@ -160,6 +167,8 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 	return nil
 }
 
+// writeOrSyncError converts an error from writing or syncing tombstones or a footer to one of the
+// errors of the Store interface. It stops all writes to the store if data may have been lost.
 func (d *Disk) graveError(err error) error {
 	if _, ok := errors.AsType[*syncError](err); ok {
 		return d.repeatableSyncError(err)
@@ -167,8 +176,9 @@ func (d *Disk) graveError(err error) error {
 	return d.writeError(err)
 }
 
-// tidyGraves drops the tombstones of segments that are gone, once they are at least half of all. It
-// must be certain that those segments will not be back after a crash.
+// pruneTombstones rewrites the tombstones file without the tombstones of deleted segments, once those make up at
+// least half of the file. It first syncs the segment directory, so that a crash cannot bring back a segment whose
+// tombstones are gone.
 func (d *Disk) tidyGraves() error {
 	if d.tidied.Swap(true) {
 		return nil
@@ -187,7 +197,7 @@ func (d *Disk) tidyGraves() error {
 		return nil
 	}
 	if space, err := d.fs.Space(d.cfg.Dir); err == nil && space.Free < 2*int64(total-obsolete)*tombstoneSize {
-		return nil // another time, when there is space for both files
+		return nil // there is no space for a second file now; a later call tries again
 	}
 	if err := d.syncDir(d.segmentsDir()); err != nil {
 		return err
@@ -202,15 +212,17 @@ func (d *Disk) tidyGraves() error {
 	return err
 }
 
-// drop removes a segment without live chunks. A crash may bring it back; its
-// tombstones are kept until it cannot.
+// drop deletes a segment that has no live chunks. The directory is not synced, so a crash may bring the file back.
+// The segment's tombstones are therefore kept until pruneTombstones has synced the directory.
 func (d *Disk) drop(s *segment) {
 	d.mu.Lock()
 	delete(d.segments, s.number)
 	d.removing[s.number] = true
 	d.mu.Unlock()
 	if s.inUse() {
-		_, _ = s.file() // for the readers of moved chunks; they report an error themselves
+		// Open the file before it is removed, for readers of chunks that compaction has moved. If this fails,
+		// their reads report the error.
+		_, _ = s.file()
 	}
 	s.remove()
 	d.noteSegmentChanges(1)
@@ -233,8 +245,9 @@ func (d *Disk) drop(s *segment) {
 	d.compactor.freed.Store(true)
 }
 
-// absent is the error for a chunk that is not in the index: ErrNotFound,
-// unless the whole directory is gone (a drive that fell out), which says nothing.
+// notFoundError returns the error for a chunk that is not in the index. That is ErrNotFound, unless the store's
+// identity file cannot be found either. The drive may then be disconnected, so the error is ErrUnavailable, which
+// makes no statement about the chunk.
 func (d *Disk) absent() error {
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, identityName)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

@@ -52,8 +52,8 @@ func (d *Disk) entries(after layout.ChunkID, limit int) []entry {
 	return d.index.after(after, limit)
 }
 
-// List implements Store. The order comes from the index, the labels from the
-// drive. A chunk that is damaged is listed too, see Info.
+// List implements Store. It takes the IDs from the in-memory index, and reads each chunk's label from the drive. A
+// damaged chunk is listed with Size -1.
 func (d *Disk) List(ctx context.Context, after layout.ChunkID, limit int) ([]Info, error) {
 	infos := []Info{}
 	for len(infos) < limit {
@@ -65,7 +65,7 @@ func (d *Disk) List(ctx context.Context, after layout.ChunkID, limit int) ([]Inf
 			info, err := d.stat(ctx, e.id)
 			switch {
 			case errors.Is(err, ErrNotFound):
-				continue // deleted meanwhile
+				continue // the chunk was deleted after the index was read
 			case errors.Is(err, ErrCorrupt):
 				info = Info{ID: e.id, Size: -1}
 			case err != nil:

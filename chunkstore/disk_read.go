@@ -12,15 +12,20 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// chunk is a committed chunk as a reader sees it: its content stays where it is
-// until release, unless the chunk is deleted.
+// chunk is a reader's handle on a committed chunk. Until release is called, the data stays readable at the
+// locations in the handle, even if compaction moves the chunk. Only deleting or replacing the chunk frees the data
+// earlier.
+//
+// A chunk is stored in segment files as pieces of eight blocks, followed by a record with the last blocks, a table
+// of the pieces, the label and a header. Each block is stored as a frame, which is the payload and a checksum.
+// doc.go has the format.
 type chunk struct {
 	entry
 	table    []place
-	segments []*segment // those that the chunk lies in, as far as they exist
+	segments []*segment // the acquired segments that hold the chunk; lost segments are omitted
 }
 
-// acquire looks a chunk up.
+// acquire looks up a chunk and acquires its segments. The caller must release the chunk.
 func (d *Disk) acquire(id layout.ChunkID) (chunk, error) {
 	d.mu.RLock()
 	e, found := d.index.find(id)
@@ -71,7 +76,9 @@ func (c *chunk) release() {
 	c.segments = nil
 }
 
-// explain corrects the error of a read whose chunk was deleted meanwhile.
+// explainReadError returns the error to report for a failed read of e. If the chunk was deleted or replaced during
+// the read, err is misleading, and explainReadError returns an error that says what happened. Otherwise it returns
+// err.
 func (d *Disk) explain(e entry, err error) error {
 	d.mu.RLock()
 	now, found := d.index.find(e.id)
@@ -110,8 +117,9 @@ func (d *Disk) stat(ctx context.Context, id layout.ChunkID) (Info, error) {
 	return Info{ID: id, Size: c.size, Label: label}, nil
 }
 
-// label reads the end of the record and checks all of it: table, label and
-// header. The index has most of that too, and yet the next start may need it.
+// label reads and verifies the table, label and header at the end of the record, and returns the label. The index
+// already has the table and the header, but their copies on the drive are verified too, because opening the drive
+// may depend on them.
 func (c *chunk) label() ([]byte, error) {
 	table, label, err := c.readTail()
 	if err == nil && !slices.Equal(table, c.table) {
@@ -120,7 +128,8 @@ func (c *chunk) label() ([]byte, error) {
 	return label, err
 }
 
-// readTail reads the end of the record and checks what it says by itself.
+// readTail reads the table, label and header at the end of the record. It verifies their checksums and that the
+// header matches c. It does not compare the table with c.table.
 func (c *chunk) readTail() (table []place, label []byte, err error) {
 	s, err := c.segment(c.at.segment)
 	if err != nil {
@@ -142,7 +151,7 @@ func (c *chunk) readTail() (table []place, label []byte, err error) {
 	return c.parseTail(b)
 }
 
-// Open implements Store. It waits for no read: the index knows where the blocks are.
+// Open implements Store. It waits for no read from the drive, because the index has the locations of the blocks.
 func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) (Reader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("open chunk %s: %w", id, err)
@@ -167,15 +176,16 @@ func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) 
 
 var _ RunReader = (*diskReader)(nil)
 
-// diskReader reads the blocks next to end-1 of a chunk.
+// diskReader reads a range of blocks of a chunk. next is the number of the next block, and the range ends before
+// block number end.
 type diskReader struct {
 	disk      *Disk
-	ctx       context.Context // bounds the life of the reader, see Store.Open
+	ctx       context.Context // limits the lifetime of the reader; see Store.Open
 	chunk     chunk
 	seal      Seal
 	next, end int64
 	closed    bool
-	windowed  bool  // it reads ahead
+	windowed  bool  // the reader requests data ahead of time; see readahead.go
 	requested int64 // the first block that has not been read ahead
 }
 
@@ -193,8 +203,8 @@ func (r *diskReader) Next(buf []byte) (int, error) {
 	})
 }
 
-// NextRun implements RunReader. Of frames that cannot be read together, and of
-// those after a damaged one, it leaves the finding to the next call.
+// NextRun implements RunReader. It returns only blocks that are adjacent on the drive, and stops before a damaged
+// block, which the next call reports.
 func (r *diskReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
 	n := min(int64(len(buf)/layout.BlockRoom), r.end-r.next, r.chunk.together(r.next))
 	if n > 1 && !r.closed && r.ctx.Err() == nil {
@@ -209,8 +219,8 @@ func (r *diskReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
 	return append(dst, buf[:frame-ChecksumSize]), nil
 }
 
-// readTogether reads the next n frames, which lie one behind the other, and
-// appends the payloads of those before the first that is not sound.
+// readTogether reads the next n frames, which must be adjacent, with one system call. It appends their payloads to
+// dst, stopping at the first frame that fails verification. If the read fails, it appends nothing.
 func (r *diskReader) readTogether(buf []byte, n int64, dst [][]byte) [][]byte {
 	at, offset := r.chunk.locate(r.next)
 	s, err := r.chunk.segment(at.segment)
@@ -246,7 +256,7 @@ func (r *diskReader) NextFrame(buf []byte) (int, error) {
 	})
 }
 
-// read finds the next block and has it read.
+// read locates the next block, calls block to read and verify it, and advances the reader.
 func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, error)) (int, error) {
 	if r.closed {
 		return 0, fmt.Errorf("read chunk %s: %w", r.chunk.id, fs.ErrClosed)
@@ -272,12 +282,13 @@ func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, e
 	return n, nil
 }
 
-// blockSize is the payload of block number n, in bytes.
+// blockSize returns the payload size of block number n, in bytes.
 func (r *diskReader) blockSize(n int64) int64 {
 	return min(layout.BlockSize, r.chunk.size-n*layout.BlockSize)
 }
 
-// together is how many frames lie one behind the other from block number n on.
+// adjacentFrames returns the number of frames from block number n to the end of the piece or record that contains
+// it. These frames are contiguous on the drive.
 func (c *chunk) together(n int64) int64 {
 	if n/pieceBlocks < int64(len(c.table)) {
 		return pieceBlocks - n%pieceBlocks
@@ -285,8 +296,8 @@ func (c *chunk) together(n int64) int64 {
 	return blockCount(c.size) - n
 }
 
-// locate returns the piece or record with block number n, and where in it the
-// block's frame begins.
+// locate returns the position of the piece or record that contains block number n, and the byte offset of the
+// block's frame within it.
 func (c *chunk) locate(n int64) (at place, offset int64) {
 	if piece := n / pieceBlocks; piece < int64(len(c.table)) {
 		return c.table[piece], n % pieceBlocks * MaxFrameSize

@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Create implements Store. Nothing touches the drive before the first piece is
-// full or spilled, or the chunk is committed.
+// Create implements Store. It writes nothing to the drive. The Writer buffers blocks until it has a full piece
+// (eight blocks), until it is found to be slow (see spill.go), or until the chunk is committed.
 func (d *Disk) Create(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && d.has(id) {
@@ -32,7 +32,8 @@ func (d *Disk) newWriter(ctx context.Context, id layout.ChunkID, label []byte) *
 	}
 }
 
-// admit refuses a chunk that could not be committed anyway.
+// admit returns an error if a new chunk with this label could not be committed, for example because the drive is
+// fenced or full.
 func (d *Disk) admit(ctx context.Context, label []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -46,7 +47,8 @@ func (d *Disk) admit(ctx context.Context, label []byte) error {
 	if err := d.room(ctx); err != nil {
 		return err
 	}
-	// Here, not only at Commit: a refused chunk can still be placed elsewhere.
+	// Commit would also notice a missing directory. Checking now lets the caller choose another drive before it
+	// has sent any data.
 	if _, err := d.fs.Stat(d.segmentsDir()); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
@@ -58,24 +60,25 @@ func (d *Disk) has(id layout.ChunkID) bool {
 	return found
 }
 
-// diskWriter writes one chunk: pieces as they are full, then, with the rest,
-// the record that makes it count.
+// diskWriter writes one chunk. It collects frames (blocks with their checksums) in a staging buffer, and passes
+// each full piece to a pieceWriter. Commit writes the remaining frames, the label and a header as the chunk's
+// record. The chunk exists once that record is durable.
 type diskWriter struct {
 	disk  *Disk
-	ctx   context.Context // bounds the life of the writer, see Store.Create
+	ctx   context.Context // limits the lifetime of the writer; see Store.Create
 	id    layout.ChunkID
 	label []byte
 	seal  Seal
 	seq   Sequence
 
-	mu      sync.Mutex // guards the rest against checkSlow
+	mu      sync.Mutex // guards the fields below, which checkSlow accesses from a timer
 	spill   spill
 	staging *staging // nil once the writer has ended
-	filled  int      // frames
+	filled  int      // number of bytes in staging
 	pieces  pieceWriter
-	moving  bool       // successor has claimed the chunk, which lies elsewhere so far
-	emptied []*segment // by the move
-	err     error      // the first one; sticky
+	moving  bool       // the chunk replaces an existing one, which replaceWriter.Commit claims
+	emptied []*segment // segments that the replacement left without live data
+	err     error      // the first error, which all later calls return
 }
 
 var errEnded = errors.New("writer has ended")
@@ -94,7 +97,7 @@ func (w *diskWriter) WriteBlock(block []byte) error {
 	return nil
 }
 
-// WriteFrame implements FrameWriter. The frame is read to where it is staged.
+// WriteFrame implements FrameWriter. The frame is read directly into the staging buffer.
 func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,7 +105,7 @@ func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
 	if err != nil {
 		return err
 	}
-	const _ = uint(pieceUnits*unitSize - pieceSize - FrameSpare) // there is room behind the last frame of a piece
+	const _ = uint(pieceUnits*unitSize - pieceSize - FrameSpare) // compile-time check that FrameSpare bytes fit after the last frame of a piece
 	room := w.staging.bytes[w.filled:][:size+FrameSpare]
 	if err := read(room); err != nil {
 		return w.fail(err)
@@ -114,7 +117,8 @@ func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
 	return nil
 }
 
-// begin admits the next block, makes room for it and returns its number.
+// begin checks that a block of size bytes may be written, makes space for it in the staging buffer, and returns
+// its block number.
 func (w *diskWriter) begin(size int) (int64, error) {
 	if w.err != nil {
 		return 0, w.err
@@ -139,7 +143,7 @@ func (w *diskWriter) begin(size int) (int64, error) {
 		w.disk.awaitSpills()
 	}
 	w.staging = w.staging.grow(need, w.filled)
-	if size == layout.BlockSize { // otherwise the commit follows
+	if size == layout.BlockSize { // a short block is the last one, so the commit follows immediately
 		w.watch()
 	}
 	return number, nil
@@ -154,10 +158,10 @@ func (w *diskWriter) fail(err error) error {
 
 func (w *diskWriter) stage(b []byte) { w.filled += copy(w.staging.bytes[w.filled:], b) }
 
-// flush hands on a full piece.
+// flush passes the full piece in the staging buffer to the pieceWriter, and starts a new piece.
 func (w *diskWriter) flush() (err error) {
 	if !w.moving {
-		if err := w.disk.room(w.ctx); err != nil { // there was some when the chunk began
+		if err := w.disk.room(w.ctx); err != nil { // the drive may have filled up since Create
 			return err
 		}
 	}
@@ -178,8 +182,9 @@ func (w *diskWriter) flush() (err error) {
 	return err
 }
 
-// QueueMoved returns when a slow drive last finished a long write, for which this writer may have
-// been waiting. It is safe for concurrent use.
+// QueueMoved returns the time when a writer of a large chunk last finished its exclusive write to a slow drive, or
+// finished writing out a partial piece on any drive. Other writers queue behind such writes, so the caller can use
+// this time to tell a busy drive from a hung one. It is safe for concurrent use.
 func (w *diskWriter) QueueMoved() time.Time {
 	if at := w.disk.long.turned.Load(); at != nil {
 		return *at
@@ -194,7 +199,7 @@ func (w *diskWriter) Commit() error {
 	if w.staging == nil {
 		return w.fail(errEnded)
 	}
-	defer w.abort() // drops what a failure leaves; nothing after success
+	defer w.abort() // releases the buffers, and after a failure also frees the pieces on the drive
 	if w.err != nil {
 		return w.err
 	}
@@ -215,11 +220,12 @@ func (w *diskWriter) Commit() error {
 	if err := lane.commits.add(r); err != nil {
 		return w.fail(err)
 	}
-	w.pieces.table, w.emptied = nil, r.emptied // the table is the chunk's now
+	w.pieces.table, w.emptied = nil, r.emptied // the pieces now belong to the committed chunk, so abort must not free them
 	return nil
 }
 
-// record finishes what lies in the staging buffer.
+// record returns the chunk's record, which uses the staging buffer. Its table, label and header are encoded later,
+// once its position is known.
 func (w *diskWriter) record() *record {
 	h := header{id: w.id, labelSize: len(w.label), pieces: w.pieces.count, size: w.seq.Size}
 	size := int(h.units()) * unitSize

@@ -2,8 +2,8 @@
 // (Memory) or, through package node/peer, on another node.
 //
 // Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss,
-// and uncommitted chunks are gone when the store is reopened. A chunk that a read or a listing
-// returns is durable, or becomes durable before the store could lose it. Every read verifies the
+// and uncommitted chunks are gone when the store is reopened. Reads and listings return only
+// durable chunks: a store that finds unsynced chunks when it opens syncs them first. Every read verifies the
 // checksum of each block, so it returns the correct bytes or an error that wraps ErrCorrupt,
 // never a premature EOF.
 //
@@ -11,6 +11,8 @@
 // continues to serve reads. fence.go explains why.
 //
 // The package does not depend on uploads or parts. It stores an opaque label with each chunk.
+// A store is what the manual calls a drive. The rest of this comment specifies the on-disk
+// format; DESIGN.md gives the reasons for it.
 //
 // # Directory of a store, format 2
 //
@@ -35,7 +37,7 @@
 //
 // A store with a damaged identity file does not open (ErrBadStore) until RestoreIdentity
 // rewrites the file from the segment headers. Format 1, which had one file per chunk, is refused.
-// Relabel can change the cluster ID. The store ID never changes.
+// The function Relabel can change the cluster ID. The store ID never changes.
 //
 // # Segment, format 2
 //
@@ -98,7 +100,7 @@
 // # Footer
 //
 // A full segment is sealed with an index of its records. The index only speeds up opening: a
-// segment without a valid footer is read in full, and incomplete records are ignored.
+// segment without a valid footer is scanned, and incomplete records are ignored.
 //
 //	+------+-   -+------+-------+------------+
 //	| item | ... | item | zeros | end (64 B) |
@@ -146,8 +148,9 @@
 //
 // # Index file, format 1
 //
-// It consists of a header, the pages in the order of their chunk IDs, 98 zeros, the number of
-// segments (4 bytes), the segments in ascending order, and the CRC-32C of all that.
+// It consists of a header, the pages of the in-memory index in the order of their chunk IDs, an
+// empty page (98 zero bytes), the number of segments (4 bytes), the segments in ascending order,
+// and the CRC-32C of all the preceding bytes.
 //
 //	header   size  field
 //	         4     magic "PSIX"
@@ -158,7 +161,7 @@
 //	         4     size of the tables
 //	         80    base of each of the 10 columns in indexrow.go
 //	         10    width of each column in bits
-//	               rows: each value less its base, lowest bit first; each row is padded to a byte
+//	               rows: each value minus its base, lowest bit first; each row is padded to a byte
 //	               tables of the rows; see encodeTable
 //
 //	segment  4     number
@@ -176,8 +179,8 @@
 //
 // # Write order
 //
-// A segment's header and name are durable before anything else is written to it. A chunk becomes
-// visible after the segments with its pieces and its record are synced. It is deleted when its
-// tombstone is synced, and only then is its space freed. testdata/writeorder.golden records the
+// A segment's header and directory entry are durable before anything else is written to it. A chunk
+// becomes visible after the segments with its pieces and its record are synced. It is deleted when
+// its tombstone is synced, and only then is its space freed. testdata/writeorder.golden records the
 // order of operations.
 package chunkstore

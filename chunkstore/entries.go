@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// IsOwnEntry reports whether a Disk may create a file or folder of this name in its directory.
+// IsOwnEntry reports whether name is the name of a file or subdirectory that a Disk may create in its directory.
 func IsOwnEntry(name string) bool {
 	return name == probeName || slices.Contains([]string{lockName, identityName, fencedName, tombstonesName, spareName, indexName, segmentsName}, strings.TrimSuffix(name, tempSuffix))
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// maxReasonSize bounds the text in the marker of a fenced store, in bytes.
+// maxReasonSize limits the text in the marker file of a fenced store, in bytes.
 const maxReasonSize = 1024
 
-// fence remembers that a store takes no more writes, and why.
+// fence records that a store is fenced, which means that it permanently refuses writes, and the reason.
 type fence struct{ reason atomic.Pointer[error] }
 
-// Err returns nil, or an error wrapping ErrFenced.
+// Err returns the reason why the store is fenced, or nil if it is not.
 func (f *fence) Err() error {
 	if reason := f.reason.Load(); reason != nil {
 		return *reason
@@ -26,14 +26,16 @@ func (f *fence) Err() error {
 	return nil
 }
 
-// raise fences once; later causes are of no interest.
+// raise fences the store and reports whether this call did so. Only the first reason is kept.
 func (f *fence) raise(reason error) (first bool) {
 	return f.reason.CompareAndSwap(nil, &reason)
 }
 
-// raiseFence stops all writes for good. After a failed sync nobody knows what
-// the drive kept, and a repeated sync would claim success without having
-// written the lost pages; so the first failure is the last.
+// raiseFence permanently stops all writes, records that in a marker file, and calls OnFence. It returns the reason
+// why the store is fenced.
+//
+// After a failed sync it is unknown which data reached the drive. The kernel may mark the lost pages clean, so a
+// repeated sync would report success without writing them. A single failure must therefore stop all writes.
 func (d *Disk) raiseFence(cause error) error {
 	reason := fmt.Errorf("%w: %w", ErrFenced, cause)
 	if !d.fence.raise(reason) {
@@ -50,9 +52,10 @@ func (d *Disk) raiseFence(cause error) error {
 	return reason
 }
 
-// repeatableSyncError handles the failed sync of bytes that nothing depends on, and that will be
-// written again before anything does. Network and copy-on-write file systems may report only then that
-// they are full. On the others, that error comes from a thin device below them, which has lost writes.
+// repeatableSyncError handles a failed sync of data that nothing depends on yet, and that will be written again
+// before anything does. It fences the store, with one exception: network and copy-on-write file systems may first
+// report that they are full during a sync, which results in ErrFull. On other file systems, that error comes from
+// a thinly provisioned device that has lost writes.
 func (d *Disk) repeatableSyncError(err error) error {
 	if d.can.fullAtSync && vfs.IsFull(err) {
 		return d.writeError(err)
@@ -60,7 +63,7 @@ func (d *Disk) repeatableSyncError(err error) error {
 	return d.raiseFence(err)
 }
 
-// loadFence reads the marker that an earlier process left.
+// loadFence fences the store if an earlier process left a marker file.
 func (d *Disk) loadFence() error {
 	text, err := readSmall(d.fs, path.Join(d.cfg.Dir, fencedName), maxReasonSize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -75,13 +78,13 @@ func (d *Disk) loadFence() error {
 	return nil
 }
 
-// writeError turns an error of the write path, other than of a sync, into one
-// of the seam. A drive that reports a failed write, or that the system has
-// turned read-only, has lost something: as bad as a failed sync.
+// writeError converts an error from a write, but not from a sync, to one of the errors of the Store interface. It
+// fences the store after an I/O error or if the file system has become read-only, because data may have been lost,
+// as after a failed sync.
 func (d *Disk) writeError(err error) error {
 	switch {
 	case errors.Is(err, ErrFenced), errors.Is(err, ErrUnavailable), errors.Is(err, ErrFull):
-		return err // it is one already
+		return err // already converted
 	case vfs.IsFull(err):
 		return fmt.Errorf("%w: %w", ErrFull, err)
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
@@ -90,9 +93,8 @@ func (d *Disk) writeError(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// readError turns an error of the read path into one of the seam. Bytes the
-// drive cannot give back are damage: the reader takes another chunk, and heal
-// replaces this one.
+// readError converts an error from a read to one of the errors of the Store interface. An I/O error counts as
+// corruption, so that the caller reads another chunk and healing replaces this one.
 func readError(err error) error {
 	if errors.Is(err, syscall.EIO) {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)

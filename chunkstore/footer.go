@@ -8,33 +8,37 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Constants of the on-disk format.
+// A footer is an index of the records (one for each chunk) in a segment file, so that opening a store does not
+// have to read the whole segment. A full segment ends with a final footer. A growing segment contains interim
+// footers, each of which lists the records since the previous one. A footer consists of a body, with one item for
+// each record, and a fixed-size end. Positions and lengths are in units of 4 KiB.
+//
+// These constants are part of the on-disk format, which doc.go describes.
 const (
 	footerMagic    = "PSSF"
 	interimMagic   = "PSSI"
-	footerItemSize = 44 // without the places of pieces
+	footerItemSize = 44 // excluding the item's table of piece positions
 )
 
-// foundChunk is a chunk as it is read from a segment.
+// foundChunk is a chunk as a footer or a record header describes it: its index entry and the positions of its
+// pieces.
 type foundChunk struct {
 	entry
 	table []place
 }
 
-// encodeFooter returns the footer of a segment, to be written at unit; whole
-// units. It is an index of the records in the segment, so that opening a store
-// does not have to read the segment.
+// encodeFooter returns the final footer of a segment, padded to whole units. It must be written at the given unit.
 func encodeFooter(chunks []foundChunk, s segmentHeader, unit uint32) []byte {
 	return encodeIndex(footerMagic, chunks, s, 0, unit)
 }
 
-// encodeInterim returns an interim footer, which tells of the records from unit
-// start on.
+// encodeInterim returns an interim footer that lists the records between start and unit. It must be written at
+// unit.
 func encodeInterim(chunks []foundChunk, s segmentHeader, start, unit uint32) []byte {
 	return encodeIndex(interimMagic, chunks, s, start, unit)
 }
 
-// indexUnits is the length of a footer of these chunks.
+// indexUnits returns the length, in units, of a footer that lists chunks.
 func indexUnits(chunks []foundChunk) uint32 {
 	size := headerSize
 	for _, c := range chunks {
@@ -69,17 +73,17 @@ func encodeIndex(magic string, chunks []foundChunk, s segmentHeader, start, unit
 	return b
 }
 
-// footerEnd is the end of a footer, interim or not.
+// footerEnd is the decoded last headerSize bytes of a final or interim footer.
 type footerEnd struct {
 	chunks int
 	body   int
 	unit   uint32
 	sum    uint32
-	start  uint32 // of an interim footer: from where on it tells of records
+	start  uint32 // for an interim footer, the first unit of the range that it lists
 }
 
-// parseFooterEnd reads the last headerSize bytes of a footer that ends where so many
-// units end: those of the segment, if it is not an interim one.
+// parseFooterEnd parses and verifies b, the last headerSize bytes of a footer. units is the position in the
+// segment at which the footer ends. For a final footer, that is the length of the file.
 func parseFooterEnd(magic string, b []byte, s segmentHeader, units uint32) (footerEnd, error) {
 	if len(b) != headerSize || string(b[:4]) != magic {
 		return footerEnd{}, fmt.Errorf("no footer: %w", ErrCorrupt)
@@ -106,15 +110,15 @@ func parseFooterEnd(magic string, b []byte, s segmentHeader, units uint32) (foot
 	return e, nil
 }
 
-// footerItems is the body of a footer that parseFooterBody has accepted. It is decoded item by
-// item, so that opening a drive needs no list of each segment's chunks.
+// footerItems is a footer body that parseFooterBody has verified. Its items are decoded one at a time, so that
+// opening a drive does not allocate a list of chunks for each segment.
 type footerItems struct {
 	body    []byte
 	count   int
 	segment uint32
 }
 
-// parseFooterBody checks all items of a footer of a segment. The result refers to b.
+// parseFooterBody verifies the checksum and all items of the footer body b. The result shares memory with b.
 func parseFooterBody(b []byte, end footerEnd, segment uint32) (footerItems, error) {
 	if checksum(b) != end.sum || end.chunks > len(b)/footerItemSize {
 		return footerItems{}, fmt.Errorf("checksum of the footer: %w", ErrCorrupt)

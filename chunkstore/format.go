@@ -9,66 +9,69 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// These constants are part of the on-disk format and must not change. A new
-// format gets a new version. doc.go has the picture.
+// A chunk is stored in segment files as zero or more pieces of pieceBlocks frames each, followed by one record. A
+// frame is a block of payload and its checksum. The record holds the remaining frames and a tail, which consists
+// of a table of the pieces' positions, the chunk's label and a header. doc.go has diagrams.
+//
+// These constants are part of the on-disk format and must not change. A new format needs a new version number.
 const (
 	headerMagic   = "PSCK"
 	formatVersion = 2
 	headerSize    = 64
 
-	unitSize    = vfs.Align // everything in a segment begins at a multiple
+	unitSize    = vfs.Align // everything in a segment starts at a multiple of unitSize
 	pieceBlocks = 8
 	pieceSize   = pieceBlocks * MaxFrameSize
 	pieceUnits  = (pieceSize + unitSize - 1) / unitSize
 	maxPieces   = 1 << 14
 	placeSize   = 8
 
-	tableNumber = LabelNumber - 1 // in place of a block number in the table's checksum
+	tableNumber = LabelNumber - 1 // used instead of a block number in the checksum of the table
 )
 
-// maxRecordUnits is the length of the longest record.
+// maxRecordUnits is the length of the longest possible record, in units.
 const maxRecordUnits = (pieceSize + maxPieces*placeSize + ChecksumSize + MaxLabelSize + ChecksumSize + headerSize + unitSize - 1) / unitSize
 
-// place is where something begins: a unit of a segment.
+// place is the position of a piece or record: a segment number, and an offset in that segment in units.
 type place struct{ segment, unit uint32 }
 
 func (p place) offset() int64 { return int64(p.unit) * unitSize }
 
-// header describes a chunk. It is the end of the chunk's record.
+// header describes a chunk. It is stored in the last headerSize bytes of the chunk's record.
 type header struct {
 	id        layout.ChunkID
 	labelSize int
-	pieces    int   // full pieces before the record
+	pieces    int   // number of full pieces that precede the record
 	size      int64 // payload bytes
 	sequence  uint64
 }
 
-// rest is the payload that lies in the record itself, behind the pieces.
+// rest returns the number of payload bytes that are stored in the record rather than in pieces.
 func (h header) rest() int64 { return h.size - int64(h.pieces)*pieceBlocks*layout.BlockSize }
 
-// frames is the size of the frames in the record.
+// frames returns the size of the frames in the record, in bytes.
 func (h header) frames() int64 { return framesSize(h.rest()) }
 
-// tail is the size of what ends the record: table, label and header.
+// tail returns the size of the record's table, label and header, in bytes.
 func (h header) tail() int64 {
 	return int64(h.pieces)*placeSize + ChecksumSize + int64(h.labelSize) + ChecksumSize + headerSize
 }
 
-// units is the length of the record.
+// units returns the length of the record in units.
 func (h header) units() uint32 {
 	return uint32((h.frames() + h.tail() + unitSize - 1) / unitSize)
 }
 
-// valid reports whether a chunk of that shape can have been written.
+// valid reports whether the sizes in h are within their limits and consistent with each other.
 func (h header) valid() bool {
 	return h.size >= 0 && h.pieces >= 0 && h.pieces <= maxPieces && h.labelSize >= 0 && h.labelSize <= MaxLabelSize &&
 		h.size <= (maxPieces+1)*pieceBlocks*layout.BlockSize &&
 		h.rest() >= 0 && h.rest() <= pieceBlocks*layout.BlockSize && (h.rest() > 0 || h.pieces == 0)
 }
 
-// encode writes the header as it lies at the end of a record that begins at
-// unit of a segment with that salt. The checksum covers both, so that a header
-// elsewhere, or in another life of the drive's sectors, is no header.
+// encode writes the header to b, for a record that starts at unit in a segment with the given random salt. The
+// checksum covers the unit and the salt. A copy of the header at another position, or stale data from a deleted
+// segment, therefore fails verification.
 func (h header) encode(b []byte, salt uint64, unit uint32) {
 	clear(b[:headerSize])
 	copy(b, headerMagic)
@@ -82,8 +85,8 @@ func (h header) encode(b []byte, salt uint64, unit uint32) {
 	binary.LittleEndian.PutUint32(b[60:], placedSum(b[:60], salt, unit))
 }
 
-// parseHeader reads the header at the end of a record whose last unit is last.
-// Its record begins at the returned unit.
+// parseHeader parses and verifies b, the header of a record whose last unit is last. It also returns the first
+// unit of the record.
 func parseHeader(b []byte, salt uint64, last uint32) (h header, first uint32, err error) {
 	if len(b) != headerSize || string(b[:4]) != headerMagic {
 		return header{}, 0, fmt.Errorf("no chunk header: %w", ErrCorrupt)
@@ -112,7 +115,7 @@ func parseHeader(b []byte, salt uint64, last uint32) (h header, first uint32, er
 	return h, first, nil
 }
 
-// appendTail appends table, label and room for the header.
+// appendTail appends the table and the label, each with its checksum, and zeros where the header will go.
 func appendTail(dst []byte, seal Seal, table []place, label []byte) []byte {
 	start := len(dst)
 	dst = appendPlaces(dst, table)
@@ -122,7 +125,8 @@ func appendTail(dst []byte, seal Seal, table []place, label []byte) []byte {
 	return append(dst, make([]byte, headerSize)...)
 }
 
-// parseTail reads the tail of a record, without the header. The label lies in b.
+// parseTail parses and verifies the table and the label in b, the tail of a record. The returned label is a
+// subslice of b.
 func (h header) parseTail(b []byte) (table []place, label []byte, err error) {
 	seal := NewSeal(h.id)
 	size := h.pieces * placeSize
@@ -155,7 +159,7 @@ func parsePlaces(b []byte) []place {
 	return places
 }
 
-// placedSum is a checksum that also covers where its bytes lie.
+// placedSum returns a checksum of b that also covers its position: the salt of its segment, and a unit.
 func placedSum(b []byte, salt uint64, unit uint32) uint32 {
 	var seed [12]byte
 	binary.LittleEndian.PutUint64(seed[0:], salt)
@@ -163,10 +167,10 @@ func placedSum(b []byte, salt uint64, unit uint32) uint32 {
 	return crc32.Update(checksum(seed[:]), castagnoli, b)
 }
 
-// blockCount is the number of blocks of a chunk of size payload bytes.
+// blockCount returns the number of blocks in a chunk of size payload bytes.
 func blockCount(size int64) int64 {
 	return size/layout.BlockSize + min(1, size%layout.BlockSize)
 }
 
-// framesSize is the size of the frames of so many payload bytes.
+// framesSize returns the total size of the frames that hold size payload bytes.
 func framesSize(size int64) int64 { return size + blockCount(size)*ChecksumSize }

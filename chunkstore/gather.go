@@ -6,16 +6,17 @@ import (
 	"slices"
 )
 
-// gatherRows is how many records are sorted at a time.
+// sortBatchRows is how many records an indexBuilder sorts at a time.
 const gatherRows = 16 << 10
 
-// gathering builds the index of a drive that is being opened. Records arrive in any order. They
-// are sorted and packed in batches, which are then merged, so it needs little more memory than the
-// finished index. Inserting each record at its position would be slow for a rebuilt drive.
+// indexBuilder builds the in-memory index of a drive that is being opened. The records of the chunks arrive in any
+// order. The builder sorts them in batches, compresses each batch into pages (see indexpage.go), and finally
+// merges the batches. It therefore needs little more memory than the finished index. Inserting each record
+// separately would be slow if the records are not in ID order, as on a drive that was filled by healing.
 type gathering struct {
 	batch  []row
 	order  []*row
-	sorted [][]*page // each has any ID at most once
+	sorted [][]*page // the pages of each sorted batch; IDs are unique within a batch
 	out    pageBuilder
 }
 
@@ -25,7 +26,7 @@ func (g *gathering) add(c foundChunk) {
 	}
 }
 
-// addSorted adds the pages of another index, and takes them over.
+// addSorted adds pages that are already sorted. The builder takes ownership of them.
 func (g *gathering) addSorted(pages []*page) { g.sorted = append(g.sorted, pages) }
 
 func (g *gathering) sortBatch() {
@@ -40,8 +41,9 @@ func (g *gathering) sortBatch() {
 	g.batch, g.order = g.batch[:0], g.order[:0]
 }
 
-// finish returns the index, with the newest record of each chunk. An interrupted move or
-// replacement leaves older records too; finish returns the tombstones that these need.
+// finish returns the index, which has the newest record of each chunk. A crash while a chunk was being moved or
+// replaced leaves an older record of the chunk too. finish returns tombstones for such records, which the caller
+// must write to mark them as deleted.
 func (g *gathering) finish() (x index, older []tombstone) {
 	g.sortBatch()
 	var inputs cursorHeap
@@ -72,7 +74,7 @@ func (g *gathering) finish() (x index, older []tombstone) {
 	return x, slices.Compact(g.out.older)
 }
 
-// cursorHeap has the cursor with the lowest key first.
+// cursorHeap is a min-heap of cursors, ordered by the key of their current row.
 type cursorHeap []*cursor
 
 func (h cursorHeap) Len() int           { return len(h) }
@@ -86,21 +88,24 @@ func (h *cursorHeap) Pop() any {
 	return last
 }
 
-// precedesOthers reports whether all of p comes before the rows of every cursor but the first.
+// precedesOthers reports whether all rows of p sort before the current row of every cursor except h[0]. It is
+// enough to check the two children of the heap's root.
 func (h cursorHeap) precedesOthers(p *page) bool {
 	last := p.key(p.len() - 1)
 	return !slices.ContainsFunc(h[1:min(3, len(h))], func(c *cursor) bool { return c.row.key().compare(&last) <= 0 })
 }
 
-// builtPageBytes is a size that Go allocates without rounding up.
+// builtPageBytes is the target size of a page's rows. It is a size class of the Go allocator, so no memory is lost
+// to rounding.
 const builtPageBytes = 3072
 
-// pageBuilder packs rows that arrive in order. Of those with the same ID, it keeps the newest.
+// pageBuilder builds pages from rows that arrive in key order. Of several rows with the same chunk ID, it keeps
+// the one with the highest sequence number.
 type pageBuilder struct {
 	pages   []*page
 	pending []row
-	stride  int         // of the last page, and so probably of the next
-	older   []tombstone // for the rows that it did not keep
+	stride  int         // bytes per row in the last page, used as an estimate for the next page
+	older   []tombstone // tombstones for the rows that were not kept
 }
 
 func (b *pageBuilder) add(r *row) {
@@ -121,7 +126,7 @@ func (b *pageBuilder) add(r *row) {
 	}
 }
 
-// lastWith returns the last row if it has that key.
+// lastWith returns the last pending row if its key is k, and otherwise nil.
 func (b *pageBuilder) lastWith(k *key) *row {
 	if n := len(b.pending); n > 0 && *b.pending[n-1].key() == *k {
 		return &b.pending[n-1]
@@ -129,8 +134,9 @@ func (b *pageBuilder) lastWith(k *key) *row {
 	return nil
 }
 
-// addPage adds a page without repacking it, unless that would leave a short page. No later row may
-// have one of its IDs.
+// addPage adds p as it is, without re-encoding its rows, and reports whether it did. It refuses if that would
+// leave a page with fewer than minPageRows rows, or if p starts with the ID of the last pending row. Rows that are
+// added later must not have an ID that is in p.
 func (b *pageBuilder) addPage(p *page) bool {
 	if n := len(b.pending); p.len() < minPageRows || n > 0 && n < minPageRows || b.lastWith(&p.first) != nil {
 		return false
@@ -139,7 +145,7 @@ func (b *pageBuilder) addPage(p *page) bool {
 	return true
 }
 
-// take returns the pages, and starts again.
+// take returns the pages of all rows so far, and empties the builder.
 func (b *pageBuilder) take() []*page {
 	pages := append(b.pages, newPages(b.pending)...)
 	b.pages, b.pending = nil, b.pending[:0]

@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The identity file says whose directory this is. Part of the on-disk format.
+// The identity file records which store (drive) a directory holds, and which cluster the store belongs to. These
+// constants are part of the on-disk format.
 const (
 	identityMagic   = "PSST"
 	identityVersion = 2
@@ -51,7 +52,7 @@ func parseIdentity(b []byte) (identity, error) {
 	return i, nil
 }
 
-// check refuses a store other than the configured one.
+// check returns ErrWrongStore unless i matches the cluster and the ID in cfg.
 func (i identity) check(cfg DiskConfig) error {
 	if i.cluster != cfg.Cluster {
 		return fmt.Errorf("%w: it belongs to cluster %s, but this node belongs to cluster %s", ErrWrongStore, i.cluster, cfg.Cluster)
@@ -62,7 +63,7 @@ func (i identity) check(cfg DiskConfig) error {
 	return nil
 }
 
-// loadIdentity reads the identity file, or makes a new store in an empty directory.
+// loadIdentity reads and checks the identity file. If there is none, it tries to create a new store.
 func loadIdentity(cfg DiskConfig) (identity, error) {
 	b, err := readSmall(cfg.FS, path.Join(cfg.Dir, identityName), identitySize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -78,7 +79,7 @@ func loadIdentity(cfg DiskConfig) (identity, error) {
 	return id, id.check(cfg)
 }
 
-// Identify tells which store of which cluster is in dir. No store there is
+// Identify returns the ID of the store in dir and the ID of its cluster. If dir has no identity file, the error is
 // fs.ErrNotExist.
 func Identify(fsys vfs.FS, dir string) (layout.StoreID, layout.ClusterID, error) {
 	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
@@ -89,10 +90,12 @@ func Identify(fsys vfs.FS, dir string) (layout.StoreID, layout.ClusterID, error)
 	return id.store, id.cluster, err
 }
 
-// Relabel makes the store in dir, which nobody has open, one of cluster to, if
-// it is of cluster from; a store that is of cluster to already stays as it is,
-// any other is ErrWrongStore. Its ID and its chunks stay. On return it is
-// durable, and a crash on the way leaves it in one of the two clusters.
+// Relabel changes the cluster ID of the store in dir, which must not be open. The old ID is from and the new ID is
+// to. The store keeps its own ID and its chunks. A store that already has the new cluster ID is left unchanged,
+// and a store of any other cluster causes ErrWrongStore.
+//
+// The change is durable when Relabel returns. After a crash during the call, the store has either the old or the
+// new cluster ID.
 func Relabel(fsys vfs.FS, dir string, from, to layout.ClusterID) (err error) {
 	lock, err := fsys.Lock(path.Join(dir, lockName))
 	if err != nil {
@@ -104,15 +107,15 @@ func Relabel(fsys vfs.FS, dir string, from, to layout.ClusterID) (err error) {
 	case err != nil:
 		return fmt.Errorf("drive %s: %w", dir, err)
 	case cluster == to:
-		return fsys.SyncDir(dir) // the crash may have come before
+		return fsys.SyncDir(dir) // an earlier call may have crashed before it synced the directory
 	case cluster != from:
 		return fmt.Errorf("%w: drive %s in %s belongs to cluster %s, not to %s", ErrWrongStore, store, dir, cluster, from)
 	}
 	return writeSmall(fsys, dir, identityName, identity{store, to}.encode())
 }
 
-// newStore makes the directory of segments and, last, the identity file: where that is,
-// the rest is. A crash on the way leaves a directory that still counts as empty.
+// newStore creates a store in an empty directory. It writes the identity file last, so a directory with an
+// identity file is a complete store. A crash before that leaves a directory that CheckEmpty still accepts.
 func newStore(cfg DiskConfig) (identity, error) {
 	if !cfg.ID.IsZero() && !cfg.Make {
 		return identity{}, fmt.Errorf("%w: drive %s was not found (is the drive mounted?)", ErrWrongStore, cfg.ID)
@@ -133,8 +136,9 @@ func newStore(cfg DiskConfig) (identity, error) {
 	return id, writeSmall(cfg.FS, cfg.Dir, identityName, id.encode())
 }
 
-// CheckEmpty refuses a directory with anything in it that a new store would
-// not have left there before its identity file.
+// CheckEmpty returns an error unless a new store may be created in dir. The directory may contain only entries
+// that belong to the operating system, such as lost+found, and leftovers of an interrupted attempt to create a
+// store.
 func CheckEmpty(fsys vfs.FS, dir string) error {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {

@@ -6,20 +6,22 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// entry is what the store keeps in memory of a chunk.
+// entry is the index entry of a chunk: the header of its record, and the record's position on the drive.
 type entry struct {
 	header
 	at place // where the record begins
 }
 
-// index holds the committed chunks in the order of their IDs, as a sorted list of pages.
+// index is the in-memory index of a drive's committed chunks, sorted by ID. It is a list of compressed pages
+// (indexpage.go), in which each chunk is one row (indexrow.go). It is not safe for concurrent use; Disk.mu guards
+// it.
 type index struct {
 	pages   []*page
 	count   int
-	scratch []row // for repacking pages
+	scratch []row // reusable buffer for re-encoding pages
 }
 
-// search returns the page and the row in it where k is or belongs.
+// search returns the page n and the row i at which k is found or would be inserted.
 func (x *index) search(k *key) (n, i int, found bool) {
 	if len(x.pages) == 0 {
 		return 0, 0, false
@@ -46,7 +48,8 @@ func (x *index) find(id layout.ChunkID) (entry, bool) {
 	return r.entry(), true
 }
 
-// table returns the places of a chunk's pieces, or nil if that record is no longer in the index.
+// table returns the positions of the pieces of a chunk, which hold the blocks that are not in its record. It
+// returns nil if the chunk has no pieces, or if e is no longer the chunk's current entry.
 func (x *index) table(e entry) []place {
 	if e.pieces == 0 {
 		return nil
@@ -60,7 +63,7 @@ func (x *index) table(e entry) []place {
 	return tableOf(e, x.pages[n].tables[from:to])
 }
 
-// put adds a chunk or replaces the one with its ID. Its header must be valid.
+// put adds a chunk, replacing any entry with the same ID. e.header must be valid.
 func (x *index) put(e entry, table []place) {
 	r := rowOf(e, table)
 	n, i, found := x.search(r.key())
@@ -82,7 +85,8 @@ func (x *index) put(e entry, table []place) {
 		x.pages[n] = newPage(rows)
 		return
 	}
-	// The IDs of a node ascend, so a page that overflows near its end gets few more rows before that.
+	// Split the page. Each node creates IDs in ascending order, so after an insert near the end of a page, further
+	// inserts are likely to follow there. In that case, leave the first page nearly full.
 	cut := pageRows / 2
 	if i >= pageRows-pageRows/8 {
 		cut = pageRows - pageRows/8
@@ -90,7 +94,7 @@ func (x *index) put(e entry, table []place) {
 	x.pages = slices.Replace(x.pages, n, n+1, newPage(rows[:cut]), newPage(rows[cut:]))
 }
 
-// reuse keeps the memory of rows for the next repacking.
+// reuse keeps the memory of rows as x.scratch.
 func (x *index) reuse(rows []row) {
 	clear(rows)
 	x.scratch = rows[:0]
@@ -111,7 +115,7 @@ func (x *index) remove(id layout.ChunkID) {
 	if x.pages[n].len() >= minPageRows || len(x.pages) == 1 {
 		return
 	}
-	n = max(n-1, 0) // join it with a neighbor
+	n = max(n-1, 0) // merge the short page with a neighbor
 	rows := x.pages[n+1].appendRows(x.pages[n].appendRows(x.scratch))
 	x.pages = slices.Replace(x.pages, n, n+2, newPages(rows)...)
 	x.reuse(rows)
@@ -146,15 +150,15 @@ func (x *index) after(id layout.ChunkID, limit int) []entry {
 	return entries
 }
 
-// all calls f with every chunk, in no particular order of places.
+// all calls f for every chunk, in the order of their IDs.
 func (x *index) all(f func(e entry, table []place)) {
 	for _, p := range x.pages {
 		p.each(f)
 	}
 }
 
-// copyAfter copies the rows that follow last in the same or the next page into p, and reports
-// whether there are any. A nil last means the first page.
+// copyAfter finds the first row whose key is greater than last, and copies that row and the rest of its page into
+// p. It reports whether there is such a row. If last is nil, it copies the first page.
 func (x *index) copyAfter(last *key, p *page) bool {
 	n, i := 0, 0
 	if last != nil {
@@ -173,8 +177,9 @@ func (x *index) copyAfter(last *key, p *page) bool {
 	return true
 }
 
-// indexPages yields a copy of each page of the index, which is valid until the next one. It holds
-// d.mu only while it copies, and so yields each chunk once that is in the index all the time.
+// indexPages iterates over copies of the pages of the index. Each copy is valid until the next one is yielded.
+// d.mu is held only while a page is copied, so the index may change during the iteration. A chunk that stays in
+// the index throughout is yielded exactly once.
 func (d *Disk) indexPages(yield func(*page) bool) {
 	var p page
 	for last := (*key)(nil); ; last = new(p.key(p.len() - 1)) {

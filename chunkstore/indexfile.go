@@ -12,19 +12,21 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Constants of the index file, whose format is in doc.go. Any change to the columns or the packing
-// of a page needs a new version.
+// The index file is a saved copy of the in-memory index, which lets a drive open without reading the footer of
+// every segment. This file encodes and decodes it; doc.go describes the format. Any change to the columns or to
+// the encoding of a page needs a new indexVersion.
 const (
 	indexName    = "index"
 	indexMagic   = "PSIX"
 	indexVersion = 1
 
 	indexBuffer = 1 << 20
-	// maxTableBytes bounds an encoded table: a piece takes at most three 32-bit varints.
+	// maxTableBytes is the largest result of encodeTable, which uses at most three 32-bit varints for each piece
+	// of a chunk.
 	maxTableBytes = maxPieces * 3 * binary.MaxVarintLen32
 )
 
-// indexHeader begins the index file.
+// indexHeader is the start of the index file.
 type indexHeader struct {
 	Magic   [4]byte
 	Version uint32
@@ -35,25 +37,27 @@ func indexHeaderOf(store layout.StoreID) indexHeader {
 	return indexHeader{[4]byte([]byte(indexMagic)), indexVersion, store}
 }
 
-// pageHeader precedes the rows and tables of a page in the index file. One without rows ends the pages.
+// pageHeader precedes the rows and tables of each page in the index file. A pageHeader with zero rows marks the
+// end of the pages.
 type pageHeader struct {
 	Rows, TableBytes uint32
 	Base             [columns]uint64
 	Width            [columns]uint8
 }
 
-// savedSegment is a sealed segment whose live records are all in the index file.
+// savedSegment describes a sealed (no longer growing) segment whose live records are all in the index file.
 type savedSegment struct {
 	Number     uint32
-	Footer     uint32 // the unit at which it begins
+	Footer     uint32 // offset of the segment's footer, in 4 KiB units
 	Salt       uint64
-	Tombstones uint64 // how many of its records had one
+	Tombstones uint64 // number of the segment's records that had been deleted
 	Stamp      fileStamp
 }
 
-// indexEncoder writes an index file: the header, the pages, and then the rest with finish.
+// indexEncoder writes an index file. newIndexEncoder writes the header, page writes each page, and finish writes
+// the list of segments and the checksum.
 type indexEncoder struct {
-	out *bufio.Writer // keeps its first error
+	out *bufio.Writer // after an error, all further writes return that error
 	sum hash.Hash32
 }
 
@@ -99,7 +103,8 @@ type indexDecoder struct {
 	sum hash.Hash32
 }
 
-// readIndexFile returns the content of a store's index file, or an error unless all of it is intact.
+// readIndexFile returns the content of a store's index file. It returns an error if any part of the file is
+// damaged.
 func readIndexFile(f vfs.File, store layout.StoreID) (pages []*page, segments []savedSegment, err error) {
 	size, err := f.Size()
 	if err != nil {

@@ -9,35 +9,38 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// fileStamp describes the file of a sealed segment at a time when its header and footer were intact.
+// fileStamp describes the file of a sealed (no longer growing) segment at a time when its header and footer were
+// known to be intact. The index file, a saved copy of the in-memory index, has a stamp for each segment. Opening a
+// drive trusts the saved entries of a segment only if the stamp still matches. See "The index file" in DESIGN.md.
 type fileStamp struct {
 	Size, Modified, Allocated int64 // see vfs.Info
-	Live                      int64 // units
+	Live                      int64 // size of the segment's live chunks, in 4 KiB units
 }
 
 func stampOf(info vfs.Info, live int64) fileStamp {
 	return fileStamp{info.Size, info.Modified, info.Allocated, live}
 }
 
-// matches reports whether a file is unchanged, apart from holes for dead records. freed is how
-// many of the stamp's live units have been deleted since.
+// matches reports whether the file described by now is unchanged, except for holes that were punched to free
+// deleted chunks. freed is the number of live units that have been deleted since the stamp was taken.
 func (s fileStamp) matches(now vfs.Info, freed int64) bool {
 	if s.Size == 0 || now.Size != s.Size {
 		return false
 	}
 	punched := freed > 0 || now.Allocated < s.Allocated
-	needed := min(s.Live*unitSize, s.Allocated) - freed*unitSize // a file system may compress
+	needed := min(s.Live*unitSize, s.Allocated) - freed*unitSize // Allocated can be less than the live data if the file system compresses
 	return now.Modified == s.Modified || punched && now.Allocated >= needed
 }
 
-// loadIndexFile returns the live records of the segments that the index file still describes, and
-// marks their scans as saved. Any problem with the file only means that more footers are read.
+// loadIndexFile reads the index file, and returns the entries of live chunks in those segments for which the file
+// is still valid. It marks the scans of those segments as saved, so that their footers are not read. A problem
+// with the index file is not an error; it only means that more footers are read.
 func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*page {
 	pages, segments, err := d.readIndexFile()
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			d.log.Warn("cannot use the index file of a drive; reading all segment footers instead", "dir", d.cfg.Dir, "err", err)
-			d.saver.changes.Add(minChanges) // replace it
+			d.saver.changes.Add(minChanges) // have the file rewritten soon
 		}
 		return nil
 	}
@@ -54,15 +57,16 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 	for _, s := range scans {
 		byNumber[s.segment.number] = s
 	}
-	// A segment's number is reused only after it and all later ones were deleted. So headers are
-	// compared from the last segment down to the first that is still the same.
+	// A segment number is reused only after that segment and all segments with higher numbers have been deleted.
+	// So compare the random salts in the segment headers from the highest number downwards. Once one matches, no
+	// lower number can have been reused.
 	mayBeReused := true
 	for _, saved := range slices.Backward(segments) {
 		s := byNumber[saved.Number]
 		switch {
 		case s == nil:
 			d.saver.changes.Add(1)
-		case uint64(tombstones.bySegment[saved.Number]) < saved.Tombstones: // the file lacks records that are live again
+		case uint64(tombstones.bySegment[saved.Number]) < saved.Tombstones: // the index file is newer than the tombstones file, so it omits records that count as live
 		case mayBeReused && !s.hasSalt(saved.Salt):
 		default:
 			mayBeReused = false
@@ -90,7 +94,8 @@ func (s *scan) hasSalt(salt uint64) bool {
 	return s.readHeader() == nil && s.segment.salt == salt
 }
 
-// restore takes the index file's word for a segment, unless its file has changed.
+// restore marks the scan as saved and takes the segment's details from the index file, unless the segment's file
+// has changed.
 func (s *scan) restore(saved savedSegment, freed int64) {
 	info, err := s.segment.fs.Stat(s.segment.path)
 	if s.saved = err == nil && saved.Stamp.matches(info, freed); s.saved {
@@ -98,7 +103,8 @@ func (s *scan) restore(saved savedSegment, freed int64) {
 	}
 }
 
-// withoutRows removes the rows for which drop accepts the value of a column, and calls dropped with each.
+// withoutRows returns pages without the rows for which drop returns true when given the row's value in column. It
+// calls dropped for each removed row.
 func withoutRows(pages []*page, column int, drop func(uint64) bool, dropped func(entry, []place)) []*page {
 	var rows []row
 	for n, p := range pages {

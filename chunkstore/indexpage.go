@@ -8,22 +8,28 @@ import (
 )
 
 const (
-	// pageRows is the most rows in a page, and minPageRows the least that are worth a page's overhead.
+	// pageRows is the maximum number of rows in a page. A page with fewer than minPageRows rows is merged with a
+	// neighbor, because its fixed overhead is too large.
 	pageRows    = 256
 	minPageRows = pageRows / 4
-	// rowPadding follows the rows of a page, so that any value can be read with one 64-bit load.
+	// rowPadding is the number of bytes that follow the rows of a page, so that any value can be read with one
+	// 64-bit load.
 	rowPadding = 8
 )
 
-// page is a sorted, non-empty part of the index. Each value is stored as its difference from the
-// column's base, in as many bits as the largest difference needs. All rows have the same length,
-// so a page can be searched and changed without unpacking it.
+// page is a sorted, non-empty part of the in-memory chunk index. It has one row for each chunk; indexrow.go
+// defines the columns. Each value is stored as its difference from the column's base value, in as many bits as the
+// largest difference needs. All rows have the same length, so a page can be searched and changed without unpacking
+// it.
+//
+// A row also has a table of variable length, which encodes the positions of the chunk's pieces on the drive. The
+// tables are stored separately.
 type page struct {
 	packed []byte
-	tables []byte // of the rows, in their order
+	tables []byte // the encoded tables of all rows, concatenated in row order
 	first  key
 	base   [columns]uint64
-	offset [columns + 1]uint16 // of each column in a row, in bits
+	offset [columns + 1]uint16 // bit offset of each column within a row
 	count  int32
 }
 
@@ -49,7 +55,7 @@ func newPage(rows []row) *page {
 	return p
 }
 
-// newPages packs sorted rows into as few pages as possible, of equal length.
+// newPages packs sorted rows into as few pages as possible, with about the same number of rows in each.
 func newPages(rows []row) (pages []*page) {
 	for n := (len(rows) + pageRows - 1) / pageRows; n > 0; n-- {
 		length := len(rows) / n
@@ -58,7 +64,7 @@ func newPages(rows []row) (pages []*page) {
 	return pages
 }
 
-// newBytes returns n bytes, with the capacity that the allocator sets aside for them anyway.
+// newBytes returns a slice of n bytes whose capacity is rounded up to the size that the allocator uses anyway.
 func newBytes(n int) []byte { return slices.Grow([]byte(nil), n)[:n] }
 
 // splice replaces b[from:to] by insert. Unlike slices.Replace, it keeps little spare capacity.
@@ -77,7 +83,8 @@ func (p *page) stride() int { return int(p.offset[columns]+7) / 8 }
 
 func (p *page) width(column int) uint { return uint(p.offset[column+1] - p.offset[column]) }
 
-// pack writes a row that fits the page to b, and may clear rowPadding more bytes.
+// pack encodes r at the start of b. The values of r must fit the page's columns. pack may also clear up to
+// rowPadding bytes after the row.
 func (p *page) pack(b []byte, r *row) {
 	var word uint64
 	var used uint
@@ -106,7 +113,7 @@ func (p *page) unpack(b []byte, column int) uint64 {
 	return p.base[column] + v&(1<<width-1)
 }
 
-// read sets the values of r to those of row i, and leaves its table alone.
+// read sets r.values to the values of row i. It does not change r.table.
 func (p *page) read(i int, r *row) {
 	b := p.packed[i*p.stride():]
 	for c := range columns {
@@ -132,7 +139,7 @@ func (p *page) tableRange(i int) (from, to int) {
 	return from, from + int(p.value(i, colTableSize))
 }
 
-// search returns the row where k is or belongs.
+// search returns the row at which k is found or would be inserted.
 func (p *page) search(k *key) (i int, found bool) {
 	stride := p.stride()
 	for end := p.len(); i < end; {
@@ -152,7 +159,7 @@ func (p *page) search(k *key) (i int, found bool) {
 	return i, false
 }
 
-// appendRows unpacks the page. The tables of the rows refer to its memory.
+// appendRows unpacks all rows of the page and appends them to rows. Their tables share memory with the page.
 func (p *page) appendRows(rows []row) []row {
 	rows = slices.Grow(rows, p.len())
 	for c := (cursor{pages: []*page{p}}); c.next(); {
@@ -161,7 +168,8 @@ func (p *page) appendRows(rows []row) []row {
 	return rows
 }
 
-// insert makes r row i, unless the page is full or a value does not fit its column.
+// insert inserts r as row i and reports whether it did. It fails if the page is full or a value does not fit its
+// column.
 func (p *page) insert(i int, r *row) bool {
 	if p.len() == pageRows {
 		return false
@@ -215,13 +223,13 @@ func tableOf(e entry, encoded []byte) []place {
 	return table
 }
 
-// cursor reads the rows of pages in order. It clears each element of pages when it is done with
-// it, so that the memory can be reused.
+// cursor iterates over the rows of a list of pages. It sets each element of pages to nil after reading it, so that
+// the page can be garbage-collected.
 type cursor struct {
 	pages  []*page
-	row    row // the current one
-	done   int // rows of pages[0] that have been read
-	tables int // and the bytes of their tables
+	row    row // the current row
+	done   int // number of rows of pages[0] that have been read
+	tables int // total size of the tables of those rows, in bytes
 }
 
 // next moves to the next row, and reports whether there is one.

@@ -7,8 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// The columns of the index. The first four are the chunk ID, split so that neighboring IDs differ
-// little in each.
+// The columns of the in-memory index, which has one row for each chunk. The first four columns are the components
+// of the chunk ID. Neighboring IDs differ little in each component, which lets a page (see indexpage.go) store
+// them in few bits.
 const (
 	colIncarnation = iota
 	colTime
@@ -25,7 +26,7 @@ const (
 	keyColumns = colSequence
 )
 
-// key is a chunk ID in columns. Keys have the order of ChunkID.Compare.
+// key is a chunk ID split into columns. Keys sort in the same order as ChunkID.Compare.
 type key [keyColumns]uint64
 
 func keyOf(id layout.ChunkID) key {
@@ -49,10 +50,10 @@ func (k *key) compare(o *key) int {
 	return 0
 }
 
-// row is a chunk in columns.
+// row is the index entry of a chunk, split into columns.
 type row struct {
 	values [columns]uint64
-	table  []byte // see encodeTable
+	table  []byte // positions of the chunk's pieces; see encodeTable
 }
 
 func rowOf(e entry, table []place) row {
@@ -76,18 +77,24 @@ func (r *row) entry() entry {
 	}
 }
 
-// piecesOf is the only number of pieces that header.valid accepts for a size.
+// piecesOf returns the number of pieces in a chunk of size payload bytes. header.valid accepts no other number, so
+// the index does not need to store it.
 func piecesOf(size int64) int { return int(max(size-1, 0) / (pieceBlocks * layout.BlockSize)) }
 
-// Flags in the first number of a gap in an encoded table.
+// encodeTable encodes each gap as one to three varints. These flags are the low bits of the first varint. Its
+// other bits are normally the length of the gap, in units.
 const (
-	gapAfterRun = 1 << iota // the length of the run follows
-	gapJumps                // the number is a unit, and the difference of the segments follows
+	gapAfterRun = 1 << iota // a varint follows with the number of adjacent pieces before this gap in encoding order
+	// the other bits are the piece's offset instead, and a last varint holds the difference between the segment
+	// numbers
+	gapJumps
 	gapFlagBits = iota
 )
 
-// encodeTable lists the gaps between a chunk's pieces as varints, from the record backwards.
-// Pieces that lie directly before their successor form a run, so a chunk without gaps takes no bytes.
+// encodeTable compresses table, the positions of a chunk's pieces. A piece is a group of eight blocks, and the
+// chunk's record follows its last piece. Starting at the record and going backwards, encodeTable emits only the
+// gaps, that is, the pieces that do not lie directly before the next piece or the record. A chunk that is stored
+// contiguously therefore needs no bytes.
 func encodeTable(table []place, record place) (b []byte) {
 	next, run := record, uint64(0)
 	for i := len(table) - 1; i >= 0; next, i = table[i], i-1 {
@@ -114,7 +121,8 @@ func encodeTable(table []place, record place) (b []byte) {
 	return b
 }
 
-// decodeTable fills table, which has the length of the one that was encoded.
+// decodeTable is the inverse of encodeTable. It fills table, which must have the same length as the original
+// table.
 func decodeTable(table []place, b []byte, record place) {
 	number := func() uint64 {
 		v, n := binary.Uvarint(b)

@@ -13,30 +13,34 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The index file is rewritten after minChanges segments have been added or deleted, and after more
-// on a large drive. The file then costs about 1% of the writes that made it stale, and a start reads at most
-// 650 footers of a drive with 60,000 segments and 100 million chunks.
+// The index file is a saved copy of the in-memory index, which lets a drive open without reading the footer of
+// every segment. See "The index file" in DESIGN.md.
+//
+// The file is rewritten after minChanges segments have been added or deleted, plus one for every chunksPerChange
+// chunks and every segmentsPerChange segments on the drive. Rewriting then adds about 1% to the data written. A
+// drive with 60,000 segments and 100 million chunks reads about 650 footers at most when it opens.
 const (
 	minChanges        = 32
 	chunksPerChange   = 200_000
 	segmentsPerChange = 500
 
-	// indexSyncBytes is how much of the file is written between syncs, so that commits never wait for much of it.
+	// indexSyncBytes is how much of the index file is written between syncs. It limits how much unsynced data a
+	// commit's sync may have to wait for.
 	indexSyncBytes = 8 << 20
-	// indexBytesPerChunk is a generous estimate, for checking the free space.
+	// indexBytesPerChunk is a generous estimate of the file's size per chunk, used to check the free space.
 	indexBytesPerChunk = 32
 )
 
 // indexSaver writes the index file in the background.
 type indexSaver struct {
-	keeper               // its own, because a compaction can take long
-	changes atomic.Int64 // segments added or deleted since the last attempt began
+	keeper               // separate from Disk.taskQueue, so that long tasks in one do not delay the other
+	changes atomic.Int64 // number of segments added or deleted since saveIndex last started
 	queued  atomic.Bool
-	ready   atomic.Bool // the store has opened
+	ready   atomic.Bool // the store has finished opening
 }
 
-// noteSegmentChanges counts segments that were added or deleted, and has the index file rewritten
-// when that is due. The caller does not hold d.mu.
+// noteSegmentChanges counts n segments that were added or deleted, and schedules a rewrite of the index file if
+// one is due. The caller must not hold d.mu.
 func (d *Disk) noteSegmentChanges(n int64) {
 	d.saver.changes.Add(n)
 	if !d.saver.ready.Load() || !d.indexFileIsDue() || d.saver.queued.Swap(true) {
@@ -95,8 +99,9 @@ func (d *Disk) removeUnfinishedIndex() error {
 	return nil
 }
 
-// writeIndex copies the index while it changes. A segment that was sealed beforehand gains no
-// records, so the copy has all that are still live in it. A start ignores those of other segments.
+// writeIndex writes the index file while the index may be changing. The file lists only segments that were sealed
+// before the copy began. A sealed segment gets no new records, so the copy includes all its live records. Entries
+// that belong to other segments are ignored when the file is loaded.
 func (d *Disk) writeIndex(w *syncingWriter) error {
 	d.mu.RLock()
 	sealed := slices.DeleteFunc(slices.Collect(maps.Values(d.segments)), func(s *segment) bool { return !s.sealed })
@@ -130,9 +135,12 @@ func (d *Disk) writeIndex(w *syncingWriter) error {
 	return w.sync()
 }
 
-// segmentsWithGhosts waits for the moves and replacements in progress, and returns the segments with
-// a record that has left the index without a tombstone. A start must find that record and write the
-// tombstone, or it could come back after its successor is deleted.
+// segmentsWithDeferredTombstones returns the segments that hold a superseded record whose tombstone (deletion
+// marker) could not be written yet. It first waits for the moves and replacements in progress.
+//
+// The index file must not list these segments. Opening the drive has to find the superseded record in the
+// segment's footer and write its tombstone. Otherwise the record could reappear after the chunk's newer record is
+// deleted.
 func (d *Disk) segmentsWithGhosts() map[uint32]bool {
 	segments := map[uint32]bool{}
 	add := func(ghosts []tombstone) {
@@ -154,8 +162,9 @@ func (d *Disk) segmentsWithGhosts() map[uint32]bool {
 	return segments
 }
 
-// restamp updates the stamp of a sealed segment, and reports whether its header and footer are
-// intact. It reads them only if the segment is new, or something else has changed its file.
+// restamp updates the fileStamp of a sealed segment, and reports whether the segment's header and footer are
+// intact. It reads them only if the segment has no stamp yet, or if its file has changed other than by the store
+// punching holes.
 func (d *Disk) restamp(s *segment) bool {
 	info, err := d.fs.Stat(s.path)
 	if err != nil {
@@ -176,7 +185,8 @@ func (d *Disk) restamp(s *segment) bool {
 	return true
 }
 
-// syncingWriter appends to the index file until the store closes.
+// syncingWriter appends to the index file and syncs it every indexSyncBytes. Its writes fail once the store is
+// closing.
 type syncingWriter struct {
 	disk            *Disk
 	file            vfs.File

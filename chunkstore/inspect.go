@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// InspectedStore is what the directory of a store says of itself.
+// InspectedStore is the summary of a store's directory that Inspect returns. A tombstone is the marker of a
+// deleted chunk.
 type InspectedStore struct {
 	ID                layout.StoreID
 	Cluster           layout.ClusterID
@@ -18,31 +19,32 @@ type InspectedStore struct {
 	DamagedTombstones int
 }
 
-// InspectedSegment is what a segment holds.
+// InspectedSegment describes one segment file and the chunks in it.
 type InspectedSegment struct {
 	Name            string
 	Size, Allocated int64
-	Sealed          bool // it has a sound footer; otherwise it was read in full
-	Damaged         bool // it has no sound header, so nothing in it can be told
+	Sealed          bool // the segment ends with an intact footer, which lists its chunks; otherwise it was scanned
+	Damaged         bool // the segment's header is unusable, so its chunks cannot be listed
 	Chunks          []InspectedChunk
 }
 
-// InspectedChunk is a record in a segment.
+// InspectedChunk describes the record of a chunk in a segment.
 type InspectedChunk struct {
 	Info
 	LabelSize int
 	Pieces    int
 	Sequence  uint64
-	Offset    int64 // in the segment
+	Offset    int64 // byte offset of the record in the segment
 	Length    int64
-	Dead      bool  // it has a tombstone
-	Err       error // why the chunk is not sound, if it was looked at
+	Dead      bool  // the record has been deleted
+	Err       error // why verification failed; nil if the chunk is intact or was not verified
 }
 
-// Inspect tells what lies in name: the directory of a store, or one of its
-// segments. It calls f for each segment. If verify is set, every byte of the
-// chunks that are not dead is read. Nothing is locked and nothing is changed,
-// so what a running process writes meanwhile may look cut short.
+// Inspect examines name, which is either the directory of a store or one of its segment files, and calls f for
+// each segment. If verify is set, it reads and verifies every chunk that has not been deleted.
+//
+// Inspect takes no lock and changes nothing. If another process is writing to the store, the newest chunks may
+// appear incomplete.
 func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) error) (InspectedStore, error) {
 	dir, only := name, ""
 	if _, ok := parseSegmentName(path.Base(name)); ok {
@@ -108,8 +110,8 @@ func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment,
 	return found, nil
 }
 
-// inspectChunk reads all of a chunk: first the header, which the footer may
-// contradict, then the rest.
+// inspectChunk verifies a whole chunk and returns its label. It first checks that the record's header agrees with
+// found, which may come from the footer, and then verifies the blocks.
 func (d *Disk) inspectChunk(found foundChunk) ([]byte, error) {
 	c := chunk{entry: found.entry}
 	defer c.release()
@@ -118,7 +120,7 @@ func (d *Disk) inspectChunk(found foundChunk) ([]byte, error) {
 	return label, errors.Join(err, d.verify(&found))
 }
 
-// readOnly is a file system that opens nothing for writing.
+// readOnly is a file system whose OpenWrite opens files only for reading.
 type readOnly struct{ vfs.FS }
 
 func (f readOnly) OpenWrite(name string) (vfs.File, error) { return f.Open(name) }

@@ -7,16 +7,16 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// keeper does what segments need in the background, one thing at a time.
+// taskQueue runs background tasks, such as writing segment footers and punching holes, in order and one at a time.
 type keeper struct {
 	mu     sync.Mutex
 	queue  []func()
-	busy   chan struct{} // closed when all has been done; nil if nothing is
+	busy   chan struct{} // closed when the queue becomes empty; nil while no task is queued or running
 	closed bool
 }
 
-// add has something done. Each segment is sealed once and waits once at a time for its
-// holes, which bounds the queue. After close it is left to the next start.
+// add queues a task. The queue has no explicit limit, because callers queue only a few tasks for each segment at a
+// time. After close, add discards the task; the work is then done when the store is next opened.
 func (k *keeper) add(task func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -46,7 +46,7 @@ func (k *keeper) run() {
 	}
 }
 
-// wait returns when all that was added has been done.
+// wait blocks until all queued tasks have finished.
 func (k *keeper) wait() {
 	k.mu.Lock()
 	busy := k.busy
@@ -56,7 +56,7 @@ func (k *keeper) wait() {
 	}
 }
 
-// close waits, and has nothing done any more.
+// close waits for all queued tasks, and makes add discard later ones.
 func (k *keeper) close() {
 	for !k.tryClose() {
 		k.wait()
@@ -70,19 +70,20 @@ func (k *keeper) tryClose() bool {
 	return k.closed
 }
 
-// release ends a use of a growing segment.
+// release drops a reference to a growing segment (see segment.users). When the last reference is dropped, the
+// segment is sealed in the background.
 func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
 		d.keeper.add(func() {
 			d.seal(s)
-			d.compactSoon() // its chunks may have been deleted while it grew
+			d.compactSoon() // chunks may have been deleted while the segment was growing
 		})
 	}
 }
 
-// seal writes the footer of a segment that grows no more, or removes the
-// segment if nothing is left in it. Without a footer, which is only an index,
-// the segment is read in full when the store opens.
+// seal finishes a segment that has stopped growing. It writes the footer, which lists the segment's chunks, or
+// deletes the segment if it has no live data. A failure to write the footer loses nothing, because a segment
+// without a footer is scanned when the store opens.
 func (d *Disk) seal(s *segment) {
 	if d.Fenced() != nil {
 		return
@@ -130,7 +131,7 @@ func (d *Disk) writeFooter(s *segment) error {
 	return errors.Join(err, f.Close())
 }
 
-// chunksOf returns those of a segment's records that are live. The caller holds d.mu.
+// chunksOf returns those of the given chunks whose current record is in s. The caller holds d.mu.
 func (d *Disk) chunksOf(s *segment, records []layout.ChunkID) (chunks []foundChunk) {
 	for _, id := range records {
 		if e, found := d.index.find(id); found && e.at.segment == s.number {
@@ -140,7 +141,7 @@ func (d *Disk) chunksOf(s *segment, records []layout.ChunkID) (chunks []foundChu
 	return chunks
 }
 
-// addSegment makes a new segment for a lane.
+// addSegment creates a segment with the next number and adds it to d.segments.
 func (d *Disk) addSegment() (*segment, error) {
 	d.mu.Lock()
 	d.lastSegment++

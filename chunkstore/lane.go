@@ -10,39 +10,43 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// lane appends to one growing segment. A store has two for clients, so that the batches of
-// short chunks do not wait for the data of long ones, and one for compaction.
+// lane appends to one growing segment file, and starts a new segment when that one is full. A store has three
+// lanes. Short and long chunks use separate lanes, so that the sync of a short chunk does not wait for the data of
+// long ones. Compaction uses the third.
+//
+// A lane appends pieces (groups of eight blocks) and records (the last blocks of a chunk and its header). Lengths
+// and offsets are in units of 4 KiB. See "Writing" in DESIGN.md.
 type lane struct {
 	disk     *Disk
 	commits  batcher[*record]
-	unsynced atomic.Int64              // units of pieces since the last sync
-	writers  atomic.Int32              // of unfinished chunks that have pieces
+	unsynced atomic.Int64              // units of pieces written since the last sync
+	writers  atomic.Int32              // number of open writers whose chunks have at least one piece
 	turn     sync.Mutex                // see takeTurn
 	turned   atomic.Pointer[time.Time] // when the last turn ended
-	shared   time.Time                 // when a commit last met another writer; guarded by commits.running
-	gathers  int                       // batches that could have stayed open; guarded likewise
+	shared   time.Time                 // when a commit last overlapped with another writer; guarded by commits.running
+	gathers  int                       // number of batches that commit.gather could have kept open; guarded by commits.running
 
-	mu      sync.Mutex // guards reservations
-	segment *segment   // nil until the first
-	drained time.Time  // see backlog
+	mu      sync.Mutex // guards the fields below
+	segment *segment   // the growing segment; nil until reserve needs one
+	drained time.Time  // when the drive is expected to have stored all writes so far; see backlog
 
 	written      int64 // see takeWritten
 	writtenSince time.Time
 }
 
-// record is a chunk about to be committed.
+// record is the record of a chunk that is about to be committed.
 type record struct {
 	header
 	label   []byte
-	body    *pieceWriter // stopped; its held pieces are written with the record
-	buf     []byte       // the record, but for its tail; whole units
-	moving  bool         // the chunk lies elsewhere so far
-	emptied []*segment   // by the move
+	body    *pieceWriter // already stopped; the pieces that it still holds in memory are written with the record
+	buf     []byte       // the record's bytes in whole units; the table, label and header are filled in last
+	moving  bool         // the record supersedes an existing record of the same chunk
+	emptied []*segment   // set by publish: segments whose live count fell to zero when the old record was removed
 	at      place
 }
 
-// takeTurn lets one writer at a time append to a slow drive, so that the data arrives in the
-// order of its positions. It returns the function that ends the turn.
+// takeTurn waits for exclusive access to the lane on a slow drive, so that the drive receives data in the order of
+// its offsets. It returns a function that ends the turn. On a fast drive it does nothing.
 func (l *lane) takeTurn() (end func()) {
 	if l.disk.medium.get() == vfs.Fast {
 		return func() {}
@@ -54,8 +58,9 @@ func (l *lane) takeTurn() (end func()) {
 	}
 }
 
-// reserve finds room for so many units at the end of a lane's segment, or
-// begins another. The caller has a use of the segment until release.
+// reserve reserves units at the end of the lane's segment, starting a new segment if they do not fit. It returns
+// the segment and the first reserved unit. The caller gets a reference to the segment, and must drop it with
+// Disk.release.
 func (l *lane) reserve(units uint32) (*segment, uint32, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,14 +80,14 @@ func (l *lane) reserve(units uint32) (*segment, uint32, error) {
 	return s, unit, l.take(units)
 }
 
-// take takes room at the end of the lane's segment, and a use of it. The caller
-// holds l.mu.
+// take reserves units at the end of the lane's segment, and adds a reference to the segment. The caller holds
+// l.mu.
 func (l *lane) take(units uint32) error {
 	s := l.segment
 	if err := l.disk.allocate(s, s.next+units); err != nil {
 		return l.disk.writeError(err)
 	}
-	l.disk.free.bytes.Add(-int64(units) * unitSize) // until the file system is asked again
+	l.disk.free.bytes.Add(-int64(units) * unitSize) // keeps the cached free space current until it is next refreshed
 	l.disk.totalUnits.Add(int64(units))
 	if l != &l.disk.moves {
 		l.disk.compactor.written.Add(int64(units))
@@ -92,17 +97,18 @@ func (l *lane) take(units uint32) error {
 	return nil
 }
 
-// Room is taken from the drive ahead of what is written: as much as the store or the
-// segment has already, within these bounds. An empty store takes little, and one in
-// use has few steps. On a small drive, a step is at most 1/aheadShare of it, so that it does not take the
-// space that is kept free.
+// Segments are preallocated in steps. A step is as large as the store's live data or the segment's current
+// allocation, whichever is larger, limited to the range from minAhead to maxAhead. An empty store therefore uses
+// little space, and a busy store needs few steps. A step is also at most 1/aheadShare of the drive's capacity, so
+// that on a small drive it does not consume the space that is kept free.
 const (
 	minAhead   = 1 << 20 / unitSize
 	maxAhead   = 16 << 20 / unitSize
 	aheadShare = 1024
 )
 
-// allocate makes sure that a segment has room up to a unit, where that pays.
+// allocate preallocates s up to at least the unit end. It does nothing on file systems where preallocation does
+// not help.
 func (d *Disk) allocate(s *segment, end uint32) error {
 	if !d.can.allocate || end <= s.allocated {
 		return nil
@@ -121,12 +127,12 @@ func (d *Disk) allocate(s *segment, end uint32) error {
 	return nil
 }
 
-// interimUnits is after how much a growing segment gets another interim footer: what
-// came later is read when the store opens after a crash.
+// interimUnits is the distance between interim footers. An interim footer lists the records since the previous
+// one. After a crash, only the data after the last interim footer has to be scanned.
 const interimUnits = 16 << 20 / unitSize
 
-// interim returns an interim footer of the lane's segment, if it is time for one. It
-// tells of the records of earlier batches, which are durable.
+// interim reserves space for an interim footer in the lane's segment and returns the footer, or nil if none is
+// due. The footer lists records of earlier batches, which are already durable.
 func (l *lane) interim() (*run, error) {
 	d := l.disk
 	l.mu.Lock()
@@ -141,7 +147,7 @@ func (l *lane) interim() (*run, error) {
 	d.mu.RUnlock()
 	unit, units := s.next, indexUnits(chunks)
 	if unit+units > d.segmentUnits {
-		return nil, nil // it is about to get its footer
+		return nil, nil // the segment is full and will get its final footer soon
 	}
 	if err := l.take(units); err != nil {
 		return nil, err
@@ -151,7 +157,7 @@ func (l *lane) interim() (*run, error) {
 	return &run{segment: s, unit: unit, end: s.next, buffers: [][]byte{footer}}, nil
 }
 
-// close has the lane's segment sealed.
+// close drops the lane's reference to its segment, so that the segment is sealed once its writers have finished.
 func (l *lane) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -161,39 +167,40 @@ func (l *lane) close() {
 	}
 }
 
-// earlySyncUnits is how much is written to a lane before it is synced even though nothing commits.
+// earlySyncUnits is how much can be written to a lane without a commit before syncEarly starts a sync.
 const earlySyncUnits = 16 << 20 / unitSize
 
-// loneSyncUnits is that amount for a single writer, whose commit nothing else overlaps with.
+// loneSyncUnits replaces earlySyncUnits if there is only one writer. It is lower because the node has no other
+// upload to process while that writer waits for its commit.
 const loneSyncUnits = 2 << 20 / unitSize
 
-// syncEarly notes that a piece was written to a segment, and now and then starts a sync. A drive
-// with a large write cache then empties it while the upload is being received and hashed, instead of
-// during the commit, when the processors would wait. The caller keeps its use of the segment until
-// syncs is done.
+// syncEarly counts a piece that was written to s, and starts a background sync if enough unsynced data has
+// accumulated. A drive with a large write cache then empties it while the upload is being received and hashed,
+// instead of during the commit, when the CPU would be idle. The caller must keep its reference to s until it has
+// waited for syncs.
 func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 	if l.disk.medium.get() != vfs.Fast {
-		return // its cache is small, and each sync costs seeks
+		return // a slow drive has a small cache, and each sync costs seeks
 	}
 	due := int64(earlySyncUnits)
 	if l.writers.Load() == 1 {
 		due = loneSyncUnits
 	}
-	// The kernel reports a write error to only one sync. A commit's sync must therefore not run
-	// beside this one, or it could succeed before this one has fenced the drive.
+	// The kernel reports a write error to only one sync. A commit's sync must therefore not run concurrently with
+	// this one, or the commit could succeed before this sync has seen the error and fenced the drive.
 	if l.unsynced.Add(pieceUnits) < due || !l.commits.running.TryLock() {
 		return
 	}
 	l.unsynced.Store(0)
 	syncs.Go(func() {
 		defer l.commits.running.Unlock()
-		_ = l.disk.syncAll([]*segment{s}) // a failure fences the drive, or recurs at the commit
+		_ = l.disk.syncAll([]*segment{s}) // a failed sync fences the drive, and any other error recurs at the commit
 	})
 }
 
-// syncAll makes segments durable. It is the only way to do so: once the store
-// is fenced nothing is tried any more, because a sync after a failed one
-// proves nothing.
+// syncAll syncs growing segments, and fences the store (permanently stops its writes) if a sync fails. All syncs
+// of new chunk data must go through syncAll. It refuses to sync once the store is fenced, because after a failed
+// sync a later one can succeed although data was lost.
 func (d *Disk) syncAll(segments []*segment) error {
 	for _, s := range segments {
 		if err := d.Fenced(); err != nil {
@@ -212,8 +219,8 @@ func (d *Disk) syncAll(segments []*segment) error {
 	return d.checkNames(segments)
 }
 
-// checkNames makes sure that what was written can be found: a directory that
-// was taken away goes on taking writes through open files.
+// checkNames verifies that the segments can still be found by name. If the store's directory was removed or
+// unmounted, writes to open files still succeed, but the data would be missing after a restart.
 func (d *Disk) checkNames(segments []*segment) error {
 	for _, s := range segments {
 		if _, err := d.fs.Stat(s.path); err != nil {
@@ -223,7 +230,8 @@ func (d *Disk) checkNames(segments []*segment) error {
 	return nil
 }
 
-// show makes durable records visible.
+// publish adds the records of runs, which must be durable, to the index. This makes their chunks visible to
+// readers.
 func (d *Disk) show(runs []*run) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -240,14 +248,13 @@ func (d *Disk) show(runs []*run) {
 	}
 }
 
-// count adds the units of a chunk to its segments' live ones, or takes them
-// away if sign is -1. It returns segments that have none left. The caller
-// holds d.mu.
+// count adds the units of a chunk to the live counts of its segments, or subtracts them if sign is -1. It returns
+// the sealed segments that are left without live data. The caller holds d.mu.
 func (d *Disk) count(e entry, table []place, sign int64) (emptied []*segment) {
 	add := func(number uint32, units int64) {
 		s := d.segments[number]
 		if s == nil {
-			return // lost; what is read of it is corrupt
+			return // the segment is lost; reads from it report ErrCorrupt
 		}
 		s.live += sign * units
 		d.liveUnits += sign * units
@@ -262,8 +269,8 @@ func (d *Disk) count(e entry, table []place, sign int64) (emptied []*segment) {
 	return emptied
 }
 
-// hide takes a chunk out of the index and returns the segments that it leaves
-// empty. The caller holds d.mu.
+// unpublish removes a chunk from the index, and returns the sealed segments that are left without live data. The
+// caller holds d.mu.
 func (d *Disk) hide(id layout.ChunkID) (emptied []*segment) {
 	e, found := d.index.find(id)
 	if !found {

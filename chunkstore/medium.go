@@ -11,9 +11,9 @@ import (
 // DriveType says how a drive is accessed.
 type DriveType string
 
-// The drive types. The empty one is DriveAuto.
+// The drive types. An empty DriveType means DriveAuto.
 const (
-	DriveAuto DriveType = "auto" // by measurement
+	DriveAuto DriveType = "auto" // chosen by measuring how long syncs take
 	DriveSSD  DriveType = "ssd"  // concurrent writes, and no waiting for a shared sync
 	DriveHDD  DriveType = "hdd"  // long writes and reads, one at a time
 )
@@ -22,31 +22,35 @@ const (
 func (t DriveType) Valid() bool { return t == "" || t == DriveAuto || t == DriveSSD || t == DriveHDD }
 
 const (
-	// A drive that was slow when it opened is classified again after so much time and so many syncs.
+	// A drive that was slow when it was opened is classified again each time that reviewTime has passed and at
+	// least reviewSyncs syncs have been measured.
 	reviewTime, reviewSyncs = 30 * time.Second, 16
 
-	// diskUnitTime is how long a fast spinning drive takes to write a unit, at 250 MB/s.
+	// diskUnitTime is how long a fast spinning drive takes to write a 4 KiB unit, at 250 MB/s.
 	diskUnitTime = 16 * time.Microsecond
-	// A higher rate counts for rateLifetime, if it was measured with at least rateUnits.
+	// If a write of at least rateUnits is measured to be faster than that, the measured rate is used as the
+	// estimate for rateLifetime.
 	rateLifetime = time.Minute
 	rateUnits    = 4 << 20 / unitSize
 )
 
-// medium is what a Disk knows about the speed of its drive. It affects only speed.
+// medium classifies a drive as fast or slow, and estimates its write rate. It affects only performance, never
+// correctness. See "Slow drives" in DESIGN.md.
 type medium struct {
 	current atomic.Uint32 // a vfs.Medium
 
-	mu          sync.Mutex
-	measured    vfs.Medium // when the drive opened; Fast if the type is configured
+	mu sync.Mutex
+	// the measurement when the drive was opened; Fast if the type is configured, which disables reclassification
+	measured    vfs.Medium
 	since       time.Time
 	syncs, fast int
-	best        time.Duration // for a unit
+	best        time.Duration // the best recently measured time to write one unit; valid until bestUntil
 	bestUntil   time.Time
 }
 
 func (m *medium) get() vfs.Medium { return vfs.Medium(m.current.Load()) }
 
-// open takes the configured type, and the measurement of a drive that is being opened.
+// open sets the initial classification from the configured type and the measurement made while opening the drive.
 func (m *medium) open(t DriveType, measured vfs.Medium) {
 	switch t {
 	case DriveSSD:
@@ -59,8 +63,9 @@ func (m *medium) open(t DriveType, measured vfs.Medium) {
 	m.current.Store(uint32(measured))
 }
 
-// noteSync reports whether the classification has changed. A drive becomes fast if most of its syncs
-// are, and slow again only if none is, because a busy SSD has many slow ones.
+// noteSync records the duration of a sync, and reports whether the drive's classification has changed. A drive
+// becomes fast if most of its syncs are fast. It becomes slow again only if none are fast, because a busy SSD has
+// many slow syncs too.
 func (m *medium) noteSync(took time.Duration) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -80,8 +85,8 @@ func (m *medium) noteSync(took time.Duration) (changed bool) {
 	return m.current.Swap(uint32(next)) != uint32(next)
 }
 
-// noteDurable takes the time from the first write of some units to the end of their sync. The drive is
-// at least that fast.
+// noteDurable records that writing and syncing units took the given time. This is a lower bound on the drive's
+// speed, so it can only raise the estimated rate.
 func (m *medium) noteDurable(units int64, took time.Duration) {
 	if units < rateUnits || took <= 0 {
 		return

@@ -11,14 +11,14 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Memory is a Store in memory, for tests and measurements of what lies above
-// a Store. Nothing in it outlives the process.
+// Memory is a Store that keeps its chunks in memory. It is meant for tests and benchmarks of code that uses a
+// Store.
 type Memory struct {
 	mu     sync.RWMutex
 	chunks map[layout.ChunkID]*memoryChunk
 }
 
-// memoryChunk never changes once it is in the map.
+// memoryChunk is a chunk of a Memory. It is immutable once it has been added to Memory.chunks.
 type memoryChunk struct {
 	label  []byte
 	size   int64

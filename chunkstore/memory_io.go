@@ -10,16 +10,17 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// memoryWriter is the Writer of a Memory store.
 type memoryWriter struct {
 	memory *Memory
-	ctx    context.Context // bounds the life of the writer, see Store.Create
+	ctx    context.Context // limits the lifetime of the writer; see Store.Create
 	id     layout.ChunkID
 	seal   Seal
 	seq    Sequence
 	chunk  *memoryChunk
-	err    error // the first one; sticky
+	err    error // the first error, which all later calls return
 
-	replaces bool // a chunk that is there
+	replaces bool // the writer was created by Replace, so the chunk must already exist
 }
 
 func (w *memoryWriter) fail(err error) error {
@@ -80,12 +81,13 @@ func (w *memoryWriter) Commit() error {
 // Abort implements Writer.
 func (w *memoryWriter) Abort() { _ = w.fail(errEnded) }
 
+// memoryReader is the Reader of a Memory store.
 type memoryReader struct {
-	ctx    context.Context // bounds the life of the reader, see Store.Open
+	ctx    context.Context // limits the lifetime of the reader; see Store.Open
 	id     layout.ChunkID
 	seal   Seal
 	next   int64
-	frames [][]byte // still to come; nil once closed
+	frames [][]byte // the unread blocks, each followed by its checksum; nil once closed
 	closed bool
 }
 

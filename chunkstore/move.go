@@ -9,37 +9,42 @@ import (
 )
 
 const (
-	// maxMoveUnits is how much a mover reads before it writes, of records and of pieces.
+	// maxMoveUnits is the size, in 4 KiB units, of each of a mover's two buffers, for records and for pieces.
 	maxMoveUnits = 4 << 20 / unitSize
-	// maxBatchPieces is after how many pieces a batch is committed.
+	// maxBatchPieces is the number of copied pieces after which a batch is committed.
 	maxBatchPieces = 64
 )
 
-// mover moves chunks out of a segment, in batches that share their syncs. It copies the pieces that
-// lie in the segment, and writes a new record that refers to them and to the chunk's other pieces.
-// Chunks are claimed only while their batch is committed, so that deletes do not wait for a pause.
+// mover moves chunks out of a segment for compaction, in batches that share their syncs. A chunk consists of
+// pieces, which may be in several segments, and a record that lists them (see doc.go). The mover copies only the
+// pieces that are in the source segment. It then writes a new record that references the copies and the chunk's
+// other pieces.
+//
+// A chunk is claimed (locked against deletion and replacement) only while its batch is committed, so that deletes
+// do not wait while compaction pauses for clients.
 type mover struct {
 	disk  *Disk
 	yield func() error
 
 	from    *segment
-	pieces  []byte // a buffer
-	records []byte // of the batch
+	pieces  []byte // buffer for copying pieces
+	records []byte // buffer that holds the records of the current batch
 	batch   []move
-	out     appender // of the batch's pieces
-	copied  int      // how many they are
+	out     appender // writes the pieces of the current batch
+	copied  int      // number of pieces copied in the current batch
 }
 
-// move is a chunk that has been copied, but not committed.
+// move is a chunk whose pieces have been copied, but whose new record has not been committed.
 type move struct {
 	old     entry
 	record  []byte
-	table   []place // the new one
+	table   []place // positions of all the chunk's pieces after the move
 	copied  []place
-	vacated []extent // the old places of the copied pieces
+	vacated []extent // old positions of the copied pieces
 }
 
-// sourceError marks a chunk that cannot be moved now.
+// sourceError wraps an error from reading or verifying a chunk. The chunk stays in place, and the mover continues
+// with the others.
 type sourceError struct{ error }
 
 func newMover(d *Disk, yield func() error) *mover {
@@ -47,9 +52,9 @@ func newMover(d *Disk, yield func() error) *mover {
 	return &mover{disk: d, yield: yield, pieces: vfs.AlignedBuffer(size), records: vfs.AlignedBuffer(size)[:0:size], out: appender{lane: &d.moves}}
 }
 
-// empty moves chunks out of a segment, and reports whether any had to stay because it is damaged or
-// unreadable. With damagedToo, it moves chunks whose checksums are wrong, exactly as they are. That is
-// for a second attempt, because a faulty read must not become permanent.
+// empty moves the given chunks out of a segment, and reports whether any had to stay because it is damaged or
+// unreadable. If damagedToo is set, chunks with wrong checksums are copied as they are. Callers set it only on a
+// second attempt, so that a transient read error does not become permanent damage.
 func (m *mover) empty(from *segment, ids []layout.ChunkID, damagedToo bool) (stuck bool, _ error) {
 	defer m.reset()
 	m.from = from
@@ -75,7 +80,7 @@ func (m *mover) empty(from *segment, ids []layout.ChunkID, damagedToo bool) (stu
 	return stuck, m.commit()
 }
 
-// reset ends a batch, and frees the pieces that no record has taken over.
+// reset ends a batch, and frees the copied pieces that no new record references.
 func (m *mover) reset() {
 	for _, mv := range m.batch {
 		m.disk.punchAll(mv.copied, pieceUnits)
@@ -84,7 +89,8 @@ func (m *mover) reset() {
 	m.out, m.batch, m.records, m.copied = appender{lane: m.out.lane}, nil, m.records[:0], 0
 }
 
-// copy adds a chunk to the batch, if it still has data in the segment.
+// copy copies a chunk's pieces and adds the chunk to the batch, if it still has data in the source segment. It
+// first commits the batch if that is full.
 func (m *mover) copy(id layout.ChunkID, damagedToo bool) error {
 	d := m.disk
 	c, err := d.acquire(id)
@@ -112,7 +118,7 @@ func (m *mover) copy(id layout.ChunkID, damagedToo bool) error {
 	if err != nil {
 		d.punchAll(mv.copied, pieceUnits)
 		if _, ok := errors.AsType[sourceError](err); ok && d.explain(c.entry, nil) != nil {
-			return nil // it was deleted or replaced during the read
+			return nil // the chunk was deleted or replaced during the read
 		}
 		return err
 	}
@@ -123,7 +129,7 @@ func (m *mover) copy(id layout.ChunkID, damagedToo bool) error {
 	return nil
 }
 
-// copyPieces copies the pieces of a chunk that lie in the segment.
+// copyPieces copies those pieces of a chunk that are in the source segment.
 func (m *mover) copyPieces(src *source, mv *move) error {
 	var numbers []int
 	for i, p := range src.table {
@@ -158,7 +164,8 @@ func (m *mover) copyPieces(src *source, mv *move) error {
 	return nil
 }
 
-// admitMove refuses a write of compaction if the drive is fenced, or something else has filled it meanwhile.
+// admitMove returns an error if compaction must not write the given number of units, because the drive no longer
+// accepts writes or is almost out of space.
 func (d *Disk) admitMove(units int) error {
 	if err := d.writable(); err != nil {
 		return err
@@ -170,7 +177,7 @@ func (d *Disk) admitMove(units int) error {
 	return err
 }
 
-// commit makes the chunks of the batch count at their new places.
+// commit writes the new records of the batch, switches the index to them, and deletes the old records.
 func (m *mover) commit() error {
 	d := m.disk
 	defer m.reset()
@@ -191,10 +198,11 @@ func (m *mover) commit() error {
 	}
 	defer d.release(s)
 	for _, mv := range claimed {
-		mv.copied = nil // a record on the drive may refer to them from now on
+		mv.copied = nil // a record on the drive may now reference these pieces, so reset must not free them
 	}
 	if err := m.write(s, records); err != nil {
-		// A copy that a restart finds must not bring its chunk back after a delete.
+		// Some of the new records may have reached the drive. Mark them as deleted, or a restart could find them
+		// and bring back a chunk that is deleted later.
 		d.entombOrHaunt(tombstonesOf(records))
 		return err
 	}
@@ -203,7 +211,8 @@ func (m *mover) commit() error {
 	return nil
 }
 
-// claim claims the chunks of the batch that nobody has deleted or replaced, or is about to.
+// claim claims and returns the chunks of the batch. It skips chunks that were deleted or replaced after they were
+// copied, or that another goroutine has claimed.
 func (m *mover) claim() (claimed []*move) {
 	d := m.disk
 	d.mu.Lock()
@@ -217,8 +226,8 @@ func (m *mover) claim() (claimed []*move) {
 	return claimed
 }
 
-// place reserves space for records and an interim footer behind them, and completes the records.
-// Their labels keep the checksums that they have. The caller must release the segment.
+// place reserves space for the records and for an interim footer after them, and encodes each record's new table
+// and header. The label and its checksum are left unchanged. The caller must release the returned segment.
 func (m *mover) place(records []*record) (*segment, error) {
 	d := m.disk
 	units := indexUnits(footerOf(records))
@@ -243,8 +252,9 @@ func (m *mover) place(records []*record) (*segment, error) {
 	return s, nil
 }
 
-// write makes records durable, and then an interim footer that lists them. Without the footer, a restart
-// would take a record for an interrupted write if any of its blocks is damaged, and lose the whole chunk.
+// write makes the records durable, and then writes and syncs an interim footer, which lists them as complete.
+// Without the footer, a restart would treat a record with any damaged block as an interrupted write, and discard
+// the whole chunk.
 func (m *mover) write(s *segment, records []*record) error {
 	var buffers [][]byte
 	for _, r := range records {
@@ -256,11 +266,11 @@ func (m *mover) write(s *segment, records []*record) error {
 	last := records[len(records)-1]
 	end, chunks := last.at.unit+last.units(), footerOf(records)
 	footer := [][]byte{encodeInterim(chunks, s.segmentHeader, s.told, end)}
-	s.told = end + indexUnits(chunks) // only the mover uses this lane
+	s.told = end + indexUnits(chunks) // no lock is needed, because only the mover appends to this segment
 	return m.writeDurably(s, footer, end, nil)
 }
 
-// writeDurably writes to a segment, and syncs it together with the segments of some runs.
+// writeDurably writes buffers to s at the given unit, and then syncs s and the segments of runs.
 func (m *mover) writeDurably(s *segment, buffers [][]byte, unit uint32, runs []*run) error {
 	if err := s.writer.WriteBuffers(buffers, int64(unit)*unitSize); err != nil {
 		return m.disk.writeError(err)
@@ -273,8 +283,8 @@ func (m *mover) writeDurably(s *segment, buffers [][]byte, unit uint32, runs []*
 	return m.disk.syncAll(c.segments)
 }
 
-// freeOld deletes the old records of moved chunks, and the segments that they leave empty. It punches
-// nothing, because readers finish at the old places.
+// freeOld deletes the old records of moved chunks, and any segments that become empty. It punches no holes,
+// because open readers may still use the old positions. It leaves those to punchStale.
 func (m *mover) freeOld(moved []*move, records []*record) {
 	d := m.disk
 	dead := make([]tombstone, len(moved))
@@ -286,7 +296,7 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 	d.mu.RLock()
 	for _, r := range records {
 		for _, s := range r.emptied {
-			if s.live == 0 { // else it has pieces that the new record took over
+			if s.live == 0 { // otherwise the segment still holds pieces that the new record references
 				emptied = append(emptied, s)
 			}
 		}
@@ -302,7 +312,8 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 	}
 }
 
-// entombOrHaunt writes tombstones, or else remembers them. It reports whether they are durable.
+// addOrDeferTombstones writes tombstones, which mark records as deleted, and reports whether they are durable. If
+// the write fails, it keeps them in memory to be written later.
 func (d *Disk) entombOrHaunt(dead []tombstone) bool {
 	err := d.entomb(dead...)
 	if err != nil {
@@ -327,18 +338,19 @@ func tombstonesOf(records []*record) []tombstone {
 	return dead
 }
 
-// source reads and verifies a chunk that is being moved. All its errors are of type sourceError.
+// source reads and verifies a chunk that is being moved. Its readRecord and readPiece methods return only errors
+// of type sourceError.
 type source struct {
 	*chunk
 	damagedToo bool
-	damage     error // that was accepted
+	damage     error // the last verification error that was ignored because of damagedToo
 }
 
 func (s *source) readRecord(b []byte) error {
 	if err := s.read(b, s.at); err != nil {
 		return sourceError{err}
 	}
-	segment, _ := s.segment(s.at.segment) // it was just read
+	segment, _ := s.segment(s.at.segment) // cannot fail, because the record was just read from this segment
 	_, _, header := parseHeader(b[len(b)-headerSize:], segment.salt, s.at.unit+s.units()-1)
 	_, _, tail := s.parseTail(b[int64(len(b))-s.tail():])
 	return s.accept(errors.Join(header, tail, verifyFrames(NewSeal(s.id), int64(s.pieces)*pieceBlocks, b[:s.frames()])))

@@ -8,45 +8,47 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Budget lends memory that makes writes faster, but that they can do without.
+// Budget lends optional memory. Writes are faster with it, but also work without it.
 type Budget interface {
-	// Borrow takes n bytes if they can be spared now.
+	// Borrow takes n bytes if they are available now, and reports whether it did.
 	Borrow(n int64) bool
 	// Return gives n bytes back.
 	Return(n int64)
-	// Short reports whether borrowed memory is needed elsewhere.
+	// Short reports whether borrowed memory should be returned because it is needed elsewhere.
 	Short() bool
 }
 
 const (
-	// maxCollected is how many pieces of a chunk are written together. A seek then takes about a
-	// sixth of the time for reading them.
+	// maxCollected is the largest number of a chunk's pieces that are written together. On a spinning drive, a
+	// seek takes about a sixth of the time needed to read that many pieces.
 	maxCollected = 16
-	// holdCheck is how often a writer that holds pieces checks whether it may keep them.
+	// holdCheck is how often a writer that holds borrowed memory checks whether it may keep it.
 	holdCheck = 100 * time.Millisecond
-	// maxHoldIdle is how long pieces are held for a client that sends no further one.
+	// maxHoldIdle is how long a writer keeps borrowed memory while its client sends no more data.
 	maxHoldIdle = 5 * time.Second
 )
 
-// pieceWriter writes the full pieces of one chunk. While other chunks are being written to a slow
-// drive, it collects pieces and appends them together. Otherwise the chunks would be interleaved,
-// and every later read would seek after each piece.
+// pieceWriter writes the pieces of one chunk. A piece is a group of eight full blocks with their checksums.
+//
+// While other chunks are being written to a slow drive, a pieceWriter holds several pieces in memory and appends
+// them together. Otherwise the chunks would be interleaved on the drive, and every later read would seek after
+// each piece.
 type pieceWriter struct {
 	disk  *Disk
-	count int            // of all pieces so far
-	syncs sync.WaitGroup // of the segments, before the commit
+	count int            // number of pieces so far, written or held
+	syncs sync.WaitGroup // background syncs started by lane.syncEarly
 
-	mu       sync.Mutex // guards the rest until stop
-	held     []*staging // not written yet; borrowed from the budget
-	added    time.Time  // the last of them
+	mu       sync.Mutex // guards the fields below against the timer, until stop is called
+	held     []*staging // pieces that are not written yet; their memory is borrowed from the Budget
+	added    time.Time  // when the last held piece was added
 	timer    *time.Timer
 	stopped  bool
-	table    []place    // of the written pieces
-	segments []*segment // in use for them
-	err      error      // of a write by the timer
+	table    []place    // positions of the written pieces
+	segments []*segment // segments of the written pieces; the writer holds a reference to each
+	err      error      // error from writing held pieces, which later calls return
 }
 
-// add takes a full piece, and returns the buffer for the next one.
+// add writes or holds a full piece, and returns the buffer to use for the next piece.
 func (p *pieceWriter) add(piece *staging) (*staging, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,11 +70,11 @@ func (p *pieceWriter) add(piece *staging) (*staging, error) {
 	return newStaging(pieceBytes), nil
 }
 
-// addWritten takes a piece that is on the drive already.
+// addWritten adds a piece that the caller has already written to the drive (see spill.go).
 func (p *pieceWriter) addWritten(s *segment, at place) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.err == nil && len(p.held) > 0 { // they precede it in the table
+	if p.err == nil && len(p.held) > 0 { // the held pieces must precede this piece in the table
 		p.err = p.write(p.buffers())
 	}
 	if p.err != nil {
@@ -108,7 +110,8 @@ func (p *pieceWriter) buffers() (buffers [][]byte) {
 	return buffers
 }
 
-// write appends pieces to the long lane, and frees the held ones, which must be among them.
+// write appends pieces to the drive's lane for long chunks, and then frees the held pieces. The argument must
+// include all held pieces.
 func (p *pieceWriter) write(pieces [][]byte) error {
 	defer p.freeHeld()
 	l := &p.disk.long
@@ -128,7 +131,7 @@ func (p *pieceWriter) write(pieces [][]byte) error {
 	return nil
 }
 
-// place reserves space for pieces, and enters them in the table.
+// place reserves space for pieces, and adds their positions to the table.
 func (p *pieceWriter) place(out *appender, pieces [][]byte) error {
 	for _, piece := range pieces {
 		r, at, err := out.add(piece)
@@ -140,7 +143,8 @@ func (p *pieceWriter) place(out *appender, pieces [][]byte) error {
 	return nil
 }
 
-// enter adds a piece to the table, and has the commit sync its segment.
+// enter adds the position of a piece to the table. It also keeps a reference to the piece's segment, which the
+// commit will sync.
 func (p *pieceWriter) enter(s *segment, at place) {
 	if !slices.Contains(p.segments, s) {
 		s.users.Add(1)
@@ -157,7 +161,8 @@ func (p *pieceWriter) freeHeld() {
 	p.held = nil
 }
 
-// stop ends writes by the timer, and returns the error of one.
+// stop keeps the timer from writing any more pieces, and returns the error of an earlier write of held pieces, if
+// any.
 func (p *pieceWriter) stop() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -167,9 +172,10 @@ func (p *pieceWriter) stop() error {
 	return p.err
 }
 
-// close frees the pieces that no committed record has taken over.
+// close releases the writer's memory and segments, and frees the space of the pieces in p.table. After a
+// successful commit, the caller must first set p.table to nil.
 func (p *pieceWriter) close() {
-	_ = p.stop() // the pieces are no longer needed
+	_ = p.stop() // an error does not matter, because the pieces are committed or discarded
 	p.freeHeld()
 	if p.count > 0 {
 		p.disk.long.writers.Add(-1)

@@ -7,9 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Prefetch has a slow drive read chunks into the page cache in the order of their positions, up to
-// one read-ahead window of each. It sorts ids, and does not wait for the data. It ignores errors,
-// which the reads that follow report.
+// Prefetch asks the kernel to read the given chunks into the page cache, up to 8 MiB of each, in the order of
+// their positions on the drive. It does nothing on a fast drive. It may reorder ids, and does not wait for the
+// data. It ignores errors, because the reads that follow will report them.
 func (d *Disk) Prefetch(ctx context.Context, ids []layout.ChunkID) {
 	if d.medium.get() == vfs.Fast {
 		return

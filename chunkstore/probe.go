@@ -8,18 +8,18 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// abilities are what the file system under a store can do besides the usual.
+// capabilities describes the optional features and the behavior of the file system that holds a store.
 type abilities struct {
-	direct   bool // writes around the page cache
-	allocate bool // room ahead of writes; pays with direct writes only
-	punch    bool // holes
+	direct   bool // writes can bypass the page cache
+	allocate bool // space should be preallocated, which helps only with direct writes
+	punch    bool // holes can be punched in files
 
-	holesFree   bool // every hole frees its space; otherwise only compaction is sure to
-	fullAtSync  bool // a sync may fail only because the file system is full
-	copyOnWrite bool // overwriting takes space, see spare.go
+	holesFree   bool // punching a hole reliably frees space; otherwise only compaction does
+	fullAtSync  bool // a sync can fail merely because the file system is full
+	copyOnWrite bool // overwriting data needs free space; see spare.go
 }
 
-// probe finds out what the file system can do, by trying.
+// probe determines the file system's capabilities and the drive's speed by experimenting with a temporary file.
 func (d *Disk) probe() error {
 	name := path.Join(d.cfg.Dir, probeName)
 	space, err := d.fs.Space(d.cfg.Dir)
@@ -31,7 +31,7 @@ func (d *Disk) probe() error {
 		can, err = d.tryProbe(name, vfs.Direct)
 	}
 	if err != nil && d.Fenced() == nil {
-		// Some file systems take the flag and refuse the write.
+		// Some file systems accept O_DIRECT when a file is opened, but then fail the write.
 		can, err = d.tryProbe(name, vfs.Buffered)
 	}
 	if err != nil {
@@ -45,14 +45,15 @@ func (d *Disk) probe() error {
 	return nil
 }
 
-// adapt combines what was tried with what is known about the type of the file system.
+// adapt sets d.can from the results of the probe and from what is known about this type of file system.
 func (d *Disk) adapt(can abilities, kind vfs.FileSystem) {
 	can.holesFree, can.fullAtSync, can.copyOnWrite = can.punch && kind.HolesFreeSpace(), !kind.HolesFreeSpace(), kind.CopyOnWrite()
-	// Preallocated space is one extent, all of which Btrfs keeps until its last chunk is deleted.
+	// Btrfs allocates preallocated space as one extent, and frees none of it until all chunks in it are deleted.
 	can.allocate = can.allocate && !kind.CopyOnWrite()
 	d.can = can
 	if !can.holesFree && d.reserve() > 0 {
-		// On a full drive, the live chunks of a segment must fit into the reserve.
+		// Limit the segment size, so that compaction on a full drive can copy the live chunks of a segment into
+		// the reserved free space.
 		d.segmentUnits = min(d.segmentUnits, uint32(min(max(d.reserve()/3*2, minSegmentBytes), maxSegmentBytes)/unitSize))
 	}
 }
@@ -68,7 +69,7 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can abilities, err error) {
 	_, err = f.WriteAt(vfs.AlignedBuffer(2*unitSize), 0)
 	full := vfs.IsFull(err)
 	if full {
-		err = nil // it wants for room, not for the ability
+		err = nil // a full drive does not mean that this write mode is unsupported
 	}
 	can.direct = f.Direct()
 	can.allocate = can.direct && (full || f.Allocate(0, 4*unitSize) == nil)
@@ -77,7 +78,7 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can abilities, err error) {
 	var measured vfs.Medium
 	if err == nil && !full {
 		if measured, err = vfs.MediumOf(f); vfs.IsFull(err) {
-			err = nil // nothing but the probe was lost
+			err = nil // the failed sync lost only the probe file, so there is no need to stop writes
 		} else if err != nil {
 			err = d.raiseFence(err)
 		}
@@ -86,7 +87,7 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can abilities, err error) {
 	return can, errors.Join(err, f.Close(), d.fs.Remove(name))
 }
 
-// mode is how segments are written.
+// mode returns the I/O mode for writing segments.
 func (d *Disk) mode() vfs.Mode {
 	if d.can.direct {
 		return vfs.Direct

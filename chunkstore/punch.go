@@ -10,28 +10,32 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Punching a hole costs more than writing a small chunk. So the records of a large batch of
-// deletes are punched in the background. The more of them wait, the more lie side by side and
-// share a hole, or go with their segment, so the backlog limits itself. What is left at Close or
-// at a crash is reclaimed when the store opens.
+// The space of a deleted chunk is freed by punching holes in its segment files, where its record and pieces were.
+// Punching a hole costs more than writing a small chunk, so the records of a large batch of deletes are punched in
+// the background.
+//
+// The backlog limits itself: the more records are waiting, the more of them are adjacent and share one hole, or
+// disappear when their whole segment is deleted. Holes that are still pending at Close or at a crash are punched
+// when the store is next opened (see reclaim.go).
 
 const (
 	// maxPunchedNow is the largest number of records that a delete punches before it returns.
 	maxPunchedNow = 32
-	// punchesAtOnce is how many segments are punched at a time. A file takes one hole at a time.
+	// punchesAtOnce is how many segments are punched in parallel. The file system punches only one hole at a time
+	// in each file.
 	punchesAtOnce = 4
 )
 
-// extent is a run of units in a segment.
+// extent is a range of 4 KiB units in a segment, from place up to but not including end.
 type extent struct {
 	place
 	end uint32
 }
 
-// extent returns where a chunk's record lies.
+// extent returns the range that the chunk's record occupies.
 func (e entry) extent() extent { return extent{e.at, e.at.unit + e.units()} }
 
-// punchRecords punches holes for dead records: at once if they are few, else in the background.
+// punchRecords punches holes for deleted records: immediately if there are few, and otherwise in the background.
 func (d *Disk) punchRecords(records []extent) {
 	if len(records) <= maxPunchedNow || !d.can.punch {
 		d.punchExtents(records)
@@ -71,7 +75,7 @@ func (d *Disk) punchQueued() {
 	d.unpunched = d.unpunched[n:]
 }
 
-// punchAll punches holes for what begins at the places, each so many units long.
+// punchAll punches a hole with a length of units at each of the places.
 func (d *Disk) punchAll(places []place, units uint32) {
 	extents := make([]extent, len(places))
 	for i, p := range places {
@@ -80,8 +84,8 @@ func (d *Disk) punchAll(places []place, units uint32) {
 	d.punchExtents(extents)
 }
 
-// punchExtents punches one hole for each run of extents that lie side by side.
-// It is a favour to the drive: failures cost room until the segment goes.
+// punchExtents punches one hole for each series of adjacent extents. It is best effort: after a failure, the space
+// stays allocated, at worst until the segment is deleted.
 func (d *Disk) punchExtents(extents []extent) {
 	defer d.noteDead(extents)
 	if !d.can.punch || d.Fenced() != nil {
@@ -114,7 +118,7 @@ func (d *Disk) punch(start place, end uint32) {
 	if err == nil {
 		err = f.Punch(start.offset(), int64(end)*unitSize)
 	}
-	leftToCompaction := !d.can.holesFree && vfs.IsFull(err) // a copy-on-write file system needs space for a hole
+	leftToCompaction := !d.can.holesFree && vfs.IsFull(err) // a full copy-on-write file system cannot punch holes, which is not worth a warning
 	if err != nil && !errors.Is(err, fs.ErrClosed) && !leftToCompaction {
 		d.log.Warn("cannot reclaim the space of a deleted chunk", "segment", segmentName(s.number), "err", err)
 	}

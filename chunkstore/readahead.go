@@ -8,24 +8,26 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The kernel reads ahead in small steps and by file, so the readers of a slow drive would take
-// turns, with a seek for each step. They request long windows of their own range instead.
+// The kernel reads ahead in small steps, and per file rather than per chunk. Concurrent readers of a slow drive
+// would therefore alternate, with a seek for each step. To avoid that, each reader asks the kernel to read a long
+// window of its own range into the page cache.
 const (
 	maxWindowBlocks = maxCollected * pieceBlocks
-	// driveWindowBlocks is divided among the readers of a drive. It limits their use of the page
-	// cache, and how long another request waits behind them.
+	// driveWindowBlocks is the total size of the windows of all readers of a drive. It limits their use of the
+	// page cache, and how long other I/O waits behind their requests.
 	driveWindowBlocks = 96 << 20 / layout.BlockSize
-	// maxTurnWait keeps readers from waiting for one that is stuck in a full queue.
+	// maxTurnWait limits the wait for readAhead.turn, whose holder may be blocked because the drive's request
+	// queue is full.
 	maxTurnWait = time.Second
 )
 
 // readAhead is the state that the readers of a drive share.
 type readAhead struct {
 	readers atomic.Int64
-	turn    chan struct{} // holds a token, which keeps the requests of one window together in the drive's queue
+	turn    chan struct{} // semaphore held while a window is requested, so that its requests stay together in the drive's queue
 }
 
-// beginReadAhead makes the first request of a reader of a slow drive.
+// beginReadAhead requests the first window for a new reader of a slow drive.
 func (r *diskReader) beginReadAhead() {
 	switch {
 	case r.end-r.next > 2:
@@ -33,14 +35,16 @@ func (r *diskReader) beginReadAhead() {
 		r.disk.ahead.readers.Add(1)
 		r.readAhead()
 	case r.next < r.end:
-		// A download that is short of memory opens a reader for each block or two. That must not cost a seek each.
+		// A download that is short of memory opens a new reader for every one or two blocks. To avoid a seek for
+		// each of them, the reader whose range includes the start of a piece (eight contiguous blocks) requests
+		// the whole piece.
 		if piece := (r.end - 1) / pieceBlocks * pieceBlocks; piece >= r.next && r.chunk.together(piece) > 1 {
 			r.chunk.request(piece, r.chunk.together(piece))
 		}
 	}
 }
 
-// readAhead requests the next window when half of the previous one is left.
+// readAhead requests the next window once at most half a window of requested blocks is left unread.
 func (r *diskReader) readAhead() {
 	if !r.windowed || r.requested >= r.end {
 		return
@@ -64,12 +68,13 @@ func (r *diskReader) readAhead() {
 	}
 }
 
-// request starts to read adjacent blocks. It ignores errors, which the read that follows reports.
+// request asks the kernel to read blocks that are contiguous on the drive into the page cache. It ignores errors,
+// because the read that follows will report them.
 func (c *chunk) request(first, blocks int64) {
 	at, start := c.locate(first)
 	end := start + blocks*MaxFrameSize
 	if first+blocks == blockCount(c.size) {
-		end = int64(c.units()) * unitSize // with the label, for Stat
+		end = int64(c.units()) * unitSize // include the label and header after the last block, which Stat reads
 	}
 	if s, err := c.segment(at.segment); err == nil {
 		if f, err := s.file(); err == nil {

@@ -11,15 +11,16 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// OpenReadOnly opens the store in cfg.Dir as a fenced one, whichever ID and cluster it has. It takes
-// the lock, but needs no write and no intact file besides the segments. If the tombstones are
-// unreadable, deleted chunks reappear.
+// OpenReadOnly opens the store in cfg.Dir for reading only, ignoring cfg.ID and cfg.Cluster. The store behaves as
+// if it were fenced: all writes fail with ErrFenced. OpenReadOnly locks the directory, but works without write
+// access and needs no intact files other than the segments, which hold the chunks. If the tombstones file, which
+// records deletions, is unreadable, deleted chunks reappear.
 func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 	cfg = cfg.withDefaults()
 	cfg.FS = salvaging{readOnly{cfg.FS}}
 	d := newDisk(cfg)
 	d.log = cfg.Logger
-	d.medium.open(cfg.Type, vfs.Fast) // measuring would take a write
+	d.medium.open(cfg.Type, vfs.Fast) // measuring the drive's speed would need a write
 	d.fence.raise(fmt.Errorf("%w: it was opened for reading only", ErrFenced))
 	defer func() {
 		if err != nil {
@@ -27,14 +28,14 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 		}
 	}()
 	d.lock, err = d.fs.Lock(path.Join(cfg.Dir, lockName))
-	if errors.Is(err, fs.ErrNotExist) || vfs.IsFull(err) { // there is no lock file, so no process holds it
+	if errors.Is(err, fs.ErrNotExist) || vfs.IsFull(err) { // the lock file is missing and cannot be created, so no process holds the lock
 		d.lock, err = io.NopCloser(nil), nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	if d.id, _, err = Identify(d.fs, cfg.Dir); errors.Is(err, ErrBadStore) || errors.Is(err, fs.ErrNotExist) {
-		d.id, err = storeOfSegments(d.fs, d.segmentsDir()) // each segment has its own format version
+		d.id, err = storeOfSegments(d.fs, d.segmentsDir()) // skipping the identity file's version check is safe, because each segment has its own version
 	}
 	if err != nil {
 		return nil, err
@@ -42,9 +43,9 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 	return d, d.recover()
 }
 
-// salvaging is a file system on which a store opens with whatever is left of it. An unreadable
-// identity or tombstones file is absent, and a missing directory is empty. The index file is always
-// absent, so that the check of a backup reads every footer.
+// salvaging wraps a file system so that a partly destroyed store can still be opened. It reports an unreadable
+// identity or tombstones file as missing, and a missing directory as empty. It always reports the index file (a
+// cache of the segment footers) as missing, so that verifying a backup reads every footer.
 type salvaging struct{ vfs.FS }
 
 func (s salvaging) Open(name string) (vfs.File, error) {

@@ -6,17 +6,18 @@ import (
 )
 
 const (
-	// maxWaste is how many units more than it should a segment may take on the
-	// drive: file systems need some for themselves.
+	// maxWaste is how many 4 KiB units a segment may occupy beyond its live data before reclaim punches holes in
+	// it. It allows for the file system's own overhead.
 	maxWaste = 16
-	// reclaimedAtOpen is how many segments get their holes before the store opens. The others
-	// follow in the background, reclaimedAtOnce for each pass over the index.
+	// reclaimedAtOpen is how many segments reclaim processes while the store is opening. The others are processed
+	// in the background, in groups of reclaimedAtOnce that share one pass over the index.
 	reclaimedAtOpen = 16
 	reclaimedAtOnce = 1024
 )
 
-// reclaim gives the room back that a crash left taken: of chunks that were
-// never committed, and of chunks that were deleted but not punched out.
+// reclaim frees space that a crash left allocated, by punching holes in segment files. That space belongs to
+// chunks that were never committed, or that were deleted before their holes could be punched. reclaim runs when
+// the store opens.
 func (d *Disk) reclaim() {
 	if !d.can.punch {
 		return
@@ -32,7 +33,7 @@ func (d *Disk) reclaim() {
 			}
 			size, allocated = info.Size, info.Allocated
 		}
-		// chunks, header, interim footers and footer
+		// A segment needs space for its live chunks, its header, its interim footers and its final footer.
 		needed := s.live + 1 + int64(s.next/interimUnits) + max(0, size/unitSize-int64(s.next))
 		if allocated > (needed+maxWaste)*unitSize {
 			wasteful, waste[s] = append(wasteful, s), allocated-needed*unitSize
@@ -50,7 +51,8 @@ func (d *Disk) reclaim() {
 	d.reclaimLater(nil, wasteful[now:])
 }
 
-// reclaimLater punches one segment for each task of the keeper, so that its other work goes on.
+// reclaimLater punches holes in the background, first in the segments of ready, whose used units are known, and
+// then in rest. Each segment is a separate task, so that other tasks in the queue are not held up.
 func (d *Disk) reclaimLater(ready []unitMap, rest []*segment) {
 	if len(ready)+len(rest) == 0 || d.closing.Err() != nil || d.Fenced() != nil {
 		return
@@ -74,8 +76,8 @@ type unitMap struct {
 
 func (m unitMap) used(unit uint32) bool { return m.bits[unit/64]>>(unit%64)&1 == 1 }
 
-// usedUnits maps sealed segments. They gain no chunks, so a unit that is not in use stays so.
-// It returns nothing if the store closes.
+// usedUnits returns a unitMap for each of the segments, which must be sealed. A sealed segment gets no new chunks,
+// so an unused unit stays unused. usedUnits returns nil if the store is closing.
 func (d *Disk) usedUnits(segments []*segment) []unitMap {
 	all, byNumber := make([]unitMap, len(segments)), map[uint32]*unitMap{}
 	for i, s := range segments {
@@ -104,7 +106,7 @@ func (d *Disk) usedUnits(segments []*segment) []unitMap {
 
 func (d *Disk) punchUnused(m unitMap) {
 	if m.segment.inUse() {
-		return // perhaps by the reader of a chunk that compaction has moved
+		return // a reader may still be using the old position of a chunk that compaction has moved
 	}
 	for unit := uint32(1); unit < m.segment.next && d.closing.Err() == nil; unit++ {
 		start := unit

@@ -13,10 +13,14 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// recover makes the index from what is on the drive: the index file as far as it is valid, footers
-// where there are any, whole segments where not, less what has a tombstone. Everything it lets
-// count it makes durable: a chunk that was shown once must not vanish with the
-// next power loss.
+// recover rebuilds the in-memory index when a store is opened, and prepares the store for writes. Each chunk has a
+// record in a segment file. recover finds the records of a segment in the first of these that is valid: the index
+// file (a saved copy of the index), the segment's footer (a list of its records), or a scan of the segment. It
+// omits records that have a tombstone, which marks them as deleted. See "Opening a drive" in DESIGN.md, and doc.go
+// for the formats.
+//
+// recover syncs every chunk that it accepts, because a chunk that has been visible to readers must not vanish in a
+// later power loss.
 func (d *Disk) recover() error {
 	tombstones, err := summarizeTombstones(d.fs, d.cfg.Dir)
 	if err != nil {
@@ -55,19 +59,22 @@ func (d *Disk) recover() error {
 	return d.settle(scans, &tombstones, doubles)
 }
 
-// countAll sets what follows from the index: the last sequence number, the live units of each
-// segment, and where the live content of each unsealed segment ends.
+// countAll computes from the index the highest sequence number, the live units of each segment, and the end of the
+// live data in each unsealed segment. An unsealed segment is one without a final footer; its footer will be
+// written at that end.
 func (d *Disk) countAll(scans []*scan) {
 	for _, s := range scans {
 		if s.unsealed {
-			s.segment.next = max(1, s.listed) // a crash during the seal must leave the interim footers
+			// the footer must not overwrite interim footers, which are needed if the store crashes again before it
+			// is complete
+			s.segment.next = max(1, s.listed)
 		}
 	}
 	var last *segment
 	add := func(p place, units uint32) {
 		if last == nil || last.number != p.segment {
 			if last = d.segments[p.segment]; last == nil {
-				return // lost; what is read of it is corrupt
+				return // the segment is lost; reads from it report ErrCorrupt
 			}
 		}
 		last.live += int64(units)
@@ -92,8 +99,8 @@ func (d *Disk) countAll(scans []*scan) {
 	}
 }
 
-// wholeOf returns the chunks of which nothing is missing. The others were never
-// acknowledged, or have been damaged since; either way they are not there.
+// intactChunks reads the given chunks in full, and returns those that pass verification. The others were never
+// acknowledged or have been damaged since, and are treated as missing.
 func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
 	whole := make([]bool, len(loose))
 	err := each(len(loose), func(_, i int) error {
@@ -114,7 +121,8 @@ func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
 	return kept, err
 }
 
-// settle makes what recover found durable and the store ready for writes.
+// prepareForWrites syncs what recover has found, seals the unsealed segments, and starts the background work.
+// superseded holds tombstones for old records of chunks that also have a newer record.
 func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tombstone) error {
 	if err := d.removeUnfinishedIndex(); err != nil {
 		d.log.Warn("cannot delete an unfinished index file", "dir", d.cfg.Dir, "err", err)
@@ -148,11 +156,11 @@ func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tom
 	return nil
 }
 
-// openTombstones makes the tombstones durable, adds more, and opens their file for writing. A short
-// file is rewritten without its obsolete and damaged entries.
+// openTombstones opens the tombstones file for writing, appends the tombstones in more, and syncs the file. A
+// short file is rewritten without its obsolete and damaged entries.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
 	if tombstones.count > maxRewritten {
-		if err := d.syncDir(d.cfg.Dir); err != nil { // the last process may have only renamed the file
+		if err := d.syncDir(d.cfg.Dir); err != nil { // the previous process may have renamed the file without syncing the directory
 			return err
 		}
 		return d.graves.keep(tombstones.bySegment, more)
@@ -160,14 +168,15 @@ func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) er
 	needed := slices.DeleteFunc(append(tombstones.list, more...), func(t tombstone) bool { return !d.exists(t.segment) })
 	err := d.graves.rewrite(needed)
 	if vfs.IsFull(err) {
-		if kept := d.graves.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // a new store has none to keep
+		if kept := d.graves.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // a new store has no existing file to fall back on
 			err = kept
 		}
 	}
 	return err
 }
 
-// openError lets a store open that fenced itself while it was being opened.
+// openError returns err, or nil if the store has fenced itself (stopped accepting writes) while opening. A fenced
+// store still opens, so that it can serve reads.
 func (d *Disk) openError(err error) error {
 	if d.Fenced() != nil {
 		return nil
@@ -187,18 +196,18 @@ func (d *Disk) syncSegment(s *segment) error {
 	return nil
 }
 
-// scan is what one segment holds.
+// scan holds the state and the results of reading one segment while the store opens.
 type scan struct {
 	segment  *segment
-	footers  []footerItems // the footer, or the interim ones
-	buffer   *[]byte       // for the footer's body; reused from one segment to the next
-	listed   uint32        // where the last interim footer ends
-	info     vfs.Info      // of the file
-	saved    bool          // the index file has its records, so it is not read
-	unsealed bool          // there is no sound footer
-	strange  bool          // there is no sound header, and yet there is something
-	headless bool          // the header is damaged, and the footer took its place
-	loose    []foundChunk  // of an unsealed segment: headers that are sound; the rest has to be verified
+	footers  []footerItems // the final footer, or else the interim footers
+	buffer   *[]byte       // buffer for the footer's body; reused from one segment to the next
+	listed   uint32        // the unit at which the last interim footer ends
+	info     vfs.Info      // size and modification time of the segment's file
+	saved    bool          // the index file has the segment's records, so the segment is not read
+	unsealed bool          // the segment has no intact final footer
+	strange  bool          // the file has data, but no usable header
+	headless bool          // the header is damaged, but the footer could be read without it
+	loose    []foundChunk  // records that no footer lists; only their headers have been verified
 }
 
 // known yields the chunks that the footers list.
@@ -212,8 +221,8 @@ func (s *scan) known(yield func(foundChunk) bool) {
 	}
 }
 
-// gather adds the chunks of the footers to found, and lets go of the footers. It drops
-// deleted chunks, from the loose ones too.
+// gather adds the chunks that the footers list to found, and frees the memory of the footers. It skips deleted
+// chunks, and also removes them from s.unverified.
 func (s *scan) gather(dead deadSet, found *gathering) {
 	for c := range s.known {
 		if dead.has(c.sequence) {
@@ -231,8 +240,9 @@ func (s *scan) gather(dead deadSet, found *gathering) {
 	}
 }
 
-// scanSegments enters all segments, and reads those that the index file lacks, a few at a time.
-// The chunks that it and their footers list go into found.
+// scanSegments fills d.segments from the segment directory. It loads the index file, and reads the segments that
+// the file does not cover, several in parallel. It adds the chunks from the index file and from the footers to
+// found.
 func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *gathering) ([]*scan, error) {
 	entries, err := d.fs.ReadDir(d.segmentsDir())
 	if err != nil {
@@ -290,7 +300,8 @@ func (s *scan) read() error {
 	case errors.Is(err, ErrCorrupt) && !errors.Is(err, errOtherSegment) && s.readWithoutHeader() == nil:
 		s.headless, err = true, nil
 	case errors.Is(err, ErrCorrupt):
-		// A header is durable before anything follows it.
+		// A segment's header is synced before anything else is written. So a file with only zeros is left over
+		// from an interrupted creation, and any other file is damaged.
 		s.unsealed = true
 		s.strange, err = s.hasContent()
 	case err == nil:
@@ -305,7 +316,7 @@ func (s *scan) read() error {
 	return nil
 }
 
-// readHeader reads the first of two copies that is sound.
+// readHeader reads the segment header, using the second copy if the first is damaged.
 func (s *scan) readHeader() error {
 	b := make([]byte, unitSize)
 	if err := s.segment.readAt(b, 0); err != nil {
@@ -325,7 +336,7 @@ func (s *scan) readHeader() error {
 	return nil
 }
 
-// units is the length of the segment's file in whole units.
+// units returns the length of the segment's file in whole 4 KiB units, and sets s.info.
 func (s *scan) units() (uint32, error) {
 	info, err := s.segment.fs.Stat(s.segment.path)
 	if err != nil {
@@ -338,7 +349,8 @@ func (s *scan) units() (uint32, error) {
 	return 0, fmt.Errorf("file of %d bytes: %w", info.Size, ErrCorrupt)
 }
 
-// maxFooterGuess is about what a spinning drive reads in half a rotation.
+// maxFooterGuess limits the speculative read in readFooter to about what a spinning drive reads in half a
+// rotation.
 const maxFooterGuess = 512 << 10
 
 func (s *scan) readFooter() error {
@@ -346,8 +358,9 @@ func (s *scan) readFooter() error {
 	if err != nil {
 		return err
 	}
-	// Reading a footer's end before its body would cost a spinning drive another rotation. So as much as
-	// the previous footer took is first brought into the page cache; an error recurs if it matters.
+	// The footer's length is stored at its end. Reading the end first and then the body would cost a spinning
+	// drive an extra rotation. So guess the length from the previous segment's footer, and load that much into the
+	// page cache first. Errors are ignored here, because the reads below report any that matter.
 	if guess := min(int64(len(*s.buffer))*5/4+unitSize, maxFooterGuess); len(*s.buffer) >= unitSize && guess < s.info.Size {
 		*s.buffer = slices.Grow((*s.buffer)[:0], int(guess))
 		_ = s.segment.readAt((*s.buffer)[:guess], s.info.Size-guess)
@@ -379,9 +392,9 @@ func (s *scan) readFooterBody(end footerEnd, body []byte) error {
 // scanWindow is how much of a segment is read at a time.
 const scanWindow = 256 * unitSize
 
-// readRecords looks for the header of a record at the end of every unit. Where
-// no record ends, a payload would have to guess the segment's salt to look
-// like one. It begins at the end, and leaves out what an interim footer tells of.
+// readRecords finds the records of a segment that has no final footer. It goes backwards from the end of the file,
+// checks the end of every unit for a record header, and skips the ranges that interim footers list. Client data
+// cannot imitate a header, because the header's checksum includes the segment's random salt.
 func (s *scan) readRecords() error {
 	end, err := s.units()
 	for err == nil && end > 1 {
@@ -391,7 +404,8 @@ func (s *scan) readRecords() error {
 	return err
 }
 
-// readWindow looks at the units before end, and returns where to go on.
+// readWindow scans up to scanWindow bytes that precede the unit end. It returns the unit before which the scan
+// continues.
 func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	start = max(1, end-min(end, scanWindow/unitSize))
 	type unitEnd struct {
@@ -429,7 +443,7 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	return start, nil
 }
 
-// hasContent reports whether anything but zeros is in the file.
+// hasContent reports whether the file contains any nonzero byte.
 func (s *scan) hasContent() (found bool, err error) {
 	units, err := s.units()
 	if err != nil {
@@ -442,8 +456,8 @@ func (s *scan) hasContent() (found bool, err error) {
 	return found, err
 }
 
-// eachUnit reads the units from start to end. Those that cannot be read are
-// left out.
+// eachUnit calls f for each unit from start up to but not including end. It skips units that are unreadable
+// because of damage.
 func (s *scan) eachUnit(start, end uint32, f func(unit uint32, b []byte) error) error {
 	buf := make([]byte, scanWindow)
 	for unit := start; unit < end; {
@@ -471,8 +485,8 @@ func (s *scan) eachUnit(start, end uint32, f func(unit uint32, b []byte) error) 
 	return nil
 }
 
-// verify reads all of a chunk whose header was found and completes it with its
-// table. An error that does not wrap ErrCorrupt says nothing about the chunk.
+// verify reads and verifies a whole chunk, of which only the header is known, and sets found.table to the
+// positions of its pieces. Only an error that wraps ErrCorrupt means that the chunk is damaged.
 func (d *Disk) verify(found *foundChunk) error {
 	c := chunk{entry: found.entry}
 	defer c.release()
@@ -507,7 +521,7 @@ func (d *Disk) verify(found *foundChunk) error {
 	return nil
 }
 
-// read reads what begins at a place.
+// read fills b from the given position, which must be in one of the chunk's segments.
 func (c *chunk) read(b []byte, at place) error {
 	s, err := c.segment(at.segment)
 	if err != nil {
@@ -516,7 +530,7 @@ func (c *chunk) read(b []byte, at place) error {
 	return s.readAt(b, at.offset())
 }
 
-// verifyFrames checks frames that lie one behind the other, from block number n on.
+// verifyFrames verifies consecutive frames (blocks with their checksums), the first of which is block number n.
 func verifyFrames(seal Seal, n int64, frames []byte) error {
 	for frame := range slices.Chunk(frames, MaxFrameSize) {
 		if _, err := seal.Payload(n, frame); err != nil {
@@ -527,11 +541,12 @@ func verifyFrames(seal Seal, n int64, frames []byte) error {
 	return nil
 }
 
-// maxAtOnce bounds the concurrent reads of a drive that is being opened. The footer of a
-// segment of small chunks takes 3 MB.
+// maxAtOnce limits the concurrent reads while a drive is being opened. Each needs a buffer for a footer, which is
+// 3 MB for a segment of small chunks.
 const maxAtOnce = 8
 
-// each calls f for 0 to n-1 on up to maxAtOnce workers, and joins the errors.
+// forEachParallel calls f for each i from 0 to n-1 on up to maxAtOnce goroutines, and joins the errors. worker is
+// the number of the calling goroutine.
 func each(n int, f func(worker, i int) error) error {
 	errs := make([]error, n)
 	var next atomic.Int64

@@ -10,21 +10,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// LostIdentity returns the ID of the store in dir if its identity file is missing or fails
-// its checksum, and all intact segment headers name that store. Otherwise it returns zero.
+// LostIdentity recovers the ID of the store in dir from the headers of its segment files, if the store's identity
+// file is missing or fails its checksum. It returns zero if the identity file is intact, if no segment header is
+// intact, or if the headers disagree.
 func LostIdentity(fsys vfs.FS, dir string) (layout.StoreID, error) {
 	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return layout.StoreID{}, err
 	}
 	if len(b) >= identitySize && checksum(b[:60]) == binary.LittleEndian.Uint32(b[60:]) {
-		return layout.StoreID{}, nil // intact, though perhaps of another format
+		return layout.StoreID{}, nil // the file is intact, although it may have another format version
 	}
 	return storeOfSegments(fsys, path.Join(dir, segmentsName))
 }
 
-// RestoreIdentity durably writes the identity file of a store that LostIdentity found, and
-// returns its path. The store must not be open.
+// RestoreIdentity durably writes a new identity file for a store whose ID was recovered by LostIdentity, and
+// returns the file's path. The store must not be open.
 func RestoreIdentity(fsys vfs.FS, dir string, store layout.StoreID, cluster layout.ClusterID) (file string, err error) {
 	lock, err := fsys.Lock(path.Join(dir, lockName))
 	if err != nil {
@@ -40,8 +41,8 @@ func LostSegments(fsys vfs.FS, dir string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// RestoreSegments durably creates that directory, and returns its path. The store then
-// opens without its chunks.
+// RestoreSegments durably creates the missing segment directory of a store, and returns its path. The store can
+// then be opened, but has no chunks.
 func RestoreSegments(fsys vfs.FS, dir string) (segments string, err error) {
 	segments = path.Join(dir, segmentsName)
 	if err := fsys.Mkdir(segments); err != nil {

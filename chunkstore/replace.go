@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Replace implements Replacer. The successor is one more record under the same
-// ID; of two, the later one counts, also for a start after a crash.
+// Replace implements Replacer. It writes a second record with the same chunk ID and a higher sequence number, and
+// then deletes the old record. If a crash leaves both records, the one with the higher sequence number is used.
 func (d *Disk) Replace(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && !d.has(id) {
@@ -22,11 +22,11 @@ func (d *Disk) Replace(ctx context.Context, id layout.ChunkID, label []byte) (Wr
 	return &successor{w}, nil
 }
 
-// successor writes a chunk that takes the place of another.
+// replaceWriter writes a chunk that replaces an existing chunk with the same ID.
 type successor struct{ *diskWriter }
 
-// Commit implements Writer. Nobody deletes or moves the old chunk meanwhile; one
-// that was deleted before stays gone.
+// Commit implements Writer. It claims the old chunk, so that no other goroutine can delete or move it during the
+// commit. If the old chunk has already been deleted, Commit fails and the chunk stays deleted.
 func (w *successor) Commit() error {
 	d := w.disk
 	old, err := d.condemn(w.id)
@@ -46,8 +46,8 @@ func (w *successor) Commit() error {
 	return nil
 }
 
-// bereave gives back the room of a record that has a durable successor. If its
-// tombstone cannot be written, it keeps the room until the store opens again.
+// freeReplaced deletes an old record whose replacement is durable, and frees its space. If the tombstone (the
+// durable marker of the deletion) cannot be written, the space stays allocated until the store is next opened.
 func (d *Disk) bereave(old entry, table []place, emptied []*segment) {
 	t := tombstone{old.id, old.at.segment, old.sequence}
 	if err := d.entomb(t); err != nil {
@@ -58,9 +58,9 @@ func (d *Disk) bereave(old entry, table []place, emptied []*segment) {
 	d.giveBack([]entry{old}, table, emptied)
 }
 
-// entomb makes the death of records durable, after that of older ones with their
-// IDs: a crash between the two must not bring an older one back. The caller has
-// claimed the chunks.
+// addTombstones durably writes the given tombstones. It first writes any deferred tombstones of older records of
+// the same chunks. In the opposite order, a crash in between would bring an older record back. The caller must
+// have claimed the chunks.
 func (d *Disk) entomb(dead ...tombstone) error {
 	var ghosts []tombstone
 	d.mu.Lock()
@@ -78,7 +78,8 @@ func (d *Disk) entomb(dead ...tombstone) error {
 	return d.bury.add(dead)
 }
 
-// haunt remembers records that have a successor and no tombstone yet.
+// deferTombstones keeps tombstones of obsolete records in memory after they could not be written. addTombstones
+// writes them before the next tombstone of the same chunk.
 func (d *Disk) haunt(ghosts ...tombstone) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

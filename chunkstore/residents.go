@@ -8,15 +8,18 @@ import (
 )
 
 const (
-	// scanPage is how many entries of the index are examined under its lock at a time.
+	// scanPage is how many index entries are examined each time that Disk.mu is locked.
 	scanPage = 1024
-	// maxScanned limits the chunks that one scan collects. The next round finds the others.
+	// maxScanned limits the number of chunks that one scanIndex collects. A later round of compaction finds the
+	// others.
 	maxScanned = 1 << 18
 )
 
-// chunksIn returns the chunks that have their record or a piece in a sealed segment, in the order of
-// their positions. The footer lists the records. If they do not account for all live data, the index
-// is scanned, once for all segments of the round.
+// chunksIn returns the chunks that compaction must move to empty the sealed segment s, sorted by position. A chunk
+// consists of a record and any number of pieces, which may be in different segments.
+//
+// The segment's footer lists only the chunks whose record is in s. If those do not account for all live data in s,
+// chunksIn scans the index for the rest. One scan serves all segments of the round.
 func (r *round) chunksIn(s *segment) ([]layout.ChunkID, error) {
 	d := r.disk
 	ids, err := s.footerChunks()
@@ -38,7 +41,7 @@ func (r *round) chunksIn(s *segment) ([]layout.ChunkID, error) {
 	return ids, nil
 }
 
-// footerChunks returns the chunks that the footer of a sealed segment lists, each once.
+// footerChunks returns the IDs that the footer of a sealed segment lists, sorted and without duplicates.
 func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
 	s.acquire()
 	defer s.release()
@@ -73,7 +76,8 @@ func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
 	return slices.Compact(ids), nil
 }
 
-// residents returns those of the chunks that have data in a segment, and whether that is all its live data.
+// chunksWithDataIn returns those of the given chunks that have live data in s, and reports whether they account
+// for all live data in s. It also updates s.compaction.outside.
 func (d *Disk) residents(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
 	var inside, outside int64
 	for page := range slices.Chunk(ids, scanPage) {
@@ -98,7 +102,7 @@ func (d *Disk) residents(s *segment, ids []layout.ChunkID) (found []layout.Chunk
 	return found, inside >= s.live
 }
 
-// unitsIn returns how much of a chunk lies in a segment.
+// unitsIn returns how many 4 KiB units of a chunk are stored in the given segment.
 func unitsIn(segment uint32, e entry, table []place) (units int64) {
 	if e.at.segment == segment {
 		units = int64(e.units())
@@ -111,8 +115,8 @@ func unitsIn(segment uint32, e entry, table []place) (units int64) {
 	return units
 }
 
-// scanIndex finds the chunks that have pieces in the remaining segments of the round. For the current
-// segment, whose footer may be damaged, it finds the records too.
+// scanIndex fills r.found with the chunks that have pieces in the remaining segments of the round. For the current
+// segment, whose footer may be damaged, it also includes the chunks whose record is there.
 func (r *round) scanIndex() error {
 	d := r.disk
 	r.found = map[uint32][]layout.ChunkID{}
@@ -142,6 +146,6 @@ func (r *round) scanIndex() error {
 		more = len(entries) > 0
 	}
 	r.scanTime = time.Since(began)
-	r.resumed = r.resumed.Add(r.scanTime) // it did not use the drive
+	r.resumed = r.resumed.Add(r.scanTime) // the scan did no I/O, so yield must not count it as time spent on the drive
 	return d.closing.Err()
 }

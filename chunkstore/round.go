@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// retryDamaged is how long a segment waits after one of its chunks could not be moved.
+	// retryDamaged is how long compaction skips a segment after one of its chunks could not be moved.
 	retryDamaged = time.Hour
-	// workSlice is how long compaction works before it checks for clients.
+	// workSlice is how long compaction works before it checks whether clients are using the drive.
 	workSlice = 100 * time.Millisecond
-	// maxYield limits one pause for clients.
+	// maxYield limits the length of one pause in favor of clients.
 	maxYield = 10 * time.Second
-	// gainTime is how long a file system may take to free a deleted segment.
+	// gainTime is how long checkGain waits for the file system to free the space of a deleted segment.
 	gainTime = 40 * time.Second
 	// maxPause limits the pause after compaction has cost space instead of freeing it.
 	maxPause = 6 * time.Hour
@@ -25,25 +25,26 @@ const (
 
 var errNoGain = errors.New("the file system does not free deleted segments; delete old snapshots of it, if there are any")
 
-// round compacts the sparsest segments of a drive.
+// round is one pass of compaction. It picks the segment files with the most deleted data and moves their live
+// chunks elsewhere, so that the files can be deleted. See "Compaction" in DESIGN.md.
 type round struct {
 	disk     *Disk
-	yields   bool // to clients
+	yields   bool // the round pauses while clients use the drive
 	asIfFull bool
 
-	share   float64     // see deadShare
-	left    []candidate // including the current one
+	share   float64     // fraction of a segment that must be dead for it to be compacted; see deadShare
+	left    []candidate // segments still to compact, starting with the current one
 	found   map[uint32][]layout.ChunkID
 	mover   *mover
-	resumed time.Time // after the last check for clients
-	written int64     // compactor.written at that time
+	resumed time.Time // when yield last checked for clients
+	written int64     // value of compactor.written at that check
 
-	progress   bool // a segment was removed or retired
+	progress   bool // a segment was deleted, or stopped growing so that the next round can compact it
 	unfinished bool
 	scanTime   time.Duration
 }
 
-// run does the round. The caller holds compactor.running.
+// run runs the round. The caller holds compactor.running.
 func (r *round) run() {
 	d := r.disk
 	if d.closing.Err() != nil || d.Fenced() != nil || d.Missing() != nil {
@@ -89,10 +90,11 @@ func (r *round) compactAll() error {
 	return nil
 }
 
-// urgent reports whether the drive needs the space that compaction frees.
+// urgent reports whether the drive is short of the space that compaction would free.
 func (r *round) urgent() bool { return r.share < maxShare }
 
-// space returns the free space, and adapts the round to it.
+// space returns the file system's free space, and updates r.share to match. If space is short on a copy-on-write
+// file system, it first makes the file system apply pending frees.
 func (r *round) space() (vfs.Space, error) {
 	d := r.disk
 	space, err := d.fs.Space(d.cfg.Dir)
@@ -106,8 +108,10 @@ func (r *round) space() (vfs.Space, error) {
 	return d.fs.Space(d.cfg.Dir)
 }
 
-// fits reports whether so many units may be copied. The reserve is used only if that frees space, and
-// never all of it: the registry and deletes need it, and a sync that finds no space fences the drive.
+// fits reports whether there is enough free space to copy the given number of 4 KiB units. Compaction may use the
+// reserve (DiskConfig.ReserveBytes) only on file systems where compaction is needed to free space. It never uses
+// all of it: the metadata store and deletes need space too, and a sync that fails for lack of space stops all
+// writes to the drive permanently.
 func (d *Disk) fits(units int64, space vfs.Space) bool {
 	keep := max(min(space.Free, d.reserve())/4, minSegmentBytes/4)
 	switch {
@@ -119,7 +123,7 @@ func (d *Disk) fits(units int64, space vfs.Space) bool {
 	return space.Free-units*unitSize >= keep
 }
 
-// compact moves the chunks out of a segment, which removes it.
+// compact moves the chunks out of a segment. The segment is deleted when its last chunk has been moved.
 func (r *round) compact(c candidate) error {
 	d := r.disk
 	before, err := r.space()
@@ -131,7 +135,7 @@ func (r *round) compact(c candidate) error {
 		return nil
 	}
 	ids, err := r.chunksIn(c.segment)
-	if err != nil || !r.worthwhile(c, before) { // the records in other segments count now
+	if err != nil || !r.worthwhile(c, before) { // check again, because chunksIn has updated the amount that must be copied
 		return err
 	}
 	if r.mover == nil {
@@ -155,7 +159,7 @@ func (r *round) compact(c candidate) error {
 	return r.checkGain(before, written)
 }
 
-// worthwhile reports whether a candidate should still be compacted, and can be.
+// worthwhile reports whether a candidate still needs compaction and there is enough free space to copy its chunks.
 func (r *round) worthwhile(c candidate, space vfs.Space) bool {
 	d := r.disk
 	d.mu.RLock()
@@ -168,9 +172,9 @@ func (r *round) worthwhile(c candidate, space vfs.Space) bool {
 	return due
 }
 
-// checkGain pauses compaction if it has been costing space, as it does while snapshots keep the
-// deleted segments. It would otherwise fill the drive with copies. The arguments are from before the
-// last segment was compacted.
+// checkGain pauses compaction if it has been consuming space instead of freeing it, as happens while file system
+// snapshots retain the deleted segments. Compaction would otherwise fill the drive with copies. The arguments are
+// the free space and compactor.written from before the last segment was compacted.
 func (r *round) checkGain(before vfs.Space, written int64) error {
 	d, c := r.disk, &r.disk.compactor
 	for end := time.Now().Add(gainTime); ; {
@@ -197,8 +201,9 @@ func (r *round) checkGain(before vfs.Space, written int64) error {
 	return errNoGain
 }
 
-// yield pauses while clients use the drive. Compaction then takes a fifth of the time of a slow drive,
-// and half if the drive is fast or needs the space. The caller has no chunk claimed.
+// yield pauses if clients have used the drive since the last check. The pauses limit compaction to 20% of the time
+// on a slow drive, and to 50% if the drive is fast or short of space. The caller must not have any chunk claimed,
+// because a delete of that chunk would wait for the pause.
 func (r *round) yield() error {
 	d, c := r.disk, &r.disk.compactor
 	worked := time.Since(r.resumed)
@@ -217,7 +222,8 @@ func (r *round) yield() error {
 	return err
 }
 
-// punchStale punches the old places of moved chunks in segments that remain, unless a reader may still need them.
+// punchStale punches holes at the old positions of moved chunks, in segments that still exist. It leaves segments
+// with open readers for a later call, because those readers may still use the old positions.
 func (d *Disk) punchStale() {
 	var unused []extent
 	d.mu.RLock()

@@ -14,18 +14,18 @@ import (
 
 var errOtherFiles = errors.New("has other files than when it was opened")
 
-// StatIdentity describes the identity file of the store in dir. While that stays the same file, so
-// do the others.
+// StatIdentity returns the FileInfo of the identity file of the store in dir. As long as os.SameFile reports that
+// this file is unchanged, callers can assume that the store's other files have not been exchanged either.
 func StatIdentity(dir string) (fs.FileInfo, error) { return os.Stat(path.Join(dir, identityName)) }
 
-// SameFiles returns nil if the store's directory still has the files that the store opened. Call it
-// when a drive may have been exchanged: if it is a copy, or was mounted anew, then the index and the
-// open files no longer describe it. It costs one stat per segment.
+// SameFiles returns nil if the store's directory still contains the files that the store opened. Call it when a
+// drive may have been exchanged. If the directory is now a copy, or the drive was mounted again, the in-memory
+// index and the open files no longer match it. SameFiles costs one stat call for each segment file.
 func (d *Disk) SameFiles() error {
 	if id, _, err := Identify(d.fs, d.cfg.Dir); err != nil || id != d.id {
 		return errors.Join(errOtherFiles, err)
 	}
-	// Only the very file that this store has locked is still locked.
+	// This store holds a lock on its lock file. If locking succeeds now, the name refers to a different file.
 	switch lock, err := d.fs.Lock(path.Join(d.cfg.Dir, lockName)); {
 	case err == nil:
 		return errors.Join(errOtherFiles, lock.Close())
@@ -43,7 +43,7 @@ func (d *Disk) SameFiles() error {
 	return nil
 }
 
-// hasSegment reports whether s has not been dropped.
+// hasSegment reports whether s is still one of the store's segments.
 func (d *Disk) hasSegment(s *segment) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()

@@ -22,10 +22,10 @@ const (
 	segmentSuffix = ".segment"
 )
 
-// segmentHeader begins a segment, and is repeated at the end of the first unit.
+// segmentHeader is stored at the start of a segment. A second copy is at the end of the first 4 KiB unit.
 type segmentHeader struct {
 	number uint32
-	salt   uint64 // random; covered by the checksum of everything that frames
+	salt   uint64 // random value that the checksums of record headers and footers include
 	store  layout.StoreID
 }
 
@@ -62,49 +62,50 @@ func parseSegmentHeader(b []byte) (segmentHeader, error) {
 
 func segmentName(number uint32) string { return fmt.Sprintf("%08x%s", number, segmentSuffix) }
 
-// parseSegmentName reports whether a file is a segment, and which.
+// parseSegmentName returns the segment number in a file name, and reports whether the name is that of a segment.
 func parseSegmentName(name string) (uint32, bool) {
 	n, err := strconv.ParseUint(strings.TrimSuffix(name, segmentSuffix), 16, 32)
 	return uint32(n), err == nil && segmentName(uint32(n)) == name
 }
 
-// segment is one file of a store. It grows while a lane writes to it; then it
-// is sealed with a footer and changes no more, except that holes are punched.
+// segment is a file to which chunks are appended (see doc.go for the format). It grows while a lane, the store's
+// append position, writes to it. Then it is sealed: it gets a footer that lists its chunks, and no longer changes,
+// except that holes are punched where deleted chunks were.
 type segment struct {
 	segmentHeader
 	files *openFiles
 	fs    vfs.FS
 	path  string
 
-	// users are the lane that writes here and the writers that have pieces
-	// here. The last to leave has the segment sealed.
+	// users counts the references to a growing segment: one for its lane, and one for each writer with uncommitted
+	// data in it. Disk.release seals the segment when the count reaches zero.
 	users atomic.Int32
 
-	// Guarded by its lane's lock while the segment grows; fixed afterwards.
-	next      uint32 // the first free unit, where the footer goes
-	told      uint32 // interim footers tell of what lies before, and
-	toldOf    int    // of so many records
-	allocated uint32 // units that have room on the drive, if room is allocated
-	zeroed    uint32 // see zeroAhead
+	// These fields are guarded by the lane's lock while the segment grows, and are constant once it is sealed.
+	next      uint32 // the first free unit; in a sealed segment, the start of the footer
+	told      uint32 // the unit after the last interim footer, which lists records of a growing segment
+	toldOf    int    // number of elements of records that interim footers cover
+	allocated uint32 // number of units that have been preallocated
+	zeroed    uint32 // the unit up to which zeros have been written; see appender.zeroAhead
 
 	writer vfs.File // nil once sealed
 
-	stamp fileStamp // zero if unknown; belongs to Disk.saver once the store is open
+	stamp fileStamp // zero if unknown; once the store is open, only Disk.saver accesses it
 
 	// Guarded by Disk.mu.
-	live       int64            // units of committed chunks
-	records    []layout.ChunkID // committed here since the segment began to grow
+	live       int64            // units that committed chunks occupy
+	records    []layout.ChunkID // chunks that were committed to this segment; nil once it is sealed
 	sealed     bool
 	compaction segmentCompaction
-	unpunched  []extent // dead records that wait for their holes
+	unpunched  []extent // deleted records whose holes have not been punched yet
 
 	mu      sync.Mutex
-	reader  vfs.File // through the page cache; nil until first used
-	readers int      // who will use it; it outlives the file's name for them
-	gone    bool     // removed
+	reader  vfs.File // opened for buffered reads on first use; nil while closed
+	readers int      // number of acquire calls without a release; keeps reader open even if the file is deleted
+	gone    bool     // remove has been called
 }
 
-// newSegment makes a segment and its name durable.
+// newSegment creates a segment file, writes its header, and syncs the file and its directory.
 func (d *Disk) newSegment(number uint32) (*segment, error) {
 	s := d.segment(number)
 	var salt [8]byte
@@ -134,7 +135,7 @@ func (d *Disk) newSegment(number uint32) (*segment, error) {
 	return s, nil
 }
 
-// segment returns a handle of a segment of this store.
+// segment returns a new segment value for the given number. It does no I/O.
 func (d *Disk) segment(number uint32) *segment {
 	return &segment{
 		segmentHeader: segmentHeader{number: number, store: d.id},
@@ -144,8 +145,8 @@ func (d *Disk) segment(number uint32) *segment {
 	}
 }
 
-// acquire keeps the content of the segment until release, even if the segment
-// is removed meanwhile.
+// acquire registers a reader of the segment. Until the matching release, the segment's open file stays readable
+// even if the segment is deleted.
 func (s *segment) acquire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,26 +157,27 @@ func (s *segment) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.readers--; s.readers == 0 && (s.gone || s.files.crowded()) {
-		_ = s.closeReader() // only read from
+		_ = s.closeReader() // the error is irrelevant, because no data was written through this file
 	}
 }
 
-// inUse reports whether anybody has acquired the segment.
+// inUse reports whether the segment has been acquired and not yet released.
 func (s *segment) inUse() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.readers > 0
 }
 
-// bodyUnits is the length of a segment that no longer grows, without its header and footer.
+// bodyUnits returns the length in units of a segment that no longer grows, without its header and footer.
 func (s *segment) bodyUnits() int64 { return max(0, int64(s.next)-1) }
 
-// remove lets go of the file once nobody reads it.
+// remove marks the segment as deleted, so that its open file is closed once there are no readers. It does not
+// delete the file.
 func (s *segment) remove() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.gone = true; s.readers == 0 {
-		_ = s.closeReader() // only read from
+		_ = s.closeReader() // the error is irrelevant, because no data was written through this file
 	}
 }
 
@@ -188,8 +190,8 @@ func (s *segment) closeReader() (err error) {
 	return err
 }
 
-// file returns the segment opened for reading, and for punching holes where
-// the file system allows it.
+// file returns the segment's file for reading, and opens it if necessary. If possible, the file is opened for
+// writing too, so that holes can be punched.
 func (s *segment) file() (vfs.File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -207,19 +209,19 @@ func (s *segment) file() (vfs.File, error) {
 	return s.reader, nil
 }
 
-// openFiles counts the segments of a store that are open for reading. When
-// there are too many, a segment is closed as soon as nobody reads it.
+// openFiles counts the segments of a store that are open for reading. While the count exceeds the limit, a
+// segment's file is closed as soon as its last reader releases it.
 type openFiles struct {
 	limit int64
 	count atomic.Int64
 }
 
-// maxOpenFiles is how many segments are kept open, 256 GiB of full ones.
+// maxOpenFiles is the default of DiskConfig.OpenSegments. That many full segments hold 256 GiB.
 const maxOpenFiles = 1024
 
 func (f *openFiles) crowded() bool { return f.count.Load() > f.limit }
 
-// readAt fills b; a file that ends before is corrupt.
+// readAt fills b from the given offset. If the file ends too early, the error wraps ErrCorrupt.
 func (s *segment) readAt(b []byte, offset int64) error {
 	f, err := s.file()
 	if err != nil {
@@ -235,7 +237,7 @@ func (s *segment) readAt(b []byte, offset int64) error {
 	return readError(err)
 }
 
-// close lets go of all files.
+// close closes the segment's open files.
 func (s *segment) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

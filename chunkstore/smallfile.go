@@ -12,8 +12,8 @@ import (
 
 const tempSuffix = ".tmp"
 
-// readSmall reads a file of at most limit bytes; a longer one comes back one
-// byte too long, for its parser to refuse.
+// readSmall reads a file that should have at most limit bytes. For a longer file it returns limit+1 bytes, so that
+// the caller can detect that.
 func readSmall(fsys vfs.FS, name string, limit int) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -28,8 +28,8 @@ func readSmall(fsys vfs.FS, name string, limit int) ([]byte, error) {
 	return b[:n], nil
 }
 
-// writeSmall makes a durable file, whole or not at all: write a temporary
-// file, sync it, rename it, sync the directory.
+// writeSmall creates or replaces a file atomically and durably. It writes and syncs a temporary file, renames it,
+// and syncs the directory.
 func writeSmall(fsys vfs.FS, dir, name string, content []byte) error {
 	temp := path.Join(dir, name+tempSuffix)
 	if err := fsys.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {

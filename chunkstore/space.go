@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Space tells how much room a store has.
+// Space describes the capacity and the free space of a store's file system.
 type Space struct {
 	CapacityBytes int64
-	FreeBytes     int64 // without the reserve; never negative
+	FreeBytes     int64 // excludes DiskConfig.ReserveBytes; never negative
 }
 
-// Space tells how much room the store has.
+// Space returns the store's current capacity and free space.
 func (d *Disk) Space() (Space, error) {
 	s, err := d.fs.Space(d.cfg.Dir)
 	if err != nil {
@@ -23,8 +23,8 @@ func (d *Disk) Space() (Space, error) {
 	return Space{CapacityBytes: s.Capacity, FreeBytes: max(0, s.Free-d.reserve())}, nil
 }
 
-// UncompactedBytes returns at most how much space deleted and uncommitted chunks still take. It is zero
-// on a file system that frees their space by itself.
+// UncompactedBytes returns an upper bound on the space that deleted and uncommitted chunks occupy until compaction
+// frees it. It returns zero on a file system where that space is freed without compaction, by punching holes.
 func (d *Disk) UncompactedBytes() int64 {
 	if d.can.holesFree {
 		return 0
@@ -34,40 +34,41 @@ func (d *Disk) UncompactedBytes() int64 {
 	return max(0, d.totalUnits.Load()-d.liveUnits) * unitSize
 }
 
-// SetReserve replaces DiskConfig.ReserveBytes, for a file system whose size has changed.
+// SetReserve replaces DiskConfig.ReserveBytes. Call it when the size of the file system has changed.
 func (d *Disk) SetReserve(bytes int64) { d.free.reserve.Store(&bytes) }
 
 func (d *Disk) reserve() int64 { return *cmp.Or(d.free.reserve.Load(), &d.cfg.ReserveBytes) }
 
-// freeRoom remembers how much room there was a moment ago, so that not every
-// chunk asks the file system.
+// spaceCache caches the free space, so that not every write has to query the file system. It also holds the limits
+// that can change while the store is open.
 type freeRoom struct {
-	asked    atomic.Int64 // when, in nanoseconds since the epoch
+	asked    atomic.Int64 // time of the last query, in Unix nanoseconds
 	bytes    atomic.Int64
 	capacity atomic.Int64
 	kept     atomic.Int64          // see KeepFree
 	reserve  atomic.Pointer[int64] // nil until SetReserve
 }
 
-// KeepFree makes Create and Replace return ErrFull once no more than so many bytes are free, except for
-// a context from ForHealing. It replaces the previous amount.
+// KeepFree reserves free space for healing, which rebuilds lost chunks. Once the free space is at most bytes,
+// Create and Replace return ErrFull unless their context comes from ForHealing. Each call replaces the previous
+// amount.
 func (d *Disk) KeepFree(bytes int64) { d.free.kept.Store(bytes) }
 
-// KeptFree returns the amount of KeepFree.
+// KeptFree returns the amount that was last passed to KeepFree.
 func (d *Disk) KeptFree() int64 { return d.free.kept.Load() }
 
 type healingKey struct{}
 
-// ForHealing returns a context whose chunks may take the space that KeepFree has set aside.
+// ForHealing returns a context that allows Create and Replace to use the space that KeepFree has reserved.
 func ForHealing(ctx context.Context) context.Context {
 	return context.WithValue(ctx, healingKey{}, true)
 }
 
-// roomInterval is how old an answer of the file system may be. What is written
-// meanwhile is far less than what a full store keeps for deletes.
+// spaceCacheAge is how long the cached free space is used. Far less can be written in that time than
+// DiskConfig.ReserveBytes normally keeps free.
 const roomInterval = 100 * time.Millisecond
 
-// room returns nil if there is room for a chunk.
+// checkSpace returns ErrFull if the drive has no free space that a write with this context may use.
 func (d *Disk) room(ctx context.Context) error {
 	now := time.Now().UnixNano()
 	if asked := d.free.asked.Load(); now-asked > int64(roomInterval) || now < asked {

@@ -9,14 +9,17 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A copy-on-write file system needs free space to overwrite the zeros that the tombstones file has
-// in reserve. If something else fills it completely, the spare file is deleted to provide that space.
+// Deleting a chunk requires a write to the tombstones file, which records deletions. That file ends with zeros, so
+// that it can be written on a full drive. A copy-on-write file system, however, needs free space even to overwrite
+// those zeros. On such a file system the store keeps a spare file, and deletes it to make space if another process
+// has filled the drive completely.
 const (
 	spareName     = "spare"
 	maxSpareBytes = 16 << 20
 )
 
-// keepSpare writes the spare file if it is needed, missing, and there is space for it.
+// keepSpare writes the spare file if the file system needs one, the file is missing or incomplete, and there is
+// enough free space.
 func (d *Disk) keepSpare(space vfs.Space) error {
 	name, size := path.Join(d.cfg.Dir, spareName), min(d.reserve()/8, maxSpareBytes)
 	if !d.can.copyOnWrite || size == 0 || space.Free < 4*size {
@@ -26,7 +29,7 @@ func (d *Disk) keepSpare(space vfs.Space) error {
 	switch {
 	case err == nil && info.Size >= size:
 		return nil
-	case err == nil: // a crash has cut it short
+	case err == nil: // the file is too short, for example after a crash
 		err = d.fs.Remove(name)
 	case errors.Is(err, fs.ErrNotExist):
 		err = nil
@@ -40,7 +43,7 @@ func (d *Disk) keepSpare(space vfs.Space) error {
 	}
 	b := make([]byte, min(size, 1<<20))
 	for at := int64(0); at < size && err == nil; at += int64(len(b)) {
-		rand.Read(b) // neither compressed nor deduplicated
+		rand.Read(b) // random data cannot be compressed or deduplicated
 		_, err = f.WriteAt(b, at)
 	}
 	if err == nil {

@@ -8,24 +8,28 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A segment is compacted once a certain share of it is dead. Compaction then copies at most
-// (1-share)/share bytes for each deleted byte.
+// Compaction copies the live chunks out of a segment file so that the file can be deleted. A segment is compacted
+// once it is sparse, which means that a certain share (fraction) of it is dead: no longer used by any chunk.
+// Compaction then copies at most (1-share)/share bytes for each deleted byte. Lengths are in units of 4 KiB. See
+// "Compaction" in DESIGN.md.
 const (
-	// holesShare applies where holes have freed the dead data already. Compaction then only removes
-	// segments and their tombstones.
+	// holesShare is the share on file systems where punching holes has already freed the dead space. There,
+	// compaction only reduces the number of segments and of tombstones (markers of deleted chunks).
 	holesShare = 3.0 / 4
-	// Elsewhere, the share is twice the drive's free share, within these limits.
+	// On other file systems, the share is twice the fraction of the drive that is free, within these limits.
 	maxShare, minShare = 1.0 / 2, 1.0 / 16
 
-	// minDeadUnits keeps the interim footers of a tiny segment from making it sparse.
+	// minDeadUnits is the least dead space that makes a segment sparse. Without it, a tiny segment could be sparse
+	// merely because of its header and interim footers.
 	minDeadUnits = 16
-	// manyShort is how many short segments, which restarts leave, are merged.
+	// manyShort is the number of short segments at which they are merged. Short segments accumulate because each
+	// restart begins new segments.
 	manyShort = 16
 	// maxRoundSegments is how many segments a round compacts. They share one scan of the index.
 	maxRoundSegments = 256
 )
 
-// deadShare returns how much of a segment must be dead for it to be compacted.
+// deadShare returns the fraction of a segment that must be dead for the segment to be compacted.
 func (d *Disk) deadShare(space vfs.Space) float64 {
 	switch {
 	case d.can.holesFree:
@@ -37,7 +41,8 @@ func (d *Disk) deadShare(space vfs.Space) float64 {
 	return min(max(2*float64(free)/float64(space.Capacity), minShare), maxShare)
 }
 
-// copyUnits is how much compacting a segment copies. The caller holds d.mu.
+// copyUnits estimates how many units compacting s would copy: its live data, and the records in other segments
+// that must be rewritten because they reference that data. The caller holds d.mu.
 func (s *segment) copyUnits() int64 { return s.live + min(s.compaction.outside, 2*s.live) }
 
 // sparse reports whether a sealed segment is worth compacting. The caller holds d.mu.
@@ -52,12 +57,12 @@ func (d *Disk) isShort(s *segment) bool { return s.next < d.segmentUnits/8 }
 // candidate is a segment to compact.
 type candidate struct {
 	*segment
-	merge     bool // it is one of many short ones, and need not be sparse
+	merge     bool // the segment is one of many short ones, and is compacted even if it is not sparse
 	liveShare float64
 }
 
-// candidates returns the segments to compact, the emptiest first. It also reports whether it has
-// left out any that a later round must look at.
+// candidates returns the segments to compact, the emptiest first. It also reports whether it has left out any
+// segments that a later round must consider.
 func (d *Disk) candidates(share float64) (found []candidate, more bool) {
 	var short []candidate
 	now := time.Now()
@@ -87,8 +92,9 @@ func (d *Disk) candidates(share float64) (found []candidate, more bool) {
 	return found[:min(len(found), maxRoundSegments)], more || len(found) > maxRoundSegments
 }
 
-// retireIfSparse ends the growth of a lane's segment if much of it is dead, so that it can be
-// compacted. On a drive that gets few writes, it might otherwise never be sealed.
+// retireIfSparse stops appending to the lane's current segment if much of that segment is dead, and reports
+// whether it did. The segment is then sealed, and can be compacted. On a drive with few writes, the segment might
+// otherwise never become full.
 func (l *lane) retireIfSparse(share float64) (retired bool) {
 	d := l.disk
 	l.mu.Lock()
@@ -108,7 +114,7 @@ func (l *lane) retireIfSparse(share float64) (retired bool) {
 	return true
 }
 
-// noteDead counts extents that are no longer needed, and schedules compaction.
+// noteDead adds extents that are no longer used to the dead counts of their segments, and schedules compaction.
 func (d *Disk) noteDead(extents []extent) {
 	if len(extents) == 0 {
 		return

@@ -7,30 +7,34 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A writer's buffer is outside the budget only while its pieces fill quickly, so the drive's speed
-// limits that memory. A slower writer borrows its buffer. If it cannot, it spills: it reserves the
-// space of the piece, writes what it has, and keeps less than one unit.
+// This file limits the memory of writers whose data arrives slowly. A writer buffers one piece (eight blocks,
+// about 512 KiB) at a time. If the piece fills within spillAfter, the buffer is not charged to DiskConfig.Budget,
+// because the drive's speed limits the number of such buffers. A slower writer must borrow its buffer from the
+// budget. If it cannot, it spills: it reserves the space for the whole piece on the drive, writes the whole 4 KiB
+// units that it has, and keeps only the remainder in memory.
 const (
 	spillAfter     = 100 * time.Millisecond
-	slowSpillAfter = 400 * time.Millisecond // on a slow drive, where a spill costs a seek
-	// maxSpills is how many writers of a drive spill at a time. Each needs a thread.
+	slowSpillAfter = 400 * time.Millisecond // replaces spillAfter on a slow drive, where a spill costs a seek
+	// maxSpills is how many writers of a drive may spill at the same time. Each blocks an operating system thread.
 	maxSpills = 4
 	// maxBorrowed limits what the slow writers of a fast drive borrow, because a spill costs little there.
 	maxBorrowed = 24 << 20
 )
 
-// spill is the state of a writer that may be slow. diskWriter.mu guards it.
+// spill is the part of a diskWriter's state that detects slow input and tracks spilled data. diskWriter.mu guards
+// it.
 type spill struct {
 	timer    *time.Timer
 	watching bool // the timer is running
-	slow     bool // the current piece has been found slow
+	slow     bool // the current piece did not fill in time
 	borrowed int64
-	added    time.Time // the last block
+	added    time.Time // when the last full block arrived
 
-	// The start of the current piece, which precedes the staging buffer.
-	written int // whole units, in bytes
+	// These fields describe the spilled start of the current piece. The writer's staging buffer holds the data
+	// that follows it.
+	written int // number of bytes spilled, a multiple of unitSize
 	at      place
-	segment *segment // in use while written is not 0
+	segment *segment // the writer holds a reference to it while written is not 0
 }
 
 func (d *Disk) spillAfter() time.Duration {
@@ -40,7 +44,7 @@ func (d *Disk) spillAfter() time.Duration {
 	return slowSpillAfter
 }
 
-// borrow takes memory for the buffer of a slow writer.
+// borrow borrows n bytes from the budget for the buffer of a slow writer, and reports whether it succeeded.
 func (d *Disk) borrow(n int64) bool {
 	if d.medium.get() == vfs.Fast && d.borrowed.Load()+n > maxBorrowed || !d.cfg.Budget.Borrow(n) {
 		return false
@@ -49,14 +53,14 @@ func (d *Disk) borrow(n int64) bool {
 	return true
 }
 
-// awaitSpills waits behind the writers that want to spill, so that buffers are not filled faster than
-// the drive frees them.
+// awaitSpills waits behind any writers that are queued to spill. Writers call it before they grow a buffer, so
+// that memory is not allocated faster than spills free it.
 func (d *Disk) awaitSpills() {
 	d.spills <- struct{}{}
 	<-d.spills
 }
 
-// watch has the writer checked unless its piece is full soon.
+// watch starts a timer that calls checkSlow unless the current piece is completed first.
 func (w *diskWriter) watch() {
 	s := &w.spill
 	switch s.added = time.Now(); {
@@ -69,7 +73,8 @@ func (w *diskWriter) watch() {
 	}
 }
 
-// unwatch is called when the buffer is empty, or no longer needed.
+// unwatch stops the timer and returns the borrowed memory. It is called when the buffer is being written out or is
+// no longer needed.
 func (w *diskWriter) unwatch() {
 	s := &w.spill
 	if s.timer != nil {
@@ -82,7 +87,8 @@ func (w *diskWriter) unwatch() {
 	s.watching, s.borrowed = false, 0
 }
 
-// checkSlow borrows the buffer of a slow writer, or frees it.
+// checkSlow runs on the timer of a writer whose piece is filling slowly. It borrows the memory for the writer's
+// buffer. It spills instead if memory is short or no block has arrived for maxHoldIdle.
 func (w *diskWriter) checkSlow() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -100,7 +106,7 @@ func (w *diskWriter) checkSlow() {
 	defer w.unwatch()
 	whole := w.filled / unitSize * unitSize
 	if err := w.writeSpill(w.staging.bytes[:whole]); err != nil {
-		_ = w.fail(err) // the next call returns it
+		_ = w.fail(err) // the writer's next method call returns the error
 		return
 	}
 	rest := newStaging(unitSize)
@@ -109,7 +115,8 @@ func (w *diskWriter) checkSlow() {
 	w.staging = rest
 }
 
-// writeSpill appends whole units to the part of the current piece that is on the drive.
+// writeSpill appends b, which must consist of whole units, to the spilled part of the current piece. The first
+// call for a piece reserves its space.
 func (w *diskWriter) writeSpill(b []byte) (err error) {
 	if len(b) == 0 {
 		return nil
@@ -138,7 +145,7 @@ func (w *diskWriter) writeSpill(b []byte) (err error) {
 	return nil
 }
 
-// finishSpill writes the rest of a full piece.
+// finishSpill writes the rest of a piece that was partly spilled and is now full.
 func (w *diskWriter) finishSpill() error {
 	s := &w.spill
 	size := pieceBytes - s.written
@@ -155,7 +162,8 @@ func (w *diskWriter) finishSpill() error {
 	return nil
 }
 
-// unspill reads the spilled frames back, because the last frames of a chunk belong in its record.
+// unspill reads spilled data back into the staging buffer and verifies it. Commit calls it because the format
+// requires the last blocks of a chunk to be in the chunk's record, not in a piece.
 func (w *diskWriter) unspill() error {
 	s := &w.spill
 	if s.written == 0 {
@@ -178,7 +186,7 @@ func (w *diskWriter) unspill() error {
 	return nil
 }
 
-// dropSpill frees the space of a piece that never became full.
+// dropSpill frees the space that was reserved for a spilled piece that was never completed.
 func (w *diskWriter) dropSpill() {
 	if s := &w.spill; s.written > 0 {
 		w.disk.punchAll([]place{s.at}, pieceUnits)

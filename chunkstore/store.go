@@ -8,78 +8,74 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Errors of a Store, local or remote. Absent, damaged and unreachable are three
-// different facts and stay three errors all the way up.
+// Errors of a local or remote Store. A missing chunk, a damaged chunk and an unreachable store need different
+// handling, so callers must keep these errors distinct when they pass them on.
 var (
-	// ErrNotFound reports a chunk this store does not have: the store looked
-	// and says so.
+	// ErrNotFound reports that the store is reachable and does not have the chunk.
 	ErrNotFound = errors.New("chunk not found")
 	// ErrExists reports a Create or Commit of a chunk this store already has.
 	ErrExists = errors.New("chunk exists")
-	// ErrCorrupt reports a chunk whose bytes fail a check. They were not returned.
+	// ErrCorrupt reports that a chunk's data failed verification. The damaged data was not returned.
 	ErrCorrupt = errors.New("chunk corrupt")
-	// ErrFull reports that the store has no room for the chunk.
+	// ErrFull reports that the store has no free space for the chunk.
 	ErrFull = errors.New("drive is full")
-	// ErrFenced reports a store that stopped taking writes after a failed sync:
-	// what it was told since its last good sync may be lost. It stays fenced.
+	// ErrFenced reports that the store has permanently stopped accepting writes, because a sync failed. Data
+	// written since its last successful sync may be lost.
 	ErrFenced = errors.New("drive is fenced")
-	// ErrUnavailable reports a store that could not be asked. It says nothing
-	// about the chunk.
+	// ErrUnavailable reports that the store could not be reached or could not perform the operation. The chunk may
+	// or may not exist.
 	ErrUnavailable = errors.New("drive is unavailable")
 )
 
-// MaxLabelSize bounds the label of a chunk, in bytes.
+// MaxLabelSize is the maximum size of a chunk's label, in bytes.
 const MaxLabelSize = 3072
 
-// Store keeps chunks. The local drive and a store of another node look the
-// same; chunkstoretest.Run is the contract as a test. All methods may be called
-// concurrently. Errors wrap the sentinels above, or the context's error.
+// Store stores chunks on one drive. A chunk is an immutable sequence of blocks with an ID and a label. Local
+// drives and the drives of other nodes implement this same interface, and chunkstoretest.Run tests its contract.
+// All methods may be called concurrently. Errors wrap one of the errors above, or the context's error.
 type Store interface {
-	// Create starts a chunk. Nobody sees it before Writer.Commit. The label is
-	// opaque, at most MaxLabelSize bytes, and is kept with the chunk. An
-	// existing chunk is ErrExists, here or at Commit. The context bounds the
-	// whole life of the Writer: when it ends, the write is aborted.
+	// Create starts writing a chunk, which is invisible until Writer.Commit. The label is opaque metadata of at
+	// most MaxLabelSize bytes that is stored with the chunk. If the chunk already exists, either Create or Commit
+	// returns ErrExists. The context applies to the whole lifetime of the Writer: when it is done, the write is
+	// aborted.
 	Create(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error)
 
-	// Open returns a reader of the blocks from first on, count of them, or all
-	// that follow if count is negative. A range beyond the end is empty. The
-	// context bounds the whole life of the Reader.
+	// Open returns a Reader for count blocks, starting at block number first. If count is negative, the Reader
+	// continues to the end of the chunk. A range beyond the end is empty. The context applies to the whole
+	// lifetime of the Reader.
 	Open(ctx context.Context, id layout.ChunkID, first, count int64) (Reader, error)
 
-	// Stat describes a committed chunk. It checks header and label, not the
-	// blocks: whether a chunk is whole takes a Stat and a read to the end.
+	// Stat describes a committed chunk. It verifies the chunk's header and label, but not its blocks. To verify a
+	// whole chunk, call Stat and also read the chunk to the end.
 	Stat(ctx context.Context, id layout.ChunkID) (Info, error)
 
-	// Delete removes a chunk for good; when it returns nil the chunk stays
-	// gone. An absent chunk is ErrNotFound.
+	// Delete removes a chunk. If it returns nil, the deletion is durable. It returns ErrNotFound if the chunk does
+	// not exist.
 	Delete(ctx context.Context, id layout.ChunkID) error
 
-	// List returns up to limit committed chunks with IDs after the given one,
-	// in the order of ChunkID.Compare; the zero ChunkID starts from the
-	// beginning (it names no chunk). An empty page means that none follow; a
-	// short one means nothing. A chunk whose header or label is damaged is
-	// listed with Size -1 and no label.
+	// List returns up to limit committed chunks whose IDs are greater than after, in the order of ChunkID.Compare.
+	// No chunk has the zero ChunkID, so that value lists from the beginning. Only an empty result marks the end; a
+	// result shorter than limit does not. A chunk whose header or label is damaged is listed with Size -1 and no
+	// label.
 	List(ctx context.Context, after layout.ChunkID, limit int) ([]Info, error)
 }
 
-// Replacer is a Store as the node that it belongs to sees it: it can be mended, and
-// asked what it has without a look at the drive. The store of another node is none.
-// chunkstoretest.RunReplacer is the contract as a test.
+// Replacer is a Store on the local node. In addition to the methods of Store, it can replace a damaged chunk, and
+// can answer queries from memory without reading the drive. The stores of other nodes do not implement it.
+// chunkstoretest.RunReplacer tests its contract.
 type Replacer interface {
 	Store
 
-	// Size returns the payload bytes of a committed chunk, from memory: damage of
-	// any kind does not show.
+	// Size returns the payload size of a committed chunk. It uses only memory, so it does not detect damage.
 	Size(id layout.ChunkID) (bytes int64, found bool)
 
-	// Index is List from memory: without labels, and damage does not show.
+	// Index is like List, but uses only memory. It returns no labels and does not detect damage.
 	Index(after layout.ChunkID, limit int) []Info
 
-	// Replace starts the successor of a chunk; an absent one is ErrNotFound,
-	// here or at Commit. Until Commit the old chunk stays what readers see; at
-	// no instant, and after no crash, is there neither. A Reader that is under
-	// way goes on with the old chunk, or ends with ErrUnavailable. Everything
-	// else is as of Create.
+	// Replace is like Create, but writes a new copy of an existing chunk. If the chunk does not exist, either
+	// Replace or Commit returns ErrNotFound. Readers see the old copy until Commit. One of the two copies exists
+	// at all times, even after a crash. A Reader that is already open either continues to return the old copy or
+	// fails with ErrUnavailable.
 	Replace(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error)
 }
 
@@ -90,32 +86,30 @@ type Info struct {
 	Label []byte
 }
 
-// Writer takes one chunk, block by block. It is not safe for concurrent use.
-// Exactly one of Commit and Abort ends it; Abort after Commit does nothing.
+// Writer writes one chunk, block by block. It is not safe for concurrent use. The caller must finish with Commit
+// or Abort. Abort after Commit does nothing.
 type Writer interface {
-	// WriteBlock appends one block. Every block but the last must be exactly
-	// layout.BlockSize bytes, the last 1 to layout.BlockSize. The slice is the
-	// caller's again when WriteBlock returns.
+	// WriteBlock appends one block. Every block except the last must have exactly layout.BlockSize bytes, and the
+	// last must have 1 to layout.BlockSize bytes. WriteBlock does not retain the slice.
 	WriteBlock(block []byte) error
 
-	// Commit makes the chunk visible and returns nil only when the chunk and
-	// its name would survive power loss. After an error the chunk may or may
-	// not exist.
+	// Commit makes the chunk visible. It returns nil only when the chunk, including the directory entries of its
+	// files, would survive a power loss. After an error the chunk may or may not exist.
 	Commit() error
 
-	// Abort drops what was written. It never fails in a way a caller could
-	// mend: leftovers of an abort are swept when the store opens.
+	// Abort discards what was written. It returns no error, because the caller could do nothing about one. Any
+	// space that it fails to free is reclaimed when the store is next opened.
 	Abort()
 }
 
 // Reader returns the blocks of a range in order, each one verified. It is not
 // safe for concurrent use.
 type Reader interface {
-	// Next reads the next block into buf, which must hold layout.BlockSize
-	// bytes, and returns its length, or io.EOF after the last block of the
-	// range. After ErrCorrupt or ErrUnavailable the reader is of no more use.
+	// Next reads the next block into buf, which must hold layout.BlockSize bytes, and returns its length. It
+	// returns io.EOF after the last block of the range. After ErrCorrupt or ErrUnavailable, the Reader can only be
+	// closed.
 	Next(buf []byte) (int, error)
 
-	// Close releases the reader; it may be called early and twice.
+	// Close releases the Reader. It may be called before the end of the range, and more than once.
 	io.Closer
 }

@@ -19,11 +19,12 @@ const (
 	tombstoneSize  = 40
 )
 
-// tombstone says that a chunk was deleted, or moved elsewhere. The sequence
-// number names one life of the chunk: another with the same ID is not meant.
+// tombstone marks a record as deleted. A record is one stored copy of a chunk in a segment file; it gets a
+// tombstone when the chunk is deleted, replaced or moved. The tombstone identifies the record by its sequence
+// number, so it does not affect a later record with the same chunk ID.
 type tombstone struct {
 	id       layout.ChunkID
-	segment  uint32 // of the record
+	segment  uint32 // number of the segment that holds the record
 	sequence uint64
 }
 
@@ -52,29 +53,29 @@ func parseTombstone(b []byte) (tombstone, error) {
 	return t, nil
 }
 
-// graveyard is the file of tombstones. A tombstone is needed for as long as
-// its segment may be found after a crash; the file is written anew when most
-// are not.
+// tombstoneFile is the file to which a store appends its tombstones. A tombstone is needed for as long as its
+// segment could still exist after a crash. The file is rewritten when most of its tombstones are no longer needed.
 type graveyard struct {
 	fs   vfs.FS
 	dir  string
 	file vfs.File
-	end  int64 // where the next tombstone goes
-	room int64 // up to where zeros keep room on the drive
+	end  int64 // offset of the next tombstone
+	room int64 // offset up to which the file has been filled with zeros to reserve space
 
-	graves map[uint32]int // tombstones by segment
+	graves map[uint32]int // number of tombstones for each segment
 }
 
 const (
-	// graveyardRoom is how much room is kept for tombstones to come, so that a
-	// full drive can be emptied. Each batch of deletes frees more than it takes.
+	// tombstoneReserve is how many bytes of zeros are written ahead for future tombstones, so that chunks can be
+	// deleted from a full drive. Each batch of deletes frees more space than its tombstones use.
 	graveyardRoom = 64 << 10
-	// minObsolete is how many tombstones nobody needs are put up with.
+	// minObsolete is the smallest number of obsolete tombstones for which the file is rewritten.
 	minObsolete = 4096
 )
 
-// eachTombstone calls found with the sound tombstones in the file, and returns how many others
-// there are in front of the last sound one: those were damaged.
+// eachTombstone calls found for each valid tombstone in the file, and returns the number of damaged entries.
+// Invalid entries after the last valid one are reserved space or an interrupted write, and do not count as
+// damaged.
 func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int, err error) {
 	f, err := fsys.Open(path.Join(dir, tombstonesName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -111,13 +112,13 @@ func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int,
 	}
 }
 
-// rewrite replaces the file by one with the given tombstones.
+// rewrite replaces the file with a new one that contains the given tombstones.
 func (g *graveyard) rewrite(tombstones []tombstone) error {
 	return g.replace(func(fresh *graveyard) error { return fresh.write(tombstones) })
 }
 
-// dropSegments replaces the file by one without the tombstones of some segments. It copies the
-// others a few at a time, so its memory does not depend on their number.
+// dropSegments replaces the file with a new one that omits the tombstones of the segments in gone. It copies the
+// other tombstones through a fixed-size buffer, so its memory use does not depend on their number.
 func (g *graveyard) dropSegments(gone map[uint32]bool) error {
 	return g.replace(func(fresh *graveyard) error {
 		buffer := make([]byte, tombstoneSize<<15)
@@ -142,7 +143,7 @@ func (g *graveyard) dropSegments(gone map[uint32]bool) error {
 	})
 }
 
-// replace replaces the file by one that fill has written and synced.
+// replace atomically replaces the file with a new one, which fill must write and sync.
 func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
 	temp, name := path.Join(g.dir, tombstonesName+tempSuffix), path.Join(g.dir, tombstonesName)
 	if err := g.fs.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -160,7 +161,9 @@ func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
 		return errors.Join(err, f.Close())
 	}
 	if err := g.fs.SyncDir(g.dir); err != nil {
-		// Nobody knows which file has the name now, so this must fence even a drive that is only full.
+		// It is now unknown which of the two files a crash would leave under the name, so the caller must fence
+		// the store (permanently stop its writes). Do not wrap err, so that the caller cannot treat it as a
+		// harmless "drive is full".
 		return errors.Join(&syncError{errors.New(err.Error())}, f.Close())
 	}
 	old := g.file
@@ -171,8 +174,8 @@ func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
 	return nil
 }
 
-// keep goes on with the file that is there, because there is no room for another. The file
-// has so many tombstones by segment, and room for more.
+// keep opens the existing file instead of rewriting it, and appends the tombstones in more. bySegment is the
+// number of tombstones that the file already has for each segment.
 func (g *graveyard) keep(there map[uint32]int, more []tombstone) (err error) {
 	if g.file, err = g.fs.OpenWrite(path.Join(g.dir, tombstonesName)); err != nil {
 		return err
@@ -184,23 +187,25 @@ func (g *graveyard) keep(there map[uint32]int, more []tombstone) (err error) {
 	return g.add(more)
 }
 
-// syncError marks the error of a failed sync, see repeatableSyncError.
+// syncError marks an error as coming from a sync rather than a write. Callers pass such errors to
+// Disk.repeatableSyncError.
 type syncError struct{ error }
 
 func (e *syncError) Unwrap() error { return e.error }
 
-// add is like write, but gives up the spare file if the drive is full.
+// add is like write, but if the drive is full, it deletes the spare file (see spare.go) to make space and tries
+// again.
 func (g *graveyard) add(tombstones []tombstone) error {
 	err := g.write(tombstones)
 	if vfs.IsFull(err) && releaseSpare(g.fs, g.dir) {
-		if _, atSync := errors.AsType[*syncError](err); !atSync { // else the caller decides whether to fence
+		if _, atSync := errors.AsType[*syncError](err); !atSync { // a failed sync is not retried, because the caller may have to fence the store
 			err = g.write(tombstones)
 		}
 	}
 	return err
 }
 
-// write appends tombstones and makes them durable. After an error, the next call overwrites them.
+// write appends tombstones and syncs the file. If it fails, the next call overwrites these tombstones.
 func (g *graveyard) write(tombstones []tombstone) error {
 	if err := g.put(tombstones); err != nil {
 		return err
@@ -212,7 +217,7 @@ func (g *graveyard) write(tombstones []tombstone) error {
 	return nil
 }
 
-// put writes tombstones behind the last one.
+// put writes tombstones at g.end, without syncing the file or advancing g.end.
 func (g *graveyard) put(tombstones []tombstone) error {
 	b := make([]byte, 0, len(tombstones)*tombstoneSize)
 	for _, t := range tombstones {
@@ -220,9 +225,9 @@ func (g *graveyard) put(tombstones []tombstone) error {
 	}
 	end := g.end + int64(len(b))
 	if end+graveyardRoom/2 > g.room {
-		// Zeros, because not every file system can allocate; if there is no
-		// room for them, what was kept is used up. A file that has none yet is of
-		// no use.
+		// Reserve more space by writing zeros, because not every file system supports preallocation. If that
+		// fails, continue in the space that is already reserved. Fail only if the tombstones do not fit there, or
+		// if this is a new file without any reserved space.
 		zeros := make([]byte, graveyardRoom)
 		if _, err := g.file.WriteAt(zeros, max(g.room, end)); err == nil {
 			g.room = max(g.room, end) + graveyardRoom
@@ -234,7 +239,7 @@ func (g *graveyard) put(tombstones []tombstone) error {
 	return err
 }
 
-// count makes the tombstones of the last put part of the file.
+// count advances g.end past the tombstones that put has just written, and adds them to g.bySegment.
 func (g *graveyard) count(tombstones []tombstone) {
 	g.end += int64(len(tombstones)) * tombstoneSize
 	for _, t := range tombstones {
