@@ -5,38 +5,44 @@ import (
 	"time"
 )
 
-// Patience is how long the queue of a pool from New may stand still before Lease.Queue gives up.
+// Patience is the default queue timeout, which New uses. Lease.Queue fails when the queue has made no progress for
+// this long.
 const Patience = 2 * time.Second
 
-// stuckAfter is how long the next one in line waits before others are cut off for him.
+// stuckAfter is how long the first waiter in the queue must be stalled before the pool disconnects slow clients to
+// free capacity for it.
 const stuckAfter = 100 * time.Millisecond
 
-// growthPause is after how long a lease that has stopped growing, and is still held, lets another one grow.
+// growthPause is how long the lease in Pool.growing may go without growing before another lease may take over its
+// right to use the pool's last quarter.
 const growthPause = time.Second
 
-// ownShare is the fraction of the pool's timeout for which the queue stands still before a client's
-// own slow requests are cut off for it. They may be slow only because they share its link.
+// ownCutDivisor protects a client's slow requests from being disconnected in favor of a waiter of the same client.
+// That happens only after the queue has stalled for the pool's timeout divided by ownCutDivisor. The requests may
+// be slow only because they share the client's network link.
 const ownShare = 3
 
-// Lease is what one request has of a pool. A nil Lease is of a pool without end.
+// Lease is the amount of a Pool that one request holds. A nil Lease is unlimited: every request for more succeeds
+// immediately.
 type Lease struct {
 	pool   *Pool
 	client account
-	line   Line  // may be nil
-	held   int64 // guarded by the pool's lock
-	ended  bool  // likewise
+	line   Line  // the client's connection; may be nil
+	held   int64 // guarded by pool.mu
+	ended  bool  // set by Release; guarded by pool.mu
 }
 
-// Lease returns a Lease, with nothing yet, for the client that ctx is about.
+// Lease returns an empty Lease for the client that was attached to ctx by With.
 func (p *Pool) Lease(ctx context.Context) *Lease { return p.LeaseFor(ctx, General) }
 
-// LeaseFor is Lease for a particular use.
+// LeaseFor is like Lease, but for a particular Use.
 func (p *Pool) LeaseFor(ctx context.Context, use Use) *Lease {
 	who, _ := ctx.Value(partyKey{}).(party)
 	return &Lease{pool: p, client: account{who.client, use}, line: who.line}
 }
 
-// Try takes n more if it can be had at once, and nobody waits who comes before.
+// Try adds n to the lease without waiting, and reports whether it did. It fails if the pool cannot grant n to this
+// client now, or if a waiter in the queue has priority.
 func (l *Lease) Try(n int64) bool {
 	if l == nil {
 		return true
@@ -58,7 +64,7 @@ func (l *Lease) try(n int64) bool {
 	return true
 }
 
-// Return gives n back, or all there is if that is less.
+// Return gives n back to the pool, or everything that the lease holds if that is less.
 func (l *Lease) Return(n int64) {
 	if l != nil {
 		l.pool.mu.Lock()
@@ -67,7 +73,7 @@ func (l *Lease) Return(n int64) {
 	}
 }
 
-// Keep gives back all but n.
+// Keep gives everything except n back to the pool.
 func (l *Lease) Keep(n int64) {
 	if l != nil {
 		l.pool.mu.Lock()
@@ -76,7 +82,7 @@ func (l *Lease) Keep(n int64) {
 	}
 }
 
-// Release gives all back, for good.
+// Release gives everything back to the pool and ends the lease, which must not be used to take more.
 func (l *Lease) Release() {
 	if l != nil {
 		l.pool.mu.Lock()

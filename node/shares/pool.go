@@ -12,23 +12,23 @@ import (
 	"time"
 )
 
-// ErrBusy reports that others have what was asked for.
+// ErrBusy reports that a request was refused because too much of the pool is in use.
 var ErrBusy = errors.New("the node is busy")
 
-// Client is whom a share is for. What counts against it is what its user holds or
-// what its address holds, whichever is less: who shares only a key or only an
-// address with a greedy client does not answer for it.
+// Client identifies a client by its user and its network address. The amount that a client counts as holding is
+// the smaller of two totals: that of its user and that of its address. A client that shares only a user or only an
+// address with a greedy client is therefore not penalized.
 type Client struct {
-	User    string     // "" for nobody in particular
-	Address netip.Addr // none for the node itself
+	User    string     // empty if the request has no authenticated user
+	Address netip.Addr // zero for work that the node does for itself
 }
 
-// Use is what a lease is for. Each use of a client has its own share and its own place in the queue.
-// So a download does not wait behind the client's uploads, and the form of a request cannot take
-// the memory that its upload waits for.
+// Use is the purpose of a lease. A client has a separate share and a separate queue position for each Use. A
+// download therefore does not wait behind the same client's uploads, and General memory, such as that for parsing
+// a request's form, does not count against the upload that follows.
 type Use uint8
 
-// The uses.
+// The values of Use.
 const (
 	General Use = iota
 	Reading
@@ -36,7 +36,7 @@ const (
 	uses
 )
 
-// account is a client in one use.
+// account is the combination of a client and a Use. Shares and queues are kept per account.
 type account struct {
 	Client
 	use Use
@@ -45,12 +45,13 @@ type account struct {
 func (a account) user() account    { return account{Client{User: a.User}, a.use} }
 func (a account) address() account { return account{Client{Address: a.Address}, a.use} }
 
-// Line is how a client is connected. It decides how long the client holds what it has.
+// Line is a client's network connection. A client with a slow connection holds its leases for a long time, so a
+// Pool may disconnect it when other requests are waiting.
 type Line interface {
-	// Slow reports whether the node waits for a client that is slower than one may be
-	// for whom others wait.
+	// Slow reports whether the node is waiting for the client, and the client transfers data more slowly than is
+	// acceptable while other requests are waiting.
 	Slow() bool
-	// Cut ends the connection, because others wait.
+	// Cut closes the connection, so that the request releases its leases.
 	Cut()
 }
 
@@ -61,54 +62,58 @@ type party struct {
 
 type partyKey struct{}
 
-// With returns a context for what is done for a client; line may be nil.
+// With returns a context that attributes leases to the client c, whose connection is line. line may be nil.
 func With(ctx context.Context, c Client, line Line) context.Context {
-	if c.Address.Is6() { // one host has that many addresses
+	if c.Address.Is6() { // a single IPv6 host can use a whole /64 network
 		network, _ := c.Address.Prefix(64) // never fails
 		c.Address = network.Addr()
 	}
 	return context.WithValue(ctx, partyKey{}, party{c, line})
 }
 
-// WithoutLine returns a context for leases whose client is never cut off.
+// WithoutLine returns a context with the same client but no Line. The pool never disconnects a client because of
+// leases that were created with it.
 func WithoutLine(ctx context.Context) context.Context {
 	who, _ := ctx.Value(partyKey{}).(party)
 	return context.WithValue(ctx, partyKey{}, party{client: who.client})
 }
 
-// Pool is so much of something, in whatever unit. It is safe for concurrent use.
+// Pool shares a fixed amount of a resource, such as bytes of memory, among clients. Requests hold parts of it as
+// Leases. A Pool is safe for concurrent use.
 //
-// Everybody may have of the first three quarters what is free. Who has a quarter of what
-// is left gets none of the rest. So there is always something for the next client.
+// Any client may take from the pool as long as a quarter of it stays free. The last quarter is only for clients
+// that hold nothing yet, or that would hold at most a quarter of the free amount. This keeps capacity available
+// for the next client.
 //
-// Among those who wait, who holds least is served first, and nobody is served before
-// him: one who wants much does not starve. If nothing comes back, those are cut off
-// whose lines are slow and who hold as much or more, the greediest first, and no more of
-// them than it takes.
+// Among the waiters, the one whose client holds the least is served first. Smaller requests do not overtake it, so
+// a large request does not starve. If the queue stalls, the pool disconnects slow clients that hold at least as
+// much as the first waiter's client. It starts with the client that holds the most, and stops when enough will be
+// freed for that waiter.
 //
-// Leases that grow could wait for each other forever. So they go before their client's new leases, and
-// one of them at a time may use the last quarter.
+// A lease grows when it asks for more while already holding some. Growing leases could deadlock, each waiting for
+// another to finish. They are therefore served before new leases of the same client, and one of them at a time may
+// use the last quarter.
 type Pool struct {
 	total   int64
 	timeout time.Duration // see Lease.Queue
 
 	mu        sync.Mutex
 	free      int64
-	users     map[account]int64 // what each holds
+	users     map[account]int64 // total held by each user; addresses has the total of each address
 	addresses map[account]int64
-	waiting   map[account][]*wait // in the order they are served
-	growing   *Lease              // the one that may use the last quarter, or nil
-	grown     time.Time           // when it last grew
-	general   int64               // what clients hold for General use
-	moved     [uses]time.Time     // when a lease that waited was last served
-	totals    QueueStats          // without Longest
-	came      int64               // how many ever waited
-	lines     map[*Lease]bool     // leases with a line, and something; true once it is cut
-	relieving bool                // a timer will call relieve
+	waiting   map[account][]*wait // the waiters of each account, in the order in which they are served
+	growing   *Lease              // the one growing lease that may use the last quarter, or nil
+	grown     time.Time           // when that lease last grew
+	general   int64               // total held by leases with Use General
+	moved     [uses]time.Time     // for each Use, when a waiter was last served
+	totals    QueueStats          // Longest is not maintained here; Stats computes it
+	came      int64               // number of waiters so far, used to order them by arrival
+	lines     map[*Lease]bool     // non-empty leases that have a Line; true once Cut has been called
+	relieving bool                // a timer will call checkQueue
 	closed    bool                // see CloseQueue
 }
 
-// wait is somebody who waits. The fields are guarded by the pool's lock.
+// waiter is a request in the queue for n more units. Its fields are guarded by Pool.mu.
 type wait struct {
 	lease   *Lease
 	n       int64
@@ -118,7 +123,7 @@ type wait struct {
 	granted bool
 }
 
-// New returns a Pool of which all is free.
+// New returns a Pool of the given size with the default queue timeout.
 func New(total int64) *Pool {
 	return &Pool{
 		total: total, timeout: Patience, free: total,
@@ -126,36 +131,40 @@ func New(total int64) *Pool {
 	}
 }
 
-// Timeout is how long the queue may stand still.
+// Timeout returns how long the queue may stall before Lease.Queue fails.
 func (p *Pool) Timeout() time.Duration { return p.timeout }
 
-// Total is the size of the pool.
+// Total returns the size of the pool.
 func (p *Pool) Total() int64 { return p.total }
 
-// Free is how much nobody has.
+// Free returns the amount that no lease holds.
 func (p *Pool) Free() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.free
 }
 
-// Ample reports whether half is free: then nobody need give back what helps him.
+// Ample reports whether at least half of the pool is free. Callers may then keep optional buffers that only
+// improve speed.
 func (p *Pool) Ample() bool { return p.Free() >= p.total/2 }
 
 func (p *Pool) holds(c account) int64 { return min(p.users[c.user()], p.addresses[c.address()]) }
 
-// allows reports whether a client may have n more now.
+// allows reports whether the account may take n more now, by the rule for the last quarter that is described at
+// Pool.
 func (p *Pool) allows(c account, n int64) bool {
 	held := p.holds(c)
 	return n <= p.free && (held == 0 || p.free-n >= p.total/4 || held+n <= p.free/4)
 }
 
-// admits is allows, but stops the growth of leases early, so that the one that nextGrowing picks can finish.
+// admits is like allows, but is stricter for a lease that already holds something: an eighth of the pool must stay
+// free, and General leases plus n must fit into half of it. This leaves enough for the lease that nextGrowing
+// picks to finish.
 func (p *Pool) admits(l *Lease, n int64) bool {
 	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8 && p.general+n <= p.total/2)
 }
 
-// move gives a lease n more, or takes it back if n is negative.
+// move transfers n from the pool to a lease, or back to the pool if n is negative.
 func (p *Pool) move(l *Lease, n int64) {
 	l.held += n
 	if p.free -= n; l.client.use == General {
@@ -168,7 +177,7 @@ func (p *Pool) move(l *Lease, n int64) {
 	}
 	if l.held == 0 {
 		delete(p.lines, l)
-	} else if l.line != nil && l.held == n { // the first
+	} else if l.line != nil && l.held == n { // the lease was empty until now
 		p.lines[l] = false
 	}
 }
@@ -179,7 +188,7 @@ func add[K comparable](m map[K]int64, k K, n int64) {
 	}
 }
 
-// enqueue adds a lease to the queue, and serves it if its client holds less than those that wait.
+// enqueue adds a waiter for l to the queue, and then serves the queue, which may grant the request immediately.
 func (p *Pool) enqueue(l *Lease, n int64) *wait {
 	p.came++
 	w := &wait{lease: l, n: n, number: p.came, since: time.Now(), served: make(chan struct{}, 1)}
@@ -199,7 +208,7 @@ func (p *Pool) enqueue(l *Lease, n int64) *wait {
 	return w
 }
 
-// serve gives those who wait what they may have.
+// serve grants the requests of waiters in order of priority, until no further one can be granted.
 func (p *Pool) serve() {
 	for len(p.waiting) > 0 {
 		w := p.first()
@@ -216,7 +225,9 @@ func (p *Pool) serve() {
 	}
 }
 
-// nextGrowing returns the wait of the lease that may grow further than admits allows, or nil.
+// nextGrowing returns the waiter whose lease may grow beyond the limits of admits, or nil. That is the waiter of
+// p.growing. If there is no such lease, or it has paused for growthPause while a quarter of the pool is free, it
+// is the longest-waiting lease that can grow.
 func (p *Pool) nextGrowing() (next *wait) {
 	vacant := p.growing == nil || time.Since(p.grown) >= growthPause && p.free >= p.total/4
 	for _, queue := range p.waiting {
@@ -232,7 +243,8 @@ func (p *Pool) nextGrowing() (next *wait) {
 	return next
 }
 
-// first is who is to be served next.
+// first returns the waiter to serve next: the one whose client holds the least, and among those the earliest. It
+// returns nil if the queue is empty.
 func (p *Pool) first() (first *wait) {
 	var least int64
 	for client, queue := range p.waiting {
@@ -259,8 +271,8 @@ func (p *Pool) leave(w *wait) {
 	}
 }
 
-// relieveLater looks after the next one in line as long as anybody waits. It does so for
-// all of them: if each looked, they would keep the lock from who need not wait.
+// scheduleCheck starts a timer for checkQueue if there are waiters and no timer is running. One timer serves all
+// waiters. If each waiter polled, they would contend for the lock with requests that do not need to wait.
 func (p *Pool) relieveLater() {
 	next := p.first()
 	if p.relieving || next == nil {
@@ -268,17 +280,17 @@ func (p *Pool) relieveLater() {
 	}
 	p.relieving = true
 	due := stuckAfter - time.Since(next.since)
-	if due <= 0 { // others were cut off for him just now, or he was not the next
+	if due <= 0 { // the waiter was just checked, or has only now reached the front of the queue
 		due = stuckAfter
 	}
 	time.AfterFunc(due, p.relieve)
 }
 
-// relieve cuts off clients that hold up the next one in line.
+// checkQueue disconnects slow clients that block the first waiter, and schedules the next check.
 func (p *Pool) relieve() {
 	p.mu.Lock()
 	p.relieving = false
-	p.serve() // see growthPause
+	p.serve() // growthPause may have elapsed, which lets another lease grow
 	lines := p.slowLines()
 	p.relieveLater()
 	p.mu.Unlock()
@@ -287,19 +299,20 @@ func (p *Pool) relieve() {
 	}
 }
 
-// standstill is for how long the queue has not moved during a wait.
+// stalledFor returns how long w has waited since it arrived or since a waiter with the same Use was last served,
+// whichever is later.
 func (p *Pool) standstill(w *wait) time.Duration {
 	return min(time.Since(w.since), time.Since(p.moved[w.lease.client.use]))
 }
 
-// slowLines picks whom to cut off for the next one in line.
+// slowLines picks the connections to close so that the first waiter can be served, and marks them as cut.
 func (p *Pool) slowLines() (lines []Line) {
 	w := p.first()
 	if w == nil || p.standstill(w) < stuckAfter {
 		return nil
 	}
 	var slow []*Lease
-	coming := int64(0) // from those who are cut already
+	coming := int64(0) // amount that will be freed by connections that have been cut
 	for l, cut := range p.lines {
 		switch {
 		case cut:

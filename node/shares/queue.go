@@ -8,11 +8,12 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// MaxQueued ends a wait although the queue moves. A client that has left cannot be noticed behind the
-// unread part of its request.
+// MaxQueued limits a wait even if the queue is making progress. The limit is needed because the server cannot
+// notice that a client has disconnected while part of its request is still unread.
 const MaxQueued = 15 * time.Minute
 
-// NewQueue is New for a pool whose Lease.Queue gives up when the queue has stood still for timeout.
+// NewQueue is like New, but sets the queue timeout: Lease.Queue fails when the queue has made no progress for that
+// long.
 func NewQueue(total int64, timeout time.Duration) *Pool {
 	p := New(total)
 	p.timeout = timeout
@@ -21,12 +22,13 @@ func NewQueue(total int64, timeout time.Duration) *Pool {
 
 type patientKey struct{}
 
-// Patient returns a context for a client that is kept from giving up. It also waits in a queue that
-// stands still.
+// Patient returns a context that disables the queue timeout, so that Lease.Queue waits for up to MaxQueued even if
+// the queue stalls. Use it for a request that would lose work if it failed now, or whose client is being kept from
+// timing out.
 func Patient(ctx context.Context) context.Context { return context.WithValue(ctx, patientKey{}, true) }
 
-// Queue is Wait for as long as the queue moves: the pool's timeout starts again each time that a
-// waiting lease of the same Use is served.
+// Queue is like Wait, but waits for as long as the queue makes progress, up to MaxQueued. The pool's timeout
+// restarts each time that a waiting lease with the same Use is served.
 func (l *Lease) Queue(ctx context.Context, n int64) error {
 	if l == nil || ctx.Value(patientKey{}) != nil {
 		return l.Wait(ctx, n, MaxQueued)
@@ -36,8 +38,8 @@ func (l *Lease) Queue(ctx context.Context, n int64) error {
 	})
 }
 
-// Wait takes n more, or all there is if that is less, and waits for it no longer than
-// patience. The error wraps ErrBusy or is that of ctx.
+// Wait adds n to the lease, and waits up to timeout for it to become available. If n exceeds the size of the pool,
+// it takes the whole pool. The error wraps ErrBusy or is ctx.Err().
 func (l *Lease) Wait(ctx context.Context, n int64, patience time.Duration) error {
 	if l == nil {
 		return nil
@@ -45,7 +47,8 @@ func (l *Lease) Wait(ctx context.Context, n int64, patience time.Duration) error
 	return l.wait(ctx, n, func(w *wait) time.Duration { return patience - time.Since(w.since) })
 }
 
-// wait waits until no time is left. It calls left with the pool's lock held.
+// wait implements Wait and Queue. The function left returns the remaining time to wait, and is called with the
+// pool's lock held.
 func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duration) error {
 	p := l.pool
 	p.mu.Lock()
@@ -53,7 +56,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duratio
 	if n = min(n, p.total); p.admits(l, n) && l.try(n) {
 		return nil
 	}
-	if l.held > 0 && l.held+n > p.total-p.total/4 { // it would wait for itself
+	if l.held > 0 && l.held+n > p.total-p.total/4 { // the lease is so large that its own share would block the request
 		return p.refuse(n)
 	}
 	w := p.enqueue(l, n)
@@ -76,14 +79,15 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duratio
 		return nil
 	}
 	p.leave(w)
-	defer p.serve() // it may have stood before others
+	defer p.serve() // this waiter may have blocked others in the queue
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	return p.refuse(n)
 }
 
-// CloseQueue refuses all that wait, now and later.
+// CloseQueue makes all current and future waits fail with ErrBusy. Requests that can be granted without waiting
+// still succeed.
 func (p *Pool) CloseQueue() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,11 +106,11 @@ func (p *Pool) refuse(n int64) error {
 
 // QueueStats describes the queue of a pool.
 type QueueStats struct {
-	Waiting int           // now
-	Longest time.Duration // of those waits
+	Waiting int           // number of current waiters
+	Longest time.Duration // longest time that a current waiter has waited
 
-	Waits   int64         // that have ended
-	Waited  time.Duration // their sum
+	Waits   int64         // number of waits that have ended
+	Waited  time.Duration // total duration of those waits
 	Refused int64
 }
 

@@ -3,12 +3,13 @@ package shares
 // Spare lends the part of a pool that no client needs at the moment. It is safe for concurrent use.
 type Spare struct{ lease Lease }
 
-// Spare returns a lender for buffers that only make the node faster.
+// Spare returns a Spare that lends from p. Use it for optional buffers that only improve speed.
 func (p *Pool) Spare() *Spare {
 	return &Spare{Lease{pool: p, client: account{Client: Client{User: "(spare)"}, use: Writing}}}
 }
 
-// Borrow takes n if nobody is waiting and a third of the pool stays free.
+// Borrow takes n from the pool if the queue is empty and a third of the pool stays free. It reports whether it
+// did.
 func (s *Spare) Borrow(n int64) bool {
 	p := s.lease.pool
 	p.mu.Lock()
@@ -23,7 +24,8 @@ func (s *Spare) Borrow(n int64) bool {
 // Return gives n back.
 func (s *Spare) Return(n int64) { s.lease.Return(n) }
 
-// Short reports whether clients are waiting, or are close to the last quarter, where they have to.
+// Short reports whether borrowers should return what they have. That is the case if clients are waiting, or if
+// little more than a quarter of the pool is free, at which point clients may have to wait.
 func (s *Spare) Short() bool {
 	p := s.lease.pool
 	p.mu.Lock()
