@@ -8,24 +8,25 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// batch is one or more consecutive stripes of a write, which are read, hashed and written together.
-// It gets the buffer for parity only when its payload has arrived. Each goroutine that works on it holds
-// a reference, and the last one frees it.
+// batch is one or more consecutive stripes of a write, which are read, hashed and written together. The buffer for
+// parity is allocated only after the payload has arrived. Each goroutine that works on a batch holds a reference
+// to it, and releasing the last reference frees it.
 type batch struct {
 	shape
 	buf      []byte
-	computed *[]byte  // the parity
+	computed *[]byte  // buffer for the parity shards; nil until cut
 	n        int      // payload bytes
-	shards   [][]byte // of the first stripe, then of the second, and so on
+	shards   [][]byte // all shards of the first stripe, then those of the second, and so on
 	refs     atomic.Int32
 	of       *write
 	filled   time.Time
 }
 
-// shape is the capacity of a batch: its stripes, and the blocks of each.
+// shape is the capacity of a batch: the number of stripes, and the number of data and parity blocks in each.
 type shape struct{ stripes, data, parity int }
 
-// shapeOf returns the shape for stripes of a scheme. Copies share one block.
+// shapeOf returns the shape of a batch with the given number of stripes. With one data shard, the parity shards
+// equal the data shard, so they need no memory of their own.
 func shapeOf(s layout.Scheme, stripes int) shape {
 	if s.Data == 1 {
 		return shape{stripes, 1, 0}
@@ -36,20 +37,21 @@ func shapeOf(s layout.Scheme, stripes int) shape {
 func (s shape) bytes() int64 { return int64(s.stripes*(s.data+s.parity)) * layout.BlockSize }
 
 const (
-	// inFlight is how many batches of one write are in progress at once.
+	// inFlight is how many batches of one write may be in progress at once.
 	inFlight = 8
-	// spares is how many more there may be for each chunk that was given up, which may
-	// keep what is in flight for a while.
+	// extraBatches is how many more batches are allowed for each abandoned (failed or too slow) chunk. The
+	// goroutine of such a chunk may hold on to its batches for a while.
 	spares = 2
-	// batchBlocks is how many blocks of payload a batch of a fast client has while memory is ample.
+	// batchBlocks is the largest number of payload blocks in a batch of several stripes. Such batches are used for
+	// fast clients while memory is ample.
 	batchBlocks = 8
 )
 
-// maxBatches is how many batches of one write there can be.
+// maxBatches returns the largest number of batches that one write can have in progress.
 func maxBatches(s layout.Scheme) int { return inFlight + spares*s.Total() }
 
-// newBatch returns an empty batch, waiting until the write may have one more. It has a single stripe
-// unless wide is set and memory is plentiful.
+// newBatch returns an empty batch. It waits until the write is below its limit of batches and has the memory for
+// another. The batch has a single stripe, unless wide is set and memory is ample.
 func (w *write) newBatch(wide bool) (*batch, error) {
 	s, large := shapeOf(w.scheme, 1), shapeOf(w.scheme, max(1, batchBlocks/int(w.scheme.Data)))
 	err := w.chunks.await(w.ctx, func() bool {
@@ -61,7 +63,7 @@ func (w *write) newBatch(wide bool) (*batch, error) {
 		case wide && w.engine.Ample() && w.memory.take(large.bytes()):
 			s = large
 		case w.memory.take(s.bytes()):
-		case lost > 0 && idle == good: // only chunks that were given up hold batches
+		case lost > 0 && idle == good: // only abandoned chunks hold batches, and they may never release them
 			w.memory.force(s.bytes())
 		default:
 			return false
@@ -85,8 +87,8 @@ func (e *Engine) batchPool(s shape) *sync.Pool { return &e.batches[s.stripes-1][
 
 func (e *Engine) parityPool(s shape) *sync.Pool { return &e.parities[s.stripes-1][s.parity] }
 
-// cut divides the buffer into shards for n payload bytes, which are in place already: data shards
-// follow each other without a gap. Padding is zeroed.
+// cut divides the first n bytes of b.buf into data shards, and assigns space for the parity shards. The payload is
+// not moved, because the data shards are consecutive slices of it. cut pads a short last stripe with zeros.
 func (b *batch) cut(s layout.Scheme, n int) {
 	b.n, b.shards, b.filled = n, b.shards[:0], time.Now()
 	if b.computed, _ = b.of.engine.parityPool(b.shape).Get().(*[]byte); b.computed == nil {
@@ -110,8 +112,8 @@ func (b *batch) cut(s layout.Scheme, n int) {
 	}
 }
 
-// release ends a use. After the last one, other requests can use the memory at once, because the
-// client may take its time for the next batch.
+// release drops a reference. When the last reference is dropped, the memory is returned immediately instead of
+// being kept for this write, because the client may be slow to send the next batch.
 func (b *batch) release() {
 	if b.refs.Add(-1) > 0 {
 		return

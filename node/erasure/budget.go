@@ -10,24 +10,28 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// idleChunk is the memory of a chunk's writer that waits for more: its goroutine, and a connection or
-// a nearly empty buffer.
+// idleChunk estimates the memory of an idle chunk writer: its goroutine, and either a network connection or a
+// nearly empty buffer.
 const idleChunk = 16 << 10
 
-// Origin says where the body of a write comes from. The zero value is a client.
+// Origin describes where the body of a write comes from. The zero value means an upload from a client.
 type Origin struct {
-	Memory  int64 // that reading the body takes
-	Cluster bool  // all of it is read from this cluster
+	Memory  int64 // bytes of memory needed to read the body
+	Cluster bool  // the whole body is read from this cluster
 }
 
-// Copy returns the Origin of length bytes from parts of a scheme. Without a scheme, they are in another store.
+// Copy returns the Origin for copying length bytes from parts that are stored with scheme s. A zero scheme means
+// that the source is outside this cluster.
 func Copy(s layout.Scheme, length int64) Origin {
 	return Origin{Memory: readRoom(s, readRun, length), Cluster: s.Data > 0}
 }
 
-// Reserve waits until a write of size bytes may begin, -1 if the size is unknown. It takes all the
-// memory that the write cannot do without at once. The caller calls release when the write has been
-// committed or aborted. The error wraps shares.ErrBusy or is that of ctx.
+// Reserve waits until a write of size bytes may begin; size is -1 if it is unknown. It reserves the minimum memory
+// for the write in a single step. Unless the write is small, it also waits for a turn, which limits how many
+// writes run at full speed (see turn.go).
+//
+// The caller must call release when the write has been committed or aborted. The error wraps shares.ErrBusy or
+// ctx.Err().
 func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, from Origin) (release func(), err error) {
 	e, need := enc.engine, writeMemory(s, size)+from.Memory
 	enc.room = e.memory.LeaseFor(ctx, shares.Writing)
@@ -41,7 +45,8 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 		enc.room.Release()
 		enc.turn.end()
 	}
-	// The turn comes first, so that the writes that wait for one hold no memory.
+	// Get the turn first, so that writes that wait for a turn hold no memory. If the memory is not available then,
+	// give up the turn while waiting for it.
 	if err = enc.turn.take(ctx); err == nil && !enc.room.Try(need) {
 		enc.turn.end()
 		if err = enc.room.Queue(ctx, need); err == nil {
@@ -57,7 +62,8 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 	return release, nil
 }
 
-// writeMemory is for the start of the body, a stripe, and the first block that each chunk's writer keeps.
+// writeMemory returns the minimum memory of a write. It covers the start of the body, which is kept for retries, a
+// batch of one stripe, and the writer of each chunk with its first block.
 func writeMemory(s layout.Scheme, size int64) int64 {
 	start, first := int64(s.StripeSize()+1), int64(layout.BlockSize)
 	if size >= 0 {
@@ -66,28 +72,29 @@ func writeMemory(s layout.Scheme, size int64) int64 {
 	return start + shapeOf(s, 1).bytes() + int64(s.Total())*(first+idleChunk)
 }
 
-// ReserveWrite waits for the memory that a write of size bytes needs to go on
-// whatever the others do, -1 if the size is unknown. A write must not begin without:
-// it gets it by Encoder.Within, and while there is more it takes more. The caller
-// releases it. The error wraps shares.ErrBusy or is that of ctx.
+// ReserveWrite waits for the minimum memory with which a write of size bytes can finish regardless of other
+// requests; size is -1 if it is unknown. Pass the lease to Encoder.Within before the write begins. The write adds
+// to the lease while more memory is available.
+//
+// The caller must release the lease. The error wraps shares.ErrBusy or is ctx.Err().
 func (e *Engine) ReserveWrite(ctx context.Context, s layout.Scheme, size int64) (*shares.Lease, error) {
 	return e.reserve(ctx, shares.Writing, writeMemory(s, size))
 }
 
-// batchMemory accounts for the batches of one write. One stripe is reserved from the start, and the
-// rest is leased while it is in use.
+// batchMemory accounts for the memory of one write's batches (groups of stripes). The memory for one stripe is
+// reserved when the write begins. Anything more is added to the lease only while it is in use.
 type batchMemory struct {
 	engine   *Engine
 	lease    *shares.Lease
 	turn     *turn
 	reserved int64
-	flowing  atomic.Bool // the last batch was written quickly
+	flowing  atomic.Bool // the last batch was written within clientWait of being filled
 
 	mu           sync.Mutex
 	used, leased int64
 }
 
-// take accounts for n more bytes if they are available now.
+// take accounts for n more bytes if they are available now, and reports whether it did.
 func (m *batchMemory) take(n int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -102,12 +109,16 @@ func (m *batchMemory) take(n int64) bool {
 	return true
 }
 
-// manyWrites is how many writes keep drives and links busy with one stripe each.
+// manyWrites is the number of concurrent writes that keep the drives and the network busy even if each has only
+// one stripe in progress.
 const manyWrites = 24
 
-// mayPipeline reports whether the write may lease n more bytes for further batches. More than a few
-// for each processor would gain nothing. Nor would they for many writes that wait for a full link:
-// reading in bursts makes TCP open their windows, and the clients then flood this node's link.
+// mayPipeline reports whether the write may lease n more bytes to have several batches in progress. The write must
+// have its turn, and the total for all writes is limited, because more than a few batches per CPU gain nothing.
+//
+// Pipelining is also refused if there are many writes and this write's batches drain slowly, as on a saturated
+// network link. Reading from the clients in bursts would enlarge their TCP windows, and they would then flood this
+// node's link.
 func (m *batchMemory) mayPipeline(n int64) bool {
 	e := m.engine
 	return m.turn.held() && (m.flowing.Load() || e.open.Load() <= manyWrites) && e.pipelined.Load()+n <= max(e.turns.Total()/2, minTurns)
@@ -120,7 +131,7 @@ func (m *batchMemory) force(n int64) {
 	m.used += n
 }
 
-// give ends the use of n bytes.
+// give accounts for n bytes that are no longer in use, and returns any surplus to the pool.
 func (m *batchMemory) give(n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -132,13 +143,12 @@ func (m *batchMemory) give(n int64) {
 	}
 }
 
-// ReserveRead waits for the memory that reading length bytes takes at most, of
-// parts of a scheme.
+// ReserveRead waits for the most memory that is needed to read length bytes from parts with scheme s.
 func (e *Engine) ReserveRead(ctx context.Context, s layout.Scheme, length int64) (*shares.Lease, error) {
 	return e.reserve(ctx, shares.Reading, readRoom(s, readRun, length))
 }
 
-// TryRead is ReserveRead for who does not wait; nil if there is not enough now.
+// TryRead is like ReserveRead, but returns nil instead of waiting.
 func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
 	if l := e.memory.LeaseFor(ctx, shares.Reading); l.Try(readRoom(s, readRun, length)) {
 		return l
@@ -146,8 +156,8 @@ func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *sh
 	return nil
 }
 
-// TryWideRead is TryRead for a read that uses WideRun and Reader.More. It returns nil unless memory
-// is ample, because a client that stalls then holds HeldByBatch instead of HeldByPiece.
+// TryWideRead is like TryRead, but for a read that uses WideRun and Reader.More. It returns nil unless memory is
+// ample, because a stalled client of such a read holds up to HeldByBatch bytes instead of HeldByPiece.
 func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
 	if l := e.memory.LeaseFor(ctx, shares.Reading); e.Ample() && l.Try(readRoom(s, WideRun(s), length)) {
 		return l
@@ -155,24 +165,25 @@ func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64)
 	return nil
 }
 
-// WideRun is the Source.Run with which the runs of all data chunks together fill one vectored write.
+// WideRun returns the value for Source.Run, the number of blocks read from a chunk at a time, with which one read
+// of each data chunk fills one vectored write to the client.
 func WideRun(s layout.Scheme) int { return min(max(sendBlocks/max(1, int(s.Data)), readRun), maxRun) }
 
-// HeldByBatch is the most memory behind what Reader.Next and More returned, for parts of a scheme
-// or a narrower one that are read with its WideRun.
+// HeldByBatch returns the most memory that the results of Reader.Next and Reader.More keep in use. It applies to
+// parts with at most as many data shards as s that are read with WideRun(s).
 func HeldByBatch(s layout.Scheme) int64 {
 	return int64(min(int(s.Data), sendBlocks)*WideRun(s)) * layout.BlockSize
 }
 
-// readRoom is what reading takes. While one part is read the next is being opened,
-// hence two readers.
+// readMemory returns the memory needed to read length bytes, run blocks of a chunk at a time. It allows for two
+// Readers, because the next part is opened while the current one is being read.
 func readRoom(s layout.Scheme, run int, length int64) int64 {
 	blocks := min(int64(readRuns*run*s.Total()), length/layout.BlockSize+2)
 	return 2 * blocks * layout.BlockSize
 }
 
-// StepSize is how many bytes from offset on a part's reader should read at once to
-// hold as little as it can: those of one shard.
+// StepSize returns the number of bytes from offset to the end of the shard that contains it, in a part of size
+// bytes. Reading a part in such steps needs the least memory.
 func StepSize(s layout.Scheme, size, offset int64) int64 {
 	stripe := int64(s.StripeSize())
 	begin := offset / stripe * stripe
@@ -180,9 +191,11 @@ func StepSize(s layout.Scheme, size, offset int64) int64 {
 	return min(shard-(offset-begin)%shard, size-offset)
 }
 
-// ReserveStep waits for the memory of reading one step, rebuilding it included. Once
-// it is there HeldByPiece is enough. A client that has had a part of the response also waits in a
-// queue that stands still, because it would have to begin again.
+// ReserveStep waits for the memory to read one step (see StepSize), including the memory to reconstruct it from
+// other shards. Once the step has been read, the caller can reduce the lease to HeldByPiece.
+//
+// Only the first step of a response is subject to the queue timeout. Later steps keep waiting, because failing
+// them would force the client to start again.
 func (e *Engine) ReserveStep(ctx context.Context, s layout.Scheme, first bool) (*shares.Lease, error) {
 	if !first {
 		ctx = shares.Patient(ctx)
@@ -190,10 +203,10 @@ func (e *Engine) ReserveStep(ctx context.Context, s layout.Scheme, first bool) (
 	return e.reserve(ctx, shares.Reading, int64(s.Data+2)*layout.BlockSize)
 }
 
-// Ample reports whether there is so much memory that a slow client may be read ahead for.
+// Ample reports whether enough memory is free for optional uses, such as reading ahead for a slow client.
 func (e *Engine) Ample() bool { return e.memory.Ample() }
 
-// HeldByPiece is the memory behind what Reader.Next returned, at most.
+// HeldByPiece is the most memory that one result of Reader.Next keeps in use, with the default Source.Run.
 const HeldByPiece = readRun * layout.BlockSize
 
 func (e *Engine) reserve(ctx context.Context, use shares.Use, n int64) (*shares.Lease, error) {

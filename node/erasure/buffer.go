@@ -6,18 +6,18 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// buffer has room for a run of blocks. It has one owner at a time: the stream's
-// goroutine while it reads, then the Reader.
+// buffer is pooled memory for consecutive blocks that are read from one chunk. It has one owner at a time: first
+// the goroutine that reads the chunk, and then the Reader.
 type buffer struct {
 	room   []byte
-	shards [][]byte      // room for the list of what lies in it
-	refs   int           // uses of it
-	using  chan struct{} // holds one value for each buffer of a stream; may be nil
+	shards [][]byte      // reusable slice for the blocks in data
+	refs   int           // reference count
+	using  chan struct{} // semaphore that limits the buffers of one chunk's goroutine; may be nil
 	pool   *sync.Pool
 }
 
-// getBuffer returns a buffer for so many blocks, in use once. When the last use
-// ends, a value is taken from using.
+// getBuffer returns a buffer for the given number of blocks, with one reference. If using is not nil, the caller
+// must have sent a value to it, and releasing the last reference receives that value.
 func (e *Engine) getBuffer(blocks int, using chan struct{}) *buffer {
 	pool := &e.buffers[blocks]
 	b, ok := pool.Get().(*buffer)
@@ -28,7 +28,7 @@ func (e *Engine) getBuffer(blocks int, using chan struct{}) *buffer {
 	return b
 }
 
-// release ends a use. No buffer is none.
+// release drops a reference, and returns the buffer to its pool after the last one. It does nothing if b is nil.
 func (b *buffer) release() {
 	if b == nil {
 		return

@@ -8,32 +8,36 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// chunkWriter writes one chunk: a goroutine with a queue of batches. The second block
-// of fields is guarded by chunkWriters.mu.
+// chunkWriter writes one chunk of a part in its own goroutine. Its work consists of steps: writing its shards of a
+// batch of stripes, confirming that the drive accepts the chunk (see Confirmer), and committing. A chunk that
+// fails or is too slow is abandoned, and the write continues without it.
+//
+// The fields from err onwards are guarded by chunkWriters.mu.
 type chunkWriter struct {
 	index  int
 	cancel context.CancelFunc
-	queue  chan *batch   // nil: confirm; holds all there can be, so a send never blocks
-	commit chan struct{} // one value: commit; closed without: abort
-	shards [][]byte      // that are being written
+	queue  chan *batch   // batches to write, or nil to request a confirmation; large enough that a send never blocks
+	commit chan struct{} // receives a value to commit; closing it without a value aborts the chunk
+	shards [][]byte      // reusable slice for the shards that are being written
 	link   links.Tracker
 
-	err  error     // why the chunk was given up; nil while it is good
-	due  int       // steps handed over: batches, a confirmation, the commit
-	done int       // steps finished
-	last time.Time // when it last finished one, or was given one while idle
+	err  error     // why the chunk was abandoned; nil while it is good
+	due  int       // number of steps that have been queued
+	done int       // number of steps that have finished
+	last time.Time // when the writer last finished a step, or received one while idle
 
 	reported bool
-	drive    queuedWriter // nil unless the chunk is on this node
+	drive    queuedWriter // nil unless the chunk is written to a drive of this node
 }
 
-// queuedWriter is a ShardWriter that waits in line with the other writers of its drive.
+// queuedWriter is implemented by a ShardWriter that shares a queue with the other writers of its drive. QueueMoved
+// returns when that queue last made progress.
 type queuedWriter interface{ QueueMoved() time.Time }
 
-// maxQueued is for how long the progress of other writers of its drive excuses a chunk.
+// maxQueued is how much longer a step may take if other writers of the same drive are making progress.
 const maxQueued = 2 * time.Second
 
-// progressed returns the last progress of the chunk, or of the queue that it may be waiting in.
+// progressed returns the last time that the chunk, or the queue of its drive, made progress.
 func (c *chunkWriter) progressed() time.Time {
 	if c.drive == nil {
 		return c.last
@@ -41,7 +45,8 @@ func (c *chunkWriter) progressed() time.Time {
 	return links.Latest(c.last, c.drive.QueueMoved())
 }
 
-// queued reports whether the chunk's drive is busy, and has made progress within limit.
+// queued reports whether the chunk appears to be merely waiting behind other writers of its drive: the drive has
+// made progress within limit, and the chunk itself within limit+maxQueued.
 func (c *chunkWriter) queued(now time.Time, limit time.Duration) bool {
 	return now.Sub(c.last) < limit+maxQueued && now.Sub(c.progressed()) < limit
 }
@@ -53,8 +58,8 @@ func newChunkWriter(i int, s layout.Scheme, cancel context.CancelFunc) *chunkWri
 	}
 }
 
-// run owns the chunk from creation to commit or abort. One that was given up keeps
-// draining its queue, so that the batches are free again.
+// run creates the chunk, executes its steps, and commits or aborts it. If the chunk is abandoned, run keeps
+// draining the queue in order to release the batches.
 func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateFunc) {
 	w, err := create(c.link.Track(ctx), c.index)
 	if err != nil {
@@ -86,12 +91,12 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 	}
 }
 
-// stepBlocks limits what is written at once. A local drive shows progress only after a whole write,
-// so a longer one would make a slow drive look frozen.
+// stepBlocks limits how many blocks are written in one call. A local drive shows progress only when a call
+// returns, so longer calls would make a slow drive appear hung.
 const stepBlocks = 8
 
-// take waits for a step and takes those that wait behind it along, up to a confirmation or
-// stepBlocks. It returns none once the queue has ended.
+// take waits for the next step, and appends it to steps together with any further steps that are already queued.
+// It stops after a confirmation or stepBlocks blocks. It appends nothing once the queue is closed and empty.
 func (c *chunkWriter) take(steps []*batch) []*batch {
 	b, open := <-c.queue
 	if !open {
@@ -115,8 +120,8 @@ func (c *chunkWriter) take(steps []*batch) []*batch {
 	return steps
 }
 
-// write writes the chunk's shards of batches; in place of the last one there may be
-// a confirmation.
+// write writes this chunk's shards of the given batches. If the last element of steps is nil, it then asks for a
+// confirmation.
 func (c *chunkWriter) write(w ShardWriter, steps []*batch) error {
 	c.shards = c.shards[:0]
 	for _, b := range steps {

@@ -11,44 +11,43 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Errors of a stream. Each is joined with the causes, ordered by chunk index.
+// Errors of reads and writes. ErrWriteQuorum and ErrTooFewShards are joined with the errors of the individual
+// chunks, ordered by chunk index.
 var (
 	// ErrWriteQuorum reports that fewer chunks than the write quorum can be written.
 	ErrWriteQuorum = errors.New("write quorum not reached")
-	// ErrTooFewShards reports that fewer shards than the read threshold can be read.
+	// ErrTooFewShards reports that too few shards of a stripe can be read to decode it.
 	ErrTooFewShards = errors.New("too few shards")
-	// ErrSlow reports a chunk that was given up because it made no progress
-	// while others waited for it.
+	// ErrSlow reports that a chunk was abandoned because it made no progress while the request was waiting for it.
 	ErrSlow = errors.New("no progress")
 )
 
-// ShardWriter takes the shards of one chunk in order. A chunkstore.Writer is one.
+// ShardWriter accepts the shards of one chunk in order. chunkstore.Writer implements it.
 type ShardWriter interface {
-	// WriteBlock appends one shard; the slice is the caller's again on return.
+	// WriteBlock appends one shard. It must not retain the slice.
 	WriteBlock(shard []byte) error
 	// Commit makes the chunk durable and visible.
 	Commit() error
-	// Abort drops what was written.
+	// Abort discards what was written.
 	Abort()
 }
 
-// A RunWriter is a ShardWriter that also takes several shards at a time. A
-// chunkstore.RunWriter is one.
+// RunWriter is a ShardWriter that also accepts several shards in one call. chunkstore.RunWriter implements it.
 type RunWriter interface {
 	ShardWriter
-	// WriteRun is WriteBlock of each shard in order.
+	// WriteRun is equivalent to calling WriteBlock for each shard in order.
 	WriteRun(shards [][]byte) error
 }
 
-// Confirmer is a ShardWriter that can say before Commit whether its store takes
-// the chunk. It is asked before a body's start is let go.
+// Confirmer is implemented by a ShardWriter that can find out before Commit whether its drive accepts the chunk.
+// An Encoder calls Confirm before it discards the buffered start of the body, after which the write can no longer
+// be retried on other drives.
 type Confirmer interface {
-	// Confirm returns nil once the store has agreed to take the chunk.
+	// Confirm returns nil once the drive has agreed to store the chunk.
 	Confirm() error
 }
 
-// ShardReader returns verified shards of one chunk in order. A chunkstore.Reader
-// is one.
+// ShardReader returns the verified shards of one chunk in order. chunkstore.Reader implements it.
 type ShardReader interface {
 	// Next reads the next shard into buf, which holds layout.BlockSize bytes,
 	// and returns its length, or io.EOF after the last one of the range.
@@ -57,58 +56,56 @@ type ShardReader interface {
 	Close() error
 }
 
-// A RunReader is a ShardReader that also returns several shards at a time. A
-// chunkstore.RunReader is one.
+// RunReader is a ShardReader that also returns several shards in one call. chunkstore.RunReader implements it.
 type RunReader interface {
 	ShardReader
-	// NextRun reads shards that follow into buf, which has layout.BlockRoom
-	// bytes for each, and appends them to dst; they lie in buf. It returns at
-	// least one or an error, and more only if they are at hand.
+	// NextRun reads the next shards into buf, and appends them to dst as subslices of buf. Each shard needs
+	// layout.BlockRoom bytes of buf. NextRun returns at least one shard or an error. It returns further shards
+	// only if they are readily available.
 	NextRun(buf []byte, dst [][]byte) ([][]byte, error)
 }
 
 // Config tunes an Engine.
 type Config struct {
-	// Hedge is how long a chunk may make no progress while others wait for it
-	// before the stream goes on without it, at most: once the engine knows what
-	// is usual, several times that are enough. Default 500ms.
+	// Hedge is the longest time that a read or write waits for a chunk that makes no progress, if it can continue
+	// without that chunk. Once the engine has measured the usual latency, it waits only a multiple of that
+	// latency, if that is shorter. Default 500ms.
 	Hedge time.Duration
 
-	// Stall is how long a chunk may make no progress even when the stream
-	// cannot go on without it. Then the stream fails. Default 30s, in which a sleeping
-	// drive spins up.
+	// Stall is how long a read or write waits for a chunk that makes no progress, if it cannot continue without
+	// that chunk. The operation then fails. Default 30s, which is enough for a sleeping drive to spin up.
 	Stall time.Duration
 
-	// Memory is what all streams that reserve some have for the payload in their
-	// buffers, in bytes. Default 128 MiB.
+	// Memory is the pool, in bytes, from which reads and writes reserve their buffers. Default: a pool of 128 MiB.
 	Memory *shares.Pool
 
-	// NewCoder makes the coder of a scheme. Default NewReedSolomon.
+	// NewCoder creates the coder for a scheme. Default NewReedSolomon.
 	NewCoder func(layout.Scheme) (Coder, error)
 }
 
-// Engine runs write and read streams. It is safe for concurrent use.
+// Engine runs erasure-coded reads and writes, and holds the resources that they share. It is safe for concurrent
+// use.
 type Engine struct {
 	cfg      Config
-	batches  [batchBlocks][layout.MaxShards + 1]sync.Pool // *batch, by shape
-	parities [batchBlocks][layout.MaxShards + 1]sync.Pool // *[]byte, likewise
+	batches  [batchBlocks][layout.MaxShards + 1]sync.Pool // *batch, by number of stripes and of data shards
+	parities [batchBlocks][layout.MaxShards + 1]sync.Pool // *[]byte, by number of stripes and of parity shards
 	buffers  [maxRun + 1]sync.Pool                        // *buffer, by number of blocks
-	starts   sync.Pool                                    // *[]byte, of bodies
+	starts   sync.Pool                                    // *[]byte that holds the start of a body; see Encoder.start
 
 	memory        *shares.Pool
 	turns         *shares.Pool
-	pipelined     atomic.Int64 // bytes that writes have leased for further batches
-	open          atomic.Int64 // writes, including those that wait
-	writes, reads pace         // of the slowest chunk of a write, and of a stripe
-	rebuilds      pace         // of a stripe
+	pipelined     atomic.Int64 // bytes that writes have leased beyond their first stripe
+	open          atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
+	writes, reads pace         // latency of the slowest step of a write, and of reading a stripe
+	rebuilds      pace         // latency of reading a stripe in Rebuild
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder
 
-	chunks sync.WaitGroup // one for each chunk being written or read
+	chunks sync.WaitGroup // the goroutines that read, write and hash for requests
 }
 
-// New returns an Engine without any stream.
+// New returns an Engine with the given configuration.
 func New(cfg Config) *Engine {
 	if cfg.Hedge == 0 {
 		cfg.Hedge = 500 * time.Millisecond
@@ -124,21 +121,20 @@ func New(cfg Config) *Engine {
 	}
 	return &Engine{
 		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory, turns: newTurns(cfg.Memory.Total()),
-		// A chunk that is not written must be healed; a chunk that is read
-		// needlessly costs a little work.
+		// Writes wait longer than reads for a slow chunk. Abandoning a chunk of a write means that it must be
+		// rebuilt later, while reading an additional chunk is cheap.
 		writes: pace{factor: 8, least: 2}, reads: pace{factor: 4, least: 10}, rebuilds: pace{factor: 4, least: 10},
 	}
 }
 
-// Close waits for the chunks of all streams, those given up included. The
-// streams must have ended; their contexts ended with them, so what is left is
-// on its way out.
+// Close waits for the goroutines of all reads and writes, including those of abandoned chunks. All reads and
+// writes must have ended. That cancels the contexts of their goroutines, so Close does not wait long.
 func (e *Engine) Close() error {
 	e.chunks.Wait()
 	return nil
 }
 
-// coder returns the one coder of a scheme. Schemes are few, so none is dropped.
+// coder returns the cached coder for a scheme. There are few schemes, so the cache never evicts one.
 func (e *Engine) coder(s layout.Scheme) (Coder, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -170,14 +166,14 @@ func (e *Engine) putStart(b []byte) {
 	}
 }
 
-// CreateFunc starts chunk i. The context bounds the whole life of the writer,
-// Commit included; when it ends, a blocked call must return soon.
+// CreateFunc starts writing chunk i. The context applies to the whole lifetime of the writer, including Commit.
+// When it is done, a blocked call must return promptly.
 type CreateFunc func(ctx context.Context, i int) (ShardWriter, error)
 
-// OpenFunc opens count shards of chunk i from shard first on. The context bounds
-// the whole life of the reader; when it ends, a blocked call must return soon.
+// OpenFunc opens chunk i for reading count shards, starting at shard number first. The context applies to the
+// whole lifetime of the reader. When it is done, a blocked call must return promptly.
 type OpenFunc func(ctx context.Context, i int, first, count int64) (ShardReader, error)
 
-// ReportFunc hears that chunk i failed or was given up (ErrSlow), and why. It is
-// called by the goroutine that drives the stream and must not block.
+// ReportFunc is called when chunk i has failed, or was abandoned with ErrSlow. It runs on the goroutine that
+// called the Reader or Encoder, and must not block.
 type ReportFunc func(i int, err error)

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// openData starts the streams of the data chunks the range touches, each for
-// exactly the blocks it needs, except those to be tried last.
+// openData starts a stream, a goroutine that reads one chunk, for each data chunk that the requested range
+// touches. Each stream reads exactly the blocks that are needed from its chunk. Chunks in Source.Last are skipped.
+// If any needed chunk is better reconstructed from others, openData starts no streams.
 func (r *Reader) openData() {
 	head := r.windowAt(r.offset)
 	tail := r.windowAt(max(r.offset, r.last*int64(r.src.Scheme.StripeSize())))
@@ -25,7 +26,7 @@ func (r *Reader) openData() {
 	}
 	for i := range int(r.src.Scheme.Data) {
 		if _, _, ok := needed(i); ok && r.replaced(i) {
-			return // gather opens the best chunks
+			return // gather will open the best chunks instead
 		}
 	}
 	for i := range int(r.src.Scheme.Data) {
@@ -35,9 +36,9 @@ func (r *Reader) openData() {
 	}
 }
 
-// gather brings the wanted shards of one stripe together. While the data
-// streams deliver, it only waits for them. When one failed or is late, any k
-// shards will do, and it opens as many other chunks as that takes.
+// gather obtains the shards of one stripe that w needs. As long as the streams of those shards deliver on time, it
+// just waits for them. If one fails or is late (see hedge.go), gather opens enough other chunks to get any k
+// shards, where k is the number of data shards, and reconstructs the missing ones.
 func (r *Reader) gather(w window) error {
 	began := time.Now()
 	var hedge *time.Timer
@@ -77,7 +78,8 @@ func (r *Reader) gather(w window) error {
 	}
 }
 
-// collect takes the blocks of a stripe that have arrived.
+// collect moves the shards of a stripe that have arrived from the streams to r.held, and drops streams that have
+// failed.
 func (r *Reader) collect(stripe int64) {
 	for i, s := range r.streams {
 		if s == nil || r.held[i] != nil {
@@ -93,12 +95,12 @@ func (r *Reader) collect(stripe int64) {
 	}
 }
 
-// enough reports whether the wanted shards are there or can be computed.
+// enough reports whether the shards that w needs have arrived or can be reconstructed.
 func (r *Reader) enough(w window) bool {
 	return r.heldCount() >= int(r.src.Scheme.Data) || r.has(w)
 }
 
-// has reports whether all wanted shards are there.
+// has reports whether all shards that w needs have arrived.
 func (r *Reader) has(w window) bool {
 	for i := w.lowest; i <= w.highest; i++ {
 		if r.held[i] == nil {
@@ -117,13 +119,15 @@ func (r *Reader) heldCount() (n int) {
 	return n
 }
 
-// pending reports whether a stream still owes the block of a stripe.
+// pending reports whether the stream of chunk i is still expected to deliver its shard of the stripe.
 func (r *Reader) pending(i int, stripe int64) bool {
 	s := r.streams[i]
 	return s != nil && r.held[i] == nil && s.next <= stripe && stripe < s.end
 }
 
-// ask makes sure that what is held and under way can complete the stripe.
+// openSubstitutes opens further chunks if a shard that w needs has neither arrived nor is expected on time. It
+// opens enough of them that k shards have arrived or are expected on time. It fails if fewer than k are possible
+// even with the late streams.
 func (r *Reader) ask(w window) error {
 	broken := false
 	for i := w.lowest; i <= w.highest; i++ {
@@ -148,7 +152,7 @@ func (r *Reader) ask(w window) error {
 			break
 		}
 		if s := r.streams[i]; s != nil {
-			s.stop() // it reads other stripes than this one
+			s.stop() // the existing stream's range does not include this stripe
 		}
 		r.streams[i] = r.openStream(i, w.stripe, r.last+1)
 		sure++
@@ -159,9 +163,8 @@ func (r *Reader) ask(w window) error {
 	return nil
 }
 
-// candidates lists the chunks that could be asked for a stripe and are not, best
-// first. A chunk that failed at an earlier stripe is asked again rather than
-// giving up: where its damage ends, it is as good as any.
+// candidates returns the chunks that could supply a shard of the stripe and are not being read for it, best first.
+// It includes chunks that failed at an earlier stripe, because their damage may be limited to that stripe.
 func (r *Reader) candidates(stripe int64) (list []int) {
 	for i := range r.streams {
 		if r.held[i] == nil && !r.pending(i, stripe) && r.lost[i] != stripe {

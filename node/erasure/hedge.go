@@ -9,11 +9,13 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// A read is hedged: a store that is slow is not waited for. Once a block is late, by
-// pace.go, other chunks are asked too, and whichever comes first counts.
+// Reads are hedged, so that one slow drive does not delay them. Each chunk is read by a stream. When a stream's
+// block takes much longer than usual (see latency.go), the Reader opens other chunks too, and uses whichever
+// shards arrive first.
 
-// suspect marks the streams that owe the stripe and make no progress as late. After the stall delay
-// they are given up altogether.
+// markLate marks a stream as late if its shard of the stripe is outstanding and it has made no progress for
+// hedgeDelay. A stream that shows no sign of life for Config.Stall is dropped. began is when the Reader started to
+// wait for this stripe.
 func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Duration) {
 	for i, s := range r.streams {
 		if !r.pending(i, stripe) {
@@ -24,7 +26,7 @@ func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Durat
 		switch {
 		case p.Slow:
 			silent = now.Sub(asked)
-		case p.Congested: // another stream would have to cross the same full link
+		case p.Congested: // wait longer, because a substitute stream would have to use the same congested link
 			silent = max(min(silent, now.Sub(p.Drive))-r.engine.cfg.Hedge, now.Sub(links.Latest(asked, p.Alive)))
 		}
 		s.late = s.late || silent >= patience
@@ -34,19 +36,20 @@ func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Durat
 	}
 }
 
-// lose ends a stream that failed or was given up.
+// dropStream stops the stream of chunk i, which has failed or is too slow, and records and reports the error.
 func (r *Reader) lose(i int, stripe int64, err error) {
 	r.streams[i].stop()
 	r.streams[i] = nil
 	if r.ctx.Err() != nil {
-		return // it failed because we stopped it
+		return // the whole read was cancelled, so the chunk is not at fault
 	}
 	r.lost[i], r.causes[i] = stripe, err
 	r.src.Report(i, err)
 }
 
-// settle reconstructs what is wanted and missing, and lets go of streams that
-// are too slow, after so much patience, or too many.
+// finishStripe is called once enough shards of a stripe have arrived. It drops the streams that are still late,
+// stops all but the best k of the others (k is the number of data shards), and reconstructs the missing shards
+// that w needs. hedgeDelay is used only in the error message.
 func (r *Reader) settle(w window, patience time.Duration) error {
 	open := make([]int, 0, layout.MaxShards)
 	for i, s := range r.streams {

@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// pace is how long a step usually takes, learned from the latest ones the way
-// TCP learns its round trips. What takes several times as long is late.
+// latency estimates how long an operation usually takes, in order to decide when a chunk is late. Like TCP's
+// estimate of the round-trip time, it keeps moving averages of the duration and of its deviation.
 type pace struct {
-	factor time.Duration // times the usual is late
-	least  time.Duration // the shortest delay, as a fraction of the longest: 1/least
+	factor time.Duration // an operation is late after this multiple of the usual duration
+	least  time.Duration // the timeout is at least the maximum timeout divided by least
 
 	mu              sync.Mutex
 	samples         int
 	mean, deviation time.Duration
 }
 
-// minSamples is how many steps must be known before any is called late early.
+// minSamples is how many samples are needed before the estimate is used.
 const minSamples = 16
 
-// learn takes note of a step.
+// learn adds the duration of one operation to the estimate.
 func (p *pace) learn(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -31,7 +31,7 @@ func (p *pace) learn(took time.Duration) {
 	p.mean += (took - p.mean) / 8
 }
 
-// late is how long to wait for a step, at most most.
+// timeout returns how long to wait for an operation before it counts as late. The result is at most limit.
 func (p *pace) late(most time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,19 +8,25 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Preference says which chunks of a part are the best to read. The zero value prefers the data chunks.
+// Preference ranks the chunks of a part for reading. The zero value prefers the data chunks, which need no
+// decoding.
 type Preference struct {
-	// Distance orders the chunks. A read of whole stripes takes the nearest ones, and decodes.
+	// Distance is the relative cost of fetching each chunk. A read of whole stripes uses the chunks with the
+	// lowest distance, and decodes the data if some of them are parity chunks.
 	Distance [layout.MaxShards]uint8
-	// KeepData starts a read with the data chunks at any distance, because fetching them costs less than decoding.
+	// KeepData makes a read start with the data chunks regardless of their distance. Set it if fetching them costs
+	// less than decoding.
 	KeepData bool
-	// Slow has bit i set if chunk i should be decoded from others even for a short range.
+	// Slow has bit i set if chunk i is on a slow drive or node. The chunk is then reconstructed from others if
+	// possible, even for a short range.
 	Slow uint32
-	// Better reports whether a spare chunk should replace one that the read keeps waiting for. May be nil.
+	// Better reports whether the unused chunk spare should be read instead of the chunk current, for which the
+	// read keeps waiting. It may be nil.
 	Better func(spare, current int) bool
 }
 
-// The classes of a chunk, best first.
+// The classes of a chunk, best first. A chunk is slow if it is in Preference.Slow, unlikely if it is in
+// Source.Last, and failed if it has caused an error during this read.
 const (
 	usable = iota
 	slow
@@ -45,7 +51,8 @@ func (r *Reader) class(i int) int {
 	return r.src.class(i)
 }
 
-// compare orders chunks from the best to the worst. Among equals, data chunks need no decoding.
+// compare orders chunks from best to worst: by class, then by distance, then by index. The last criterion favors
+// data chunks, which need no decoding.
 func (s *Source) compare(a, b int) int {
 	return cmp.Or(s.class(a)-s.class(b), cmp.Compare(s.Prefer.Distance[a], s.Prefer.Distance[b]), a-b)
 }
@@ -54,7 +61,8 @@ func (r *Reader) compare(a, b int) int {
 	return cmp.Or(r.class(a)-r.class(b), r.src.compare(a, b))
 }
 
-// Others returns all chunks but i, the best first. Rebuild starts with the first k of them.
+// Others returns the indexes of all chunks except i, best first. Rebuild starts by reading the first Scheme.Data
+// of them.
 func (s Source) Others(i int) (chunks []int) {
 	for j := range s.Scheme.Total() {
 		if j != i {
@@ -65,8 +73,9 @@ func (s Source) Others(i int) (chunks []int) {
 	return chunks
 }
 
-// replaced reports whether a data chunk that could be read is better decoded from others. For a
-// range shorter than a stripe, that would fetch more than it saves.
+// shouldReconstruct reports whether data chunk i should be reconstructed instead of read, because enough other
+// chunks rank higher. For a range shorter than a stripe, a usable chunk is always read directly, because
+// reconstruction would fetch several shards instead of one.
 func (r *Reader) replaced(i int) bool {
 	short := r.src.Scheme.Data > 1 && r.end-r.offset < min(int64(r.src.Scheme.StripeSize()), r.src.Size)
 	if r.class(i) == usable && (short || r.src.Prefer.KeepData) {
@@ -81,11 +90,13 @@ func (r *Reader) replaced(i int) bool {
 	return better >= int(r.src.Scheme.Data)
 }
 
-// reviewInterval is how often a read that waits looks for a better chunk.
+// reviewInterval is how often a waiting read checks whether it should switch to a better chunk.
 const reviewInterval = 150 * time.Millisecond
 
-// review notes a wait that began at since. It replaces the streams that have held up the read for
-// most of an interval. They are not raced against the spare chunks, which would share their link.
+// review is called after each wait for a stripe; since is when the wait began. It adds that time to the streams
+// (chunk readers) that were outstanding. Once per reviewInterval, it replaces streams that have delayed the read
+// for most of the interval, unless the read is about to end. The old stream is stopped instead of being left to
+// compete with its replacement, because both would share this node's network link.
 func (r *Reader) review(stripe int64, since time.Time) {
 	now := time.Now()
 	for i, s := range r.streams {

@@ -11,57 +11,59 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Source says where the shards of one part are.
+// Source describes how to read the chunks of one part.
 type Source struct {
 	Scheme layout.Scheme
 	Size   int64 // payload bytes of the part
 	Open   OpenFunc
 	Report ReportFunc // may be nil
 
-	// Last has bit i set if chunk i should be tried only when the others do
-	// not suffice: it was not durable at commit, or its store seems down.
+	// Last has bit i set if chunk i should be tried only when the other chunks are not enough, because it was not
+	// durable when the part was committed, or its drive appears to be down.
 	Last uint32
 
-	// Prefer orders the other chunks.
+	// Prefer ranks the chunks that are not in Last.
 	Prefer Preference
 
-	// Run is how many blocks of a chunk are read at a time: 0 for the default, or what WideRun returns.
+	// Run is how many blocks of a chunk are read at a time. It is 0 for the default, or the result of WideRun.
 	Run int
 }
 
-// Reader yields a byte range of one part. Not safe for concurrent use.
+// Reader reads a byte range of one part, one stripe at a time. It reads each chunk through a stream, a goroutine
+// that reads ahead, and reconstructs missing shards. It is not safe for concurrent use.
 type Reader struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	engine *Engine
 	coder  Coder
 	src    Source
-	wake   chan struct{} // poked when a block arrived
+	wake   chan struct{} // signaled when a stream has delivered blocks
 
-	offset, end int64 // payload bytes still to be gathered
-	last        int64 // stripe of the last byte
-	rebuilt     int   // the chunk whose shards are gathered; -1: the payload is
+	offset, end int64 // the range of payload bytes that has not been fetched yet
+	last        int64 // the stripe that holds the last byte of the range
+	rebuilt     int   // index of the chunk that Rebuild is computing, or -1 when reading payload
 
-	streams []*stream // of the chunks being read, by index
-	lost    []int64   // stripe at which a chunk failed last, or -1
-	causes  []error   // why, by index
+	streams []*stream // by chunk index; nil for a chunk that is not being read
+	lost    []int64   // by chunk index, the stripe at which the chunk last failed, or -1
+	causes  []error   // by chunk index, the error of that failure
 
-	reviewed       time.Time // see review
+	reviewed       time.Time // when review last considered replacing streams
 	reviewedStripe int64
 
-	held   []*buffer // with the blocks of the current stripe, by index
-	shards [][]byte  // what is known of them
-	pieces [][]byte  // payload gathered and not yet read
-	first  int       // shard that the first of pieces lies in
-	out    []*buffer // with what Next and More returned last
-	err    error     // sticky
+	held   []*buffer // by chunk index, the buffers that hold the shards of the current stripe
+	shards [][]byte  // by chunk index, those shards; nil if missing
+	pieces [][]byte  // payload of the current stripe that has not been returned yet, one slice per shard
+	first  int       // index of the shard that holds pieces[0]
+	out    []*buffer // buffers that hold the latest results of Next and More
+	err    error     // the first error, which all later calls return
 }
 
-// Open returns a reader of length payload bytes from offset on, once the first
-// stripe of them is in hand. The reader yields exactly those bytes or an error.
-// It reads only the blocks the range needs: parity only where a data chunk is
-// missing, damaged, slow or farther away. The error wraps ErrTooFewShards, joined with the
-// causes, or is the cause of ctx.
+// Open returns a Reader for length payload bytes starting at offset. It waits until the first stripe of the range
+// has been read. The Reader returns exactly the requested bytes or an error.
+//
+// The Reader fetches only the blocks that the range needs. It reads parity only in place of a data chunk that is
+// missing, damaged, slow or more expensive to fetch. Errors wrap ErrTooFewShards together with the errors of the
+// chunks, or context.Cause(ctx).
 func (e *Engine) Open(ctx context.Context, src Source, offset, length int64) (*Reader, error) {
 	r, err := e.newReader(ctx, src, offset, length)
 	if err != nil || length == 0 {
@@ -106,9 +108,8 @@ func (e *Engine) newReader(ctx context.Context, src Source, offset, length int64
 	return r, nil
 }
 
-// Next returns the payload that follows, as much of it as lies together, or io.EOF.
-// The bytes stay as they are until Next or Read is called again, even if the Reader
-// is closed before.
+// Next returns the next contiguous slice of the payload, at most one shard, or io.EOF at the end. The slice stays
+// valid until the next call of Next or Read, even if the Reader is closed.
 func (r *Reader) Next() ([]byte, error) {
 	for _, b := range r.out {
 		b.release()
@@ -123,18 +124,19 @@ func (r *Reader) Next() ([]byte, error) {
 	return r.handOut(), nil
 }
 
-// More appends the payload that follows what Next returned, as far as it has been read already, so
-// that all of it can be sent with one system call. These bytes stay valid as long as those of Next.
+// More appends to dst the payload that follows the result of Next and has already been fetched, so that the caller
+// can send all of it with one system call. The slices stay valid for as long as the result of Next.
 func (r *Reader) More(dst [][]byte) [][]byte {
-	// advance keeps an error for the next call of Next.
+	// If advance fails, it saves the error, and the next call of Next returns it.
 	for len(r.out) < sendBlocks && (len(r.pieces) > 0 || r.stripeInRuns() && r.advance() == nil) {
 		dst = append(dst, r.handOut())
 	}
 	return dst
 }
 
-// stripeInRuns reports whether the next stripe lies in the runs that are being taken. It leaves
-// out later runs, whose buffers the streams need for reading ahead.
+// stripeInRuns reports whether every data stream has its shard of the next stripe in its current run, the group of
+// blocks that it read together. Later runs do not count even if they have arrived, because holding their buffers
+// would keep the streams from reading ahead.
 func (r *Reader) stripeInRuns() bool {
 	stripe := r.offset / int64(r.src.Scheme.StripeSize())
 	return !slices.ContainsFunc(r.streams[:r.src.Scheme.Data], func(s *stream) bool {
@@ -142,7 +144,7 @@ func (r *Reader) stripeInRuns() bool {
 	})
 }
 
-// handOut returns the first of pieces, and keeps its buffer in use.
+// handOut removes and returns r.pieces[0], and moves its buffer to r.out so that the data stays valid.
 func (r *Reader) handOut() []byte {
 	piece := r.pieces[0]
 	r.out, r.held[r.first] = append(r.out, r.held[r.first]), nil
@@ -150,14 +152,14 @@ func (r *Reader) handOut() []byte {
 	return piece
 }
 
-// pass goes on to the next of pieces.
+// nextPiece removes r.pieces[0].
 func (r *Reader) pass() { r.pieces, r.first = r.pieces[1:], r.first+1 }
 
 // Read implements io.Reader.
 func (r *Reader) Read(p []byte) (n int, err error) {
 	for n < len(p) {
 		if len(r.pieces) == 0 {
-			// Reading ahead is the streams' business: return what is there.
+			// Return what is available instead of waiting. The streams read ahead in the background.
 			if n > 0 {
 				return n, nil
 			}
@@ -174,7 +176,7 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// WriteTo implements io.WriterTo; it saves a copy.
+// WriteTo implements io.WriterTo. Unlike Read, it does not copy the payload.
 func (r *Reader) WriteTo(w io.Writer) (written int64, err error) {
 	for {
 		piece, err := r.Next()
@@ -192,7 +194,7 @@ func (r *Reader) WriteTo(w io.Writer) (written int64, err error) {
 	}
 }
 
-// advance gathers the payload of the next stripe, or returns io.EOF after the last one.
+// advance fetches the next stripe and puts its payload in r.pieces. It returns io.EOF after the last stripe.
 func (r *Reader) advance() error {
 	w, err := r.next()
 	if err != nil {
@@ -200,7 +202,7 @@ func (r *Reader) advance() error {
 	}
 	r.first = w.lowest
 	for i, b := range r.held {
-		if i < w.lowest || i > w.highest { // it served to rebuild others
+		if i < w.lowest || i > w.highest { // this shard was needed only to reconstruct others
 			b.release()
 			r.held[i] = nil
 			continue
@@ -212,7 +214,7 @@ func (r *Reader) advance() error {
 	return nil
 }
 
-// next gathers the wanted shards of the next stripe, or returns io.EOF after the last one.
+// next fetches the needed shards of the next stripe. It returns io.EOF after the last stripe.
 func (r *Reader) next() (window, error) {
 	if r.err != nil {
 		return window{}, r.err
@@ -232,12 +234,12 @@ func (r *Reader) next() (window, error) {
 // window is the part of one stripe that a range covers.
 type window struct {
 	stripe          int64
-	shard           int // length of its shards
-	from, to        int // payload bytes wanted
-	lowest, highest int // shards wanted: those that hold them, or the one that is rebuilt
+	shard           int // length of the stripe's shards
+	from, to        int // the needed payload bytes, as offsets within the stripe
+	lowest, highest int // inclusive range of the shards that hold those bytes; in Rebuild, the shard being computed
 }
 
-// windowAt returns the part of the range from offset on that lies in one stripe.
+// windowAt returns the window that starts at offset, and ends with the stripe or with the requested range.
 func (r *Reader) windowAt(offset int64) window {
 	size := int64(r.src.Scheme.StripeSize())
 	w := window{stripe: offset / size}
@@ -251,7 +253,7 @@ func (r *Reader) windowAt(offset int64) window {
 	return w
 }
 
-// shardSize is the length of the shards of stripe s.
+// shardSize returns the length of the shards of stripe s.
 func (r *Reader) shardSize(s int64) int {
 	size := int64(r.src.Scheme.StripeSize())
 	return r.src.Scheme.ShardSize(int(min(r.src.Size-s*size, size)))
@@ -264,7 +266,7 @@ func (r *Reader) poke() {
 	}
 }
 
-// letGo returns the blocks of the current stripe.
+// releaseStripe releases the buffers of the current stripe.
 func (r *Reader) letGo() {
 	r.pieces = r.pieces[:0]
 	for i, b := range r.held {
@@ -273,8 +275,8 @@ func (r *Reader) letGo() {
 	}
 }
 
-// Close stops reading; it may be called early and twice. What Next returned last is
-// left to the garbage collector.
+// Close stops reading. It may be called before the end of the range, and more than once. The buffers behind the
+// last results of Next and More are not reused, so those results stay valid.
 func (r *Reader) Close() error {
 	r.cancel()
 	for i, s := range r.streams {

@@ -6,20 +6,23 @@ import (
 	"io"
 )
 
-// errBeingRebuilt is why the chunk that is being rebuilt is not read.
+// errBeingRebuilt is returned in place of opening the chunk that is being rebuilt.
 var errBeingRebuilt = errors.New("chunk is being rebuilt")
 
-// rebuildHedges is how many times as long a rebuild waits for a slow chunk as a client's read does.
-// Healing fills the drives' queues itself, and reading further chunks would only lengthen them.
+// rebuildHedges multiplies Config.Hedge for a rebuild, so that it waits longer than a client's read before it
+// replaces a slow chunk with another. Rebuilds are often the cause of the drives' long queues, and reading further
+// chunks would only make those longer.
 const rebuildHedges = 4
 
-// BlockWriter takes the blocks of a chunk, in order.
+// BlockWriter accepts the blocks of a chunk, in order.
 type BlockWriter interface{ WriteBlock(shard []byte) error }
 
-// Rebuild writes the shards of chunk i of a part, computed from the other chunks, to
-// what begin returns, which is called when the first of them is at hand. It neither
-// commits nor aborts that. Like a Reader it needs any k chunks for each stripe, all
-// verified, and fails with ErrTooFewShards if they are not to be had.
+// Rebuild computes chunk i of a part from the other chunks. When the first shard is ready, it calls begin, and
+// then writes all shards to the BlockWriter that begin returns. The caller is responsible for committing or
+// aborting that writer.
+//
+// For each stripe, Rebuild needs any Scheme.Data verified shards from the other chunks. It fails with
+// ErrTooFewShards if fewer can be read.
 func (e *Engine) Rebuild(ctx context.Context, src Source, i int, begin func() (BlockWriter, error)) error {
 	open := src.Open
 	src.Last |= 1 << i
@@ -34,7 +37,7 @@ func (e *Engine) Rebuild(ctx context.Context, src Source, i int, begin func() (B
 		return err
 	}
 	r.rebuilt = i
-	defer func() { _ = r.Close() }() // what was read is verified; nothing else can be lost
+	defer func() { _ = r.Close() }() // the data has been verified, so an error from Close does not matter
 	_, end := r.next()
 	if end != nil && !errors.Is(end, io.EOF) {
 		return end

@@ -14,45 +14,45 @@ import (
 const (
 	// readRun is how many blocks a stream reads at a time, unless Source.Run is larger.
 	readRun = 2
-	// maxRun is the largest Source.Run: a drive stores that many blocks contiguously.
+	// maxRun is the largest Source.Run. A drive stores that many blocks of a chunk contiguously.
 	maxRun = 8
 	// sendBlocks is the most blocks that Reader.Next and More return together.
 	sendBlocks = 16
-	// readRuns is how many runs a stream has memory for: one in use, and one
-	// that is read meanwhile.
+	// readRuns is how many runs a stream has buffers for: one that the Reader is using, and one that is being read
+	// ahead.
 	readRuns = 2
 )
 
-// run is what a stream read at once: one shard of each of several stripes.
+// run is the result of one read from a chunk: the chunk's shards of one or more consecutive stripes.
 type run struct {
-	shards [][]byte // not taken yet
-	in     *buffer  // where they lie; nil if there are none
-	err    error    // why no more runs follow; nil if one does, or all was read
+	shards [][]byte // the shards that the Reader has not taken yet
+	in     *buffer  // the buffer that holds the shards; nil if there are none
+	err    error    // the error that ended the stream after these shards, if any
 }
 
-// block is one shard of one stripe, or why there is none.
+// block is one shard of one stripe, or the error that prevented reading it.
 type block struct {
 	shard []byte
 	in    *buffer
 	err   error
 }
 
-// stream is one chunk being read: a goroutine that reads ahead. Everything but
-// the channels belongs to the Reader.
+// stream reads a range of one chunk for a Reader. A goroutine reads ahead and sends the results to runs. That
+// goroutine uses only runs and link; the other fields belong to the Reader.
 type stream struct {
 	index  int
 	next   int64 // stripe of the next block to take
 	end    int64 // stripe after the last block
 	cancel context.CancelFunc
 	runs   chan run
-	now    run  // being taken
-	late   bool // exceeded the hedge delay on stripe next
+	now    run  // the run from which the Reader is taking shards
+	late   bool // the outstanding block has exceeded the hedge delay; see hedge.go
 	opened time.Time
-	waited time.Duration // for it, since the last review
+	waited time.Duration // how long the Reader has waited for this stream since Reader.review last reset this
 	link   links.Tracker
 }
 
-// openStream starts reading chunk i from stripe first up to end.
+// openStream starts reading chunk i, from stripe first up to but not including stripe end.
 func (r *Reader) openStream(i int, first, end int64) *stream {
 	ctx, cancel := context.WithCancel(r.ctx)
 	s := &stream{index: i, next: first, end: end, cancel: cancel, runs: make(chan run, readRuns), opened: time.Now()}
@@ -70,8 +70,8 @@ func (r *Reader) openStream(i int, first, end int64) *stream {
 	return s
 }
 
-// readChunk yields the blocks of a chunk in order, each of the length its
-// stripe demands; the last thing it yields may be an error.
+// readChunk opens chunk i and yields its blocks in order, as runs. It checks that each block has the right length
+// for its stripe. The last run may carry an error.
 func (r *Reader) readChunk(ctx context.Context, i int, first, end int64) func(yield func(run) bool) {
 	return func(yield func(run) bool) {
 		chunk, err := r.src.Open(ctx, i, first, end-first)
@@ -79,7 +79,7 @@ func (r *Reader) readChunk(ctx context.Context, i int, first, end int64) func(yi
 			yield(run{err: err})
 			return
 		}
-		defer func() { _ = chunk.Close() }() // what was read is verified; nothing else can be lost
+		defer func() { _ = chunk.Close() }() // the data has been verified, so an error from Close does not matter
 		using := make(chan struct{}, readRuns)
 		for s := first; s < end; {
 			select {
@@ -114,8 +114,9 @@ func nextRun(chunk ShardReader, in *buffer) ([][]byte, error) {
 	return append(in.shards[:0], in.room[:n]), nil
 }
 
-// checkRun checks the lengths of the shards of the stripes from s on. It drops
-// those from the first wrong one on and returns what is wrong, or what err means.
+// checkRun checks the lengths of the shards in a run that starts at stripe s. If one is wrong, it removes that
+// shard and all later ones, and returns an error. Otherwise it returns err, the error from reading the run, with
+// io.EOF turned into an unexpected EOF.
 func (r *Reader) checkRun(in *run, s int64, err error) error {
 	for i, shard := range in.shards {
 		if want := r.shardSize(s + int64(i)); len(shard) != want {
@@ -129,8 +130,8 @@ func (r *Reader) checkRun(in *run, s int64, err error) error {
 	return err
 }
 
-// take returns the block of a stripe if it is there, skipping those before. The
-// caller releases the buffer it lies in.
+// take returns the block of the given stripe if it has arrived, and discards the blocks of earlier stripes. It
+// does not wait. The caller must release the block's buffer.
 func (s *stream) take(stripe int64) (block, bool) {
 	for s.next <= stripe {
 		if len(s.now.shards) == 0 && s.now.err == nil {
@@ -158,7 +159,7 @@ func (s *stream) take(stripe int64) (block, bool) {
 	return block{}, false
 }
 
-// stop ends the stream's goroutine without waiting for it.
+// stop cancels the stream's goroutine without waiting for it, and releases the buffers of unread blocks.
 func (s *stream) stop() {
 	s.cancel()
 	s.now.in.release()

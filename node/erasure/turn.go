@@ -12,44 +12,51 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// A node has memory for far more slow uploads than it can run at full speed. If all of them ran, Raft
-// and gossip would time out, and every drive would buffer a piece for each. So a write needs a turn
-// to begin, to process data that arrives quickly, and to commit. It needs none while it waits for its
-// client. The holder of a turn never waits for memory, so the queue for turns always moves.
+// Turns limit how many writes run at full speed at the same time. A node has enough memory for far more slow
+// uploads than it can process at full speed. If all of them ran at once, Raft and gossip would be starved and time
+// out, and every drive would need a write buffer for each upload.
+//
+// A write therefore needs a turn to begin, to process data that arrives quickly, and to commit. It gives up the
+// turn while it waits for its client. A write never waits in the memory queue while it holds a turn, so the queue
+// for turns cannot deadlock.
 const (
-	// Turns are measured in bytes that drives buffer: turnPerChunk for each chunk of the write.
+	// Turns are leases on a shares.Pool whose unit is bytes of drive write buffers. A turn costs turnPerChunk for
+	// each chunk of the write, and at least minTurn; a short write costs less. The pool's size is that of
+	// Config.Memory, but at least minTurns and at most turnsPerCPU for each CPU.
 	turnPerChunk = 512 << 10
 	minTurn      = 2 << 20
 	turnsPerCPU  = 64 << 20
 	minTurns     = 64 << 20
 
-	// clientWait is how long a write keeps its turn while it reads a batch from its client.
+	// clientWait is how long a write may wait for one read from its client before it loses its turn.
 	clientWait = 50 * time.Millisecond
-	// While others wait, a turn lasts maxTurnTime. It is shorter if a round would otherwise take more
-	// than roundTime, which is below the timeouts of common clients.
+	// While other writes are waiting, a turn lasts at most maxTurnTime. It is shorter if serving every waiting
+	// write once would otherwise take longer than roundTime, which is below the timeouts of common clients.
 	maxTurnTime = 4 * time.Second
 	roundTime   = 25 * time.Second
 )
 
-// newTurns returns the turns of a node with so much memory for payloads.
+// newTurns returns the pool of turns for a node with the given number of bytes of payload memory.
 func newTurns(memory int64) *shares.Pool {
 	return shares.New(min(max(memory, minTurns), int64(runtime.GOMAXPROCS(0))*turnsPerCPU))
 }
 
-// turn is the turn of one write, whether it has it or not. A nil turn is that of a write that needs none.
+// turn tracks whether one write currently holds a turn. A write that needs no turns has a nil *turn, on which all
+// methods except began may be called.
 type turn struct {
 	pool  *shares.Pool
 	lease *shares.Lease
 	cost  int64
-	copy  bool  // the body comes from this cluster, so reading it is work
-	left  int64 // bytes of the body; negative if unknown
-	done  int64 // bytes in this turn
+	copy  bool  // the body is read from this cluster, so the write keeps its turn while it reads
+	left  int64 // bytes of the body that have not been read; negative if unknown
+	done  int64 // bytes read during the current turn
 
 	mu    sync.Mutex
-	since time.Time // zero while the write does not have it
+	since time.Time // when the current turn began; zero while the write holds none
 }
 
-// newTurn returns the turn of a write of size bytes, -1 if the size is unknown.
+// newTurn returns the turn state for a write of size bytes; size is -1 if it is unknown. The write does not hold a
+// turn yet.
 func (e *Engine) newTurn(ctx context.Context, s layout.Scheme, size int64) *turn {
 	cost := max(int64(s.Total())*turnPerChunk, minTurn)
 	if size >= 0 {
@@ -67,7 +74,7 @@ func (t *turn) began() time.Time {
 	return t.since
 }
 
-// take waits for the turn, unless the write has it.
+// take waits for a turn, unless the write already holds one.
 func (t *turn) take(ctx context.Context) error {
 	if t.held() {
 		return nil
@@ -81,7 +88,8 @@ func (t *turn) take(ctx context.Context) error {
 	return nil
 }
 
-// takeLast is take for the commit, which frees memory and so does not wait behind the client's other writes.
+// takeLast is like take, but for the commit. A commit frees memory, so it uses a separate shares.Use in order not
+// to queue behind the same client's other writes.
 func (t *turn) takeLast(ctx context.Context) error {
 	if !t.held() {
 		t.lease = t.pool.LeaseFor(shares.WithoutLine(ctx), shares.Writing)
@@ -89,7 +97,8 @@ func (t *turn) takeLast(ctx context.Context) error {
 	return t.take(ctx)
 }
 
-// renew is take, but first goes to the end of the queue if the turn is over and the end of the body is not near.
+// renew is like take, but first gives up the current turn if its time is over and other writes are waiting. The
+// write keeps its turn if it has no more bytes left than it has read in this turn.
 func (t *turn) renew(ctx context.Context) error {
 	if t == nil {
 		return nil
@@ -103,7 +112,7 @@ func (t *turn) renew(ctx context.Context) error {
 	return t.take(ctx)
 }
 
-// end passes the turn on.
+// end gives up the turn, if the write holds one.
 func (t *turn) end() {
 	if t == nil {
 		return
@@ -116,7 +125,8 @@ func (t *turn) end() {
 	}
 }
 
-// read is readFull, and ends the turn if that waits for the client. It reports whether the client was fast.
+// read calls readFull, and gives up the turn if the client takes longer than clientWait. fast reports whether the
+// data arrived within that time, and is always true for a copy within the cluster.
 func (t *turn) read(body io.Reader, buf []byte) (n int, fast bool, err error) {
 	began := time.Now()
 	if t != nil && !t.copy {
@@ -132,10 +142,10 @@ func (t *turn) read(body io.Reader, buf []byte) (n int, fast bool, err error) {
 // Writes returns how many writes have called Encoder.Reserve and have not ended.
 func (e *Engine) Writes() int { return int(e.open.Load()) }
 
-// TurnStats describes the queue of the writes that wait for a turn.
+// TurnStats describes the queue of writes that are waiting for a turn.
 func (e *Engine) TurnStats() shares.QueueStats { return e.turns.Stats() }
 
-// CloseQueues fails the streams that wait for memory or for a turn, now and later.
+// CloseQueues makes all current and future waits for memory or for a turn fail.
 func (e *Engine) CloseQueues() {
 	e.memory.CloseQueue()
 	e.turns.CloseQueue()

@@ -14,57 +14,58 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Encoder writes one body. Write may be tried again, with other stores or
-// another scheme, as long as Retryable says so. Close ends it. Not safe for
-// concurrent use.
+// Encoder erasure-codes one request body and writes it as chunks. If Write fails, it may be called again with
+// other drives or another scheme, as long as Retryable returns true. Call Close when done. An Encoder is not safe
+// for concurrent use.
 type Encoder struct {
 	engine *Engine
 	room   *shares.Lease
 	turn   *turn
 	body   io.Reader
 	hash   func() digest.Hash
-	start  []byte // of the body, kept until a write quorum accepted it
-	end    error  // what ended the body; io.EOF if it is whole
-	spent  bool   // more than the start was read
+	start  []byte // the first bytes of the body, kept for a retry until a write quorum has accepted them
+	end    error  // the error that ended the body: io.EOF if it is complete, nil if there is more to read
+	spent  bool   // start has been discarded, so Write cannot be retried
 }
 
-// NewEncoder returns an Encoder of body, which it does not touch yet.
+// NewEncoder returns an Encoder for body. It does not read from body yet.
 func (e *Engine) NewEncoder(body io.Reader) *Encoder {
 	return &Encoder{engine: e, body: body, hash: func() digest.Hash { return digest.New(false) }}
 }
 
-// Within gives the Encoder the memory it was reserved, and returns the Encoder. Without,
-// it takes what it likes.
+// Within makes the Encoder charge its memory to lease, which comes from Engine.ReserveWrite, and returns the
+// Encoder. Without Within or Reserve, the Encoder's memory is not charged to any pool.
 func (enc *Encoder) Within(room *shares.Lease) *Encoder {
 	enc.room = room
 	return enc
 }
 
-// Hash has the digests of the body computed by a fresh Hash each time it is written, instead
-// of the MD5 alone, and returns the Encoder.
+// Hash sets the function that creates the hash of the body, and returns the Encoder. Each call of Write uses a new
+// hash. By default, only the MD5 is computed.
 func (enc *Encoder) Hash(fresh func() digest.Hash) *Encoder {
 	enc.hash = fresh
 	return enc
 }
 
-// Sink says how one Write stores the body.
+// Sink tells Write where and how to store the body.
 type Sink struct {
 	Scheme layout.Scheme
-	Quorum int        // chunks that must be durable; 0: the scheme's write quorum
-	Create CreateFunc // called once for every index, in parallel
+	Quorum int        // number of chunks that must be durable; 0 means Scheme.WriteQuorum
+	Create CreateFunc // called once for each chunk index, concurrently
 	Report ReportFunc // may be nil
 
-	// GiveUp, if set, can end the wait for a chunk before Config.Stall. It is asked about chunks
-	// that have made no progress since a given time, while another chunk has finished its work.
+	// GiveUp, if set, can end the wait for a chunk before Config.Stall. While at least one other chunk has
+	// finished its work, GiveUp is called periodically for each unfinished chunk, with the time of that chunk's
+	// last progress. If it returns true, the chunk is abandoned.
 	GiveUp func(index int, since time.Time) bool
 }
 
-// Write reads the body to its end and writes its shards. It returns when every
-// chunk has all its shards or was given up, and a write quorum is left; nothing
-// is committed yet. Otherwise all chunks are aborted, and the error wraps
-// ErrWriteQuorum, the body's error, or the cause of ctx.
+// Write reads the body to its end and writes its shards, but does not commit the chunks. A chunk that fails or is
+// too slow is abandoned. Write succeeds when all remaining chunks have received all their shards, and there are at
+// least Sink.Quorum of them. Otherwise it aborts all chunks, and the error wraps ErrWriteQuorum, the error from
+// reading the body, or context.Cause(ctx).
 //
-// The context bounds the chunks' whole life, Commit included.
+// The context applies to the whole lifetime of the chunk writers, including Pending.Commit.
 func (enc *Encoder) Write(ctx context.Context, sink Sink) (*Pending, error) {
 	if enc.spent {
 		return nil, errors.New("write: the body has already been read")
@@ -93,18 +94,18 @@ func (enc *Encoder) Write(ctx context.Context, sink Sink) (*Pending, error) {
 	return p, nil
 }
 
-// write is one run of Encoder.Write, and what follows until the chunks are committed
-// or aborted. The caller's goroutine fills batches and computes their parity, another
-// one hashes them, and one for each chunk writes them.
+// write is the state of one call of Encoder.Write, which lasts until the chunks are committed or aborted. The body
+// passes through it in batches of one or more stripes. The caller's goroutine fills the batches and computes their
+// parity, a second goroutine hashes them, and one goroutine for each chunk writes them.
 type write struct {
-	ctx    context.Context // of the one call that made the write
+	ctx    context.Context // the context that was passed to Encoder.Write
 	engine *Engine
 	scheme layout.Scheme
 	coder  Coder
 	chunks *chunkWriters
 
 	memory   batchMemory
-	batches  atomic.Int32 // in progress
+	batches  atomic.Int32 // number of batches in progress
 	unhashed chan *batch
 	sums     chan digest.Sums
 }
@@ -122,7 +123,7 @@ func (enc *Encoder) startWrite(ctx context.Context, sink Sink, coder Coder) *wri
 	return w
 }
 
-// copyTo moves the body through the batches of w and returns its length.
+// copyTo reads the body into batches, encodes them and queues them for writing. It returns the length of the body.
 func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 	rest := enc.start
 	for whole, wide := false, false; !whole; {
@@ -142,7 +143,7 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 				b.release()
 				return size, err
 			}
-			n, wide = n+read, fast // a slow client would hold more memory, and gain nothing
+			n, wide = n+read, fast // for a slow client, larger batches would hold more memory and gain nothing
 		}
 		whole = enc.end != nil && len(rest) == 0
 		size += int64(n)
@@ -153,15 +154,17 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 	return size, nil
 }
 
-// readOn reads behind the start. From then on the body cannot be written again, so
-// a write quorum must have taken everything before.
+// readAfterStart reads the part of the body that follows enc.start. Once that has begun, the write cannot be
+// retried. The first call therefore waits until a write quorum of drives has accepted all earlier data.
 func (enc *Encoder) readOn(w *write, buf []byte) (n int, fast bool, err error) {
 	if !enc.spent {
 		w.chunks.confirm()
 		if err := w.chunks.await(w.ctx, w.chunks.quorumDone); err != nil {
 			return 0, false, err
 		}
-		// See writeMemory. The stripe's parity exists only while it is being written, like a drive's buffer.
+		// Return the memory that writeMemory reserved only for the beginning of the write: the start of the body,
+		// each chunk writer's first block, and the parity of one stripe. From now on, parity and drive buffers
+		// exist only briefly, while a batch is being written.
 		kept := len(enc.start) + (w.scheme.Total()+shapeOf(w.scheme, 1).parity)*layout.BlockSize
 		enc.Close()
 		enc.room.Return(int64(kept))
@@ -170,7 +173,8 @@ func (enc *Encoder) readOn(w *write, buf []byte) (n int, fast bool, err error) {
 	return n, fast, enc.failure()
 }
 
-// encode computes the parity of a batch of n payload bytes and has all of it written.
+// encode computes the parity of a batch of n payload bytes, and queues the batch for hashing and writing. It
+// releases the caller's reference to b.
 func (w *write) encode(b *batch, n int) error {
 	defer b.release()
 	if n == 0 {
@@ -179,7 +183,7 @@ func (w *write) encode(b *batch, n int) error {
 	b.cut(w.scheme, n)
 	b.refs.Add(1)
 	w.unhashed <- b
-	if w.scheme.Data > 1 { // otherwise the shards are copies already
+	if w.scheme.Data > 1 { // with one data shard, cut has already pointed the parity shards at the data
 		for stripe := range slices.Chunk(b.shards, w.scheme.Total()) {
 			if err := w.coder.Encode(stripe); err != nil {
 				return err
@@ -198,15 +202,15 @@ func (w *write) hash(h digest.Hash) {
 	w.sums <- h.Sums()
 }
 
-// endBatches says that no batch follows and returns the digests of all payload.
+// endBatches signals that no more batches follow, and waits for the digests of the payload.
 func (w *write) endBatches() digest.Sums {
 	close(w.unhashed)
 	w.chunks.endBatches()
 	return <-w.sums
 }
 
-// Pending is a body that is written to a write quorum of chunks and not yet
-// committed. It ends with Commit or Abort.
+// Pending is a body that has been written to at least a write quorum of chunks, but is not committed yet. The
+// caller must call Commit or Abort.
 type Pending struct {
 	Size int64
 	digest.Sums
@@ -215,13 +219,14 @@ type Pending struct {
 	ended bool
 }
 
-// Good has bit i set if chunk i has all its shards.
+// Good returns a mask in which bit i is set if chunk i has received all its shards.
 func (p *Pending) Good() uint32 { return p.write.chunks.done() }
 
-// Commit commits all good chunks in parallel. It returns when all of them are
-// durable, or a write quorum is and the rest exceeded the hedge delay. Bit i of
-// durable is set if chunk i is durable; it is valid with an error too. The state
-// of a good chunk that is not durable is unknown.
+// Commit commits the chunks in Good in parallel. It returns when all of them are durable, or when a write quorum
+// is durable and the others have exceeded the hedge delay (see Config.Hedge).
+//
+// Bit i of durable is set if chunk i is durable, even if Commit also returns an error. A chunk that was in Good
+// but is not in durable may or may not exist.
 func (p *Pending) Commit() (durable uint32, err error) {
 	if p.ended {
 		return 0, errors.New("commit: the write has ended")
@@ -239,7 +244,7 @@ func (p *Pending) Commit() (durable uint32, err error) {
 	return durable, err
 }
 
-// Abort drops all chunks. After Commit or Abort it does nothing.
+// Abort discards all chunks. After Commit or Abort it does nothing.
 func (p *Pending) Abort() {
 	if !p.ended {
 		p.ended = true
@@ -247,11 +252,11 @@ func (p *Pending) Abort() {
 	}
 }
 
-// maxStart is how much of a body's start can be kept.
+// maxStart is the largest argument of Peek.
 const maxStart = 512 << 10
 
-// Peek learns whether the body is longer than n bytes, at most 512 KiB. If it
-// is not, size is its length and whole is true.
+// Peek reads ahead to find out whether the body is longer than n bytes. n must be at most 512 KiB. If the body is
+// not longer, size is its length and whole is true. The bytes are kept for Write.
 func (enc *Encoder) Peek(n int) (size int, whole bool, err error) {
 	if n > maxStart {
 		return 0, false, fmt.Errorf("peek %d bytes: at most %d", n, maxStart)
@@ -262,18 +267,19 @@ func (enc *Encoder) Peek(n int) (size int, whole bool, err error) {
 	return min(n, len(enc.start)), len(enc.start) <= n, nil
 }
 
-// Retryable reports whether Write can still start over.
+// Retryable reports whether Write can be called again, because the Encoder still has all the bytes that it has
+// read.
 func (enc *Encoder) Retryable() bool { return !enc.spent }
 
-// Close gives the buffer of the body's start back. It leaves the body and what
-// was written alone.
+// Close releases the buffer that holds the start of the body. It does not close the body or affect chunks that
+// were written.
 func (enc *Encoder) Close() {
 	enc.spent = true
 	enc.engine.putStart(enc.start)
 	enc.start = nil
 }
 
-// keep extends the start to n bytes, or to the whole body if it is shorter.
+// keep reads from the body until enc.start has n bytes or the body ends.
 func (enc *Encoder) keep(n int) error {
 	if have := len(enc.start); enc.end == nil && have < n {
 		grown := enc.engine.getStart(n)
@@ -285,7 +291,7 @@ func (enc *Encoder) keep(n int) error {
 	return enc.failure()
 }
 
-// failure is what broke the body, if anything did.
+// failure returns the error from reading the body, or nil if there was none other than io.EOF.
 func (enc *Encoder) failure() error {
 	if enc.end == nil || enc.end == io.EOF {
 		return nil
@@ -293,8 +299,8 @@ func (enc *Encoder) failure() error {
 	return fmt.Errorf("read body: %w", enc.end)
 }
 
-// readFull fills buf. Unlike io.ReadFull it passes errors on as they are: the
-// io.ErrUnexpectedEOF of a body cut short must not look like the end of one.
+// readFull fills buf. Unlike io.ReadFull, it returns the reader's errors unchanged. The caller can therefore
+// distinguish a body that ends within buf (io.EOF) from a truncated body (io.ErrUnexpectedEOF).
 func readFull(r io.Reader, buf []byte) (n int, err error) {
 	for n < len(buf) && err == nil {
 		var got int

@@ -10,23 +10,26 @@ import (
 	"time"
 )
 
-// chunkWriters are those of one write, of which a write quorum has to come through.
-// The write's goroutine hands out the work, waits, and gives up chunks that hold the
-// others back.
+// chunkWriters coordinates the chunk writers of one write, of which at least quorum must succeed. Each writer has
+// its own goroutine, and executes steps: writing a batch of stripes, confirming that its drive accepts the chunk,
+// and committing. The goroutine that called Encoder.Write queues the steps, waits for them, and abandons chunks
+// that hold up the others.
+//
+// A chunk is good until it fails or is abandoned. It is idle if it has finished all its steps.
 type chunkWriters struct {
 	quorum int
 	hedge  time.Duration
 	stall  time.Duration
 	report ReportFunc
 	giveUp func(index int, since time.Time) bool
-	wake   chan struct{} // one of them fell idle or failed, or a batch is free
+	wake   chan struct{} // signaled when a chunk becomes idle or fails, or a batch is freed
 
-	mu      sync.Mutex // guards what the writers change
+	mu      sync.Mutex // guards slowest and the progress fields of each chunkWriter
 	all     []*chunkWriter
-	slowest time.Duration // step of a chunk that was not given up
+	slowest time.Duration // duration of the slowest step of a good chunk
 }
 
-// startChunks has every chunk of a write created.
+// startChunks starts one goroutine for each chunk of a write. Each goroutine begins by creating its chunk.
 func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 	ws := &chunkWriters{
 		quorum: cmp.Or(sink.Quorum, sink.Scheme.WriteQuorum()),
@@ -49,7 +52,7 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 	return ws
 }
 
-// write hands a batch to every good chunk, each with a reference of its own.
+// write queues a batch for every good chunk, and adds a reference to the batch for each.
 func (ws *chunkWriters) write(b *batch) {
 	ws.eachGood(func(c *chunkWriter) {
 		b.refs.Add(1)
@@ -57,20 +60,20 @@ func (ws *chunkWriters) write(b *batch) {
 	})
 }
 
-// confirm asks for every good chunk whether its store takes it.
+// confirm queues a step for every good chunk that checks whether its drive accepts the chunk; see Confirmer.
 func (ws *chunkWriters) confirm() { ws.eachGood(func(c *chunkWriter) { c.queue <- nil }) }
 
-// endBatches says that no batch follows, nor a confirmation.
+// endBatches signals that no more batches or confirmations follow.
 func (ws *chunkWriters) endBatches() {
 	for _, c := range ws.all {
 		close(c.queue)
 	}
 }
 
-// commit has every good chunk committed.
+// commit tells every good chunk to commit.
 func (ws *chunkWriters) commit() { ws.eachGood(func(c *chunkWriter) { c.commit <- struct{}{} }) }
 
-// eachGood hands a step to every good chunk.
+// eachGood counts a new step for every good chunk, and calls hand to queue it.
 func (ws *chunkWriters) eachGood(hand func(*chunkWriter)) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -86,7 +89,7 @@ func (ws *chunkWriters) eachGood(hand func(*chunkWriter)) {
 	}
 }
 
-// end ends all chunks: those not told to commit abort.
+// end stops all chunk writers. Those that were not told to commit abort their chunks.
 func (ws *chunkWriters) end() {
 	for _, c := range ws.all {
 		close(c.commit)
@@ -94,8 +97,8 @@ func (ws *chunkWriters) end() {
 	}
 }
 
-// await returns when ready says so. While it waits it gives up stragglers. It
-// fails when too few chunks are left or ctx ends.
+// await waits until ready returns true, and abandons slow chunks while it waits. It fails if fewer than quorum
+// good chunks remain or ctx is done.
 func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 	var tick *time.Ticker
 	for {
@@ -106,8 +109,8 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 			return err
 		}
 		if ready() {
-			// A chunk may have failed since the check above, and what is ready
-			// without it may be too few.
+			// Check again. If a chunk failed after the check above, ready may be true only because it ignores that
+			// chunk, and fewer than quorum may remain.
 			return ws.check()
 		}
 		if tick == nil {
@@ -124,8 +127,8 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 	}
 }
 
-// check reports chunks that were given up since it last looked, and fails if fewer
-// than the quorum are left.
+// check reports the chunks that have failed or been abandoned since the last call, and returns an error if fewer
+// than quorum good chunks remain.
 func (ws *chunkWriters) check() error {
 	ws.mu.Lock()
 	good := 0
@@ -155,13 +158,13 @@ func (ws *chunkWriters) check() error {
 	return err
 }
 
-// allDone reports whether every good chunk finished all it was given.
+// allDone reports whether every good chunk is idle.
 func (ws *chunkWriters) allDone() bool {
 	good, idle := ws.count()
 	return idle == good
 }
 
-// quorumDone reports whether a write quorum finished all it was given.
+// quorumDone reports whether at least quorum good chunks are idle.
 func (ws *chunkWriters) quorumDone() bool {
 	_, idle := ws.count()
 	return idle >= ws.quorum
@@ -181,7 +184,7 @@ func (ws *chunkWriters) count() (good, idle int) {
 	return good, idle
 }
 
-// done has a bit for every good chunk that finished all it was given.
+// done returns a mask in which bit i is set if chunk i is good and idle.
 func (ws *chunkWriters) done() (mask uint32) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -199,9 +202,8 @@ func (ws *chunkWriters) slowestStep() time.Duration {
 	return ws.slowest
 }
 
-// giveUpStragglers gives up the chunks that hold the others back. Their goroutines
-// are told to stop and may take their time: they keep the batches they are writing,
-// and only those.
+// abandonStragglers abandons the chunks that hold up the others. It cancels their goroutines without waiting for
+// them, and releases their queued batches. Each goroutine keeps only the batches that it is currently writing.
 func (ws *chunkWriters) giveUpStragglers(now time.Time) {
 	ws.mu.Lock()
 	var left []*batch
@@ -224,7 +226,8 @@ func (ws *chunkWriters) giveUpStragglers(now time.Time) {
 	}
 }
 
-// hung returns the chunks that Sink.GiveUp picks. The caller holds mu.
+// hung returns the unfinished chunks that Sink.GiveUp says to abandon. It asks only if at least one good chunk is
+// idle. The caller holds ws.mu.
 func (ws *chunkWriters) hung() (out []*chunkWriter) {
 	if ws.giveUp == nil || !slices.ContainsFunc(ws.all, func(c *chunkWriter) bool { return c.err == nil && c.idle() }) {
 		return nil
@@ -237,12 +240,13 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 	return out
 }
 
-// stragglers picks the good chunks to give up. One is late when a quorum of others
-// finished all they were given, and since then it made no progress for the hedge
-// delay. When everybody is slow nobody is late, until the stall delay.
+// stragglers returns the good chunks that are too slow and should be abandoned. If a quorum of chunks has been
+// idle for the hedge delay, those are the chunks that have made no progress for that long. If fewer than a quorum
+// are idle, the write cannot spare any chunk, and the much longer stall delay applies instead.
 //
-// Streams that share a link drift far apart, so the progress of a chunk on another node is that of
-// its peer. Only a peer that is much slower than the others must finish each step in time.
+// Chunks that share a network link can drift far apart. A chunk on another node therefore counts as making
+// progress as long as that node does. The exception is a node that is much slower than the others, whose chunks
+// must finish each step within the hedge delay.
 func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now time.Time) []*chunkWriter {
 	var idleSince []time.Time
 	for _, c := range all {
@@ -273,7 +277,7 @@ func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now 
 	return out
 }
 
-// What the chunks' own goroutines say:
+// The methods created, good, fail and finished are called by the goroutines of the chunks.
 
 func (ws *chunkWriters) created(c *chunkWriter, w ShardWriter) {
 	ws.mu.Lock()
@@ -287,7 +291,7 @@ func (ws *chunkWriters) good(c *chunkWriter) bool {
 	return c.err == nil
 }
 
-// fail notes why a chunk cannot be written; the first cause stays.
+// fail records why a chunk cannot be written. Only the first error is kept.
 func (ws *chunkWriters) fail(c *chunkWriter, err error) {
 	ws.mu.Lock()
 	if c.err == nil {
@@ -297,7 +301,7 @@ func (ws *chunkWriters) fail(c *chunkWriter, err error) {
 	ws.wakeUp()
 }
 
-// finished notes that a chunk is done with so many steps.
+// finished records that a chunk has finished the given number of steps.
 func (ws *chunkWriters) finished(c *chunkWriter, steps int) {
 	ws.mu.Lock()
 	c.done += steps
@@ -313,8 +317,8 @@ func (ws *chunkWriters) finished(c *chunkWriter, steps int) {
 	}
 }
 
-// wakeUp has await look again. While one call is pending another may be dropped:
-// await looks at everything.
+// wakeUp makes await check its conditions again. If a signal is already pending, another is unnecessary, because
+// await checks all chunks each time.
 func (ws *chunkWriters) wakeUp() {
 	select {
 	case ws.wake <- struct{}{}:
