@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// BenchmarkChecksum verifies blocks, more of them than a CPU's cache holds.
+// BenchmarkChecksum verifies a set of blocks that is too large for the CPU's cache.
 func BenchmarkChecksum(b *testing.B) {
 	const blocks = 1024
 	seal := NewSeal(layout.ChunkID{Attempt: layout.NewAttemptID(1, 1, 1)})
@@ -31,8 +31,7 @@ func BenchmarkChecksum(b *testing.B) {
 	reportCPU(b, cpuTime(b)-before, layout.BlockSize)
 }
 
-// BenchmarkRead reads whole chunks that the page cache may hold, and verifies
-// them.
+// BenchmarkRead reads and verifies whole chunks, which may be in the page cache.
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{64 << 10, 2 << 20} {
 		b.Run(fmt.Sprintf("size=%dKiB", size>>10), func(b *testing.B) {
@@ -70,8 +69,8 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkSmallRead reads random chunks of 1 KiB from the page cache. The index also has
-// -open-chunks others, whose IDs lie between theirs.
+// BenchmarkSmallRead reads random chunks of 1 KiB from the page cache. To make lookups realistic, the index is
+// padded to -open-chunks entries, whose IDs are interleaved with those of the real chunks.
 func BenchmarkSmallRead(b *testing.B) {
 	d, err := OpenDisk(DiskConfig{Dir: b.TempDir(), Cluster: layout.NewClusterID()})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// pageCacheOnly is an OS without direct writes.
+// pageCacheOnly is the real file system with direct I/O disabled.
 type pageCacheOnly struct{ vfs.OS }
 
 func (f pageCacheOnly) Create(name string, _ vfs.Mode) (vfs.File, error) {
@@ -30,15 +30,15 @@ func cpuTime(tb testing.TB) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// reportCPU adds what b.N chunks of size bytes cost.
+// reportCPU reports the throughput and the CPU cost of b.N chunks of size bytes.
 func reportCPU(b *testing.B, used time.Duration, size int) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "chunks/s")
 	b.ReportMetric(used.Seconds()*1e6/float64(b.N), "cpu-µs/chunk")
 	b.ReportMetric(used.Seconds()/(float64(b.N)*float64(size)/(1<<30)), "cpu-s/GiB")
 }
 
-// BenchmarkAppend writes whole chunks durably, many at a time. Run it on the
-// drive in question: TMPDIR says where. A file per chunk is what to compare with.
+// BenchmarkAppend writes whole chunks durably from concurrent writers. It compares direct writes, buffered writes,
+// and a baseline with one file per chunk. Set TMPDIR to a directory on the drive that you want to measure.
 func BenchmarkAppend(b *testing.B) {
 	for _, size := range []int{64 << 10, 256 << 10, 2 << 20} {
 		for _, writers := range []int{1, 8, 32} {
@@ -108,8 +108,8 @@ func segmentsOn(fsys vfs.FS) func(b *testing.B) func(layout.ChunkID, [][]byte) e
 	}
 }
 
-// filePerChunk is the simplest durable store there is: write a temporary file,
-// sync it, rename it, sync the directory.
+// filePerChunk is the simplest durable store. For each chunk it writes and syncs a temporary file, renames it, and
+// syncs the directory.
 func filePerChunk(b *testing.B) func(layout.ChunkID, [][]byte) error {
 	dir := b.TempDir()
 	return func(id layout.ChunkID, frames [][]byte) error {

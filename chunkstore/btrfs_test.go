@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
-// TestAFullBtrfsDriveIsEmptied fills a drive with chunks, and then to the last byte with another file.
+// TestAFullBtrfsDriveIsEmptied checks that deletes free space on a real Btrfs file system: first when it is full
+// of chunks, and then when another file has also taken the store's reserved space.
 func TestAFullBtrfsDriveIsEmptied(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -27,7 +28,7 @@ func TestAFullBtrfsDriveIsEmptied(t *testing.T) {
 		if err := unix.Statfs(drive.dir, &st); err != nil {
 			t.Fatal(err)
 		}
-		return int64(st.Bavail) * int64(st.Frsize) //nolint:unconvert // its type differs between machines
+		return int64(st.Bavail) * int64(st.Frsize) //nolint:unconvert // the field's type differs between architectures
 	}
 	cfg := chunkstore.DiskConfig{Dir: filepath.Join(drive.dir, "store"), ReserveBytes: reserve}
 	d := openDisk(t, cfg)

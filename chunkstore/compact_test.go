@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// TestCompaction deletes most chunks where the file system has no holes: the
-// rest is moved, and what is taken on the drive shrinks.
+// TestCompaction deletes most chunks on a file system that cannot punch holes. Compaction must free the space by
+// moving the remaining chunks, without disturbing their open readers.
 func TestCompaction(t *testing.T) {
 	fsys := noHoles{vfs.NewMem()}
 	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
@@ -25,7 +25,7 @@ func TestCompaction(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var open []chunkstore.Reader // of chunks that will be moved
+	var open []chunkstore.Reader // readers of chunks that will be moved
 	for n := range chunks {
 		id := chunkstoretest.ID(n)
 		if n%5 != 0 {
@@ -76,7 +76,8 @@ func TestCompaction(t *testing.T) {
 	check(openDisk(t, crashConfig(fsys, layout.StoreID{})))
 }
 
-// TestShortSegmentsAreMerged restarts a store again and again.
+// TestShortSegmentsAreMerged restarts a store many times. Each restart begins a new segment file, and compaction
+// must merge them.
 func TestShortSegmentsAreMerged(t *testing.T) {
 	fsys := vfs.NewMem()
 	const restarts = 40
@@ -102,8 +103,9 @@ func TestShortSegmentsAreMerged(t *testing.T) {
 	}
 }
 
-// TestEverythingAtOnce writes, reads, lists and deletes while segments come
-// and go. A chunk is exact or gone, and gone only if somebody deletes it.
+// TestConcurrentOperations writes, reads, lists and deletes concurrently while segment files are created and
+// removed. Every read must return the exact content or ErrNotFound, and only deleted chunks may be missing at the
+// end.
 func TestEverythingAtOnce(t *testing.T) {
 	for name, drive := range drives {
 		t.Run(name, func(t *testing.T) {

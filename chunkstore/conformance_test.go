@@ -31,7 +31,7 @@ func TestMemoryConforms(t *testing.T) {
 
 var testCluster = layout.ClusterID{1, 2, 3}
 
-// openDisk opens a store until the end of the test.
+// openDisk opens a store, and closes it at the end of the test.
 func openDisk(t *testing.T, cfg chunkstore.DiskConfig) *chunkstore.Disk {
 	t.Helper()
 	cfg.Cluster = testCluster

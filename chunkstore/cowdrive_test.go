@@ -9,14 +9,14 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// cowDrive is the worst case of Btrfs: a hole succeeds and frees nothing, so a file takes its whole
-// length, and on a full drive even an overwrite fails.
+// cowDrive simulates the worst case of a copy-on-write file system such as Btrfs. Punching a hole succeeds but
+// frees nothing, so a file occupies its whole length. When the drive is full, even overwrites fail.
 type cowDrive struct {
 	*vfs.Fault
 	mem      *vfs.Mem
 	capacity int64
-	foreign  atomic.Int64 // bytes of other files and of snapshots
-	snapshot atomic.Bool  // removed segments keep their space
+	foreign  atomic.Int64 // bytes used by other files and by snapshots
+	snapshot atomic.Bool  // if set, a snapshot keeps the space of removed segment files in use
 }
 
 func newCowDrive(mem *vfs.Mem, capacity int64) *cowDrive {
@@ -39,7 +39,7 @@ func (d *cowDrive) Space(string) (vfs.Space, error) {
 	return vfs.Space{Capacity: d.capacity, Free: d.free(), FileSystem: vfs.Btrfs}, nil
 }
 
-// lengths is the length of a file, or of all files below a directory.
+// lengths returns the length of a file, or the total length of all files below a directory.
 func lengths(mem *vfs.Mem, name string) (total int64) {
 	entries, err := mem.ReadDir(name)
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 
 var errCut = errors.New("power cut")
 
-// cutAfter lets n operations change the file system and fails all that follow.
+// cutAfter simulates a power cut. It lets n operations change the file system, and fails all later ones that would
+// change it.
 func cutAfter(fsys vfs.FS, n int) vfs.FS {
 	var done atomic.Int64
 	return &vfs.Fault{FS: fsys, Before: func(op vfs.Op) error {
@@ -30,16 +31,16 @@ func cutAfter(fsys vfs.FS, n int) vfs.FS {
 	}}
 }
 
-// history is what a workload was told about each chunk before the power went.
+// history records which operations of a workload were acknowledged before the power was cut.
 type history struct {
-	store     layout.StoreID // zero if the store was never open
+	store     layout.StoreID // zero if the store never opened
 	content   map[layout.ChunkID][]byte
-	committed map[layout.ChunkID]bool // acknowledged, and no delete began
-	gone      map[layout.ChunkID]bool // never committed, or its delete was acknowledged
+	committed map[layout.ChunkID]bool // chunks that must exist: the commit was acknowledged, and no delete began
+	gone      map[layout.ChunkID]bool // chunks that must not exist: never committed, or the delete was acknowledged
 }
 
-// crashSizes are chunks of one record and of several pieces, enough to fill
-// some of the shortest segments.
+// crashSizes are the chunk sizes of the workload. They lie on both sides of eight blocks, above which a chunk is
+// written in several pieces, and together they fill several segments of crashSegment bytes.
 var crashSizes = []int{1, 5000, layout.BlockSize, 17*layout.BlockSize + 1, 0, 8 * layout.BlockSize, 300, 9 * layout.BlockSize, 6 * layout.BlockSize, 8*layout.BlockSize - 1}
 
 const crashSegment = 1 << 20
@@ -48,8 +49,7 @@ func crashConfig(fsys vfs.FS, id layout.StoreID) chunkstore.DiskConfig {
 	return chunkstore.DiskConfig{FS: fsys, Dir: storeDir, ID: id, Cluster: testCluster, SegmentBytes: crashSegment}
 }
 
-// workload writes, aborts and deletes chunks until an operation fails. It
-// reports whether it got through.
+// workload writes, aborts and deletes chunks until an operation fails. It reports whether it ran to completion.
 func workload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 	h = history{content: map[layout.ChunkID][]byte{}, committed: map[layout.ChunkID]bool{}, gone: map[layout.ChunkID]bool{}}
 	d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
@@ -66,7 +66,7 @@ func workload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 			abortOne(t, d, id, h.content[id])
 			continue
 		}
-		delete(h.gone, id) // from here on it may exist
+		delete(h.gone, id) // from now on the chunk may exist
 		if chunkstoretest.Write(t.Context(), d, id, []byte("label"), h.content[id]) != nil {
 			return h, false
 		}
@@ -83,8 +83,8 @@ func workload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 	if d.Settle(); d.SaveIndex() != nil {
 		return h, false
 	}
-	// Enough for segments to be emptied, or to be worth compacting; then some of
-	// what was moved, whose former segments a crash may bring back.
+	// Delete enough chunks that segments become empty or are compacted. The later deletes remove chunks that
+	// compaction has moved, whose old segments a crash may bring back.
 	for _, n := range []int{5, 8, 0, 2, 6} {
 		victim := chunkstoretest.ID(n)
 		delete(h.committed, victim)
@@ -112,7 +112,7 @@ func abortOne(t *testing.T, d *chunkstore.Disk, id layout.ChunkID, content []byt
 	}
 }
 
-// check opens what the crash left and holds it against the history.
+// check opens the store that a crash left in fsys, and compares its content with the history.
 func (h history) check(t *testing.T, fsys vfs.FS) {
 	t.Helper()
 	d, err := chunkstore.OpenDisk(crashConfig(fsys, h.store))
@@ -134,7 +134,7 @@ func (h history) check(t *testing.T, fsys vfs.FS) {
 	}
 	if _, solid := fsys.(noHoles); !solid {
 		usage := d.Usage()
-		limit := usage.LiveBytes + int64(usage.Segments)*20*vfs.Align // header, footer, and some waste
+		limit := usage.LiveBytes + int64(usage.Segments)*20*vfs.Align // allow for each segment's header, footer and some overhead
 		if got := allocated(t, fsys); got > limit {
 			t.Errorf("%d bytes are taken after the crash, of them %d live", got, usage.LiveBytes)
 		}
@@ -178,15 +178,16 @@ func TestPowerLossAnywhere(t *testing.T) {
 	}
 }
 
-// TestVisibleIsDurable kills the process, but not the machine, anywhere: what
-// the next process shows must survive the power loss after that.
+// TestVisibleIsDurable simulates a process crash, which keeps unsynced data, at every point of the workload. Every
+// chunk that the restarted store lists must then survive a power loss.
 func TestVisibleIsDurable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	t.Run("with free space", func(t *testing.T) { checkVisibleIsDurable(t, nil) })
-	// Sealing a segment syncs it too, but a full drive has no space for the footer.
+	// Writing a segment's footer at startup also syncs the segment, which would hide a missing sync. A full drive
+	// has no space for the footer.
 	t.Run("full drive", func(t *testing.T) { checkVisibleIsDurable(t, &failure{vfs.OpWrite, "/segments/", syscall.ENOSPC}) })
 }
 
@@ -221,8 +222,8 @@ func checkVisibleIsDurable(t *testing.T, afterRestart *failure) {
 	t.Error("the workload never got through")
 }
 
-// TestACrashLeavesLittleToRead counts what a store reads that was not closed: of a
-// segment that was growing, only what came after its last interim footer.
+// TestACrashLeavesLittleToRead counts the reads needed to open a store after a crash. A growing segment contains
+// interim footers, which list its chunks, so only the data after the last of them should be scanned.
 func TestACrashLeavesLittleToRead(t *testing.T) {
 	const chunks, size = 100, 100_000
 	mem := vfs.NewMem()

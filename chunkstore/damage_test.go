@@ -18,13 +18,13 @@ import (
 
 const unit = vfs.Align
 
-// damage is one way to spoil a segment.
+// damage is one way to corrupt a segment file.
 type damage struct {
 	name  string
 	spoil func(file []byte) []byte
 }
 
-// damages lists ways to spoil a segment, which need not reach a chunk.
+// damages returns many ways to corrupt a segment file. Some of them may not affect any chunk.
 func damages(file []byte, rng *rand.Rand) []damage {
 	var list []damage
 	add := func(spoil func([]byte) []byte, format string, args ...any) {
@@ -35,10 +35,10 @@ func damages(file []byte, rng *rand.Rand) []damage {
 		at, bit := rng.IntN(size), byte(1)<<rng.IntN(8)
 		add(func(f []byte) []byte { f[at] ^= bit; return f }, "flip %#x at %d", bit, at)
 	}
-	// Where headers, labels and footers are.
+	// Target the ends of 4 KiB units, which is where headers, labels and footers are.
 	for n := range units {
 		if n%8 != 0 && n < units-3 {
-			continue // there are many inside of blocks
+			continue // most units are in the middle of a block, so test only a sample
 		}
 		for range 2 {
 			at, bit := (n+1)*unit-1-rng.IntN(200), byte(1)<<rng.IntN(8)
@@ -72,8 +72,8 @@ func damages(file []byte, rng *rand.Rand) []damage {
 
 var damageSizes = []int{0, 1, 5000, layout.BlockSize, 3*layout.BlockSize + 7, 9 * layout.BlockSize}
 
-// damagedStore is a closed store with a chunk of each size of damageSizes, and
-// one that was deleted.
+// damagedStore returns a closed store for tests to damage. It has a chunk of each size in damageSizes, and one
+// deleted chunk.
 func damagedStore(t *testing.T) (fsys *vfs.Mem, contents map[layout.ChunkID][]byte, deleted layout.ChunkID) {
 	fsys = vfs.NewMem()
 	d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
@@ -114,7 +114,7 @@ func segmentFiles(t *testing.T, fsys vfs.FS) (names []string) {
 	return names
 }
 
-// overwrite changes the content of a file in place, also for those who have it open.
+// overwrite changes the content of a file in place, so that open handles see the change.
 func overwrite(t *testing.T, fsys vfs.FS, name string, content []byte) {
 	t.Helper()
 	f, err := fsys.OpenWrite(name)
@@ -130,9 +130,9 @@ func overwrite(t *testing.T, fsys vfs.FS, name string, content []byte) {
 	}
 }
 
-// TestDamageIsNeverServed spoils segments, of an open store and of one that is
-// opened afterwards. What a chunk is read as must be exact or an error that
-// says so, and chunks out of reach must not suffer.
+// TestDamageIsNeverServed corrupts segment files, both while the store is open and before it opens. Every read
+// must return either the exact content or an error that reports the damage. A deleted chunk must stay deleted, and
+// the store must still accept writes.
 func TestDamageIsNeverServed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -172,8 +172,8 @@ func TestDamageIsNeverServed(t *testing.T) {
 	}
 }
 
-// checkNeverWrong reads all chunks, as blocks, runs and frames. An error must be
-// one of the allowed.
+// checkNeverWrong reads all chunks with Next, NextRun and NextFrame, and checks their content. Any error must be
+// one of allowed.
 func checkNeverWrong(t *testing.T, d *chunkstore.Disk, contents map[layout.ChunkID][]byte, damage string, allowed ...error) {
 	t.Helper()
 	for id, want := range contents {
@@ -224,8 +224,8 @@ func readFrames(t *testing.T, s chunkstore.Store, id layout.ChunkID) error {
 	}
 }
 
-// TestEveryBitOfABlockCounts flips bits of chunks in an open store: each block
-// that is touched is corrupt, and no other.
+// TestEveryBitOfABlockIsVerified flips bits of a chunk in an open store. The affected block must be reported as
+// corrupt, and all other blocks must stay readable.
 func TestEveryBitOfABlockCounts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -262,8 +262,8 @@ func TestEveryBitOfABlockCounts(t *testing.T) {
 	}
 }
 
-// TestMisplacedBytesAreCorrupt exchanges whole pieces of two chunks of one
-// shape: everything in them is sound, only not what it should be.
+// TestMisplacedBytesAreCorrupt overwrites a block and its checksum with another intact block and checksum, from
+// the same chunk or from another. The read must fail, because the block is in the wrong place.
 func TestMisplacedBytesAreCorrupt(t *testing.T) {
 	const blocks = 12
 	fsys := vfs.NewMem()
@@ -301,8 +301,8 @@ func TestMisplacedBytesAreCorrupt(t *testing.T) {
 	}
 }
 
-// TestSegmentOfAnotherLife puts back an older copy of a segment, and one of
-// another store: nothing in it may pass for what it is not.
+// TestForeignSegmentIsNotUsed overwrites a segment file with a segment of another store, or with another segment
+// of the same store. No read may return wrong data, and a deleted chunk must stay deleted.
 func TestSegmentOfAnotherLife(t *testing.T) {
 	fsys, contents, deleted := damagedStore(t)
 	other, _, _ := damagedStore(t)

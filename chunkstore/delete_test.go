@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// writeChunks writes the chunks with the numbers from first up to end.
+// writeChunks writes the chunks numbered from first up to but not including end.
 func writeChunks(t *testing.T, d *chunkstore.Disk, first, end, size int) (ids []layout.ChunkID) {
 	t.Helper()
 	for n := first; n < end; n++ {
@@ -26,8 +26,8 @@ func writeChunks(t *testing.T, d *chunkstore.Disk, first, end, size int) (ids []
 	return ids
 }
 
-// Two calls delete the same chunks in opposite orders. Each chunk is deleted once and stays gone,
-// its neighbours are intact, and the space comes back.
+// Two concurrent calls delete the same chunks in opposite orders. Each chunk must be deleted exactly once and stay
+// deleted after a restart. The other chunks must be intact, and the space must be freed.
 func TestDeleteAll(t *testing.T) {
 	for name, drive := range drives {
 		t.Run(name, func(t *testing.T) {
@@ -77,8 +77,8 @@ func TestDeleteAll(t *testing.T) {
 	}
 }
 
-// Without holes, a segment whose chunks were deleted while it was still growing is compacted
-// although nothing in it is deleted afterwards.
+// On a file system that cannot punch holes, chunks are deleted from a segment file while it is still growing. The
+// segment must be compacted once it is full (sealed), even though no later delete affects it.
 func TestASegmentThatIsSparseWhenSealedIsCompacted(t *testing.T) {
 	fsys := noHoles{vfs.NewMem()}
 	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))

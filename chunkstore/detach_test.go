@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A store is detached while a Reader is open and a commit hangs in its sync.
+// The store is detached while a Reader is open and a commit hangs in its sync. It must write nothing more, and
+// must release its lock once the sync returns.
 func TestADetachedStoreLetsGoOfItsDrive(t *testing.T) {
 	var hang, detached atomic.Bool
 	hanging, resume, drive := make(chan struct{}), make(chan struct{}), vfs.NewMem()

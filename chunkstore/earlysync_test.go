@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A long chunk is synced before its commit, without holding up its writer. If only that sync sees a
-// write error, as with a real kernel, another chunk that commits meanwhile is not acknowledged.
+// A long chunk is synced in the background before its commit. The kernel reports a write error to only one sync.
+// If that background sync gets the error, the concurrent commit of another chunk must fail too.
 func TestAnEarlySyncThatFailsStopsCommits(t *testing.T) {
 	var armed atomic.Bool
 	began, fail := make(chan struct{}), make(chan struct{})

@@ -1,13 +1,14 @@
 package chunkstore
 
-// SaveIndex writes the index file now, whether that is due or not.
+// SaveIndex writes the index file now, even if no rewrite is due.
 func (d *Disk) SaveIndex() error {
 	done := make(chan error)
 	d.saver.add(func() { done <- d.saveIndex() })
 	return <-done
 }
 
-// AwaitBackground waits for seals, holes and the index file. It starts no compaction.
+// AwaitBackground waits for the background tasks that write segment footers, punch holes and save the index file.
+// Unlike Settle, it starts no compaction.
 func (d *Disk) AwaitBackground() {
 	d.keeper.wait()
 	d.saver.wait()

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// faulty is a file system in memory whose operations fail as told.
+// faulty is an in-memory file system on which the operations that match fail return an error.
 type faulty struct {
 	vfs.Fault
 	fail atomic.Pointer[failure]
@@ -25,7 +25,7 @@ type faulty struct {
 
 type failure struct {
 	kind vfs.OpKind
-	name string // part of the name; "" means any
+	name string // substring of the file name; "" matches any file
 	err  error
 }
 
@@ -113,7 +113,7 @@ func checkContent(t *testing.T, d *chunkstore.Disk, id layout.ChunkID, want stri
 	}
 }
 
-// checkFenced makes sure that a store refuses every change and serves reads.
+// checkFenced checks that a store is fenced: it refuses every change, but still serves reads.
 func checkFenced(t *testing.T, d *chunkstore.Disk, old layout.ChunkID) {
 	t.Helper()
 	err := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(60), nil, nil)
@@ -223,7 +223,7 @@ func TestVanishedDriveIsNotAnAbsentChunk(t *testing.T) {
 	}
 }
 
-// filling is a drive that can be declared full.
+// filling is a file system that reports almost no free space while full is set.
 type filling struct {
 	vfs.FS
 	full atomic.Bool
@@ -236,7 +236,8 @@ func (f *filling) Space(name string) (vfs.Space, error) {
 	return f.FS.Space(name)
 }
 
-// TestALongChunkKeepsTheReserve: there was room when it began.
+// TestALongChunkKeepsTheReserve checks that a write fails with ErrFull if the drive fills up after the write has
+// begun.
 func TestALongChunkKeepsTheReserve(t *testing.T) {
 	fsys := &filling{FS: vfs.NewMem()}
 	d := openDisk(t, chunkstore.DiskConfig{FS: fsys, Dir: storeDir, ReserveBytes: 1})
@@ -246,7 +247,7 @@ func TestALongChunkKeepsTheReserve(t *testing.T) {
 	}
 	defer long.Abort()
 	fsys.full.Store(true)
-	for ; err == nil; time.Sleep(time.Millisecond) { // what was asked a moment ago still counts
+	for ; err == nil; time.Sleep(time.Millisecond) { // wait until the store's cached free space has expired
 		var short chunkstore.Writer
 		if short, err = d.Create(t.Context(), chunkstoretest.ID(2), nil); err == nil {
 			short.Abort()
@@ -272,8 +273,8 @@ func TestReserveIsKept(t *testing.T) {
 	}
 }
 
-// TestRoomComesBack deletes everything: each segment goes when it is full and
-// nothing is left in it, and the room of deleted chunks before that.
+// TestDeletesFreeSpace deletes all chunks. The space of each chunk must be freed immediately, and each segment
+// file must be removed once it is empty and no longer growing.
 func TestRoomComesBack(t *testing.T) {
 	fsys := vfs.NewMem()
 	d := openDisk(t, chunkstore.DiskConfig{FS: fsys, Dir: storeDir, SegmentBytes: crashSegment})
@@ -309,16 +310,16 @@ func TestRoomComesBack(t *testing.T) {
 	}
 }
 
-// A store takes room ahead of what is written by what it holds: next to none while it
-// is empty, and in long steps, which cost less, once it is not.
+// Segment files are preallocated in steps that grow with the amount of data in the store. An empty store therefore
+// uses little space, and a full one needs few allocations.
 func TestRoomAheadGrowsWithTheStore(t *testing.T) {
 	fsys := vfs.NewMem()
 	d := openDisk(t, chunkstore.DiskConfig{FS: directDrive{fsys}, Dir: storeDir})
 	for n, step := range []struct{ write, want int }{
-		{100, 1 << 20},       // a segment for short chunks
-		{20 << 20, 33 << 20}, // one for long ones: 1, 2, 4, 8, 16, 32 MiB
+		{100, 1 << 20},       // the segment for short chunks starts with 1 MiB
+		{20 << 20, 33 << 20}, // the segment for long chunks doubles from 1 to 32 MiB
 		{510 << 10, 33 << 20},
-		{510 << 10, 49 << 20}, // the first does not do any more
+		{510 << 10, 49 << 20}, // the first segment outgrows its 1 MiB, and gets the largest step of 16 MiB
 	} {
 		id := chunkstoretest.ID(n)
 		if err := chunkstoretest.Write(t.Context(), d, id, nil, chunkstoretest.Content(id, step.write)); err != nil {
@@ -336,7 +337,7 @@ func TestRoomAheadGrowsWithTheStore(t *testing.T) {
 	}
 }
 
-// allocated is what all segments take on the drive.
+// allocated returns the space that all segment files occupy on the drive.
 func allocated(t *testing.T, fsys vfs.FS) (total int64) {
 	t.Helper()
 	entries, err := fsys.ReadDir(storeDir + "/segments")
@@ -345,7 +346,7 @@ func allocated(t *testing.T, fsys vfs.FS) (total int64) {
 	}
 	for _, e := range entries {
 		info, err := fsys.Stat(storeDir + "/segments/" + e.Name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // gone meanwhile
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the file may have been removed since ReadDir
 			t.Fatal(err)
 		}
 		total += info.Allocated
@@ -353,7 +354,7 @@ func allocated(t *testing.T, fsys vfs.FS) (total int64) {
 	return total
 }
 
-// A new store on a full drive says so, and opens once there is room.
+// Creating a store on a full drive fails with ErrFull, and succeeds once there is free space.
 func TestAFullDriveTakesNoNewStore(t *testing.T) {
 	fsys := newFaulty()
 	fsys.fail.Store(&failure{vfs.OpWrite, "/tombstones", syscall.ENOSPC})

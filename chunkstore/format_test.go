@@ -15,7 +15,7 @@ var fuzzID = layout.ChunkID{Attempt: layout.NewAttemptID(1, 2, 3), Index: 4}
 
 const fuzzSalt = 0x1122334455667788
 
-// isStoreError reports whether a decoder's error is one a Store may return.
+// isStoreError reports whether a decoder's error is one of those that a Store may return.
 func isStoreError(err error) bool {
 	return errors.Is(err, ErrCorrupt) || errors.Is(err, ErrUnavailable)
 }
@@ -56,7 +56,7 @@ func FuzzTail(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, labelSize, pieces uint16) {
 		h := header{id: fuzzID, labelSize: int(labelSize), pieces: int(pieces), size: int64(pieces)*pieceBlocks*layout.BlockSize + 1}
 		if !h.valid() || int64(len(b)) != h.tail() {
-			return // the caller reads what the header says
+			return // callers of parseTail always pass as many bytes as the header specifies
 		}
 		table, label, err := h.parseTail(b)
 		if err != nil {
@@ -89,9 +89,9 @@ func FuzzSegmentHeader(f *testing.F) {
 	})
 }
 
-// FuzzFooter decodes whole footers as the store does: first the end, which
-// says how much there is. The checksums are made right, so that the checks
-// behind them are reached.
+// FuzzFooter decodes a segment's footer as the store does: first its fixed-size end, which gives its length, and
+// then its body. If fixChecksums is set, the test recomputes the checksums, so that the input reaches the checks
+// that follow them.
 func FuzzFooter(f *testing.F) {
 	s := segmentHeader{number: 3, salt: fuzzSalt}
 	some := []foundChunk{

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// TestWriteOrder holds the order of operations that durability rests on.
+// TestWriteOrder compares the sequence of writes, syncs and other file operations with a golden file, because
+// durability depends on their order.
 func TestWriteOrder(t *testing.T) {
 	var trace strings.Builder
 	fsys := &vfs.Fault{FS: directDrive{vfs.NewMem()}, Before: func(op vfs.Op) error {

@@ -15,7 +15,7 @@ func TestASealedSegmentSurvivesTheLossOfItsFirstSector(t *testing.T) {
 		copy(file, bytes.Repeat([]byte{0xff}, 4096))
 		overwrite(t, fsys, name, file)
 	}
-	for range 2 { // the first opening may merge the segments
+	for range 2 { // twice, because the first open may compact the segments
 		d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// TestIndexFollowsTheModel does random things to an index and to a map.
+// TestIndexFollowsTheModel applies the same random operations to an index and to a map, and compares the results.
 func TestIndexFollowsTheModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -27,9 +27,9 @@ func TestIndexFollowsTheModel(t *testing.T) {
 	model := map[layout.ChunkID]foundChunk{}
 	ids := make([]layout.ChunkID, 4000)
 	for i := range ids {
-		// Ascending, as they come, from several nodes.
+		// The IDs come from several nodes, and ascend for each node, as in production.
 		ids[i] = layout.ChunkID{Attempt: layout.NewAttemptID(layout.Incarnation(i%5), 1, uint64(i)), Index: uint8(i % 3)}
-		if i%500 == 499 { // any ID must work
+		if i%500 == 499 { // arbitrary IDs must work too
 			ids[i] = layout.ChunkID{Attempt: layout.NewAttemptID(layout.Incarnation(rng.Uint32()), layout.RegistryTime(rng.Uint64()), rng.Uint64()), Index: 255}
 		}
 	}
@@ -65,7 +65,8 @@ func TestIndexFollowsTheModel(t *testing.T) {
 	}
 }
 
-// randomChunk has pieces in runs, with gaps and in other segments, and now and then extreme values.
+// randomChunk returns a chunk whose pieces (groups of blocks) are randomly adjacent, separated by gaps, or in
+// other segments. It occasionally uses extreme values.
 func randomChunk(rng *rand.Rand, id layout.ChunkID, sequence uint64) foundChunk {
 	c := foundChunk{entry: entry{header: header{id: id, labelSize: rng.IntN(MaxLabelSize + 1), sequence: sequence}}}
 	at := place{1 + rng.Uint32N(3), rng.Uint32N(1 << 16)}
@@ -87,8 +88,8 @@ func randomChunk(rng *rand.Rand, id layout.ChunkID, sequence uint64) foundChunk 
 	return c
 }
 
-// gatherWithDoubles builds an index as a start does: in random order, with some records listed
-// twice and some chunks that have an older record.
+// buildWithDuplicates builds an index as opening a drive does. The records arrive in random order, some are listed
+// twice, and some chunks also have an older record.
 func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk, saved []*page) index {
 	t.Helper()
 	var g gathering
@@ -151,7 +152,7 @@ func checkIndex(t *testing.T, x *index, model map[layout.ChunkID]foundChunk, ids
 	}
 }
 
-// TestFewFilesAreOpen reads from more segments than may be open.
+// TestFewFilesAreOpen reads from more segment files than may be open at once, and checks the limit.
 func TestFewFilesAreOpen(t *testing.T) {
 	d, err := OpenDisk(DiskConfig{FS: vfs.NewMem(), Dir: "/store", Cluster: layout.NewClusterID(), SegmentBytes: minSegmentBytes})
 	if err != nil {
@@ -187,8 +188,8 @@ func TestFewFilesAreOpen(t *testing.T) {
 
 var scale = flag.Int("scale", 20_000, "chunks of TestScale")
 
-// TestScale opens a store of many chunks, with footers and without, and pages
-// through it. It judges answers and prints times.
+// TestScale opens a store with many chunks in three ways: from its index file, from the footers of its segments,
+// and by scanning the segments. It then lists all chunks. It checks the number of chunks, and only logs the times.
 func TestScale(t *testing.T) {
 	dir := t.TempDir()
 	cfg := DiskConfig{Dir: dir, Cluster: layout.NewClusterID(), SegmentBytes: 64 << 20}
@@ -264,13 +265,13 @@ func TestScale(t *testing.T) {
 
 func heapBytes() int64 {
 	runtime.GC()
-	runtime.GC() // what pools hold survives one
+	runtime.GC() // a sync.Pool keeps its content through one collection
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
 
-// cutFooters cuts the last unit off every segment, the end of its footer.
+// cutFooters destroys the footer of every segment by removing the file's last 4 KiB.
 func cutFooters(t *testing.T, dir string) {
 	t.Helper()
 	fsys := vfs.OS{}

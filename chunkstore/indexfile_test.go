@@ -29,8 +29,8 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-// view opens a copy of a drive, and describes each chunk as a user of the store finds it. It also
-// returns how many segments the start read from.
+// view opens a copy of a drive, with or without its index file (the saved copy of the in-memory index), and
+// describes each chunk as a caller sees it. It also returns how many segment files were read while opening.
 func view(t *testing.T, mem *vfs.Mem, withIndex bool) (chunks []string, segmentsRead int) {
 	t.Helper()
 	mem = mem.Crash()
@@ -62,7 +62,8 @@ func view(t *testing.T, mem *vfs.Mem, withIndex bool) (chunks []string, segments
 	return chunks, segmentsRead
 }
 
-// checkLikeFooters compares a start with the index file to one without it.
+// checkLikeFooters checks that opening a drive with its index file gives the same chunks as opening it from the
+// segment footers alone.
 func checkLikeFooters(t *testing.T, mem *vfs.Mem) (chunks, segmentsRead int) {
 	t.Helper()
 	got, segmentsRead := view(t, mem, true)
@@ -82,7 +83,7 @@ func writeMixed(t *testing.T, d *chunkstore.Disk, first, end int) {
 	}
 }
 
-// change opens a drive, calls f, and closes it.
+// change opens a drive, calls f, and closes the drive.
 func change(t *testing.T, fsys vfs.FS, f func(*chunkstore.Disk)) {
 	t.Helper()
 	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
@@ -97,7 +98,8 @@ func deleteRange(t *testing.T, d *chunkstore.Disk, first, end, step int) {
 	}
 }
 
-// syncHoles makes holes durable. A segment that loses them in a crash looks changed, and is read again.
+// syncHoles makes the holes that were punched in segment files durable. If a crash undid the holes, the segment
+// would appear modified and would be read again.
 func syncHoles(t *testing.T, mem *vfs.Mem) {
 	t.Helper()
 	for _, name := range segmentFiles(t, mem) {
@@ -109,7 +111,7 @@ func syncHoles(t *testing.T, mem *vfs.Mem) {
 
 const indexedChunks = 30
 
-// indexedStore is a closed store whose index file covers all segments.
+// indexedStore returns a closed store whose index file covers all segments.
 func indexedStore(t *testing.T) *vfs.Mem {
 	t.Helper()
 	mem := vfs.NewMem()
@@ -126,7 +128,7 @@ func TestAStartReadsOnlySegmentsThatTheIndexFileLacks(t *testing.T) {
 	}
 	d := openDisk(t, crashConfig(mem, layout.StoreID{}))
 	deleteRange(t, d, 0, indexedChunks, 3)
-	writeMixed(t, d, 100, 102) // in one segment, which a crash leaves unsealed
+	writeMixed(t, d, 100, 102) // these go into one new segment, which has no footer after a crash
 	d.AwaitBackground()
 	syncHoles(t, mem)
 	if chunks, read := checkLikeFooters(t, mem); chunks != indexedChunks*2/3+2 || read != 2 {
@@ -214,15 +216,16 @@ func TestTheIndexFileAndSegmentsThatChanged(t *testing.T) {
 	}
 }
 
-// Release 0.4 neither reads nor updates the index file.
+// Release 0.4 neither reads nor updates the index file. The file must do no harm after that release has changed
+// the drive.
 func TestAnIndexFileThatAnotherReleaseIgnored(t *testing.T) {
 	for _, kept := range []int{0, 12} {
 		mem := indexedStore(t)
 		stale := readFile(t, mem, indexFile)
 		must(t, mem.Remove(indexFile))
 		change(t, mem, func(d *chunkstore.Disk) { deleteRange(t, d, kept, indexedChunks, 1) })
-		change(t, mem, func(*chunkstore.Disk) {}) // drops the tombstones, so that segment numbers are reused
-		// The new segments have the sizes of the old ones, and holes.
+		change(t, mem, func(*chunkstore.Disk) {}) // this restart drops the obsolete tombstones, which allows segment numbers to be reused
+		// The new segments have the same sizes as the old ones, and the deletes punch holes in them.
 		change(t, mem, func(d *chunkstore.Disk) {
 			writeMixed(t, d, 100+kept, 100+indexedChunks)
 			deleteRange(t, d, 101+kept, 100+indexedChunks, 5)
@@ -232,7 +235,8 @@ func TestAnIndexFileThatAnotherReleaseIgnored(t *testing.T) {
 	}
 }
 
-// A segment whose number was reused can look like the old one after a delete.
+// A new segment can reuse the number of a deleted one, and have the same size. After a delete, its newer
+// modification time is no longer suspicious either. The stale index file must still not be trusted for it.
 func TestAReusedSegmentNumberIsNoticed(t *testing.T) {
 	mem := vfs.NewMem()
 	write := func(d *chunkstore.Disk, n, size int) {
@@ -260,7 +264,7 @@ func putFile(t *testing.T, fsys vfs.FS, name string, content []byte) {
 func TestAnIndexFileThatIsNewerThanTheDrive(t *testing.T) {
 	older := indexedStore(t)
 	newer := older.Crash()
-	change(t, noHoles{newer}, func(d *chunkstore.Disk) { // deletes leave no trace in the segments
+	change(t, noHoles{newer}, func(d *chunkstore.Disk) { // without holes, deletes do not modify the segment files
 		deleteRange(t, d, 1, indexedChunks, 5)
 		writeMixed(t, d, 100, 110)
 		d.AwaitBackground()
@@ -272,7 +276,8 @@ func TestAnIndexFileThatIsNewerThanTheDrive(t *testing.T) {
 	}
 }
 
-// The old record of a replaced chunk leaves the index before it has a tombstone.
+// When a chunk is replaced, its old record leaves the index before its tombstone (deletion marker) is written. If
+// that write fails, the index file must not keep the next start from finding and deleting the old record.
 func TestTheIndexFileHidesNoRecordThatLacksItsTombstone(t *testing.T) {
 	for _, inProgress := range []bool{false, true} {
 		testbubble.Run(t, func(t *testing.T) {
@@ -362,7 +367,8 @@ func TestAFailureToWriteTheIndexFile(t *testing.T) {
 		if _, err := mem.Stat(indexFile + ".tmp"); err == nil {
 			t.Errorf("%v: the unfinished file remains", tc.failure)
 		}
-		// The previous file still serves, also on a fenced drive.
+		// The previous index file must still be used, even if the failure has fenced the drive (stopped its
+		// writes).
 		if chunks, read := checkLikeFooters(t, mem); chunks != indexedChunks || read != 1 {
 			t.Errorf("%v: %d chunks after reading %d segments", tc.failure, chunks, read)
 		}

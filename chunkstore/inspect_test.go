@@ -11,10 +11,10 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// TestInspect looks at a closed store, sound and damaged, and changes nothing.
+// TestInspect inspects a closed store, first intact and then damaged, and checks that Inspect changes nothing.
 func TestInspect(t *testing.T) {
 	fsys, contents, _ := damagedStore(t)
-	deleted := chunkstoretest.ID(2) // from a segment that is sealed
+	deleted := chunkstoretest.ID(2) // the footer of its segment is already written, and so still lists it
 	delete(contents, deleted)
 	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
 	if err := errors.Join(d.Delete(t.Context(), deleted), d.Close()); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// timedSyncs returns a file system whose syncs take as many nanoseconds as took says.
+// timedSyncs returns a file system on which each sync of a segment file takes the number of nanoseconds in took.
 func timedSyncs(took *atomic.Int64) vfs.FS {
 	return &vfs.Fault{FS: vfs.NewMem(), Before: func(op vfs.Op) error {
 		if op.Kind == vfs.OpSync && strings.Contains(op.Name, "/segments/") {
@@ -22,7 +22,8 @@ func timedSyncs(took *atomic.Int64) vfs.FS {
 	}}
 }
 
-// Only a slow drive is read ahead.
+// Only a drive that is classified as slow uses read-ahead, so the test observes read-ahead to learn the
+// classification.
 func TestTheTypeOfADriveFollowsItsSyncsUnlessItIsSet(t *testing.T) {
 	for kind, want := range map[chunkstore.DriveType][3]bool{
 		chunkstore.DriveAuto: {true, false, true}, chunkstore.DriveSSD: {}, chunkstore.DriveHDD: {true, true, true},
@@ -53,7 +54,8 @@ func TestTheTypeOfADriveFollowsItsSyncsUnlessItIsSet(t *testing.T) {
 	}
 }
 
-// The array needs 4 ms for a sync, and no time for the data. A single disk would need 17 ms for it.
+// The simulated disk array takes 4 ms for a sync, and no time to write data. A commit of 4 MiB must not wait the
+// 17 ms that a single disk would need for that data.
 func TestCommitsToAnArrayDoNotWaitAsForOneDisk(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var took atomic.Int64

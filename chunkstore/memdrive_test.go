@@ -55,7 +55,7 @@ func readFile(t *testing.T, fsys vfs.FS, name string) []byte {
 	return b
 }
 
-// replaceFile puts other content into a file behind the store's back.
+// replaceFile replaces a file with a new one that has the given content, without the store's knowledge.
 func replaceFile(t *testing.T, fsys vfs.FS, name string, content []byte) {
 	t.Helper()
 	if err := fsys.Remove(name); err != nil {
@@ -76,8 +76,8 @@ func openMem(t *testing.T, fsys vfs.FS) *chunkstore.Disk {
 	return openDisk(t, chunkstore.DiskConfig{FS: fsys, Dir: storeDir})
 }
 
-// drives are kinds of drives in memory: a usual one, one with direct writes,
-// which it checks, and one without holes.
+// drives lists the kinds of in-memory file system that tests run on: an ordinary one, one with direct I/O that
+// checks the alignment of writes, and one that cannot punch holes.
 var drives = map[string]func(*vfs.Mem) vfs.FS{
 	"buffered": func(m *vfs.Mem) vfs.FS { return m },
 	"direct":   func(m *vfs.Mem) vfs.FS { return directDrive{m} },

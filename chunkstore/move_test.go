@@ -20,8 +20,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// cutAnywhere runs work on a copy of a drive with a power cut after 0, 1, 2... changes, until it
-// gets through. It passes what each cut leaves to check.
+// cutAnywhere runs work repeatedly on copies of a drive, with a power cut after 0, 1, 2... changes, until work
+// runs to completion. After each run it calls check with the state that survives the cut.
 func cutAnywhere(t *testing.T, base *vfs.Mem, drive func(*vfs.Mem) vfs.FS, work func(vfs.FS), check func(cut string, left *vfs.Mem)) {
 	rng := testrand.New(t)
 	for n, cut := int64(0), true; cut && !t.Failed(); n++ {
@@ -46,8 +46,10 @@ func compactionConfig(fsys vfs.FS) chunkstore.DiskConfig {
 	return chunkstore.DiskConfig{FS: fsys, Dir: storeDir, Cluster: testCluster, SegmentBytes: 3 * mib, ReserveBytes: 9 * mib / 2}
 }
 
-// The workload moves whole records, and a piece whose record is elsewhere. Where holes free nothing, it
-// also retires a growing segment and writes the spare file. Then it deletes a chunk that has moved.
+// The workload makes compaction move small chunks as a whole, and one piece (a group of blocks) of a long chunk
+// whose other data is in another segment. On file systems where holes free no space, compaction also closes a
+// growing segment early and may write the spare file (see spare.go). Finally the workload deletes a chunk that has
+// been moved.
 func TestPowerLossDuringCompaction(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -105,7 +107,8 @@ func TestPowerLossDuringCompaction(t *testing.T) {
 	}
 }
 
-// The tombstones of a segment may be dropped only when a power loss cannot bring it back.
+// Tombstones mark deleted chunks. Those of a removed segment may be dropped only once a power loss can no longer
+// bring the segment back.
 func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -116,7 +119,7 @@ func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
 	kept := thinOut(t, d, writeChunks(t, d, 0, 30, 30_000), oneIn(10))
 	kept = append(kept, thinOut(t, d, writeChunks(t, d, 30, 60, 30_000), func(n int) bool { return n != 20 })...)
 	d.Close()
-	// The first segment gets so many tombstones that the file is worth rewriting.
+	// Add so many tombstones for the first segment that the file is rewritten once that segment is gone.
 	name := storeDir + "/tombstones"
 	file := readFile(t, base, name)
 	overwrite(t, base, name, append(bytes.Repeat(file[:40], 5000), file...))
@@ -142,8 +145,8 @@ func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
 
 const damagedSize = 2 * layout.BlockSize
 
-// sparseAndDamaged returns a closed drive whose first segment has two live chunks. A byte of the first one is
-// flipped, so far from the start of its record.
+// sparseAndDamaged returns a closed drive whose first segment has only two live chunks. One bit of the first chunk
+// is flipped, offset bytes from the chunk's start.
 func sparseAndDamaged(t *testing.T, offset int) (_ *vfs.Mem, damaged, intact layout.ChunkID) {
 	mem := vfs.NewMem()
 	d := openDisk(t, compactionConfig(mem))
@@ -163,7 +166,7 @@ func sparseAndDamaged(t *testing.T, offset int) (_ *vfs.Mem, damaged, intact lay
 	return mem, kept[0], kept[1]
 }
 
-// damageOf returns which parts of a chunk are corrupt.
+// damageOf returns a list of the parts of a chunk that are corrupt.
 func damageOf(t *testing.T, d *chunkstore.Disk, id layout.ChunkID) string {
 	t.Helper()
 	var parts []string
@@ -197,7 +200,7 @@ func TestADamagedChunkIsMovedAsItIs(t *testing.T) {
 		{"block", 5, "block 0", "block 0"},
 		{"checksum", 2*chunkstore.MaxFrameSize - 1, "block 1", "block 1"},
 		{"label", end - 70, "label", "label"},
-		{"header", end - 10, "label", ""}, // the index has all that was in it
+		{"header", end - 10, "label", ""}, // the move writes a new header from the index, which repairs this damage
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
@@ -262,7 +265,8 @@ func TestPowerLossWhileADamagedChunkIsMoved(t *testing.T) {
 	})
 }
 
-// A read error may pass, so the chunk stays until it can be read. Other segments do not wait for it.
+// A read error may be temporary, so compaction leaves the chunk in place until it can be read. Other segments are
+// compacted in the meantime.
 func TestAnUnreadableChunkStaysInPlace(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		fsys := newFaulty()
@@ -299,14 +303,15 @@ func TestASegmentWithADamagedFooterIsCompacted(t *testing.T) {
 	checkChunks(t, d, kept, 30_000)
 }
 
-// The chunks are deleted and replaced after compaction has read them, and before it commits its copies.
+// One chunk is deleted and another is replaced after compaction has read them, but before it commits its copies.
+// The copies must be discarded.
 func TestAMoveLosesToADeleteAndAReplacement(t *testing.T) {
 	mem := vfs.NewMem()
 	var during atomic.Pointer[func()]
 	var reads atomic.Int64
 	fsys := &vfs.Fault{FS: mem, Before: func(op vfs.Op) error {
 		if f := during.Load(); f != nil && op.Kind == vfs.OpRead && strings.HasSuffix(op.Name, "01.segment") && reads.Add(1) == 5 {
-			(*f)() // after the two reads of the footer, and two chunks
+			(*f)() // compaction has now read the footer (two reads) and two chunks
 		}
 		return nil
 	}}
@@ -325,9 +330,10 @@ func TestAMoveLosesToADeleteAndAReplacement(t *testing.T) {
 	}
 }
 
-// The drive is full for one write of a move: that of its records, or of the footer behind them.
+// One write of a move fails because the drive is full: either the write of the copied chunks, or that of the
+// interim footer that lists them. A leftover copy must not bring back a chunk that is deleted afterwards.
 func TestAMoveThatFailsLeavesNoCopy(t *testing.T) {
-	for _, failing := range []int64{2, 3} { // the first is the segment's header
+	for _, failing := range []int64{2, 3} { // write 1 is the new segment's header
 		mem := vfs.NewMem()
 		var writes atomic.Int64
 		d := openDisk(t, crashConfig(&vfs.Fault{FS: mem, Before: func(op vfs.Op) error {

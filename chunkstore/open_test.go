@@ -91,7 +91,7 @@ func TestOpenDisk(t *testing.T) {
 
 func TestOpenDiskMakesTheStoreItIsTold(t *testing.T) {
 	cfg := chunkstore.DiskConfig{FS: vfs.NewMem(), Dir: storeDir, Cluster: testCluster, ID: layout.NewStoreID(), Make: true}
-	for range 2 { // it is there by the second time
+	for range 2 { // the first iteration creates the store, and the second opens it
 		d := openDisk(t, cfg)
 		if d.ID() != cfg.ID {
 			t.Errorf("store %s, want %s", d.ID(), cfg.ID)
@@ -126,8 +126,7 @@ func TestOpenDiskRefusesBadConfig(t *testing.T) {
 	}
 }
 
-// A writer may be aborted while the store closes: somebody's connection broke off at
-// that moment.
+// A writer may be aborted while the store is closing, for example because its client disconnects at that moment.
 func TestAWriterIsAbortedWhileTheStoreCloses(t *testing.T) {
 	for n := range 100 {
 		d, err := chunkstore.OpenDisk(crashConfig(vfs.NewMem(), layout.StoreID{}))
@@ -138,7 +137,7 @@ func TestAWriterIsAbortedWhileTheStoreCloses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range 20 { // more than a piece
+		for range 20 { // enough blocks that some are written to the drive
 			if err := w.WriteBlock(make([]byte, layout.BlockSize)); err != nil {
 				t.Fatal(err)
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// badSector is a file system on which one file cannot be read, and none can be written.
+// badSector is a file system on which one file cannot be read, and no file can be written.
 type badSector struct {
 	vfs.FS
 	t    *testing.T

@@ -24,12 +24,11 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// workerDir makes this test binary a process that writes, moves and deletes
-// chunks in a store until it is killed, and says what it did.
+// workerDir is an environment variable that turns this test binary into a worker process. The worker writes and
+// deletes chunks in the store in that directory until it is killed, and prints each step.
 const workerDir = "CHUNKSTORE_TEST_WORKER_DIR"
 
-// Chunks of a worker are deleted once so many more have been written, but for
-// one in so many.
+// A worker deletes each chunk after writing workerKeeps further ones, but keeps one in every workerSpare chunks.
 const (
 	workerKeeps = 12
 	workerSpare = 5
@@ -37,7 +36,7 @@ const (
 
 func workerSize(n int) int { return []int{100, 66_000, 600_000, 65_536, 1_400_000}[n%5] }
 
-// TestWorker is the process, and no test.
+// TestWorker is not a test, but the main function of the worker process.
 func TestWorker(t *testing.T) {
 	dir := os.Getenv(workerDir)
 	if dir == "" {
@@ -69,11 +68,11 @@ func TestWorker(t *testing.T) {
 	}
 }
 
-// told is what a worker said last of each chunk.
+// workerLog maps each chunk number to the last step that a worker printed for it, such as "wrote" or "deleting".
 type told map[int]string
 
-// work runs a worker under a command, until it has said so many lines or has
-// ended; then stop is called. It returns all that the worker said.
+// work runs a worker, prefixed by command if one is given, and records its output in w. It calls stop once the
+// worker has printed the given number of lines, and returns when the worker exits.
 func (w told) work(t *testing.T, dir string, first, lines int, stop func(*exec.Cmd), command ...string) {
 	t.Helper()
 	command = append(command, os.Args[0], "-test.run=^TestWorker$")
@@ -83,7 +82,7 @@ func (w told) work(t *testing.T, dir string, first, lines int, stop func(*exec.C
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd.SysProcAttr = &unix.SysProcAttr{Setpgid: true} // a tracer and what it traces end together
+	cmd.SysProcAttr = &unix.SysProcAttr{Setpgid: true} // use a process group, so that kill ends both strace and the worker
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -97,10 +96,10 @@ func (w told) work(t *testing.T, dir string, first, lines int, stop func(*exec.C
 			stop(cmd)
 		}
 	}
-	_ = cmd.Wait() // it was killed, or met the end of its drive
+	_ = cmd.Wait() // the worker was killed or its drive failed, so an error is expected
 }
 
-// check opens the store and holds it against what workers said.
+// check opens the store and compares its chunks with what the workers printed.
 func (w told) check(t *testing.T, dir string) {
 	t.Helper()
 	d, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: testCluster, SegmentBytes: 4 << 20})
@@ -129,8 +128,8 @@ func (w told) check(t *testing.T, dir string) {
 	}
 }
 
-// TestKilledAtAnySystemCall kills a process that works on a store as it enters
-// its n-th system call of those that change files, by strace.
+// TestKilledAtAnySystemCall uses strace to kill a worker as it enters a randomly chosen system call that changes
+// files, and then checks the store.
 func TestKilledAtAnySystemCall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -161,7 +160,7 @@ func TestKilledAtAnySystemCall(t *testing.T) {
 
 func kill(cmd *exec.Cmd) { _ = unix.Kill(-cmd.Process.Pid, unix.SIGKILL) }
 
-// checkWorked makes sure that the rounds were not over before they began.
+// checkWorked checks that the workers wrote and deleted enough chunks for the test to be meaningful.
 func checkWorked(t *testing.T, said told) {
 	t.Helper()
 	wrote, deleted := 0, 0
@@ -179,21 +178,20 @@ func checkWorked(t *testing.T, said told) {
 	}
 }
 
-// ext4Shutdown makes an ext4 file system refuse everything from now on, and
-// forget what its journal does not have on the drive.
+// ext4Shutdown is the ioctl EXT4_IOC_SHUTDOWN. With the flag noLogFlush, it simulates a power cut: the file system
+// fails all further operations, and discards whatever has not reached the drive.
 const (
 	ext4Shutdown  = 0x8004587d
 	noLogFlush    = 2
 	imageMegabyte = 96
 )
 
-// aloneWithMounts says that this process sees mounts that no other does.
+// aloneWithMounts is an environment variable that is set in a process with its own mount namespace.
 const aloneWithMounts = "CHUNKSTORE_TEST_ALONE_WITH_MOUNTS"
 
-// runAlone runs the test again in a process with a mount namespace of its own.
-// A namespace that any process makes copies the mounts it sees, and a copy keeps
-// a file system alive that was unmounted here: the next mount of its image would
-// be the very file system that was cut off.
+// runAlone runs the current test again in a process with its own mount namespace. If the test's mounts were
+// shared, any other process that creates a namespace would copy them, which keeps a file system alive after it is
+// unmounted here. Mounting the image again would then return the same file system that was shut down.
 func runAlone(t *testing.T) {
 	t.Helper()
 	args := slices.DeleteFunc(slices.Clone(os.Args[1:]), func(arg string) bool { return strings.HasPrefix(arg, "-test.testlogfile") })
@@ -211,8 +209,8 @@ func runAlone(t *testing.T) {
 	}
 }
 
-// TestPowerCutOfARealDrive cuts a file system off from its drive while a
-// process works on a store in it, mounts it again and looks.
+// TestPowerCutOfARealDrive shuts down a real ext4 file system while a worker is using a store on it. It then
+// mounts the file system again and checks the store.
 func TestPowerCutOfARealDrive(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -239,8 +237,8 @@ func TestPowerCutOfARealDrive(t *testing.T) {
 		}
 		drive.unmount(t)
 		drive.mount(t)
-		// The marker is an honest one: the drive did refuse a sync. It is an
-		// operator's to remove.
+		// The store may have correctly fenced itself (stopped accepting writes), because a sync did fail. Remove
+		// the marker file, as an operator would.
 		_ = os.Remove(filepath.Join(store, "fenced"))
 		said.check(t, store)
 		if t.Failed() {
@@ -259,8 +257,8 @@ func shutDown(dir string) error {
 	return unix.IoctlSetPointerInt(int(f.Fd()), ext4Shutdown, noLogFlush)
 }
 
-// withMounts reports whether this process may mount; if not, another one has
-// run the test by now.
+// withMounts reports whether this process has its own mount namespace, and so should run the test. If not,
+// withMounts has already run the test in a subprocess, and the caller should return.
 func withMounts(t *testing.T) bool {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -273,13 +271,13 @@ func withMounts(t *testing.T) bool {
 	return alone
 }
 
-// drive is a file system in an image of its own.
+// drive is a file system in an image file, mounted through a loop device.
 type drive struct {
 	image, dir string
 	mounted    bool
 }
 
-// mountDrive makes an ext4 drive of so many MiB, mounted until the end of the test.
+// mountDrive creates an ext4 drive of the given size in MiB, and mounts it until the end of the test.
 func mountDrive(t *testing.T, megabytes int64) *drive {
 	t.Helper()
 	return mountFormatted(t, megabytes, "mkfs.ext4", "-q", "-F", "-m", "0")
@@ -311,7 +309,7 @@ func (d *drive) mount(t *testing.T) {
 	d.mounted = true
 }
 
-// unmount waits for the last process to let go.
+// unmount unmounts the drive, and retries while a process is still using it.
 func (d *drive) unmount(t *testing.T) {
 	t.Helper()
 	err := run("umount", d.dir)
@@ -331,8 +329,8 @@ func run(name string, args ...string) error {
 	return nil
 }
 
-// TestAFullDriveIsOpenedAndEmptied fills a drive behind the back of its store,
-// to the last byte, as anything else on it could.
+// TestAFullDriveIsOpenedAndEmptied fills a drive to the last byte with an unrelated file. The store must still
+// open, serve reads and delete chunks.
 func TestAFullDriveIsOpenedAndEmptied(t *testing.T) {
 	if !withMounts(t) {
 		return
@@ -371,7 +369,7 @@ func TestAFullDriveIsOpenedAndEmptied(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 2 { // a store that was closed while it had room, and one that had none
+	for range 2 { // the first store was opened with free space, and the second on a full drive
 		fill()
 		if err := d.Close(); err != nil {
 			t.Error(err)
@@ -407,8 +405,8 @@ func TestAFullDriveIsOpenedAndEmptied(t *testing.T) {
 	}
 }
 
-// TestAReadOnlyDriveIsOpened reads from a drive that takes no writes, as the
-// system leaves one that had errors.
+// TestAReadOnlyDriveIsOpened reads from a drive that was remounted read-only, as the kernel does after file system
+// errors.
 func TestAReadOnlyDriveIsOpened(t *testing.T) {
 	if !withMounts(t) {
 		return

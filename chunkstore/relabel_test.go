@@ -12,9 +12,9 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Property: power lost at any step of relabelling leaves a store of the one
-// cluster or of the other, with its ID and its chunks; relabelling again ends
-// it, and once it has returned the store is of the new cluster for good.
+// Relabel changes the cluster ID of a store. After a power loss at any step, the store must have the old or the
+// new cluster ID, and must keep its own ID and its chunks. A second Relabel must complete the change. Once Relabel
+// has returned, the change must be durable.
 func TestRelabelSurvivesPowerLoss(t *testing.T) {
 	next := layout.NewClusterID()
 	rng := testrand.New(t)

@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// replaceChunk puts a successor in the place of a chunk.
+// replaceChunk replaces the content of an existing chunk.
 func replaceChunk(t *testing.T, d *chunkstore.Disk, id layout.ChunkID, content []byte) error {
 	w, err := d.Replace(t.Context(), id, []byte("new"))
 	if err != nil {
@@ -31,8 +31,8 @@ func replaceChunk(t *testing.T, d *chunkstore.Disk, id layout.ChunkID, content [
 	return w.Commit()
 }
 
-// Power lost at any step of a replacement leaves the old chunk or the new one,
-// the new one once Commit has returned, and neither after its delete.
+// A power loss at any step of a replacement must leave either the old or the new chunk. Once Commit has returned,
+// it must leave the new one. Once the chunk has been deleted, it must leave neither.
 func TestReplaceSurvivesPowerLoss(t *testing.T) {
 	rng := testrand.New(t)
 	for _, size := range []int{5000, 9*layout.BlockSize + 1} {
@@ -79,8 +79,8 @@ func TestReplaceSurvivesPowerLoss(t *testing.T) {
 	}
 }
 
-// A tombstone that could not be written is owed: deleting the successor must not
-// bring the old chunk back with the next start.
+// The tombstone (deletion marker) of a replaced chunk cannot be written, because the drive is full. The store must
+// write it later. Otherwise, deleting the new chunk would bring back the old one at the next start.
 func TestReplacedChunkDoesNotComeBack(t *testing.T) {
 	mem, id := vfs.NewMem(), chunkstoretest.ID(1)
 	var full atomic.Bool
@@ -114,8 +114,8 @@ func TestReplacedChunkDoesNotComeBack(t *testing.T) {
 	}
 }
 
-// What is not a block counts, too: damage to a chunk's header, label or table
-// shows in Stat at once, not when the next start needs them.
+// Stat must report damage to a chunk's header, its label, or its table of block positions. Otherwise the damage
+// would go unnoticed until a restart depends on them.
 func TestDamageBesideTheBlocksShowsInStat(t *testing.T) {
 	rng := testrand.New(t)
 	mem, id := vfs.NewMem(), chunkstoretest.ID(1)
@@ -146,8 +146,9 @@ func TestDamageBesideTheBlocksShowsInStat(t *testing.T) {
 	}
 }
 
-// A crash between the commit of a replacement and the old record's tombstone leaves two records.
-// The start that finds both must give the tombstone to the old one, or the next start loses the chunk.
+// A crash after a replacement is committed, but before the old copy has its tombstone, leaves two records (stored
+// copies) of the chunk. The next start must write the tombstone for the old one. If it chose the new one, the
+// start after that would lose the chunk.
 func TestAnInterruptedReplacementSurvivesSeveralStarts(t *testing.T) {
 	for _, size := range []int{5000, 9*layout.BlockSize + 1} {
 		mem, id := vfs.NewMem(), chunkstoretest.ID(1)

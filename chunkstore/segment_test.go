@@ -23,8 +23,8 @@ var (
 	goldenID      = layout.ChunkID{Attempt: layout.NewAttemptID(3, 0x123456789abc, 77), Index: 5}
 )
 
-// goldenSegment is a segment with one chunk, byte by byte: sealed, or growing with an
-// interim footer.
+// goldenSegment returns the bytes of a segment file with one chunk. It ends with a final footer if sealed is set,
+// and otherwise with an interim footer, like a segment that is still growing. doc.go describes the format.
 func goldenSegment(sealed bool) []byte {
 	s := segmentHeader{number: 1, salt: fuzzSalt, store: goldenStore}
 	b := make([]byte, unitSize)
@@ -43,8 +43,8 @@ func goldenSegment(sealed bool) []byte {
 	return append(b, encodeInterim(chunks, s, 1, 2)...)
 }
 
-// TestSegmentFormat makes sure that the format stays, and that a segment once
-// written is read for ever: with its footer, and without.
+// TestSegmentFormat checks that the segment format has not changed, and that the segments in the golden files can
+// be read, both with and without a footer.
 func TestSegmentFormat(t *testing.T) {
 	golden := func(name string, now []byte) []byte {
 		file := filepath.Join("testdata", name)
@@ -104,7 +104,7 @@ func readAll(ctx context.Context, s Store, id layout.ChunkID) ([]byte, error) {
 	return buf[:n], err
 }
 
-// dump writes bytes as hex.Dump does, but for lines of zeros.
+// dump is like hex.Dump, but omits lines of zeros and ends with the total length.
 func dump(b []byte) string {
 	var out strings.Builder
 	for line := range strings.Lines(hex.Dump(b)) {
@@ -135,7 +135,7 @@ func undump(t *testing.T, dump string) []byte {
 	return out.Bytes()
 }
 
-// TestFormerFormatIsRefused opens a store that a program before segments made.
+// TestFormerFormatIsRefused tries to open a store in format 1, which had one file per chunk.
 func TestFormerFormatIsRefused(t *testing.T) {
 	fsys := vfs.NewMem()
 	if err := vfs.MkdirAll(fsys, "/store/chunks"); err != nil {

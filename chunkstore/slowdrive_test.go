@@ -21,18 +21,19 @@ import (
 
 const mib = 1 << 20
 
-// spinningDrive claims to be rotational, and counts what a real one would find expensive.
+// spinningDrive is a file system that reports itself as a rotational drive, and counts the operations that would
+// be expensive on one.
 type spinningDrive struct {
 	vfs.FS
 
 	mu       sync.Mutex
-	head     int64   // after the last read
-	seeks    int     // of reads
-	ahead    int64   // bytes
-	starts   []int64 // of the ranges that were read ahead
+	head     int64   // offset at which the last read ended
+	seeks    int     // number of reads that needed a seek
+	ahead    int64   // bytes requested by read-ahead
+	starts   []int64 // start offsets of the read-ahead requests
 	syncs    int
-	written  int64 // the highest offset in any segment
-	extended int   // writes beyond it
+	written  int64 // the highest offset written in any segment file
+	extended int   // number of writes that raised written
 }
 
 func (d *spinningDrive) Create(name string, mode vfs.Mode) (vfs.File, error) {
@@ -114,7 +115,8 @@ func openSpinning(t *testing.T, fsys vfs.FS, budget *testBudget) (*chunkstore.Di
 	return openDisk(t, chunkstore.DiskConfig{FS: drive, Dir: storeDir, Budget: budget}), drive
 }
 
-// writeInTurns writes chunks 0 to count-1, one block of each at a time. It leaves errors of writes to Commit.
+// writeInTurns writes chunks 0 to count-1, interleaving their blocks, and returns the uncommitted writers. It
+// ignores write errors, because Commit returns them too.
 func writeInTurns(t *testing.T, d *chunkstore.Disk, count, size int) (writers []chunkstore.Writer) {
 	var contents [][]byte
 	for n := range count {
@@ -251,7 +253,7 @@ func TestReadAheadKeepsToTheRangeAndTheWindow(t *testing.T) {
 
 func TestPrefetchReadsAheadInTheOrderOfPositions(t *testing.T) {
 	d, drive := openSpinning(t, vfs.NewMem(), &testBudget{})
-	ids := []layout.ChunkID{chunkstoretest.ID(99)} // not on the drive
+	ids := []layout.ChunkID{chunkstoretest.ID(99)} // this chunk does not exist
 	for _, n := range testrand.New(t).Perm(20) {
 		ids = append(ids, chunkstoretest.ID(n))
 		if err := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(n), nil, make([]byte, layout.BlockSize)); err != nil {
@@ -279,7 +281,8 @@ func TestSortByPositionFollowsTheOrderOfWrites(t *testing.T) {
 	}
 }
 
-// concurrentWorkload commits collected chunks and small ones together, until an operation fails.
+// concurrentWorkload commits several large chunks, part of whose data is still buffered in memory, concurrently
+// with small chunks. It reports whether all of them succeeded.
 func concurrentWorkload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 	const large, size = 3, 25*layout.BlockSize + 1
 	h = history{content: map[layout.ChunkID][]byte{}, committed: map[layout.ChunkID]bool{}}

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// countedDrive is a file system whose used space the test counts.
+// countedDrive is a file system whose used space is set by the test.
 type countedDrive struct {
 	vfs.FS
 	capacity int64
@@ -22,7 +22,8 @@ func (d *countedDrive) Space(string) (vfs.Space, error) {
 	return vfs.Space{Capacity: d.capacity, Free: d.capacity - d.used.Load()}, nil
 }
 
-// The writes are faster than the store asks for the free space, so it must count them itself.
+// The uploads arrive faster than the store refreshes its cached free space. The store must therefore subtract its
+// own writes, or uploads would use the space that KeepFree reserves for healing.
 func TestABurstOfUploadsLeavesTheSpaceForHealing(t *testing.T) {
 	const size, kept = 64 << 10, 1 << 20
 	drive := &countedDrive{FS: vfs.NewMem(), capacity: 2 << 20}

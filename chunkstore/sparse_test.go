@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// thinOut deletes the chunks whose position keep rejects, and returns the others.
+// thinOut deletes each chunk ids[n] for which keep(n) is false, and returns the others.
 func thinOut(t *testing.T, d *chunkstore.Disk, ids []layout.ChunkID, keep func(n int) bool) (kept []layout.ChunkID) {
 	t.Helper()
 	var doomed []layout.ChunkID
@@ -57,10 +57,12 @@ func reopen(t *testing.T, d *chunkstore.Disk, cfg chunkstore.DiskConfig) *chunks
 	return openDisk(t, cfg)
 }
 
-// pass lets time pass in a bubble.
+// pass sleeps for d, which is virtual time inside testbubble.Run.
 func pass(t *testing.T, d time.Duration) { _ = tick.Sleep(t.Context(), d) }
 
-// The segment is still growing, and nobody calls Settle. A restart knows only the tombstones.
+// Background compaction must free the space of deleted chunks without a call of Settle, even though their segment
+// file is still growing. It must also do so after a restart, when only the tombstones (deletion markers) show what
+// was deleted.
 func TestSpaceComesBackWhereHolesFreeNothing(t *testing.T) {
 	for name, restart := range map[string]bool{"running": false, "restarted": true} {
 		t.Run(name, func(t *testing.T) {
@@ -92,7 +94,7 @@ func TestSpaceComesBackWhereHolesFreeNothing(t *testing.T) {
 	}
 }
 
-// fillDrive writes chunks until the drive refuses one.
+// fillDrive writes chunks until the drive returns ErrFull.
 func fillDrive(t *testing.T, d *chunkstore.Disk, first, size int) (ids []layout.ChunkID) {
 	t.Helper()
 	for n := first; ; n++ {
@@ -108,7 +110,9 @@ func fillDrive(t *testing.T, d *chunkstore.Disk, first, size int) (ids []layout.
 	}
 }
 
-// No segment is half empty, and the default segment would not fit into the reserve.
+// Only a quarter of the chunks are deleted, so no segment reaches the usual threshold for compaction, which is
+// half. A segment of the default size would also be too large to copy into the reserved space. Compaction must
+// adapt to both.
 func TestAFullDriveGetsSpaceBackFromFewDeletes(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const size = 100_000
@@ -167,7 +171,9 @@ func TestCompactionDoesNotFillADriveWithSnapshots(t *testing.T) {
 	})
 }
 
-// Only the sync of chunks fences a network file system that is full.
+// Copy-on-write and network file systems may report that they are full only during a sync. If that sync covers no
+// chunk data, the store must return ErrFull and keep accepting writes. On other file systems the same error means
+// lost data, and must fence the store (stop its writes).
 func TestAFullFileSystemMayFailASync(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -181,7 +187,7 @@ func TestAFullFileSystemMayFailASync(t *testing.T) {
 		ids := writeChunks(t, d, 0, 3, 100)
 		fsys.fail.Store(&failure{vfs.OpSync, "", syscall.ENOSPC})
 		deleted := d.Delete(t.Context(), ids[0])
-		written := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(9), nil, make([]byte, mib)) // to a new segment
+		written := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(9), nil, make([]byte, mib)) // this needs a new segment, so the sync of its header fails first
 		fsys.fail.Store(nil)
 		if fenced := d.Fenced() != nil; fenced != tc.fences || !fenced && !(errors.Is(deleted, chunkstore.ErrFull) && errors.Is(written, chunkstore.ErrFull)) {
 			t.Fatalf("%s: delete: %v; write: %v; fenced: %v", tc.name, deleted, written, d.Fenced())
@@ -195,7 +201,8 @@ func TestAFullFileSystemMayFailASync(t *testing.T) {
 	}
 }
 
-// With holes, a few chunks keep neither their segments nor the tombstones of their neighbours.
+// Even where punching holes frees the space of deleted chunks, segments with only a few surviving chunks must be
+// compacted, so that their files and tombstones can be removed.
 func TestSurvivorsDoNotKeepSegmentsAndTombstones(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -215,7 +222,9 @@ func TestSurvivorsDoNotKeepSegmentsAndTombstones(t *testing.T) {
 	})
 }
 
-// The long chunk has its first piece in a segment that is otherwise dead, and whose footer does not list it.
+// A long chunk spans several segments. Its first piece (group of blocks) is in a segment whose other data is
+// deleted, and whose footer does not list the chunk. Compaction must find that piece, and copy only that piece
+// rather than the whole chunk.
 func TestCompactionCopiesOnlyWhatIsInTheSegment(t *testing.T) {
 	const long = 20 * mib
 	mem := vfs.NewMem()
@@ -268,7 +277,8 @@ func TestSegmentsThatSaveLittleAreNotCopied(t *testing.T) {
 	}
 }
 
-// Each read takes 10 ms on this drive. The client reads once in 50 ms.
+// Each of compaction's reads takes 10 ms on this drive, and the client reads every 50 ms. Compaction should use an
+// idle drive fully, but only about 20% of the time while the client is active.
 func TestCompactionYieldsToClients(t *testing.T) {
 	busyShare := func(client bool) (share float64) {
 		testbubble.Run(t, func(t *testing.T) {

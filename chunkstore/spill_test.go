@@ -17,7 +17,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// writeSlowly writes a chunk, and pauses after the blocks that pause picks. It leaves errors to Commit.
+// writeSlowly writes a chunk without committing it. After each block, it sleeps for a second if pause returns
+// true. It ignores write errors, because Commit returns them too.
 func writeSlowly(t *testing.T, d *chunkstore.Disk, n, size int, pause func() bool) chunkstore.Writer {
 	w, err := d.Create(t.Context(), chunkstoretest.ID(n), nil)
 	if err != nil {
@@ -33,7 +34,8 @@ func writeSlowly(t *testing.T, d *chunkstore.Disk, n, size int, pause func() boo
 
 func always() bool { return true }
 
-// The segments are so short that a chunk's pieces lie in several, which all need a sync.
+// A slow writer spills: it writes out its partly filled buffer early to free memory (see spill.go). The segment
+// files in this test are so short that a chunk spans several, all of which the commit must sync.
 func TestSpilledChunksSurviveAPowerLoss(t *testing.T) {
 	rng := testrand.New(t)
 	sizes := []int{layout.BlockSize, layout.BlockSize + 1, mib / 2, mib/2 + 1, mib, mib + 200_000, 2*mib - 1}
@@ -82,7 +84,8 @@ func TestASlowWriterSpillsOnlyWhenMemoryIsShort(t *testing.T) {
 	})
 }
 
-// losingDrive reports err for appends, and stores nothing of them, while lose is set.
+// losingDrive discards writes of chunk data while lose is set, and returns err for them. If err is nil, the loss
+// is silent.
 type losingDrive struct {
 	vfs.FS
 	lose atomic.Bool

@@ -28,15 +28,17 @@ var (
 	openDir      = flag.String("open-dir", "", "keep that drive in this directory, and reuse it if it has segments")
 )
 
-// population describes the records of a drive that 12 nodes wrote to for three years, with 20
-// restarts each. Eight chunks are written at a time, so the pieces of large ones are interleaved.
+// population generates the index entries of a realistic drive, to which 12 nodes have written for three years,
+// with 20 restarts each. Eight chunks are written at a time, so the pieces (groups of blocks) of large chunks are
+// interleaved.
 type population struct {
 	records  int
 	meanSize int
 	shuffled bool
 }
 
-// id returns the ID of the nth chunk in the order of time. The drive gets 1 in 24 of a node's attempts.
+// id returns the ID of the nth chunk in chronological order. The drive receives a chunk from one in 24 of a node's
+// uploads.
 func (p population) id(n int, rng *rand.Rand) layout.ChunkID {
 	const nodes, restarts, years = 12, 20, 3 * 365 * 24 * 3600 * 1000
 	perStart := p.records/restarts + 1
@@ -62,7 +64,7 @@ func (p population) chunks(yield func(foundChunk) bool) {
 		if *w == nil && begun < p.records {
 			n, size := begun, 1+rng.Int64N(2*int64(p.meanSize))
 			if p.shuffled {
-				n = n * 2_654_435_761 % p.records // a prime, so this is a permutation
+				n = n * 2_654_435_761 % p.records // the factor is prime, so this is a permutation
 			}
 			*w = &foundChunk{entry: entry{header: header{id: p.id(n, rng), labelSize: 100 + rng.IntN(200), size: size, pieces: piecesOf(size)}}}
 			begun++
@@ -81,8 +83,9 @@ func (p population) chunks(yield func(foundChunk) bool) {
 	}
 }
 
-// sparseDrive fills a drive with segments that have only a header and a footer, so a chunk takes
-// 44 bytes of disk and cannot be read. It returns how many have no tombstone.
+// sparseDrive fills a drive with sparse segment files that contain only a header and a footer, the list of their
+// chunks. A chunk therefore takes about 44 bytes of disk space and cannot be read. deletedPercent of the chunks
+// are marked as deleted, and sparseDrive returns the number of the others.
 func sparseDrive(tb testing.TB, cfg DiskConfig, p population, deletedPercent int) (live int) {
 	tb.Helper()
 	check := func(errs ...error) {
@@ -124,7 +127,8 @@ func sparseDrive(tb testing.TB, cfg DiskConfig, p population, deletedPercent int
 	return live
 }
 
-// The collector may add 20% to the heap, and the target is 24 resident bytes. An interleaved piece takes two more.
+// The target is 24 bytes of resident memory per chunk. The garbage collector may add 20% to the live heap, so the
+// limit here is 20 bytes, plus two for each interleaved piece.
 func TestTheIndexIsSmall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -152,7 +156,8 @@ func TestTheIndexIsSmall(t *testing.T) {
 	}
 }
 
-// So many tombstones are neither held in memory nor rewritten.
+// A store with more than maxRewritten tombstones (deletion markers) must open correctly without rewriting their
+// file.
 func TestAStartWithManyTombstones(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -164,7 +169,7 @@ func TestAStartWithManyTombstones(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for deleted := range 3 { // the first start writes the index file
+	for deleted := range 3 { // the first iteration writes the index file, which the later ones use
 		d, err := OpenDisk(cfg)
 		if err != nil {
 			t.Fatal(err)
@@ -181,7 +186,8 @@ func TestAStartWithManyTombstones(t *testing.T) {
 	}
 }
 
-// residentBytes returns VmRSS or VmHWM of the process, or 0 without Linux.
+// residentBytes returns a memory field of /proc/self/status, such as VmRSS or VmHWM. It returns 0 on systems other
+// than Linux.
 func residentBytes(field string) (bytes int64) {
 	status, _ := os.ReadFile("/proc/self/status")
 	_, rest, _ := strings.Cut(string(status), field+":")
@@ -199,7 +205,7 @@ func measureOpen(tb testing.TB, cfg DiskConfig) (*Disk, string) {
 		}
 		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(20)) // as partd does with a large heap
+	defer debug.SetGCPercent(debug.SetGCPercent(20)) // the setting that partd uses with a large heap
 	heap := heapBytes()
 	debug.FreeOSMemory()
 	os.WriteFile("/proc/self/clear_refs", []byte("5"), 0) // resets VmHWM

@@ -78,7 +78,7 @@ func testRuns(t *testing.T, s chunkstore.Store) {
 			}
 			got, err := ReadRuns(t.Context(), s, id, r.first, r.count, atOnce)
 			if errors.Is(err, errors.ErrUnsupported) {
-				return // a RunReader is optional
+				return // implementing RunReader is optional
 			}
 			if err != nil || !bytes.Equal(got, content[from:to]) {
 				t.Errorf("blocks %d+%d, %d at a time = %d bytes, %v; want %d bytes, equal: %t",

@@ -70,7 +70,7 @@ func testList(t *testing.T, s chunkstore.Store) {
 	want := make([]layout.ChunkID, 0, chunks)
 	for n := range chunks {
 		id := ID(n)
-		id.Index = uint8(n * 5) // so that 5, 10 and 100 meet
+		id.Index = uint8(n * 5) // indexes of one, two and three digits catch a store that sorts IDs as text
 		want = append(want, id)
 	}
 	for _, n := range rand.Perm(chunks) {

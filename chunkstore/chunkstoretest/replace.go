@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// RunReplacer tests what a Replacer does beyond a Store. The stores that open
-// returns are empty.
+// RunReplacer tests the methods that chunkstore.Replacer adds to Store. Each call of open must return an empty
+// store.
 func RunReplacer(t *testing.T, open func(t *testing.T) chunkstore.Replacer) {
 	for _, tc := range []struct {
 		name string
@@ -31,10 +31,10 @@ func RunReplacer(t *testing.T, open func(t *testing.T) chunkstore.Replacer) {
 	}
 }
 
-// replaceSizes are chunks of one record and of several pieces.
+// replaceSizes includes chunks that a Disk stores with one write, and a chunk that it splits into several pieces.
 var replaceSizes = []int{0, 1, 5000, 3 * layout.BlockSize, 19*layout.BlockSize + 3}
 
-// succeed starts a successor and writes all its blocks.
+// writeReplacement starts to replace a chunk and writes all the new blocks, but does not commit them.
 func succeed(t *testing.T, s chunkstore.Replacer, id layout.ChunkID, label, content []byte) chunkstore.Writer {
 	t.Helper()
 	w, err := s.Replace(t.Context(), id, label)
@@ -50,7 +50,7 @@ func succeed(t *testing.T, s chunkstore.Replacer, id layout.ChunkID, label, cont
 	return w
 }
 
-// checkIs makes sure that a chunk is there once and is what it should be.
+// checkIs checks that a chunk has the given label and content, and is listed exactly once.
 func checkIs(t *testing.T, s chunkstore.Store, id layout.ChunkID, label string, content []byte) {
 	t.Helper()
 	checkRead(t, s, id, 0, -1, content)
@@ -180,9 +180,9 @@ func testReplaceRace(t *testing.T, s chunkstore.Replacer) {
 	checkIs(t, s, ID(0), "", got)
 }
 
-// Size and Index say what Stat and List do, without the labels.
+// testIndex checks that Size and Index agree with List, except that they return no labels.
 func testIndex(t *testing.T, s chunkstore.Replacer) {
-	const count = 700 // more than a page
+	const count = 700 // more than one page of a Disk's index
 	for n := range count {
 		mustWrite(t, s, ID(n+1), []byte("label"), Content(ID(n+1), n%9))
 	}

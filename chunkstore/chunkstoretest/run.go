@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Run tests the stores that open returns, each of them empty.
+// Run tests an implementation of chunkstore.Store. Each call of open must return an empty store.
 func Run(t *testing.T, open func(t *testing.T) chunkstore.Store) {
 	for _, tc := range []struct {
 		name string
@@ -53,7 +53,7 @@ func ID(n int) layout.ChunkID {
 	return layout.ChunkID{Attempt: layout.NewAttemptID(7, layout.RegistryTime(1<<20+n/4<<15), uint64(n)), Index: uint8(n % 3)}
 }
 
-// Content returns size bytes that depend on id.
+// Content returns size pseudo-random bytes that are determined by id.
 func Content(id layout.ChunkID, size int) []byte {
 	var seed [32]byte
 	copy(seed[:], id.Attempt[:])
@@ -78,7 +78,8 @@ func Write(ctx context.Context, s chunkstore.Store, id layout.ChunkID, label, co
 	return w.Commit()
 }
 
-// Read reads the blocks from first on, count of them or all.
+// Read returns the payload of count blocks, starting at block number first. If count is negative, it reads to the
+// end of the chunk.
 func Read(ctx context.Context, s chunkstore.Store, id layout.ChunkID, first, count int64) ([]byte, error) {
 	r, err := s.Open(ctx, id, first, count)
 	if err != nil {
@@ -99,8 +100,9 @@ func Read(ctx context.Context, s chunkstore.Store, id layout.ChunkID, first, cou
 	}
 }
 
-// ReadRuns is Read in runs of so many blocks at most. It returns what it read
-// before an error, too.
+// ReadRuns is like Read, but uses RunReader.NextRun to read up to atOnce blocks at a time. After an error, it also
+// returns the data that it read before. It returns errors.ErrUnsupported if the store's readers are not
+// RunReaders.
 func ReadRuns(ctx context.Context, s chunkstore.Store, id layout.ChunkID, first, count int64, atOnce int) ([]byte, error) {
 	r, err := s.Open(ctx, id, first, count)
 	if err != nil {

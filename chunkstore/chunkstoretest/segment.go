@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Segment returns the content of the only segment of the store in dir.
+// Segment returns the content of the segment file, which holds the chunks, of the store in dir. The test fails
+// unless the store has exactly one such file.
 func Segment(t testing.TB, fs vfs.FS, dir string) []byte {
 	t.Helper()
 	f := openSegment(t, fs, dir)
@@ -21,7 +22,8 @@ func Segment(t testing.TB, fs vfs.FS, dir string) []byte {
 	return content
 }
 
-// SetSegment changes that in place, also for a store that is open.
+// SetSegment overwrites the only segment file of the store in dir. It writes in place, so a store that is open
+// sees the change.
 func SetSegment(t testing.TB, fs vfs.FS, dir string, content []byte) {
 	t.Helper()
 	f := openSegment(t, fs, dir)

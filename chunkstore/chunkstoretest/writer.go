@@ -29,7 +29,7 @@ func testInvisible(t *testing.T, s chunkstore.Store) {
 	checkRead(t, s, id, 0, -1, content)
 }
 
-// checkGone makes sure that nothing can see a chunk.
+// checkGone checks that Stat, Open and List do not find a chunk.
 func checkGone(t *testing.T, s chunkstore.Store, id layout.ChunkID) {
 	t.Helper()
 	_, err := s.Stat(t.Context(), id)
@@ -125,10 +125,10 @@ func testWrittenRuns(t *testing.T, s chunkstore.Store) {
 		defer w.Abort()
 		runs, ok := w.(chunkstore.RunWriter)
 		if !ok {
-			return // a RunWriter is optional
+			return // implementing RunWriter is optional
 		}
 		list := slices.Collect(slices.Chunk(content, layout.BlockSize))
-		if n == 1 { // blocks and runs mix
+		if n == 1 { // WriteBlock and WriteRun may be mixed
 			if err := w.WriteBlock(list[0]); err != nil {
 				t.Fatal(err)
 			}
@@ -175,7 +175,7 @@ func testWrittenFrames(t *testing.T, s chunkstore.Store) {
 		defer w.Abort()
 		frames, ok := w.(chunkstore.FrameWriter)
 		if !ok {
-			return false, nil // a FrameWriter is optional
+			return false, nil // implementing FrameWriter is optional
 		}
 		seal, number := chunkstore.NewSeal(id), int64(0)
 		for block := range slices.Chunk(content, layout.BlockSize) {
@@ -199,7 +199,7 @@ func testWrittenFrames(t *testing.T, s chunkstore.Store) {
 	whole := func(_ int64, room, frame []byte) error {
 		copy(room, frame)
 		for i := range chunkstore.FrameSpare {
-			room[len(frame)+i] = 0xff // is nobody's
+			room[len(frame)+i] = 0xff // the read function may overwrite the spare bytes
 		}
 		return nil
 	}
