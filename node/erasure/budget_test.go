@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// TestReservationsDoNotGrowWithThePart checks that what is asked for depends on
-// the scheme, not on the size, from a few stripes on.
+// TestReservationsDoNotGrowWithThePart checks that, for parts longer than a few stripes, the reserved memory
+// depends only on the scheme and not on the size.
 func TestReservationsDoNotGrowWithThePart(t *testing.T) {
 	s := layout.Scheme{Data: 4, Parity: 2}
 	const all = 1 << 40

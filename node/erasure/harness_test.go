@@ -41,17 +41,17 @@ var (
 	errMissing = errors.New("missing")
 )
 
-// memory is a set of chunks whose stores misbehave on demand. The hooks may
-// block until their context ends.
+// memory stores the chunks of one part in memory. Its hooks (onWrite, onCommit and onRead) let a test simulate
+// failing drives, and may block until their context is done.
 type memory struct {
 	mu        sync.Mutex
 	chunks    map[int][][]byte
 	committed map[int]bool
 	aborted   map[int]bool
-	reads     map[int][]int64 // blocks read of each chunk
-	runs      map[int]int     // calls of NextRun for each chunk
-	written   map[int][]int   // lengths of the runs each chunk was written in
-	inRuns    bool            // readers and writers take several blocks at a time
+	reads     map[int][]int64 // by chunk index, the numbers of the blocks that were read
+	runs      map[int]int     // by chunk index, the number of NextRun calls
+	written   map[int][]int   // by chunk index, the number of blocks in each WriteRun call
+	inRuns    bool            // readers implement RunReader, and writers implement RunWriter
 
 	onWrite  func(ctx context.Context, i, block int) error
 	onCommit func(ctx context.Context, i int) error
@@ -65,7 +65,7 @@ func newMemory() *memory {
 	}
 }
 
-// frozen blocks like a store that stopped answering.
+// frozen blocks until ctx is done, like a drive that has stopped responding.
 func frozen(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
@@ -156,10 +156,10 @@ func (m *memory) open(ctx context.Context, i int, first, count int64) (ShardRead
 	return r, nil
 }
 
-// memoryRunReader fills every buffer, as long as nothing is wrong.
+// memoryRunReader is a RunReader that fills the whole buffer unless a read fails.
 type memoryRunReader struct {
 	*memoryReader
-	err error // of the block after a run
+	err error // error of the block after the last run, which the next call returns
 }
 
 func (r *memoryRunReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
@@ -199,14 +199,14 @@ func (r *memoryReader) Next(buf []byte) (int, error) {
 	r.m.mu.Lock()
 	r.m.reads[r.index] = append(r.m.reads[r.index], r.next)
 	r.m.mu.Unlock()
-	clear(buf[:layout.BlockSize]) // a reader may use all of the buffer
+	clear(buf[:layout.BlockSize]) // a real reader may overwrite the whole buffer
 	r.next++
 	return copy(buf, r.blocks[r.next-1]), nil
 }
 
 func (r *memoryReader) Close() error { return nil }
 
-// lose makes exactly the chunks in the mask missing.
+// lose makes the chunks in the mask missing, and all others present.
 func (m *memory) lose(s layout.Scheme, mask uint32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -229,7 +229,7 @@ func store(t testing.TB, e *Engine, m *memory, s layout.Scheme, body []byte) uin
 	return durable
 }
 
-// load reads a range and checks every byte of it.
+// load reads a range and compares it with body. It returns the error of the read.
 func load(t testing.TB, e *Engine, m *memory, s layout.Scheme, body []byte, offset, length int64) error {
 	t.Helper()
 	src := Source{Scheme: s, Size: int64(len(body)), Open: m.open}
@@ -260,7 +260,7 @@ func mustParse(t testing.TB, s string) layout.Scheme {
 
 var testSchemes = []string{"1+1", "1+2", "2+1", "2+2", "3+2", "4+2", "8+3"}
 
-// boundarySizes are the sizes around every boundary of a scheme.
+// boundarySizes returns part sizes at and next to the shard, block and stripe boundaries of a scheme.
 func boundarySizes(s layout.Scheme) []int {
 	k, stripe := int(s.Data), s.StripeSize()
 	set := map[int]bool{}

@@ -10,8 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// Next and More yield the bytes of any range, several blocks at a time, also without a data chunk.
-// The memory behind them is within HeldByBatch.
+// Next and More must return the exact bytes of any range, several blocks at a time, even if a data chunk has to be
+// reconstructed. The buffers that their results keep in use must not exceed HeldByBatch.
 func TestMoreReturnsWhatFollows(t *testing.T) {
 	rnd := testrand.New(t)
 	for _, scheme := range []string{"1+1", "2+1", "3+2", "4+2", "10+2"} {

@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// readFaults makes the given chunks misbehave from one block on: -1 is opening.
+// readFaults returns a hook that applies fault to reads of the given chunks, starting at the given block. Block -1
+// means that opening the chunk is affected too.
 func readFaults(block int64, fault func(context.Context) error, chunks ...int) func(context.Context, int, int64) error {
 	inner := faults(int(block), fault, chunks...)
 	return func(ctx context.Context, i int, b int64) error { return inner(ctx, i, int(b)) }
@@ -75,8 +76,8 @@ func TestReadWithTooManyBadStoresIsAnError(t *testing.T) {
 	}
 }
 
-// Three chunks are damaged, one more than the scheme has parity, but never
-// three in one stripe.
+// Every chunk is damaged somewhere, but no stripe has more damaged shards than the scheme has parity shards. The
+// part must still be readable.
 func TestScatteredDamageIsReadAround(t *testing.T) {
 	for _, inRuns := range []bool{false, true} {
 		t.Run(fmt.Sprintf("in runs %t", inRuns), func(t *testing.T) { testScatteredDamage(t, inRuns) })
@@ -128,8 +129,8 @@ func TestChunksToBeTriedLastAreNotOpened(t *testing.T) {
 	}
 }
 
-// A shard of the wrong length means that the record and the chunk disagree. It
-// must not reach the coder.
+// A shard of the wrong length means that the chunk does not match the part's recorded size. The shard must be
+// treated as failed, and must not be used for decoding.
 func TestShardOfWrongLengthIsAFailedShard(t *testing.T) {
 	for _, inRuns := range []bool{false, true} {
 		t.Run(fmt.Sprintf("in runs %t", inRuns), func(t *testing.T) { testShardOfWrongLength(t, inRuns) })
@@ -160,7 +161,7 @@ func testShardOfWrongLength(t *testing.T, inRuns bool) {
 	}
 }
 
-// A stream reads ahead in runs, and no further than it has memory for.
+// Each chunk is read ahead in runs of several blocks, but by no more than readRuns runs.
 func TestStreamsReadRuns(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{})

@@ -17,8 +17,8 @@ func (w *rebuiltChunk) WriteBlock(b []byte) error {
 	return nil
 }
 
-// Every chunk comes out of the others as it was written, whatever else is lost,
-// up to the last block; with one loss too many it is an error.
+// Every chunk must be rebuilt exactly as it was written, as long as the scheme tolerates the number of lost
+// chunks. With one more loss, Rebuild must either fail with ErrTooFewShards or still give the exact result.
 func TestEveryChunkIsRebuiltFromTheOthers(t *testing.T) {
 	rng := testrand.New(t)
 	e := newEngine(t, Config{})
@@ -39,7 +39,7 @@ func TestEveryChunkIsRebuiltFromTheOthers(t *testing.T) {
 					var w rebuiltChunk
 					err := e.Rebuild(t.Context(), Source{Scheme: s, Size: int64(size), Open: m.open}, i, func() (BlockWriter, error) { return &w, nil })
 					if others == int(s.Parity) {
-						// A tiny part may lie in fewer shards than k.
+						// A tiny part may occupy fewer than k data shards, so success is accepted too.
 						if err != nil && !errors.Is(err, ErrTooFewShards) {
 							t.Fatalf("%s, chunk %d, lost %b: %v", describe(name, size), i, lost, err)
 						}

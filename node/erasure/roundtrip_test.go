@@ -25,14 +25,14 @@ func TestEverySizeComesBackUnderEveryLoss(t *testing.T) {
 					t.Fatalf("%s: durable = %b, want %b", describe(name, size), got, want)
 				}
 				for lost := range uint32(1) << s.Total() {
-					// All patterns of the small schemes; of 8+3 those a byte's
-					// worth of luck picks.
+					// Test all loss patterns of the small schemes, and a random 1 in 64 of those of 8+3. Skip
+					// patterns with more than one loss too many.
 					if s.Total() > 6 && rng.IntN(64) != 0 || bits.OnesCount32(lost) > int(s.Parity)+1 {
 						continue
 					}
 					m.lose(s, lost)
 					err := load(t, e, m, s, body, 0, int64(size))
-					// A tiny part may lie in its first data shards alone.
+					// A tiny part may occupy only the first data shards. It stays readable if those survive.
 					stripe := min(size, s.StripeSize())
 					used := uint32(1)<<((stripe-1)/s.ShardSize(stripe)+1) - 1
 					unreadable := bits.OnesCount32(lost) > int(s.Parity) && lost&used != 0
@@ -135,7 +135,7 @@ func TestDigestAndSizeAreThoseOfTheBody(t *testing.T) {
 	}
 }
 
-// ragged yields odd lengths, as a network does.
+// ragged returns reads of an odd length, as a network connection does.
 type ragged struct{ r io.Reader }
 
 func (o ragged) Read(p []byte) (int, error) { return o.r.Read(p[:min(len(p), 777)]) }

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// pacedBody pauses before each read.
+// pacedBody is a request body that pauses before each read.
 type pacedBody struct {
 	left  int
 	pause time.Duration
@@ -32,7 +32,7 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// discardWriter takes some time for each block.
+// discardWriter discards blocks, and sleeps for its value for each one.
 type discardWriter time.Duration
 
 func (w discardWriter) WriteBlock([]byte) error { time.Sleep(time.Duration(w)); return nil }
@@ -77,7 +77,9 @@ func TestSlowSendersHoldAStripeAndNoTurn(t *testing.T) {
 	})
 }
 
-// Each upload takes longer than a client waits, and there are many more of them than turns.
+// Turns limit how many uploads run at the same time (see turn.go). Here there are four times as many uploads as
+// turns, and each takes longer than a client's timeout. The uploads must alternate, so that no client is stalled
+// for that long.
 func TestLongUploadsTakeTurns(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{Hedge: time.Hour})

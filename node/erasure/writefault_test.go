@@ -19,7 +19,8 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// faults makes the given chunks misbehave from one block on: -1 is creation.
+// faults returns a hook that applies fault to writes of the given chunks, starting at the given block. Block -1
+// means that creating the chunk is affected too.
 func faults(block int, fault func(context.Context) error, chunks ...int) func(context.Context, int, int) error {
 	return func(ctx context.Context, i, b int) error {
 		for _, c := range chunks {
@@ -33,7 +34,7 @@ func faults(block int, fault func(context.Context) error, chunks ...int) func(co
 
 func broken(context.Context) error { return errBroken }
 
-// reports collects what a ReportFunc hears. It is called by one goroutine.
+// reports collects the calls of a ReportFunc. It needs no lock, because all calls come from one goroutine.
 type reports map[int]error
 
 func (r reports) hear(i int, err error) { r[i] = err }
@@ -202,7 +203,7 @@ func TestCommitReturnsAtQuorumWhenTheRestIsFrozen(t *testing.T) {
 		{"one frozen", frozen, []int{2}, 0b111011, nil},
 		{"one failing", broken, []int{5}, 0b011111, nil},
 		{"two frozen", frozen, []int{0, 1}, 0b111100, ErrWriteQuorum},
-		{"two failing", broken, []int{0, 1}, 0b111100, ErrWriteQuorum}, // what is durable is known in part
+		{"two failing", broken, []int{0, 1}, 0b111100, ErrWriteQuorum}, // Commit may fail early, and so report only some of the durable chunks
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
@@ -239,8 +240,8 @@ func TestContextEndsAWrite(t *testing.T) {
 	})
 }
 
-// A store that hangs in the kernel does not hear its context. It must neither
-// hold the write nor ever see its shard change.
+// A write to a drive that hangs in the kernel ignores its context. It must not delay the upload, and the shard
+// that was passed to it must not be reused while it is blocked.
 func TestDeafStoreKeepsItsBufferAndNothingElse(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
@@ -264,7 +265,7 @@ func TestDeafStoreKeepsItsBufferAndNothingElse(t *testing.T) {
 				return nil
 			}}, err
 		}
-		for range 5 { // later writes take their stripes from the pool
+		for range 5 { // later writes reuse pooled buffers
 			body := randomBytes(rng, 20*s.StripeSize())
 			p, err := e.NewEncoder(bytes.NewReader(body)).Write(t.Context(), Sink{Scheme: s, Create: create})
 			if err != nil {
@@ -290,16 +291,16 @@ func (w hookWriter) WriteBlock(b []byte) error {
 	return w.ShardWriter.WriteBlock(b)
 }
 
-// A write that goes well has a few batches under way. While its client sends nothing
-// it holds the batch that is being filled, and little for each chunk's writer.
+// A healthy write has only a few batches of stripes in progress. While its client sends nothing, it holds just the
+// batch that is being filled and a little memory for each chunk's writer.
 func TestMemoryOfAWriteIsAFewBatches(t *testing.T) {
 	t.Run("fast client", func(t *testing.T) { testMemoryOfAWrite(t, 0, 0, 2) })
 	t.Run("slow client", func(t *testing.T) { testMemoryOfAWrite(t, 2*clientWait, 0, 1) })
 	t.Run("little memory", func(t *testing.T) { testMemoryOfAWrite(t, 0, 600<<20, 1) })
 }
 
-// testMemoryOfAWrite expects batches of so many stripes from a client that pauses after each stripe,
-// while others hold some of the memory.
+// testMemoryOfAWrite uploads from a client that pauses after each stripe, while other clients hold others bytes of
+// the pool. It expects each batch to have the given number of stripes.
 func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64) {
 	testbubble.Run(t, func(t *testing.T) {
 		memory := shares.New(1 << 30)
@@ -352,7 +353,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 	})
 }
 
-// What queued up while a chunk was written is written at once.
+// Blocks that queue up while a chunk's writer is busy must be written together with WriteRun.
 func TestChunksAreWrittenInRuns(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
@@ -361,7 +362,7 @@ func TestChunksAreWrittenInRuns(t *testing.T) {
 		m.inRuns = true
 		m.onWrite = func(_ context.Context, i, block int) error {
 			if i == 0 && block == 0 {
-				time.Sleep(time.Millisecond) // until all others are done
+				time.Sleep(time.Millisecond) // lets the other chunks finish, so that blocks queue up for this one
 			}
 			return nil
 		}
