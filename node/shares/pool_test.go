@@ -12,14 +12,14 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// client is one of many: u says who, a where.
+// client returns a Client with user u and the address 127.0.0.a.
 func client(u string, a byte) Client {
 	return Client{User: u, Address: netip.AddrFrom4([4]byte{127, 0, 0, a})}
 }
 
 func (p *Pool) leaseOf(t *testing.T, c Client) *Lease { return p.Lease(With(t.Context(), c, nil)) }
 
-// takeAll takes one by one what a client can get.
+// takeAll takes one unit at a time until the pool refuses, and returns the total.
 func takeAll(l *Lease) (n int64) {
 	for l.Try(1) {
 		n++
@@ -31,7 +31,7 @@ func TestGreedyClientsLeaveSomething(t *testing.T) {
 	const all = 120_000
 	for hogs, want := range map[int]int64{1: 30_000, 2: 24_000, 5: 12_000, 10: 4_000} {
 		p := New(all)
-		for i := range 2 * hogs { // to come again brings nothing
+		for i := range 2 * hogs { // each client takes a second lease, which must not get it a larger share
 			takeAll(p.leaseOf(t, client("", byte(i%hogs))))
 		}
 		if free := p.Free(); free < want {
@@ -61,7 +61,7 @@ func TestWhoHoldsLeastIsServedFirst(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		p := New(100)
 		hog := p.leaseOf(t, client("", 1))
-		if err := hog.Wait(t.Context(), 1000, Patience); err != nil { // all there is
+		if err := hog.Wait(t.Context(), 1000, Patience); err != nil { // takes the whole pool
 			t.Fatal(err)
 		}
 		order := make(chan string, 3)
@@ -100,7 +100,7 @@ func TestWhoHoldsLeastIsServedFirst(t *testing.T) {
 	})
 }
 
-// line is a client's that gives back what it has when it is cut.
+// line is a fake client connection that releases its lease when it is cut.
 type line struct {
 	*Lease
 	slow bool
@@ -110,8 +110,8 @@ type line struct {
 func (l *line) Slow() bool { return l.slow }
 func (l *line) Cut()       { l.cut++; l.Release() }
 
-// Slow clients are cut off while others wait: the greediest first, as many as it takes,
-// and never one who has less than those who wait.
+// Slow clients are disconnected only while other requests are waiting. The pool starts with the client that holds
+// the most, cuts only as many connections as needed, and never cuts a client that holds less than the waiter.
 func TestSlowClientsAreCutOffForOthers(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		p := New(100)
@@ -135,7 +135,7 @@ func TestSlowClientsAreCutOffForOthers(t *testing.T) {
 		if err := other.Wait(t.Context(), 25, Patience); err != nil || time.Since(began) != stuckAfter {
 			t.Errorf("Wait = %v after %v", err, time.Since(began))
 		}
-		synctest.Wait() // until all are cut
+		synctest.Wait() // wait until all calls of Cut have finished
 		if n := greedy[0].cut + greedy[1].cut + greedy[2].cut; n != 2 || quick.cut+modest.cut > 0 {
 			t.Errorf("%d greedy clients were cut off, quick ones %d, modest ones %d; want 2 greedy ones", n, quick.cut, modest.cut)
 		}
@@ -172,8 +172,8 @@ func TestWaitingEnds(t *testing.T) {
 	})
 }
 
-// Whatever clients take, wait for and give back, in any order: nothing is given twice,
-// nothing is lost, and who can have what he wants does not wait.
+// Clients take, wait for and return capacity in random order. The totals must always add up, no waiter may be left
+// waiting for an amount that it could have, and everything must be free at the end.
 func TestNothingIsLost(t *testing.T) {
 	rnd := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {

@@ -49,7 +49,8 @@ func TestQueueThatStandsStillRefuses(t *testing.T) {
 	})
 }
 
-// Each request reads a document in steps, and then needs memory for an upload.
+// Each request grows one lease in steps, as if reading a document, and then needs a second lease for an upload.
+// The requests must not deadlock.
 func TestRequestsThatNeedMoreDoNotBlockEachOther(t *testing.T) {
 	for _, clients := range []int{1, 10, 250} {
 		testbubble.Run(t, func(t *testing.T) {
