@@ -115,7 +115,7 @@ type FrameWriter interface {
 	//
 	// If read returns an error or the frame fails its checksum (ErrCorrupt), the frame is not stored and all later
 	// calls of the Writer fail.
-	WriteFrame(size int, read func(room []byte) error) error
+	WriteFrame(size int, read func(buf []byte) error) error
 }
 
 // FrameSpare is the number of extra bytes in the buffer that WriteFrame passes to its read function. They let a

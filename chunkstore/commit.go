@@ -44,7 +44,7 @@ func (l *lane) commit(b *batch[*record]) error {
 		return err
 	}
 	l.disk.medium.noteDurable(units, time.Since(since))
-	l.disk.show(c.runs)
+	l.disk.publish(c.runs)
 	return nil
 }
 

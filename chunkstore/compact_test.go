@@ -106,7 +106,7 @@ func TestShortSegmentsAreMerged(t *testing.T) {
 // TestConcurrentOperations writes, reads, lists and deletes concurrently while segment files are created and
 // removed. Every read must return the exact content or ErrNotFound, and only deleted chunks may be missing at the
 // end.
-func TestEverythingAtOnce(t *testing.T) {
+func TestConcurrentOperations(t *testing.T) {
 	for name, drive := range drives {
 		t.Run(name, func(t *testing.T) {
 			d := openDisk(t, crashConfig(drive(vfs.NewMem()), layout.StoreID{}))

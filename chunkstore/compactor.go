@@ -136,12 +136,12 @@ func (d *Disk) compactNow(asIfFull bool) {
 	d.compactor.running <- struct{}{}
 	defer func() { <-d.compactor.running }()
 	for again := true; again; {
-		d.keeper.wait()
+		d.taskQueue.wait()
 		r := round{disk: d, asIfFull: asIfFull}
 		r.run()
 		again = r.progress
 	}
-	d.keeper.wait()
+	d.taskQueue.wait()
 }
 
 // noteRead tells compaction that a client is reading.

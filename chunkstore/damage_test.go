@@ -226,7 +226,7 @@ func readFrames(t *testing.T, s chunkstore.Store, id layout.ChunkID) error {
 
 // TestEveryBitOfABlockIsVerified flips bits of a chunk in an open store. The affected block must be reported as
 // corrupt, and all other blocks must stay readable.
-func TestEveryBitOfABlockCounts(t *testing.T) {
+func TestEveryBitOfABlockIsVerified(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
@@ -303,7 +303,7 @@ func TestMisplacedBytesAreCorrupt(t *testing.T) {
 
 // TestForeignSegmentIsNotUsed overwrites a segment file with a segment of another store, or with another segment
 // of the same store. No read may return wrong data, and a deleted chunk must stay deleted.
-func TestSegmentOfAnotherLife(t *testing.T) {
+func TestForeignSegmentIsNotUsed(t *testing.T) {
 	fsys, contents, deleted := damagedStore(t)
 	other, _, _ := damagedStore(t)
 	names := segmentFiles(t, fsys)

@@ -13,7 +13,7 @@ import (
 
 // The store is detached while a Reader is open and a commit hangs in its sync. It must write nothing more, and
 // must release its lock once the sync returns.
-func TestADetachedStoreLetsGoOfItsDrive(t *testing.T) {
+func TestADetachedStoreReleasesItsDrive(t *testing.T) {
 	var hang, detached atomic.Bool
 	hanging, resume, drive := make(chan struct{}), make(chan struct{}), vfs.NewMem()
 	cfg := chunkstore.DiskConfig{Dir: storeDir, Cluster: layout.NewClusterID(), OnFence: func(err error) { t.Errorf("fenced: %v", err) }}

@@ -148,7 +148,7 @@ type Disk struct {
 	log      *slog.Logger
 	id       layout.StoreID
 	lock     io.Closer
-	can      abilities
+	can      capabilities
 	medium   medium
 	spills   chan struct{} // semaphore for slow writers that are writing out their buffers; see spill.go
 	borrowed atomic.Int64  // bytes that slow writers have borrowed from cfg.Budget
@@ -156,33 +156,33 @@ type Disk struct {
 	segmentUnits uint32 // maximum length of a segment's data, in 4 KiB units
 	sequence     atomic.Uint64
 	fence        fence
-	free         freeRoom
+	free         spaceCache
 
-	short, long lane // append chunks of up to 512 KiB, and longer chunks
-	graves      graveyard
-	tidied      atomic.Bool          // no segment has been removed since pruneTombstones last ran
-	bury        batcher[[]tombstone] // batches writes to tombstones; its running lock guards that file
-	files       openFiles
-	ahead       readAhead
-	keeper      keeper
-	moves       lane // appends the chunks that compaction moves
-	compactor   compactor
-	totalUnits  atomic.Int64 // total length of all segments, without their headers and footers
-	saver       indexSaver
-	closing     context.Context // cancelled when the store closes
-	stop        context.CancelFunc
+	short, long      lane // append chunks of up to 512 KiB, and longer chunks
+	tombstoneFile    tombstoneFile
+	pruneChecked     atomic.Bool          // no segment has been removed since pruneTombstones last ran
+	tombstoneBatches batcher[[]tombstone] // batches writes to tombstones; its running lock guards that file
+	files            openFiles
+	ahead            readAhead
+	taskQueue        taskQueue
+	moves            lane // appends the chunks that compaction moves
+	compactor        compactor
+	totalUnits       atomic.Int64 // total length of all segments, without their headers and footers
+	saver            indexSaver
+	closing          context.Context // cancelled when the store closes
+	stop             context.CancelFunc
 
-	mu          sync.RWMutex
-	index       index
-	segments    map[uint32]*segment
-	strange     map[uint32]bool // segments that are too damaged to use; their files are left untouched
-	removing    map[uint32]bool // segments that were dropped, but whose files may still exist
-	lastSegment uint32
-	liveUnits   int64
-	claimed     map[layout.ChunkID]bool        // chunks that are being committed, moved or deleted
-	unclaimed   *sync.Cond                     // broadcast when an ID is removed from claimed
-	ghosts      map[layout.ChunkID][]tombstone // not written yet; see deferTombstones
-	unpunched   []*segment                     // segments with deleted records whose holes are not punched yet, oldest first
+	mu                 sync.RWMutex
+	index              index
+	segments           map[uint32]*segment
+	unusable           map[uint32]bool // segments that are too damaged to use; their files are left untouched
+	removing           map[uint32]bool // segments that were dropped, but whose files may still exist
+	lastSegment        uint32
+	liveUnits          int64
+	claimed            map[layout.ChunkID]bool        // chunks that are being committed, moved or deleted
+	unclaimed          *sync.Cond                     // broadcast when an ID is removed from claimed
+	deferredTombstones map[layout.ChunkID][]tombstone // not written yet; see deferTombstones
+	unpunched          []*segment                     // segments with deleted records whose holes are not punched yet, oldest first
 }
 
 // OpenDisk opens the store in cfg.Dir, or creates one if the directory is empty. Only one process at a time can
@@ -211,7 +211,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	}
 	d.id = id.store
 	d.log = cfg.Logger.With("store", d.id)
-	d.graves = graveyard{fs: d.fs, dir: cfg.Dir}
+	d.tombstoneFile = tombstoneFile{fs: d.fs, dir: cfg.Dir}
 	if err := d.loadFence(); err != nil {
 		return nil, err
 	}
@@ -221,8 +221,8 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 func newDisk(cfg DiskConfig) *Disk {
 	d := &Disk{
 		cfg: cfg, segmentUnits: uint32(cfg.SegmentBytes / unitSize),
-		segments: map[uint32]*segment{}, strange: map[uint32]bool{}, claimed: map[layout.ChunkID]bool{},
-		ghosts: map[layout.ChunkID][]tombstone{},
+		segments: map[uint32]*segment{}, unusable: map[uint32]bool{}, claimed: map[layout.ChunkID]bool{},
+		deferredTombstones: map[layout.ChunkID][]tombstone{},
 	}
 	d.access = vfs.NewRevocable(cfg.FS)
 	d.fs, d.unclaimed = d.access, sync.NewCond(&d.mu)
@@ -233,7 +233,7 @@ func newDisk(cfg DiskConfig) *Disk {
 	for _, l := range []*lane{&d.short, &d.long} {
 		l.disk, l.commits.do = d, l.commit
 	}
-	d.bury.do = func(b *batch[[]tombstone]) error { return d.writeTombstones(slices.Concat(b.close()...)) }
+	d.tombstoneBatches.do = func(b *batch[[]tombstone]) error { return d.writeTombstones(slices.Concat(b.close()...)) }
 	return d
 }
 
@@ -317,14 +317,14 @@ func (d *Disk) Close() error {
 	d.moves.close()
 	d.short.close()
 	d.long.close()
-	d.keeper.close()
+	d.taskQueue.close()
 	var errs []error
 	d.mu.Lock()
 	for _, s := range d.segments {
 		errs = append(errs, s.close())
 	}
 	d.mu.Unlock()
-	errs = append(errs, d.graves.close(), d.lock.Close())
+	errs = append(errs, d.tombstoneFile.close(), d.lock.Close())
 	d.lock = nil
 	return errors.Join(errs...)
 }

@@ -50,7 +50,7 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 			failed[id] = refused
 			continue
 		}
-		e, err := d.condemn(id)
+		e, err := d.claimExisting(id)
 		if err != nil {
 			failed[id] = err
 			continue
@@ -61,10 +61,10 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 	// If the space reserved for tombstones is nearly used up, a smaller batch may still fit. Deleting that batch
 	// frees space for the rest.
 	for size := len(dead); len(dead) > 0; size = min(size, len(dead)) {
-		err := d.entomb(dead[:size]...)
+		err := d.addTombstones(dead[:size]...)
 		switch {
 		case err == nil:
-			d.forget(entries[:size]...)
+			d.removeDeleted(entries[:size]...)
 			entries, dead = entries[size:], dead[size:]
 		case errors.Is(err, ErrFull) && size > 1:
 			size /= 2
@@ -80,7 +80,7 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 // claimExisting looks up a chunk and claims it. A claim is a lock on a chunk ID that keeps other goroutines from
 // moving, replacing or deleting the chunk. If the chunk is already claimed, claimExisting waits and looks it up
 // again, because the other goroutine may move or delete it. The caller must call unclaim.
-func (d *Disk) condemn(id layout.ChunkID) (entry, error) {
+func (d *Disk) claimExisting(id layout.ChunkID) (entry, error) {
 	d.mu.Lock()
 	e, found := d.index.find(id)
 	for found && d.claimed[id] {
@@ -92,7 +92,7 @@ func (d *Disk) condemn(id layout.ChunkID) (entry, error) {
 	}
 	d.mu.Unlock()
 	if !found {
-		return entry{}, d.absent()
+		return entry{}, d.notFoundError()
 	}
 	return e, nil
 }
@@ -100,7 +100,7 @@ func (d *Disk) condemn(id layout.ChunkID) (entry, error) {
 // exists reports whether the file of a segment may exist, even if the segment is unreadable or being removed. The
 // caller holds d.mu.
 func (d *Disk) exists(number uint32) bool {
-	return d.segments[number] != nil || d.strange[number] || d.removing[number]
+	return d.segments[number] != nil || d.unusable[number] || d.removing[number]
 }
 
 // claim claims the ID of a new chunk that is about to be committed. It returns ErrExists if the chunk exists or
@@ -123,21 +123,21 @@ func (d *Disk) unclaim(id layout.ChunkID) {
 }
 
 // removeDeleted removes chunks whose tombstones are durable from the index, and frees their space.
-func (d *Disk) forget(entries ...entry) {
+func (d *Disk) removeDeleted(entries ...entry) {
 	var pieces []place
 	var emptied []*segment
 	d.mu.Lock()
 	for _, e := range entries {
 		pieces = append(pieces, d.index.table(e)...)
-		emptied = append(emptied, d.hide(e.id)...)
+		emptied = append(emptied, d.unpublish(e.id)...)
 	}
 	d.mu.Unlock()
-	d.giveBack(entries, pieces, emptied)
+	d.freeRecords(entries, pieces, emptied)
 }
 
 // freeRecords frees the space of records and their pieces, and deletes the segments in emptied. The records must
 // have durable tombstones and must no longer be in the index.
-func (d *Disk) giveBack(entries []entry, pieces []place, emptied []*segment) {
+func (d *Disk) freeRecords(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)
 	}
@@ -155,11 +155,11 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 	if err := d.Fenced(); err != nil {
 		return err
 	}
-	if err := d.tidyGraves(); err != nil || len(tombstones) == 0 {
+	if err := d.pruneTombstones(); err != nil || len(tombstones) == 0 {
 		return err
 	}
-	if err := d.graves.add(tombstones); err != nil {
-		return d.graveError(err)
+	if err := d.tombstoneFile.add(tombstones); err != nil {
+		return d.writeOrSyncError(err)
 	}
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, tombstonesName)); err != nil {
 		return errors.Join(ErrUnavailable, err)
@@ -169,7 +169,7 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 
 // writeOrSyncError converts an error from writing or syncing tombstones or a footer to one of the
 // errors of the Store interface. It stops all writes to the store if data may have been lost.
-func (d *Disk) graveError(err error) error {
+func (d *Disk) writeOrSyncError(err error) error {
 	if _, ok := errors.AsType[*syncError](err); ok {
 		return d.repeatableSyncError(err)
 	}
@@ -179,13 +179,13 @@ func (d *Disk) graveError(err error) error {
 // pruneTombstones rewrites the tombstones file without the tombstones of deleted segments, once those make up at
 // least half of the file. It first syncs the segment directory, so that a crash cannot bring back a segment whose
 // tombstones are gone.
-func (d *Disk) tidyGraves() error {
-	if d.tidied.Swap(true) {
+func (d *Disk) pruneTombstones() error {
+	if d.pruneChecked.Swap(true) {
 		return nil
 	}
 	gone, obsolete, total := map[uint32]bool{}, 0, 0
 	d.mu.RLock()
-	for number, n := range d.graves.graves {
+	for number, n := range d.tombstoneFile.bySegment {
 		total += n
 		if !d.exists(number) {
 			gone[number] = true
@@ -202,9 +202,9 @@ func (d *Disk) tidyGraves() error {
 	if err := d.syncDir(d.segmentsDir()); err != nil {
 		return err
 	}
-	err := d.graves.dropSegments(gone)
+	err := d.tombstoneFile.dropSegments(gone)
 	if err != nil {
-		err = d.graveError(err)
+		err = d.writeOrSyncError(err)
 	}
 	if errors.Is(err, ErrFull) {
 		return nil
@@ -241,14 +241,14 @@ func (d *Disk) drop(s *segment) {
 	delete(d.removing, s.number)
 	d.mu.Unlock()
 	d.totalUnits.Add(-s.bodyUnits())
-	d.tidied.Store(false)
+	d.pruneChecked.Store(false)
 	d.compactor.freed.Store(true)
 }
 
 // notFoundError returns the error for a chunk that is not in the index. That is ErrNotFound, unless the store's
 // identity file cannot be found either. The drive may then be disconnected, so the error is ErrUnavailable, which
 // makes no statement about the chunk.
-func (d *Disk) absent() error {
+func (d *Disk) notFoundError() error {
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, identityName)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

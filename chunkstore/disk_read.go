@@ -31,7 +31,7 @@ func (d *Disk) acquire(id layout.ChunkID) (chunk, error) {
 	e, found := d.index.find(id)
 	if !found {
 		d.mu.RUnlock()
-		return chunk{}, d.absent()
+		return chunk{}, d.notFoundError()
 	}
 	defer d.mu.RUnlock()
 	c := chunk{entry: e, table: d.index.table(e)}
@@ -79,13 +79,13 @@ func (c *chunk) release() {
 // explainReadError returns the error to report for a failed read of e. If the chunk was deleted or replaced during
 // the read, err is misleading, and explainReadError returns an error that says what happened. Otherwise it returns
 // err.
-func (d *Disk) explain(e entry, err error) error {
+func (d *Disk) explainReadError(e entry, err error) error {
 	d.mu.RLock()
 	now, found := d.index.find(e.id)
 	d.mu.RUnlock()
 	switch {
 	case !found:
-		return d.absent()
+		return d.notFoundError()
 	case now.sequence != e.sequence:
 		return fmt.Errorf("%w: the chunk was replaced during the read", ErrUnavailable)
 	}
@@ -112,7 +112,7 @@ func (d *Disk) stat(ctx context.Context, id layout.ChunkID) (Info, error) {
 	defer c.release()
 	label, err := c.label()
 	if err != nil {
-		return Info{}, d.explain(c.entry, err)
+		return Info{}, d.explainReadError(c.entry, err)
 	}
 	return Info{ID: id, Size: c.size, Label: label}, nil
 }
@@ -206,7 +206,7 @@ func (r *diskReader) Next(buf []byte) (int, error) {
 // NextRun implements RunReader. It returns only blocks that are adjacent on the drive, and stops before a damaged
 // block, which the next call reports.
 func (r *diskReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
-	n := min(int64(len(buf)/layout.BlockRoom), r.end-r.next, r.chunk.together(r.next))
+	n := min(int64(len(buf)/layout.BlockRoom), r.end-r.next, r.chunk.adjacentFrames(r.next))
 	if n > 1 && !r.closed && r.ctx.Err() == nil {
 		if run := r.readTogether(buf, n, dst); len(run) > len(dst) {
 			return run, nil
@@ -276,7 +276,7 @@ func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, e
 		n, err = block(s, at.offset()+offset, int(r.blockSize(r.next)))
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read chunk %s: %w", r.chunk.id, r.disk.explain(r.chunk.entry, err))
+		return 0, fmt.Errorf("read chunk %s: %w", r.chunk.id, r.disk.explainReadError(r.chunk.entry, err))
 	}
 	r.next++
 	return n, nil
@@ -289,7 +289,7 @@ func (r *diskReader) blockSize(n int64) int64 {
 
 // adjacentFrames returns the number of frames from block number n to the end of the piece or record that contains
 // it. These frames are contiguous on the drive.
-func (c *chunk) together(n int64) int64 {
+func (c *chunk) adjacentFrames(n int64) int64 {
 	if n/pieceBlocks < int64(len(c.table)) {
 		return pieceBlocks - n%pieceBlocks
 	}

@@ -44,7 +44,7 @@ func (d *Disk) admit(ctx context.Context, label []byte) error {
 	if len(label) > MaxLabelSize {
 		return fmt.Errorf("label of %d bytes; at most %d are kept", len(label), MaxLabelSize)
 	}
-	if err := d.room(ctx); err != nil {
+	if err := d.checkSpace(ctx); err != nil {
 		return err
 	}
 	// Commit would also notice a missing directory. Checking now lets the caller choose another drive before it
@@ -98,7 +98,7 @@ func (w *diskWriter) WriteBlock(block []byte) error {
 }
 
 // WriteFrame implements FrameWriter. The frame is read directly into the staging buffer.
-func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
+func (w *diskWriter) WriteFrame(size int, read func(buf []byte) error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	number, err := w.begin(size - ChecksumSize)
@@ -106,11 +106,11 @@ func (w *diskWriter) WriteFrame(size int, read func(room []byte) error) error {
 		return err
 	}
 	const _ = uint(pieceUnits*unitSize - pieceSize - FrameSpare) // compile-time check that FrameSpare bytes fit after the last frame of a piece
-	room := w.staging.bytes[w.filled:][:size+FrameSpare]
-	if err := read(room); err != nil {
+	buf := w.staging.bytes[w.filled:][:size+FrameSpare]
+	if err := read(buf); err != nil {
 		return w.fail(err)
 	}
-	if _, err := w.seal.Payload(number, room[:size]); err != nil {
+	if _, err := w.seal.Payload(number, buf[:size]); err != nil {
 		return w.fail(err)
 	}
 	w.filled += size
@@ -161,7 +161,7 @@ func (w *diskWriter) stage(b []byte) { w.filled += copy(w.staging.bytes[w.filled
 // flush passes the full piece in the staging buffer to the pieceWriter, and starts a new piece.
 func (w *diskWriter) flush() (err error) {
 	if !w.moving {
-		if err := w.disk.room(w.ctx); err != nil { // the drive may have filled up since Create
+		if err := w.disk.checkSpace(w.ctx); err != nil { // the drive may have filled up since Create
 			return err
 		}
 	}

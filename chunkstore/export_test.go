@@ -10,6 +10,6 @@ func (d *Disk) SaveIndex() error {
 // AwaitBackground waits for the background tasks that write segment footers, punch holes and save the index file.
 // Unlike Settle, it starts no compaction.
 func (d *Disk) AwaitBackground() {
-	d.keeper.wait()
+	d.taskQueue.wait()
 	d.saver.wait()
 }

@@ -50,13 +50,13 @@ func TestWriteFaults(t *testing.T) {
 		fences  bool
 	}{
 		{"sync", failure{vfs.OpSync, "/segments/", syscall.EIO}, long, chunkstore.ErrFenced, true},
-		{"sync, no room", failure{vfs.OpSync, "/segments/", syscall.ENOSPC}, nil, chunkstore.ErrFenced, true},
+		{"sync, no space", failure{vfs.OpSync, "/segments/", syscall.ENOSPC}, nil, chunkstore.ErrFenced, true},
 		{"write, broken drive", failure{vfs.OpWrite, "/segments/", syscall.EIO}, long, chunkstore.ErrFenced, true},
 		{"write, read-only drive", failure{vfs.OpWrite, "/segments/", syscall.EROFS}, nil, chunkstore.ErrFenced, true},
-		{"write, no room", failure{vfs.OpWrite, "/segments/", syscall.ENOSPC}, long, chunkstore.ErrFull, false},
+		{"write, no space", failure{vfs.OpWrite, "/segments/", syscall.ENOSPC}, long, chunkstore.ErrFull, false},
 		{"write, quota", failure{vfs.OpWrite, "/segments/", syscall.EDQUOT}, nil, chunkstore.ErrFull, false},
 		{"write, odd failure", failure{vfs.OpWrite, "/segments/", syscall.ENXIO}, nil, chunkstore.ErrUnavailable, false},
-		{"new segment, no room", failure{vfs.OpCreate, "/segments/", syscall.ENOSPC}, long, chunkstore.ErrFull, false},
+		{"new segment, no space", failure{vfs.OpCreate, "/segments/", syscall.ENOSPC}, long, chunkstore.ErrFull, false},
 		{"new segment, too many open files", failure{vfs.OpCreate, "/segments/", syscall.EMFILE}, long, chunkstore.ErrUnavailable, false},
 		{"new segment, read-only drive", failure{vfs.OpCreate, "/segments/", syscall.EROFS}, long, chunkstore.ErrFenced, true},
 		{"sync of the directory", failure{vfs.OpSyncDir, "/segments", syscall.EIO}, long, chunkstore.ErrFenced, true},
@@ -64,8 +64,8 @@ func TestWriteFaults(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			fsys := newFaulty()
-			var told atomic.Int32
-			cfg := chunkstore.DiskConfig{FS: fsys, Dir: storeDir, OnFence: func(error) { told.Add(1) }}
+			var notified atomic.Int32
+			cfg := chunkstore.DiskConfig{FS: fsys, Dir: storeDir, OnFence: func(error) { notified.Add(1) }}
 			d := openDisk(t, cfg)
 			old := chunkstoretest.ID(50)
 			if err := chunkstoretest.Write(t.Context(), d, old, nil, []byte("old")); err != nil {
@@ -80,8 +80,8 @@ func TestWriteFaults(t *testing.T) {
 			fsys.fail.Store(nil)
 			checkAbsent(t, d, victim)
 			checkContent(t, d, old, "old")
-			if fenced := d.Fenced() != nil; fenced != tc.fences || (told.Load() == 1) != tc.fences {
-				t.Fatalf("Fenced = %v, told %d times; want fenced: %t", d.Fenced(), told.Load(), tc.fences)
+			if fenced := d.Fenced() != nil; fenced != tc.fences || (notified.Load() == 1) != tc.fences {
+				t.Fatalf("Fenced = %v, OnFence called %d times; want fenced: %t", d.Fenced(), notified.Load(), tc.fences)
 			}
 			if tc.fences {
 				checkFenced(t, d, old)
@@ -153,7 +153,7 @@ func TestDeleteFaults(t *testing.T) {
 	}{
 		{"sync", failure{vfs.OpSync, "/tombstones", syscall.EIO}, chunkstore.ErrFenced, true},
 		{"write, broken drive", failure{vfs.OpWrite, "/tombstones", syscall.EIO}, chunkstore.ErrFenced, true},
-		{"write, no room", failure{vfs.OpWrite, "/tombstones", syscall.ENOSPC}, chunkstore.ErrFull, false},
+		{"write, no space", failure{vfs.OpWrite, "/tombstones", syscall.ENOSPC}, chunkstore.ErrFull, false},
 		{"hole", failure{vfs.OpPunch, "/segments/", syscall.EIO}, nil, false},
 		{"hole, impossible", failure{vfs.OpPunch, "/segments/", errors.ErrUnsupported}, nil, false},
 	} {
@@ -275,7 +275,7 @@ func TestReserveIsKept(t *testing.T) {
 
 // TestDeletesFreeSpace deletes all chunks. The space of each chunk must be freed immediately, and each segment
 // file must be removed once it is empty and no longer growing.
-func TestRoomComesBack(t *testing.T) {
+func TestDeletesFreeSpace(t *testing.T) {
 	fsys := vfs.NewMem()
 	d := openDisk(t, chunkstore.DiskConfig{FS: fsys, Dir: storeDir, SegmentBytes: crashSegment})
 	var ids []layout.ChunkID
@@ -312,7 +312,7 @@ func TestRoomComesBack(t *testing.T) {
 
 // Segment files are preallocated in steps that grow with the amount of data in the store. An empty store therefore
 // uses little space, and a full one needs few allocations.
-func TestRoomAheadGrowsWithTheStore(t *testing.T) {
+func TestPreallocationGrowsWithTheStore(t *testing.T) {
 	fsys := vfs.NewMem()
 	d := openDisk(t, chunkstore.DiskConfig{FS: directDrive{fsys}, Dir: storeDir})
 	for n, step := range []struct{ write, want int }{

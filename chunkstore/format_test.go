@@ -102,13 +102,13 @@ func FuzzFooter(f *testing.F) {
 	f.Add(encodeFooter(some, s, 100), true)
 	f.Add(encodeFooter(nil, s, 1), true)
 	f.Add(encodeInterim(some, s, 2, 100), true)
-	f.Fuzz(func(t *testing.T, b []byte, mend bool) {
+	f.Fuzz(func(t *testing.T, b []byte, fixChecksums bool) {
 		if len(b) < unitSize || len(b)%unitSize != 0 {
 			return
 		}
 		endBytes := bytes.Clone(b[len(b)-headerSize:])
 		unit := binary.LittleEndian.Uint32(endBytes[16:])
-		if mend {
+		if fixChecksums {
 			if body := int(binary.LittleEndian.Uint32(endBytes[12:])); body <= len(b) {
 				binary.LittleEndian.PutUint32(endBytes[20:], checksum(b[:body]))
 			}
@@ -142,14 +142,14 @@ func FuzzTombstone(f *testing.F) {
 	f.Add(tombstone{fuzzID, 5, 77}.append(nil))
 	f.Add([]byte(tombstoneMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		grave, err := parseTombstone(b)
+		parsed, err := parseTombstone(b)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) {
 				t.Errorf("parseTombstone = %v, want %v", err, ErrCorrupt)
 			}
 			return
 		}
-		if !bytes.Equal(b, grave.append(nil)) {
+		if !bytes.Equal(b, parsed.append(nil)) {
 			t.Errorf("accepted bytes that are not written: %x", b)
 		}
 	})
@@ -191,7 +191,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-func TestSealTellsEverythingApart(t *testing.T) {
+func TestChecksumCoversChunkAndBlockNumber(t *testing.T) {
 	payload := []byte("payload")
 	other := fuzzID
 	other.Index++

@@ -90,9 +90,9 @@ func randomChunk(rng *rand.Rand, id layout.ChunkID, sequence uint64) foundChunk 
 
 // buildWithDuplicates builds an index as opening a drive does. The records arrive in random order, some are listed
 // twice, and some chunks also have an older record.
-func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk, saved []*page) index {
+func buildWithDuplicates(t *testing.T, model map[layout.ChunkID]foundChunk, saved []*page) index {
 	t.Helper()
-	var g gathering
+	var g indexBuilder
 	want := map[tombstone]bool{}
 	cut := 0
 	for _, c := range model {
@@ -123,7 +123,7 @@ func gatherWithDoubles(t *testing.T, model map[layout.ChunkID]foundChunk, saved 
 func checkIndex(t *testing.T, x *index, model map[layout.ChunkID]foundChunk, ids []layout.ChunkID) {
 	t.Helper()
 	sorted := slices.SortedFunc(maps.Keys(model), layout.ChunkID.Compare)
-	built, merged := gatherWithDoubles(t, model, nil), gatherWithDoubles(t, model, slices.Clone(x.pages))
+	built, merged := buildWithDuplicates(t, model, nil), buildWithDuplicates(t, model, slices.Clone(x.pages))
 	for _, x := range []*index{x, &built, &merged} {
 		x.all(func(e entry, table []place) {
 			if c := model[e.id]; e != c.entry || !slices.Equal(table, c.table) {

@@ -33,10 +33,10 @@ const (
 
 // indexSaver writes the index file in the background.
 type indexSaver struct {
-	keeper               // separate from Disk.taskQueue, so that long tasks in one do not delay the other
-	changes atomic.Int64 // number of segments added or deleted since saveIndex last started
-	queued  atomic.Bool
-	ready   atomic.Bool // the store has finished opening
+	taskQueue              // separate from Disk.taskQueue, so that long tasks in one do not delay the other
+	changes   atomic.Int64 // number of segments added or deleted since saveIndex last started
+	queued    atomic.Bool
+	ready     atomic.Bool // the store has finished opening
 }
 
 // noteSegmentChanges counts n segments that were added or deleted, and schedules a rewrite of the index file if
@@ -116,16 +116,16 @@ func (d *Disk) writeIndex(w *syncingWriter) error {
 			return err
 		}
 	}
-	withGhosts := d.segmentsWithGhosts()
-	d.bury.running.Lock()
-	tombstones := maps.Clone(d.graves.graves)
-	d.bury.running.Unlock()
+	withDeferred := d.segmentsWithDeferredTombstones()
+	d.tombstoneBatches.running.Lock()
+	tombstones := maps.Clone(d.tombstoneFile.bySegment)
+	d.tombstoneBatches.running.Unlock()
 	saved := make([]savedSegment, 0, len(sealed))
 	for _, s := range sealed {
 		if err := d.closing.Err(); err != nil {
 			return err
 		}
-		if !withGhosts[s.number] && d.restamp(s) {
+		if !withDeferred[s.number] && d.restamp(s) {
 			saved = append(saved, savedSegment{s.number, s.next, s.salt, uint64(tombstones[s.number]), s.stamp})
 		}
 	}
@@ -141,23 +141,23 @@ func (d *Disk) writeIndex(w *syncingWriter) error {
 // The index file must not list these segments. Opening the drive has to find the superseded record in the
 // segment's footer and write its tombstone. Otherwise the record could reappear after the chunk's newer record is
 // deleted.
-func (d *Disk) segmentsWithGhosts() map[uint32]bool {
+func (d *Disk) segmentsWithDeferredTombstones() map[uint32]bool {
 	segments := map[uint32]bool{}
-	add := func(ghosts []tombstone) {
-		for _, t := range ghosts {
+	add := func(deferred []tombstone) {
+		for _, t := range deferred {
 			segments[t.segment] = true
 		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, ghosts := range d.ghosts {
-		add(ghosts)
+	for _, deferred := range d.deferredTombstones {
+		add(deferred)
 	}
 	for _, id := range slices.Collect(maps.Keys(d.claimed)) {
 		for d.claimed[id] {
 			d.unclaimed.Wait()
 		}
-		add(d.ghosts[id])
+		add(d.deferredTombstones[id])
 	}
 	return segments
 }

@@ -95,9 +95,9 @@ func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment,
 	}
 	found := InspectedSegment{
 		Name: segmentName(s.number), Size: info.Size, Allocated: info.Allocated,
-		Sealed: !scan.unsealed, Damaged: scan.strange,
+		Sealed: !scan.unsealed, Damaged: scan.unusable,
 	}
-	for _, c := range append(slices.Collect(scan.known), scan.loose...) {
+	for _, c := range append(slices.Collect(scan.known), scan.unverified...) {
 		chunk := InspectedChunk{
 			Info: Info{ID: c.id, Size: c.size}, LabelSize: c.labelSize, Pieces: c.pieces, Sequence: c.sequence,
 			Offset: c.at.offset(), Length: int64(c.units()) * unitSize, Dead: dead.has(c.sequence),

@@ -138,12 +138,12 @@ func (l *lane) interim() (*run, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.segment
-	if s == nil || s.next-s.told < min(interimUnits, d.segmentUnits/16) {
+	if s == nil || s.next-s.interimEnd < min(interimUnits, d.segmentUnits/16) {
 		return nil, nil
 	}
 	d.mu.RLock()
 	records := len(s.records)
-	chunks := d.chunksOf(s, s.records[s.toldOf:])
+	chunks := d.chunksOf(s, s.records[s.interimRecords:])
 	d.mu.RUnlock()
 	unit, units := s.next, indexUnits(chunks)
 	if unit+units > d.segmentUnits {
@@ -152,8 +152,8 @@ func (l *lane) interim() (*run, error) {
 	if err := l.take(units); err != nil {
 		return nil, err
 	}
-	footer := encodeInterim(chunks, s.segmentHeader, s.told, unit)
-	s.told, s.toldOf = s.next, records
+	footer := encodeInterim(chunks, s.segmentHeader, s.interimEnd, unit)
+	s.interimEnd, s.interimRecords = s.next, records
 	return &run{segment: s, unit: unit, end: s.next, buffers: [][]byte{footer}}, nil
 }
 
@@ -232,14 +232,14 @@ func (d *Disk) checkNames(segments []*segment) error {
 
 // publish adds the records of runs, which must be durable, to the index. This makes their chunks visible to
 // readers.
-func (d *Disk) show(runs []*run) {
+func (d *Disk) publish(runs []*run) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, run := range runs {
 		for _, r := range run.records {
 			e := entry{r.header, r.at}
 			if r.moving {
-				r.emptied = d.hide(r.id)
+				r.emptied = d.unpublish(r.id)
 			}
 			run.segment.records = append(run.segment.records, r.id)
 			d.index.put(e, r.body.table)
@@ -271,7 +271,7 @@ func (d *Disk) count(e entry, table []place, sign int64) (emptied []*segment) {
 
 // unpublish removes a chunk from the index, and returns the sealed segments that are left without live data. The
 // caller holds d.mu.
-func (d *Disk) hide(id layout.ChunkID) (emptied []*segment) {
+func (d *Disk) unpublish(id layout.ChunkID) (emptied []*segment) {
 	e, found := d.index.find(id)
 	if !found {
 		return nil

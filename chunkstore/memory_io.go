@@ -42,16 +42,16 @@ func (w *memoryWriter) WriteBlock(block []byte) error {
 }
 
 // WriteFrame implements FrameWriter.
-func (w *memoryWriter) WriteFrame(size int, read func(room []byte) error) error {
+func (w *memoryWriter) WriteFrame(size int, read func(buf []byte) error) error {
 	number := w.seq.Blocks
 	if err := w.fail(errors.Join(w.ctx.Err(), w.seq.Add(size-ChecksumSize))); err != nil {
 		return err
 	}
-	room := make([]byte, size+FrameSpare)
-	if err := w.fail(read(room)); err != nil {
+	buf := make([]byte, size+FrameSpare)
+	if err := w.fail(read(buf)); err != nil {
 		return err
 	}
-	frame := room[:size:size]
+	frame := buf[:size:size]
 	if _, err := w.seal.Payload(number, frame); err != nil {
 		return w.fail(err)
 	}

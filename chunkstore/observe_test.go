@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-func TestTheTimeOfTheDriveIsObserved(t *testing.T) {
+func TestObserveReportsDriveLatency(t *testing.T) {
 	const slow = 5 * time.Millisecond
 	var mu sync.Mutex
 	var seen []string

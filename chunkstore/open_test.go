@@ -89,7 +89,7 @@ func TestOpenDisk(t *testing.T) {
 	}
 }
 
-func TestOpenDiskMakesTheStoreItIsTold(t *testing.T) {
+func TestOpenDiskCreatesAStoreWithTheGivenID(t *testing.T) {
 	cfg := chunkstore.DiskConfig{FS: vfs.NewMem(), Dir: storeDir, Cluster: testCluster, ID: layout.NewStoreID(), Make: true}
 	for range 2 { // the first iteration creates the store, and the second opens it
 		d := openDisk(t, cfg)

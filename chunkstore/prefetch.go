@@ -28,8 +28,8 @@ func (d *Disk) Prefetch(ctx context.Context, ids []layout.ChunkID) {
 		if err != nil {
 			continue
 		}
-		for block := int64(0); block < min(blockCount(c.size), maxWindowBlocks); block += c.together(block) {
-			c.request(block, c.together(block))
+		for block := int64(0); block < min(blockCount(c.size), maxWindowBlocks); block += c.adjacentFrames(block) {
+			c.request(block, c.adjacentFrames(block))
 		}
 		c.release()
 	}

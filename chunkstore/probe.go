@@ -9,7 +9,7 @@ import (
 )
 
 // capabilities describes the optional features and the behavior of the file system that holds a store.
-type abilities struct {
+type capabilities struct {
 	direct   bool // writes can bypass the page cache
 	allocate bool // space should be preallocated, which helps only with direct writes
 	punch    bool // holes can be punched in files
@@ -46,7 +46,7 @@ func (d *Disk) probe() error {
 }
 
 // adapt sets d.can from the results of the probe and from what is known about this type of file system.
-func (d *Disk) adapt(can abilities, kind vfs.FileSystem) {
+func (d *Disk) adapt(can capabilities, kind vfs.FileSystem) {
 	can.holesFree, can.fullAtSync, can.copyOnWrite = can.punch && kind.HolesFreeSpace(), !kind.HolesFreeSpace(), kind.CopyOnWrite()
 	// Btrfs allocates preallocated space as one extent, and frees none of it until all chunks in it are deleted.
 	can.allocate = can.allocate && !kind.CopyOnWrite()
@@ -58,7 +58,7 @@ func (d *Disk) adapt(can abilities, kind vfs.FileSystem) {
 	}
 }
 
-func (d *Disk) tryProbe(name string, mode vfs.Mode) (can abilities, err error) {
+func (d *Disk) tryProbe(name string, mode vfs.Mode) (can capabilities, err error) {
 	if err := d.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return can, err
 	}

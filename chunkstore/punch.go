@@ -54,7 +54,7 @@ func (d *Disk) punchRecords(records []extent) {
 	}
 	d.mu.Unlock()
 	for ; queued > 0; queued -= punchesAtOnce {
-		d.keeper.add(d.punchQueued)
+		d.taskQueue.add(d.punchQueued)
 	}
 }
 

@@ -38,8 +38,8 @@ func (r *diskReader) beginReadAhead() {
 		// A download that is short of memory opens a new reader for every one or two blocks. To avoid a seek for
 		// each of them, the reader whose range includes the start of a piece (eight contiguous blocks) requests
 		// the whole piece.
-		if piece := (r.end - 1) / pieceBlocks * pieceBlocks; piece >= r.next && r.chunk.together(piece) > 1 {
-			r.chunk.request(piece, r.chunk.together(piece))
+		if piece := (r.end - 1) / pieceBlocks * pieceBlocks; piece >= r.next && r.chunk.adjacentFrames(piece) > 1 {
+			r.chunk.request(piece, r.chunk.adjacentFrames(piece))
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (r *diskReader) readAhead() {
 		}
 	}
 	for end := min(r.requested+window, r.end); r.requested < end; {
-		blocks := min(r.chunk.together(r.requested), r.end-r.requested)
+		blocks := min(r.chunk.adjacentFrames(r.requested), r.end-r.requested)
 		r.chunk.request(r.requested, blocks)
 		r.requested += blocks
 	}

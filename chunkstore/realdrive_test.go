@@ -69,11 +69,11 @@ func TestWorker(t *testing.T) {
 }
 
 // workerLog maps each chunk number to the last step that a worker printed for it, such as "wrote" or "deleting".
-type told map[int]string
+type workerLog map[int]string
 
 // work runs a worker, prefixed by command if one is given, and records its output in w. It calls stop once the
 // worker has printed the given number of lines, and returns when the worker exits.
-func (w told) work(t *testing.T, dir string, first, lines int, stop func(*exec.Cmd), command ...string) {
+func (w workerLog) work(t *testing.T, dir string, first, lines int, stop func(*exec.Cmd), command ...string) {
 	t.Helper()
 	command = append(command, os.Args[0], "-test.run=^TestWorker$")
 	cmd := exec.Command(command[0], command[1:]...)
@@ -100,7 +100,7 @@ func (w told) work(t *testing.T, dir string, first, lines int, stop func(*exec.C
 }
 
 // check opens the store and compares its chunks with what the workers printed.
-func (w told) check(t *testing.T, dir string) {
+func (w workerLog) check(t *testing.T, dir string) {
 	t.Helper()
 	d, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: testCluster, SegmentBytes: 4 << 20})
 	if err != nil {
@@ -143,7 +143,7 @@ func TestKilledAtAnySystemCall(t *testing.T) {
 	}
 	rng := testrand.New(t)
 	dir := t.TempDir()
-	said := told{}
+	said := workerLog{}
 	const rounds = 10
 	for round := range rounds {
 		call := []string{"pwrite64", "pwritev", "fdatasync", "fallocate", "openat", "unlinkat", "ftruncate"}[rng.IntN(7)]
@@ -161,7 +161,7 @@ func TestKilledAtAnySystemCall(t *testing.T) {
 func kill(cmd *exec.Cmd) { _ = unix.Kill(-cmd.Process.Pid, unix.SIGKILL) }
 
 // checkWorked checks that the workers wrote and deleted enough chunks for the test to be meaningful.
-func checkWorked(t *testing.T, said told) {
+func checkWorked(t *testing.T, said workerLog) {
 	t.Helper()
 	wrote, deleted := 0, 0
 	for _, verb := range said {
@@ -222,7 +222,7 @@ func TestPowerCutOfARealDrive(t *testing.T) {
 	dir := drive.dir
 	rng := testrand.New(t)
 	store := filepath.Join(dir, "store")
-	said := told{}
+	said := workerLog{}
 	const rounds = 6
 	for round := range rounds {
 		refused := false
@@ -397,7 +397,7 @@ func TestAFullDriveIsOpenedAndEmptied(t *testing.T) {
 		wrote = write(d, chunks)
 	}
 	if wrote != nil {
-		t.Fatalf("no room for a chunk after %d were deleted: %v", chunks-1, wrote)
+		t.Fatalf("no space for a chunk after %d were deleted: %v", chunks-1, wrote)
 	}
 	check(d, chunks)
 	if _, err := chunkstoretest.Read(t.Context(), d, chunkstoretest.ID(0), 0, -1); !errors.Is(err, chunkstore.ErrNotFound) {

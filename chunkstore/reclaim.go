@@ -57,7 +57,7 @@ func (d *Disk) reclaimLater(ready []unitMap, rest []*segment) {
 	if len(ready)+len(rest) == 0 || d.closing.Err() != nil || d.Fenced() != nil {
 		return
 	}
-	d.keeper.add(func() {
+	d.taskQueue.add(func() {
 		if len(ready) > 0 {
 			d.punchUnused(ready[0])
 			d.reclaimLater(ready[1:], rest)

@@ -26,7 +26,7 @@ func (d *Disk) recover() error {
 	if err != nil {
 		return err
 	}
-	d.graves.end = int64(tombstones.count+tombstones.damaged) * tombstoneSize
+	d.tombstoneFile.end = int64(tombstones.count+tombstones.damaged) * tombstoneSize
 	if tombstones.damaged > 0 {
 		d.log.Error("deletion records are damaged; deleted chunks may reappear until garbage collection frees them", "count", tombstones.damaged)
 	}
@@ -34,29 +34,29 @@ func (d *Disk) recover() error {
 		d.lastSegment = max(d.lastSegment, number)
 	}
 	d.sequence.Store(tombstones.lastSequence)
-	var found gathering
+	var found indexBuilder
 	scans, err := d.scanSegments(&tombstones, &found)
 	if err != nil {
 		return err
 	}
-	var loose []foundChunk
+	var unverified []foundChunk
 	for _, s := range scans {
-		loose, s.loose = append(loose, s.loose...), nil
+		unverified, s.unverified = append(unverified, s.unverified...), nil
 	}
-	whole, err := d.wholeOf(loose)
+	whole, err := d.intactChunks(unverified)
 	if err != nil {
 		return err
 	}
 	for _, c := range whole {
 		found.add(c)
 	}
-	var doubles []tombstone
-	d.index, doubles = found.finish()
+	var superseded []tombstone
+	d.index, superseded = found.finish()
 	d.countAll(scans)
 	if d.Fenced() != nil {
 		return nil
 	}
-	return d.settle(scans, &tombstones, doubles)
+	return d.prepareForWrites(scans, &tombstones, superseded)
 }
 
 // countAll computes from the index the highest sequence number, the live units of each segment, and the end of the
@@ -93,7 +93,7 @@ func (d *Disk) countAll(scans []*scan) {
 	})
 	d.sequence.Store(sequence)
 	for _, s := range scans {
-		if !s.unsealed && !s.headless {
+		if !s.unsealed && !s.headerLost {
 			s.segment.stamp = stampOf(s.info, s.segment.live)
 		}
 	}
@@ -101,19 +101,19 @@ func (d *Disk) countAll(scans []*scan) {
 
 // intactChunks reads the given chunks in full, and returns those that pass verification. The others were never
 // acknowledged or have been damaged since, and are treated as missing.
-func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
-	whole := make([]bool, len(loose))
-	err := each(len(loose), func(_, i int) error {
-		err := d.verify(&loose[i])
+func (d *Disk) intactChunks(unverified []foundChunk) ([]foundChunk, error) {
+	whole := make([]bool, len(unverified))
+	err := forEachParallel(len(unverified), func(_, i int) error {
+		err := d.verify(&unverified[i])
 		if errors.Is(err, ErrCorrupt) {
-			d.log.Info("ignoring an incomplete chunk found at startup", "chunk", loose[i].id, "err", err)
+			d.log.Info("ignoring an incomplete chunk found at startup", "chunk", unverified[i].id, "err", err)
 			return nil
 		}
 		whole[i] = err == nil
 		return err
 	})
 	var kept []foundChunk
-	for i, c := range loose {
+	for i, c := range unverified {
 		if whole[i] {
 			kept = append(kept, c)
 		}
@@ -123,7 +123,7 @@ func (d *Disk) wholeOf(loose []foundChunk) ([]foundChunk, error) {
 
 // prepareForWrites syncs what recover has found, seals the unsealed segments, and starts the background work.
 // superseded holds tombstones for old records of chunks that also have a newer record.
-func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tombstone) error {
+func (d *Disk) prepareForWrites(scans []*scan, tombstones *tombstoneSummary, superseded []tombstone) error {
 	if err := d.removeUnfinishedIndex(); err != nil {
 		d.log.Warn("cannot delete an unfinished index file", "dir", d.cfg.Dir, "err", err)
 	}
@@ -141,8 +141,8 @@ func (d *Disk) settle(scans []*scan, tombstones *tombstoneSummary, doubles []tom
 			return d.openError(err)
 		}
 	}
-	if err := d.openTombstones(tombstones, doubles); err != nil {
-		return d.openError(d.graveError(err))
+	if err := d.openTombstones(tombstones, superseded); err != nil {
+		return d.openError(d.writeOrSyncError(err))
 	}
 	for _, s := range scans {
 		if s.unsealed || s.segment.live == 0 {
@@ -163,12 +163,12 @@ func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) er
 		if err := d.syncDir(d.cfg.Dir); err != nil { // the previous process may have renamed the file without syncing the directory
 			return err
 		}
-		return d.graves.keep(tombstones.bySegment, more)
+		return d.tombstoneFile.keep(tombstones.bySegment, more)
 	}
 	needed := slices.DeleteFunc(append(tombstones.list, more...), func(t tombstone) bool { return !d.exists(t.segment) })
-	err := d.graves.rewrite(needed)
+	err := d.tombstoneFile.rewrite(needed)
 	if vfs.IsFull(err) {
-		if kept := d.graves.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // a new store has no existing file to fall back on
+		if kept := d.tombstoneFile.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // a new store has no existing file to fall back on
 			err = kept
 		}
 	}
@@ -198,16 +198,16 @@ func (d *Disk) syncSegment(s *segment) error {
 
 // scan holds the state and the results of reading one segment while the store opens.
 type scan struct {
-	segment  *segment
-	footers  []footerItems // the final footer, or else the interim footers
-	buffer   *[]byte       // buffer for the footer's body; reused from one segment to the next
-	listed   uint32        // the unit at which the last interim footer ends
-	info     vfs.Info      // size and modification time of the segment's file
-	saved    bool          // the index file has the segment's records, so the segment is not read
-	unsealed bool          // the segment has no intact final footer
-	strange  bool          // the file has data, but no usable header
-	headless bool          // the header is damaged, but the footer could be read without it
-	loose    []foundChunk  // records that no footer lists; only their headers have been verified
+	segment    *segment
+	footers    []footerItems // the final footer, or else the interim footers
+	buffer     *[]byte       // buffer for the footer's body; reused from one segment to the next
+	listed     uint32        // the unit at which the last interim footer ends
+	info       vfs.Info      // size and modification time of the segment's file
+	saved      bool          // the index file has the segment's records, so the segment is not read
+	unsealed   bool          // the segment has no intact final footer
+	unusable   bool          // the file has data, but no usable header
+	headerLost bool          // the header is damaged, but the footer could be read without it
+	unverified []foundChunk  // records that no footer lists; only their headers have been verified
 }
 
 // known yields the chunks that the footers list.
@@ -223,7 +223,7 @@ func (s *scan) known(yield func(foundChunk) bool) {
 
 // gather adds the chunks that the footers list to found, and frees the memory of the footers. It skips deleted
 // chunks, and also removes them from s.unverified.
-func (s *scan) gather(dead deadSet, found *gathering) {
+func (s *scan) gather(dead deadSet, found *indexBuilder) {
 	for c := range s.known {
 		if dead.has(c.sequence) {
 			continue
@@ -234,8 +234,8 @@ func (s *scan) gather(dead deadSet, found *gathering) {
 		}
 	}
 	s.footers, s.buffer = nil, nil
-	s.loose = slices.DeleteFunc(s.loose, func(c foundChunk) bool { return dead.has(c.sequence) })
-	for _, c := range s.loose {
+	s.unverified = slices.DeleteFunc(s.unverified, func(c foundChunk) bool { return dead.has(c.sequence) })
+	for _, c := range s.unverified {
 		s.segment.records = append(s.segment.records, c.id)
 	}
 }
@@ -243,7 +243,7 @@ func (s *scan) gather(dead deadSet, found *gathering) {
 // scanSegments fills d.segments from the segment directory. It loads the index file, and reads the segments that
 // the file does not cover, several in parallel. It adds the chunks from the index file and from the footers to
 // found.
-func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *gathering) ([]*scan, error) {
+func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *indexBuilder) ([]*scan, error) {
 	entries, err := d.fs.ReadDir(d.segmentsDir())
 	if err != nil {
 		return nil, err
@@ -258,7 +258,7 @@ func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *gathering) ([]*
 	found.addSorted(d.loadIndexFile(scans, tombstones))
 	var gathers sync.Mutex
 	var buffers [maxAtOnce][]byte
-	err = each(len(scans), func(worker, i int) error {
+	err = forEachParallel(len(scans), func(worker, i int) error {
 		s := scans[i]
 		if s.saved {
 			return nil
@@ -277,18 +277,18 @@ func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *gathering) ([]*
 		return nil, err
 	}
 	for _, s := range scans {
-		if s.strange {
+		if s.unusable {
 			d.log.Error("skipping a damaged segment; check the drive", "segment", segmentName(s.segment.number))
-			d.strange[s.segment.number] = true
+			d.unusable[s.segment.number] = true
 			continue
 		}
-		if s.headless {
+		if s.headerLost {
 			d.log.Error("the header of a segment is damaged, but its chunks are readable; check the drive", "segment", segmentName(s.segment.number))
 		}
 		d.segments[s.segment.number] = s.segment
 		s.segment.sealed = !s.unsealed
 	}
-	return slices.DeleteFunc(scans, func(s *scan) bool { return s.strange }), nil
+	return slices.DeleteFunc(scans, func(s *scan) bool { return s.unusable }), nil
 }
 
 // read finds the records of a segment.
@@ -298,12 +298,12 @@ func (s *scan) read() error {
 	err := s.readHeader()
 	switch {
 	case errors.Is(err, ErrCorrupt) && !errors.Is(err, errOtherSegment) && s.readWithoutHeader() == nil:
-		s.headless, err = true, nil
+		s.headerLost, err = true, nil
 	case errors.Is(err, ErrCorrupt):
 		// A segment's header is synced before anything else is written. So a file with only zeros is left over
 		// from an interrupted creation, and any other file is damaged.
 		s.unsealed = true
-		s.strange, err = s.hasContent()
+		s.unusable, err = s.hasContent()
 	case err == nil:
 		if err = s.readFooter(); errors.Is(err, ErrCorrupt) {
 			s.unsealed = true
@@ -400,7 +400,7 @@ func (s *scan) readRecords() error {
 	for err == nil && end > 1 {
 		end, err = s.readWindow(end)
 	}
-	slices.Reverse(s.loose)
+	slices.Reverse(s.unverified)
 	return err
 }
 
@@ -431,7 +431,7 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 		}
 		h, first, notFound := parseHeader(e.bytes[:], s.segment.salt, e.unit)
 		if notFound == nil {
-			s.loose = append(s.loose, foundChunk{entry: entry{h, place{s.segment.number, first}}})
+			s.unverified = append(s.unverified, foundChunk{entry: entry{h, place{s.segment.number, first}}})
 			continue
 		}
 		for _, err := range []error{err, notFound} {
@@ -547,7 +547,7 @@ const maxAtOnce = 8
 
 // forEachParallel calls f for each i from 0 to n-1 on up to maxAtOnce goroutines, and joins the errors. worker is
 // the number of the calling goroutine.
-func each(n int, f func(worker, i int) error) error {
+func forEachParallel(n int, f func(worker, i int) error) error {
 	errs := make([]error, n)
 	var next atomic.Int64
 	var wg sync.WaitGroup

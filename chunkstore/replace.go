@@ -12,24 +12,24 @@ import (
 func (d *Disk) Replace(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && !d.has(id) {
-		err = d.absent()
+		err = d.notFoundError()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("replace chunk %s: %w", id, err)
 	}
 	w := d.newWriter(ctx, id, label)
 	w.moving = true
-	return &successor{w}, nil
+	return &replaceWriter{w}, nil
 }
 
 // replaceWriter writes a chunk that replaces an existing chunk with the same ID.
-type successor struct{ *diskWriter }
+type replaceWriter struct{ *diskWriter }
 
 // Commit implements Writer. It claims the old chunk, so that no other goroutine can delete or move it during the
 // commit. If the old chunk has already been deleted, Commit fails and the chunk stays deleted.
-func (w *successor) Commit() error {
+func (w *replaceWriter) Commit() error {
 	d := w.disk
-	old, err := d.condemn(w.id)
+	old, err := d.claimExisting(w.id)
 	if err != nil {
 		err = w.fail(err)
 		w.Abort()
@@ -42,48 +42,48 @@ func (w *successor) Commit() error {
 	if err := w.diskWriter.Commit(); err != nil {
 		return err
 	}
-	d.bereave(old, table, w.emptied)
+	d.freeReplaced(old, table, w.emptied)
 	return nil
 }
 
 // freeReplaced deletes an old record whose replacement is durable, and frees its space. If the tombstone (the
 // durable marker of the deletion) cannot be written, the space stays allocated until the store is next opened.
-func (d *Disk) bereave(old entry, table []place, emptied []*segment) {
+func (d *Disk) freeReplaced(old entry, table []place, emptied []*segment) {
 	t := tombstone{old.id, old.at.segment, old.sequence}
-	if err := d.entomb(t); err != nil {
-		d.haunt(t)
+	if err := d.addTombstones(t); err != nil {
+		d.deferTombstones(t)
 		d.log.Warn("cannot reclaim the space of a replaced chunk", "chunk", old.id, "err", err)
 		return
 	}
-	d.giveBack([]entry{old}, table, emptied)
+	d.freeRecords([]entry{old}, table, emptied)
 }
 
 // addTombstones durably writes the given tombstones. It first writes any deferred tombstones of older records of
 // the same chunks. In the opposite order, a crash in between would bring an older record back. The caller must
 // have claimed the chunks.
-func (d *Disk) entomb(dead ...tombstone) error {
-	var ghosts []tombstone
+func (d *Disk) addTombstones(dead ...tombstone) error {
+	var deferred []tombstone
 	d.mu.Lock()
 	for _, t := range dead {
-		ghosts = append(ghosts, d.ghosts[t.id]...)
-		delete(d.ghosts, t.id)
+		deferred = append(deferred, d.deferredTombstones[t.id]...)
+		delete(d.deferredTombstones, t.id)
 	}
 	d.mu.Unlock()
-	for i := range ghosts {
-		if err := d.bury.add(ghosts[i : i+1]); err != nil {
-			d.haunt(ghosts[i:]...)
+	for i := range deferred {
+		if err := d.tombstoneBatches.add(deferred[i : i+1]); err != nil {
+			d.deferTombstones(deferred[i:]...)
 			return err
 		}
 	}
-	return d.bury.add(dead)
+	return d.tombstoneBatches.add(dead)
 }
 
 // deferTombstones keeps tombstones of obsolete records in memory after they could not be written. addTombstones
 // writes them before the next tombstone of the same chunk.
-func (d *Disk) haunt(ghosts ...tombstone) {
+func (d *Disk) deferTombstones(deferred ...tombstone) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, t := range ghosts {
-		d.ghosts[t.id] = append(d.ghosts[t.id], t)
+	for _, t := range deferred {
+		d.deferredTombstones[t.id] = append(d.deferredTombstones[t.id], t)
 	}
 }

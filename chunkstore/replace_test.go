@@ -99,7 +99,7 @@ func TestReplacedChunkDoesNotComeBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := d.Delete(t.Context(), id); !errors.Is(err, chunkstore.ErrFull) {
-		t.Fatalf("Delete without room for a tombstone = %v", err)
+		t.Fatalf("Delete without space for a tombstone = %v", err)
 	}
 	if got, err := chunkstoretest.Read(t.Context(), d, id, 0, -1); err != nil || string(got) != "new" {
 		t.Fatalf("the chunk is %q, %v", got, err)

@@ -82,11 +82,11 @@ type segment struct {
 	users atomic.Int32
 
 	// These fields are guarded by the lane's lock while the segment grows, and are constant once it is sealed.
-	next      uint32 // the first free unit; in a sealed segment, the start of the footer
-	told      uint32 // the unit after the last interim footer, which lists records of a growing segment
-	toldOf    int    // number of elements of records that interim footers cover
-	allocated uint32 // number of units that have been preallocated
-	zeroed    uint32 // the unit up to which zeros have been written; see appender.zeroAhead
+	next           uint32 // the first free unit; in a sealed segment, the start of the footer
+	interimEnd     uint32 // the unit after the last interim footer, which lists records of a growing segment
+	interimRecords int    // number of elements of records that interim footers cover
+	allocated      uint32 // number of units that have been preallocated
+	zeroed         uint32 // the unit up to which zeros have been written; see appender.zeroAhead
 
 	writer vfs.File // nil once sealed
 
@@ -130,7 +130,7 @@ func (d *Disk) newSegment(number uint32) (*segment, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), d.fs.Remove(s.path))
 	}
-	s.writer, s.next, s.told = f, 1, 1
+	s.writer, s.next, s.interimEnd = f, 1, 1
 	d.noteSegmentChanges(1)
 	return s, nil
 }
@@ -156,7 +156,7 @@ func (s *segment) acquire() {
 func (s *segment) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.readers--; s.readers == 0 && (s.gone || s.files.crowded()) {
+	if s.readers--; s.readers == 0 && (s.gone || s.files.overLimit()) {
 		_ = s.closeReader() // the error is irrelevant, because no data was written through this file
 	}
 }
@@ -219,7 +219,7 @@ type openFiles struct {
 // maxOpenFiles is the default of DiskConfig.OpenSegments. That many full segments hold 256 GiB.
 const maxOpenFiles = 1024
 
-func (f *openFiles) crowded() bool { return f.count.Load() > f.limit }
+func (f *openFiles) overLimit() bool { return f.count.Load() > f.limit }
 
 // readAt fills b from the given offset. If the file ends too early, the error wraps ErrCorrupt.
 func (s *segment) readAt(b []byte, offset int64) error {

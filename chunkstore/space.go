@@ -41,8 +41,8 @@ func (d *Disk) reserve() int64 { return *cmp.Or(d.free.reserve.Load(), &d.cfg.Re
 
 // spaceCache caches the free space, so that not every write has to query the file system. It also holds the limits
 // that can change while the store is open.
-type freeRoom struct {
-	asked    atomic.Int64 // time of the last query, in Unix nanoseconds
+type spaceCache struct {
+	checked  atomic.Int64 // time of the last query, in Unix nanoseconds
 	bytes    atomic.Int64
 	capacity atomic.Int64
 	kept     atomic.Int64          // see KeepFree
@@ -66,19 +66,19 @@ func ForHealing(ctx context.Context) context.Context {
 
 // spaceCacheAge is how long the cached free space is used. Far less can be written in that time than
 // DiskConfig.ReserveBytes normally keeps free.
-const roomInterval = 100 * time.Millisecond
+const spaceCacheAge = 100 * time.Millisecond
 
 // checkSpace returns ErrFull if the drive has no free space that a write with this context may use.
-func (d *Disk) room(ctx context.Context) error {
+func (d *Disk) checkSpace(ctx context.Context) error {
 	now := time.Now().UnixNano()
-	if asked := d.free.asked.Load(); now-asked > int64(roomInterval) || now < asked {
+	if checked := d.free.checked.Load(); now-checked > int64(spaceCacheAge) || now < checked {
 		space, err := d.Space()
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
 		d.free.bytes.Store(space.FreeBytes)
 		d.free.capacity.Store(space.CapacityBytes)
-		d.free.asked.Store(now)
+		d.free.checked.Store(now)
 	}
 	if free := d.free.bytes.Load(); free <= 0 || free <= d.KeptFree() && ctx.Value(healingKey{}) == nil {
 		return ErrFull

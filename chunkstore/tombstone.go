@@ -55,20 +55,20 @@ func parseTombstone(b []byte) (tombstone, error) {
 
 // tombstoneFile is the file to which a store appends its tombstones. A tombstone is needed for as long as its
 // segment could still exist after a crash. The file is rewritten when most of its tombstones are no longer needed.
-type graveyard struct {
-	fs   vfs.FS
-	dir  string
-	file vfs.File
-	end  int64 // offset of the next tombstone
-	room int64 // offset up to which the file has been filled with zeros to reserve space
+type tombstoneFile struct {
+	fs       vfs.FS
+	dir      string
+	file     vfs.File
+	end      int64 // offset of the next tombstone
+	reserved int64 // offset up to which the file has been filled with zeros to reserve space
 
-	graves map[uint32]int // number of tombstones for each segment
+	bySegment map[uint32]int // number of tombstones for each segment
 }
 
 const (
 	// tombstoneReserve is how many bytes of zeros are written ahead for future tombstones, so that chunks can be
 	// deleted from a full drive. Each batch of deletes frees more space than its tombstones use.
-	graveyardRoom = 64 << 10
+	tombstoneReserve = 64 << 10
 	// minObsolete is the smallest number of obsolete tombstones for which the file is rewritten.
 	minObsolete = 4096
 )
@@ -113,14 +113,14 @@ func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int,
 }
 
 // rewrite replaces the file with a new one that contains the given tombstones.
-func (g *graveyard) rewrite(tombstones []tombstone) error {
-	return g.replace(func(fresh *graveyard) error { return fresh.write(tombstones) })
+func (g *tombstoneFile) rewrite(tombstones []tombstone) error {
+	return g.replace(func(fresh *tombstoneFile) error { return fresh.write(tombstones) })
 }
 
 // dropSegments replaces the file with a new one that omits the tombstones of the segments in gone. It copies the
 // other tombstones through a fixed-size buffer, so its memory use does not depend on their number.
-func (g *graveyard) dropSegments(gone map[uint32]bool) error {
-	return g.replace(func(fresh *graveyard) error {
+func (g *tombstoneFile) dropSegments(gone map[uint32]bool) error {
+	return g.replace(func(fresh *tombstoneFile) error {
 		buffer := make([]byte, tombstoneSize<<15)
 		var needed []tombstone
 		for at := int64(0); at < g.end; at += int64(len(buffer)) {
@@ -144,7 +144,7 @@ func (g *graveyard) dropSegments(gone map[uint32]bool) error {
 }
 
 // replace atomically replaces the file with a new one, which fill must write and sync.
-func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
+func (g *tombstoneFile) replace(fill func(fresh *tombstoneFile) error) error {
 	temp, name := path.Join(g.dir, tombstonesName+tempSuffix), path.Join(g.dir, tombstonesName)
 	if err := g.fs.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -153,7 +153,7 @@ func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
 	if err != nil {
 		return err
 	}
-	fresh := graveyard{fs: g.fs, dir: g.dir, file: f, graves: map[uint32]int{}}
+	fresh := tombstoneFile{fs: g.fs, dir: g.dir, file: f, bySegment: map[uint32]int{}}
 	if err := fill(&fresh); err != nil {
 		return errors.Join(err, f.Close(), g.fs.Remove(temp))
 	}
@@ -176,14 +176,14 @@ func (g *graveyard) replace(fill func(fresh *graveyard) error) error {
 
 // keep opens the existing file instead of rewriting it, and appends the tombstones in more. bySegment is the
 // number of tombstones that the file already has for each segment.
-func (g *graveyard) keep(there map[uint32]int, more []tombstone) (err error) {
+func (g *tombstoneFile) keep(bySegment map[uint32]int, more []tombstone) (err error) {
 	if g.file, err = g.fs.OpenWrite(path.Join(g.dir, tombstonesName)); err != nil {
 		return err
 	}
-	if g.room, err = g.file.Size(); err != nil {
+	if g.reserved, err = g.file.Size(); err != nil {
 		return err
 	}
-	g.graves = there
+	g.bySegment = bySegment
 	return g.add(more)
 }
 
@@ -195,7 +195,7 @@ func (e *syncError) Unwrap() error { return e.error }
 
 // add is like write, but if the drive is full, it deletes the spare file (see spare.go) to make space and tries
 // again.
-func (g *graveyard) add(tombstones []tombstone) error {
+func (g *tombstoneFile) add(tombstones []tombstone) error {
 	err := g.write(tombstones)
 	if vfs.IsFull(err) && releaseSpare(g.fs, g.dir) {
 		if _, atSync := errors.AsType[*syncError](err); !atSync { // a failed sync is not retried, because the caller may have to fence the store
@@ -206,7 +206,7 @@ func (g *graveyard) add(tombstones []tombstone) error {
 }
 
 // write appends tombstones and syncs the file. If it fails, the next call overwrites these tombstones.
-func (g *graveyard) write(tombstones []tombstone) error {
+func (g *tombstoneFile) write(tombstones []tombstone) error {
 	if err := g.put(tombstones); err != nil {
 		return err
 	}
@@ -218,20 +218,20 @@ func (g *graveyard) write(tombstones []tombstone) error {
 }
 
 // put writes tombstones at g.end, without syncing the file or advancing g.end.
-func (g *graveyard) put(tombstones []tombstone) error {
+func (g *tombstoneFile) put(tombstones []tombstone) error {
 	b := make([]byte, 0, len(tombstones)*tombstoneSize)
 	for _, t := range tombstones {
 		b = t.append(b)
 	}
 	end := g.end + int64(len(b))
-	if end+graveyardRoom/2 > g.room {
+	if end+tombstoneReserve/2 > g.reserved {
 		// Reserve more space by writing zeros, because not every file system supports preallocation. If that
 		// fails, continue in the space that is already reserved. Fail only if the tombstones do not fit there, or
 		// if this is a new file without any reserved space.
-		zeros := make([]byte, graveyardRoom)
-		if _, err := g.file.WriteAt(zeros, max(g.room, end)); err == nil {
-			g.room = max(g.room, end) + graveyardRoom
-		} else if end > g.room || g.room == 0 {
+		zeros := make([]byte, tombstoneReserve)
+		if _, err := g.file.WriteAt(zeros, max(g.reserved, end)); err == nil {
+			g.reserved = max(g.reserved, end) + tombstoneReserve
+		} else if end > g.reserved || g.reserved == 0 {
 			return err
 		}
 	}
@@ -240,14 +240,14 @@ func (g *graveyard) put(tombstones []tombstone) error {
 }
 
 // count advances g.end past the tombstones that put has just written, and adds them to g.bySegment.
-func (g *graveyard) count(tombstones []tombstone) {
+func (g *tombstoneFile) count(tombstones []tombstone) {
 	g.end += int64(len(tombstones)) * tombstoneSize
 	for _, t := range tombstones {
-		g.graves[t.segment]++
+		g.bySegment[t.segment]++
 	}
 }
 
-func (g *graveyard) close() error {
+func (g *tombstoneFile) close() error {
 	if g.file == nil {
 		return nil
 	}

@@ -20,12 +20,12 @@ func RunReplacer(t *testing.T, open func(t *testing.T) chunkstore.Replacer) {
 		test func(t *testing.T, s chunkstore.Replacer)
 	}{
 		{"old chunk stays until the commit", testReplace},
-		{"absent chunk has no successor", testReplaceAbsent},
+		{"missing chunk cannot be replaced", testReplaceAbsent},
 		{"abort leaves the old chunk", testReplaceAborted},
 		{"deleted chunk stays gone", testReplaceDeleted},
-		{"running reader is never misled", testReplaceRead},
-		{"racing successors are whole", testReplaceRace},
-		{"what is there is known by heart", testIndex},
+		{"open reader never mixes old and new data", testReplaceRead},
+		{"concurrent replacements are atomic", testReplaceRace},
+		{"Size and Index agree with List", testIndex},
 	} {
 		t.Run(tc.name, func(t *testing.T) { tc.test(t, open(t)) })
 	}
@@ -35,7 +35,7 @@ func RunReplacer(t *testing.T, open func(t *testing.T) chunkstore.Replacer) {
 var replaceSizes = []int{0, 1, 5000, 3 * layout.BlockSize, 19*layout.BlockSize + 3}
 
 // writeReplacement starts to replace a chunk and writes all the new blocks, but does not commit them.
-func succeed(t *testing.T, s chunkstore.Replacer, id layout.ChunkID, label, content []byte) chunkstore.Writer {
+func writeReplacement(t *testing.T, s chunkstore.Replacer, id layout.ChunkID, label, content []byte) chunkstore.Writer {
 	t.Helper()
 	w, err := s.Replace(t.Context(), id, label)
 	if err != nil {
@@ -81,7 +81,7 @@ func testReplace(t *testing.T, s chunkstore.Replacer) {
 				old = Content(ID(60+m-1), replaceSizes[m-1])
 			}
 			label := map[bool]string{true: "old", false: "new"}[m == 0]
-			w := succeed(t, s, id, []byte("new"), fresh)
+			w := writeReplacement(t, s, id, []byte("new"), fresh)
 			checkIs(t, s, id, label, old)
 			if err := w.Commit(); err != nil {
 				t.Fatal(err)
@@ -110,7 +110,7 @@ func testReplaceAborted(t *testing.T, s chunkstore.Replacer) {
 	for n, size := range replaceSizes {
 		content := Content(ID(n), size)
 		mustWrite(t, s, ID(n), []byte("old"), content)
-		w := succeed(t, s, ID(n), []byte("new"), Content(ID(50), 18*layout.BlockSize))
+		w := writeReplacement(t, s, ID(n), []byte("new"), Content(ID(50), 18*layout.BlockSize))
 		w.Abort()
 		if err := w.Commit(); err == nil {
 			t.Error("Commit after Abort = nil")
@@ -122,7 +122,7 @@ func testReplaceAborted(t *testing.T, s chunkstore.Replacer) {
 func testReplaceDeleted(t *testing.T, s chunkstore.Replacer) {
 	for n, size := range replaceSizes {
 		mustWrite(t, s, ID(n), nil, []byte("old"))
-		w := succeed(t, s, ID(n), nil, Content(ID(50), size))
+		w := writeReplacement(t, s, ID(n), nil, Content(ID(50), size))
 		if err := s.Delete(t.Context(), ID(n)); err != nil {
 			t.Fatal(err)
 		}
@@ -150,7 +150,7 @@ func testReplaceRead(t *testing.T, s chunkstore.Replacer) {
 			t.Fatalf("the reader has %d bytes, %v", len(got), err)
 		}
 		if len(got) == layout.BlockSize {
-			if err := succeed(t, s, ID(0), nil, Content(ID(51), 20*layout.BlockSize)).Commit(); err != nil {
+			if err := writeReplacement(t, s, ID(0), nil, Content(ID(51), 20*layout.BlockSize)).Commit(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -165,10 +165,10 @@ func testReplaceRace(t *testing.T, s chunkstore.Replacer) {
 	for n := range 6 {
 		content := Content(ID(50+n), replaceSizes[n%len(replaceSizes)])
 		contents = append(contents, content)
-		w := succeed(t, s, ID(0), nil, content)
+		w := writeReplacement(t, s, ID(0), nil, content)
 		wg.Go(func() {
 			if err := w.Commit(); err != nil {
-				t.Errorf("successor %d: %v", n, err)
+				t.Errorf("replacement %d: %v", n, err)
 			}
 		})
 	}
@@ -201,7 +201,7 @@ func testIndex(t *testing.T, s chunkstore.Replacer) {
 	}
 	same := func(a, b chunkstore.Info) bool { return a.ID == b.ID && a.Size == b.Size && a.Label == nil }
 	if got := s.Index(ID(1), count); !slices.EqualFunc(got, listed, same) {
-		t.Errorf("Index = %d chunks, want what List says but for the labels", len(got))
+		t.Errorf("Index = %d chunks, want the result of List without labels", len(got))
 	}
 	if got := s.Index(ID(1), 10); !slices.EqualFunc(got, listed[:10], same) {
 		t.Errorf("Index of ten = %v", got)

@@ -167,7 +167,7 @@ func testWrittenRuns(t *testing.T, s chunkstore.Store) {
 func testWrittenFrames(t *testing.T, s chunkstore.Store) {
 	const blocks, last = 19, 99
 	content := Content(ID(0), (blocks-1)*layout.BlockSize+last)
-	write := func(id layout.ChunkID, read func(n int64, room, frame []byte) error) (bool, error) {
+	write := func(id layout.ChunkID, read func(n int64, buf, frame []byte) error) (bool, error) {
 		w, err := s.Create(t.Context(), id, []byte("label"))
 		if err != nil {
 			t.Fatal(err)
@@ -180,11 +180,11 @@ func testWrittenFrames(t *testing.T, s chunkstore.Store) {
 		seal, number := chunkstore.NewSeal(id), int64(0)
 		for block := range slices.Chunk(content, layout.BlockSize) {
 			frame := seal.AppendFrame(nil, number, block)
-			err := frames.WriteFrame(len(frame), func(room []byte) error {
-				if len(room) < len(frame)+chunkstore.FrameSpare {
-					t.Errorf("room of %d bytes for a frame of %d", len(room), len(frame))
+			err := frames.WriteFrame(len(frame), func(buf []byte) error {
+				if len(buf) < len(frame)+chunkstore.FrameSpare {
+					t.Errorf("buffer of %d bytes for a frame of %d", len(buf), len(frame))
 				}
-				return read(number, room, frame)
+				return read(number, buf, frame)
 			})
 			if err != nil {
 				if err := w.Commit(); err == nil {
@@ -196,10 +196,10 @@ func testWrittenFrames(t *testing.T, s chunkstore.Store) {
 		}
 		return true, w.Commit()
 	}
-	whole := func(_ int64, room, frame []byte) error {
-		copy(room, frame)
+	whole := func(_ int64, buf, frame []byte) error {
+		copy(buf, frame)
 		for i := range chunkstore.FrameSpare {
-			room[len(frame)+i] = 0xff // the read function may overwrite the spare bytes
+			buf[len(frame)+i] = 0xff // the read function may overwrite the spare bytes
 		}
 		return nil
 	}
@@ -211,19 +211,19 @@ func testWrittenFrames(t *testing.T, s chunkstore.Store) {
 	checkRead(t, s, ID(0), 0, -1, content)
 	errRead := errors.New("cannot be read")
 	for n, at := range []int64{0, 7, 8, blocks - 1} {
-		_, err := write(ID(10+n), func(number int64, room, frame []byte) error {
+		_, err := write(ID(10+n), func(number int64, buf, frame []byte) error {
 			if number == at {
-				copy(room, frame[:10])
+				copy(buf, frame[:10])
 				return errRead
 			}
-			return whole(number, room, frame)
+			return whole(number, buf, frame)
 		})
 		checkError(t, "WriteFrame of what cannot be read", err, errRead)
 		checkGone(t, s, ID(10+n))
-		_, err = write(ID(20+n), func(number int64, room, frame []byte) error {
-			err := whole(number, room, frame)
+		_, err = write(ID(20+n), func(number int64, buf, frame []byte) error {
+			err := whole(number, buf, frame)
 			if number == at {
-				room[len(frame)/2] ^= 1
+				buf[len(frame)/2] ^= 1
 			}
 			return err
 		})

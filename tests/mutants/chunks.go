@@ -39,12 +39,12 @@ var chunkMutants = []mutant{
 		new:   "extents[i].segment == run.segment",
 		tests: "TestDeleteAll", in: chunkstore,
 	}, {
-		name: "compaction deletes a chunk that it failed to copy", file: "chunkstore/move.go",
+		name: "compaction deletes a chunk that it failed to copy", file: "chunkstore/compact_move.go",
 		old:   "if err := m.write(s, records); err != nil {",
 		new:   "if err := m.write(s, records); err != nil && false {",
 		tests: "TestAFailedCompactionKeepsTheChunks|TestAMoveThatFailsLeavesNoCopy", in: chunkstore,
 	}, {
-		name: "moved chunks are listed in no footer", file: "chunkstore/move.go",
+		name: "moved chunks are listed in no footer", file: "chunkstore/compact_move.go",
 		old:   "return m.writeDurably(s, footer, end, nil)",
 		new:   "_ = footer\n	return nil",
 		tests: "TestPowerLossWhileADamagedChunkIsMoved", in: chunkstore,

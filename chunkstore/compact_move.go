@@ -117,12 +117,12 @@ func (m *mover) copy(id layout.ChunkID, damagedToo bool) error {
 	}
 	if err != nil {
 		d.punchAll(mv.copied, pieceUnits)
-		if _, ok := errors.AsType[sourceError](err); ok && d.explain(c.entry, nil) != nil {
+		if _, ok := errors.AsType[sourceError](err); ok && d.explainReadError(c.entry, nil) != nil {
 			return nil // the chunk was deleted or replaced during the read
 		}
 		return err
 	}
-	if src.damage != nil && d.explain(c.entry, nil) == nil {
+	if src.damage != nil && d.explainReadError(c.entry, nil) == nil {
 		d.log.Warn("compaction moves a damaged chunk as it is; check the drive", "chunk", id, "err", src.damage)
 	}
 	m.batch, m.records = append(m.batch, mv), m.records[:len(m.records)+size]
@@ -203,10 +203,10 @@ func (m *mover) commit() error {
 	if err := m.write(s, records); err != nil {
 		// Some of the new records may have reached the drive. Mark them as deleted, or a restart could find them
 		// and bring back a chunk that is deleted later.
-		d.entombOrHaunt(tombstonesOf(records))
+		d.addOrDeferTombstones(tombstonesOf(records))
 		return err
 	}
-	d.show([]*run{{segment: s, records: records}})
+	d.publish([]*run{{segment: s, records: records}})
 	m.freeOld(claimed, records)
 	return nil
 }
@@ -265,8 +265,8 @@ func (m *mover) write(s *segment, records []*record) error {
 	}
 	last := records[len(records)-1]
 	end, chunks := last.at.unit+last.units(), footerOf(records)
-	footer := [][]byte{encodeInterim(chunks, s.segmentHeader, s.told, end)}
-	s.told = end + indexUnits(chunks) // no lock is needed, because only the mover appends to this segment
+	footer := [][]byte{encodeInterim(chunks, s.segmentHeader, s.interimEnd, end)}
+	s.interimEnd = end + indexUnits(chunks) // no lock is needed, because only the mover appends to this segment
 	return m.writeDurably(s, footer, end, nil)
 }
 
@@ -291,7 +291,7 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 	for i, mv := range moved {
 		dead[i] = tombstone{mv.old.id, mv.old.at.segment, mv.old.sequence}
 	}
-	entombed := d.entombOrHaunt(dead)
+	durable := d.addOrDeferTombstones(dead)
 	var emptied []*segment
 	d.mu.RLock()
 	for _, r := range records {
@@ -306,7 +306,7 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 		d.drop(s)
 	}
 	for _, mv := range moved {
-		if entombed {
+		if durable {
 			d.compactor.stale = append(append(d.compactor.stale, mv.old.extent()), mv.vacated...)
 		}
 	}
@@ -314,10 +314,10 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 
 // addOrDeferTombstones writes tombstones, which mark records as deleted, and reports whether they are durable. If
 // the write fails, it keeps them in memory to be written later.
-func (d *Disk) entombOrHaunt(dead []tombstone) bool {
-	err := d.entomb(dead...)
+func (d *Disk) addOrDeferTombstones(dead []tombstone) bool {
+	err := d.addTombstones(dead...)
 	if err != nil {
-		d.haunt(dead...)
+		d.deferTombstones(dead...)
 	}
 	return err == nil
 }

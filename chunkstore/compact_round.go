@@ -52,8 +52,8 @@ func (r *round) run() {
 	}
 	err := r.compactAll()
 	d.punchStale()
-	if !d.tidied.Load() {
-		err = errors.Join(err, d.bury.add(nil))
+	if !d.pruneChecked.Load() {
+		err = errors.Join(err, d.tombstoneBatches.add(nil))
 	}
 	r.unfinished = r.unfinished || err != nil || len(d.compactor.stale) > 0
 	if err != nil {

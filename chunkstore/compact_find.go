@@ -26,7 +26,7 @@ func (r *round) chunksIn(s *segment) ([]layout.ChunkID, error) {
 	if err != nil {
 		d.log.Debug("cannot read the footer of a segment", "segment", segmentName(s.number), "err", err)
 	}
-	ids, complete := d.residents(s, ids)
+	ids, complete := d.chunksWithDataIn(s, ids)
 	if !complete {
 		if r.found == nil {
 			if err := r.scanIndex(); err != nil {
@@ -35,7 +35,7 @@ func (r *round) chunksIn(s *segment) ([]layout.ChunkID, error) {
 		}
 		ids = append(ids, r.found[s.number]...)
 		slices.SortFunc(ids, layout.ChunkID.Compare)
-		ids, _ = d.residents(s, slices.Compact(ids))
+		ids, _ = d.chunksWithDataIn(s, slices.Compact(ids))
 	}
 	d.SortByPosition(ids)
 	return ids, nil
@@ -78,7 +78,7 @@ func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
 
 // chunksWithDataIn returns those of the given chunks that have live data in s, and reports whether they account
 // for all live data in s. It also updates s.compaction.outside.
-func (d *Disk) residents(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
+func (d *Disk) chunksWithDataIn(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
 	var inside, outside int64
 	for page := range slices.Chunk(ids, scanPage) {
 		d.mu.RLock()

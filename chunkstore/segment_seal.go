@@ -2,79 +2,16 @@ package chunkstore
 
 import (
 	"errors"
-	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// taskQueue runs background tasks, such as writing segment footers and punching holes, in order and one at a time.
-type keeper struct {
-	mu     sync.Mutex
-	queue  []func()
-	busy   chan struct{} // closed when the queue becomes empty; nil while no task is queued or running
-	closed bool
-}
-
-// add queues a task. The queue has no explicit limit, because callers queue only a few tasks for each segment at a
-// time. After close, add discards the task; the work is then done when the store is next opened.
-func (k *keeper) add(task func()) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.closed {
-		return
-	}
-	k.queue = append(k.queue, task)
-	if k.busy == nil {
-		k.busy = make(chan struct{})
-		go k.run()
-	}
-}
-
-func (k *keeper) run() {
-	for {
-		k.mu.Lock()
-		if len(k.queue) == 0 {
-			close(k.busy)
-			k.busy = nil
-			k.mu.Unlock()
-			return
-		}
-		task := k.queue[0]
-		k.queue = k.queue[1:]
-		k.mu.Unlock()
-		task()
-	}
-}
-
-// wait blocks until all queued tasks have finished.
-func (k *keeper) wait() {
-	k.mu.Lock()
-	busy := k.busy
-	k.mu.Unlock()
-	if busy != nil {
-		<-busy
-	}
-}
-
-// close waits for all queued tasks, and makes add discard later ones.
-func (k *keeper) close() {
-	for !k.tryClose() {
-		k.wait()
-	}
-}
-
-func (k *keeper) tryClose() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.closed = k.busy == nil
-	return k.closed
-}
-
-// release drops a reference to a growing segment (see segment.users). When the last reference is dropped, the
+// release drops a reference to a growing segment, a file to which chunks are still being appended (see
+// segment.users). When the last reference is dropped, the
 // segment is sealed in the background.
 func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
-		d.keeper.add(func() {
+		d.taskQueue.add(func() {
 			d.seal(s)
 			d.compactSoon() // chunks may have been deleted while the segment was growing
 		})
@@ -95,7 +32,7 @@ func (d *Disk) seal(s *segment) {
 		s.writer = nil
 	}
 	if err := d.writeFooter(s); err != nil {
-		d.log.Warn("cannot write the footer of a segment", "segment", segmentName(s.number), "err", d.graveError(err))
+		d.log.Warn("cannot write the footer of a segment", "segment", segmentName(s.number), "err", d.writeOrSyncError(err))
 	}
 	d.mu.Lock()
 	s.sealed, s.records = true, nil

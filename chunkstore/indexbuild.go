@@ -7,29 +7,29 @@ import (
 )
 
 // sortBatchRows is how many records an indexBuilder sorts at a time.
-const gatherRows = 16 << 10
+const sortBatchRows = 16 << 10
 
 // indexBuilder builds the in-memory index of a drive that is being opened. The records of the chunks arrive in any
 // order. The builder sorts them in batches, compresses each batch into pages (see indexpage.go), and finally
 // merges the batches. It therefore needs little more memory than the finished index. Inserting each record
 // separately would be slow if the records are not in ID order, as on a drive that was filled by healing.
-type gathering struct {
+type indexBuilder struct {
 	batch  []row
 	order  []*row
 	sorted [][]*page // the pages of each sorted batch; IDs are unique within a batch
 	out    pageBuilder
 }
 
-func (g *gathering) add(c foundChunk) {
-	if g.batch = append(g.batch, rowOf(c.entry, c.table)); len(g.batch) == gatherRows {
+func (g *indexBuilder) add(c foundChunk) {
+	if g.batch = append(g.batch, rowOf(c.entry, c.table)); len(g.batch) == sortBatchRows {
 		g.sortBatch()
 	}
 }
 
 // addSorted adds pages that are already sorted. The builder takes ownership of them.
-func (g *gathering) addSorted(pages []*page) { g.sorted = append(g.sorted, pages) }
+func (g *indexBuilder) addSorted(pages []*page) { g.sorted = append(g.sorted, pages) }
 
-func (g *gathering) sortBatch() {
+func (g *indexBuilder) sortBatch() {
 	for i := range g.batch {
 		g.order = append(g.order, &g.batch[i])
 	}
@@ -44,7 +44,7 @@ func (g *gathering) sortBatch() {
 // finish returns the index, which has the newest record of each chunk. A crash while a chunk was being moved or
 // replaced leaves an older record of the chunk too. finish returns tombstones for such records, which the caller
 // must write to mark them as deleted.
-func (g *gathering) finish() (x index, older []tombstone) {
+func (g *indexBuilder) finish() (x index, older []tombstone) {
 	g.sortBatch()
 	var inputs cursorHeap
 	for _, pages := range g.sorted {
