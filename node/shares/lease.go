@@ -20,7 +20,7 @@ const growthPause = time.Second
 // ownCutDivisor protects a client's slow requests from being disconnected in favor of a waiter of the same client.
 // That happens only after the queue has stalled for the pool's timeout divided by ownCutDivisor. The requests may
 // be slow only because they share the client's network link.
-const ownShare = 3
+const ownCutDivisor = 3
 
 // Lease is the amount of a Pool that one request holds. A nil Lease is unlimited: every request for more succeeds
 // immediately.
@@ -37,8 +37,8 @@ func (p *Pool) Lease(ctx context.Context) *Lease { return p.LeaseFor(ctx, Genera
 
 // LeaseFor is like Lease, but for a particular Use.
 func (p *Pool) LeaseFor(ctx context.Context, use Use) *Lease {
-	who, _ := ctx.Value(partyKey{}).(party)
-	return &Lease{pool: p, client: account{who.client, use}, line: who.line}
+	from, _ := ctx.Value(requesterKey{}).(requester)
+	return &Lease{pool: p, client: account{from.client, use}, line: from.line}
 }
 
 // Try adds n to the lease without waiting, and reports whether it did. It fails if the pool cannot grant n to this

@@ -55,12 +55,12 @@ type Line interface {
 	Cut()
 }
 
-type party struct {
+type requester struct {
 	client Client
 	line   Line
 }
 
-type partyKey struct{}
+type requesterKey struct{}
 
 // With returns a context that attributes leases to the client c, whose connection is line. line may be nil.
 func With(ctx context.Context, c Client, line Line) context.Context {
@@ -68,14 +68,14 @@ func With(ctx context.Context, c Client, line Line) context.Context {
 		network, _ := c.Address.Prefix(64) // never fails
 		c.Address = network.Addr()
 	}
-	return context.WithValue(ctx, partyKey{}, party{c, line})
+	return context.WithValue(ctx, requesterKey{}, requester{c, line})
 }
 
 // WithoutLine returns a context with the same client but no Line. The pool never disconnects a client because of
 // leases that were created with it.
 func WithoutLine(ctx context.Context) context.Context {
-	who, _ := ctx.Value(partyKey{}).(party)
-	return context.WithValue(ctx, partyKey{}, party{client: who.client})
+	from, _ := ctx.Value(requesterKey{}).(requester)
+	return context.WithValue(ctx, requesterKey{}, requester{client: from.client})
 }
 
 // Pool shares a fixed amount of a resource, such as bytes of memory, among clients. Requests hold parts of it as
@@ -97,24 +97,24 @@ type Pool struct {
 	total   int64
 	timeout time.Duration // see Lease.Queue
 
-	mu        sync.Mutex
-	free      int64
-	users     map[account]int64 // total held by each user; addresses has the total of each address
-	addresses map[account]int64
-	waiting   map[account][]*wait // the waiters of each account, in the order in which they are served
-	growing   *Lease              // the one growing lease that may use the last quarter, or nil
-	grown     time.Time           // when that lease last grew
-	general   int64               // total held by leases with Use General
-	moved     [uses]time.Time     // for each Use, when a waiter was last served
-	totals    QueueStats          // Longest is not maintained here; Stats computes it
-	came      int64               // number of waiters so far, used to order them by arrival
-	lines     map[*Lease]bool     // non-empty leases that have a Line; true once Cut has been called
-	relieving bool                // a timer will call checkQueue
-	closed    bool                // see CloseQueue
+	mu             sync.Mutex
+	free           int64
+	users          map[account]int64 // total held by each user; addresses has the total of each address
+	addresses      map[account]int64
+	waiting        map[account][]*waiter // the waiters of each account, in the order in which they are served
+	growing        *Lease                // the one growing lease that may use the last quarter, or nil
+	grown          time.Time             // when that lease last grew
+	general        int64                 // total held by leases with Use General
+	moved          [uses]time.Time       // for each Use, when a waiter was last served
+	totals         QueueStats            // Longest is not maintained here; Stats computes it
+	arrivals       int64                 // number of waiters so far, used to order them by arrival
+	lines          map[*Lease]bool       // non-empty leases that have a Line; true once Cut has been called
+	checkScheduled bool                  // a timer will call checkQueue
+	closed         bool                  // see CloseQueue
 }
 
 // waiter is a request in the queue for n more units. Its fields are guarded by Pool.mu.
-type wait struct {
+type waiter struct {
 	lease   *Lease
 	n       int64
 	number  int64
@@ -127,7 +127,7 @@ type wait struct {
 func New(total int64) *Pool {
 	return &Pool{
 		total: total, timeout: Patience, free: total,
-		users: map[account]int64{}, addresses: map[account]int64{}, waiting: map[account][]*wait{}, lines: map[*Lease]bool{},
+		users: map[account]int64{}, addresses: map[account]int64{}, waiting: map[account][]*waiter{}, lines: map[*Lease]bool{},
 	}
 }
 
@@ -189,9 +189,9 @@ func add[K comparable](m map[K]int64, k K, n int64) {
 }
 
 // enqueue adds a waiter for l to the queue, and then serves the queue, which may grant the request immediately.
-func (p *Pool) enqueue(l *Lease, n int64) *wait {
-	p.came++
-	w := &wait{lease: l, n: n, number: p.came, since: time.Now(), served: make(chan struct{}, 1)}
+func (p *Pool) enqueue(l *Lease, n int64) *waiter {
+	p.arrivals++
+	w := &waiter{lease: l, n: n, number: p.arrivals, since: time.Now(), served: make(chan struct{}, 1)}
 	queue := p.waiting[l.client]
 	at := len(queue)
 	if l == p.growing {
@@ -204,7 +204,7 @@ func (p *Pool) enqueue(l *Lease, n int64) *wait {
 	p.waiting[l.client] = slices.Insert(queue, at, w)
 	p.totals.Waiting++
 	p.serve()
-	p.relieveLater()
+	p.scheduleCheck()
 	return w
 }
 
@@ -219,7 +219,7 @@ func (p *Pool) serve() {
 			p.growing, p.grown = w.lease, time.Now()
 		}
 		p.move(w.lease, w.n)
-		p.leave(w)
+		p.dequeue(w)
 		w.granted, p.moved[w.lease.client.use] = true, time.Now()
 		close(w.served)
 	}
@@ -228,7 +228,7 @@ func (p *Pool) serve() {
 // nextGrowing returns the waiter whose lease may grow beyond the limits of admits, or nil. That is the waiter of
 // p.growing. If there is no such lease, or it has paused for growthPause while a quarter of the pool is free, it
 // is the longest-waiting lease that can grow.
-func (p *Pool) nextGrowing() (next *wait) {
+func (p *Pool) nextGrowing() (next *waiter) {
 	vacant := p.growing == nil || time.Since(p.grown) >= growthPause && p.free >= p.total/4
 	for _, queue := range p.waiting {
 		w := queue[0]
@@ -245,7 +245,7 @@ func (p *Pool) nextGrowing() (next *wait) {
 
 // first returns the waiter to serve next: the one whose client holds the least, and among those the earliest. It
 // returns nil if the queue is empty.
-func (p *Pool) first() (first *wait) {
+func (p *Pool) first() (first *waiter) {
 	var least int64
 	for client, queue := range p.waiting {
 		held, w := p.holds(client), queue[0]
@@ -256,7 +256,7 @@ func (p *Pool) first() (first *wait) {
 	return first
 }
 
-func (p *Pool) leave(w *wait) {
+func (p *Pool) dequeue(w *waiter) {
 	p.totals.Waiting--
 	client := w.lease.client
 	queue := p.waiting[client]
@@ -273,26 +273,26 @@ func (p *Pool) leave(w *wait) {
 
 // scheduleCheck starts a timer for checkQueue if there are waiters and no timer is running. One timer serves all
 // waiters. If each waiter polled, they would contend for the lock with requests that do not need to wait.
-func (p *Pool) relieveLater() {
+func (p *Pool) scheduleCheck() {
 	next := p.first()
-	if p.relieving || next == nil {
+	if p.checkScheduled || next == nil {
 		return
 	}
-	p.relieving = true
+	p.checkScheduled = true
 	due := stuckAfter - time.Since(next.since)
 	if due <= 0 { // the waiter was just checked, or has only now reached the front of the queue
 		due = stuckAfter
 	}
-	time.AfterFunc(due, p.relieve)
+	time.AfterFunc(due, p.checkQueue)
 }
 
 // checkQueue disconnects slow clients that block the first waiter, and schedules the next check.
-func (p *Pool) relieve() {
+func (p *Pool) checkQueue() {
 	p.mu.Lock()
-	p.relieving = false
+	p.checkScheduled = false
 	p.serve() // growthPause may have elapsed, which lets another lease grow
 	lines := p.slowLines()
-	p.relieveLater()
+	p.scheduleCheck()
 	p.mu.Unlock()
 	for _, line := range lines {
 		line.Cut()
@@ -301,33 +301,33 @@ func (p *Pool) relieve() {
 
 // stalledFor returns how long w has waited since it arrived or since a waiter with the same Use was last served,
 // whichever is later.
-func (p *Pool) standstill(w *wait) time.Duration {
+func (p *Pool) stalledFor(w *waiter) time.Duration {
 	return min(time.Since(w.since), time.Since(p.moved[w.lease.client.use]))
 }
 
 // slowLines picks the connections to close so that the first waiter can be served, and marks them as cut.
 func (p *Pool) slowLines() (lines []Line) {
 	w := p.first()
-	if w == nil || p.standstill(w) < stuckAfter {
+	if w == nil || p.stalledFor(w) < stuckAfter {
 		return nil
 	}
 	var slow []*Lease
-	coming := int64(0) // amount that will be freed by connections that have been cut
+	freeing := int64(0) // amount that will be freed by connections that have been cut
 	for l, cut := range p.lines {
 		switch {
 		case cut:
-			coming += l.held
-		case l.client == w.lease.client && p.standstill(w) < p.timeout/ownShare:
+			freeing += l.held
+		case l.client == w.lease.client && p.stalledFor(w) < p.timeout/ownCutDivisor:
 		case l != w.lease && p.holds(l.client) >= p.holds(w.lease.client) && l.line.Slow():
 			slow = append(slow, l)
 		}
 	}
 	slices.SortFunc(slow, func(a, b *Lease) int { return cmp.Compare(p.holds(b.client), p.holds(a.client)) })
 	for _, l := range slow {
-		if coming >= w.n {
+		if freeing >= w.n {
 			break
 		}
-		coming += l.held
+		freeing += l.held
 		p.lines[l] = true
 		lines = append(lines, l.line)
 	}

@@ -57,7 +57,7 @@ func TestAHostIsOneClientWithAllItsAddresses(t *testing.T) {
 	}
 }
 
-func TestWhoHoldsLeastIsServedFirst(t *testing.T) {
+func TestTheClientThatHoldsLeastIsServedFirst(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		p := New(100)
 		hog := p.leaseOf(t, client("", 1))
@@ -78,17 +78,17 @@ func TestWhoHoldsLeastIsServedFirst(t *testing.T) {
 			synctest.Wait()
 		}
 		ask("the hog", client("", 1), 1)
-		ask("one who wants much", client("", 2), 90)
-		ask("one who wants little", client("", 3), 20)
+		ask("the large request", client("", 2), 90)
+		ask("the small request", client("", 3), 20)
 		hog.Return(85)
 		synctest.Wait()
 		if len(order) > 0 {
-			t.Errorf("%s went before one who wants much", <-order)
+			t.Errorf("%s overtook the large request", <-order)
 		}
 		hog.Return(10)
 		synctest.Wait()
-		if len(order) != 1 || <-order != "one who wants much" {
-			t.Error("not the one who wants much was served, or not alone")
+		if len(order) != 1 || <-order != "the large request" {
+			t.Error("the large request was not the only one served")
 		}
 		<-order
 		<-order
@@ -128,7 +128,7 @@ func TestSlowClientsAreCutOffForOthers(t *testing.T) {
 		modest := hold(client("", 3), 5, true)
 		time.Sleep(time.Hour)
 		if modest.cut+greedy[0].cut+greedy[1].cut+greedy[2].cut > 0 {
-			t.Error("slow clients are cut off while nobody waits")
+			t.Error("slow clients are cut off while the queue is empty")
 		}
 		began := time.Now()
 		other := p.leaseOf(t, client("", 4))
@@ -142,7 +142,7 @@ func TestSlowClientsAreCutOffForOthers(t *testing.T) {
 		err := other.Wait(t.Context(), 50, Patience)
 		synctest.Wait()
 		if err == nil || modest.cut > 0 {
-			t.Errorf("a modest client was cut off for one who has more: %d, %v", modest.cut, err)
+			t.Errorf("a modest client was cut off for a client that holds more: %d, %v", modest.cut, err)
 		}
 	})
 }
@@ -160,7 +160,7 @@ func TestWaitingEnds(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := l.Wait(ctx, 1, Patience); !errors.Is(err, context.Canceled) {
-			t.Errorf("Wait for one who left = %v", err)
+			t.Errorf("Wait with a cancelled context = %v", err)
 		}
 		hog.Release()
 		if hog.Try(1) {

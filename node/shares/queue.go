@@ -20,36 +20,38 @@ func NewQueue(total int64, timeout time.Duration) *Pool {
 	return p
 }
 
-type patientKey struct{}
+type noTimeoutKey struct{}
 
 // Patient returns a context that disables the queue timeout, so that Lease.Queue waits for up to MaxQueued even if
 // the queue stalls. Use it for a request that would lose work if it failed now, or whose client is being kept from
 // timing out.
-func Patient(ctx context.Context) context.Context { return context.WithValue(ctx, patientKey{}, true) }
+func Patient(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noTimeoutKey{}, true)
+}
 
 // Queue is like Wait, but waits for as long as the queue makes progress, up to MaxQueued. The pool's timeout
 // restarts each time that a waiting lease with the same Use is served.
 func (l *Lease) Queue(ctx context.Context, n int64) error {
-	if l == nil || ctx.Value(patientKey{}) != nil {
+	if l == nil || ctx.Value(noTimeoutKey{}) != nil {
 		return l.Wait(ctx, n, MaxQueued)
 	}
-	return l.wait(ctx, n, func(w *wait) time.Duration {
-		return min(l.pool.timeout-l.pool.standstill(w), MaxQueued-time.Since(w.since))
+	return l.wait(ctx, n, func(w *waiter) time.Duration {
+		return min(l.pool.timeout-l.pool.stalledFor(w), MaxQueued-time.Since(w.since))
 	})
 }
 
 // Wait adds n to the lease, and waits up to timeout for it to become available. If n exceeds the size of the pool,
 // it takes the whole pool. The error wraps ErrBusy or is ctx.Err().
-func (l *Lease) Wait(ctx context.Context, n int64, patience time.Duration) error {
+func (l *Lease) Wait(ctx context.Context, n int64, timeout time.Duration) error {
 	if l == nil {
 		return nil
 	}
-	return l.wait(ctx, n, func(w *wait) time.Duration { return patience - time.Since(w.since) })
+	return l.wait(ctx, n, func(w *waiter) time.Duration { return timeout - time.Since(w.since) })
 }
 
 // wait implements Wait and Queue. The function left returns the remaining time to wait, and is called with the
 // pool's lock held.
-func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duration) error {
+func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Duration) error {
 	p := l.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -78,7 +80,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*wait) time.Duratio
 	if w.granted {
 		return nil
 	}
-	p.leave(w)
+	p.dequeue(w)
 	defer p.serve() // this waiter may have blocked others in the queue
 	if err := ctx.Err(); err != nil {
 		return err

@@ -33,7 +33,7 @@ func TestQueueWaitsAsLongAsItMoves(t *testing.T) {
 	})
 }
 
-func TestQueueThatStandsStillRefuses(t *testing.T) {
+func TestAStalledQueueTimesOut(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		p := NewQueue(1, time.Minute)
 		p.leaseOf(t, client("", 1)).Try(1)
