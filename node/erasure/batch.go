@@ -41,14 +41,14 @@ const (
 	inFlight = 8
 	// extraBatches is how many more batches are allowed for each abandoned (failed or too slow) chunk. The
 	// goroutine of such a chunk may hold on to its batches for a while.
-	spares = 2
+	extraBatches = 2
 	// batchBlocks is the largest number of payload blocks in a batch of several stripes. Such batches are used for
 	// fast clients while memory is ample.
 	batchBlocks = 8
 )
 
 // maxBatches returns the largest number of batches that one write can have in progress.
-func maxBatches(s layout.Scheme) int { return inFlight + spares*s.Total() }
+func maxBatches(s layout.Scheme) int { return inFlight + extraBatches*s.Total() }
 
 // newBatch returns an empty batch. It waits until the write is below its limit of batches and has the memory for
 // another. The batch has a single stripe, unless wide is set and memory is ample.
@@ -58,7 +58,7 @@ func (w *write) newBatch(wide bool) (*batch, error) {
 		good, idle := w.chunks.count()
 		lost, out := w.scheme.Total()-good, int(w.batches.Load())
 		switch {
-		case out >= inFlight+spares*lost:
+		case out >= inFlight+extraBatches*lost:
 			return false
 		case wide && w.engine.Ample() && w.memory.take(large.bytes()):
 			s = large

@@ -9,7 +9,7 @@ import (
 // buffer is pooled memory for consecutive blocks that are read from one chunk. It has one owner at a time: first
 // the goroutine that reads the chunk, and then the Reader.
 type buffer struct {
-	room   []byte
+	data   []byte
 	shards [][]byte      // reusable slice for the blocks in data
 	refs   int           // reference count
 	using  chan struct{} // semaphore that limits the buffers of one chunk's goroutine; may be nil
@@ -22,7 +22,7 @@ func (e *Engine) getBuffer(blocks int, using chan struct{}) *buffer {
 	pool := &e.buffers[blocks]
 	b, ok := pool.Get().(*buffer)
 	if !ok {
-		b = &buffer{room: make([]byte, blocks*layout.BlockRoom), shards: make([][]byte, 0, blocks), pool: pool}
+		b = &buffer{data: make([]byte, blocks*layout.BlockRoom), shards: make([][]byte, 0, blocks), pool: pool}
 	}
 	b.refs, b.using = 1, using
 	return b

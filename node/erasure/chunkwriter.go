@@ -69,8 +69,8 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 		defer w.Abort()
 		all.created(c, w)
 	}
-	var room [inFlight]*batch
-	for steps := c.take(room[:0]); len(steps) > 0; steps = c.take(room[:0]) {
+	var scratch [inFlight]*batch
+	for steps := c.take(scratch[:0]); len(steps) > 0; steps = c.take(scratch[:0]) {
 		if all.good(c) {
 			if err := c.write(w, steps); err != nil {
 				all.fail(c, err)

@@ -96,8 +96,8 @@ type Engine struct {
 	turns         *shares.Pool
 	pipelined     atomic.Int64 // bytes that writes have leased beyond their first stripe
 	open          atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
-	writes, reads pace         // latency of the slowest step of a write, and of reading a stripe
-	rebuilds      pace         // latency of reading a stripe in Rebuild
+	writes, reads latency      // latency of the slowest step of a write, and of reading a stripe
+	rebuilds      latency      // latency of reading a stripe in Rebuild
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder
@@ -123,7 +123,7 @@ func New(cfg Config) *Engine {
 		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory, turns: newTurns(cfg.Memory.Total()),
 		// Writes wait longer than reads for a slow chunk. Abandoning a chunk of a write means that it must be
 		// rebuilt later, while reading an additional chunk is cheap.
-		writes: pace{factor: 8, least: 2}, reads: pace{factor: 4, least: 10}, rebuilds: pace{factor: 4, least: 10},
+		writes: latency{factor: 8, least: 2}, reads: latency{factor: 4, least: 10}, rebuilds: latency{factor: 4, least: 10},
 	}
 }
 

@@ -25,7 +25,7 @@ func (r *Reader) openData() {
 		return first, end, first < end && r.src.Last&(1<<i) == 0
 	}
 	for i := range int(r.src.Scheme.Data) {
-		if _, _, ok := needed(i); ok && r.replaced(i) {
+		if _, _, ok := needed(i); ok && r.shouldReconstruct(i) {
 			return // gather will open the best chunks instead
 		}
 	}
@@ -42,7 +42,7 @@ func (r *Reader) openData() {
 func (r *Reader) gather(w window) error {
 	began := time.Now()
 	var hedge *time.Timer
-	var patience time.Duration
+	var hedgeDelay time.Duration
 	usual, most := &r.engine.reads, r.engine.cfg.Hedge
 	if r.rebuilt >= 0 {
 		usual, most = &r.engine.rebuilds, rebuildHedges*most
@@ -56,22 +56,22 @@ func (r *Reader) gather(w window) error {
 			if hedge != nil {
 				usual.learn(time.Since(began))
 			}
-			return r.settle(w, patience)
+			return r.finishStripe(w, hedgeDelay)
 		}
-		if err := r.ask(w); err != nil {
+		if err := r.openSubstitutes(w); err != nil {
 			return err
 		}
 		if hedge == nil {
-			patience = usual.late(most)
-			hedge = time.NewTimer(patience)
+			hedgeDelay = usual.timeout(most)
+			hedge = time.NewTimer(hedgeDelay)
 			defer hedge.Stop()
 		}
 		since := time.Now()
 		select {
 		case <-r.wake:
 		case now := <-hedge.C:
-			r.suspect(w.stripe, began, now, patience)
-			hedge.Reset(patience / 4)
+			r.markLate(w.stripe, began, now, hedgeDelay)
+			hedge.Reset(hedgeDelay / 4)
 		case <-r.ctx.Done():
 		}
 		r.review(w.stripe, since)
@@ -88,7 +88,7 @@ func (r *Reader) collect(stripe int64) {
 		b, ok := s.take(stripe)
 		switch {
 		case ok && b.err != nil:
-			r.lose(i, stripe, b.err)
+			r.dropStream(i, stripe, b.err)
 		case ok:
 			r.held[i], r.shards[i], s.late = b.in, b.shard, false
 		}
@@ -128,7 +128,7 @@ func (r *Reader) pending(i int, stripe int64) bool {
 // openSubstitutes opens further chunks if a shard that w needs has neither arrived nor is expected on time. It
 // opens enough of them that k shards have arrived or are expected on time. It fails if fewer than k are possible
 // even with the late streams.
-func (r *Reader) ask(w window) error {
+func (r *Reader) openSubstitutes(w window) error {
 	broken := false
 	for i := w.lowest; i <= w.highest; i++ {
 		onTime := r.pending(i, w.stripe) && !r.streams[i].late

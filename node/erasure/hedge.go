@@ -16,7 +16,7 @@ import (
 // markLate marks a stream as late if its shard of the stripe is outstanding and it has made no progress for
 // hedgeDelay. A stream that shows no sign of life for Config.Stall is dropped. began is when the Reader started to
 // wait for this stripe.
-func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Duration) {
+func (r *Reader) markLate(stripe int64, began, now time.Time, hedgeDelay time.Duration) {
 	for i, s := range r.streams {
 		if !r.pending(i, stripe) {
 			continue
@@ -29,15 +29,15 @@ func (r *Reader) suspect(stripe int64, began, now time.Time, patience time.Durat
 		case p.Congested: // wait longer, because a substitute stream would have to use the same congested link
 			silent = max(min(silent, now.Sub(p.Drive))-r.engine.cfg.Hedge, now.Sub(links.Latest(asked, p.Alive)))
 		}
-		s.late = s.late || silent >= patience
+		s.late = s.late || silent >= hedgeDelay
 		if waited := now.Sub(links.Latest(began, p.Alive)); waited >= r.engine.cfg.Stall {
-			r.lose(i, stripe, fmt.Errorf("%w for %s", ErrSlow, waited.Round(time.Millisecond)))
+			r.dropStream(i, stripe, fmt.Errorf("%w for %s", ErrSlow, waited.Round(time.Millisecond)))
 		}
 	}
 }
 
 // dropStream stops the stream of chunk i, which has failed or is too slow, and records and reports the error.
-func (r *Reader) lose(i int, stripe int64, err error) {
+func (r *Reader) dropStream(i int, stripe int64, err error) {
 	r.streams[i].stop()
 	r.streams[i] = nil
 	if r.ctx.Err() != nil {
@@ -50,13 +50,13 @@ func (r *Reader) lose(i int, stripe int64, err error) {
 // finishStripe is called once enough shards of a stripe have arrived. It drops the streams that are still late,
 // stops all but the best k of the others (k is the number of data shards), and reconstructs the missing shards
 // that w needs. hedgeDelay is used only in the error message.
-func (r *Reader) settle(w window, patience time.Duration) error {
+func (r *Reader) finishStripe(w window, hedgeDelay time.Duration) error {
 	open := make([]int, 0, layout.MaxShards)
 	for i, s := range r.streams {
 		switch {
 		case s == nil:
 		case s.late && r.held[i] == nil:
-			r.lose(i, w.stripe, fmt.Errorf("%w for %s", ErrSlow, patience))
+			r.dropStream(i, w.stripe, fmt.Errorf("%w for %s", ErrSlow, hedgeDelay))
 		case s.end > w.stripe+1:
 			open = append(open, i)
 		}
@@ -75,7 +75,7 @@ func (r *Reader) settle(w window, patience time.Duration) error {
 	for i := w.lowest; i <= w.highest; i++ {
 		if r.held[i] == nil {
 			r.held[i] = r.engine.getBuffer(1, nil)
-			r.shards[i] = r.held[i].room[:0]
+			r.shards[i] = r.held[i].data[:0]
 			wanted[i] = true
 		}
 	}

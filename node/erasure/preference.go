@@ -76,7 +76,7 @@ func (s Source) Others(i int) (chunks []int) {
 // shouldReconstruct reports whether data chunk i should be reconstructed instead of read, because enough other
 // chunks rank higher. For a range shorter than a stripe, a usable chunk is always read directly, because
 // reconstruction would fetch several shards instead of one.
-func (r *Reader) replaced(i int) bool {
+func (r *Reader) shouldReconstruct(i int) bool {
 	short := r.src.Scheme.Data > 1 && r.end-r.offset < min(int64(r.src.Scheme.StripeSize()), r.src.Size)
 	if r.class(i) == usable && (short || r.src.Prefer.KeepData) {
 		return false

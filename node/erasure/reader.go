@@ -148,12 +148,12 @@ func (r *Reader) stripeInRuns() bool {
 func (r *Reader) handOut() []byte {
 	piece := r.pieces[0]
 	r.out, r.held[r.first] = append(r.out, r.held[r.first]), nil
-	r.pass()
+	r.nextPiece()
 	return piece
 }
 
 // nextPiece removes r.pieces[0].
-func (r *Reader) pass() { r.pieces, r.first = r.pieces[1:], r.first+1 }
+func (r *Reader) nextPiece() { r.pieces, r.first = r.pieces[1:], r.first+1 }
 
 // Read implements io.Reader.
 func (r *Reader) Read(p []byte) (n int, err error) {
@@ -170,7 +170,7 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 		got := copy(p[n:], r.pieces[0])
 		n += got
 		if r.pieces[0] = r.pieces[0][got:]; len(r.pieces[0]) == 0 {
-			r.pass()
+			r.nextPiece()
 		}
 	}
 	return n, nil
@@ -219,7 +219,7 @@ func (r *Reader) next() (window, error) {
 	if r.err != nil {
 		return window{}, r.err
 	}
-	r.letGo()
+	r.releaseStripe()
 	if r.offset == r.end {
 		return window{}, io.EOF
 	}
@@ -259,7 +259,7 @@ func (r *Reader) shardSize(s int64) int {
 	return r.src.Scheme.ShardSize(int(min(r.src.Size-s*size, size)))
 }
 
-func (r *Reader) poke() {
+func (r *Reader) wakeUp() {
 	select {
 	case r.wake <- struct{}{}:
 	default:
@@ -267,7 +267,7 @@ func (r *Reader) poke() {
 }
 
 // releaseStripe releases the buffers of the current stripe.
-func (r *Reader) letGo() {
+func (r *Reader) releaseStripe() {
 	r.pieces = r.pieces[:0]
 	for i, b := range r.held {
 		b.release()
@@ -285,7 +285,7 @@ func (r *Reader) Close() error {
 			r.streams[i] = nil
 		}
 	}
-	r.letGo()
+	r.releaseStripe()
 	if r.err == nil {
 		r.err = errors.New("reader is closed")
 	}

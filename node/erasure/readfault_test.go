@@ -144,10 +144,10 @@ func testShardOfWrongLength(t *testing.T, inRuns bool) {
 	m := newMemory()
 	m.inRuns = inRuns
 	store(t, e, m, s, body)
-	heard := reports{}
+	reported := reports{}
 	m.chunks[0][2] = m.chunks[0][2][:10]
 	m.chunks[1] = append(m.chunks[1], []byte("more"))
-	src := Source{Scheme: s, Size: int64(len(body)), Open: m.open, Report: heard.hear}
+	src := Source{Scheme: s, Size: int64(len(body)), Open: m.open, Report: reported.record}
 	r, err := e.Open(t.Context(), src, 0, src.Size)
 	if err != nil {
 		t.Fatal(err)
@@ -156,8 +156,8 @@ func testShardOfWrongLength(t *testing.T, inRuns bool) {
 	if got, err := io.ReadAll(r); err != nil || string(got) != string(body) {
 		t.Errorf("read %d bytes, %v", len(got), err)
 	}
-	if len(heard) != 1 || heard[0] == nil {
-		t.Errorf("reports = %v, want chunk 0 alone", heard)
+	if len(reported) != 1 || reported[0] == nil {
+		t.Errorf("reports = %v, want chunk 0 alone", reported)
 	}
 }
 

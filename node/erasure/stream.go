@@ -60,7 +60,7 @@ func (r *Reader) openStream(i int, first, end int64) *stream {
 		for run := range r.readChunk(s.link.Track(ctx), i, first, end) {
 			select {
 			case s.runs <- run:
-				r.poke()
+				r.wakeUp()
 			case <-ctx.Done():
 				run.in.release()
 				return
@@ -105,13 +105,13 @@ func (r *Reader) readChunk(ctx context.Context, i int, first, end int64) func(yi
 // nextRun reads as many blocks as the reader can return at once.
 func nextRun(chunk ShardReader, in *buffer) ([][]byte, error) {
 	if chunk, ok := chunk.(RunReader); ok {
-		return chunk.NextRun(in.room, in.shards[:0])
+		return chunk.NextRun(in.data, in.shards[:0])
 	}
-	n, err := chunk.Next(in.room[:layout.BlockSize])
+	n, err := chunk.Next(in.data[:layout.BlockSize])
 	if err != nil {
 		return nil, err
 	}
-	return append(in.shards[:0], in.room[:n]), nil
+	return append(in.shards[:0], in.data[:n]), nil
 }
 
 // checkRun checks the lengths of the shards in a run that starts at stripe s. If one is wrong, it removes that

@@ -101,7 +101,7 @@ func TestLongUploadsTakeTurns(t *testing.T) {
 	})
 }
 
-func TestAClientThatLeavesCostsNoDrive(t *testing.T) {
+func TestADisconnectIsNotBlamedOnADrive(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()

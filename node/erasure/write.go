@@ -18,14 +18,14 @@ import (
 // other drives or another scheme, as long as Retryable returns true. Call Close when done. An Encoder is not safe
 // for concurrent use.
 type Encoder struct {
-	engine *Engine
-	room   *shares.Lease
-	turn   *turn
-	body   io.Reader
-	hash   func() digest.Hash
-	start  []byte // the first bytes of the body, kept for a retry until a write quorum has accepted them
-	end    error  // the error that ended the body: io.EOF if it is complete, nil if there is more to read
-	spent  bool   // start has been discarded, so Write cannot be retried
+	engine         *Engine
+	lease          *shares.Lease
+	turn           *turn
+	body           io.Reader
+	hash           func() digest.Hash
+	start          []byte // the first bytes of the body, kept for a retry until a write quorum has accepted them
+	end            error  // the error that ended the body: io.EOF if it is complete, nil if there is more to read
+	startDiscarded bool   // start has been discarded, so Write cannot be retried
 }
 
 // NewEncoder returns an Encoder for body. It does not read from body yet.
@@ -35,8 +35,8 @@ func (e *Engine) NewEncoder(body io.Reader) *Encoder {
 
 // Within makes the Encoder charge its memory to lease, which comes from Engine.ReserveWrite, and returns the
 // Encoder. Without Within or Reserve, the Encoder's memory is not charged to any pool.
-func (enc *Encoder) Within(room *shares.Lease) *Encoder {
-	enc.room = room
+func (enc *Encoder) Within(lease *shares.Lease) *Encoder {
+	enc.lease = lease
 	return enc
 }
 
@@ -67,7 +67,7 @@ type Sink struct {
 //
 // The context applies to the whole lifetime of the chunk writers, including Pending.Commit.
 func (enc *Encoder) Write(ctx context.Context, sink Sink) (*Pending, error) {
-	if enc.spent {
+	if enc.startDiscarded {
 		return nil, errors.New("write: the body has already been read")
 	}
 	coder, err := enc.engine.coder(sink.Scheme)
@@ -114,7 +114,7 @@ func (enc *Encoder) startWrite(ctx context.Context, sink Sink, coder Coder) *wri
 	e, h := enc.engine, enc.hash()
 	w := &write{
 		ctx: ctx, engine: e, scheme: sink.Scheme, coder: coder,
-		memory:   batchMemory{engine: e, lease: enc.room, turn: enc.turn, reserved: shapeOf(sink.Scheme, 1).bytes()},
+		memory:   batchMemory{engine: e, lease: enc.lease, turn: enc.turn, reserved: shapeOf(sink.Scheme, 1).bytes()},
 		chunks:   e.startChunks(ctx, sink),
 		unhashed: make(chan *batch, maxBatches(sink.Scheme)),
 		sums:     make(chan digest.Sums, 1),
@@ -135,7 +135,7 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 		n := copy(payload, rest)
 		rest = rest[n:]
 		if n < len(payload) && enc.end == nil {
-			read, fast, err := enc.readOn(w, payload[n:])
+			read, fast, err := enc.readAfterStart(w, payload[n:])
 			if err == nil && fast {
 				err = enc.turn.renew(w.ctx)
 			}
@@ -156,8 +156,8 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 
 // readAfterStart reads the part of the body that follows enc.start. Once that has begun, the write cannot be
 // retried. The first call therefore waits until a write quorum of drives has accepted all earlier data.
-func (enc *Encoder) readOn(w *write, buf []byte) (n int, fast bool, err error) {
-	if !enc.spent {
+func (enc *Encoder) readAfterStart(w *write, buf []byte) (n int, fast bool, err error) {
+	if !enc.startDiscarded {
 		w.chunks.confirm()
 		if err := w.chunks.await(w.ctx, w.chunks.quorumDone); err != nil {
 			return 0, false, err
@@ -167,7 +167,7 @@ func (enc *Encoder) readOn(w *write, buf []byte) (n int, fast bool, err error) {
 		// exist only briefly, while a batch is being written.
 		kept := len(enc.start) + (w.scheme.Total()+shapeOf(w.scheme, 1).parity)*layout.BlockSize
 		enc.Close()
-		enc.room.Return(int64(kept))
+		enc.lease.Return(int64(kept))
 	}
 	n, fast, enc.end = enc.turn.read(enc.body, buf)
 	return n, fast, enc.failure()
@@ -269,12 +269,12 @@ func (enc *Encoder) Peek(n int) (size int, whole bool, err error) {
 
 // Retryable reports whether Write can be called again, because the Encoder still has all the bytes that it has
 // read.
-func (enc *Encoder) Retryable() bool { return !enc.spent }
+func (enc *Encoder) Retryable() bool { return !enc.startDiscarded }
 
 // Close releases the buffer that holds the start of the body. It does not close the body or affect chunks that
 // were written.
 func (enc *Encoder) Close() {
-	enc.spent = true
+	enc.startDiscarded = true
 	enc.engine.putStart(enc.start)
 	enc.start = nil
 }

@@ -37,7 +37,7 @@ func broken(context.Context) error { return errBroken }
 // reports collects the calls of a ReportFunc. It needs no lock, because all calls come from one goroutine.
 type reports map[int]error
 
-func (r reports) hear(i int, err error) { r[i] = err }
+func (r reports) record(i int, err error) { r[i] = err }
 
 func TestWriteSurvivesOneBadStoreAtEveryStripe(t *testing.T) {
 	s := mustParse(t, "4+2")
@@ -58,9 +58,9 @@ func TestWriteSurvivesOneBadStoreAtEveryStripe(t *testing.T) {
 					bad := rng.IntN(s.Total())
 					m := newMemory()
 					m.onWrite = faults(block, tc.fault, bad)
-					heard := reports{}
+					reported := reports{}
 					began := time.Now()
-					p, err := e.NewEncoder(bytes.NewReader(body)).Write(t.Context(), Sink{Scheme: s, Create: m.create, Report: heard.hear})
+					p, err := e.NewEncoder(bytes.NewReader(body)).Write(t.Context(), Sink{Scheme: s, Create: m.create, Report: reported.record})
 					if err != nil {
 						t.Fatalf("Write: %v", err)
 					}
@@ -71,8 +71,8 @@ func TestWriteSurvivesOneBadStoreAtEveryStripe(t *testing.T) {
 					if want := uint32(0b111111) &^ (1 << bad); durable != want {
 						t.Errorf("durable = %b, want %b", durable, want)
 					}
-					if len(heard) != 1 || !errors.Is(heard[bad], tc.want) {
-						t.Errorf("reports = %v, want chunk %d: %v", heard, bad, tc.want)
+					if len(reported) != 1 || !errors.Is(reported[bad], tc.want) {
+						t.Errorf("reports = %v, want chunk %d: %v", reported, bad, tc.want)
 					}
 					if took := time.Since(began); took > time.Second {
 						t.Errorf("took %s, want one hedge delay at most", took)
@@ -242,7 +242,7 @@ func TestContextEndsAWrite(t *testing.T) {
 
 // A write to a drive that hangs in the kernel ignores its context. It must not delay the upload, and the shard
 // that was passed to it must not be reused while it is blocked.
-func TestDeafStoreKeepsItsBufferAndNothingElse(t *testing.T) {
+func TestAHungDriveKeepsOnlyItsBuffer(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
 		s := mustParse(t, "4+2")
@@ -317,14 +317,14 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 			}
 			return nil
 		}
-		room, err := e.ReserveWrite(t.Context(), s, -1)
+		lease, err := e.ReserveWrite(t.Context(), s, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		body, client := io.Pipe()
 		written := make(chan error)
 		go func() {
-			p, err := e.NewEncoder(body).Within(room).Write(t.Context(), Sink{Scheme: s, Create: m.create})
+			p, err := e.NewEncoder(body).Within(lease).Write(t.Context(), Sink{Scheme: s, Create: m.create})
 			if err == nil {
 				_, err = p.Commit()
 			}
@@ -346,7 +346,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 		if err := <-written; err != nil {
 			t.Error(err)
 		}
-		room.Release()
+		lease.Release()
 		if memory.Free() != all {
 			t.Errorf("%d bytes are not given back", all-memory.Free())
 		}

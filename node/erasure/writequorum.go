@@ -33,7 +33,7 @@ type chunkWriters struct {
 func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 	ws := &chunkWriters{
 		quorum: cmp.Or(sink.Quorum, sink.Scheme.WriteQuorum()),
-		hedge:  e.writes.late(e.cfg.Hedge),
+		hedge:  e.writes.timeout(e.cfg.Hedge),
 		stall:  e.cfg.Stall,
 		giveUp: sink.GiveUp,
 		wake:   make(chan struct{}, 1),
@@ -120,7 +120,7 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 		select {
 		case <-ws.wake:
 		case now := <-tick.C:
-			ws.giveUpStragglers(now)
+			ws.abandonStragglers(now)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -204,7 +204,7 @@ func (ws *chunkWriters) slowestStep() time.Duration {
 
 // abandonStragglers abandons the chunks that hold up the others. It cancels their goroutines without waiting for
 // them, and releases their queued batches. Each goroutine keeps only the batches that it is currently writing.
-func (ws *chunkWriters) giveUpStragglers(now time.Time) {
+func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	ws.mu.Lock()
 	var left []*batch
 	for _, c := range append(ws.hung(), stragglers(ws.all, ws.quorum, ws.hedge, ws.stall, now)...) {

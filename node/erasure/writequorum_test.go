@@ -21,8 +21,8 @@ func TestStragglers(t *testing.T) {
 		{"one behind, and on time", []*chunkWriter{ago(time.Second, 0), ago(time.Second, 0), ago(400*time.Millisecond, 2)}, nil},
 		{"one behind and silent", []*chunkWriter{ago(time.Second, 0), ago(time.Second, 0), ago(time.Second, 2)}, []int{2}},
 		{"silent, but the others only just finished", []*chunkWriter{ago(100*time.Millisecond, 0), ago(time.Second, 0), ago(time.Second, 2)}, nil},
-		{"everybody slow", []*chunkWriter{ago(time.Second, 1), ago(time.Second, 1), ago(time.Second, 0)}, nil},
-		{"everybody stalled", []*chunkWriter{ago(stall, 1), ago(stall, 1), ago(time.Second, 1)}, []int{0, 1}},
+		{"all slow", []*chunkWriter{ago(time.Second, 1), ago(time.Second, 1), ago(time.Second, 0)}, nil},
+		{"all stalled", []*chunkWriter{ago(stall, 1), ago(stall, 1), ago(time.Second, 1)}, []int{0, 1}},
 		{"failed ones do not count", []*chunkWriter{failed(), ago(time.Second, 0), ago(time.Second, 1)}, nil},
 	}
 	for _, tc := range tests {

@@ -7,7 +7,7 @@ import (
 
 // latency estimates how long an operation usually takes, in order to decide when a chunk is late. Like TCP's
 // estimate of the round-trip time, it keeps moving averages of the duration and of its deviation.
-type pace struct {
+type latency struct {
 	factor time.Duration // an operation is late after this multiple of the usual duration
 	least  time.Duration // the timeout is at least the maximum timeout divided by least
 
@@ -20,7 +20,7 @@ type pace struct {
 const minSamples = 16
 
 // learn adds the duration of one operation to the estimate.
-func (p *pace) learn(took time.Duration) {
+func (p *latency) learn(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.samples++; p.samples == 1 {
@@ -32,11 +32,11 @@ func (p *pace) learn(took time.Duration) {
 }
 
 // timeout returns how long to wait for an operation before it counts as late. The result is at most limit.
-func (p *pace) late(most time.Duration) time.Duration {
+func (p *latency) timeout(limit time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.samples < minSamples {
-		return most
+		return limit
 	}
-	return min(max(p.factor*(p.mean+4*p.deviation), most/p.least), most)
+	return min(max(p.factor*(p.mean+4*p.deviation), limit/p.least), limit)
 }

@@ -14,11 +14,11 @@ func TestReservationsDoNotGrowWithThePart(t *testing.T) {
 	const all = 1 << 40
 	cost := func(reserve func(e *Engine) (*shares.Lease, error)) int64 {
 		memory := shares.New(all)
-		room, err := reserve(New(Config{Memory: memory}))
+		lease, err := reserve(New(Config{Memory: memory}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer room.Release()
+		defer lease.Release()
 		return all - memory.Free()
 	}
 	write := func(size int64) int64 {

@@ -23,7 +23,7 @@ type Origin struct {
 // Copy returns the Origin for copying length bytes from parts that are stored with scheme s. A zero scheme means
 // that the source is outside this cluster.
 func Copy(s layout.Scheme, length int64) Origin {
-	return Origin{Memory: readRoom(s, readRun, length), Cluster: s.Data > 0}
+	return Origin{Memory: readMemory(s, readRun, length), Cluster: s.Data > 0}
 }
 
 // Reserve waits until a write of size bytes may begin; size is -1 if it is unknown. It reserves the minimum memory
@@ -34,7 +34,7 @@ func Copy(s layout.Scheme, length int64) Origin {
 // ctx.Err().
 func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, from Origin) (release func(), err error) {
 	e, need := enc.engine, writeMemory(s, size)+from.Memory
-	enc.room = e.memory.LeaseFor(ctx, shares.Writing)
+	enc.lease = e.memory.LeaseFor(ctx, shares.Writing)
 	if size < 0 || size > layout.SmallPartSize {
 		enc.turn = e.newTurn(ctx, s, size)
 		enc.turn.copy = from.Cluster
@@ -42,14 +42,14 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 	e.open.Add(1)
 	release = func() {
 		e.open.Add(-1)
-		enc.room.Release()
+		enc.lease.Release()
 		enc.turn.end()
 	}
 	// Get the turn first, so that writes that wait for a turn hold no memory. If the memory is not available then,
 	// give up the turn while waiting for it.
-	if err = enc.turn.take(ctx); err == nil && !enc.room.Try(need) {
+	if err = enc.turn.take(ctx); err == nil && !enc.lease.Try(need) {
 		enc.turn.end()
-		if err = enc.room.Queue(ctx, need); err == nil {
+		if err = enc.lease.Queue(ctx, need); err == nil {
 			err = enc.turn.take(ctx)
 		} else {
 			err = fmt.Errorf("reserve bytes of payload_memory: %w", err)
@@ -145,12 +145,12 @@ func (m *batchMemory) give(n int64) {
 
 // ReserveRead waits for the most memory that is needed to read length bytes from parts with scheme s.
 func (e *Engine) ReserveRead(ctx context.Context, s layout.Scheme, length int64) (*shares.Lease, error) {
-	return e.reserve(ctx, shares.Reading, readRoom(s, readRun, length))
+	return e.reserve(ctx, shares.Reading, readMemory(s, readRun, length))
 }
 
 // TryRead is like ReserveRead, but returns nil instead of waiting.
 func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
-	if l := e.memory.LeaseFor(ctx, shares.Reading); l.Try(readRoom(s, readRun, length)) {
+	if l := e.memory.LeaseFor(ctx, shares.Reading); l.Try(readMemory(s, readRun, length)) {
 		return l
 	}
 	return nil
@@ -159,7 +159,7 @@ func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *sh
 // TryWideRead is like TryRead, but for a read that uses WideRun and Reader.More. It returns nil unless memory is
 // ample, because a stalled client of such a read holds up to HeldByBatch bytes instead of HeldByPiece.
 func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
-	if l := e.memory.LeaseFor(ctx, shares.Reading); e.Ample() && l.Try(readRoom(s, WideRun(s), length)) {
+	if l := e.memory.LeaseFor(ctx, shares.Reading); e.Ample() && l.Try(readMemory(s, WideRun(s), length)) {
 		return l
 	}
 	return nil
@@ -177,7 +177,7 @@ func HeldByBatch(s layout.Scheme) int64 {
 
 // readMemory returns the memory needed to read length bytes, run blocks of a chunk at a time. It allows for two
 // Readers, because the next part is opened while the current one is being read.
-func readRoom(s layout.Scheme, run int, length int64) int64 {
+func readMemory(s layout.Scheme, run int, length int64) int64 {
 	blocks := min(int64(readRuns*run*s.Total()), length/layout.BlockSize+2)
 	return 2 * blocks * layout.BlockSize
 }
