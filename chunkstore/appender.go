@@ -6,8 +6,9 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// run is a series of adjacent pieces and records in one segment file, which are written with one system call. It
-// extends from unit up to, but not including, end. A unit is 4 KiB; doc.go describes the format.
+// run is a series of buffers that are adjacent in one segment file, and are written with one system call. Each
+// buffer is a piece (eight blocks of a chunk) or a record (the last blocks of a chunk, and its header); doc.go
+// describes the format. The fields unit and end are the run's start and end offsets, in units of 4 KiB.
 type run struct {
 	segment   *segment
 	unit, end uint32

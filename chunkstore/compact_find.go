@@ -15,8 +15,9 @@ const (
 	maxScanned = 1 << 18
 )
 
-// chunksIn returns the chunks that compaction must move to empty the sealed segment s, sorted by position. A chunk
-// consists of a record and any number of pieces, which may be in different segments.
+// chunksIn returns the chunks that compaction must move to empty the segment file s, sorted by position. s must be
+// sealed, that is, no longer growing. A chunk consists of a record (its header and last blocks) and any number of
+// pieces (its earlier blocks), which may be in different segments.
 //
 // The segment's footer lists only the chunks whose record is in s. If those do not account for all live data in s,
 // chunksIn scans the index for the rest. One scan serves all segments of the round.

@@ -30,17 +30,17 @@ var errNoGain = errors.New("the file system does not free deleted segments; dele
 type round struct {
 	disk     *Disk
 	yields   bool // the round pauses while clients use the drive
-	asIfFull bool
+	asIfFull bool // compact as aggressively as on a full drive
 
-	share   float64     // fraction of a segment that must be dead for it to be compacted; see deadShare
-	left    []candidate // segments still to compact, starting with the current one
-	found   map[uint32][]layout.ChunkID
+	share   float64                     // fraction of a segment that must be unused before it is compacted; see deadShare
+	left    []candidate                 // segments still to compact, starting with the current one
+	found   map[uint32][]layout.ChunkID // result of scanIndex, by segment number
 	mover   *mover
 	resumed time.Time // when yield last checked for clients
 	written int64     // value of compactor.written at that check
 
 	progress   bool // a segment was deleted, or stopped growing so that the next round can compact it
-	unfinished bool
+	unfinished bool // work remains for a later round
 	scanTime   time.Duration
 }
 
@@ -202,8 +202,8 @@ func (r *round) checkGain(before vfs.Space, written int64) error {
 }
 
 // yield pauses if clients have used the drive since the last check. The pauses limit compaction to 20% of the time
-// on a slow drive, and to 50% if the drive is fast or short of space. The caller must not have any chunk claimed,
-// because a delete of that chunk would wait for the pause.
+// on a slow drive, and to 50% if the drive is fast or short of space. The caller must not have any chunk claimed
+// (locked in Disk.claimed), because a delete of that chunk would wait for the pause.
 func (r *round) yield() error {
 	d, c := r.disk, &r.disk.compactor
 	worked := time.Since(r.resumed)

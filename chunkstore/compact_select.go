@@ -41,11 +41,12 @@ func (d *Disk) deadShare(space vfs.Space) float64 {
 	return min(max(2*float64(free)/float64(space.Capacity), minShare), maxShare)
 }
 
-// copyUnits estimates how many units compacting s would copy: its live data, and the records in other segments
-// that must be rewritten because they reference that data. The caller holds d.mu.
+// copyUnits estimates how many units compacting s would copy: its live data, and the records (chunk headers and
+// last blocks) in other segments that reference that data and must be rewritten. The second term is capped at
+// twice the first. The caller holds d.mu.
 func (s *segment) copyUnits() int64 { return s.live + min(s.compaction.outside, 2*s.live) }
 
-// sparse reports whether a sealed segment is worth compacting. The caller holds d.mu.
+// sparse reports whether a sealed (no longer growing) segment is worth compacting. The caller holds d.mu.
 func (s *segment) sparse(share float64) bool {
 	dead := int64(s.next) - s.copyUnits()
 	return dead >= minDeadUnits && float64(dead) >= share*float64(s.next)
@@ -92,9 +93,9 @@ func (d *Disk) candidates(share float64) (found []candidate, more bool) {
 	return found[:min(len(found), maxRoundSegments)], more || len(found) > maxRoundSegments
 }
 
-// retireIfSparse stops appending to the lane's current segment if much of that segment is dead, and reports
-// whether it did. The segment is then sealed, and can be compacted. On a drive with few writes, the segment might
-// otherwise never become full.
+// retireIfSparse makes a lane, one of the store's append positions, stop appending to its current segment if much
+// of that segment is dead, and reports whether it did. The segment is then sealed, and can be compacted. On a
+// drive with few writes, the segment might otherwise never become full.
 func (l *lane) retireIfSparse(share float64) (retired bool) {
 	d := l.disk
 	l.mu.Lock()

@@ -187,7 +187,7 @@ func TestAFullFileSystemMayFailASync(t *testing.T) {
 		ids := writeChunks(t, d, 0, 3, 100)
 		fsys.fail.Store(&failure{vfs.OpSync, "", syscall.ENOSPC})
 		deleted := d.Delete(t.Context(), ids[0])
-		written := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(9), nil, make([]byte, mib)) // this needs a new segment, so the sync of its header fails first
+		written := chunkstoretest.Write(t.Context(), d, chunkstoretest.ID(9), nil, make([]byte, mib)) // fails while creating a segment
 		fsys.fail.Store(nil)
 		if fenced := d.Fenced() != nil; fenced != tc.fences || !fenced && !(errors.Is(deleted, chunkstore.ErrFull) && errors.Is(written, chunkstore.ErrFull)) {
 			t.Fatalf("%s: delete: %v; write: %v; fenced: %v", tc.name, deleted, written, d.Fenced())

@@ -10,8 +10,9 @@ const (
 	// compactDelay is how long compaction waits after a delete, because more are likely to follow.
 	compactDelay = 5 * time.Second
 	// compactInterval replaces compactDelay on file systems where punching a hole already frees the space of a
-	// deleted chunk. It is also the interval between rounds while work is left unfinished, and on all other file
-	// systems, where falling free space can make more segments worth compacting.
+	// deleted chunk. It is also the delay after a round that left work unfinished. On file systems where holes do
+	// not free space, rounds repeat at this interval even without deletes, because less free space makes more
+	// segments worth compacting.
 	compactInterval = time.Minute
 	// scanRest limits the cost of scanning the index: after a round, compaction rests for scanRest times as long
 	// as the round's scan took.
@@ -35,16 +36,16 @@ type compactor struct {
 	rested  time.Time // no round is scheduled to start before this time
 
 	// Guarded by running.
-	stale       []extent // old locations of moved chunks, where no hole has been punched yet
-	loss        int64    // bytes of free space that compaction has cost; see round.checkGain
-	pause       time.Duration
+	stale       []extent      // old locations of moved chunks, where no hole has been punched yet
+	loss        int64         // bytes of free space that compaction has cost; see round.checkGain
+	pause       time.Duration // length of the last pause that round.checkGain imposed
 	pausedUntil time.Time
 }
 
 // segmentCompaction is the compaction state of one segment. It is guarded by Disk.mu.
 type segmentCompaction struct {
 	dead    int64     // units that were deleted since the drive was opened
-	outside int64     // units of the records in other segments whose chunks have pieces in this one, as last counted
+	outside int64     // units in other segments that compacting this one must also rewrite; see copyUnits
 	retry   time.Time // if a chunk could not be moved, the time of the next attempt; otherwise zero
 }
 

@@ -2,9 +2,12 @@ package chunkstore
 
 import "github.com/partstore/partstore/internal/vfs"
 
-// deadSet is the set of sequence numbers of deleted records, that is, records that have a tombstone. It is built
-// when a drive is opened. It is a sparse bitmap in blocks of deadBlock bits. The records of a segment have similar
-// sequence numbers, so few blocks are needed.
+// deadSet is the set of sequence numbers of deleted records. A record is a stored copy of a chunk, and it is
+// deleted by appending a tombstone with its sequence number to the tombstones file. The set is built from that
+// file when a drive is opened.
+//
+// It is a sparse bitmap in blocks of deadBlock bits. The records in one segment file have similar sequence
+// numbers, so few blocks are needed.
 type deadSet map[uint64]*[deadBlock / 64]uint64
 
 const deadBlock = 1024

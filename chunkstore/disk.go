@@ -29,8 +29,8 @@ const (
 	probeName      = "probe" + tempSuffix
 )
 
-// Default and limits of DiskConfig.SegmentBytes. The longest possible record must fit into a segment of
-// minSegmentBytes.
+// Default and limits of DiskConfig.SegmentBytes. A segment is a file to which chunks are appended. minSegmentBytes
+// must be at least the longest single append (see maxRecordUnits).
 const (
 	defaultSegmentBytes = 256 << 20
 	minSegmentBytes     = 1 << 20
@@ -71,8 +71,7 @@ type DiskConfig struct {
 	// ReserveBytes is how much of the file system's free space is not used for new chunks. Default 0.
 	ReserveBytes int64
 
-	// SegmentBytes is the maximum length of the data in a segment, a file to which chunks are appended. Default
-	// 256 MiB.
+	// SegmentBytes is the maximum length of the data in a segment. Default 256 MiB.
 	SegmentBytes int64
 
 	// OpenSegments is how many segments are kept open for reading. Default 1024.
@@ -140,7 +139,8 @@ func (c DiskConfig) validate() error {
 }
 
 // Disk is a Store in a directory of a file system. It appends chunks to segment files, and keeps an index of the
-// chunks in memory. DESIGN.md explains how it works.
+// chunks in memory. Deleting a chunk appends a tombstone to a separate file, and punches a hole in the segment.
+// Compaction copies the remaining chunks out of mostly empty segments. DESIGN.md explains the design.
 type Disk struct {
 	cfg      DiskConfig
 	fs       vfs.FS
@@ -153,26 +153,26 @@ type Disk struct {
 	spills   chan struct{} // semaphore for slow writers that are writing out their buffers; see spill.go
 	borrowed atomic.Int64  // bytes that slow writers have borrowed from cfg.Budget
 
-	segmentUnits uint32 // maximum length of a segment's data, in 4 KiB units
-	sequence     atomic.Uint64
+	segmentUnits uint32        // maximum length of a segment's data, in 4 KiB units
+	sequence     atomic.Uint64 // the last sequence number that was assigned to a stored chunk
 	fence        fence
 	free         spaceCache
 
-	short, long      lane // append chunks of up to 512 KiB, and longer chunks
+	short, long      lane // append positions for chunks of up to 512 KiB, and for longer ones
 	tombstoneFile    tombstoneFile
 	pruneChecked     atomic.Bool          // no segment has been removed since pruneTombstones last ran
-	tombstoneBatches batcher[[]tombstone] // batches writes to tombstones; its running lock guards that file
+	tombstoneBatches batcher[[]tombstone] // batches deletes; its running lock guards tombstoneFile
 	files            openFiles
 	ahead            readAhead
 	taskQueue        taskQueue
-	moves            lane // appends the chunks that compaction moves
+	moves            lane // append position for the chunks that compaction moves
 	compactor        compactor
 	totalUnits       atomic.Int64 // total length of all segments, without their headers and footers
 	saver            indexSaver
 	closing          context.Context // cancelled when the store closes
 	stop             context.CancelFunc
 
-	mu                 sync.RWMutex
+	mu                 sync.RWMutex // guards the fields below
 	index              index
 	segments           map[uint32]*segment
 	unusable           map[uint32]bool // segments that are too damaged to use; their files are left untouched
@@ -182,7 +182,7 @@ type Disk struct {
 	claimed            map[layout.ChunkID]bool        // chunks that are being committed, moved or deleted
 	unclaimed          *sync.Cond                     // broadcast when an ID is removed from claimed
 	deferredTombstones map[layout.ChunkID][]tombstone // not written yet; see deferTombstones
-	unpunched          []*segment                     // segments with deleted records whose holes are not punched yet, oldest first
+	unpunched          []*segment                     // segments that await hole punching, oldest first
 }
 
 // OpenDisk opens the store in cfg.Dir, or creates one if the directory is empty. Only one process at a time can
@@ -243,9 +243,9 @@ func (d *Disk) segmentsDir() string { return path.Join(d.cfg.Dir, segmentsName) 
 // every block, so it must be cheap.
 func (d *Disk) writable() error { return d.fence.Err() }
 
-// syncDir syncs a directory of the store, and fences the store if the sync fails. If the store is already fenced,
-// syncDir fails without trying, because after a failed sync a later one can succeed although data was lost. If the
-// directory cannot even be opened, no sync was attempted, so the store is not fenced.
+// syncDir syncs a directory of the store, and fences the store (see Fenced) if the sync fails. If the store is
+// already fenced, syncDir fails without trying, because after a failed sync a later one can succeed although data
+// was lost. If the directory cannot even be opened, no sync was attempted, so the store is not fenced.
 func (d *Disk) syncDir(dir string) error {
 	if err := d.Fenced(); err != nil {
 		return err
@@ -279,7 +279,7 @@ func (d *Disk) Missing() error {
 	return nil
 }
 
-// observe reports an operation that started at began and has just ended to cfg.Observe. It also tells compaction
+// observe calls cfg.Observe for an operation that started at began and has just ended. It also tells compaction
 // about reads.
 func (d *Disk) observe(do string, began time.Time) {
 	if do == "read" {

@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Delete implements Store. It syncs a tombstone, an entry in the tombstones file that marks the chunk's record as
-// deleted. It then removes the chunk from the index and frees its space. See "Deleting" in DESIGN.md.
+// Delete implements Store. It syncs a tombstone, an entry in the tombstones file that marks the chunk's record
+// (its stored copy in a segment file) as deleted. It then removes the chunk from the index and frees its space.
+// See "Deleting" in DESIGN.md.
 func (d *Disk) Delete(ctx context.Context, id layout.ChunkID) error {
 	return d.DeleteAll(ctx, []layout.ChunkID{id})[0]
 }
@@ -135,8 +136,8 @@ func (d *Disk) removeDeleted(entries ...entry) {
 	d.freeRecords(entries, pieces, emptied)
 }
 
-// freeRecords frees the space of records and their pieces, and deletes the segments in emptied. The records must
-// have durable tombstones and must no longer be in the index.
+// freeRecords frees the space of records and of their pieces (the earlier blocks of long chunks), and deletes the
+// segments in emptied. The records must have durable tombstones and must no longer be in the index.
 func (d *Disk) freeRecords(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)

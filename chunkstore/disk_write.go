@@ -33,7 +33,7 @@ func (d *Disk) newWriter(ctx context.Context, id layout.ChunkID, label []byte) *
 }
 
 // admit returns an error if a new chunk with this label could not be committed, for example because the drive is
-// fenced or full.
+// full, or is fenced after a failed sync.
 func (d *Disk) admit(ctx context.Context, label []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -182,9 +182,9 @@ func (w *diskWriter) flush() (err error) {
 	return err
 }
 
-// QueueMoved returns the time when a writer of a large chunk last finished its exclusive write to a slow drive, or
-// finished writing out a partial piece on any drive. Other writers queue behind such writes, so the caller can use
-// this time to tell a busy drive from a hung one. It is safe for concurrent use.
+// QueueMoved returns when the drive last finished a write that this writer may have been queued behind. Such
+// queues exist for long chunks on a slow drive (lane.takeTurn), and for slow writers on any drive (spill.go).
+// Callers use the time to tell a busy drive from a hung one. It is safe for concurrent use.
 func (w *diskWriter) QueueMoved() time.Time {
 	if at := w.disk.long.turned.Load(); at != nil {
 		return *at

@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// entry is the index entry of a chunk: the header of its record, and the record's position on the drive.
+// entry is the index entry of a chunk. It holds the header and the position of the chunk's record, which is the
+// last part of the chunk on the drive (see doc.go).
 type entry struct {
 	header
 	at place // where the record begins

@@ -9,10 +9,11 @@ import (
 // sortBatchRows is how many records an indexBuilder sorts at a time.
 const sortBatchRows = 16 << 10
 
-// indexBuilder builds the in-memory index of a drive that is being opened. The records of the chunks arrive in any
-// order. The builder sorts them in batches, compresses each batch into pages (see indexpage.go), and finally
-// merges the batches. It therefore needs little more memory than the finished index. Inserting each record
-// separately would be slow if the records are not in ID order, as on a drive that was filled by healing.
+// indexBuilder builds the in-memory index of a drive that is being opened. The records (stored copies) of the
+// chunks are found in any order. The builder sorts them in batches, compresses each batch into pages (see
+// indexpage.go), and finally merges the batches. It therefore needs little more memory than the finished index.
+// Inserting each record separately would be slow if the records are not in ID order, as on a drive that was filled
+// by healing.
 type indexBuilder struct {
 	batch  []row
 	order  []*row

@@ -22,7 +22,7 @@ const (
 
 	indexBuffer = 1 << 20
 	// maxTableBytes is the largest result of encodeTable, which uses at most three 32-bit varints for each piece
-	// of a chunk.
+	// (group of blocks) of a chunk.
 	maxTableBytes = maxPieces * 3 * binary.MaxVarintLen32
 )
 
@@ -45,12 +45,12 @@ type pageHeader struct {
 	Width            [columns]uint8
 }
 
-// savedSegment describes a sealed (no longer growing) segment whose live records are all in the index file.
+// savedSegment describes a sealed (no longer growing) segment whose live chunks are all in the index file.
 type savedSegment struct {
 	Number     uint32
 	Footer     uint32 // offset of the segment's footer, in 4 KiB units
 	Salt       uint64
-	Tombstones uint64 // number of the segment's records that had been deleted
+	Tombstones uint64 // number of deletions that had been recorded for the segment
 	Stamp      fileStamp
 }
 

@@ -66,7 +66,8 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 		switch {
 		case s == nil:
 			d.saver.changes.Add(1)
-		case uint64(tombstones.bySegment[saved.Number]) < saved.Tombstones: // the index file is newer than the tombstones file, so it omits records that count as live
+		case uint64(tombstones.bySegment[saved.Number]) < saved.Tombstones:
+			// The index file is newer than the drive's list of deleted chunks, so it omits chunks that exist.
 		case mayBeReused && !s.hasSalt(saved.Salt):
 		default:
 			mayBeReused = false

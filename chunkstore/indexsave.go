@@ -100,8 +100,8 @@ func (d *Disk) removeUnfinishedIndex() error {
 }
 
 // writeIndex writes the index file while the index may be changing. The file lists only segments that were sealed
-// before the copy began. A sealed segment gets no new records, so the copy includes all its live records. Entries
-// that belong to other segments are ignored when the file is loaded.
+// (had stopped growing) before the copy began. A sealed segment gets no new records, so the copy includes all its
+// live records. Entries that belong to other segments are ignored when the file is loaded.
 func (d *Disk) writeIndex(w *syncingWriter) error {
 	d.mu.RLock()
 	sealed := slices.DeleteFunc(slices.Collect(maps.Values(d.segments)), func(s *segment) bool { return !s.sealed })
@@ -135,12 +135,12 @@ func (d *Disk) writeIndex(w *syncingWriter) error {
 	return w.sync()
 }
 
-// segmentsWithDeferredTombstones returns the segments that hold a superseded record whose tombstone (deletion
-// marker) could not be written yet. It first waits for the moves and replacements in progress.
+// segmentsWithDeferredTombstones returns the segments that hold the old record (stored copy) of a moved or
+// replaced chunk, whose tombstone (deletion marker) could not be written yet. It first waits for the moves and
+// replacements in progress.
 //
-// The index file must not list these segments. Opening the drive has to find the superseded record in the
-// segment's footer and write its tombstone. Otherwise the record could reappear after the chunk's newer record is
-// deleted.
+// The index file must not list these segments. Opening the drive has to find the old record in the segment's
+// footer and write its tombstone. Otherwise the record could reappear after the chunk's newer record is deleted.
 func (d *Disk) segmentsWithDeferredTombstones() map[uint32]bool {
 	segments := map[uint32]bool{}
 	add := func(deferred []tombstone) {

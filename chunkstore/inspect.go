@@ -28,7 +28,8 @@ type InspectedSegment struct {
 	Chunks          []InspectedChunk
 }
 
-// InspectedChunk describes the record of a chunk in a segment.
+// InspectedChunk describes the record of a chunk in a segment. A record holds the chunk's header and its last
+// blocks. Any earlier blocks are stored separately, in pieces.
 type InspectedChunk struct {
 	Info
 	LabelSize int

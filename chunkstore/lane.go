@@ -187,7 +187,8 @@ func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 		due = loneSyncUnits
 	}
 	// The kernel reports a write error to only one sync. A commit's sync must therefore not run concurrently with
-	// this one, or the commit could succeed before this sync has seen the error and fenced the drive.
+	// this one, or the commit could succeed before this sync has seen the error and stopped all writes to the
+	// drive.
 	if l.unsynced.Add(pieceUnits) < due || !l.commits.running.TryLock() {
 		return
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// The first sector of a segment file holds both copies of its header. If the segment is sealed, which means that
+// it ends with a footer that lists its chunks, the chunks must stay readable without that sector.
 func TestASealedSegmentSurvivesTheLossOfItsFirstSector(t *testing.T) {
 	fsys, contents, _ := damagedStore(t)
 	for _, name := range segmentFiles(t, fsys) {

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// DiskConfig.Observe must be called for each sync and each read, with at least the time that the drive took.
 func TestObserveReportsDriveLatency(t *testing.T) {
 	const slow = 5 * time.Millisecond
 	var mu sync.Mutex

@@ -10,9 +10,9 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The space of a deleted chunk is freed by punching holes in its segment files, where its record and pieces were.
-// Punching a hole costs more than writing a small chunk, so the records of a large batch of deletes are punched in
-// the background.
+// The space of a deleted chunk is freed by punching holes in its segment files, at its record (the last blocks and
+// the header) and at its pieces (any earlier blocks). Punching a hole costs more than writing a small chunk, so
+// the records of a large batch of deletes are punched in the background.
 //
 // The backlog limits itself: the more records are waiting, the more of them are adjacent and share one hole, or
 // disappear when their whole segment is deleted. Holes that are still pending at Close or at a crash are punched

@@ -76,8 +76,8 @@ type unitMap struct {
 
 func (m unitMap) used(unit uint32) bool { return m.bits[unit/64]>>(unit%64)&1 == 1 }
 
-// usedUnits returns a unitMap for each of the segments, which must be sealed. A sealed segment gets no new chunks,
-// so an unused unit stays unused. usedUnits returns nil if the store is closing.
+// usedUnits returns a unitMap for each of the segments, which must be sealed (no longer growing). A sealed segment
+// gets no new chunks, so an unused unit stays unused. usedUnits returns nil if the store is closing.
 func (d *Disk) usedUnits(segments []*segment) []unitMap {
 	all, byNumber := make([]unitMap, len(segments)), map[uint32]*unitMap{}
 	for i, s := range segments {

@@ -7,8 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Replace implements Replacer. It writes a second record with the same chunk ID and a higher sequence number, and
-// then deletes the old record. If a crash leaves both records, the one with the higher sequence number is used.
+// Replace implements Replacer. Each stored copy of a chunk is called a record, and has a sequence number. Replace
+// writes a second record with the same chunk ID and a higher sequence number, and then deletes the old record. If
+// a crash leaves both records, the one with the higher sequence number is used.
 func (d *Disk) Replace(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && !d.has(id) {

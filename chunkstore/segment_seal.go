@@ -6,9 +6,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// release drops a reference to a growing segment, a file to which chunks are still being appended (see
-// segment.users). When the last reference is dropped, the
-// segment is sealed in the background.
+// release drops a reference to a growing segment, a file to which chunks are still being appended. Each writer
+// with uncommitted data in the segment holds a reference, and so does the store while the segment has space (see
+// segment.users). When the last reference is dropped, the segment is sealed in the background.
 func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
 		d.taskQueue.add(func() {
@@ -68,7 +68,8 @@ func (d *Disk) writeFooter(s *segment) error {
 	return errors.Join(err, f.Close())
 }
 
-// chunksOf returns those of the given chunks whose current record is in s. The caller holds d.mu.
+// chunksOf returns those of the given chunks that still exist and are currently stored in s. The caller holds
+// d.mu.
 func (d *Disk) chunksOf(s *segment, records []layout.ChunkID) (chunks []foundChunk) {
 	for _, id := range records {
 		if e, found := d.index.find(id); found && e.at.segment == s.number {

@@ -163,7 +163,7 @@ func (w *diskWriter) finishSpill() error {
 }
 
 // unspill reads spilled data back into the staging buffer and verifies it. Commit calls it because the format
-// requires the last blocks of a chunk to be in the chunk's record, not in a piece.
+// requires the last blocks of a chunk to be in the chunk's record, next to its header, and not in a piece.
 func (w *diskWriter) unspill() error {
 	s := &w.spill
 	if s.written == 0 {

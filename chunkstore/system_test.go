@@ -10,6 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// Directories that a NAS or the operating system creates on a drive do not prevent a new store there, and are left
+// untouched. Any other directory does prevent it.
 func TestADriveWithOnlySystemFoldersIsNew(t *testing.T) {
 	for folder, want := range map[string]error{
 		"@eaDir": nil, "@Recently-Snapshot": nil, "#recycle": nil, ".Trash-1000": nil, ".Trash-0": nil, "lost+found": nil,

@@ -7,15 +7,17 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// pieceBytes is the size of a piece on the drive.
+// pieceBytes is the size on the drive of a piece, the group of eight blocks in which long chunks are written.
 const pieceBytes = pieceUnits * unitSize
 
-// stagingSizes are the sizes of write buffers: for a tiny chunk, one, two and four frames, a piece and any record.
+// stagingSizes are the size classes of write buffers. They fit a tiny chunk, one block, two blocks, four blocks, a
+// piece, and the longest record (the last blocks of a chunk with its metadata).
 var stagingSizes = [...]int{2 * unitSize, layout.BlockSize + 2*unitSize, 2*layout.BlockSize + 2*unitSize, 4*layout.BlockSize + 2*unitSize, pieceBytes, maxRecordUnits * unitSize}
 
+// stagingPools holds the free buffers of each size in stagingSizes.
 var stagingPools [len(stagingSizes)]sync.Pool
 
-// staging is a recycled buffer that is aligned for direct writes.
+// staging is a pooled buffer in which a writer collects blocks. It is aligned for direct I/O.
 type staging struct {
 	bytes []byte
 	pool  *sync.Pool
@@ -33,7 +35,8 @@ func newStaging(size int) *staging {
 	return &staging{vfs.AlignedBuffer(stagingSizes[class]), &stagingPools[class]}
 }
 
-// grow returns a buffer of at least size bytes, which begins with the first keep bytes of s.
+// grow returns a buffer of at least size bytes, which begins with the first keep bytes of s. If s is too small,
+// grow frees it.
 func (s *staging) grow(size, keep int) *staging {
 	if size <= len(s.bytes) {
 		return s

@@ -9,6 +9,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// The tests in this file check that a Store returns exactly the data and labels that were written. Run calls them.
+
 func testSizes(t *testing.T, s chunkstore.Store) {
 	const b = layout.BlockSize
 	for n, size := range []int{0, 1, 511, 4096, b - 1, b, b + 1, 2 * b, 3*b + 7, 4*b - 300, 5 * b, 21*b + 5} {

@@ -12,6 +12,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// The tests in this file check which chunk IDs exist in a Store after writes and deletes, and how they are listed.
+// Run calls them.
+
 func testAbsent(t *testing.T, s chunkstore.Store) {
 	checkGone(t, s, ID(0))
 	checkError(t, "Delete", s.Delete(t.Context(), ID(0)), chunkstore.ErrNotFound)

@@ -13,6 +13,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// The tests in this file check cancellation, closing, ownership of slices and concurrent use. Run calls them.
+
 func testWriterContext(t *testing.T, s chunkstore.Store) {
 	for n, blocks := range []int{0, 1, 9} {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -9,6 +9,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// The tests in this file check the contract of chunkstore.Writer and its optional extensions. Run calls them.
+
 func testInvisible(t *testing.T, s chunkstore.Store) {
 	id := ID(0)
 	content := Content(id, 12*layout.BlockSize)
