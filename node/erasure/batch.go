@@ -8,9 +8,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// batch is one or more consecutive stripes of a write, which are read, hashed and written together. The buffer for
-// parity is allocated only after the payload has arrived. Each goroutine that works on a batch holds a reference
-// to it, and releasing the last reference frees it.
+// batch is one or more consecutive stripes of a write, which are read from the client, hashed and written to the
+// drives together. The buffer for parity is allocated only after the payload has arrived. Each goroutine that
+// works on a batch holds a reference to it, and releasing the last reference frees it.
 type batch struct {
 	shape
 	buf      []byte

@@ -14,7 +14,8 @@ import (
 // Errors of reads and writes. ErrWriteQuorum and ErrTooFewShards are joined with the errors of the individual
 // chunks, ordered by chunk index.
 var (
-	// ErrWriteQuorum reports that fewer chunks than the write quorum can be written.
+	// ErrWriteQuorum reports that fewer chunks can be written than the write quorum, the minimum for a successful
+	// write.
 	ErrWriteQuorum = errors.New("write quorum not reached")
 	// ErrTooFewShards reports that too few shards of a stripe can be read to decode it.
 	ErrTooFewShards = errors.New("too few shards")
@@ -93,11 +94,11 @@ type Engine struct {
 	starts   sync.Pool                                    // *[]byte that holds the start of a body; see Encoder.start
 
 	memory        *shares.Pool
-	turns         *shares.Pool
+	turns         *shares.Pool // limits the writes that run at full speed; see turn.go
 	pipelined     atomic.Int64 // bytes that writes have leased beyond their first stripe
 	open          atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
-	writes, reads latency      // latency of the slowest step of a write, and of reading a stripe
-	rebuilds      latency      // latency of reading a stripe in Rebuild
+	writes, reads latency      // usual time of the slowest drive operation in a write, and of reading a stripe
+	rebuilds      latency      // usual time of reading a stripe in Rebuild
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder

@@ -36,9 +36,10 @@ func (r *Reader) openData() {
 	}
 }
 
-// gather obtains the shards of one stripe that w needs. As long as the streams of those shards deliver on time, it
-// just waits for them. If one fails or is late (see hedge.go), gather opens enough other chunks to get any k
-// shards, where k is the number of data shards, and reconstructs the missing ones.
+// gather obtains the shards that are needed for w, the requested range within one stripe. As long as the streams
+// of those shards deliver on time, it just waits for them. If one fails or is late (see hedge.go), gather opens
+// enough other chunks to get any k shards, where k is the number of data shards, and reconstructs the missing
+// ones.
 func (r *Reader) gather(w window) error {
 	began := time.Now()
 	var hedge *time.Timer
@@ -163,8 +164,9 @@ func (r *Reader) openSubstitutes(w window) error {
 	return nil
 }
 
-// candidates returns the chunks that could supply a shard of the stripe and are not being read for it, best first.
-// It includes chunks that failed at an earlier stripe, because their damage may be limited to that stripe.
+// candidates returns the chunks that could supply a shard of the stripe and are not being read for it, in order of
+// preference (see preference.go). It includes chunks that failed at an earlier stripe, because their damage may be
+// limited to that stripe.
 func (r *Reader) candidates(stripe int64) (list []int) {
 	for i := range r.streams {
 		if r.held[i] == nil && !r.pending(i, stripe) && r.lost[i] != stripe {

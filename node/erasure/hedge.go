@@ -9,13 +9,13 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// Reads are hedged, so that one slow drive does not delay them. Each chunk is read by a stream. When a stream's
-// block takes much longer than usual (see latency.go), the Reader opens other chunks too, and uses whichever
-// shards arrive first.
+// Reads are hedged, so that one slow drive does not delay them. Each chunk is read by a stream, a goroutine that
+// reads ahead. When a stream's block takes much longer than usual (see latency.go), the Reader opens other chunks
+// too, and uses whichever shards arrive first.
 
 // markLate marks a stream as late if its shard of the stripe is outstanding and it has made no progress for
-// hedgeDelay. A stream that shows no sign of life for Config.Stall is dropped. began is when the Reader started to
-// wait for this stripe.
+// hedgeDelay. It drops a stream whose node has given no indication of progress for Config.Stall. began is when the
+// Reader started to wait for this stripe.
 func (r *Reader) markLate(stripe int64, began, now time.Time, hedgeDelay time.Duration) {
 	for i, s := range r.streams {
 		if !r.pending(i, stripe) {
@@ -48,8 +48,8 @@ func (r *Reader) dropStream(i int, stripe int64, err error) {
 }
 
 // finishStripe is called once enough shards of a stripe have arrived. It drops the streams that are still late,
-// stops all but the best k of the others (k is the number of data shards), and reconstructs the missing shards
-// that w needs. hedgeDelay is used only in the error message.
+// stops all but the best k of the others (k is the number of data shards), and reconstructs the missing shards of
+// w, the requested range within the stripe. hedgeDelay is used only in the error message.
 func (r *Reader) finishStripe(w window, hedgeDelay time.Duration) error {
 	open := make([]int, 0, layout.MaxShards)
 	for i, s := range r.streams {

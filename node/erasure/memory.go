@@ -27,8 +27,8 @@ func Copy(s layout.Scheme, length int64) Origin {
 }
 
 // Reserve waits until a write of size bytes may begin; size is -1 if it is unknown. It reserves the minimum memory
-// for the write in a single step. Unless the write is small, it also waits for a turn, which limits how many
-// writes run at full speed (see turn.go).
+// for the write in a single step. Unless the write is small, it also waits for a turn. Turns limit how many writes
+// run at full speed (see turn.go).
 //
 // The caller must call release when the write has been committed or aborted. The error wraps shares.ErrBusy or
 // ctx.Err().
@@ -62,8 +62,8 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 	return release, nil
 }
 
-// writeMemory returns the minimum memory of a write. It covers the start of the body, which is kept for retries, a
-// batch of one stripe, and the writer of each chunk with its first block.
+// writeMemory returns the minimum memory of a write. It covers three things: the start of the body, which is kept
+// for retries; one stripe with its parity; and the writer of each chunk with its first block.
 func writeMemory(s layout.Scheme, size int64) int64 {
 	start, first := int64(s.StripeSize()+1), int64(layout.BlockSize)
 	if size >= 0 {
@@ -165,8 +165,9 @@ func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64)
 	return nil
 }
 
-// WideRun returns the value for Source.Run, the number of blocks read from a chunk at a time, with which one read
-// of each data chunk fills one vectored write to the client.
+// WideRun returns a larger value for Source.Run, the number of blocks that are read from a chunk at a time. It is
+// chosen so that one read from each data chunk yields about sendBlocks blocks in total, which are sent to the
+// client with one system call.
 func WideRun(s layout.Scheme) int { return min(max(sendBlocks/max(1, int(s.Data)), readRun), maxRun) }
 
 // HeldByBatch returns the most memory that the results of Reader.Next and Reader.More keep in use. It applies to

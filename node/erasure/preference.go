@@ -51,8 +51,8 @@ func (r *Reader) class(i int) int {
 	return r.src.class(i)
 }
 
-// compare orders chunks from best to worst: by class, then by distance, then by index. The last criterion favors
-// data chunks, which need no decoding.
+// compare orders chunks from best to worst: by class, then by distance, then by index. Data chunks have the lowest
+// indexes, so they win ties and avoid decoding.
 func (s *Source) compare(a, b int) int {
 	return cmp.Or(s.class(a)-s.class(b), cmp.Compare(s.Prefer.Distance[a], s.Prefer.Distance[b]), a-b)
 }

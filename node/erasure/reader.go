@@ -231,7 +231,7 @@ func (r *Reader) next() (window, error) {
 	return w, nil
 }
 
-// window is the part of one stripe that a range covers.
+// window is the portion of one stripe that the requested range covers.
 type window struct {
 	stripe          int64
 	shard           int // length of the stripe's shards

@@ -88,8 +88,8 @@ func (t *turn) take(ctx context.Context) error {
 	return nil
 }
 
-// takeLast is like take, but for the commit. A commit frees memory, so it uses a separate shares.Use in order not
-// to queue behind the same client's other writes.
+// takeLast is like take, but for the commit. A commit frees memory, so it should not wait behind the same client's
+// other writes. It therefore uses a different shares.Use, which has its own position in the queue.
 func (t *turn) takeLast(ctx context.Context) error {
 	if !t.held() {
 		t.lease = t.pool.LeaseFor(shares.WithoutLine(ctx), shares.Writing)
@@ -97,8 +97,9 @@ func (t *turn) takeLast(ctx context.Context) error {
 	return t.take(ctx)
 }
 
-// renew is like take, but first gives up the current turn if its time is over and other writes are waiting. The
-// write keeps its turn if it has no more bytes left than it has read in this turn.
+// renew is like take, but first gives up the current turn if its time is over and other writes are waiting. A
+// write that is nearly finished keeps its turn: this applies if the rest of the body is no longer than what was
+// read during the current turn.
 func (t *turn) renew(ctx context.Context) error {
 	if t == nil {
 		return nil

@@ -155,7 +155,8 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 }
 
 // readAfterStart reads the part of the body that follows enc.start. Once that has begun, the write cannot be
-// retried. The first call therefore waits until a write quorum of drives has accepted all earlier data.
+// retried. The first call therefore waits until a write quorum (Sink.Quorum) of drives has accepted all earlier
+// data.
 func (enc *Encoder) readAfterStart(w *write, buf []byte) (n int, fast bool, err error) {
 	if !enc.startDiscarded {
 		w.chunks.confirm()

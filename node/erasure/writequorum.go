@@ -109,8 +109,8 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 			return err
 		}
 		if ready() {
-			// Check again. If a chunk failed after the check above, ready may be true only because it ignores that
-			// chunk, and fewer than quorum may remain.
+			// Check again. If a chunk failed after the check above, ready ignores that chunk, and may return true
+			// although fewer than quorum good chunks remain.
 			return ws.check()
 		}
 		if tick == nil {
@@ -242,7 +242,8 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 
 // stragglers returns the good chunks that are too slow and should be abandoned. If a quorum of chunks has been
 // idle for the hedge delay, those are the chunks that have made no progress for that long. If fewer than a quorum
-// are idle, the write cannot spare any chunk, and the much longer stall delay applies instead.
+// are idle, the write cannot succeed without some of the unfinished chunks, so the much longer stall delay applies
+// instead. Config.Hedge and Config.Stall describe the two delays.
 //
 // Chunks that share a network link can drift far apart. A chunk on another node therefore counts as making
 // progress as long as that node does. The exception is a node that is much slower than the others, whose chunks
