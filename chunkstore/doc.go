@@ -1,11 +1,10 @@
 // Package chunkstore stores chunks behind the Store interface: on a drive (Disk), in memory
 // (Memory) or, through package node/peer, on another node.
 //
-// Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss,
-// and uncommitted chunks are gone when the store is reopened. Reads and listings return only
-// durable chunks: a store that finds unsynced chunks when it opens syncs them first. Every read verifies the
-// checksum of each block, so it returns the correct bytes or an error that wraps ErrCorrupt,
-// never a premature EOF.
+// Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss, and uncommitted
+// chunks are gone when the store is reopened. A chunk that a read or a listing returns is durable too: a writable
+// store that finds unsynced chunks when it opens syncs them first. Every read verifies the checksum of each block,
+// so it returns the correct bytes or an error that wraps ErrCorrupt, never a premature EOF.
 //
 // The first failed sync fences a Disk: it refuses writes permanently, even after a restart, and
 // continues to serve reads. fence.go explains why.

@@ -19,8 +19,8 @@ import (
 // omits records that have a tombstone, which marks them as deleted. See "Opening a drive" in DESIGN.md, and doc.go
 // for the formats.
 //
-// recover syncs every chunk that it accepts, because a chunk that has been visible to readers must not vanish in a
-// later power loss.
+// Unless the store is fenced (refuses all writes), recover syncs every chunk that it accepts, because a chunk that
+// has been visible to readers must not vanish in a later power loss.
 func (d *Disk) recover() error {
 	tombstones, err := summarizeTombstones(d.fs, d.cfg.Dir)
 	if err != nil {
